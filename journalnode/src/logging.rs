@@ -13,11 +13,12 @@ use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{Layer, Registry, reload};
 
-/// The maximum number of loggers with their own level. Logger names come from the network.
+/// The maximum number of loggers with their own level. The limit is needed because remote clients
+/// supply the logger names.
 const MAX_LOGGERS: usize = 256;
 
-/// Libraries that log every connection closed by a Java client, and every retry. This crate logs
-/// the real failures itself.
+/// Libraries whose log level is restricted because they log every retry or every connection that a
+/// Java client closes. This crate logs real failures itself.
 const NOISY: [(&str, LevelFilter); 2] =
     [("rustls", LevelFilter::ERROR), ("object_store::client::retry", LevelFilter::WARN)];
 
@@ -129,7 +130,7 @@ impl Levels {
     }
 }
 
-/// A level as log4j names it, which is how `hadoop daemonlog` sends and shows it.
+/// A log level under its log4j name, as used by `hadoop daemonlog`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, derive_more::Display)]
 #[display("{}", _0.to_string().to_ascii_uppercase())]
 pub struct LevelName(pub LevelFilter);
@@ -174,7 +175,7 @@ const LOGGERS: [(&str, &str); 15] = [
     ("org.apache.hadoop.security", "hadoop_common::security"),
 ];
 
-/// Names that mean every logger.
+/// Logger names that refer to all loggers.
 const ROOTS: [&str; 5] = ["", "root", "org", "org.apache", "org.apache.hadoop"];
 
 /// Returns the module for a logger name, or `None` for the root logger. A name that does not belong

@@ -39,7 +39,8 @@ impl SlowDiskWatch {
             for journal in &journals {
                 alarms.entry(journal.id().clone()).or_default().check(journal, Instant::now());
             }
-            // An operation that starts now cannot need a report before the first threshold.
+            // An operation that starts now will not be reported until the first threshold has
+            // passed.
             let is_busy = alarms.values().any(|alarms| alarms.disk.watched.is_some());
             sleep(if is_busy { POLL_INTERVAL } else { STEPS[0] }).await;
         }
@@ -93,7 +94,8 @@ fn log(journal: &Journal, notice: Notice) {
     }
 }
 
-/// The times at which a pending operation is reported: the writer gives up at 20 seconds.
+/// The delays after which a pending disk operation is reported. The writer times out after 20
+/// seconds.
 const STEPS: [Duration; 4] = [
     Duration::from_secs(1),
     Duration::from_secs(5),
@@ -110,14 +112,14 @@ struct Alarm {
     reported: usize,
 }
 
-/// A message for the log.
+/// A log message about a slow disk operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Notice {
     /// The operation is still pending.
     Stuck {
         what: &'static str,
         took: Duration,
-        /// The writer is about to give up on this node.
+        /// Whether the writer's request to this node is about to time out.
         grave: bool,
     },
     /// An operation that was reported as stuck has completed. `took` is an upper bound.
@@ -130,9 +132,9 @@ impl Alarm {
         Self { steps: &STEPS, watched: None, reported: 0 }
     }
 
-    /// Creates the alarm for requests queued behind disk operations that are each too fast to be
-    /// reported. This alarm starts later, because a request that has waited for a second is
-    /// reported when it leaves the queue.
+    /// Creates the alarm for requests that are queued behind many disk operations, none of which is
+    /// slow enough to be reported. This alarm fires later than the disk alarm, because a request
+    /// that has waited for a second is logged anyway when it leaves the queue.
     fn of_queue() -> Self {
         Self { steps: &STEPS[1..], ..Self::of_disk() }
     }

@@ -17,8 +17,9 @@ const NONE_ON_THE_WIRE: i64 = -12345;
 
 /// The ID of a transaction in the edit log. The first transaction has ID 1.
 ///
-/// The value is signed as in Hadoop, because signed comparisons determine the responses that peers
-/// see. "No transaction" is `Option::None` in this crate, and -12345 only on the wire and on disk.
+/// The value is signed, as in Hadoop, so that comparisons produce the same responses as Hadoop's
+/// JournalNode. "No transaction" is `Option::None` in this crate, and -12345 only on the wire and
+/// on disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Display)]
 pub struct TxId(pub i64);
 
@@ -166,7 +167,7 @@ pub struct SegmentState {
     pub start: TxId,
     /// The last transaction.
     pub end: TxId,
-    /// Whether the segment is in progress on that node.
+    /// Whether the segment is in progress on the node that reported it.
     pub in_progress: bool,
 }
 
@@ -174,7 +175,7 @@ pub struct SegmentState {
 /// (`PersistedRecoveryPaxosData`). In Paxos terms: the accepted value and its ballot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct PaxosRecord {
-    /// The segment to recover to.
+    /// The state that the segment must have after the recovery.
     pub segment: SegmentState,
     /// The epoch of the writer that proposed the recovery.
     pub accepted_in: Epoch,

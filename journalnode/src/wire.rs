@@ -6,7 +6,8 @@ use hadoop_proto::qjournal::{JournalIdProto, RequestInfoProto, SegmentStateProto
 use crate::engine::{ManifestEntry, RequestInfo};
 use crate::types::{Epoch, JournalId, LayoutVersion, SegmentState, StorageInfo, TxId};
 
-/// Converts a required txid field. Hadoop compares even its "no transaction" value as a number.
+/// Converts a required txid field. As in Hadoop, the "no transaction" value is treated as an
+/// ordinary number.
 pub(crate) fn txid(wire: u64) -> TxId {
     TxId(wire as i64)
 }

@@ -9,7 +9,8 @@ use crate::types::{LayoutVersion, TxId};
 ///
 /// Unlike [`scan`](super::scan()), the reader does not skip damage. It accepts an operation only if
 /// the checksum of the copied bytes is correct and the operation is the next transaction. The
-/// output therefore matches what was written, even if a file changes while it is being read.
+/// output therefore contains only edits as they were written, even if a file changes during the
+/// read.
 #[derive(Debug)]
 pub struct EditsReader {
     next: TxId,
@@ -125,7 +126,7 @@ impl EditsReader {
         Ok(())
     }
 
-    /// Removes the header of a log without transactions.
+    /// Removes the header from the output if no transaction was read.
     fn forget_header(&mut self) {
         if self.count == 0 {
             self.log.clear();
@@ -134,7 +135,7 @@ impl EditsReader {
 }
 
 impl<'a, S: ReadAt + ?Sized> Walk<'a, S> {
-    /// Starts at the hint if the hinted transaction is at that offset, and otherwise at the first
+    /// Creates a cursor at the hinted position if the hint is correct, and otherwise at the first
     /// operation.
     fn new(source: &'a S, first: TxId, first_op: u64, hint: Option<Position>) -> Self {
         let mut window = Window::new(source);
@@ -198,7 +199,7 @@ impl<'a, S: ReadAt + ?Sized> Walk<'a, S> {
         Ok(())
     }
 
-    /// Checks the copied bytes: the file may have changed since its length was read.
+    /// Validates the copied operation, because the file may have changed since its length was read.
     fn is_next(&self, op: &[u8], size: usize) -> bool {
         let Some(prefix) = op.first_chunk().map(OpPrefix::read) else { return false };
         let Some((counted, checksum)) = op.split_last_chunk::<CHECKSUM_BYTES>() else {
@@ -364,7 +365,8 @@ mod tests {
     }
 
     proptest! {
-        /// For any damage and any hint, the output matches what was written.
+        /// Whatever the damage and the hint, the reader returns only edits that were actually
+        /// written.
         #[test]
         fn damaged_edits_are_never_returned(
             noise in proptest::collection::vec((8..150_usize, any::<u8>()), 0..5),

@@ -7,7 +7,7 @@ use crate::types::{LayoutVersion, TxId};
 /// The header length in layout -50 and newer, in bytes. The header holds the version and the flags.
 pub const HEADER_BYTES: usize = 8;
 
-/// The first bytes of a file that was preallocated and never written to.
+/// The value of the version field in a file that was preallocated but never written to.
 const NEVER_WRITTEN: i32 = -1;
 
 /// The header of an edits file (`EditLogFileInputStream.init`).
@@ -40,8 +40,8 @@ pub fn encode_header(layout_version: LayoutVersion) -> [u8; HEADER_BYTES] {
 /// Parses the header from the first [`HEADER_BYTES`] bytes of a file, or fewer if the file is
 /// shorter.
 ///
-/// No Hadoop release writes a version of 0 or more. A crash leaves such a value if zeros were
-/// allocated but nothing was written.
+/// No Hadoop release writes a version of 0 or more. A crash can leave such a value if the file was
+/// extended with zeros but the header was never written.
 pub fn read_header(begin: &[u8]) -> Header {
     let Some(version) = int(begin) else { return Header::Corrupt };
     let layout_version = LayoutVersion(version);

@@ -61,7 +61,7 @@ pub(super) fn read_frame<S: ReadAt + ?Sized>(
     })
 }
 
-/// Returns the prefix with a txid of 0 if only the opcode and the length are present.
+/// Parses a truncated operation that has only its opcode and length. The txid is set to 0.
 fn partial_prefix(begin: &[u8]) -> Option<OpPrefix> {
     let counted = begin.get(..UNCOUNTED_BYTES)?;
     let mut padded = [0; PREFIX_BYTES];

@@ -115,9 +115,9 @@ impl<'a, S: ReadAt + ?Sized> Records<'a, S> {
         }))
     }
 
-    /// Stops at the first damage. This bounds the cost of the reads that a daemon starts by itself:
-    /// every byte after the damage may look like the start of a 50 MB operation, whose checksum
-    /// would have to be computed.
+    /// Stops at the first damage, which bounds the cost of the daemon's background reads.
+    /// Otherwise, every byte after the damage could look like the start of a 50 MB operation whose
+    /// checksum would have to be computed.
     pub fn until_damage(mut self) -> Self {
         self.until_damage = true;
         self

@@ -38,7 +38,8 @@ pub enum ScanError<E> {
 }
 
 impl Scan {
-    /// Returns the part of the result that the engine uses.
+    /// Returns the layout version and the last transaction, which are the values that the engine
+    /// uses.
     pub fn tail(&self) -> Tail {
         Tail { header: self.header, last: self.last }
     }
@@ -83,7 +84,7 @@ pub fn scan<S: ReadAt + ?Sized>(
     scan_ops(&mut window, start, limit).map_err(ScanError::Read)
 }
 
-/// Reads the header. The result describes a file without operations.
+/// Reads the header, and returns an initial scan result with no operations.
 pub(super) fn begin<S: ReadAt + ?Sized>(
     window: &mut Window<'_, S>,
 ) -> Result<Scan, ScanError<S::Error>> {
@@ -180,11 +181,11 @@ pub struct Checkpoint {
 ///   than the checkpoint. A full scan would now end at the damage, because it trusts nothing after
 ///   it ([`Scan::whole_tail`]).
 ///
-/// The second case is safe because the end of a segment acts as a vote in a recovery. The
-/// transactions before the checkpoint were acknowledged, and reporting fewer would be a vote
-/// against them. The transactions after the checkpoint are evaluated as on an undamaged disk. The
-/// result does not guarantee that the content is intact: readers, peers that fetch a segment, and
-/// the scrubber verify every operation.
+/// Ignoring damage before the checkpoint is safe because the end of a segment acts as a vote in a
+/// recovery. The transactions before the checkpoint were acknowledged, and reporting fewer would be
+/// a vote against them. The transactions after the checkpoint are evaluated as on an undamaged
+/// disk. The result does not guarantee that the content is intact: readers, peers that fetch a
+/// segment, and the scrubber verify every operation.
 pub fn scan_from<S: ReadAt + ?Sized>(
     source: &S,
     checkpoint: Checkpoint,
@@ -314,7 +315,8 @@ mod tests {
     }
 
     proptest! {
-        /// Allows anything after the checkpoint: truncation, torn operations, padding or noise.
+        /// The data after the checkpoint may be truncated, or contain torn operations, padding or
+        /// random bytes.
         #[test]
         fn resumed_scan_matches_full_scan_if_the_prefix_is_intact(
             bodies in proptest::collection::vec(0..40_usize, 1..30),
@@ -334,7 +336,7 @@ mod tests {
             prop_assert_eq!(resumed(&file, checkpoint), whole(&file));
         }
 
-        /// A checkpoint is ignored if its operation is gone.
+        /// A checkpoint is ignored if its last operation is no longer in the file.
         #[test]
         fn without_the_operation_at_the_checkpoint_the_whole_file_is_scanned(
             bodies in proptest::collection::vec(0..40_usize, 1..30),
@@ -349,7 +351,8 @@ mod tests {
             let op = checkpoint.last_op_offset as usize..checkpoint.offset as usize;
             let bit = bit % (op.len() * 8);
             file[op.start + bit / 8] ^= 1 << (bit % 8);
-            // The noise may have flipped the same bit, which makes the operation intact again.
+            // The random damage may have flipped the corrupted bit back, which restores the
+            // operation.
             let (intact, _) = log(&bodies);
             prop_assume!(file[op.clone()] != intact[op]);
             prop_assert_eq!(resumed(&file, checkpoint), whole(&file));
@@ -378,8 +381,8 @@ mod tests {
             }
         }
 
-        /// For any bytes and any checkpoint, the scan does not panic, and a wrong checkpoint is not
-        /// trusted beyond the operation that it names.
+        /// For any bytes and any checkpoint, the scan does not panic, and it trusts a wrong
+        /// checkpoint only up to the checkpoint's last operation.
         #[test]
         fn arbitrary_checkpoint_gives_the_same_result_as_a_full_scan(
             file in proptest::collection::vec(any::<u8>(), 0..200),

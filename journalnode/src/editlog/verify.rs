@@ -3,7 +3,7 @@ use thiserror::Error;
 use super::{HeaderFault, ReadAt, Record, Records};
 use crate::types::TxId;
 
-/// A mismatch between the content of a file and the finalized segment that its name describes.
+/// A mismatch between the content of a finalized segment and the transaction range in its name.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum SegmentError<E> {
     /// The file could not be read.
@@ -25,9 +25,9 @@ pub enum SegmentError<E> {
     OutOfOrder {
         /// The offset of the operation.
         offset: u64,
-        /// The transaction found there.
+        /// The transaction ID found at `offset`.
         found: TxId,
-        /// The transaction expected there.
+        /// The transaction ID expected at `offset`.
         expected: TxId,
     },
     /// The file ends too early or too late.
@@ -43,9 +43,9 @@ pub enum SegmentError<E> {
 /// The end of a complete segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Extent {
-    /// The length of the header and the operations, in bytes. Padding may follow. A segment
-    /// finalized by a recovery has padding, and a segment finalized by its writer has none, but
-    /// both are the same segment.
+    /// The length of the header and the operations in bytes, excluding any padding. Copies of one
+    /// segment can differ in padding: a copy finalized by a recovery has padding, and a copy
+    /// finalized by its writer has none.
     pub content_bytes: u64,
     /// The offset of the first byte after the content that is not Hadoop's padding byte.
     pub stray: Option<u64>,
@@ -166,8 +166,8 @@ mod tests {
         for bit in 0..good.len() * 8 {
             let mut bytes = good.clone();
             bytes[bit / 8] ^= 1 << (bit % 8);
-            // The header holds only the version and the flags. Another version that also has framed
-            // operations is accepted.
+            // The header holds only the version and the flags, so a bit flip in it may yield
+            // another version with framed operations, which is accepted.
             let header = bit / 8 < HEADER_BYTES;
             assert!(check(bytes).is_err() || header, "bit {bit}");
         }

@@ -33,8 +33,8 @@ pub(super) fn request(draft: &mut Draft<'_>, info: &RequestInfo) -> Result<(), S
     in_service(draft)
 }
 
-/// Records the committed transaction, which never decreases. Hadoop represents "unknown" as a
-/// number, and a value below that number is refused as well.
+/// Records the committed transaction ID, which never decreases. Hadoop encodes "unknown" as -12345,
+/// so a lower value is refused even if no committed transaction is known yet.
 fn note_committed(draft: &mut Draft<'_>, to: TxId) -> Result<(), Stop> {
     let from = TxId(TxId::to_java(draft.committed));
     if to < from && !mutant::is("accept-a-lower-committed-txid") {
@@ -47,8 +47,8 @@ fn note_committed(draft: &mut Draft<'_>, to: TxId) -> Result<(), Stop> {
     Ok(())
 }
 
-/// Refuses requests if the journal is out of service. The content of the files is unknown, so not
-/// even recovery requests are answered.
+/// Refuses requests if the journal is out of service. The state of its files is unknown, so even
+/// recovery requests are refused.
 fn in_service(draft: &Draft<'_>) -> Result<(), Stop> {
     match &draft.state.out_of_service {
         Some(reason) => Err(Refusal::OutOfService { reason: reason.clone() }.into()),

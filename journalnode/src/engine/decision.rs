@@ -13,7 +13,7 @@ pub enum Decision<R> {
         /// because Hadoop's checks change the state one by one: a promise remains even if a later
         /// check refuses the request.
         effects: Vec<Effect>,
-        /// The answer if all effects succeed.
+        /// The response to send if all effects succeed.
         answer: Result<R, Failure>,
     },
 }
@@ -25,7 +25,7 @@ impl Decision<()> {
     }
 }
 
-/// The reason why a decision stopped early.
+/// The reason why the engine stopped processing a request early.
 #[derive(Debug)]
 pub(super) enum Stop {
     Ask(Query),
@@ -78,7 +78,7 @@ impl<'a> Draft<'a> {
     }
 }
 
-/// Runs a decision over a draft of the state.
+/// Makes a decision on a draft of the state, which collects the effects.
 pub(super) fn decide<R>(
     state: &State,
     body: impl FnOnce(&mut Draft<'_>) -> Result<R, Stop>,
@@ -104,7 +104,7 @@ pub(super) fn decide<R>(
     }
 }
 
-/// A fact about the disk, or about a peer, that the engine needs for a decision.
+/// A request from the engine for information from the disk or from a peer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Query {
     /// The last transaction in an edits file.
@@ -123,7 +123,7 @@ pub enum Query {
     /// Fetches a segment from a peer into `edits_inprogress_<first>.epoch=<epoch>` and syncs it.
     /// This is the only query that uses the network.
     Fetch(Fetch),
-    /// Transactions that the cache does not have.
+    /// Reads transactions that are not in the cache from the edits files.
     Edits(EditsQuery),
     /// Whether `previous` exists, and if so, the content of its VERSION file.
     PreviousVersion,
@@ -132,7 +132,7 @@ pub enum Query {
 }
 
 impl Query {
-    /// Returns a description for log lines; `None` if the answer does not come from a disk.
+    /// Returns a description of the query for log messages; `None` if it is not a disk query.
     pub fn of_disk(&self) -> Option<&'static str> {
         Some(match self {
             Self::Scan(_) => "scanning a segment",
@@ -282,7 +282,7 @@ fn mismatch(answer: &Answer) -> Stop {
 pub struct EditsQuery {
     /// The files that contain the transactions, in order and without gaps.
     pub segments: Vec<SegmentFile>,
-    /// The first transaction, in the first of the files.
+    /// The first transaction to read. It is in the first file of `segments`.
     pub since: TxId,
     /// The last transaction that may be read. A later transaction may be only partly written.
     pub up_to: TxId,

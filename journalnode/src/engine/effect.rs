@@ -7,25 +7,25 @@ use thiserror::Error;
 use super::{Refusal, Rejoin};
 use crate::types::{Epoch, LayoutVersion, PaxosRecord, SegmentFile, StorageInfo, TxId};
 
-/// One change to a journal. The engine decides it, the storage makes it durable, and only then is
-/// it committed to the in-memory state.
+/// One change to a journal. The engine chooses the change, the storage layer makes it durable, and
+/// only then is it applied to the in-memory state.
 ///
 /// The effects of one request run in order. If an effect fails, the earlier effects remain, the
-/// later effects and the response are dropped, and the caller gets the failure.
+/// later effects are skipped, and the caller receives an error instead of the response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// Memory only: the serial number of the writer's latest request.
+    /// Records the serial number of the writer's latest request, in memory only.
     NoteIpcSerial(i64),
-    /// Memory only: recovery moved the last transaction that readers may see.
+    /// Updates the last transaction visible to readers after a recovery, in memory only.
     NoteHighestWritten(TxId),
-    /// Memory only: a finalized segment is damaged.
+    /// Marks a finalized segment as damaged, in memory only.
     NoteDamaged {
         /// The segment.
         file: SegmentFile,
         /// The damage that was found.
         damage: SegmentDamage,
     },
-    /// Memory only: a segment that was marked as damaged has turned out to be intact.
+    /// Clears the damage mark of a segment that turned out to be intact, in memory only.
     NoteSound(SegmentFile),
     /// Replaces `last-promised-epoch`. A higher epoch resets the serial number.
     PromiseEpoch(Epoch),
@@ -53,7 +53,7 @@ pub enum Effect {
         /// segment is closed.
         sync: bool,
     },
-    /// Closes the open segment and leaves its padding. Syncs unsynced data.
+    /// Closes the open segment without truncating its padding. Syncs any unsynced data.
     AbortSegment,
     /// Closes the open segment and truncates its padding. Syncs unsynced data.
     CloseSegment,
@@ -95,19 +95,18 @@ pub enum Effect {
         first: TxId,
         /// Last transaction of the segment.
         last: TxId,
-        /// The peer that supplied the copy. It is recorded in the log and the history.
+        /// The peer that supplied the copy, for the log message and the journal's history.
         from: String,
     },
-    /// Lets an empty directory rejoin the quorum: empties `current/`, installs the promise, the
-    /// committed transaction and the segments from `edits.sync/`, and writes VERSION last. Until
-    /// then, the journal is not formatted and serves no writer.
+    /// Lets a node with an empty directory rejoin the quorum. Empties `current/`, installs the
+    /// promised epoch, the committed transaction ID and the segments from `edits.sync/`, and writes
+    /// VERSION last. Until VERSION exists, the journal is unformatted and rejects all writers.
     Rejoin(Rejoin),
     /// Deletes the files that a checkpoint made obsolete, or marks them as stale.
     Purge {
         /// The oldest transaction that must be kept.
         min_to_keep: TxId,
-        /// The segment that this process opened last, which is the only in-progress segment that is
-        /// not stale.
+        /// The segment that this process opened last. All other in-progress segments are stale.
         last_opened: Option<TxId>,
     },
     /// Renames every segment that starts at or after `from` to `<name>.trash`.
@@ -145,8 +144,8 @@ impl Effect {
         )
     }
 
-    /// Whether the effect may add, rename or remove a file. The effects of a batch are excluded:
-    /// the first batch may create `committed-txid`, but no other batch changes a name.
+    /// Whether the effect may add, rename or remove a file. Returns false for the effects of
+    /// writing a batch, even though the first batch may create `committed-txid`.
     pub fn changes_names(&self) -> bool {
         self.is_durable() && !matches!(self, Self::Append { .. } | Self::SetCommittedTxId(_))
     }
@@ -195,8 +194,8 @@ impl Effect {
     }
 }
 
-/// The contents of a journal's directory, read at load and after every change of the whole
-/// directory.
+/// The contents of a journal's directory. They are read when the journal is loaded, and again after
+/// any operation on the whole directory, such as a format or an upgrade.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Contents {
     /// The content of `VERSION`; `None` if the journal is not formatted.
@@ -218,7 +217,7 @@ pub enum Outcome {
     Done,
     /// A batch was appended. The value is the time taken to write and sync the batch.
     Synced(Duration),
-    /// The effect is done, and the directory now has these contents.
+    /// The effect is done, and the value holds the directory's new contents.
     Reloaded(Contents),
 }
 
@@ -250,18 +249,18 @@ impl Failure {
 pub struct Fault {
     /// The Java exception class for the response.
     pub java_class: &'static str,
-    /// A message that says what failed, which object it concerns, and what to do.
+    /// An error message that says what failed, on which file or peer, and how to fix it.
     pub message: String,
 }
 
-/// The damage of a finalized segment.
+/// Damage that was found in a finalized segment.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct SegmentDamage {
     /// A description of the damage and its location.
     pub what: String,
-    /// Whether the segment is neither listed nor served, because it cannot be read to its end. A
-    /// segment that only differs from its recorded digest is served until a peer's copy shows
-    /// whether the file or the record is wrong.
+    /// Whether the segment is hidden from readers because it cannot be read to its end. A segment
+    /// whose only fault is a digest mismatch is still served, until a peer's copy shows whether the
+    /// file or the recorded digest is wrong.
     pub withheld: bool,
 }
 

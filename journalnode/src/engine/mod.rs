@@ -1,5 +1,5 @@
-//! The Paxos acceptor, without I/O. Given the state of a journal and a request, it decides what
-//! must become durable and what the response is.
+//! The Paxos acceptor, without I/O. Given the state of a journal and a request, it computes the
+//! changes that must become durable and the response to send.
 //!
 //! Each request is a pure function `(&State, &Facts, &Request) -> Decision`. A decision either asks
 //! for a fact (a scan, a Paxos record, a download) or lists the [`Effect`]s that must become

@@ -51,12 +51,12 @@ pub enum Refusal {
     /// The request would move the committed transaction backwards.
     #[error("Client trying to move committed txid backward from {from} to {to}")]
     CommittedBackward {
-        /// The last transaction that this node knows to be committed.
+        /// The last transaction that is known to be committed on this node.
         from: TxId,
         /// The committed transaction in the request.
         to: TxId,
     },
-    /// `newEpoch` with an epoch that is not higher than the promise.
+    /// `newEpoch` was called with an epoch that is not higher than the promised epoch.
     #[error("Proposed epoch {epoch} <= last promise {promised}")]
     ProposedEpoch {
         /// The proposed epoch.
@@ -90,31 +90,31 @@ pub enum Refusal {
         /// This journal's cluster.
         ours: String,
     },
-    /// `journal` before `startLogSegment`, or after a restart of this node.
+    /// `journal` was called before `startLogSegment`, or after a restart of this node.
     #[error("Can't write, no segment open")]
     NoSegmentOpen,
-    /// `journal` into a segment whose disk failed.
+    /// `journal` was called for a segment that was closed after a disk failure.
     #[error(
         "Can't write, segment {segment} was closed after a disk failure ({reason}); \
          writing can continue with the next segment"
     )]
     SegmentFailed {
-        /// The segment that the caller writes.
+        /// The segment that the caller is writing to.
         segment: TxId,
         /// The error reported by the disk.
         reason: String,
     },
-    /// `journal` into a segment that is not the open one.
+    /// `journal` was called for a segment other than the open segment.
     #[error(
         "Writer out of sync: it thinks it is writing segment {theirs} but current segment is {ours}"
     )]
     OtherSegment {
-        /// The segment that the caller writes.
+        /// The segment that the caller is writing to.
         theirs: TxId,
         /// The open segment.
         ours: TxId,
     },
-    /// `journal` with a gap or an overlap.
+    /// The batch in a `journal` call would leave a gap in the log or overlap earlier edits.
     #[error("Can't write txid {first} expecting nextTxId={expected}")]
     TxIdGap {
         /// First transaction of the batch.
@@ -122,29 +122,29 @@ pub enum Refusal {
         /// The transaction that must come next.
         expected: TxId,
     },
-    /// `journal` with more transactions than a Java `int` can hold.
+    /// The batch in a `journal` call has more transactions than a Java `int` can count.
     #[error("invalid number of transactions: {0}")]
     BadTransactionCount(u32),
-    /// `startLogSegment` at a transaction that no file name can represent. Hadoop's JournalNode
-    /// creates a file that it cannot find again.
+    /// `startLogSegment` was called with a transaction ID that cannot appear in a file name. In
+    /// this case, Hadoop's JournalNode creates a file that it cannot find again.
     #[error("a segment cannot start at txid {0}")]
     BadFirstTxId(TxId),
-    /// `startLogSegment` over a finalized segment.
+    /// `startLogSegment` would overwrite a finalized segment.
     #[error("Already have a finalized segment {segment} beginning at {first}")]
     AlreadyFinalized {
-        /// The file that exists.
+        /// The existing segment file.
         segment: SegmentFile,
         /// The first transaction of both the existing and the requested segment.
         first: TxId,
     },
-    /// `startLogSegment` over an in-progress segment that holds more than its first transaction. As
-    /// in Hadoop, a segment without any transaction is refused as well.
+    /// `startLogSegment` would overwrite an in-progress segment that holds more than its first
+    /// transaction. As in Hadoop, the request is also refused if the existing segment is empty.
     #[error("The log file {0} seems to contain valid transactions")]
     HoldsTransactions(SegmentFile),
     /// Two files start with the same transaction.
     #[error("More than one log segment found starting at txid {0}")]
     MoreThanOneSegment(TxId),
-    /// `startLogSegment` on a disk that is nearly full.
+    /// `startLogSegment` was called while the disk is nearly full.
     #[error(
         "Can't start segment {segment}: only {free_bytes} bytes are free in {directory}, but \
          dfs.journalnode.free-space.reserve.bytes requires {reserve_bytes}. Free some disk space; \
@@ -161,8 +161,8 @@ pub enum Refusal {
         /// The space that must stay free.
         reserve_bytes: u64,
     },
-    /// `finalizeLogSegment` of the open segment, with an end that differs from the last transaction
-    /// written.
+    /// `finalizeLogSegment` was called for the open segment, but the requested end differs from the
+    /// last transaction written.
     #[error(
         "Trying to finalize in-progress log segment {first} to end at txid {end} but only written up to txid {written}"
     )]
@@ -174,7 +174,8 @@ pub enum Refusal {
         /// The last transaction written.
         written: TxId,
     },
-    /// `finalizeLogSegment` of a closed segment, with an end that differs from the file's end.
+    /// `finalizeLogSegment` was called for a closed segment, but the requested end differs from the
+    /// last transaction in the file.
     #[error(
         "Trying to finalize in-progress log segment {first} to end at txid {end} but log {segment} \
          on disk only contains up to txid {on_disk}",
@@ -190,8 +191,8 @@ pub enum Refusal {
         /// The last transaction in the file.
         on_disk: Option<TxId>,
     },
-    /// `finalizeLogSegment` after a recovery that this node missed. The local copy may differ from
-    /// the recovered segment.
+    /// `finalizeLogSegment` was called after a recovery that this node missed. The local copy may
+    /// differ from the recovered segment.
     #[error(
         "Can't finalize segment {first}: this node missed the recovery in epoch {epoch}, and its \
          copy of the segment is from epoch {ours}"
@@ -201,22 +202,23 @@ pub enum Refusal {
         first: TxId,
         /// The caller's epoch.
         epoch: Epoch,
-        /// The newest epoch that can have written or accepted the copy.
+        /// The highest epoch in which the local copy may have been written or accepted.
         ours: Epoch,
     },
-    /// `finalizeLogSegment` of a segment that this node does not have.
+    /// `finalizeLogSegment` was called for a segment that this node does not have.
     #[error("No log file to finalize at transaction ID {0}")]
     NothingToFinalize(TxId),
-    /// A repeated `finalizeLogSegment` with a different end.
+    /// `finalizeLogSegment` was called for a segment that is already finalized with a different
+    /// end.
     #[error("Trying to re-finalize already finalized log {segment} with different endTxId {end}")]
     OtherEnd {
-        /// The file that exists.
+        /// The existing segment file.
         segment: SegmentFile,
         /// The last transaction according to the caller.
         end: TxId,
     },
-    /// `finalizeLogSegment` that would overlap another finalized segment. Hadoop's JournalNode
-    /// allows this.
+    /// `finalizeLogSegment` would create a segment that overlaps another finalized segment.
+    /// Hadoop's JournalNode allows this.
     #[error("Can't finalize {segment} to end at txid {end}: it would overlap {other}")]
     OverlapsFinalized {
         /// The file to finalize.
@@ -236,7 +238,7 @@ pub enum Refusal {
         first: TxId,
         /// Last transaction of the segment.
         last: TxId,
-        /// The last committed transaction as Hadoop prints it, with -12345 for unknown.
+        /// The last committed transaction ID, or -12345 (as in Hadoop) if it is unknown.
         committed: i64,
     },
     /// A peer's segment overlaps a segment that this node already has or is writing.
@@ -265,7 +267,7 @@ pub enum Refusal {
         /// A description of the damage.
         what: String,
     },
-    /// The journal was formatted while it was about to rejoin.
+    /// The journal was formatted while this node was preparing to rejoin the quorum.
     #[error(
         "Journal {directory} is already formatted and does not need to rejoin",
         directory = directory.display()
@@ -274,13 +276,14 @@ pub enum Refusal {
         /// The journal's directory.
         directory: PathBuf,
     },
-    /// `acceptRecovery` of an impossible range.
+    /// `acceptRecovery` was called with an invalid transaction range.
     #[error("bad recovery state for segment {start}: {segment}", start = segment.start)]
     BadRecoveryState {
         /// The segment state that the caller proposes.
         segment: SegmentState,
     },
-    /// `acceptRecovery` after a newer recovery was accepted. The epoch checks should prevent this.
+    /// `acceptRecovery` was called after a newer recovery had been accepted. The epoch checks
+    /// should prevent this.
     #[error("Bad paxos transition, out-of-order epochs. Old: {old} New: {new}")]
     OutOfOrderEpochs {
         /// Epoch of the previously accepted recovery.
@@ -305,51 +308,51 @@ pub enum Refusal {
         "Should never be asked to synchronize a different log on top of an already-finalized segment"
     )]
     OverFinalized,
-    /// `getEditLogManifest` over files that overlap.
+    /// `getEditLogManifest` found segments whose transaction ranges overlap.
     #[error("Invalid log manifest (log {next} overlaps {previous})")]
     ManifestOverlap {
-        /// The earlier entry.
+        /// The earlier of the two overlapping manifest entries.
         previous: String,
-        /// The entry that starts too early.
+        /// The later manifest entry, which starts before the earlier entry ends.
         next: String,
     },
-    /// `getJournaledEdits` without a cache.
+    /// `getJournaledEdits` was called, but the edits cache is disabled.
     #[error(
         "The journal edits cache is not enabled, but it is required to fetch edits over RPC. Set \
          dfs.ha.tail-edits.in-progress to true on the JournalNode"
     )]
     CacheDisabled,
-    /// `getJournaledEdits` beyond the end of the log.
+    /// `getJournaledEdits` requested a transaction beyond the end of the log.
     #[error(
         "Highest txn ID available in the journal is {highest}, but requested txns starting at {since}."
     )]
     NewerTxnId {
         /// The last transaction in the journal.
         highest: TxId,
-        /// The first transaction that the caller wants.
+        /// The first transaction that the caller requested.
         since: TxId,
     },
-    /// `getJournaledEdits` of edits that are not in the cache, with the distance of the miss.
+    /// `getJournaledEdits` requested edits that are not in the cache.
     #[error("{text}")]
     CacheMiss {
-        /// The message: one of Hadoop's three cache miss messages, or a message for a case that
+        /// The error message. It is one of Hadoop's three cache miss messages, except in cases that
         /// only this implementation reports.
         text: String,
-        /// The number of transactions between the requested one and the oldest available
-        /// transaction; 0 if the cache is empty or the requested transaction is not older.
+        /// The number of transactions between the requested transaction and the oldest available
+        /// transaction. It is 0 if the cache is empty or the request is not for older edits.
         missed_by_txns: u64,
     },
-    /// `getJournaledEdits` for zero transactions, which crashes Hadoop's handler.
+    /// `getJournaledEdits` requested zero transactions. Such a request crashes Hadoop's handler.
     #[error("maxTxns must be at least 1, got {0}")]
     BadMaxTxns(u32),
-    /// `discardSegments` would cut a segment in two. Hadoop's exception has no message.
+    /// `discardSegments` would split a segment. Hadoop's exception for this case has no message.
     #[error("java.lang.IllegalStateException")]
     DiscardInsideSegment,
-    /// `format` from a NameNode that is not itself formatted, or a rejoin with namespace ID 0.
+    /// `format` was called by an unformatted NameNode, or a rejoin specified namespace ID 0.
     #[error("can't format with uninitialized namespace info: namespaceID is 0")]
     UninitializedNamespace,
-    /// `canRollBack` for a different namespace or cluster, or `format` of a formatted journal
-    /// without `force`.
+    /// `canRollBack` was called for a different namespace or cluster, or `format` was called on a
+    /// formatted journal without `force`.
     #[error("Directory {directory} is in an inconsistent state: {reason}", directory = directory.display())]
     Inconsistent {
         /// The journal's directory.
@@ -363,7 +366,7 @@ pub enum Refusal {
         /// The journal's directory.
         directory: PathBuf,
     },
-    /// `canRollBack` to a version that `previous` does not have.
+    /// The target layout version of `canRollBack` differs from the layout version in `previous`.
     #[error(
         "Cannot rollback to storage version {previous} using this version of the NameNode, which uses storage version {target}. \
          Please use the previous version of HDFS to perform the rollback."

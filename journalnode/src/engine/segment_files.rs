@@ -40,8 +40,9 @@ impl SegmentFiles {
         }
     }
 
-    /// Returns, in order, at least the segments that start or end at `txid` or later. All
-    /// in-progress segments are included, because their names do not show where they end.
+    /// Returns, in order, all segments that start or end at `txid` or later, and possibly some
+    /// earlier segments. All in-progress segments are included, because their names do not show
+    /// where they end.
     pub fn not_before(&self, txid: TxId) -> impl Iterator<Item = SegmentFile> + '_ {
         let from = self.disjoint_from(txid).next().map_or(txid, |file| file.first.min(txid));
         let from = SegmentFile::in_progress(from);
@@ -74,7 +75,7 @@ impl SegmentFiles {
         was_there
     }
 
-    /// Replaces all files, and increases the version.
+    /// Replaces all files, and increments the change counter.
     pub fn replace(&mut self, files: Self) {
         let version = self.version + 1;
         *self = Self { version, ..files };
@@ -100,7 +101,7 @@ impl Deref for SegmentFiles {
     }
 }
 
-/// Compares only the files, not the version.
+/// Compares only the files, and ignores the change counter.
 impl PartialEq for SegmentFiles {
     fn eq(&self, other: &Self) -> bool {
         self.all == other.all
@@ -154,8 +155,8 @@ mod tests {
 
     use super::*;
 
-    /// Generates the segment names that a damaged directory may contain: overlapping, nested,
-    /// reversed and in progress.
+    /// Generates segment names that may occur in a damaged directory, including overlapping,
+    /// nested, reversed and in-progress ranges.
     fn any_file() -> impl Strategy<Value = SegmentFile> {
         (0..40_i64, -2..12_i64, 0..5).prop_map(|(first, length, kind)| {
             let last = (kind > 0).then_some(TxId(first + length));

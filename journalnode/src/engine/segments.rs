@@ -4,11 +4,11 @@ use super::decision::{Draft, Stop};
 use super::{Effect, Facts, Refusal, ScanTarget, State, Tail};
 use crate::types::{SegmentFile, SegmentState, TxId};
 
-/// Returns the edits file that starts with this transaction. A finalized file takes precedence over
-/// a closed in-progress file with the same start. Both exist if the node missed the end of the
-/// segment and its syncer fetched the finalized file. Hadoop's JournalNode refuses such a segment
-/// until the in-progress file is purged, so a writer that needs this node for its quorum is never
-/// elected.
+/// Returns the edits file that starts at the given transaction. A finalized file takes precedence
+/// over a closed in-progress file with the same first transaction. The two files coexist if the
+/// node missed the end of the segment and its syncer fetched the finalized file. Hadoop's
+/// JournalNode refuses such a segment until the in-progress file is purged, so a NameNode that
+/// needs this node for its quorum cannot become the writer.
 pub(super) fn starting_at(state: &State, first: TxId) -> Result<Option<SegmentFile>, Refusal> {
     let from = SegmentFile::in_progress(first);
     let mut found = state.segments.range(from..).take_while(|file| file.first == first);
@@ -45,7 +45,7 @@ pub(super) fn only_starting_at(state: &State, first: TxId) -> Result<Option<Segm
     }
 }
 
-/// Returns the end of a segment: from memory, or from a scan.
+/// Returns the end of a segment, from memory if possible and otherwise by scanning the file.
 pub(super) fn tail(state: &State, facts: &Facts, file: SegmentFile) -> Result<Tail, Stop> {
     match state.tail(file) {
         Some(tail) => Ok(tail),
@@ -68,7 +68,7 @@ pub(super) fn latest(
     Ok(None)
 }
 
-/// Returns the state of a segment on this node; an empty file is moved aside and does not count
+/// Returns the state of a segment on this node. An empty file is moved aside and treated as missing
 /// (`Journal.getSegmentInfo`).
 pub(super) fn state_of(
     draft: &mut Draft<'_>,

@@ -18,7 +18,7 @@ pub struct State {
     pub info: Option<StorageInfo>,
     /// The promised epoch. Requests with a lower epoch are never served again.
     pub last_promised_epoch: Epoch,
-    /// The epoch that last started a segment. Never higher than the promised epoch.
+    /// The epoch of the last writer that started a segment. Never higher than the promised epoch.
     pub last_writer_epoch: Epoch,
     /// The last transaction that a quorum is known to have acknowledged. Later transactions may
     /// also have been acknowledged.
@@ -56,8 +56,8 @@ pub struct OpenSegment {
     pub layout_version: LayoutVersion,
     /// The last transaction written.
     pub last: Option<TxId>,
-    /// The last transaction synced. It trails `last` only by transactions that a quorum already
-    /// has.
+    /// The last transaction synced. Any transactions between this one and `last` are already on a
+    /// quorum.
     pub last_synced: Option<TxId>,
 }
 
@@ -115,9 +115,8 @@ impl State {
         }
     }
 
-    /// Caches the result of a scan, so that no file is read twice. Only the journal's owner may
-    /// call this method, because no other caller can be sure that the file has not changed since
-    /// the scan.
+    /// Caches the result of a scan, so that no file is read twice. The caller must hold the
+    /// journal's owner lock; otherwise the file may have changed since the scan.
     pub fn remember_tail(&mut self, file: SegmentFile, tail: Tail) {
         if self.segments.contains(&file) {
             self.tails.insert(file, tail);
@@ -129,17 +128,17 @@ impl State {
         self.damaged_segments.get(&file).filter(|damage| damage.withheld)
     }
 
-    /// Returns the last transaction that this node knows to be committed and may serve. Finalized
-    /// segments are committed: a quorum acknowledged them, or a recovery decided them. For the open
-    /// segment, the writer reports what is committed.
+    /// Returns the last transaction that is known to be committed and that this node may serve.
+    /// Finalized segments are committed, because a quorum acknowledged them or a recovery chose
+    /// them. For the open segment, the writer reports the last committed transaction.
     pub fn committed_and_served(&self) -> Option<TxId> {
         let finished = self.segments.iter().rev().find_map(|file| file.last);
         let open = self.open.and_then(|open| open.last.min(self.committed_txid));
         finished.max(open)
     }
 
-    /// Returns the number of transactions between the end of this node's log and the last one that
-    /// it knows to be committed.
+    /// Returns the number of transactions by which this node's log lags behind the last transaction
+    /// known to be committed.
     pub fn lag_txns(&self) -> i64 {
         let committed = TxId::to_java(self.committed_txid);
         if committed == 0 { 0 } else { committed.saturating_sub(self.highest_written.0).max(0) }
@@ -247,9 +246,9 @@ impl State {
         }
     }
 
-    /// Replaces the list of edits files, and forgets what was known about removed files. The cached
-    /// ends of in-progress files are forgotten too, because a failed attempt to start a segment may
-    /// have truncated its file.
+    /// Replaces the list of edits files, and drops the cached information about removed files. The
+    /// cached ends of in-progress files are dropped too, because a failed attempt to start a
+    /// segment may have truncated its file.
     pub fn relist(&mut self, segments: SegmentFiles) {
         self.segments.replace(segments);
         let Self { tails, segments, failed_segments, damaged_segments, .. } = self;
@@ -320,8 +319,8 @@ impl State {
         self.tails.remove(&file);
     }
 
-    /// Moves the end of the log back to before `txid`, so that readers no longer get that
-    /// transaction.
+    /// Moves the end of the log back to just before `txid`, so that `txid` is no longer served to
+    /// readers.
     fn cut_before(&mut self, txid: TxId) {
         self.highest_written = self.highest_written.min(txid.previous());
         self.forget_cached(txid);
@@ -348,15 +347,15 @@ impl State {
         self.replace_with(Self::new(directory, contents, self.reserve_bytes, cache));
     }
 
-    /// Replaces this state with `fresh`. The version of the segment list keeps increasing.
+    /// Replaces this state with `fresh`, without resetting the change counter of the segment list.
     pub fn replace_with(&mut self, fresh: Self) {
         let mut segments = std::mem::take(&mut self.segments);
         segments.replace(fresh.segments);
         *self = Self { segments, ..fresh };
     }
 
-    /// Replaces the files after an upgrade or a rollback. Promises made in the meantime remain
-    /// valid.
+    /// Reloads the state from the directory after an upgrade or a rollback, without lowering the
+    /// promised epoch.
     fn exchange(&mut self, contents: Contents) {
         self.info = contents.info;
         self.last_promised_epoch = self.last_promised_epoch.max(contents.last_promised_epoch);

@@ -69,8 +69,8 @@ impl SegmentFetcher {
         self.stopping.cancel();
     }
 
-    /// Fetches a segment into its temporary file, checks that it is the segment that the recovery
-    /// chose, and syncs it. Deletes the temporary file on failure.
+    /// Fetches a segment into its temporary file, checks that it matches the segment chosen by the
+    /// recovery, and syncs it. Deletes the temporary file on failure.
     pub async fn fetch(
         &self,
         files: &JournalFiles,
@@ -160,8 +160,8 @@ impl SegmentFetcher {
         fetched.await.unwrap_or(Err(FetchError::Stopping))
     }
 
-    /// Checks the free space before anything is written, because a full disk would stop the journal
-    /// too.
+    /// Checks the free space before a download starts, because filling the disk would also block
+    /// writes to the journal.
     fn check_space(
         &self,
         files: &JournalFiles,
@@ -335,8 +335,8 @@ pub enum FetchError {
         /// MD5 announced by the peer, in hex.
         advertised: String,
     },
-    /// The transfer was complete, but the undamaged part of the segment does not end at the
-    /// transaction that the recovery chose. Hadoop's JournalNode would accept the segment.
+    /// The transfer completed, but the intact part of the segment does not end at the transaction
+    /// that the recovery specified. Hadoop's JournalNode would accept such a segment.
     #[error(
         "{url} served a segment whose last txid is {} instead of {expected}",
         found.map_or("none".to_owned(), |last| last.to_string())
@@ -346,7 +346,7 @@ pub enum FetchError {
         url: String,
         /// The last transaction received before any damage.
         found: Option<TxId>,
-        /// Last transaction that was agreed on.
+        /// The last transaction of the segment according to the `acceptRecovery` request.
         expected: TxId,
     },
     /// This node is shutting down.

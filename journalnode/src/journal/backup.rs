@@ -10,12 +10,12 @@ use tracing::{debug, warn};
 use super::Journal;
 use crate::storage::StorageError;
 
-/// The minimum interval between two writes of the report. After a restart without an archiver, the
-/// backup appears older than it is by at most this interval.
+/// The minimum interval between two writes of the archiver's report to disk. After a restart with
+/// no archiver running, the reported age of the backup may be too high by up to this interval.
 const STORE_INTERVAL_MS: u64 = 60_000;
 
-/// The archiver's last report. It is stored, so that a backup that has stopped is still reported
-/// after a restart of the JournalNode.
+/// The archiver's last report. It is saved to disk, so that a stalled backup is still reported
+/// after the JournalNode restarts.
 #[derive(Debug, Default)]
 pub(super) struct BackupReports(Mutex<Reports>);
 

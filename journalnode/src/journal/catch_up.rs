@@ -1,4 +1,4 @@
-//! The signals between a journal, its syncer, and the task that requests rolls for it.
+//! Notifications between a journal, its syncer, and the task that requests edit log rolls.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -22,14 +22,13 @@ pub(super) struct CatchUpSignals {
 }
 
 impl Journal {
-    /// Whether a segment is open and the writer has shown no sign of excluding this node.
+    /// Whether a segment is open and nothing indicates that the writer has excluded this node.
     pub(crate) fn accepts_edits(&self) -> bool {
         self.state().open.is_some() && !self.out_of_step.load(Relaxed)
     }
 
-    /// Whether a writer may be counting on this node. Unlike
-    /// [`accepts_edits`](Self::accepts_edits), this is also true in the middle of a roll or of a
-    /// failover.
+    /// Whether a writer may need this node for its quorum. Unlike
+    /// [`accepts_edits`](Self::accepts_edits), this is also true during a roll or a failover.
     pub(crate) fn may_be_in_quorum(&self) -> bool {
         let (is_usable, is_open) = {
             let state = self.state();
@@ -66,18 +65,19 @@ impl Journal {
         }
     }
 
-    /// Waits until the peers have a segment that this node is known to lack. The future does not
-    /// keep the journal in memory.
+    /// Waits until this node detects that it is missing a segment that its peers have. The future
+    /// does not keep the journal in memory.
     pub(crate) fn sync_wanted(&self) -> impl Future<Output = ()> + use<> {
         Arc::clone(&self.catch_up.sync_wanted).notified_owned()
     }
 
     /// Waits for the first edit of a segment that is being started.
     pub(crate) async fn await_first_edit(&self) {
-        // The owner may not have added the new segment to the state yet.
+        // The request that holds the owner lock may not have added the new segment to the state
+        // yet.
         drop(self.turn().await);
-        // Only committed segments are fetched, and the first edit of the new segment tells this
-        // node that the previous segment is committed.
+        // Only committed segments are fetched, and this node learns that the previous segment is
+        // committed from the first edit of the new segment.
         let Some(first) = self.state().open.map(|open| open.first) else { return };
         let mut progress = self.progress();
         let has_first_edit = progress.wait_for(|progress| progress.highest_written >= first);

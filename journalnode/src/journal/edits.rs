@@ -29,8 +29,8 @@ impl Journal {
         answer.map(|(edits, _)| edits)
     }
 
-    /// Like [`edits_from`](Self::edits_from), but returns only transactions that this node knows to
-    /// be committed. The reader may lag by any amount, and no cache is required.
+    /// Like [`edits_from`](Self::edits_from), but returns only transactions that are known to be
+    /// committed. The reader may lag by any amount, and no cache is required.
     pub async fn committed_edits(
         &self,
         since: TxId,
@@ -56,8 +56,8 @@ impl Journal {
         }
     }
 
-    /// Reads the edits that the engine requests. A read error is logged instead of being returned,
-    /// so the reader only learns that the edits are not available on this node.
+    /// Reads the edits that the engine requests. A read error is logged rather than returned, so
+    /// the client is told only that the edits are not available on this node.
     pub(super) fn read_edits(&self, query: &EditsQuery) -> Answer {
         let read = self.files.read_edits(query, self.start_position(query));
         if let Some(next) = read.next {
@@ -97,7 +97,7 @@ impl Journal {
     }
 }
 
-/// The number of remembered positions: one for each reader that follows the log from the files.
+/// The maximum number of cached read positions. Each client that tails the log from disk uses one.
 const MAX_POSITIONS: usize = 32;
 
 /// The positions at which recent reads from the files ended, newest last. A reader that continues
@@ -106,7 +106,7 @@ const MAX_POSITIONS: usize = 32;
 pub(super) struct Positions(Mutex<VecDeque<Position>>);
 
 impl Positions {
-    /// Remembers where the next transaction is.
+    /// Caches the position of the next transaction to read.
     pub(super) fn remember(&self, position: Position) {
         let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         known.retain(|other| *other != position);
@@ -125,13 +125,14 @@ impl Positions {
     }
 }
 
-/// Holds the source of a node's hints. The cell is set once the source is available.
+/// Holds the provider of position hints for a node. The cell is set once the provider is available.
 pub type HintsCell = OnceLock<Arc<dyn Hints>>;
 
-/// Cached positions in segments, which reduce how much must be read. Hints are optional: a missing
-/// hint costs time, and a wrong hint is detected when it is used.
+/// A provider of cached positions in segments, which let readers skip the start of a file. Hints
+/// are optional: a missing hint only slows down the read, and a wrong hint is detected when it is
+/// used.
 ///
-/// The methods are called while requests are served, so they should return from memory.
+/// The methods are called while requests are being served, so they should not do any I/O.
 pub trait Hints: Debug + Send + Sync {
     /// Returns the latest known position at or before `txid` from which the segment can be read.
     fn position(&self, journal: &JournalId, txid: TxId) -> Option<Position>;

@@ -30,7 +30,8 @@ impl Journal {
         }
     }
 
-    /// Logs an infrequent effect. `by` is the address of the caller.
+    /// Logs an effect, unless it occurs too often to be worth logging. `by` is the caller's
+    /// address.
     pub(super) fn note(&self, effect: &Effect, by: Option<SocketAddr>) {
         let (journal, peer) = (&self.id, by.map(display));
         match effect {
@@ -99,7 +100,7 @@ impl Journal {
     }
 }
 
-/// Adds effects that became durable to the history. No caller waits for the write.
+/// Records durable effects in the journal's history. The history is written asynchronously.
 impl Journal {
     pub(super) fn record_history(&self, effect: &Effect, by: Option<SocketAddr>) {
         if self.hints.get().is_none() {

@@ -18,8 +18,8 @@ impl Journal {
     /// Whether `current/` or `paxos/` changed since this journal last read it.
     ///
     /// While a segment is open, `paxos/` is not checked, which saves a system call per batch. A
-    /// writer starts a segment only after a majority has finalized the recovered one, so the
-    /// records in `paxos/` no longer matter then.
+    /// writer starts a segment only after a majority has finalized the recovered segment, so the
+    /// records in `paxos/` are obsolete by then.
     pub(super) fn was_changed(&self) -> bool {
         let known = *self.known_changes.lock().unwrap_or_else(PoisonError::into_inner);
         let is_writing = self.state().open.is_some();
@@ -32,8 +32,8 @@ impl Journal {
         let _ = self.read(|_, _| Decision::nothing()).await;
     }
 
-    /// Formats the journal. Without `force`, a directory that an operator has emptied counts as
-    /// empty even if this process has written its files again since.
+    /// Formats the journal. If an operator has emptied the directory, `force` is not required, even
+    /// if this process has since recreated the deleted files.
     pub(crate) async fn format(&self, by: SocketAddr, request: Format) -> Result<(), Failure> {
         let asked = std::time::Instant::now();
         let mut owner = self.turn().await;

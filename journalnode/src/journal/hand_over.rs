@@ -17,7 +17,7 @@ use crate::storage::disk::Disk;
 use crate::storage::{ExportedSegment, JournalStorage, StorageError};
 use crate::types::JournalId;
 
-/// A journal that cannot change until this value is dropped.
+/// A guard that blocks all changes to a journal until it is dropped.
 #[derive(Debug)]
 pub struct FrozenJournal<'a> {
     journal: &'a Journal,
@@ -28,7 +28,8 @@ pub struct FrozenJournal<'a> {
 /// The reason why a journal cannot be handed over.
 #[derive(Debug, Error)]
 pub enum ExportError {
-    /// A disk error, or a directory that differs from the state of the previous process.
+    /// A disk operation failed, or the directory does not match the state that the previous process
+    /// handed over.
     #[error(transparent)]
     Storage(#[from] StorageError),
     /// The in-memory state does not match the directory.

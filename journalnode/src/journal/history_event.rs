@@ -36,7 +36,7 @@ pub enum HistoryKind {
         /// The promised epoch.
         epoch: Epoch,
     },
-    /// A writer of this epoch started its first segment.
+    /// A new writer started its first segment.
     #[display("writer epoch {epoch}")]
     WriterEpoch {
         /// The writer's epoch.
@@ -120,7 +120,7 @@ pub enum HistoryKind {
         /// The first discarded transaction.
         from: TxId,
     },
-    /// A step of an upgrade was taken.
+    /// An upgrade step was performed.
     #[display("upgrade: {step}")]
     Upgrade {
         /// The name of the upgrade step.
@@ -132,7 +132,8 @@ pub enum HistoryKind {
     /// The node is in sync with a writer again.
     #[display("back in sync")]
     InStep,
-    /// The index was built from the files. Earlier events were derived from the files' timestamps.
+    /// The index was built from the edits files. Any earlier events were reconstructed from file
+    /// timestamps.
     #[display("index built from {}", counted(segments, "segment"))]
     IndexRebuilt {
         /// The number of finalized segments that the index was built from.
@@ -140,7 +141,7 @@ pub enum HistoryKind {
     },
 }
 
-/// The part of a history to return.
+/// Selects which events of a journal's history to return.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HistoryQuery {
     /// Selects the events after this sequence number, oldest first. `None` selects the newest

@@ -1,6 +1,6 @@
-//! The I/O layer around the engine. Each journal has one owner at a time. For each request, the
-//! owner lets the engine decide, makes the effects durable, commits them to memory, and then
-//! replies.
+//! The I/O layer around the engine. Changes to a journal are serialized by its owner lock. For each
+//! request, the lock holder calls the engine, makes the resulting effects durable, applies them to
+//! the in-memory state, and then replies.
 
 mod backup;
 mod catch_up;
@@ -75,7 +75,7 @@ pub struct Journal {
     fetcher: Arc<SegmentFetcher>,
     options: JournalOptions,
     scrub_metrics: ScrubMetrics,
-    /// Whether a task is deleting the files that a purge has left.
+    /// Whether a background task is deleting purged segments.
     is_deleting: AtomicBool,
     /// The reason why an empty journal cannot rejoin yet.
     rejoin: std::sync::Mutex<Option<String>>,
@@ -84,7 +84,7 @@ pub struct Journal {
     progress: watch::Sender<Progress>,
 }
 
-/// The state of the owner's access to the journal's directory.
+/// The state of the journal's directory, as protected by the owner lock.
 #[derive(Debug)]
 enum Owner {
     /// The directory is open for changes.
@@ -208,7 +208,7 @@ impl Journal {
         }
     }
 
-    /// Makes a change that no client requested; see [`change_for`](Self::change_for).
+    /// Makes an internal change, which has no client; see [`change_for`](Self::change_for).
     pub async fn change<R>(
         &self,
         decide: impl Fn(&State, &Facts) -> Decision<R>,
@@ -216,10 +216,10 @@ impl Journal {
         self.change_for(None, decide).await
     }
 
-    /// Handles a request that may change the journal: decides, makes the effects durable, commits
-    /// them, and returns the reply. `by` is the address of the caller, for the log.
+    /// Handles a request that may change the journal: runs the engine, makes the effects durable,
+    /// commits them, and returns the reply. `by` is the caller's address, for log messages.
     ///
-    /// If an effect fails, the earlier effects remain and the caller gets the failure.
+    /// If an effect fails, the earlier effects remain and the error is returned.
     pub async fn change_for<R>(
         &self,
         by: Option<SocketAddr>,
@@ -234,7 +234,7 @@ impl Journal {
         answer
     }
 
-    /// Reads the directory if it is unread, or if another program has changed it.
+    /// Reads the directory if it has not been read yet, or if another program has changed it.
     async fn refresh(&self, owner: &mut Owner) -> Result<(), Failure> {
         match owner {
             Owner::Unread => self.read_directory(owner).await,
@@ -264,8 +264,9 @@ impl Journal {
     }
 
     /// Runs the engine and answers its queries until it reaches a decision. Scan results are cached
-    /// only for the owner, because no other caller knows that the file stays unchanged. Only the
-    /// owner's queries are tracked as in flight, because only those queries block other requests.
+    /// only if the caller holds the owner lock, because otherwise the file may change. Likewise,
+    /// only queries made under the lock are tracked as in flight, because only they block other
+    /// requests.
     async fn decide<R>(
         &self,
         decide: impl Fn(&State, &Facts) -> Decision<R>,
@@ -315,8 +316,8 @@ impl Journal {
     }
 
     /// Handles a read-only request without waiting for the owner lock. External changes are picked
-    /// up first, unless the lock is held: the owner's unfinished change would look like an external
-    /// change.
+    /// up first, unless the lock is held, because the lock holder's unfinished change would be
+    /// mistaken for an external change.
     pub async fn read<R>(
         &self,
         decide: impl Fn(&State, &Facts) -> Decision<R>,
@@ -410,7 +411,7 @@ impl Journal {
     fn commit(&self, effect: &Effect, by: Option<SocketAddr>, outcome: Outcome) {
         self.count(effect, &outcome);
         self.note(effect, by);
-        // Record the history first: after the commit, the state no longer names an aborted segment.
+        // Record the history first, because the commit removes an aborted segment from the state.
         self.record_history(effect, by);
         self.note_step(effect);
         self.state_mut().commit(effect, outcome);

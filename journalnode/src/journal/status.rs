@@ -21,9 +21,9 @@ pub struct JournalStatus {
     pub info: Option<StorageInfo>,
     /// The promised epoch. Requests with a lower epoch are rejected.
     pub last_promised_epoch: Epoch,
-    /// The epoch that last started a segment.
+    /// The epoch of the last writer that started a segment.
     pub last_writer_epoch: Epoch,
-    /// The last transaction that this node knows to be committed.
+    /// The last transaction that is known to be committed on this node.
     pub committed_txid: Option<TxId>,
     /// The last transaction that readers may see.
     pub highest_written: TxId,
@@ -46,7 +46,7 @@ pub struct JournalStatus {
     pub queued_since: Option<Instant>,
     /// Whether the writer has excluded this node until the next segment starts.
     pub out_of_step: bool,
-    /// The journal's relation to its writer.
+    /// Whether the journal is in sync with its writer, idle, waiting for a writer, or excluded.
     pub standing: WriterRelation,
     /// The last writer that sent a request since the process started.
     pub writer: Option<Writer>,
@@ -116,12 +116,12 @@ impl JournalStatus {
     }
 }
 
-/// The progress of a journal.
+/// The last written and last committed transactions of a journal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Progress {
     /// The last transaction that readers may see. 0 in an empty journal.
     pub highest_written: TxId,
-    /// The last readable transaction that this node knows to be committed, if any.
+    /// The last readable transaction that is known to be committed, if any.
     pub committed: Option<TxId>,
 }
 
@@ -141,7 +141,7 @@ impl Journal {
     /// Subscribes to the journal's progress. Changes are published once they are durable, and
     /// consecutive changes may be merged.
     pub fn progress(&self) -> watch::Receiver<Progress> {
-        // Subscribe first: a commit after this point then sends a notification itself.
+        // Subscribe before reading the state, so that no later commit is missed.
         let listener = self.progress.subscribe();
         self.publish_progress();
         listener
@@ -164,7 +164,8 @@ impl Journal {
 /// A summary of a journal that is enough to detect changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct JournalSummary {
-    /// The number of edits files, and the first and the last file: enough to detect a changed list.
+    /// The number of edits files, and the first and last file. These values are enough to detect a
+    /// change in the file list.
     pub(crate) files: (usize, Option<SegmentFile>, Option<SegmentFile>),
     /// First transaction of the segment being written.
     pub(crate) open: Option<TxId>,
@@ -196,7 +197,7 @@ impl Journal {
     }
 }
 
-/// Provides the data that the scrubber and the rejoin of an empty node need.
+/// Provides the journal data that is needed for scrubbing and for rejoining the quorum.
 impl Journal {
     /// Returns the finalized segments, oldest first.
     pub fn finished_segments(&self) -> Vec<SegmentFile> {
@@ -219,8 +220,9 @@ impl Journal {
         self.options.blocking
     }
 
-    /// Refuses to serve a segment that cannot be read to its end. A reader can get the segment from
-    /// another node, and a peer that does not verify fetched segments must not copy the damage.
+    /// Refuses to serve a segment that cannot be read to its end. Readers can fetch the segment
+    /// from another node, and peers that do not verify their downloads would otherwise copy the
+    /// damage.
     pub(super) fn check_readable(&self, file: SegmentFile) -> Result<(), Failure> {
         match self.state().withheld(file) {
             Some(damage) => {

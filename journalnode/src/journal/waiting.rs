@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-/// What a journal is waiting for: the owner's current disk operation, and the requests that are
+/// Tracks a journal's pending work: the disk operation in progress, and the requests that are
 /// queued for the owner lock.
 #[derive(Debug, Default)]
 pub(super) struct Waiting {
@@ -43,7 +43,7 @@ impl Default for DiskTurns {
     }
 }
 
-/// The owner's current disk operation, if any.
+/// Tracks the disk operation, if any, that is running under the owner lock.
 #[derive(Debug, Default)]
 pub(super) struct InFlight(Mutex<Option<Running>>);
 
@@ -128,7 +128,7 @@ impl Drop for QueueGuard<'_> {
 /// The minimum time between two log lines.
 const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Limits how often a message that any request can trigger is logged.
+/// A rate limiter for a log message that every request could trigger.
 #[derive(Debug, Default)]
 pub(super) struct RateLimitedLog(Mutex<LastReport>);
 

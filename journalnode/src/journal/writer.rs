@@ -17,7 +17,7 @@ pub struct Writer {
     pub address: SocketAddr,
     /// The writer's epoch.
     pub epoch: Epoch,
-    /// The time at which this process first saw this writer.
+    /// The time at which this process received the writer's first request.
     pub since: SystemTime,
     /// The time of the writer's latest request of any kind.
     pub last_request: SystemTime,
@@ -28,8 +28,8 @@ pub struct Writer {
 #[derive(Debug)]
 pub(super) struct WriterWatch {
     writer: Option<Writer>,
-    /// The time of the last request from a writer. Initially, the earliest time at which a request
-    /// could have arrived.
+    /// The time of the last request from a writer. Until the first request arrives, this is the
+    /// time at which the process started serving.
     last_contact: Instant,
     /// The time of the last response to the writer; `None` while a request is pending.
     answered: Option<Instant>,
@@ -135,8 +135,8 @@ impl Journal {
         TrackedRequest(Some(self))
     }
 
-    /// Sets the time at which the process started serving. No request can have arrived earlier, and
-    /// any later request would have loaded the journal.
+    /// Sets the time at which the process started serving. The writer's silence is measured from
+    /// that time, because any request since then would have loaded the journal.
     pub(crate) fn served_since(&self, started: Instant) {
         self.writer_watch().served_since(started);
     }
@@ -146,7 +146,8 @@ impl Journal {
         self.writer_watch().writer()
     }
 
-    /// Returns the journal's relation to its writer.
+    /// Returns whether the journal is in sync with its writer, idle, waiting for a writer, or
+    /// excluded.
     pub fn writer_relation(&self) -> WriterRelation {
         let (had_writer, segment_open) = {
             let state = self.state();
@@ -159,8 +160,8 @@ impl Journal {
         WriterRelation::of(signs, self.options.idle_after)
     }
 
-    /// Records how long a request waited for the owner lock. A late batch does not indicate a
-    /// problem, because an idle writer sends no batches, but a long wait in the queue does.
+    /// Records how long a request waited for the owner lock. This wait is a better indicator of
+    /// trouble than the time between batches, because an idle writer sends no batches.
     pub(super) fn note_turn(
         &self,
         by: Option<SocketAddr>,
@@ -191,13 +192,13 @@ impl Drop for TrackedRequest<'_> {
     }
 }
 
-/// The relation of a journal to the NameNode that writes to it, as far as this node knows.
+/// The state of a journal relative to the NameNode that writes to it, as observed by this node.
 ///
-/// A NameNode with nothing to write sends nothing. A NameNode that has excluded this node reveals
-/// that only at its next flush, by sending a heartbeat. A short silence therefore means little.
+/// An idle NameNode sends no requests. If it has excluded this node, the node finds out only at the
+/// next flush, when it receives a heartbeat. A short gap between requests is therefore normal.
 /// However, a running standby makes the writer start a new segment on all nodes every
-/// `dfs.ha.log-roll.period`. A node that receives no request for longer than that is excluded or
-/// unreachable.
+/// `dfs.ha.log-roll.period`. A node that receives no request for longer than that period is
+/// excluded or unreachable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WriterRelation {
     /// A segment is open on this node, and its writer is active.
@@ -216,7 +217,7 @@ pub enum WriterRelation {
     OutOfStep,
 }
 
-/// The observations from which the relation to the writer is derived.
+/// The observations that determine whether a journal is in sync with its writer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WriterSigns {
     /// Whether the journal may ever have had a writer.
@@ -225,7 +226,7 @@ pub struct WriterSigns {
     pub segment_open: bool,
     /// Whether the last action of a writer was to finalize its segment.
     pub left_whole: bool,
-    /// Whether a writer has shown that it excludes this node.
+    /// Whether a writer's requests indicate that it has excluded this node.
     pub left_out: bool,
     /// The time since the last request from a writer, or since the process started if that is
     /// shorter.
@@ -255,7 +256,7 @@ impl WriterRelation {
     /// All values that [`word`](Self::word) can return.
     pub const WORDS: [&str; 4] = ["in-step", "idle", "awaiting-writer", "out-of-step"];
 
-    /// Whether the journal is ready, that is, not known to be waiting for an action of a writer.
+    /// Whether the journal is ready, meaning that it is neither excluded nor waiting for a writer.
     pub fn is_ready(self) -> bool {
         matches!(self, Self::InStep | Self::Idle)
     }
@@ -422,7 +423,7 @@ mod tests {
 
     const IDLE_AFTER: Duration = Duration::from_secs(240);
 
-    /// The observations for a node that has just restarted and previously had an active writer.
+    /// The observed state of a node that had an active writer and has just restarted.
     const RESTARTED: WriterSigns = WriterSigns {
         had_writer: true,
         segment_open: false,

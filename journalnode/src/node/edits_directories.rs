@@ -49,7 +49,7 @@ pub enum DirectoryError {
 }
 
 impl DirectoryError {
-    /// Returns the directory that the error is about.
+    /// Returns the directory that caused the error.
     pub fn directory(&self) -> &Path {
         match self {
             Self::NotAbsolute(directory)
@@ -112,8 +112,8 @@ impl EditsDirectories {
 
 fn check(directory: &Path) -> Result<(), DirectoryError> {
     check_path(directory)?;
-    // If a file has this path, the system reports "exists", but the real problem is that the path
-    // is not a directory.
+    // If the path is a regular file, the system reports "File exists", but the real problem is that
+    // the path is not a directory.
     std::fs::create_dir_all(directory).map_err(|error| match error.kind() {
         io::ErrorKind::AlreadyExists => unusable(directory, Errno::NOTDIR.into()),
         _ => unusable(directory, error),

@@ -120,7 +120,7 @@ impl JournalNode {
         Self { syncers: Some(syncers), ..self }
     }
 
-    /// Adds an index, which follows the journals and provides them with hints.
+    /// Adds an index, which tracks the journals' segments and provides position hints to readers.
     #[must_use]
     pub fn with_index(self, index: Index) -> Self {
         self.set_hints(Arc::new(index.clone()));
@@ -199,8 +199,8 @@ impl JournalNode {
         self.slots().iter().filter_map(|(id, slot)| Some((id.clone(), slot.failure()?))).collect()
     }
 
-    /// Returns the writer relation of a journal that has had a writer, but has received no request
-    /// since this process started.
+    /// Returns the writer status to report for a journal that is not loaded yet. Such a journal had
+    /// a writer before, but has received no request since this process started.
     pub fn relation_of_unloaded(&self) -> WriterRelation {
         let signs = WriterSigns {
             had_writer: true,

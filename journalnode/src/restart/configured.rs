@@ -1,4 +1,4 @@
-//! The journals configured in the site files, each with its NameNodes.
+//! The journals configured in Hadoop's site files, such as `hdfs-site.xml`, and their NameNodes.
 
 use hadoop_common::conf::nameservices::{
     SharedEditsError, internal_nameservices, namenode_rpc_addresses, shared_journal,
@@ -12,7 +12,7 @@ use hadoop_common::journal_nodes::SharedJournal;
 pub(crate) struct ConfiguredJournal {
     pub(crate) nameservice: Option<String>,
     pub(crate) address: SharedJournal,
-    /// The NameNodes that write to the journal. Empty if the site files do not identify them.
+    /// The NameNodes that write to the journal. Empty if the configuration does not identify them.
     pub(crate) namenodes: Vec<HostPort>,
 }
 
@@ -23,7 +23,7 @@ impl ConfiguredJournal {
         errors.into_iter().next().map_or(Ok(journals), Err)
     }
 
-    /// Returns the journals whose settings are valid, and an error for each of the others.
+    /// Returns the journals whose settings are valid, and an error for each invalid journal.
     pub(crate) fn readable(conf: &Configuration) -> (Vec<Self>, Vec<SharedEditsError>) {
         let mut nameservices: Vec<_> = match internal_nameservices(conf) {
             Ok(names) => names.into_iter().map(Some).collect(),
@@ -51,9 +51,10 @@ impl ConfiguredJournal {
         (journals.into_iter().map(|(uri, users)| Self::new(conf, uri, &users)).collect(), errors)
     }
 
-    /// A key without a suffix applies to every nameservice in `users`, but only one nameservice can
-    /// own the journal. Only the owner's NameNodes are used; otherwise a roll could be requested
-    /// from a nameservice whose quorum was not checked.
+    /// Creates a journal from a URI that the nameservices in `users` share. A configuration key
+    /// without a nameservice suffix applies to all of them, but only one nameservice can own the
+    /// journal. Only the owner's NameNodes are used; otherwise a roll could be requested from a
+    /// nameservice whose quorum was not checked.
     fn new(conf: &Configuration, uri: QuorumJournalUri, users: &[Option<String>]) -> Self {
         let is_owner = |user: &&Option<String>| {
             user.as_deref().is_none_or(|name| own_journal(conf, name).is_ok())

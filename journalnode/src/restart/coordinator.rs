@@ -23,8 +23,8 @@ use crate::node::JournalNode;
 use crate::sync::is_self;
 use crate::types::JournalId;
 
-/// The interval at which to check whether a request has loaded a journal that this node did not
-/// expect to host.
+/// How often to check whether a client request has loaded a journal that this node was not expected
+/// to host.
 const LOAD_POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The settings for safe restarts.
@@ -36,14 +36,14 @@ pub(crate) struct RestartOptions {
     pub(crate) shutdown_wait: Duration,
 }
 
-/// Makes restarts of this JournalNode safe.
+/// Coordinates restarts of this JournalNode so that they do not break a quorum.
 #[derive(derive_more::Debug)]
 #[debug("RestartCoordinator({options:?})")]
 pub(crate) struct RestartCoordinator {
     node: Arc<JournalNode>,
     /// The address of this node's RPC server.
     own: SocketAddr,
-    /// The user name under which the NameNodes know this process.
+    /// The user name with which this process authenticates to the NameNodes.
     user: String,
     options: RestartOptions,
     journals: Vec<CoordinatedJournal>,
@@ -105,13 +105,14 @@ impl RestartCoordinator {
         join_all(self.with_namenodes().map(follow)).await;
     }
 
-    /// Waits until the first check of every journal has brought this node in sync or has failed.
+    /// Waits until the startup check of each journal has either brought this node in sync or
+    /// failed.
     pub(crate) async fn caught_up(&self) {
         join_all(self.with_namenodes().map(|journal| journal.caught_up.cancelled())).await;
     }
 
-    /// Loads a journal that this node keeps. For any other journal, releases `caught_up` and waits
-    /// until a request has loaded the journal.
+    /// Loads the journal if this node hosts it. Otherwise, releases `caught_up` and waits until a
+    /// client request has loaded the journal.
     async fn load(&self, probe: &QuorumProbe, caught_up: &mut Option<DropGuard>) -> Arc<Journal> {
         let ConfiguredJournal { nameservice, .. } = &probe.journal;
         if (self.has_version_file(probe).await || self.is_listed(probe).await)
@@ -138,7 +139,7 @@ impl RestartCoordinator {
         spawn_blocking(look).await.unwrap_or(false)
     }
 
-    /// Whether the journal's address names this node.
+    /// Whether the journal's `qjournal://` URI lists this node.
     async fn is_listed(&self, probe: &QuorumProbe) -> bool {
         let addresses = probe.addresses().await;
         let checks = addresses.iter().map(|address| is_self(&address.host, address.port, self.own));
@@ -156,7 +157,7 @@ impl RestartCoordinator {
             .await;
     }
 
-    /// Returns each journal that this node should keep and has lost, with an explanation.
+    /// Returns the journals that this node should host but has lost, each with an explanation.
     pub(crate) async fn missing_journals(&self) -> Vec<(String, String)> {
         let check = async |journal: &CoordinatedJournal| {
             let id = journal.probe.journal.id();

@@ -1,4 +1,4 @@
-//! Detects a journal that the peers hold and this node has lost, for `/ready`.
+//! Detects that this node has lost a journal that its peers still have. Used by the `/ready` check.
 
 use std::sync::{Mutex, PoisonError};
 

@@ -6,7 +6,8 @@
 //! longer needs it. See `docs/decisions.md` for the safety argument.
 //!
 //! [`quorum`] and [`schedule`] make the decisions without I/O. [`probe`] and [`namenodes`] poll the
-//! other servers. [`roll_requester`], [`shutdown_guard`] and [`missing_journal`] connect the two.
+//! other servers. [`roll_requester`], [`shutdown_guard`] and [`missing_journal`] pass the poll
+//! results to the decision logic and act on the outcome.
 
 mod configured;
 mod coordinator;

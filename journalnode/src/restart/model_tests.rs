@@ -1,5 +1,6 @@
-//! A model check of the shutdown guard and the roll requests: every order of signals, polls, exits,
-//! starts and rolls. A node polls its peers one at a time, so its view may be outdated.
+//! A model check of the shutdown guard and the roll requests, which explores every order of
+//! signals, polls, exits, starts and rolls. A node polls its peers one at a time, so its view may
+//! be outdated.
 
 use stateright::{Checker, Model, Property};
 
@@ -70,8 +71,8 @@ impl World {
 
     fn poll_next(&mut self, at: usize) {
         let response = self.nodes[self.polls[at].len()];
-        // The poller distinguishes only these three kinds of response. Merging the rest keeps the
-        // state space small.
+        // A polling node distinguishes only three responses: out of sync, in sync and staying, and
+        // in sync but leaving. Merging equivalent responses keeps the state space small.
         let is_staying = !matches!(response.process, LEAVING | Process::Exiting);
         let process = if is_staying || !response.is_in_sync { RESTARTED.process } else { LEAVING };
         self.polls[at].push(Node { process, ..response });

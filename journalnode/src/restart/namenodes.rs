@@ -84,8 +84,8 @@ impl NameNodes {
         if !matches!(error, ClientError::Remote(_)) {
             return role_after(&error);
         }
-        // Hadoop 2 reserves the status for superusers, and a NameNode without HA has no status.
-        // Every user may call `getServerDefaults`, and a standby refuses it.
+        // In Hadoop 2, only superusers may query the HA status, and a NameNode without HA has no
+        // such status. Any user may call `getServerDefaults`, and a standby refuses the call.
         let client = self.client(CLIENT_PROTOCOL, address);
         match client.call("getServerDefaults", &EmptyProto {}).await {
             Ok(EmptyProto {}) => Role::Active,
@@ -98,8 +98,8 @@ impl NameNodes {
         roll_edits(target(active), self.identity.clone()).await.map_err(|error| roll_error(&error))
     }
 
-    /// Finds out whether a roll would be allowed, with a call that only a superuser may make and
-    /// that changes nothing.
+    /// Checks whether this process is allowed to request a roll, by making a read-only call that
+    /// requires superuser privileges.
     pub(crate) async fn check_roll_permission(&self, active: &HostPort) -> Result<(), RollError> {
         let (client, kind) = (self.client(CLIENT_PROTOCOL, active), DECOMMISSIONING);
         match client.call("getDatanodeReport", &DatanodeReportRequest { kind }).await {

@@ -29,7 +29,8 @@ use crate::types::TxId;
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Hadoop's JournalNode reads its whole in-progress segment before it lists the segment.
+/// The timeout for listing a node's segments. Hadoop's JournalNode reads its whole in-progress
+/// segment before it responds.
 const MANIFEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The nodes receive each batch at slightly different times, so a node that seems to lag is polled
@@ -84,13 +85,14 @@ impl QuorumProbe {
         address.resolve_apart().await.unwrap_or_else(|_| address.written.clone()).journal_nodes
     }
 
-    /// Polls all nodes, including this process if it is one of them.
+    /// Polls all JournalNodes of the journal, including this node if it is a member.
     pub(crate) async fn poll(&self) -> QuorumState {
         let addresses = self.addresses().await;
         QuorumState { size: addresses.len(), members: self.poll_some(&addresses).await }
     }
 
-    /// Polls only the nodes that were in sync, so that no unreachable node delays the result.
+    /// Polls only the nodes that were in sync in `earlier`, so that unreachable nodes do not delay
+    /// the result.
     pub(super) async fn confirm(&self, earlier: &QuorumState) -> QuorumState {
         let in_sync = earlier.members.iter().filter(|member| member.is_in_sync());
         let addresses: Vec<_> = in_sync.map(|member| member.address.clone()).collect();
@@ -244,8 +246,9 @@ fn member_of_beans(address: &HostPort, beans: &JournalBeans) -> Member {
     Member { position, ..member_in_state(address, state) }
 }
 
-/// Adds the segments that hold edits after the last one in the node's metrics. A node that has
-/// written such edits to an in-progress segment has that segment open, whatever its metrics say.
+/// Updates a node's state from the segments that are newer than the last transaction in its
+/// metrics. If the node has written newer edits to an in-progress segment, that segment is open,
+/// even if the cached metrics say otherwise.
 fn with_newer_segments(mut member: Member, segments: &[RemoteEditLogProto]) -> Member {
     let known = member.position.last_txid;
     let is_newer = |log: &&RemoteEditLogProto| {

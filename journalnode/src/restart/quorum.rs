@@ -25,7 +25,8 @@ pub(crate) struct LogPosition {
     pub(crate) committed_txid: u64,
 }
 
-/// The state of a JournalNode. The text completes a sentence that starts with the node's address.
+/// The state of a JournalNode. The `Display` text is meant to follow the node's address in a
+/// message.
 #[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 pub(crate) enum MemberState {
     /// The node has an in-progress segment open and has received every edit.
@@ -47,15 +48,15 @@ pub(crate) enum MemberState {
     Unknown(String),
 }
 
-/// What the NameNodes of a nameservice report about their roles.
+/// The result of polling the NameNodes of a nameservice for their HA roles.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum WriterState {
     /// This NameNode is the only one that reports being active.
     Active(HostPort),
-    /// Several NameNodes say that they are active, or a running NameNode does not report its role.
+    /// Several NameNodes report being active, or a running NameNode does not report its role.
     Uncertain,
-    /// No responding NameNode is active, but either a host is unreachable or no NameNode is
-    /// configured.
+    /// No active NameNode was found, but one may exist, because a host is unreachable or no
+    /// NameNode is configured.
     NoneReachable,
     /// Every NameNode is stopped or is not active.
     None,
@@ -90,8 +91,9 @@ impl Member {
         self.shutdown.is_some_and(|phase| phase != ShutdownPhase::Serving)
     }
 
-    /// Whether an operator can count on the node. Without an active NameNode no node is in sync,
-    /// and the next writer only needs nodes that have the journal.
+    /// Whether the node counts toward the quorum when an operator plans to stop another node.
+    /// Without an active NameNode, no node is in sync, so it is enough that the node has the
+    /// journal.
     pub(crate) fn is_dependable(&self, writer: &WriterState) -> bool {
         let is_usable = self.is_in_sync() || (*writer == WriterState::None && self.needs_roll());
         is_usable && !self.is_stopping()
@@ -117,7 +119,7 @@ impl Member {
 }
 
 impl LogPosition {
-    /// Returns the position that a node must reach to be in sync with these nodes.
+    /// Returns the log position that a node must reach to be in sync with `members`.
     ///
     /// Only the open segments of the newest writer count: a node that missed a recovery may hold
     /// edits with higher transaction IDs that were never committed.
@@ -144,24 +146,24 @@ impl QuorumState {
         self.size / 2 + 1
     }
 
-    /// Whether a majority is in sync and will remain in sync. Nodes that are leaving do not count,
-    /// including this node.
+    /// Whether a majority is in sync and will remain in sync. Nodes that are about to exit,
+    /// including this node, do not count.
     pub(super) fn has_lasting_majority(&self) -> bool {
         self.members.iter().filter(|member| member.is_staying()).count() >= self.majority()
     }
 
-    /// Whether the NameNode survives a roll, which writes an edit before it starts the next
-    /// segment.
+    /// Whether the NameNode would survive a roll. A roll needs a majority, because it writes an
+    /// edit before it starts the next segment.
     pub(super) fn allows_roll(&self) -> bool {
         self.has_lasting_majority() || mutant::is("roll-without-a-quorum")
     }
 
-    /// Whether a roll would bring back a node that cannot request the roll itself.
+    /// Whether any node needs a roll to get back in sync but cannot request the roll itself.
     pub(super) fn has_node_that_needs_help(&self) -> bool {
         self.members.iter().any(|member| member.needs_roll() && member.shutdown.is_none())
     }
 
-    /// Returns the number of dependable nodes that remain if `stopped` is stopped.
+    /// Returns the number of nodes that still count toward the quorum if `stopped` is shut down.
     pub(crate) fn remaining_without(&self, stopped: &HostPort, writer: &WriterState) -> usize {
         let others = self.members.iter().filter(|member| member.address != *stopped);
         others.filter(|member| member.is_dependable(writer)).count()
@@ -198,7 +200,8 @@ pub(super) mod tests {
         QuorumState { size: members.len(), members }
     }
 
-    /// Compares nodes that are given as their state, epoch, last and committed transaction.
+    /// Compares nodes, each given as a tuple of state, epoch, last transaction and committed
+    /// transaction.
     fn compared(nodes: [(MemberState, u64, u64, u64); 3]) -> Vec<MemberState> {
         let mut members = quorum(nodes.clone().map(|node| node.0)).members;
         for (member, (_, promised_epoch, last_txid, committed_txid)) in

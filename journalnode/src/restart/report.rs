@@ -7,31 +7,32 @@ use serde_json::{Value, json};
 use crate::journal::Journal;
 use crate::node::{JournalNode, ShutdownPhase};
 
-/// The key of this part in the JSON of a [`JournalReport`]. Earlier releases ignore it.
+/// The key of the restart section in the JSON form of a [`JournalReport`]. Earlier releases ignore
+/// the key.
 const KEY: &str = "restart";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct RestartReport {
-    /// Whether a segment is open and the writer has shown no sign of excluding the node.
+    /// Whether a segment is open and nothing indicates that the writer has excluded the node.
     pub(super) accepts_edits: bool,
     pub(super) shutdown: ShutdownPhase,
 }
 
 impl RestartReport {
-    /// Creates this part of the report. The shutdown phase is read last, because a node that has
-    /// decided to exit while it was excluded must not appear to be in sync and serving.
+    /// Creates the restart section of a report. The shutdown phase is read last, because a node
+    /// that decided to exit while it was excluded must not appear to be in sync and serving.
     pub(crate) fn of(node: &JournalNode, journal: &Journal) -> Self {
         Self { accepts_edits: journal.accepts_edits(), shutdown: node.shutdown_phase() }
     }
 
-    /// Returns a report as JSON, with this part added.
+    /// Returns `report` as JSON, with the restart section added.
     pub(crate) fn added_to(self, report: &JournalReport) -> String {
         let mut json = json!(report);
         json[KEY] = json!(self);
         json.to_string()
     }
 
-    /// Returns this part of a report; `None` if an earlier release wrote the report.
+    /// Extracts the restart section from a report; `None` if an earlier release wrote the report.
     pub(super) fn found_in(report: &Value) -> Option<Self> {
         Self::deserialize(&report[KEY]).ok()
     }

@@ -18,11 +18,11 @@ use crate::journal::Journal;
 const NEW_SEGMENT_TIMEOUT: Duration = Duration::from_secs(3);
 const NEW_SEGMENT_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Requests the rolls of one journal, with a back-off.
+/// Requests edit log rolls for one journal, with a back-off between requests.
 pub(super) struct RollRequester<'a> {
     probe: &'a QuorumProbe,
     namenodes: &'a NameNodes,
-    /// The user name under which the NameNodes know this process.
+    /// The user name with which this process authenticates to the NameNodes.
     user: &'a str,
     schedule: RollSchedule,
     started: Instant,
@@ -48,15 +48,16 @@ impl<'a> RollRequester<'a> {
         }
     }
 
-    /// Makes the first check after the start of the process, and waits for the new segment. An idle
-    /// NameNode gives no sign that it would exclude the node.
+    /// Checks at startup whether a roll is needed, and waits for the new segment. The check cannot
+    /// wait for the writer, because an idle NameNode sends no requests that would reveal an
+    /// exclusion.
     pub(super) async fn catch_up_after_start(&mut self, journal: &Arc<Journal>) {
         if self.check(journal).await == RollCheck::Requested && !self.has_logged_denial {
             await_new_segment(journal).await;
         }
     }
 
-    /// Checks again after each sign that the node is excluded. Never returns.
+    /// Checks whether to request a roll each time the node appears to be excluded. Never returns.
     pub(super) async fn follow(&mut self, journal: &Arc<Journal>) {
         loop {
             let check_at = self.schedule.check_at().map(|at| self.started + at);
@@ -70,8 +71,8 @@ impl<'a> RollRequester<'a> {
         }
     }
 
-    /// Requests a roll for a peer that cannot request one. One roll is enough, although Hadoop's
-    /// metrics may show the peer as excluded for another ten seconds.
+    /// Requests a roll on behalf of a peer that cannot request a roll itself. One roll is enough,
+    /// although Hadoop's metrics may show the peer as excluded for another ten seconds.
     pub(super) async fn help_peer(&mut self, writer: &WriterState, quorum: &QuorumState) {
         if !self.has_helped {
             self.has_helped = self.request(writer, quorum).await == RollCheck::Requested;
@@ -146,7 +147,7 @@ impl<'a> RollRequester<'a> {
     }
 }
 
-/// Whether a roll would bring this node closer to being in sync.
+/// Whether a roll would help this node get back in sync.
 async fn needs_roll(journal: &Arc<Journal>) -> bool {
     let status = journal.status();
     if !status.is_formatted() {

@@ -1,5 +1,5 @@
-//! Decides when an excluded node checks whether it may request a roll. It does no I/O. All times
-//! count from the start of the process.
+//! Decides when an excluded node checks whether it may request a roll. This module does no I/O. All
+//! times are measured from the start of the process.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::time::Duration;
@@ -13,7 +13,7 @@ const MAX_BACKOFF: Duration = Duration::from_secs(120);
 const FIRST_RETRY_INTERVAL: Duration = Duration::from_millis(100);
 const MAX_RETRY_INTERVAL: Duration = Duration::from_secs(30);
 
-/// The result of one check.
+/// The result of checking whether to request a roll.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum RollCheck {
     /// The node is in sync, or a roll would not help it.
@@ -27,7 +27,7 @@ pub(super) enum RollCheck {
 /// The schedule of one journal's roll requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct RollSchedule {
-    /// The time of the next check; `None` until there is a sign that the node is excluded.
+    /// The time of the next check; `None` until the node appears to be excluded.
     check_at: Option<Duration>,
     retry_interval: Duration,
     last_request: Option<Duration>,
@@ -45,8 +45,8 @@ impl RollSchedule {
         self.check_at
     }
 
-    /// Records a sign that the node is excluded: a heartbeat, a request that was refused as out of
-    /// sync, or a rejoin that needs a new segment.
+    /// Records an indication that the writer has excluded this node: a heartbeat, a request that
+    /// was refused as out of sync, or a rejoin that needs a new segment.
     pub(super) fn record_exclusion(&mut self, now: Duration) {
         let last_request = self.last_request.unwrap_or_default();
         if self.check_at.is_none() && now >= last_request + MAX_BACKOFF {
@@ -73,8 +73,8 @@ impl RollSchedule {
 mod tests {
     use super::*;
 
-    /// Returns the seconds at which a node requests a roll, if it gets a sign of exclusion in each
-    /// second for which `is_excluded` is true.
+    /// Returns the times, in seconds, at which a node requests a roll. An exclusion is recorded in
+    /// every second for which `is_excluded` is true.
     fn requests(seconds: u64, is_excluded: impl Fn(u64) -> bool) -> Vec<u64> {
         let mut schedule = RollSchedule::new();
         let request = |second: &u64| {

@@ -16,7 +16,8 @@ use super::quorum::QuorumState;
 use super::roll_requester::RollRequester;
 use crate::node::{JournalNode, ShutdownPhase};
 
-/// The pause between two attempts. It is random, so that one of several waiting nodes goes first.
+/// The range of the pause between two attempts to exit, in milliseconds. The pause is random, so
+/// that nodes that are stopping together do not keep blocking each other.
 const PAUSE_MS: std::ops::Range<u64> = 50..500;
 
 /// One journal that the shutdown may have to wait for.
@@ -100,13 +101,14 @@ impl<'a> GuardedJournal<'a> {
         Self { probe, namenodes, requester, quorum: None, has_no_writer: false, obstacle: None }
     }
 
-    /// Whether a writer may be counting on this node.
+    /// Whether a writer may need this node for its quorum.
     fn is_needed(&self, node: &JournalNode) -> bool {
         let journal = node.loaded_by_name(self.probe.journal.id());
         !self.has_no_writer && journal.is_some_and(|journal| journal.may_be_in_quorum())
     }
 
-    /// Finds the nodes that are in sync. This may take seconds, so it precedes the announcement.
+    /// Finds the nodes that are in sync. This may take seconds, so it is done before this node
+    /// announces that it is leaving.
     async fn poll(&mut self, node: &JournalNode) {
         self.quorum = if self.is_needed(node) { Some(self.probe.poll().await) } else { None };
     }
@@ -120,8 +122,8 @@ impl<'a> GuardedJournal<'a> {
         }
     }
 
-    /// After a journal has blocked the exit, checks whether it has a writer, and requests a roll
-    /// for peers that need one.
+    /// Runs after an attempt to exit. If this journal blocked the exit, checks whether it has a
+    /// writer, and requests a roll for any peers that need it.
     async fn record_attempt(&mut self, is_allowed: bool) {
         self.obstacle = None;
         let Some(quorum) = self.quorum.as_ref().filter(|_| !is_allowed) else { return };

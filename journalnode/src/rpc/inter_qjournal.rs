@@ -60,7 +60,7 @@ impl Protocol for InterQJournalProtocol {
 }
 
 impl InterQJournalProtocol {
-    /// Serves the journals of a node.
+    /// Creates the service for the journals of `node`.
     pub fn new(node: Arc<JournalNode>, http: HttpAddress) -> Self {
         Self { node, http }
     }
@@ -103,7 +103,7 @@ pub(super) async fn manifest(
     })
 }
 
-/// Returns this node's report on a journal, for the overview of another daemon.
+/// Returns this node's report on a journal. Other daemons use it to build their cluster overview.
 pub(super) async fn journal_report(
     node: &JournalNode,
     http: &HttpAddress,
@@ -111,7 +111,7 @@ pub(super) async fn journal_report(
 ) -> Result<JsonProto, CallError> {
     let journal = find(node, &request.jid, request.name_service_id.as_deref()).await?;
     journal.detect_changes().await;
-    // The report reads the free space from a disk that may hang.
+    // Building the report queries the free space, which may block if the disk hangs.
     let reported = Arc::clone(&journal);
     let mut report = spawn_blocking(move || report(&reported)).await.unwrap_or_default();
     report.node.web_address = Some(http.url.as_str().into());
@@ -130,7 +130,7 @@ pub struct HttpAddress {
 }
 
 impl HttpAddress {
-    /// Returns the address of a server that was bound.
+    /// Returns the address of an HTTP server that is listening on `bound`.
     pub fn http(bound: SocketAddr) -> Self {
         Self { port: bound.port(), url: format!("http://{bound}") }
     }

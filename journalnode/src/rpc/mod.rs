@@ -1,5 +1,5 @@
-//! The RPC protocols that NameNodes and other JournalNodes speak, translated into requests to the
-//! engine.
+//! Implements the RPC protocols used by NameNodes and other JournalNodes, and translates their
+//! calls into engine requests.
 
 mod inter_qjournal;
 mod qjournal;

@@ -26,7 +26,7 @@ use crate::{engine, wire};
 pub struct QJournalProtocol {
     node: Arc<JournalNode>,
     http: HttpAddress,
-    /// The callers that were given the list of segments, shared with the web server.
+    /// The clients that have received a list of segments. This set is shared with the web server.
     known_callers: Option<Arc<KnownCallers>>,
 }
 
@@ -74,12 +74,13 @@ impl Protocol for QJournalProtocol {
 }
 
 impl QJournalProtocol {
-    /// Serves the journals of a node.
+    /// Creates the service for the journals of `node`.
     pub fn new(node: Arc<JournalNode>, http: HttpAddress) -> Self {
         Self { node, http, known_callers: None }
     }
 
-    /// Records in `callers` which callers get the list of segments. Callers must be authenticated.
+    /// Records each client that receives a list of segments in `callers`. Clients must be
+    /// authenticated.
     #[must_use]
     pub fn with_known_callers(self, callers: Option<Arc<KnownCallers>>) -> Self {
         Self { known_callers: callers, ..self }
@@ -273,7 +274,7 @@ impl QJournalProtocol {
         Ok(GetJournaledEditsResponseProto { txn_count: edits.count, edit_log })
     }
 
-    /// Remembers the state of a backup for the overview.
+    /// Stores an archiver's backup status, so that it can be shown in the cluster overview.
     async fn report_archive(&self, request: JsonProto) -> Result<JsonProto, CallError> {
         let report: ArchiveReport = serde_json::from_str(&request.json).map_err(|error| {
             RpcException::new(
@@ -287,7 +288,7 @@ impl QJournalProtocol {
         Ok(JsonProto::default())
     }
 
-    /// Keeps a copy of a journal that a restore is about to format.
+    /// Preserves a copy of a journal before a restore formats it.
     async fn keep_journal(&self, request: JsonProto) -> Result<JsonProto, CallError> {
         let request: KeepJournalRequest = serde_json::from_str(&request.json).map_err(|error| {
             RpcException::new(class_name::ILLEGAL_ARGUMENT, format!("invalid request: {error}"))
@@ -339,8 +340,8 @@ impl QJournalProtocol {
         let journal = self.find(&request.jid, request.name_service_id.as_deref()).await?;
         let format = engine::Format {
             namespace: wire::storage_info_from(&request.ns_info.storage_info),
-            // NameNodes before 3.2 do not send this field. They ask the operator first, and the
-            // JournalNodes of those releases always format.
+            // NameNodes before 3.2 do not send `force`. They prompt the operator for confirmation
+            // instead, and JournalNodes before 3.2 always format.
             force: request.force.unwrap_or(true),
         };
         journal.format(by, format).await.map_err(|failure| exception(journal.id(), &failure))?;

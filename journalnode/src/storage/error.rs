@@ -33,7 +33,7 @@ pub enum StorageError {
     NoClusterId {
         /// The journal's directory.
         directory: PathBuf,
-        /// The other values in VERSION.
+        /// The remaining values in VERSION, apart from the cluster ID.
         rest: StorageInfo,
     },
     /// Another process, or another journal of this process, holds the directory lock.
@@ -55,20 +55,20 @@ pub enum StorageError {
         /// A description of the damage.
         reason: String,
     },
-    /// A precondition of Hadoop's JournalNode does not hold (`IllegalStateException`).
+    /// A precondition is violated for which Hadoop's JournalNode throws `IllegalStateException`.
     #[error("{0}")]
     IllegalState(String),
     /// The open segment could not be written.
     #[error("{source}")]
     Append {
-        /// The state that the failure left behind.
+        /// The state of the segment after the failure.
         fault: AppendFault,
         /// The error reported by the disk.
         source: DiskError,
     },
 }
 
-/// The state that a failed append or close left behind.
+/// The state of the open segment after a failed append or close.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AppendFault {
     /// The step that failed.
@@ -106,7 +106,7 @@ impl StorageError {
         }
     }
 
-    /// Returns the state that a failed append or close left behind; `None` for other errors.
+    /// Returns the state of the segment after a failed append or close; `None` for other errors.
     pub fn append_fault(&self) -> Option<AppendFault> {
         match self {
             Self::Append { fault, .. } => Some(*fault),
@@ -125,8 +125,8 @@ impl StorageError {
         )
     }
 
-    /// Whether a sync failed: data that it should have made durable may be lost, and the kernel
-    /// will not report that again.
+    /// Whether a sync failed. If so, the unsynced data may be lost, and the kernel will not report
+    /// the error again.
     pub fn is_sync_failure(&self) -> bool {
         matches!(self, Self::Disk(error) if error.operation.starts_with("sync"))
     }

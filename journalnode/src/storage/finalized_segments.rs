@@ -18,8 +18,8 @@ use crate::editlog;
 use crate::editlog::OP_INVALID;
 use crate::types::{SegmentFile, TxId};
 
-/// The number of finalized segments that a purge deletes before it responds. This is more than
-/// accumulate in an hour if a standby triggers a roll every two minutes.
+/// The maximum number of finalized segments that a purge deletes before it responds. It covers more
+/// than an hour of segments if a standby triggers a roll every two minutes.
 const MAX_IMMEDIATE_DELETES: usize = 64;
 
 /// Finalized segments that a purge has scheduled for deletion, with their names in `current/`.
@@ -29,7 +29,7 @@ const MAX_IMMEDIATE_DELETES: usize = 64;
 #[derive(Debug, Default)]
 pub(super) struct Purged(BTreeMap<SegmentFile, String>);
 
-/// What a purge does with a file in `current/`.
+/// The action that a purge takes on a file in `current/`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum PurgeAction {
     Keep,
@@ -78,8 +78,8 @@ pub(super) fn purge(
 }
 
 impl Purged {
-    /// Deletes the oldest purged segment, unless it `is_listed`, which means that a new file has
-    /// taken its name. Returns false if no segment was left.
+    /// Deletes the oldest purged segment, unless `is_listed` reports that a new file now has its
+    /// name. Returns false if there are no purged segments left.
     pub(super) fn delete_next(
         &mut self,
         disk: &dyn Disk,
@@ -93,8 +93,8 @@ impl Purged {
         true
     }
 
-    /// Deletes `file` now if it is waiting to be deleted, because a new file is about to take its
-    /// name.
+    /// Deletes `file` immediately if it is scheduled for deletion. Called before a new file is
+    /// created under the same name.
     pub(super) fn delete_if_pending(
         &mut self,
         disk: &dyn Disk,
@@ -188,7 +188,7 @@ pub(super) fn replace(
     Ok(disk.sync_dir(&layout.current)?)
 }
 
-/// Durably preserves the damaged file as `<name>.corrupt`, before another file takes its name.
+/// Durably preserves the damaged file as `<name>.corrupt` before it is replaced.
 fn keep_aside(disk: &dyn Disk, layout: &Layout, bad: &Path) -> Result<(), DiskError> {
     if disk.kind(bad)?.is_none() {
         return Ok(());

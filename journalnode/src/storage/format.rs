@@ -1,6 +1,7 @@
-//! Formats a journal (`JNStorage.format`), which touches only `current`, and lets an empty
-//! directory rejoin the quorum. For a rejoin, VERSION is the commit point: until it is written, the
-//! journal is not formatted, and once it is written, the promise and the segments are in place.
+//! Formats a journal (`JNStorage.format`), which touches only `current`, and lets a node with an
+//! empty directory rejoin the quorum. VERSION is the commit point of a rejoin: the journal is
+//! unformatted until VERSION is written, and by then the promised epoch and the segments are in
+//! place.
 
 use std::time::SystemTime;
 
@@ -24,7 +25,7 @@ pub(super) fn format(
     Ok(version_file::write(disk, &layout.version(), info, (options.now)())?)
 }
 
-/// Creates an empty `current`, which does not count as formatted before it has a VERSION.
+/// Creates an empty `current`. The journal remains unformatted until VERSION is written.
 pub(super) fn start_empty(
     disk: &dyn Disk,
     layout: &Layout,
@@ -37,7 +38,8 @@ pub(super) fn start_empty(
     paxos_file::ensure_directory(disk, layout)
 }
 
-/// Refuses to format over existing files, as a NameNode expects unless it forces the format.
+/// Refuses to format a directory that contains files. A NameNode expects this refusal unless it
+/// sets `force`.
 pub(super) fn check_empty(disk: &dyn Disk, layout: &Layout) -> Result<(), StorageError> {
     if if_found(disk.read_dir(&layout.current))?.is_none_or(|entries| entries.is_empty()) {
         return Ok(());

@@ -15,9 +15,9 @@ use crate::engine::cache::CachedEdits;
 use crate::engine::{EditsQuery, ScanTarget, Tail};
 use crate::types::{Epoch, PaxosRecord, SegmentFile, StorageInfo, TxId};
 
-/// The read side of a journal's directory. It also writes the files that are not part of the log,
-/// such as downloads and the archiver's report. It is cheap to clone, needs no lock, and can be
-/// used while [`JournalStorage`](super::JournalStorage) writes.
+/// Read access to a journal's directory. This type also writes the files that are not part of the
+/// log, such as downloads and the archiver's report. It is cheap to clone, needs no lock, and can
+/// be used while [`JournalStorage`](super::JournalStorage) is writing.
 #[derive(Clone, Debug)]
 pub struct JournalFiles {
     pub(super) disk: Arc<dyn Disk>,
@@ -267,7 +267,7 @@ impl JournalFiles {
         Ok(self.disk.rename(&self.layout.copy(file, peer), &self.layout.good_copy(file))?)
     }
 
-    /// Removes the remaining peer copies of a segment, given the number of peers.
+    /// Removes the remaining copies of a segment that were downloaded from peers.
     pub fn remove_copies(&self, file: SegmentFile, peers: usize) -> Result<(), StorageError> {
         let copies = (0..peers).map(|peer| self.layout.copy(file, peer));
         for path in copies.chain([self.layout.good_copy(file)]) {
@@ -286,9 +286,9 @@ impl JournalFiles {
 /// The result of reading edits files.
 #[derive(Debug)]
 pub struct EditsRead {
-    /// The transactions; none if the first one could not be read.
+    /// The transactions that were read; empty if the first transaction could not be read.
     pub edits: CachedEdits,
-    /// The position of the next transaction, for a reader that continues.
+    /// The position of the next transaction, at which a later read can resume.
     pub next: Option<Position>,
     /// The error that caused fewer edits to be read than requested, if any.
     pub flaw: Option<StorageError>,

@@ -28,8 +28,8 @@ use super::{
 use crate::engine::{Contents, Effect, Outcome, Rejoin};
 use crate::types::{Epoch, LayoutVersion, PaxosRecord, SegmentFile, StorageInfo, TxId};
 
-/// The write side of a journal's directory. It holds `in_use.lock`, the open segment and the small
-/// files. It has one owner, and every call blocks.
+/// Write access to a journal's directory. This type holds `in_use.lock`, the open segment and the
+/// metadata files (such as VERSION and the epoch files). It has one owner, and every call blocks.
 ///
 /// Dropping the storage removes the lock file. It never finalizes or truncates the open segment,
 /// which the next writer recovers.
@@ -52,8 +52,8 @@ pub struct JournalStorage {
     /// The most recently closed segment, if its padding was removed.
     trimmed: Option<PathBuf>,
     purged: Purged,
-    /// The deleted files that were recreated since the last effect that may have changed a file
-    /// name.
+    /// The files that were recreated after an external deletion. The set is cleared by any effect
+    /// that may add, rename or remove a file.
     restored: BTreeSet<String>,
 }
 
@@ -94,7 +94,8 @@ impl JournalStorage {
         version_file::restore_cluster_id(disk, &layout, from, SystemTime::now())
     }
 
-    /// Creates a storage object from the contents of the small files, with no open segment.
+    /// Creates a storage object from the metadata files (such as VERSION and the epoch files), with
+    /// no open segment.
     fn unlocked(
         disk: Arc<dyn Disk>,
         layout: Arc<Layout>,
@@ -186,7 +187,7 @@ impl JournalStorage {
         self.lock.as_mut().map_or(Ok(()), |lock| lock.take_up(&owner()))
     }
 
-    /// Returns the read side.
+    /// Returns a handle for reading the journal's files.
     pub fn files(&self) -> JournalFiles {
         JournalFiles { disk: self.disk.clone(), layout: self.layout.clone() }
     }
@@ -244,7 +245,7 @@ impl JournalStorage {
         Ok(Outcome::Done)
     }
 
-    /// Applies the effects that change the directory as a whole, after which it is read again.
+    /// Applies an effect that changes the whole directory. The directory is then read again.
     fn apply_to_directory(&mut self, effect: &Effect) -> Result<Outcome, StorageError> {
         let (disk, layout) = (self.disk.clone(), self.layout.clone());
         let disk = disk.as_ref();
@@ -262,8 +263,8 @@ impl JournalStorage {
             Effect::PreUpgrade => {
                 self.committed.close();
                 upgrade::pre_upgrade(disk, &layout)?;
-                // Hadoop's JournalNode continues as formatted here, with the epochs that it has in
-                // memory.
+                // At this point, Hadoop's JournalNode still treats the journal as formatted, and
+                // uses the epochs that it has in memory.
             }
             Effect::Upgrade(info) => {
                 self.committed.close();
@@ -285,9 +286,9 @@ impl JournalStorage {
         Ok(Outcome::Reloaded(self.contents(segments)?))
     }
 
-    /// Returns the contents of the small files, together with `segments`. The caller passes the
-    /// list in because a directory may hold 100,000 segments and should be listed only once per
-    /// change.
+    /// Returns the namespace, the epochs and the committed transaction ID, together with
+    /// `segments`. The caller supplies the segment list because a directory may hold 100,000
+    /// segments and should be listed only once per change.
     fn contents(&mut self, segments: BTreeSet<SegmentFile>) -> Result<Contents, StorageError> {
         let disk = self.disk.as_ref();
         Ok(Contents {
@@ -348,7 +349,8 @@ impl JournalStorage {
         self.lock_again()
     }
 
-    /// Acquires the lock, unless it is already held on the current lock file.
+    /// Acquires the directory lock, unless this process holds it and the lock file is still in
+    /// place.
     fn lock_again(&mut self) -> Result<(), StorageError> {
         if !self.lock.as_ref().is_some_and(|lock| lock.is_in_place()) {
             self.lock = Some(lock(self.disk.as_ref(), &self.layout)?);
@@ -391,9 +393,9 @@ impl JournalStorage {
         }
     }
 
-    /// Closes the open segment, if any. Hadoop's JournalNode does not sync here. This
-    /// implementation does, so that a crash cannot lose an unsynced batch from a file whose name
-    /// says that it is complete.
+    /// Closes the open segment, if any. Unlike Hadoop's JournalNode, this function syncs the file
+    /// first, so that a crash cannot lose a batch from a segment that is already named as
+    /// finalized.
     fn close_segment(&mut self, trim: bool) -> Result<(), StorageError> {
         let Some(segment) = self.segment.as_mut() else { return Ok(()) };
         if mutant::is("finalize-before-sync") {
@@ -448,7 +450,8 @@ impl JournalStorage {
     /// while the fetched copy is wrong.
     fn install_synced(&mut self, first: TxId, last: TxId) -> Result<(), StorageError> {
         let file = SegmentFile::finalized(first, last);
-        // A peer that missed a purge can bring back a segment that is still waiting to be deleted.
+        // A peer that missed a purge may supply a segment that is scheduled for deletion on this
+        // node.
         self.purged.delete_if_pending(self.disk.as_ref(), &self.layout, file);
         let to = self.layout.segment(file);
         self.rename_new(&self.layout.synced(file), &to)?;
@@ -501,7 +504,7 @@ fn load_epochs(
     Ok((load(LAST_PROMISED_EPOCH)?, load(LAST_WRITER_EPOCH)?))
 }
 
-/// Takes the lock of a directory that exists.
+/// Locks the journal's directory, which must exist.
 fn lock(disk: &dyn Disk, layout: &Layout) -> Result<Box<dyn HeldLock>, StorageError> {
     require_held(disk.lock(&layout.lock(), &owner())?, layout)
 }

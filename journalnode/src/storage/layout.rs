@@ -94,7 +94,7 @@ impl Layout {
         self.edits_sync().join(format!("{file}.from-{peer}"))
     }
 
-    /// Returns the path of the copy that was chosen.
+    /// Returns the path of the peer's copy that was chosen to replace a damaged segment.
     pub(super) fn good_copy(&self, file: SegmentFile) -> PathBuf {
         self.edits_sync().join(format!("{file}.good"))
     }
@@ -104,8 +104,8 @@ impl Layout {
     }
 }
 
-/// Returns the directory in which a restore keeps the `current` that it replaces, on JournalNodes
-/// and NameNodes alike.
+/// Returns the directory in which a restore preserves the old `current`. JournalNodes and NameNodes
+/// use the same naming scheme.
 pub(crate) fn before_restore(root: &Path, restore_ms: u64) -> PathBuf {
     root.join(format!("before-restore-{}", compact_utc(restore_ms)))
 }

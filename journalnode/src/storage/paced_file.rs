@@ -97,8 +97,8 @@ impl Seen {
 /// The size of the chunk that is read or hashed at once, in bytes.
 const PIECE_BYTES: usize = 256 << 10;
 
-/// The content of a complete segment without its trailing padding, which may differ between two
-/// nodes that have the same segment.
+/// The content of a complete segment, excluding the trailing padding. The amount of padding may
+/// differ between nodes.
 #[derive(Clone, Debug)]
 pub(crate) struct Content {
     bytes: u64,
@@ -128,7 +128,7 @@ impl Content {
         (self.bytes, Digest(self.hash.clone().finalize().into()))
     }
 
-    /// Whether a file that consists of this content followed by padding matches the record.
+    /// Whether this content, padded to the recorded length, has the digest stored in `record`.
     pub(crate) fn is_recorded_as(&self, record: &SegmentRecord) -> bool {
         let Some(mut padding) = record.len_bytes.checked_sub(self.bytes) else { return false };
         let mut hash = self.hash.clone();
@@ -161,7 +161,7 @@ impl ReadPace {
         Self { throttle, stopped: Mutex::new(false), wake: Condvar::new() }
     }
 
-    /// Counts bytes as read, and waits until more may be read. Blocks the thread.
+    /// Records that `bytes` were read, and blocks the thread until the rate limit allows more.
     pub(crate) fn took(&self, bytes: usize) -> Result<(), Stopped> {
         let wait = self.throttle.as_ref().map_or(Duration::ZERO, |throttle| {
             throttle.lock().unwrap_or_else(PoisonError::into_inner).sent(bytes, Instant::now())

@@ -1,13 +1,13 @@
 //! At startup, rewrites data that may exist only in the page cache, because an earlier process was
 //! killed before it synced or its sync failed. After a failed sync, the kernel may mark unwritten
-//! pages as clean, so another sync proves nothing, and a power loss could remove data on which this
-//! process has based its responses. All data that this node relies on is therefore rewritten before
-//! it is read.
+//! pages as clean, so another sync proves nothing. A power loss could then remove data that this
+//! process has already reported to clients. All data that this node relies on is therefore
+//! rewritten before it is read.
 //!
 //! Finalized segments without a Paxos record are skipped, since there may be 100,000 of them. If
-//! the rename of a finalized segment is lost, the segment is in progress again with the same
-//! content. That is harmless unless the record of an accepted recovery for the segment is also
-//! gone, and that record is deleted last.
+//! the rename that finalized a segment is lost, the segment reverts to in-progress with its content
+//! unchanged. That is harmless unless the segment's Paxos record is also gone, and the record is
+//! deleted only after the rename.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -22,14 +22,16 @@ use super::small_files::sync_parent;
 use super::{layout, small_files};
 use crate::types::{SegmentFile, TxId};
 
-/// The number of bytes at the end of an in-progress segment that may be unsynced: the most that can
-/// be written before a sync, plus the padding after it.
+/// The number of bytes at the end of an in-progress segment that may be unsynced. This is the
+/// maximum amount written between two syncs, plus the padding that follows it.
 const UNSYNCED_TAIL_BYTES: u64 = UNSYNCED_LIMIT_BYTES + LONGEST_PADDING_BYTES;
 
-/// The maximum size of a small file, in bytes. This is more than is ever read from such a file.
+/// The size limit for a metadata file (VERSION, an epoch file or a Paxos record), in bytes. No
+/// reader of these files reads beyond this limit.
 const SMALL_FILE_LIMIT_BYTES: usize = 64 * 1024 + 1;
 
-/// Makes the visible content of `current/` durable. A crash during this function changes nothing.
+/// Makes the content of `current/` durable as it appears in the page cache. It is safe to crash at
+/// any point in this function.
 pub(super) fn settle(
     disk: &dyn Disk,
     layout: &Layout,
@@ -69,14 +71,15 @@ fn settle_records(disk: &dyn Disk, layout: &Layout) -> Result<BTreeSet<TxId>, Di
     Ok(records)
 }
 
-/// Replaces a small file with a copy of itself, if the file exists.
+/// Replaces a metadata file with a copy of itself, if the file exists.
 fn renew_small(disk: &dyn Disk, path: &Path) -> Result<(), DiskError> {
     let content = small_files::read(disk, path, SMALL_FILE_LIMIT_BYTES)?;
     content.map_or(Ok(()), |content| small_files::replace(disk, path, &content))
 }
 
-/// Replaces a segment with a copy of itself, which makes both name and content durable. The
-/// accepted recovery refers to this file, but on disk the name may still refer to another file.
+/// Replaces a segment with a copy of itself, which makes both its name and its content durable.
+/// This is needed for a recovered segment, whose directory entry on disk may still point to the
+/// file from before the recovery.
 fn renew_segment(disk: &dyn Disk, path: &Path) -> Result<(), DiskError> {
     let copy = with_suffix(path, ".tmp");
     let copied = copy_into(disk, path, &copy).and_then(|()| disk.rename(&copy, path));

@@ -17,11 +17,11 @@ const PREALLOCATION_BYTES: usize = 1024 * 1024;
 /// extension makes the writer wait for a file system commit.
 const MAX_GROWTH_BYTES: u64 = 8 * PREALLOCATION_BYTES as u64;
 
-/// A larger step is used only if at least this many batches of the current size fit into it, which
-/// makes the longer wait rare.
+/// A segment grows by more than the minimum only if at least this many batches of the current size
+/// fit into the new space. This keeps the slower, larger extensions rare.
 const MIN_BATCHES_PER_GROWTH: u64 = 100;
 
-/// Batches of at least this many bytes extend the file without preallocation. For them, writing
+/// Batches of at least this many bytes extend the file without preallocation. At that size, writing
 /// padding and then overwriting it takes longer than a file system commit.
 const PADDED_BATCH_BYTES: usize = 256 * 1024;
 
@@ -30,8 +30,8 @@ static PADDING: [u8; 256 * 1024] = [OP_INVALID; 256 * 1024];
 /// The maximum amount of padding in a file, in bytes.
 pub(super) const LONGEST_PADDING_BYTES: u64 = MAX_GROWTH_BYTES + PREALLOCATION_BYTES as u64;
 
-/// The maximum number of bytes that are ever written but not synced. At startup, this bounds the
-/// region in which an earlier process may have lost data (see `rewrite_unsynced::settle`).
+/// The maximum amount of unsynced data in a segment, in bytes. At startup, this bounds the region
+/// in which an earlier process may have lost data (see `rewrite_unsynced::settle`).
 pub(super) const UNSYNCED_LIMIT_BYTES: u64 = 8 * 1024 * 1024;
 
 /// The segment that is being written (`EditLogFileOutputStream`).
@@ -89,8 +89,8 @@ impl SegmentWriter {
         })
     }
 
-    /// Resumes writing a file that another process wrote and synced, if the file matches what that
-    /// process reported.
+    /// Resumes writing a file that another process wrote and synced. Fails if the file does not
+    /// match the description that the other process handed over.
     pub(super) fn resume(
         disk: &dyn Disk,
         path: PathBuf,
@@ -212,8 +212,8 @@ impl SegmentWriter {
         (still_open.then_some(self), StorageError::Append { fault, source })
     }
 
-    /// Truncates the batch of a failed write. The failure can have torn only that batch, so the
-    /// earlier batches are kept and made durable.
+    /// Removes the partial batch left by a failed write. No other batch can be affected, so the
+    /// earlier batches are kept and synced.
     fn cut_torn_batch(&mut self) -> bool {
         let cut = self.file.set_len(self.offset).and_then(|()| self.file.sync_all());
         if cut.is_ok() {
@@ -266,14 +266,15 @@ impl SegmentWriter {
     }
 }
 
-/// A failed append, before any repair.
+/// The error from a failed append, before any attempt to repair the file.
 #[derive(Debug)]
 pub(super) struct AppendFailure {
     during: AppendPhase,
     source: DiskError,
 }
 
-/// The open segment as reported by the process that wrote it. Everything in it is synced.
+/// A description of the open segment, handed over by the process that wrote it. The whole segment
+/// is synced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ExportedSegment {
     /// The first transaction of the segment.

@@ -1,5 +1,6 @@
-//! Atomic replacement of small files (`AtomicFileOutputStream`). A reader finds either the old or
-//! the new content, even after a crash. All small files are replaced through this module.
+//! Atomic replacement of metadata files, such as VERSION and the epoch files
+//! (`AtomicFileOutputStream`). A reader finds either the old or the new content, even after a
+//! crash. All metadata files are replaced through this module.
 
 use std::cmp::Ordering;
 use std::path::{Path, PathBuf};
@@ -69,7 +70,7 @@ impl PersistentLong {
         Ok(Self { path, known: Some(value) })
     }
 
-    /// Returns the value that the file is known to hold.
+    /// Returns the cached value of the file; `None` if a failed write left the value uncertain.
     pub(super) fn value(&self) -> Option<i64> {
         self.known
     }
@@ -85,7 +86,7 @@ impl PersistentLong {
         Ok(seen)
     }
 
-    /// Replaces the value, unless the file is known to hold it already.
+    /// Replaces the value. Skips the write if the cached value is already equal to it.
     pub(super) fn set(&mut self, disk: &dyn Disk, value: i64) -> Result<(), DiskError> {
         if self.known == Some(value) {
             return Ok(());
@@ -112,7 +113,8 @@ impl PersistentLong {
         })
     }
 
-    /// Rewrites the known value. The value stays known even if the write fails.
+    /// Writes the cached value to the file again. The cached value is retained even if the write
+    /// fails.
     pub(super) fn restore(&self, disk: &dyn Disk) -> Result<(), DiskError> {
         self.known.map_or(Ok(()), |value| self.write(disk, value))
     }
@@ -186,7 +188,8 @@ impl BestEffortLong {
         Ok((file.len_bytes()? != 0).then_some(file))
     }
 
-    /// Recreates the file if it was deleted and there is a value. Returns whether it was recreated.
+    /// Recreates the file if it was deleted and there is a value to store. Returns whether the file
+    /// was recreated.
     pub(super) fn restore(
         &mut self,
         disk: &dyn Disk,

@@ -2,8 +2,8 @@
 //! interrupted upgrade (`StorageDirectory.analyzeStorage` and `doRecover`).
 //!
 //! Hadoop's JournalNode copies the epochs into the new `current` last, so a crash before that step
-//! loses a promise. In this implementation, the epochs are in place before the directory counts as
-//! upgraded, and no epoch ever decreases.
+//! loses the promised epoch. In this implementation, the epochs are in place before the directory
+//! counts as upgraded, and no epoch ever decreases.
 
 use std::path::Path;
 use std::time::SystemTime;
@@ -97,8 +97,8 @@ pub(super) fn rollback(disk: &dyn Disk, layout: &Layout) -> Result<(), StorageEr
     Ok(disk.sync_dir(&layout.root)?)
 }
 
-/// Raises the epochs in `to` to those in `from`, and copies the committed transaction if `to` has
-/// none.
+/// Copies the epochs from directory `from` to directory `to`, unless that would lower them. Also
+/// copies the committed transaction ID if `to` has none.
 pub(super) fn carry_small_files(
     disk: &dyn Disk,
     from: &Path,
@@ -113,7 +113,8 @@ pub(super) fn carry_small_files(
     Ok(())
 }
 
-/// Raises the epochs in `to` to those in `from`, because an epoch promise never expires.
+/// Copies the epochs from directory `from` to directory `to`, unless that would lower them. A
+/// promised epoch must never decrease.
 pub(super) fn carry_epochs(disk: &dyn Disk, from: &Path, to: &Path) -> Result<(), StorageError> {
     for name in [LAST_PROMISED_EPOCH, LAST_WRITER_EPOCH] {
         let value = PersistentLong::load(disk, from.join(name))?.value();
@@ -137,7 +138,7 @@ fn require(disk: &dyn Disk, path: &Path, there: bool, otherwise: &str) -> Result
     }
 }
 
-/// The step that makes a directory usable.
+/// The recovery step, if any, that a storage directory needs before it can be used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Step {
     /// VERSION exists, so the journal is formatted.
@@ -153,7 +154,7 @@ enum Step {
     RecoverCheckpoint,
 }
 
-/// Records which of the relevant directories and files exist.
+/// Records which of the files and directories involved in an upgrade exist.
 #[derive(Clone, Copy, Debug, Default)]
 struct Presence {
     version: bool,
@@ -173,8 +174,8 @@ pub(super) fn is_usable(disk: &dyn Disk, layout: &Layout) -> Result<bool, DiskEr
 
 /// Completes any operation that a crash interrupted. Returns whether the journal is formatted.
 ///
-/// After such a recovery, Hadoop's JournalNode treats the journal as unformatted until it restarts.
-/// This function checks the directory again instead.
+/// After recovering from an interrupted operation, Hadoop's JournalNode treats the journal as
+/// unformatted until it restarts. This function checks the directory again instead.
 pub(super) fn recover(disk: &dyn Disk, layout: &Layout) -> Result<bool, StorageError> {
     let step = analyse(disk, layout)?;
     if matches!(step, Step::Normal | Step::NotFormatted) {

@@ -29,7 +29,7 @@ pub(super) fn read(disk: &dyn Disk, root: &Path, path: &Path) -> Result<StorageI
     parse(&content, root, path)
 }
 
-/// Decodes the content of a VERSION file. The paths are for messages.
+/// Decodes the content of a VERSION file. The paths are used only in error messages.
 pub(super) fn parse(content: &[u8], root: &Path, path: &Path) -> Result<StorageInfo, StorageError> {
     decode(&Properties::parse(content, root, path)?)
 }

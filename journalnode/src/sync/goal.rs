@@ -5,26 +5,28 @@ use thiserror::Error;
 use crate::engine::{ManifestEntry, Rejoin};
 use crate::types::{Epoch, SegmentFile, StorageInfo, TxId};
 
-/// The state on which a majority of all nodes agrees, not counting this node's vote.
+/// The journal state reported by a majority of all nodes. This node does not count toward the
+/// majority.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Agreement {
-    /// The namespace of the agreeing peers.
+    /// The namespace that the peers in the majority share.
     pub namespace: StorageInfo,
-    /// The highest epoch that these peers have promised. It is at least as high as every epoch that
-    /// a writer won with this node's promise.
+    /// The highest epoch that any peer in the majority has promised. It is at least as high as any
+    /// epoch that a writer won with this node's vote.
     pub promised: Epoch,
-    /// The highest transaction that any of these peers knows to be committed.
+    /// The highest committed transaction ID reported by any peer in the majority.
     pub committed_txid: Option<TxId>,
     /// The first transaction of the peers' newest segment, whether finalized or in progress. This
     /// node has not acknowledged any edit in a later segment.
     pub newest_start: Option<TxId>,
-    /// The finalized segments of all these peers, up to the committed transaction, oldest first.
+    /// The finalized segments of all peers in the majority, up to the committed transaction, oldest
+    /// first.
     pub segments: Vec<SegmentFile>,
 }
 
-/// The point up to which this node must have every finalized segment before it may rejoin. This
-/// point is fixed when a majority first agrees. It need not advance afterwards, because this node
-/// has never written to a later segment.
+/// The catch-up point: this node must have every finalized segment up to this point before it may
+/// rejoin. The point is fixed when a majority of the nodes first report the same namespace. It need
+/// not advance afterwards, because this node has never written to a later segment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Goal {
     newest_start: Option<TxId>,
@@ -33,17 +35,17 @@ pub struct Goal {
 /// The reason why an unformatted node cannot rejoin yet.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum RejoinBlocked {
-    /// The formatted peers that agree are not a majority of all nodes.
+    /// Fewer than a majority of all nodes are formatted and report the same namespace.
     #[error(
         "{agreeing} of {nodes} nodes agree on a namespace, but rejoining requires at least \
          {needed}, not counting this node"
     )]
     NoMajority {
-        /// The number of nodes that agree.
+        /// The number of nodes that report the same namespace.
         agreeing: usize,
         /// The total number of nodes, including this node.
         nodes: usize,
-        /// The number of nodes that must agree.
+        /// The number of nodes needed for a majority.
         needed: usize,
     },
     /// The peers have just been formatted, and this node may be formatted at any moment too.
@@ -60,7 +62,7 @@ pub enum RejoinBlocked {
         /// The second of the conflicting segments.
         other: SegmentFile,
     },
-    /// No peer has the next transaction.
+    /// There is a gap in the log that no peer can fill.
     #[error("no reachable peer has the segment that starts at txid {0}")]
     Gap(TxId),
     /// The segment that this node may have written to is not finalized yet.
@@ -71,9 +73,9 @@ pub enum RejoinBlocked {
     InProgress(TxId),
 }
 
-/// Returns the state on which the peers agree. `nodes` includes this unformatted node, but the
-/// peers alone must form a majority of `nodes`. Any writer that won an epoch with this node's vote
-/// then also had the vote of at least one of these peers.
+/// Returns the journal state that a majority of peers report. `nodes` includes this unformatted
+/// node, but the peers alone must form a majority of `nodes`. This ensures that any writer that won
+/// an epoch with this node's vote also had the vote of at least one peer in the majority.
 pub fn agreed(nodes: usize, reports: &[PeerReport]) -> Result<Agreement, RejoinBlocked> {
     let needed = nodes / 2 + 1;
     let group = largest_group(reports);
@@ -121,7 +123,7 @@ fn disjoint(segments: &[SegmentFile]) -> Result<(), RejoinBlocked> {
 }
 
 impl Goal {
-    /// Returns the catch-up point that the first agreement fixes.
+    /// Derives the catch-up point from the first state that a majority of the nodes report.
     pub fn of(agreement: &Agreement) -> Self {
         Self { newest_start: agreement.newest_start }
     }
@@ -163,7 +165,7 @@ pub struct PeerReport {
     pub namespace: StorageInfo,
     /// The highest epoch that the peer has promised.
     pub promised: Epoch,
-    /// The last transaction that the peer knows to be committed.
+    /// The last committed transaction ID that the peer reports.
     pub committed_txid: Option<TxId>,
     /// The peer's segments, including the in-progress segment.
     pub logs: Vec<ManifestEntry>,

@@ -12,11 +12,11 @@ use super::QuorumMembers;
 use crate::journal::Journal;
 use crate::types::JournalId;
 
-/// The interval between two DNS lookups of a name that resolves to all JournalNodes, until the name
-/// includes a peer.
+/// The interval between DNS lookups when a single name stands for all JournalNodes. The lookup is
+/// retried until the name resolves to at least one peer.
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Finds the nodes that keep a journal. The set can change if one DNS name resolves to all of them.
+/// Finds the nodes that host a journal. The set can change if one DNS name resolves to all of them.
 pub(super) struct Membership {
     pub(super) conf: Configuration,
     pub(super) journal: Weak<Journal>,

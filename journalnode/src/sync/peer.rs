@@ -16,10 +16,10 @@ use crate::fetch::segment_url::peer_segment_url;
 use crate::types::{Epoch, JournalId, StorageInfo, TxId};
 use crate::wire;
 
-/// The timeout for a peer's response. No request of a NameNode waits for such a response.
+/// The timeout for an RPC call to a peer. These calls never delay a NameNode's request.
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The client of another JournalNode, for one journal.
+/// An RPC client for one journal on another JournalNode.
 pub(crate) struct Peer {
     journal: JournalId,
     client: JournalNodeClient,
@@ -43,7 +43,8 @@ impl Peer {
         self.client.target()
     }
 
-    /// Returns the address of a segment on this peer, which reported `from_url`.
+    /// Returns the URL of a segment on this peer. `from_url` is the base URL that the peer
+    /// reported.
     pub(crate) fn segment_url(
         &self,
         from_url: &str,
@@ -78,7 +79,8 @@ impl Peer {
         }
     }
 
-    /// Requests the finalized segments first, and then the segments after them.
+    /// Lists the peer's segments in two requests: first the finalized segments, then any later
+    /// segments.
     ///
     /// If Hadoop's JournalNode is killed in the middle of a segment, it keeps the in-progress file
     /// next to the finalized copy that it fetches later. It then refuses any listing that includes
@@ -130,7 +132,7 @@ fn is_overlap(error: &ClientError) -> bool {
     error.exception.message.starts_with("Invalid log manifest")
 }
 
-/// The peers of a journal with the fetcher for their segments.
+/// The peers of a journal, and the fetcher that downloads their segments.
 pub(crate) struct Peers {
     pub(crate) all: Vec<Peer>,
     /// The total number of nodes, including this node.
@@ -143,16 +145,16 @@ pub(crate) struct Peers {
 /// The configured peers of a journal. Host names stay unresolved until each connection is opened.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct QuorumMembers {
-    /// The number of nodes that keep the journal, this one included.
+    /// The number of nodes that host the journal, including this node.
     pub nodes: usize,
     /// The addresses of the other nodes.
     pub others: Vec<Target>,
 }
 
 impl QuorumMembers {
-    /// Reads `dfs.namenode.shared.edits.dir`; `None` if it does not name the nodes of this journal.
-    /// `own` is the address at which this node listens. An entry that leads to that address is not
-    /// a peer.
+    /// Reads the peers from `dfs.namenode.shared.edits.dir`; `None` if the setting does not list
+    /// the nodes of this journal. `own` is the address at which this node listens. Entries that
+    /// resolve to `own` are not counted as peers.
     pub async fn of(
         conf: &Configuration,
         journal: &str,

@@ -21,7 +21,7 @@ use crate::types::{JournalId, LayoutVersion, SegmentFile, StorageInfo, TxId};
 pub(super) struct Rejoining {
     goal: Option<Goal>,
     fetched: BTreeSet<SegmentFile>,
-    /// The last logged message, which is not logged again.
+    /// The last message logged, used to suppress duplicates.
     last_message: String,
 }
 
@@ -153,8 +153,8 @@ async fn fetch_from_any(
     false
 }
 
-/// Requests a peer's report. Returns `None` if the peer does not reveal its URL or its namespace.
-/// An unformatted peer refuses the request, which is an error.
+/// Requests a peer's report. Returns `None` if the peer does not report its URL or its namespace.
+/// Returns an error if the peer is unformatted, because it then refuses the request.
 async fn request_report(
     index: usize,
     peer: &Peer,
@@ -185,8 +185,8 @@ async fn request_namespace(
     }
 }
 
-/// Finds the namespace of a Hadoop 3.4 peer by requesting a segment with a wrong namespace. The
-/// error page names the peer's own namespace.
+/// Discovers the namespace of a Hadoop 3.4 peer by requesting a segment with a deliberately wrong
+/// namespace. The resulting error page contains the peer's own namespace.
 async fn probe(
     peer: &Peer,
     fetcher: &SegmentFetcher,
@@ -204,12 +204,12 @@ async fn probe(
     }))
 }
 
-/// The timeout for the error page that names a node's namespace.
+/// The timeout for fetching the error page that contains a peer's namespace.
 const ERROR_PAGE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Returns the namespace of a journal as reported by one node, which may be `journalnode` or
-/// Hadoop's JournalNode. Returns `None` if the node does not reveal its namespace, and an error if
-/// the journal is not formatted there.
+/// Returns the namespace of a journal as reported by one node, which may run `journalnode` or
+/// Hadoop's JournalNode. Returns `None` if the node does not report its namespace, and an error if
+/// the journal is not formatted on that node.
 pub async fn namespace_of_node(
     node: Target,
     journal: &JournalId,
@@ -223,9 +223,9 @@ pub async fn namespace_of_node(
     request_namespace(&peer, &fetcher, &url).await
 }
 
-/// The refusal that a JournalNode sends to a caller from another namespace, as HTML or as text
-/// (`GetJournalEditServlet.checkStorageInfoOrSendError`). Hadoop 3.4 reports its namespace in no
-/// other way.
+/// Matches the HTML or plain-text error that a JournalNode sends to a caller from another namespace
+/// (`GetJournalEditServlet.checkStorageInfoOrSendError`). This error is the only way to learn the
+/// namespace of a Hadoop 3.4 JournalNode.
 static REFUSAL: LazyLock<Option<Regex>> = LazyLock::new(|| {
     let quote = "(?:'|&apos;|&#0?39;|&#x27;)";
     let name = "[^'&<>\\s]+";

@@ -39,8 +39,8 @@ impl Syncer<'_> {
     async fn run(self, members: &Membership) {
         let mut next = 0;
         let mut rejoining = Rejoining::default();
-        // A running node can lose its directory too, and a writer may still count its earlier
-        // responses.
+        // The time at which the journal was found unformatted. A node can lose its directory while
+        // it is running, and a writer may still count its earlier responses toward a quorum.
         let mut blank_since = None;
         let mut is_woken = false;
         loop {
@@ -56,8 +56,8 @@ impl Syncer<'_> {
             let formatted = journal.status().is_formatted();
             if formatted {
                 blank_since = None;
-                // Create the directory in every round: a rejoin removes it, and a cleaner of
-                // temporary files may too.
+                // Create `edits.sync` in every round, because a rejoin or a `/tmp` cleaner may have
+                // removed it.
                 if create_sync_dir(&journal) {
                     // In a rolling restart, any one peer may be down or may lack the segment too.
                     for _ in 0..if is_woken { self.peers.all.len() } else { 1 } {
@@ -165,7 +165,8 @@ fn create_sync_dir(journal: &Journal) -> bool {
     created.is_ok()
 }
 
-/// The syncers of all journals of the process, each started by a request for its journal.
+/// The syncers of all journals in this process. Each syncer is started by a request for its
+/// journal.
 pub struct Syncers {
     conf: Configuration,
     options: SyncOptions,
@@ -185,8 +186,8 @@ struct SyncedJournal {
 }
 
 impl Syncers {
-    /// Creates the registry without starting a syncer. `conf` names the peers, and this node
-    /// authenticates to them as `identity`.
+    /// Creates the registry without starting any syncer. The peers are read from `conf`, and this
+    /// node authenticates to them as `identity`.
     pub fn new(conf: Configuration, options: SyncOptions, identity: Identity) -> Self {
         Self {
             conf,
@@ -212,8 +213,9 @@ impl Syncers {
         let _ = self.own.set(own);
     }
 
-    /// Records a request for this journal. The first request starts the journal's syncer, and so
-    /// does the first request that names the nameservice (`JournalNode.getOrCreateJournal`).
+    /// Records a request for this journal. The first request tries to start the journal's syncer.
+    /// If that fails, the first request that specifies the nameservice tries again
+    /// (`JournalNode.getOrCreateJournal`).
     pub fn touched(self: &Arc<Self>, journal: &Arc<Journal>, nameservice: Option<&str>) {
         let Some(own) = self.own.get().filter(|_| self.options.enabled) else { return };
         let nameservice = nameservice.filter(|name| !name.is_empty());
@@ -271,8 +273,8 @@ impl Syncers {
         };
         drop(journal);
         if membership.can_change() {
-            // The lookup is repeated until it finds peers, so no later request has to start it
-            // again.
+            // This task repeats the lookup until it finds peers, so later requests need not start
+            // the syncer.
             synced.trigger.started();
         }
         while let Some(members) = membership.find().await {
@@ -371,14 +373,15 @@ pub struct SyncOptions {
     pub reserve_bytes: u64,
     /// `dfs.journalnode.enable.sync.format`: whether an unformatted node rejoins automatically.
     pub rejoin: bool,
-    /// How long an unformatted node waits before it queries its peers for the epoch that it may
-    /// have promised. After this time, no writer may still count a response that this node sent
+    /// How long an unformatted node waits before it queries its peers for their promised epochs.
+    /// The wait must be long enough that no writer still counts a response that this node sent
     /// before it lost its directory.
     pub settle: Duration,
 }
 
-/// Returns the peer's finalized segments that start at a transaction where no local segment starts,
-/// oldest first (`JournalNodeSyncer.getMissingLogList`). Invalid entries are skipped.
+/// Returns the peer's finalized segments that are missing locally, oldest first
+/// (`JournalNodeSyncer.getMissingLogList`). A segment is missing if no local segment has the same
+/// first transaction. Invalid entries are skipped.
 pub fn missing(ours: &[ManifestEntry], theirs: &[ManifestEntry]) -> Vec<SegmentFile> {
     let starts: BTreeSet<TxId> = ours.iter().map(|log| log.start).collect();
     let absent = theirs.iter().filter(|log| !starts.contains(&log.start));

@@ -44,7 +44,8 @@ pub enum CacheMiss {
     Missed {
         /// The error message, in Hadoop's wording.
         text: String,
-        /// The distance to the start of the cache, in transactions; 0 if the cache is empty.
+        /// The number of transactions between the requested one and the start of the cache; 0 if
+        /// the cache is empty.
         by_txns: u64,
     },
     /// The writer sent records that are not edit-log operations.
@@ -125,7 +126,7 @@ impl EditsCache {
         Ok(CachedEdits { count: count as u32, edit_log: self.copy(since, count, version)? })
     }
 
-    /// Copies `count` transactions from `since` on, which must all be cached.
+    /// Copies `count` transactions, starting at `since`. All of them must be in the cache.
     fn copy(&self, since: TxId, count: i64, version: LayoutVersion) -> Result<Bytes, CacheMiss> {
         let end = since.0.saturating_add(count);
         let start = self.batches.partition_point(|batch| batch.last < since);
@@ -196,7 +197,7 @@ impl Batch {
         self.records.get(skipped..kept).ok_or(CacheMiss::Malformed { first: self.first })
     }
 
-    /// Returns the offset of the first operation with this txid or a higher one.
+    /// Returns the offset of the first operation whose transaction ID is at least `txid`.
     fn offset_of(&self, txid: i64) -> Result<usize, CacheMiss> {
         let malformed = |_| CacheMiss::Malformed { first: self.first };
         let reached = |op: &Result<OpFrame, _>| op.as_ref().map_or(true, |op| op.txid.0 >= txid);

@@ -7,9 +7,9 @@ use crate::types::{SegmentFile, TxId};
 /// Returns at most `max` transactions from `since` to `up_to`, as read from the files; `None` if
 /// the first one is missing or unreadable.
 ///
-/// The files are read once per request. The result is valid only if readers may still see it.
-/// Another writer may rewrite a transaction that was truncated in the meantime, but that always
-/// involves a new promise or a lower end of the log, so both are checked.
+/// The files are read once per request, and the result is discarded if the log may have changed
+/// during the read. A new writer may rewrite a truncated transaction, but that always raises the
+/// promised epoch or moves the end of the log back, so this function checks for either change.
 pub(super) fn from_disk(
     state: &State,
     facts: &Facts,
@@ -31,7 +31,8 @@ pub(super) fn from_disk(
     Err(Stop::Ask(Query::Edits(query)))
 }
 
-/// Returns the segments that contain these transactions, up to the first gap or withheld segment.
+/// Returns the segments that contain the requested transactions, stopping at the first gap or at
+/// the first segment that is withheld because of damage.
 fn holding(state: &State, since: TxId, up_to: TxId, max: u32) -> Vec<SegmentFile> {
     let up_to = up_to.min(TxId(since.0.saturating_add(i64::from(max))).previous());
     let mut segments = Vec::new();
@@ -45,8 +46,8 @@ fn holding(state: &State, since: TxId, up_to: TxId, max: u32) -> Vec<SegmentFile
 }
 
 /// Returns the readable segment that contains `txid`, and the segment's last transaction. An
-/// in-progress segment counts only if it is open, because it is unknown whether the end of any
-/// other in-progress segment was committed.
+/// in-progress segment is readable only while it is open for writing; otherwise, its last edits may
+/// never have been committed.
 fn serving(state: &State, txid: TxId) -> Option<(SegmentFile, TxId)> {
     if let Some(open) = &state.open
         && let (true, Some(last)) = (open.first <= txid, open.last)
@@ -63,7 +64,7 @@ fn serving(state: &State, txid: TxId) -> Option<(SegmentFile, TxId)> {
 /// it. A NameNode requests at most 5000 transactions, which take about 1 MiB.
 pub(super) const MAX_BYTES: usize = 8 << 20;
 
-/// Returns the transactions from `since` on that this node knows to be committed. The result is
+/// Returns the transactions that are known to be committed, starting at `since`. The result is
 /// empty if `since` is not yet known to be committed. No cache is required.
 pub fn committed_edits(
     state: &State,
@@ -144,7 +145,7 @@ mod tests {
         assert_eq!(asked(&state, 1, 99), Some((7, 7)));
         assert_eq!(asked(&state, 6, 1), Some((7, 1)));
         nothing_yet(&state, 8);
-        // A lagging node knows of committed transactions that it does not have.
+        // A lagging node may learn that transactions are committed before it has received them.
         let state = given().committed(20).state();
         assert_eq!(asked(&state, 1, 99), Some((9, 9)));
         nothing_yet(&state, 10);

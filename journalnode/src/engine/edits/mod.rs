@@ -1,6 +1,6 @@
-//! Serves readers of the newest transactions, from the cache if possible and otherwise from the
-//! files. Like the rest of the engine, this module does no I/O: it decides which files may be read
-//! and how far, and the I/O layer reads them.
+//! Serves the newest transactions to readers, from the cache if possible and otherwise from the
+//! edits files. Like the rest of the engine, this module does no I/O: it decides which files may be
+//! read and how far, and the I/O layer reads them.
 
 pub mod cache;
 mod from_disk;
@@ -57,9 +57,9 @@ pub fn journaled_edits(
     })
 }
 
-/// Returns the edits in the cache, or a refusal with the distance of the miss. If the cache ends
-/// before `since`, Hadoop's JournalNode reports that there are no new edits, which makes a standby
-/// wait for the next batch. This function reports a miss instead.
+/// Returns the cached edits, or a cache miss that says how far `since` is from the cached range. If
+/// the cache ends before `since`, Hadoop's JournalNode reports that there are no new edits, which
+/// makes a standby wait for the next batch. This function reports a miss instead.
 fn cached(cache: &EditsCache, since: TxId, max: u32) -> Result<Result<CachedEdits, Refusal>, Stop> {
     match cache.retrieve(since, max) {
         Ok(edits) if edits.count > 0 => Ok(Ok(edits)),
@@ -79,8 +79,8 @@ fn cached(cache: &EditsCache, since: TxId, max: u32) -> Result<Result<CachedEdit
     }
 }
 
-/// The maximum extra time that a standby may need to catch up from responses read from disk,
-/// compared with streaming whole segments.
+/// The maximum extra time that a standby may take to catch up when edits are served from disk over
+/// RPC, compared with streaming whole segments.
 const MAX_CATCH_UP_DELAY: Duration = Duration::from_secs(10);
 
 /// The interval at which standbys request edits (`dfs.ha.tail-edits.period`).
@@ -93,13 +93,13 @@ const MAX_CATCH_UP_DELAY: Duration = Duration::from_secs(10);
 /// writes more than 83 transactions per second, would never catch up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TailPeriod(
-    /// The period.
+    /// The time between two requests from a standby.
     pub Duration,
 );
 
 impl TailPeriod {
-    /// Whether a standby that lacks `rest` transactions, and receives `per_answer` of them per
-    /// response, catches up soon enough. If one response holds them all, the standby does not wait.
+    /// Whether a standby that is `rest` transactions behind, and receives `per_answer` transactions
+    /// per response, catches up soon enough. If one response holds them all, there is no delay.
     ///
     /// A standby that lags further gets a cache miss and catches up by streaming. Responses from
     /// disk therefore never delay the standby by more than `MAX_CATCH_UP_DELAY`, no matter how much
@@ -111,10 +111,10 @@ impl TailPeriod {
     }
 }
 
-/// The source of the edits in an answer.
+/// The source of the edits in a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EditsSource {
-    /// No source: there is nothing new.
+    /// There are no new edits to return.
     Nowhere,
     /// The cache.
     Cache,
@@ -293,7 +293,7 @@ mod tests {
         let state = stale().cached(20, 21).state();
         assert!(missed(&ask(&state, 5, 10)));
         assert_eq!(query(&state, 4, 10).segments, [file(1, 4)]);
-        // A stale segment is not read even at the point where its writer would have continued.
+        // A stale segment is not read, even if the request starts right after its last transaction.
         let state = stale().open(10, 12).cached(12, 12).state();
         assert!(missed(&ask(&state, 7, 10)));
         assert_eq!(query(&state, 4, 10).segments, [file(1, 4)]);
@@ -347,7 +347,7 @@ mod tests {
         decided(&state, all).answers((log(3..=12), EditsSource::Disk)).changes_nothing();
     }
 
-    /// A node that missed the last segment fetched it from a peer, so its cache ends before that
+    /// If a node missed the last segment and fetched it from a peer, its cache ends before that
     /// segment.
     #[test]
     fn edits_after_the_end_of_the_cache_are_read_from_segments() {

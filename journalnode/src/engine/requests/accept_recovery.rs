@@ -39,10 +39,10 @@ pub fn accept_recovery(state: &State, facts: &Facts, request: &AcceptRecovery) -
     })
 }
 
-/// Whether a writer whose epoch lies between the local copy's epoch and the recovering writer's
-/// epoch may have rewritten the same transaction IDs on other nodes. If so, two copies that end at
-/// the same transaction may still differ. Hadoop's JournalNode accepts any copy of equal length,
-/// and can therefore finalize a stale copy whose transactions differ from the acknowledged ones.
+/// Whether the local copy may differ from the chosen copy even though they end at the same
+/// transaction. This is possible if a writer with an intermediate epoch (newer than the local copy,
+/// older than the recovery) rewrote those transactions on other nodes. Hadoop's JournalNode accepts
+/// any copy of equal length, so it can finalize a stale copy that lacks acknowledged edits.
 fn may_differ(draft: &Draft<'_>, before: Option<PaxosRecord>, recovering: Epoch) -> bool {
     let accepted_in = before.map(|record| record.accepted_in).unwrap_or_default();
     let ours = draft.state.last_writer_epoch.max(accepted_in);

@@ -37,11 +37,10 @@ pub fn finalize_log_segment(
     })
 }
 
-/// Refuses to finalize a copy that does not belong to the writer. A writer may finalize only a
-/// segment that it wrote to this node, or that this node accepted in its recovery. Any other copy
-/// may come from an older writer, and a matching last transaction ID proves nothing, because the
-/// same transaction IDs may have been rewritten on other nodes. The syncer fetches the finalized
-/// segment instead. Hadoop's JournalNode compares only the last transaction IDs.
+/// Refuses to finalize a segment unless the current writer wrote it to this node or recovered it on
+/// this node. Any other copy may come from an older writer. A matching last transaction ID proves
+/// nothing, because a newer writer may have reused those IDs on other nodes. The syncer fetches the
+/// finalized segment instead. Hadoop's JournalNode compares only the last transaction IDs.
 fn check_copy_is_from_writer(
     draft: &Draft<'_>,
     facts: &Facts,
@@ -59,7 +58,7 @@ fn check_copy_is_from_writer(
     Err(Refusal::NotRecoveredHere { first, epoch, ours: writer.max(accepted_in) }.into())
 }
 
-/// Closes the open segment, even if the caller names the wrong last transaction.
+/// Closes the open segment, even if the request specifies the wrong last transaction.
 fn close_open_segment(draft: &mut Draft<'_>, request: &FinalizeLogSegment) -> Result<(), Stop> {
     let FinalizeLogSegment { start: first, end, .. } = *request;
     match &draft.state.open {

@@ -23,7 +23,7 @@ pub fn journal(state: &State, request: &Journal) -> Decision<()> {
             return Err(Refusal::TxIdGap { first, expected }.into());
         }
         let last = last_of(request)?;
-        // A batch that a quorum already has need not wait for this disk.
+        // If a quorum already has the batch, there is no need to wait for a local sync.
         let lagging = draft.committed.is_some_and(|committed| last <= committed);
         draft.push(Effect::Append {
             first,

@@ -15,8 +15,8 @@ pub fn load(state: &State, facts: &Facts) -> Decision<()> {
     })
 }
 
-/// The state that a process hands over to its successor. It contains values that are also on disk,
-/// for comparison, and values that exist only in memory.
+/// The journal state that a process hands over to its successor. Some values exist only in memory.
+/// The rest are also on disk, and are included so that the successor can verify them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ResumeState {
     /// The content of `VERSION`.
@@ -29,7 +29,7 @@ pub struct ResumeState {
     pub committed_txid: Option<TxId>,
     /// Serial number of the writer's latest request.
     pub ipc_serial: i64,
-    /// The segment being written, all of it synced.
+    /// The segment being written. All of its edits are synced.
     pub open: Option<OpenSegment>,
     /// First transaction of the segment that was opened last.
     pub last_opened: Option<TxId>,
@@ -37,7 +37,7 @@ pub struct ResumeState {
     pub highest_written: TxId,
 }
 
-/// A difference from the state that the previous process handed over.
+/// A mismatch between the directory and the state that the previous process handed over.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("{0} does not match the state that the previous process handed over")]
 pub struct Mismatch(pub &'static str);
@@ -66,8 +66,8 @@ impl State {
         }
     }
 
-    /// Resumes where the previous process stopped. The directory that was just read must match
-    /// `memory` in every value that both contain.
+    /// Resumes where the previous process stopped. Every value in `memory` that is also stored on
+    /// disk must match the directory that was just read.
     pub fn resume(&mut self, memory: &ResumeState) -> Result<(), Mismatch> {
         self.agrees_with(memory)?;
         if let Some(open) = memory.open {

@@ -7,7 +7,7 @@ use crate::types::{Epoch, LayoutVersion, SegmentFile, TxId};
 pub struct Manifest {
     /// The segments, oldest first. An in-progress segment comes last.
     pub logs: Vec<ManifestEntry>,
-    /// The last transaction that the node knows to be committed.
+    /// The last transaction that is known to be committed on the node.
     pub committed_txid: Option<TxId>,
 }
 

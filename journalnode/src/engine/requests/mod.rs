@@ -21,7 +21,7 @@ pub struct RequestInfo {
     pub epoch: Epoch,
     /// A counter that starts at 0 and increases with every request from the writer to this node.
     pub ipc_serial: i64,
-    /// The last transaction that the writer knows to be on a quorum.
+    /// The last transaction that a quorum has acknowledged to the writer.
     pub committed_txid: Option<TxId>,
 }
 
@@ -50,7 +50,7 @@ pub struct StartLogSegment {
 pub struct Journal {
     /// The requesting writer.
     pub info: RequestInfo,
-    /// First transaction of the segment that the writer believes to be open.
+    /// First transaction of the segment that the writer expects to be open.
     pub segment: TxId,
     /// First transaction of the batch.
     pub first: TxId,
@@ -109,21 +109,21 @@ pub struct Format {
     pub force: bool,
 }
 
-/// The state that a node which lost its directory takes from its peers to rejoin.
+/// The state that a node fetches from its peers to rejoin the quorum after losing its directory.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Rejoin {
     /// The namespace that the peers agree on.
     pub namespace: StorageInfo,
-    /// The highest epoch promised within a majority of all nodes. That majority does not include
+    /// The highest promised epoch reported by the peers. These peers form a majority even without
     /// this node.
     pub promised: Epoch,
-    /// The last transaction that a peer knows to be committed.
+    /// The highest committed transaction ID reported by a peer.
     pub committed_txid: Option<TxId>,
     /// The verified finalized segments in `edits.sync/`, oldest first.
     pub segments: Vec<SegmentFile>,
 }
 
-/// `canRollBack`: report whether `previous` is the state that the caller would roll back to.
+/// `canRollBack`: report whether `previous` matches the caller's rollback target.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct CanRollBack {
     /// The caller's current storage information.

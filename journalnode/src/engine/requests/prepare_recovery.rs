@@ -4,7 +4,7 @@ use crate::engine::decision::{Draft, Stop, decide};
 use crate::engine::{Decision, Effect, Facts, PrepareRecovery, ScanTarget, State, check, segments};
 use crate::types::{Epoch, PaxosRecord, SegmentState, TxId};
 
-/// The answer to `prepareRecovery`.
+/// The response to `prepareRecovery`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct PreparedRecovery {
     /// The previously accepted state of the segment, or else its current state; `None` if the node
@@ -12,9 +12,10 @@ pub struct PreparedRecovery {
     pub segment: Option<SegmentState>,
     /// The epoch in which `segment` was accepted, if it was accepted before.
     pub accepted_in: Option<Epoch>,
-    /// The epoch that last started a segment, which breaks ties between nodes.
+    /// The epoch of the last writer that started a segment. Recovery uses it to break ties between
+    /// nodes.
     pub last_writer_epoch: Epoch,
-    /// The last transaction that the node knows to be committed.
+    /// The last transaction that is known to be committed on the node.
     pub committed_txid: Option<TxId>,
 }
 
@@ -60,8 +61,8 @@ fn roll_forward(
         return segments::state_of(draft, facts, first);
     }
     let end = facts.tail(ScanTarget::Download { first, epoch })?.last;
-    // The download is not the accepted segment: a second recovery in that epoch crashed before
-    // writing its record.
+    // If the ends differ, the download is not the accepted segment. It was left by a second
+    // recovery in the same epoch, which crashed before writing its Paxos record.
     if end != Some(record.segment.end) {
         return segments::state_of(draft, facts, first);
     }

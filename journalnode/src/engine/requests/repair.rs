@@ -39,10 +39,10 @@ pub fn replace_damaged(state: &State, file: SegmentFile, from: &str) -> Decision
 }
 
 /// `Journal.moveTmpSegmentToCurrent`: installs a missing finalized segment from a peer, if the
-/// whole segment is known to be committed. As in Hadoop, an in-progress file with the same start
-/// remains until it is purged. However, the segment is refused if it overlaps the open segment,
-/// because not even Hadoop's writer can finalize a segment whose finalized file appears while it is
-/// writing.
+/// whole segment is known to be committed. As in Hadoop, an in-progress file with the same first
+/// transaction remains until it is purged. The segment is refused if it overlaps the open segment.
+/// Even on Hadoop's JournalNode, a writer cannot finalize its segment once a finalized file for
+/// that segment has appeared.
 pub fn install_synced(state: &State, first: TxId, last: TxId) -> Decision<()> {
     decide(state, |draft| {
         check::formatted(draft)?;
@@ -66,9 +66,9 @@ fn check_missing_locally(draft: &Draft<'_>, first: TxId, last: TxId) -> Result<(
 }
 
 /// Lets a node that lost its directory rejoin the quorum with the state of its peers. Until the
-/// effect is done, the journal is not formatted, so it makes no promises and serves no writer. The
-/// rejoin is a single effect, because a node that knew the namespace but not yet the promise would
-/// serve a fenced writer.
+/// effect is done, the journal is unformatted, so it makes no promises and rejects all writers. The
+/// rejoin is a single effect, because a node that had restored the namespace but not yet the
+/// promised epoch would accept a fenced writer.
 pub fn rejoin(state: &State, request: &Rejoin) -> Decision<()> {
     decide(state, |draft| {
         if draft.state.info.is_some() {

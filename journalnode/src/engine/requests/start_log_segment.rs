@@ -26,8 +26,8 @@ pub fn start_log_segment(state: &State, facts: &Facts, request: &StartLogSegment
     })
 }
 
-/// Refuses to overwrite a segment, unless it holds only its first transaction. In that case, its
-/// writer died before writing anything that a client could have seen.
+/// Refuses to overwrite a segment, unless it holds only its first transaction. Overwriting is safe
+/// in that case, because the writer crashed before writing any edit that is visible to clients.
 fn replaceable(draft: &Draft<'_>, facts: &Facts, request: &StartLogSegment) -> Result<(), Stop> {
     let first = request.txid;
     let Some(segment) = segments::only_starting_at(draft.state, first)? else { return Ok(()) };
@@ -40,15 +40,14 @@ fn replaceable(draft: &Draft<'_>, facts: &Facts, request: &StartLogSegment) -> R
     Ok(())
 }
 
-/// Moves aside the in-progress segments that earlier writers left. A writer that starts a segment
-/// has finalized all earlier segments on a majority. A copy that is still in progress on this node
-/// missed that step, so its content cannot be trusted. This node's writer epoch is about to become
-/// the new writer's epoch, which would make an older writer's copy rank as the newest in a
-/// recovery.
+/// Moves aside the in-progress segments left by earlier writers. Before a writer starts a segment,
+/// it finalizes all earlier segments on a majority. A copy that is still in progress on this node
+/// missed that step, so its content cannot be trusted. If the copy stayed, a later recovery would
+/// attribute it to the new writer's epoch and rank it as the newest.
 ///
 /// The syncer or the next recovery fetches the finalized segment. Hadoop's JournalNode keeps the
-/// copy and trusts it. A copy that this node accepted in a recovery by the current writer is valid
-/// and is kept.
+/// stale copy and trusts it. A copy that was accepted in the current writer's recovery is valid,
+/// and is not moved.
 fn move_stale_aside(
     draft: &mut Draft<'_>,
     facts: &Facts,
@@ -62,8 +61,8 @@ fn move_stale_aside(
     for file in before.filter(|file| file.is_in_progress()) {
         match facts.paxos(file.first)? {
             Some(record) if record.accepted_in == request.info.epoch => continue,
-            // Delete the record first. Without its segment, it would claim data that this node
-            // lacks.
+            // Delete the Paxos record first. Without its segment, the record would refer to data
+            // that this node no longer has.
             Some(_) => draft.push(Effect::DeletePaxos(file.first)),
             None => {}
         }

@@ -63,9 +63,9 @@ pub fn rollback(state: &State, facts: &Facts) -> Decision<()> {
     })
 }
 
-/// Rewrites the epochs, because those in `previous` may be lower. Hadoop's JournalNode restores the
-/// old files and keeps the newer epochs only in memory. In this implementation, the promise also
-/// survives a restart.
+/// Rewrites the epoch files after a rollback, because the epochs in `previous` may be lower.
+/// Hadoop's JournalNode restores the old files and keeps the newer epochs only in memory. This
+/// implementation persists them, so the promised epoch survives a restart.
 fn keep_promises(draft: &mut Draft<'_>) {
     let State { last_promised_epoch, last_writer_epoch, .. } = draft.state;
     draft.push(Effect::PromiseEpoch(*last_promised_epoch));
@@ -105,8 +105,8 @@ pub fn format(state: &State, request: &Format) -> Decision<()> {
     })
 }
 
-/// Returns the refusal to format a directory that is not empty. The engine refuses before the
-/// storage would, so that a mistaken request does not close the open segment.
+/// Returns the error for an attempt to format a non-empty directory. The engine checks this before
+/// the storage layer does, so that a mistaken request does not close the open segment.
 fn not_empty(draft: &Draft<'_>) -> Refusal {
     let reason =
         "Can't format the storage directory because the current directory is not empty.".to_owned();

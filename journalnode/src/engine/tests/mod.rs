@@ -1,5 +1,5 @@
-//! Properties of the acceptor that hold whatever its writers send and wherever it crashes, and the
-//! case of a node that missed the end of a segment.
+//! Tests the acceptor's properties under arbitrary requests and crash points, and tests a node that
+//! missed the end of a segment.
 
 mod world;
 
@@ -20,7 +20,8 @@ use crate::types::{Epoch, LayoutVersion, TxId};
 proptest! {
     #![proptest_config(Config { cases: 256, ..Config::default() })]
 
-    /// Checks the parts of JN-046 to JN-050 and JN-058 to JN-094 that depend only on a single node.
+    /// Checks the single-node parts of behaviours JN-046 to JN-050 and JN-058 to JN-094 (see
+    /// `tests/behaviours.md`).
     #[test]
     fn no_writer_and_no_crash_breaks_a_promise_or_loses_an_acknowledged_edit(turns in turns()) {
         let mut world = World::new();
@@ -30,7 +31,7 @@ proptest! {
     }
 }
 
-/// Guards against vacuous properties: the generated turns must make progress.
+/// Checks that the generated requests make progress, so that the property test is not vacuous.
 #[test]
 fn generated_turns_make_progress() {
     let mut runner = TestRunner::deterministic();
@@ -79,7 +80,7 @@ fn crashes(requests: usize) -> impl Iterator<Item = (usize, usize, bool)> {
     points.flat_map(|(request, effects)| [(request, effects, true), (request, effects, false)])
 }
 
-/// The writer's mark in a file that [`Directory`] fetched from a peer for epoch 3.
+/// The byte that marks the operations in a file that [`Directory`] fetched from a peer in epoch 3.
 const FETCHED: u8 = 3 | 0x80;
 
 /// Creates a lagging node. Writer 1 wrote transactions 5 to 9 only to this node. Writer 2 wrote

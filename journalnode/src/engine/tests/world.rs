@@ -29,7 +29,7 @@ impl World {
         Self { sim, oracle, writers: [Writer::default(); WRITERS], latest: 0 }
     }
 
-    /// Plays one turn, checks all properties, and returns whether the request succeeded.
+    /// Runs one writer action, checks all properties, and returns whether the request succeeded.
     pub(super) fn play(&mut self, turn: &Turn) -> bool {
         match turn.action {
             Action::NewEpoch { above } => self.new_epoch(turn, above),
@@ -141,8 +141,8 @@ impl World {
         RequestInfo { epoch: writer.epoch, ipc_serial, committed_txid }
     }
 
-    /// Sends the request, and may resend it after a crash, which can lose the response but not the
-    /// effects.
+    /// Sends the request, and optionally resends it after a crash. A crash can lose the response,
+    /// but not the effects that became durable.
     fn ask<R: Debug + Clone + PartialEq>(
         &mut self,
         turn: &Turn,
@@ -216,11 +216,11 @@ pub(super) enum Action {
     Append { off: i64, count: i64 },
     /// Finalizes the newest segment in progress.
     Finalize { off: i64 },
-    /// Asks for the node's state of the newest segment.
+    /// Requests the state of the newest segment (`prepareRecovery`).
     Prepare,
     /// Accepts a recovery that extends the newest segment by `off` transactions.
     Accept { off: i64, peer_answers: bool },
-    /// Purges the transactions that are more than `behind` before the end of the log.
+    /// Requests a purge whose cutoff is `behind` transactions before the end of the log.
     Purge { behind: i64 },
     /// Reports the committed transaction.
     Heartbeat,
@@ -298,7 +298,8 @@ fn off() -> impl Strategy<Value = i64> {
     prop_oneof![15 => Just(0_i64), 1 => -2_i64..3]
 }
 
-/// The obligations of the node to its writers, recorded independently of the node.
+/// The guarantees that the node has given to its writers. The test tracks them independently of the
+/// node's own state.
 #[derive(Debug, Default)]
 pub(super) struct Oracle {
     acknowledged: BTreeMap<TxId, Acknowledged>,
@@ -344,7 +345,7 @@ impl Oracle {
                 }
             }
             Effect::InstallDownload { first, epoch } => self.replaced(*first, *epoch),
-            // A writer that starts a later segment has finalized this segment on other nodes.
+            // A writer that starts a later segment has already finalized `file` on other nodes.
             Effect::MoveAsideStale(file) => self.replaced(file.first, before.promised),
             Effect::OpenSegment { first, .. } => {
                 self.acknowledged.retain(|txid, owed| *txid > *first || owed.segment != *first);

@@ -1,5 +1,4 @@
-//! Encodes and decodes the contents of single files without a disk, for tests that generate the
-//! bytes.
+//! Encodes and decodes individual storage files in memory, for tests that generate file contents.
 
 use std::path::Path;
 use std::time::SystemTime;
@@ -19,12 +18,12 @@ pub fn encode_version(info: &StorageInfo, now: SystemTime) -> Vec<u8> {
     version_file::encode(info, now).into_bytes()
 }
 
-/// Decodes the content of a file of `paxos/`. The error describes the damage.
+/// Decodes a record from the `paxos/` directory. If the record is corrupt, the error says why.
 pub fn decode_paxos_record(content: &[u8]) -> Result<PaxosRecord, String> {
     paxos_file::parse(Bytes::copy_from_slice(content))
 }
 
-/// Encodes a file of `paxos/`.
+/// Encodes a record for the `paxos/` directory.
 pub fn encode_paxos_record(record: &PaxosRecord) -> Vec<u8> {
     paxos_file::encode(record)
 }

@@ -47,7 +47,8 @@ static PROCESS_LOCKS: Mutex<ProcessLocks> =
 #[derive(Debug)]
 struct RealLock {
     path: PathBuf,
-    /// Closing the last descriptor releases the lock, so only `Drop` and `leave` may take the file.
+    /// The lock file. Closing its last descriptor releases the lock, so only `Drop` and `leave` may
+    /// move the file out of this field.
     file: Option<File>,
     /// Whether this process may remove the file. If not, another process may still be using the
     /// lock.
@@ -138,9 +139,9 @@ fn take_among(
     Ok(LockAttempt::Busy { owner: String::new() })
 }
 
-/// Adopts the lock of another process. The lock is requested again, which always succeeds for an
-/// open file that holds it. This confirms that the lock is held, and the path is checked to refer
-/// to the same file.
+/// Adopts a lock from another process. To confirm that the lock is held, this function requests it
+/// again, which always succeeds on a descriptor that already holds it. It also checks that the path
+/// still refers to the locked file.
 pub(super) fn adopt(path: &Path, shared: OwnedFd) -> Result<LockAttempt, DiskError> {
     let path = absolute(path).map_err(|e| DiskError::new("find", path, e))?;
     let file = File::from(shared);
@@ -226,8 +227,8 @@ mod tests {
     static OLD: Mutex<ProcessLocks> =
         Mutex::new(ProcessLocks { are_used: true, files: BTreeSet::new() });
 
-    /// Whether another open file could acquire the lock. A process-owned lock blocks that file just
-    /// as it blocks another process.
+    /// Whether the lock can be acquired through `file`. A process-owned lock blocks this attempt
+    /// just as it would block another process.
     fn is_free(file: &File) -> bool {
         fcntl(file, FcntlArg::F_OFD_SETLK(&whole_file())).is_ok()
     }

@@ -27,8 +27,8 @@ pub use system::RealDisk;
 pub trait Disk: Debug + Send + Sync + 'static {
     /// Opens a regular file. On a real disk, `OpenMode::Read` also opens a directory.
     fn open(&self, path: &Path, mode: OpenMode) -> Result<Box<dyn DiskFile>, DiskError>;
-    /// Returns the kind of the object at a path, following symbolic links; `None` if nothing is
-    /// there.
+    /// Returns the file type at a path, following symbolic links; `None` if the path does not
+    /// exist.
     fn kind(&self, path: &Path) -> Result<Option<EntryKind>, DiskError>;
     /// Returns the entries of a directory, in no particular order. Names that are not UTF-8 are
     /// skipped, since no journal file has such a name.
@@ -171,7 +171,8 @@ pub trait DiskFile: Debug + Send + Sync {
 }
 
 impl dyn DiskFile {
-    /// Whether both descriptors refer to the same file. False if the disk cannot tell.
+    /// Whether `self` and `other` refer to the same file. Returns false if this cannot be
+    /// determined.
     pub fn is_same(&self, other: &Self) -> bool {
         let identity = |file: &Self| {
             let status = rustix::fs::fstat(file.descriptor()?).ok()?;
@@ -207,7 +208,7 @@ pub enum EntryKind {
 pub struct Entry {
     /// The name, without a path.
     pub name: String,
-    /// The kind of the object.
+    /// The type of the entry.
     pub kind: EntryKind,
 }
 

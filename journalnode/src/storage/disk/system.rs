@@ -13,9 +13,10 @@ use super::{Disk, DiskError, DiskFile, Entry, EntryKind, LockAttempt, OpenMode, 
 /// segments.
 const LISTING_BUFFER_BYTES: usize = 256 << 10;
 
-/// The size of each write of padding, in bytes. Since Linux 6.16, the page cache keeps the data of
-/// one write to ext4 in one folio, and visits all blocks of a folio whenever part of it is written
-/// or synced. With large writes, that would be up to 256 blocks for each batch of edits.
+/// The size of each write of padding, in bytes. Since Linux 6.16, ext4 caches the data of each
+/// write in a single folio, and processes all blocks of a folio whenever part of it is written or
+/// synced. If padding were written in large chunks, each batch of edits would touch up to 256
+/// blocks.
 const FILL_BYTES: usize = 16 << 10;
 
 /// The file system of this machine.
@@ -222,7 +223,7 @@ impl DiskFile for RealFile {
     }
 
     fn fill_at(&self, bytes: &[u8], offset: u64) -> Result<(), DiskError> {
-        // With `O_DSYNC` each piece would be synced.
+        // With `O_DSYNC`, every chunk would cause a sync, so write the padding in one call.
         let piece_bytes = if self.syncs_writes { bytes.len().max(1) } else { FILL_BYTES };
         let mut pieces = bytes.chunks(piece_bytes).zip((offset..).step_by(piece_bytes));
         pieces.try_for_each(|(piece, at)| self.write_all_at(piece, at))
@@ -263,7 +264,7 @@ mod tests {
 
     use super::*;
 
-    /// A number of entries that exceeds what the kernel returns in one call.
+    /// More directory entries than the kernel returns in one system call.
     const MANY: usize = 5_000;
 
     #[test]

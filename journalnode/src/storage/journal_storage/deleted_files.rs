@@ -1,14 +1,13 @@
-//! Recreates files of a running journal that another program, such as a `/tmp` cleaner, has
-//! deleted. Without VERSION, the journal would refuse its writer. Without the epoch files, it would
-//! forget its promises at the next start. Without the open segment, it would lose acknowledged
-//! edits.
+//! Recreates the files of a running journal after another program, such as a `/tmp` cleaner, has
+//! deleted them. Without VERSION, the journal would reject its writer. Without the epoch files, it
+//! would lose its promised epoch at the next start. Without the open segment, it would lose
+//! acknowledged edits.
 //!
-//! This process knows the content of these files for certain, because it wrote them or rewrote them
-//! when it opened the directory. The process recreates them only in that same directory, and only
-//! if no other program has put files there. It never recreates them on a disk that has been
-//! replaced, formatted or restored in the meantime. If the end of the log is lost and cannot be
-//! recreated, a missing VERSION is not recreated either, and the node rejoins the quorum as an
-//! empty node.
+//! This process can recreate the files exactly, because it wrote them, or rewrote them when it
+//! opened the directory. It does so only in the directory that it originally opened, and only if no
+//! other program has added files to it. It never recreates them on a disk that has been replaced,
+//! formatted or restored in the meantime. If the end of the log is lost and cannot be recreated, a
+//! missing VERSION is not recreated either, and the node rejoins the quorum as an empty node.
 
 use std::path::Path;
 

@@ -1,14 +1,15 @@
 use std::ops::Range;
 use std::sync::{Arc, LazyLock};
 
-/// The length of a piece, in bytes.
+/// The size of each chunk in which file content is stored, in bytes.
 const PIECE_BYTES: usize = 16 << 10;
 
-/// A shared piece of segment padding, which makes up most of what tests write.
+/// A shared chunk of segment padding. Most of the data that tests write is padding.
 static PADDING: LazyLock<Arc<[u8]>> = LazyLock::new(|| vec![0xff; PIECE_BYTES].into());
 static ZEROS: LazyLock<Arc<[u8]>> = LazyLock::new(|| vec![0; PIECE_BYTES].into());
 
-/// The content of a file, stored in copy-on-write pieces, because tests write gigabytes of padding.
+/// The content of a file. It is stored in copy-on-write chunks to save memory, because tests write
+/// gigabytes of padding.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Content {
     len: usize,
@@ -72,7 +73,7 @@ impl Content {
     }
 }
 
-/// Returns the pieces that a range touches, with the affected part of each piece.
+/// Returns the chunks that overlap a byte range, with the overlapping part of each chunk.
 fn parts(range: Range<usize>) -> impl Iterator<Item = (usize, Range<usize>)> {
     (range.start / PIECE_BYTES..range.end.div_ceil(PIECE_BYTES)).map(move |piece| {
         let begin = piece * PIECE_BYTES;
@@ -89,13 +90,13 @@ mod tests {
 
     const LONGEST: usize = 4 * PIECE_BYTES;
 
-    /// Generates offsets near piece boundaries, where bugs are likely.
+    /// Generates offsets near chunk boundaries, where bugs are likely.
     fn place() -> impl Strategy<Value = usize> {
         (0..4_usize, 0..5_usize).prop_map(|(piece, more)| (piece * PIECE_BYTES + more).max(2) - 2)
     }
 
     proptest! {
-        /// Changes two copies in turn, and compares them with plain vectors.
+        /// Modifies two copies of a file alternately, and compares each copy with a plain vector.
         #[test]
         fn content_behaves_like_a_vector(
             steps in prop::collection::vec((0..4, place(), place(), 1..255_u8), 1..12)

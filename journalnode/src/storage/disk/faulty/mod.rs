@@ -1,5 +1,5 @@
-//! An in-memory disk that loses the data that a real disk may lose. It is deterministic: the same
-//! seed and the same calls cause the same losses.
+//! An in-memory disk that simulates the ways in which a real disk can lose data. It is
+//! deterministic: a given seed and sequence of calls always cause the same losses.
 //!
 //! - A crash may lose all, none or some of the sectors written to a file since its last sync, and
 //!   may leave the file at any length between the old and the new length. A crash may also lose any
@@ -228,7 +228,7 @@ impl Disk for FaultyDisk {
         })
     }
 
-    /// Counts as one operation per entry, so a crash can leave any part of the directory.
+    /// Removes the entries one operation at a time, so a crash can leave any subset of them behind.
     fn remove_dir_all(&self, path: &Path) -> Result<(), DiskError> {
         for entry in self.read_dir(path)? {
             let child = path.join(&entry.name);
@@ -309,7 +309,7 @@ impl Disk for FaultyDisk {
     }
 }
 
-/// A sync that a broken disk ignores, or that a program forgets.
+/// A kind of sync that is silently skipped, to simulate a broken disk or a missing sync call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Lie {
     /// Syncing a file succeeds, but makes nothing durable.

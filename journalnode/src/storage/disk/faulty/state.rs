@@ -17,7 +17,7 @@ pub(super) enum Node {
     Dir(DirNode),
 }
 
-/// Everything on the disk.
+/// The complete state of the simulated disk.
 #[derive(Clone, Debug)]
 pub(super) struct State {
     pub(super) nodes: BTreeMap<NodeId, Node>,
@@ -29,7 +29,7 @@ pub(super) struct State {
     /// Increases with every crash, which invalidates the files opened earlier.
     pub(super) generation: u64,
     pub(super) locked: BTreeSet<PathBuf>,
-    /// Files on bad sectors: reading them fails from this offset on.
+    /// Files with bad sectors, each with the offset from which reads fail.
     pub(super) unreadable: BTreeMap<NodeId, u64>,
 }
 
@@ -252,7 +252,7 @@ impl DirNode {
         }
     }
 
-    /// Returns the nodes that have a name now, or may have one again after a crash.
+    /// Returns the inodes that have a directory entry now, or may regain an entry after a crash.
     pub(super) fn named(&self) -> impl Iterator<Item = NodeId> {
         let pending = self.pending.iter().filter_map(|change| change.added.as_ref());
         let pending = pending.map(|(_, node)| *node);
@@ -354,7 +354,7 @@ impl FileNode {
     }
 }
 
-/// The fault plan: the operation that fails, and the seeded random choices.
+/// The fault plan, which specifies the operation that fails and holds the seeded random generator.
 #[derive(Clone, Debug)]
 pub(super) struct Plan {
     /// The number of changes and syncs so far.
