@@ -10,7 +10,7 @@ use crate::types::TxId;
 pub(crate) struct Piece {
     pub(crate) first: TxId,
     pub(crate) last: TxId,
-    /// Whether the piece is a complete, finalized segment.
+    /// Whether this range of edits is a complete, finalized segment.
     pub(crate) is_finished: bool,
     pub(crate) bytes: u64,
     pub(crate) written_ms: u64,
@@ -39,12 +39,12 @@ pub(crate) struct RestorableRange {
     pub(crate) until_ms: u64,
 }
 
-/// The content of a timeline.
+/// The fsimages and edits that a timeline contains.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Catalog {
     /// The complete fsimages, the oldest first.
     pub(crate) images: Vec<Image>,
-    /// The pieces, sorted by their first transaction. They may overlap.
+    /// The archived ranges of edits, sorted by their first transaction. The ranges may overlap.
     pub(crate) pieces: Vec<Piece>,
 }
 
@@ -60,7 +60,7 @@ fn parse_txid(text: &str) -> Option<TxId> {
 }
 
 impl Piece {
-    /// Returns the name of the object that stores this piece.
+    /// Returns the name of the object that stores this range of edits.
     pub(crate) fn name(&self) -> String {
         let folder = if self.is_finished { EDITS } else { OPEN };
         format!("{folder}{:020}-{:020}.zst", self.first.0, self.last.0)
@@ -117,7 +117,7 @@ impl Catalog {
         Self { images, pieces }
     }
 
-    /// Adds a piece that was stored.
+    /// Adds a newly stored range of edits to the catalog.
     pub(crate) fn add(&mut self, piece: Piece) {
         let at =
             self.pieces.partition_point(|one| (one.first, one.last) < (piece.first, piece.last));
@@ -129,8 +129,8 @@ impl Catalog {
         self.pieces.iter().filter(|piece| piece.is_finished).max_by_key(|piece| piece.last)
     }
 
-    /// Returns the contiguous pieces that follow an fsimage, up to `until` or as far as possible.
-    /// Each piece adds at least one transaction.
+    /// Returns the contiguous ranges of edits that follow an fsimage, up to `until` or as far as
+    /// possible. Each range adds at least one transaction.
     pub(crate) fn pieces_after(&self, image: TxId, until: Option<TxId>) -> Vec<&Piece> {
         let (mut next, mut found) = (image.next(), Vec::new());
         let mut rest = self.pieces.as_slice();
@@ -138,7 +138,7 @@ impl Catalog {
             let reach = rest.partition_point(|piece| piece.first <= next);
             let (candidates, later) = rest.split_at(reach);
             let best = candidates.iter().filter(|piece| piece.last >= next);
-            // If two pieces end at the same transaction, prefer the finalized segment.
+            // If two candidates end at the same transaction, prefer the finalized segment.
             let Some(best) = best.max_by_key(|piece| (piece.last, piece.is_finished)) else {
                 break;
             };
@@ -174,7 +174,7 @@ impl Catalog {
         }
     }
 
-    /// Returns the piece with the highest last transaction.
+    /// Returns the archived range of edits that ends at the highest transaction ID.
     pub(crate) fn newest(&self) -> Option<&Piece> {
         self.pieces.iter().max_by_key(|piece| (piece.last, piece.is_finished))
     }
@@ -195,8 +195,8 @@ impl Catalog {
         (!part.is_finished && part.last <= segment.last).then_some(segment)
     }
 
-    /// Returns the newest fsimage from which `txid` can be reached, and the pieces up to `txid`.
-    /// The fsimage contains no transaction after `before`.
+    /// Returns the newest fsimage from which `txid` can be reached, and the edits to replay up to
+    /// `txid`. The fsimage contains no transaction after `before`.
     pub(crate) fn route_to(&self, txid: TxId, before: TxId) -> Result<(&Image, Vec<&Piece>)> {
         let is_candidate = |image: &&Image| image.txid <= txid && image.txid <= before;
         for image in self.images.iter().rev().filter(is_candidate) {

@@ -9,13 +9,13 @@ use object_store::ObjectStoreScheme;
 
 type Variables = BTreeMap<String, String>;
 
-/// These values must all come from one source, because a session token is valid only with its own
-/// key.
+/// The AWS credential variables. They must all come from one source, because a session token is
+/// valid only with the access key that it was issued for.
 const AWS_CREDENTIALS: [&str; 3] =
     ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"];
 
-/// The profile keys that select a credential source which `object_store` does not support. The
-/// library would silently use the machine's role instead.
+/// Profile keys for credential sources that `object_store` does not support. `object_store` would
+/// silently fall back to the machine's role.
 const UNSUPPORTED_KEYS: [&str; 6] = [
     "role_arn",
     "credential_process",
@@ -52,13 +52,14 @@ fn options_of(
         }
         _ => return Ok(None),
     };
-    // The library would also read TOKEN, REGION or TIMEOUT, which belong to other programs.
+    // Otherwise `object_store` would also read TOKEN, REGION or TIMEOUT, which belong to other
+    // programs.
     variables.retain(|name, _| name.starts_with(prefix));
-    // The library refuses plain HTTP by default. Allow it if an endpoint starts with `http://`.
+    // `object_store` rejects plain HTTP by default. Allow it if an endpoint starts with `http://`.
     let is_plain =
         variables.iter().any(|(name, url)| name.contains("ENDPOINT") && url.starts_with("http://"));
-    // The library's default timeout of 30 s per request would abort every download of a large
-    // fsimage.
+    // The default request timeout of `object_store` is 30 s, which would abort every download of a
+    // large fsimage.
     let defaults = [("timeout", "24h"), ("read_timeout", "60s")].into_iter();
     let defaults = defaults.chain(is_plain.then_some(("allow_http", "true")));
     let defaults = defaults.map(|(key, value)| (key.to_owned(), value.to_owned()));
@@ -99,11 +100,11 @@ fn add_aws_files(variables: &mut Variables) -> Result<()> {
 
 fn unsupported_key(settings: &[(String, String)]) -> Option<&'static str> {
     let has = |name: &str| settings.iter().any(|(key, _)| key.eq_ignore_ascii_case(name));
-    // The library can assume a role if it has the web identity token of a pod.
+    // `object_store` can assume a role if it has the web identity token of a pod.
     UNSUPPORTED_KEYS.into_iter().find(|key| has(key) && !has("web_identity_token_file"))
 }
 
-/// Translates the variable names of the `az` command into the names that the library expects.
+/// Translates the variable names of the `az` command into the names that `object_store` expects.
 fn add_azure_variables(variables: &mut Variables) {
     rename(variables, "AZURE_STORAGE_ACCOUNT", "AZURE_STORAGE_ACCOUNT_NAME");
     rename(variables, "AZURE_STORAGE_KEY", "AZURE_STORAGE_ACCOUNT_KEY");
@@ -115,8 +116,8 @@ fn add_azure_variables(variables: &mut Variables) {
     let protocol = part("DefaultEndpointsProtocol").unwrap_or("https".to_owned());
     let of_suffix = |(name, suffix)| format!("{protocol}://{name}.blob.{suffix}");
     let endpoint = part("AccountName").zip(part("EndpointSuffix")).map(of_suffix);
-    // A shared access signature comes with only an endpoint. The library still requires an account
-    // name, but does not use it.
+    // A connection string with a shared access signature specifies an endpoint but no account name.
+    // `object_store` requires an account name, but does not use it.
     let account = part("AccountName").or(part("BlobEndpoint").map(|_| "unused".to_owned()));
     let found = [
         ("ACCOUNT_NAME", account),
@@ -130,8 +131,8 @@ fn add_azure_variables(variables: &mut Variables) {
     }
 }
 
-/// Reads the service account key, because the library accepts the key file only as UTF-8 without a
-/// byte order mark.
+/// Reads the service account key, because `object_store` accepts the key file only as UTF-8 without
+/// a byte order mark.
 fn add_google_key(variables: &mut Variables) {
     let key = variables.get("GOOGLE_APPLICATION_CREDENTIALS").map(|path| read_text(path));
     let has_other = variables.keys().any(|name| name.starts_with("GOOGLE_SERVICE_ACCOUNT"));

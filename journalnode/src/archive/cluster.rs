@@ -31,7 +31,7 @@ const NAMENODE_PROTOCOL: &str = "org.apache.hadoop.hdfs.server.protocol.Namenode
 /// large deletion can hold for a long time.
 const FILE_SYSTEM_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The daemons of a nameservice, and the identities with which to call them.
+/// The daemons of a nameservice, and the credentials used to call them.
 #[derive(Clone)]
 pub(crate) struct Cluster {
     pub(crate) nameservice: Option<String>,
@@ -113,7 +113,7 @@ impl Cluster {
         first_success(calls, "no NameNode is active").await
     }
 
-    /// Returns the namespace, from the first NameNode that responds.
+    /// Fetches the namespace information from the first NameNode that responds.
     pub(crate) async fn namespace(&self) -> Result<Namespace> {
         let calls = self.namenodes.iter().map(async |namenode| {
             namenode.namespace().await.map_err(|error| format!("{}: {error}", namenode.name))
@@ -134,7 +134,7 @@ async fn first_success<T>(
             Err(error) => failures.push(error),
         }
     }
-    // Sorting gives a repeated failure the same text, so that it is logged only once.
+    // Sort the errors so that a recurring failure produces identical text and is logged only once.
     failures.sort();
     bail!("{failure}: {}", failures.join("; "))
 }
@@ -173,8 +173,8 @@ impl ClusterNameNode {
     }
 }
 
-/// Logs in with the keytab of this host's NameNode, which does not expire. Falls back to the user's
-/// ticket cache.
+/// Logs in with the keytab of this host's NameNode, because a keytab does not expire. Falls back to
+/// the user's ticket cache.
 fn login(conf: &Configuration) -> Result<Option<Login>> {
     if !Authentication::from_configuration(conf)?.is_secure() {
         return Ok(None);

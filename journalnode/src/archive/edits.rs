@@ -49,8 +49,8 @@ pub(super) async fn next_part(
 }
 
 impl OpStream {
-    /// Opens a piece in the archive. If a running archiver has replaced the piece since the
-    /// listing, reads the finalized segment instead.
+    /// Opens an archived range of edits. If a running archiver has replaced the object since the
+    /// archive was listed, reads the finalized segment instead.
     pub(crate) async fn of_piece(timeline: &Store, piece: &Piece) -> Result<Self> {
         let (download, stored) = match timeline.download(&piece.name()).await {
             Ok(download) => (download, piece.clone()),
@@ -68,7 +68,7 @@ impl OpStream {
         Ok(ops)
     }
 
-    /// Opens a segment that a JournalNode sends.
+    /// Opens a segment from a JournalNode's HTTP response.
     pub(crate) async fn of_answer(
         answer: Response<Incoming>,
         read_timeout: Duration,
@@ -120,7 +120,7 @@ impl OpStream {
         }
     }
 
-    /// Checks and drops the operations before a transaction.
+    /// Verifies and discards the operations before `txid`.
     pub(crate) async fn skip_to(&mut self, txid: TxId) -> Result<()> {
         while self.next < txid && self.next_op().await?.is_some() {}
         Ok(())
@@ -134,7 +134,7 @@ impl OpStream {
     }
 }
 
-/// Uploads a piece to the archive.
+/// Uploads a range of edits to the archive as one object.
 pub(crate) struct PieceWriter(Upload);
 
 impl PieceWriter {
@@ -153,7 +153,7 @@ impl PieceWriter {
         self.0.write(op).await
     }
 
-    /// Completes the upload, which makes the piece visible.
+    /// Completes the upload, which makes the object visible in the archive.
     pub(crate) async fn finish(self) -> Result<()> {
         self.0.finish().await
     }

@@ -1,4 +1,4 @@
-//! Invariants that the archive's parsers must keep for any input. `scripts/fuzz archive` tests
+//! Invariants that the archive's parsers must uphold for any input. `scripts/fuzz archive` tests
 //! them.
 
 use std::io::Cursor;
@@ -13,7 +13,7 @@ use crate::editlog::encode_op;
 use crate::quorum::engine::Op;
 use crate::types::{LayoutVersion, TxId};
 
-/// Parses the input as an operation, a listing, a description and an fsimage. Panics if an
+/// Parses the input as an operation, a listing, an fsimage's metadata and an fsimage. Panics if an
 /// invariant is violated.
 pub fn check_archive_input(input: &[u8]) {
     if let Some((opcode, fields)) = input.split_first() {

@@ -2,9 +2,9 @@
 //! store that holds fsimages and edits, and lags the cluster by seconds. A NameNode directory can
 //! be rebuilt from it for any restore point.
 //!
-//! [`Archiver`] reads the way a standby NameNode does, from Hadoop's daemons as well as from
-//! `journalnode`, and does not modify their data. [`Restorer`] needs only the archive, which has
-//! this layout:
+//! [`Archiver`] reads fsimages and edits in the same way as a standby NameNode. It works with
+//! Hadoop's daemons as well as with `journalnode`, and does not modify their data. [`Restorer`]
+//! needs only the archive, which has this layout:
 //!
 //! ```text
 //! CID-….1711363522/                 a namespace, named CLUSTER_ID.NAMESPACE_ID

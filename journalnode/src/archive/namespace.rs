@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::types::{LayoutVersion, StorageInfo};
 
-/// The IDs of a namespace, and the other values that its NameNodes keep in VERSION.
+/// The IDs of a namespace, and the other values that its NameNodes store in the VERSION file.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Namespace {
     pub(crate) namespace_id: u32,
@@ -18,7 +18,7 @@ pub(crate) struct Namespace {
     pub(crate) layout_version: i32,
     /// The Hadoop release of the NameNode, for information only.
     pub(crate) software_version: String,
-    /// Whether the described fsimage is the one to which a rolling upgrade can be rolled back.
+    /// Whether the fsimage that these values describe is the rollback image of a rolling upgrade.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_rollback_image: bool,
 }
@@ -46,7 +46,7 @@ impl Namespace {
         name.rsplit_once('.').is_some_and(|(_, id)| id.parse::<u32>().is_ok())
     }
 
-    /// Whether both are the same namespace, with no upgrade or rollback between them.
+    /// Whether `self` and `other` are the same namespace, with no upgrade or rollback between them.
     pub(crate) fn is_same(&self, other: &Self) -> bool {
         self.folder() == other.folder() && self.c_time == other.c_time
     }
@@ -61,7 +61,7 @@ impl Namespace {
         }
     }
 
-    /// Returns the content of a NameNode's VERSION.
+    /// Returns the content of a NameNode's VERSION file.
     pub(crate) fn version_file(&self) -> String {
         let entries = [
             ("namespaceID", self.namespace_id.to_string()),

@@ -2,8 +2,8 @@ use std::fmt;
 
 use crate::quorum::engine::Op;
 
-/// The effect of an operation (`FSEditLogOp`) on paths, limited to the effects that can make files
-/// disappear.
+/// The effect of an operation (`FSEditLogOp`) on paths. Only effects that can make files disappear
+/// are represented.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Change {
     /// A path was deleted, with everything below it.
@@ -36,7 +36,7 @@ impl Change {
         }
     }
 
-    /// Whether something was deleted in the directory, or moved out of it.
+    /// Whether the change deleted an entry under `directory`, or moved an entry out of it.
     pub(crate) fn takes_from(&self, directory: &str) -> bool {
         match self {
             Self::Deleted(path) | Self::SnapshotDeleted(path) => is_within(path, directory),
@@ -83,17 +83,18 @@ pub(crate) struct Meaning {
     /// The path that the operation created.
     pub(crate) made: Option<String>,
     /// The path that the operation created if `made` was an existing directory. Hadoop 2 logs the
-    /// target of a rename as the client specified it.
+    /// target of a rename exactly as the client specified it, so the target may be the parent of
+    /// the new path.
     pub(crate) made_inside: Option<String>,
 }
 
-/// What an operation did besides changing paths, as far as a restore needs to know.
+/// The effects of an operation, other than path changes, that are relevant to a restore.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Bookkeeping {
     /// A block was allocated. A negative ID denotes an erasure-coded block group.
     BlockAllocated(i64),
     GenerationStampSet(i64),
-    /// A file was closed with these blocks, each as its ID and its length.
+    /// A file was closed. Holds the ID and the length of each of its blocks.
     FileClosed(Vec<(i64, u64)>),
     /// The snapshot with this path was created.
     SnapshotCreated(String),
@@ -324,7 +325,8 @@ mod tests {
             let change = rename(options);
             assert!(change.concerns("/new") && !change.concerns("/a"), "{change}");
             assert_eq!(change.concerns("/a/b"), overwrites, "{change}");
-            // A deletion that emptied the target therefore cannot be omitted.
+            // If the rename overwrites its target, an earlier deletion that emptied the target
+            // cannot be omitted.
             assert_eq!(change.concerns("/a/b/deleted"), overwrites, "{change}");
         }
     }

@@ -17,16 +17,16 @@ use crate::types::{LayoutVersion, TxId};
 /// The first layout version with erasure-coded block groups, which have negative IDs.
 pub(super) const ERASURE_CODING: LayoutVersion = LayoutVersion(-64);
 
-/// No cluster allocates this many blocks per second, so an ID derived from the clock is higher than
-/// all IDs allocated earlier.
+/// The number of IDs reserved per second of clock time. No cluster allocates blocks at this rate,
+/// so an ID derived from the clock is higher than all IDs allocated earlier.
 const IDS_PER_SECOND: i64 = 1 << 20;
 
 /// The number of transactions in a reservation segment, which depends on the layout version.
 pub(super) const TXNS: RangeInclusive<i64> = 4..=5;
 
-/// Returns the ID to reserve. The clock is not enough: an earlier restore may have run on a host
-/// whose clock was ahead, and a NameNode refuses an ID that is lower than the highest one in its
-/// namespace.
+/// Returns the ID to reserve. The ID cannot be derived from the clock alone: an earlier restore may
+/// have run on a host whose clock was ahead, and a NameNode rejects an ID that is lower than the
+/// highest ID in its namespace.
 pub(super) fn choose_id(now_ms: u64, highest_id: i64) -> i64 {
     let second = (now_ms / 1000).cast_signed().max(highest_id / IDS_PER_SECOND + 1);
     second.saturating_mul(IDS_PER_SECOND)
@@ -66,8 +66,8 @@ pub(super) fn is_reservation(op: &Op) -> bool {
     reserved_id(op).is_some()
 }
 
-/// Whether an operation creates a hold file, which an in-place restore may put before the
-/// reservation.
+/// Whether an operation creates a hold file (a file that keeps the NameNode in safe mode). An
+/// in-place restore may write this operation before the reservation segment.
 pub(super) fn is_hold_file(op: &Op) -> bool {
     let Some(Change::Created(path)) = Meaning::of(op).change else { return false };
     path.strip_prefix('/').is_some_and(|name| name.starts_with(HOLD_FILE_PREFIX))

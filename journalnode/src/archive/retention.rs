@@ -1,7 +1,7 @@
 //! Decides which fsimages can be deleted to save space.
 //!
-//! An fsimage that can be reached by replaying edits from an older fsimage only makes a restore
-//! faster. Deleting it does not change what can be restored.
+//! If an fsimage can be reproduced by replaying edits from an older fsimage, its only purpose is to
+//! make a restore faster. Deleting it does not remove any restore point.
 
 use std::collections::HashSet;
 

@@ -24,8 +24,8 @@ pub(crate) struct SnapshotPolicy {
 }
 
 impl SnapshotPolicy {
-    /// Returns the start of the interval that contains `at_ms`. Concurrent archivers derive the
-    /// same snapshot name from it.
+    /// Returns the start of the interval that contains `at_ms`. Snapshots are named after this
+    /// time, so concurrent archivers choose the same name.
     pub(crate) fn slot_ms(&self, at_ms: u64) -> u64 {
         at_ms - at_ms % (self.interval.as_secs().max(1) * 1000)
     }
@@ -82,7 +82,7 @@ fn snapshot_name(at_ms: u64) -> String {
     format!("{NAME_PREFIX}{}", compact_utc(at_ms))
 }
 
-/// Returns the time in the name of a snapshot that an archiver has created.
+/// Parses the timestamp in the name of a snapshot that was created by an archiver.
 pub(super) fn time_of(name: &str) -> Option<u64> {
     let time = name.strip_prefix(NAME_PREFIX)?;
     let part = |from: usize, to: usize| time.get(from..to);

@@ -22,15 +22,15 @@ use crate::fetch::root_cause;
 
 pub(crate) use self::download::Download;
 
-/// The age at which an upload's file counts as abandoned. A running upload writes to its file more
-/// often.
+/// The temporary file of an upload is considered abandoned if it has not been modified for this
+/// long. A running upload writes to its file more frequently.
 const ABANDONED_UPLOAD_AGE: Duration = Duration::from_secs(3600);
 
-/// Larger objects are sent as a multipart upload with parts of this size.
+/// The part size of a multipart upload, which is used for objects larger than this size.
 const PART_BYTES: usize = 8 << 20;
 
-/// A folder of objects in a local directory, or in a bucket of S3 (or a compatible store), GCS or
-/// Azure.
+/// A folder of objects, located in a local directory or in an S3, S3-compatible, GCS or Azure
+/// bucket.
 #[derive(Clone, Debug, derive_more::Display)]
 #[display("{shown}")]
 pub(crate) struct Store {
@@ -82,11 +82,13 @@ impl Store {
         Ok(Self { location: Arc::new(location), folder, shown })
     }
 
-    /// Replaces the client after a failure, so that rotated credentials are picked up. Returns
-    /// whether the cause of the failure is certainly gone.
+    /// Recreates the client after a failure, so that rotated credentials are picked up. Returns
+    /// true if the new client is certain to fix the failure, which is the case if upload checksums
+    /// had to be enabled.
     pub(super) fn reconnect(&self, failure: &anyhow::Error) -> bool {
         let had_checksums = self.backend().sends_checksums;
-        // A bucket with Object Lock names this header when it refuses an upload without a checksum.
+        // A bucket with Object Lock rejects an upload without a checksum, and its error message
+        // mentions the Content-MD5 header.
         let needs_checksums = format!("{failure:#}").to_ascii_lowercase().contains("content-md5");
         let Ok(backend) = Backend::open(&self.location.target, had_checksums || needs_checksums)
         else {
@@ -107,8 +109,8 @@ impl Store {
         self.location.downloaded_bytes.load(Relaxed)
     }
 
-    /// Deletes the temporary files that killed uploads have left in a directory. These files do not
-    /// appear in listings.
+    /// Deletes the temporary files that interrupted uploads have left in a local directory. These
+    /// files do not appear in listings.
     pub(super) fn remove_abandoned_uploads(&self) -> io::Result<()> {
         let Some(directory) = self.backend().directory.clone() else { return Ok(()) };
         remove_abandoned_uploads(&directory.join(self.folder.as_ref()))
@@ -225,7 +227,7 @@ fn remove_abandoned_uploads(directory: &LocalPath) -> io::Result<()> {
     Ok(())
 }
 
-/// Whether `name` is an unfinished upload. The library writes to `NAME#NUMBER`, and renames the
+/// Whether `name` is an unfinished upload. `object_store` writes to `NAME#NUMBER`, and renames the
 /// file when it is complete.
 fn is_upload(name: &str) -> bool {
     name.rsplit_once('#').is_some_and(|(object, number)| {
@@ -233,14 +235,14 @@ fn is_upload(name: &str) -> bool {
     })
 }
 
-/// Decodes a path component, in which the library percent-encodes characters that a store does not
+/// Decodes a path component. `object_store` percent-encodes characters that a store does not
 /// accept.
 fn decoded(part: &str) -> String {
     percent_encoding::percent_decode_str(part).decode_utf8_lossy().into_owned()
 }
 
-/// Returns an error with the location and the root cause. The outer errors are omitted, because
-/// they only name the libraries' own types.
+/// Returns an error with the location and the root cause. The wrapping errors are omitted, because
+/// they add only type names from third-party libraries.
 fn located_error(place: &str, error: &(dyn std::error::Error + 'static)) -> anyhow::Error {
     StoreError(format!("{place}: {}", plain(&root_cause(error).to_string()))).into()
 }
@@ -258,7 +260,8 @@ fn plain(answer: &str) -> String {
     }
 }
 
-/// The zstd compression level. It is fast, and its output is half the size of the fastest level's.
+/// The zstd compression level. Level 3 is fast, and compresses to half the size that the fastest
+/// level produces.
 const LEVEL: i32 = 3;
 
 /// The upload of an object, which is compressed on the fly.
@@ -284,7 +287,8 @@ impl Upload {
         self.out.shutdown().await.map_err(|error| self.failed(&error))
     }
 
-    /// Aborts the upload, so that no uploaded part is retained and billed.
+    /// Aborts the upload, so that the provider does not retain the uploaded parts and bill for
+    /// them.
     pub(crate) async fn abandon(mut self) {
         // If the abort fails, the bucket's lifecycle rules have to remove the parts.
         let _ = self.out.abort().await;

@@ -1,4 +1,4 @@
-//! Tests of the operations on an archive that is laid out as an archiver writes it.
+//! Tests the archive operations on a directory that has the layout of a real archive.
 
 use std::fs;
 use std::path::Path;
@@ -19,7 +19,7 @@ use crate::types::{LayoutVersion, TxId};
 
 const SECOND: i64 = 1000;
 
-/// An archive in a directory that the test deletes.
+/// An archive in a temporary directory.
 struct Archive {
     directory: tempfile::TempDir,
     timeline: Store,
@@ -65,7 +65,7 @@ impl Archive {
         writer.finish().await.unwrap();
     }
 
-    /// Adds a part with these opcodes and fields.
+    /// Archives a range of operations, each given as its opcode and its encoded fields.
     async fn add_ops(&self, first: i64, ops: &[(u8, Vec<u8>)]) {
         let last = TxId(first + ops.len() as i64 - 1);
         let piece = Piece { first: TxId(first), last, is_finished: false, bytes: 0, written_ms: 0 };

@@ -6,8 +6,8 @@ use super::namespace::Namespace;
 use super::retention::surplus_images;
 use super::store::{Store, is_damage};
 
-/// One history of a namespace in the archive. After a restore or a rollback, transaction IDs are
-/// reused in the next timeline.
+/// A linear history of a namespace in the archive. A restore or a rollback starts a new timeline,
+/// which reuses transaction IDs.
 pub(crate) struct Timeline {
     /// The namespace's folder, which contains all timelines.
     parent: Store,
@@ -59,14 +59,14 @@ impl Timeline {
             .with_context(|| format!("{} has no complete fsimage", self.store))
     }
 
-    /// Returns the namespace at the time of an image.
+    /// Returns the namespace information that was stored with an fsimage.
     pub(crate) async fn namespace(&self, image: &Image) -> Result<Namespace> {
         let name = image.description();
         let description = serde_json::from_slice(&self.store.get(&name).await?);
         description.with_context(|| format!("{}/{name} is damaged", self.store))
     }
 
-    /// Adds an uploaded fsimage to the timeline by storing its description.
+    /// Adds an uploaded fsimage to the timeline by storing its metadata object.
     pub(crate) async fn add_image(&mut self, image: Image, namespace: &Namespace) -> Result<()> {
         self.store.put(&image.description(), serde_json::to_vec_pretty(namespace)?).await?;
         info!("archived the fsimage at transaction {}", image.txid);
@@ -75,15 +75,15 @@ impl Timeline {
         Ok(())
     }
 
-    /// Deletes up to `most` parts of segments that have since been archived as finalized segments.
+    /// Deletes up to `most` partial segments that have been superseded by finalized segments.
     pub(crate) async fn remove_replaced(&mut self, most: usize) -> Result<()> {
         let parts = self.catalog.pieces.iter().filter(|piece| !piece.is_finished);
         let replaced = parts.filter(|part| self.catalog.replacement(part).is_some());
         self.remove(replaced.take(most).cloned().collect()).await
     }
 
-    /// Deletes the objects that no restore point since `oldest_ms` needs. The newest restore point
-    /// is always kept.
+    /// Deletes the objects that are not needed for any restore point since `oldest_ms`. The newest
+    /// restore point is always kept.
     pub(crate) async fn prune(&mut self, oldest_ms: u64) -> Result<()> {
         // A restore point within the retention period needs the fsimage that precedes it.
         let images = &self.catalog.images;
@@ -113,7 +113,7 @@ impl Timeline {
     }
 
     async fn remove_image(&mut self, image: &Image) -> Result<()> {
-        // Deleting the description removes the fsimage from the catalog.
+        // Deleting the metadata object removes the fsimage from the catalog.
         self.store.delete(&image.description()).await?;
         self.catalog.images.retain(|other| other != image);
         self.store.delete(&image.name()).await

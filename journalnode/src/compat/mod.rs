@@ -1,6 +1,6 @@
-//! Released items that this crate no longer needs in their original form: deprecated names, and
-//! views of the cluster model. Each item remains reachable at its old path, so programs written
-//! against an earlier release still compile. New code must not use these items.
+//! Public items that are kept only for backward compatibility: deprecated names, and views of the
+//! cluster model. Each item remains reachable at its old path, so programs written against an
+//! earlier release still compile. New code must not use these items.
 
 pub(crate) mod status_views;
 

@@ -1,4 +1,5 @@
-//! The released views of `journalnode status`. The tool itself uses the cluster model.
+//! The view types of `journalnode status` that were published in earlier releases. The tool itself
+//! uses the cluster model.
 
 use std::fmt;
 
@@ -29,7 +30,8 @@ impl QuorumView {
         self.nodes.len() / 2 + 1
     }
 
-    /// Returns the state of a node compared with the others, by the rules of the overview page.
+    /// Returns the state of a node relative to the other nodes, using the same rules as the
+    /// overview page.
     pub fn state(&self, node: &NodeView) -> NodeState {
         let index = self.nodes.iter().position(|one| std::ptr::eq(one, node));
         let states = compare(self.nodes.iter(), self.committed);
@@ -113,7 +115,7 @@ pub struct JmxFigures {
     pub last_write_ms: Option<u64>,
     /// Free space of the journal's disk, in bytes.
     pub free_bytes: Option<u64>,
-    /// The free space below which the node starts no segment, in bytes.
+    /// The minimum free space that the node requires to start a segment, in bytes.
     pub reserve_bytes: Option<u64>,
     /// Whether the journal rejects changes.
     pub out_of_service: Option<bool>,
@@ -121,7 +123,7 @@ pub struct JmxFigures {
     pub failed_segments: Option<u64>,
     /// The number of damaged finalized segments.
     pub damaged_segments: Option<u64>,
-    /// The time for which the disk, or a request queued for it, has been stuck, in milliseconds.
+    /// How long the disk, or a request queued for the disk, has been stalled, in milliseconds.
     pub stalled_ms: Option<u64>,
     /// The journal's relation to its writer, as named by
     /// [`WriterRelation`](crate::journal::WriterRelation).
@@ -155,7 +157,7 @@ pub enum NodeState {
 }
 
 impl NodeView {
-    /// Returns the state of this node in a quorum with this committed transaction.
+    /// Returns the state of this node, given the quorum's committed transaction ID.
     pub fn state(&self, committed: Option<TxId>) -> NodeState {
         compare(std::iter::once(self), committed).pop().unwrap_or(NodeState::Unreachable)
     }
@@ -180,7 +182,7 @@ impl Answer {
                 _ => Ok(SyncState::InSync),
             },
             standing: jmx.standing.as_deref().and_then(Standing::from_name),
-            // A node without edits lacks all committed ones.
+            // A node without any edits is missing all committed transactions.
             last_txid: Some(self.last.and_then(known).unwrap_or(0)),
             free_bytes: jmx.free_bytes,
             reserve_bytes: jmx.reserve_bytes,

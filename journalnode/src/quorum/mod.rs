@@ -1,5 +1,5 @@
-//! A client for a journal that is replicated across several JournalNodes. It does for tools and
-//! tests what `QuorumJournalManager` does for a NameNode.
+//! A client for a journal that is replicated across several JournalNodes. It is the equivalent of
+//! the NameNode's `QuorumJournalManager`, for use by tools and tests.
 //!
 //! [`engine`] makes the decisions, without I/O. [`QuorumWriter`] becomes the journal's only writer,
 //! [`QuorumReader`] reads committed edits without changing anything, and [`QuorumAdmin`] formats

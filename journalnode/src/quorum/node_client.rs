@@ -35,7 +35,7 @@ pub struct NodeManifest {
     pub http: String,
     /// The node's segments, oldest first. An in-progress segment comes last.
     pub segments: Vec<ManifestEntry>,
-    /// The last transaction that the node knows to be committed.
+    /// The last transaction that the node reports as committed.
     pub committed: Option<TxId>,
 }
 
@@ -53,7 +53,7 @@ pub struct NamespaceInfo {
 }
 
 impl NamespaceInfo {
-    /// Creates the information for a tool that knows only the `VERSION` of a JournalNode.
+    /// Creates the namespace information from a JournalNode's `VERSION` data alone.
     pub fn of_storage(storage: StorageInfo) -> Self {
         let software_version = env!("CARGO_PKG_VERSION").to_owned();
         Self { storage, block_pool_id: String::new(), software_version }
@@ -158,8 +158,8 @@ fn failure(error: ClientError) -> NodeFailure {
 }
 
 /// Calls all nodes in parallel, until `tally` is decided or the timeout expires. Calls that are
-/// still running are then abandoned, so this suits only reads and operations that must succeed on
-/// all nodes.
+/// still running are then abandoned, so this function is suitable only for reads and for operations
+/// that must succeed on all nodes.
 pub(super) async fn call_nodes<T, F>(
     nodes: &[Arc<NodeClient>],
     operation: Operation,

@@ -52,14 +52,14 @@ impl QuorumWriter {
         Ok(writer)
     }
 
-    /// Starts a segment with this first transaction on a majority. Nodes that fell out of sync
-    /// join again.
+    /// Starts a segment at transaction `first` on a majority of the nodes. Nodes that were out of
+    /// sync rejoin with the new segment.
     pub async fn start_segment(&mut self, first: TxId) -> Result<(), QuorumError> {
         self.order(Order::StartSegment(first)).await
     }
 
-    /// Appends `count` transactions from `first` on, framed as in a file, and returns when a
-    /// majority has made them durable.
+    /// Appends `count` transactions starting at `first`, encoded as in an edits file. Returns when
+    /// a majority of the nodes has made them durable.
     pub async fn write(
         &mut self,
         first: TxId,
@@ -74,13 +74,14 @@ impl QuorumWriter {
         self.order(Order::Finalize { first, last }).await
     }
 
-    /// Tells the nodes to purge the segments that end before `keep_from`, without waiting for them.
+    /// Requests that the nodes purge the segments that end before `keep_from`. Does not wait for
+    /// the responses.
     pub async fn purge(&mut self, keep_from: TxId) -> Result<(), QuorumError> {
         self.order(Order::Purge(keep_from)).await
     }
 
-    /// Waits up to `limit` for every node to answer all pending calls, and returns whether they
-    /// did.
+    /// Waits up to `limit` for every node to respond to all pending calls. Returns whether all
+    /// nodes responded in time.
     pub async fn settle(&mut self, limit: Duration) -> bool {
         let idle = |node: &NodeStatus| node.queued_calls == 0;
         let settled = self.status.wait_for(|status| status.nodes.iter().all(idle));
@@ -122,7 +123,7 @@ impl Drop for QuorumWriter {
     }
 }
 
-/// An order, with the channel for its result.
+/// A requested operation, with the channel for its result.
 type Ordered = (Order, oneshot::Sender<Result<(), QuorumError>>);
 
 /// The only owner of a writer's state. It feeds events to the state machine and executes the
@@ -135,7 +136,8 @@ struct Driver {
     started: Instant,
     orders: mpsc::Receiver<Ordered>,
     answers: mpsc::Receiver<Answered>,
-    /// Only one call per node is in flight at a time, so these channels are never full.
+    /// The channels to the per-node tasks. Only one call per node is in flight at a time, so the
+    /// channels are never full.
     calls: Vec<mpsc::Sender<Outgoing>>,
     /// The per-node tasks, which are aborted when the driver is dropped.
     loggers: JoinSet<()>,
@@ -182,11 +184,12 @@ impl Driver {
         (driver, watched)
     }
 
-    /// Runs until the owner is gone.
+    /// Runs until the writer's handle is dropped.
     async fn run(mut self) {
         while let Some(event) = self.next_event().await {
             let commands = self.writer.handle(self.started.elapsed(), event);
-            // Publish first, so that the owner sees the updated status when its order finishes.
+            // Publish the status first, so that it is up to date when the caller's operation
+            // completes.
             self.publish();
             for command in commands {
                 self.execute(command).await;

@@ -91,7 +91,7 @@ pub struct ArchiveArgs {
 const PASS_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The interval between passes, as a multiple of the time that Hadoop's JournalNodes spent
-/// resending known edits.
+/// resending edits that were already archived.
 const PAUSE_FACTOR: u32 = 10;
 
 /// A pass that takes longer than this is logged.
@@ -103,8 +103,8 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 /// The maximum interval between passes.
 const LONGEST_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The number of archived segments that one pass rechecks. The service checks only a few, so that
-/// new edits are not delayed.
+/// The number of archived segments that a continuously running archiver rechecks in one pass. The
+/// number is small, so that new edits are not delayed.
 const CHECKED_IN_SERVICE: usize = 8;
 const CHECKED_ONCE: usize = 200;
 
@@ -344,8 +344,8 @@ async fn verify(store: &Store) -> Result<ToolExit> {
     Ok(exit)
 }
 
-/// Writes the metrics file. The metric has the same name as in the controllers, so that the same
-/// alert also works with the Java daemons.
+/// Writes the metrics file. The metric has the same name as the backup metric of the failover
+/// controllers, so that one alert rule also covers clusters that run the Java daemons.
 fn write_metrics(
     file: &Path,
     nameservice: &str,

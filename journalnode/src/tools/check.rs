@@ -127,18 +127,19 @@ fn peers(conf: &Configuration) -> Vec<Finding> {
 
 const SECURITY: &str = "security";
 
-/// The valid part of the settings.
+/// The result of validating the settings, with the invalid values removed.
 struct Checked {
     /// The configuration without the invalid values.
     conf: Configuration,
-    /// `None` if an invalid value cannot be omitted.
+    /// The parsed settings; `None` if parsing still fails after invalid values are removed.
     settings: Option<Settings>,
     findings: Vec<Finding>,
     wrong: BTreeSet<String>,
 }
 
 impl Checked {
-    /// Whether the key's value was omitted as invalid. Values derived from it are then meaningless.
+    /// Whether the key's value was removed as invalid. If so, values derived from the key are
+    /// meaningless.
     fn is_wrong(&self, key: &str) -> bool {
         self.wrong.contains(key)
     }

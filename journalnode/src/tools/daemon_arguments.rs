@@ -33,8 +33,8 @@ const JVM_PREFIXES: [&str; 7] = [
 /// JVM options whose value is the next argument.
 const JVM_OPTIONS_WITH_VALUE: [&str; 4] = ["-cp", "-classpath", "--add-opens", "--add-exports"];
 
-/// Skips the leading arguments that start scripts pass, and returns the rest. `arguments` must not
-/// contain the program name or Hadoop's generic options.
+/// Skips the leading arguments that come from start scripts, and returns the remaining arguments.
+/// `arguments` must not contain the program name or Hadoop's generic options.
 pub(super) fn after_ignored(mut arguments: &[OsString]) -> &[OsString] {
     loop {
         let text = |index: usize| arguments.get(index).map(|argument| argument.to_string_lossy());

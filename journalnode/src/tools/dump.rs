@@ -33,7 +33,7 @@ pub struct DumpArgs {
     all: bool,
 }
 
-/// Lists the file on standard output.
+/// Prints the operations in the file to standard output.
 pub fn run(options: &DumpArgs) -> ToolExit {
     let file = match RealDisk.open(&options.file, OpenMode::Read) {
         Ok(file) => file,
@@ -192,7 +192,7 @@ fn json(record: &Record) -> Value {
     }
 }
 
-/// The totals of a file.
+/// The totals for an edits file.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Summary {
     operations: u64,

@@ -1,4 +1,5 @@
-//! `journalnode history`: shows the events of a journal on one node, with time and caller.
+//! `journalnode history`: shows the events of a journal on one node, with the time and the caller
+//! of each event.
 
 use std::io;
 use std::io::Write;

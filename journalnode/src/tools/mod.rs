@@ -115,10 +115,10 @@ const NAMES: [&str; 13] = [
     "man-pages",
 ];
 
-/// The help and version flags, as `java` spells them.
+/// The help and version flags in the single-dash form that `java` uses.
 const JAVA_STYLE_FLAGS: [&str; 2] = ["-help", "-version"];
 
-/// Returns the command line of the whole binary, with or without a tool.
+/// Returns the command-line definition for the whole binary, covering the daemon and all tools.
 fn definition() -> Command {
     let command = Tools::command().subcommand_required(false).arg_required_else_help(false);
     command.args(generic_options()).mut_subcommands(|tool| match reads_configuration(&tool) {
@@ -127,7 +127,7 @@ fn definition() -> Command {
     })
 }
 
-/// Returns the command that the user probably meant, if the arguments do not begin with a tool.
+/// Suggests the command that the user probably meant, if the first argument is not a tool name.
 fn suggested_command(arguments: &[OsString]) -> Option<String> {
     let words: Vec<_> = arguments.iter().map(|argument| argument.to_string_lossy()).collect();
     let words: Vec<&str> = words.iter().map(AsRef::as_ref).collect();

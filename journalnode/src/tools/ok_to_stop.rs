@@ -56,7 +56,7 @@ pub(super) struct OkToStopArgs {
 struct KeptJournal {
     probe: QuorumProbe,
     namenodes: NameNodes,
-    /// The address under which the journal lists the node.
+    /// The node's address, as it appears in the journal's list of nodes.
     node: HostPort,
 }
 
@@ -119,9 +119,9 @@ async fn journals_of(conf: &Configuration, node: Option<&str>) -> anyhow::Result
 
 /// The node specified on the command line.
 struct WantedNode {
-    /// The name and its addresses; `None` for this host.
+    /// The host name and its IP addresses; `None` for the local host.
     host: Option<(String, Vec<IpAddr>)>,
-    /// `None` matches any port.
+    /// The port; `None` matches any port.
     port: Option<u16>,
 }
 

@@ -46,12 +46,12 @@ impl Progress {
         Self { shown: false, begun: Instant::now(), total_bytes, done_bytes, drawn }
     }
 
-    /// Adds work to the total.
+    /// Adds `bytes` to the expected total.
     pub(crate) fn expect(&self, bytes: u64) {
         self.total_bytes.set(self.total_bytes.get().saturating_add(bytes));
     }
 
-    /// Sets how much of the total is done.
+    /// Sets the number of bytes completed.
     pub(crate) fn reached(&self, bytes: u64) {
         self.done_bytes.set(bytes);
         self.draw(|| {
@@ -78,7 +78,7 @@ impl Progress {
         }
     }
 
-    /// Removes the line, so that something else can be printed.
+    /// Clears the progress line, so that other output can be printed.
     pub fn clear(&self) {
         if self.drawn.take().is_some() {
             let _ = write!(stderr(), "\r\x1b[K");
@@ -90,7 +90,7 @@ impl Progress {
 struct Work {
     done: u64,
     of: u64,
-    /// `done` and `of`, formatted with their unit.
+    /// The completed and total amounts, formatted with their unit.
     amount: String,
     /// The number of bytes read so far.
     bytes: u64,

@@ -1,4 +1,4 @@
-//! `journalnode scrub`: makes a running JournalNode check its finalized segments now.
+//! `journalnode scrub`: makes a running JournalNode check its finalized segments immediately.
 
 use std::io;
 use std::io::Write;
@@ -74,8 +74,8 @@ impl ScrubArgs {
                     self.report(&finding)?;
                 }
                 Some(Event::Summary(summary)) => return Ok(summary),
-                // The node runs a newer version and sent a kind of event that this tool does not
-                // know.
+                // The node runs a newer version and sent an event type that this tool does not
+                // recognize.
                 None => {}
             }
         }

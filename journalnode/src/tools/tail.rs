@@ -82,7 +82,8 @@ impl TailArgs {
     }
 }
 
-/// Whether the reader has exited (`| head`), which is not an error.
+/// Whether the error means that the process reading the output has exited (as with `| head`). The
+/// tool does not treat this as a failure.
 fn is_closed_pipe(error: &anyhow::Error) -> bool {
     let io = error.downcast_ref::<io::Error>();
     io.is_some_and(|error| error.kind() == io::ErrorKind::BrokenPipe)
@@ -119,7 +120,7 @@ fn json(transaction: &Transaction) -> Value {
     })
 }
 
-/// The output, with the number of lines left to print.
+/// The output stream, and the number of lines that remain to be printed.
 #[derive(Debug)]
 struct Lines<W> {
     out: W,
@@ -131,7 +132,8 @@ impl<W: Write> Lines<W> {
         Self { out, left: count }
     }
 
-    /// Prints the transactions, and breaks once the requested number has been printed.
+    /// Prints the transactions. Returns `Break` once the requested number of lines has been
+    /// printed.
     fn print(&mut self, transactions: &[Transaction]) -> io::Result<ControlFlow<()>> {
         for transaction in transactions {
             if self.left == Some(0) {
@@ -145,7 +147,7 @@ impl<W: Write> Lines<W> {
     }
 }
 
-/// Follows one node, which sends the transactions that it knows to be committed.
+/// Follows a single node, which streams its committed transactions.
 async fn follow(
     asked: &NodeArguments,
     conf: &Configuration,
@@ -177,12 +179,12 @@ async fn follow(
 
 /// The minimum interval between polls of the quorum.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// The pause after a read that found nothing new, as a multiple of the read's duration. A read from
-/// a file starts at the beginning of that file, so the pause limits such reads to a tenth of the
+/// The pause after a read that found no new edits, as a multiple of the read's duration. A segment
+/// file is always read from its beginning, so the pause limits file reads to a tenth of the elapsed
 /// time.
 const PAUSE_FACTOR: u32 = 9;
 
-/// Follows the transactions that a majority of a journal's nodes have.
+/// Follows the transactions that are stored on a majority of a journal's nodes.
 struct QuorumTail {
     reader: QuorumReader,
     describer: TransactionDescriber,
@@ -212,7 +214,7 @@ impl QuorumTail {
     }
 
     /// Follows the journal until the requested number of lines has been printed. If the quorum is
-    /// lost along the way, waits for it to return.
+    /// lost, waits until it is available again.
     async fn follow(
         mut self,
         since: Option<TxId>,
@@ -271,8 +273,8 @@ impl QuorumTail {
     }
 }
 
-/// Adds an explanation to a refusal. With service authorization a JournalNode accepts only the
-/// NameNode's principal.
+/// Adds an explanation to an authorization error. If service authorization is enabled, a
+/// JournalNode accepts only the NameNode's principal.
 fn explain(error: impl Into<anyhow::Error>) -> anyhow::Error {
     let error = error.into();
     if !format!("{error:#}").contains("is not authorized for protocol") {

@@ -1,5 +1,5 @@
-//! Appends a journal's edits to a timeline for as long as the journal continues the archived
-//! history.
+//! Appends a journal's edits to a timeline for as long as the journal has not diverged from the
+//! archived history.
 
 use std::collections::HashSet;
 use std::time::Duration;
@@ -19,8 +19,8 @@ use crate::archive::timeline::Timeline;
 use crate::quorum::engine::Op;
 use crate::types::TxId;
 
-/// The maximum number of pieces to search for an operation with a timestamp. An idle cluster writes
-/// no such operations.
+/// The maximum number of archived objects to search for an operation with a timestamp. An idle
+/// cluster writes no timestamps.
 const SEARCHED_PIECES: usize = 16;
 
 /// The maximum number of parts of the in-progress segment to search for deletions. A standby
@@ -38,12 +38,12 @@ pub(super) struct Follower {
     c_time: i64,
     /// The last archived operation.
     last: Option<Op>,
-    /// The last operation with a timestamp when the timeline was opened. Operations without a
-    /// timestamp look the same in every history, so they cannot identify a history.
+    /// The last operation with a timestamp, as of when the timeline was opened. Operations without
+    /// a timestamp can be identical in different timelines, so they cannot identify a timeline.
     dated: Option<Op>,
-    /// The archived deletions of the in-progress segment. A restore that undoes a deletion writes
-    /// the same segment with a different operation at that transaction ID, and that segment must
-    /// not replace the archived parts.
+    /// The transaction IDs of the archived deletions in the in-progress segment. A restore that
+    /// undoes a deletion rewrites the segment with a different operation at the deletion's
+    /// transaction ID. The rewritten segment must not replace the archived parts.
     open_deletions: HashSet<TxId>,
     /// The first transaction of the in-progress segment; `None` before the first pass.
     segment: Option<TxId>,
@@ -52,7 +52,7 @@ pub(super) struct Follower {
 }
 
 impl Follower {
-    /// Reads the end of a timeline.
+    /// Creates a follower by reading the last archived operations of a timeline.
     pub(super) async fn open(timeline: Timeline, c_time: i64) -> Result<Self> {
         let namespace = timeline.namespace(timeline.newest_image()?).await?;
         let mut pieces: Vec<_> = timeline.catalog.pieces.iter().collect();
@@ -81,7 +81,7 @@ impl Follower {
         Ok(Self { timeline, namespace, c_time, last, dated, open_deletions, segment, position })
     }
 
-    /// Whether the journal has the last archived operations, or has purged them.
+    /// Whether the journal either contains the last archived operations or has already purged them.
     pub(super) async fn is_continued(&self, journal: &JournalSource) -> Result<bool> {
         let Some(last) = &self.last else { return Ok(true) };
         let listing = journal.list(self.dated.as_ref().unwrap_or(last).txid, true).await?;

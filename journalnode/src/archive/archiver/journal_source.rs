@@ -48,10 +48,10 @@ pub(crate) struct SegmentCopy {
     pub(crate) last: Option<TxId>,
 }
 
-/// The combined listings of at least a majority of the JournalNodes. A segment is included even if
-/// only one of these nodes has it.
+/// The merged segment listings from at least a majority of the JournalNodes. A segment is included
+/// even if only one of the responding nodes has it.
 pub(crate) struct Listing {
-    /// The web servers of these nodes.
+    /// The web server addresses of the JournalNodes that responded.
     pub(crate) servers: Vec<String>,
     /// The copies, sorted by their first transaction.
     copies: Vec<SegmentCopy>,
@@ -118,7 +118,7 @@ impl JournalSource {
         self.nodes.len() / 2 + 1
     }
 
-    /// Reports the state of the archive to the JournalNodes, for the overview.
+    /// Reports the state of the archive to the JournalNodes, which show it on the overview page.
     pub(crate) async fn announce(&self, archive: &Archive) {
         let reports = self.nodes.iter().zip(&self.hadoop).map(async |(node, hadoop)| {
             if !hadoop.is_hadoop()
@@ -135,9 +135,9 @@ impl JournalSource {
     /// Returns the segment that contains `since`, and all later segments.
     ///
     /// The in-progress segment is listed rarely, and with a separate request. To list that segment,
-    /// Hadoop's JournalNode reads all of it in an RPC handler that the writer needs. Hadoop's
-    /// JournalNode also refuses a listing that would include an in-progress segment left over from
-    /// a restart.
+    /// Hadoop's JournalNode reads all of it, and occupies an RPC handler that the writer needs.
+    /// Hadoop's JournalNode also refuses a listing that would include an in-progress segment left
+    /// over from a restart.
     pub(crate) async fn list(&self, since: TxId, with_open: bool) -> Result<Listing> {
         let mut listing = self.manifests(since, false).await?;
         if with_open {
@@ -175,10 +175,11 @@ impl JournalSource {
         Ok(times.into_iter().max().unwrap_or_default())
     }
 
-    /// Fails unless a majority serves the segments of this namespace.
+    /// Fails unless a majority of the JournalNodes serves the segments of `namespace`.
     pub(crate) async fn ensure_serves(&self, namespace: &Namespace) -> Result<()> {
         let servers = self.list(TxId(i64::MAX), false).await?.servers;
-        // No segment starts at transaction 0, but a node checks the namespace before the segment.
+        // No segment starts at transaction 0, but a JournalNode validates the namespace before it
+        // looks up the segment.
         let calls = servers.iter().map(|server| self.fetch(server, namespace, TxId(0), 0));
         let (answers, failures) = gather(calls, |answers| answers.len() >= self.majority()).await;
         self.ensure_majority(answers.len(), &failures)
@@ -256,7 +257,7 @@ pub(super) async fn gather<T>(
             Ok(None) | Err(_) => break,
         }
     }
-    // Sorting gives a repeated failure the same text, so that it is logged only once.
+    // Sort the errors so that a recurring failure produces identical text and is logged only once.
     failures.sort();
     (answers, failures)
 }

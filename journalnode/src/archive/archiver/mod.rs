@@ -31,14 +31,14 @@ use crate::types::TxId;
 /// The minimum interval between two requests for a newer fsimage.
 const IMAGE_INTERVAL: Duration = Duration::from_secs(600);
 
-/// The time between two reports to the JournalNodes.
+/// The interval between status reports to the JournalNodes.
 const ANNOUNCEMENT_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The maximum number of superseded parts that a continuously running archiver deletes in one pass.
-/// The limit keeps the cleanup after a roll from delaying new edits.
+/// The maximum number of superseded partial segments that a continuously running archiver deletes
+/// in one pass. The limit keeps the cleanup after a roll from delaying new edits.
 const MAX_REMOVALS_PER_PASS: usize = 8;
 
-/// The interval between two deletions of expired backups.
+/// The interval at which expired backups are deleted.
 const CLEAN_UP_INTERVAL: Duration = Duration::from_secs(600);
 
 /// The settings of an archiver.
@@ -63,8 +63,8 @@ pub(crate) struct Archiver {
     follower: Option<Follower>,
     /// The namespace folder and the timeline number that the archiver last followed.
     followed: Option<(String, u64)>,
-    /// The running upload of an fsimage to that timeline. The upload may take minutes, and does not
-    /// delay the edits.
+    /// The fsimage upload in progress for the followed timeline. The upload may take minutes, and
+    /// does not delay the archiving of edits.
     image: Option<ImageUpload>,
     image_requested_at: Option<Instant>,
     /// The folder of the cluster's last known namespace.
@@ -199,7 +199,7 @@ impl Archiver {
         }
         let timeline = &mut follower.timeline;
         let most = if self.options.is_once { usize::MAX } else { MAX_REMOVALS_PER_PASS };
-        // A bucket may forbid deletions. The backup is still valid then.
+        // A bucket may forbid deletions, which does not make the backup invalid.
         if let Err(error) = timeline.remove_replaced(most).await {
             warn!("{error:#}");
         }
@@ -237,7 +237,7 @@ impl Archiver {
         Ok((follower, reading))
     }
 
-    /// Finds the timeline that the journal continues, or starts a new timeline.
+    /// Finds the timeline that matches the journal's history, or starts a new timeline.
     async fn open(&mut self) -> Result<Follower> {
         let mut folders = self.archive.folders().await?;
         folders.retain(|name| Namespace::is_folder(name));

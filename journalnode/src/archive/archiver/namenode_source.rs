@@ -31,7 +31,7 @@ impl NameNodeSource {
     }
 
     /// Stores the newest fsimage of a NameNode, unless the archive already has an equally recent
-    /// fsimage. The fsimage is not part of the archive until its description is stored too.
+    /// fsimage. The fsimage is not part of the archive until its metadata object is stored too.
     pub(crate) async fn copy_newest(
         &self,
         timeline: &Store,
@@ -128,7 +128,7 @@ impl NameNodeSource {
     }
 }
 
-/// The HTTP headers with which a NameNode describes an fsimage.
+/// The fsimage metadata that a NameNode sends in HTTP headers.
 struct ImageHeaders {
     txid: TxId,
     md5: String,

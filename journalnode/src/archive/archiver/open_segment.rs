@@ -17,8 +17,8 @@ use crate::editlog::{HEADER_BYTES, Header, encode_header, read_header};
 use crate::quorum::engine::{Op, OpDecoder};
 use crate::types::{LayoutVersion, TxId};
 
-/// The size threshold of a part. A part ends as soon as the total size of its operations reaches
-/// the threshold.
+/// The size threshold for a part of the in-progress segment. A part ends as soon as the total size
+/// of its operations reaches the threshold.
 const PART_BYTES: usize = 2 << 20;
 
 /// The position of an operation in its segment.
@@ -28,7 +28,7 @@ pub(super) struct Position {
     pub(super) layout_version: LayoutVersion,
 }
 
-/// Consecutive operations that a majority of JournalNodes has.
+/// A run of consecutive operations that are stored on a majority of the JournalNodes.
 pub(super) struct Part {
     pub(super) ops: Vec<Op>,
     /// The position of the last operation.
@@ -40,7 +40,7 @@ pub(super) struct Part {
 pub(super) struct Wanted {
     pub(super) segment: TxId,
     pub(super) since: TxId,
-    /// Whether an earlier pass found `since` on a majority.
+    /// Whether an earlier pass found transaction `since` on a majority of the JournalNodes.
     pub(super) is_known: bool,
     /// The position of `since`. If it is `None`, the segment is decoded from the start.
     pub(super) position: Option<Position>,
@@ -53,7 +53,7 @@ pub(super) struct OpenSegment {
 }
 
 impl OpenSegment {
-    /// Reads the first part from each of these web servers.
+    /// Reads the first part of the segment from the web server of each given JournalNode.
     pub(super) async fn read(
         journal: &JournalSource,
         servers: &[String],
@@ -74,7 +74,8 @@ impl OpenSegment {
         let (copies, failures) = gather(calls, is_enough).await;
         journal.ensure_majority(copies.len(), &failures)?;
         if agreed(&copies, majority).1 < known {
-            // Unless a majority lacks the operation, a node that did not respond may have it.
+            // A node that did not respond may have the operation, so fail unless a majority is
+            // confirmed to lack it.
             let why = [format!(
                 "the JournalNodes that responded disagree about transaction {}",
                 wanted.since
@@ -84,8 +85,8 @@ impl OpenSegment {
         Ok(Self { majority, copies })
     }
 
-    /// Returns the longest time that a node without support for HTTP ranges took to resend data
-    /// that was read before.
+    /// Returns the longest time that any node spent resending data that had already been read. Only
+    /// nodes without support for HTTP ranges resend data.
     pub(super) fn skipping(&self) -> Duration {
         self.copies.iter().map(|copy| copy.skipping).max().unwrap_or_default()
     }
@@ -107,8 +108,8 @@ impl OpenSegment {
     }
 }
 
-/// Returns the copy that shares the most operations with a majority, and the number of shared
-/// operations.
+/// Returns the index of the copy that has the most operations in common with a majority of the
+/// nodes, and the number of common operations.
 fn agreed(copies: &[CopyReader], majority: usize) -> (usize, usize) {
     let shared = |one: &CopyReader| {
         let common =
@@ -124,7 +125,8 @@ fn agreed(copies: &[CopyReader], majority: usize) -> (usize, usize) {
 struct CopyReader {
     /// The response; `None` after the end of its body.
     answer: Option<Response<Incoming>>,
-    /// The bytes still to discard before the position, if the node does not support HTTP ranges.
+    /// The number of bytes that remain to be skipped to reach the read position, if the node does
+    /// not support HTTP ranges.
     unwanted_bytes: u64,
     begun: Instant,
     skipping: Duration,

@@ -21,7 +21,7 @@ const LISTING_INTERVAL: Duration = Duration::from_secs(600);
 /// The time after which the archived copy of a segment is read again.
 const READING_INTERVAL: Duration = Duration::from_secs(86_400);
 
-/// The progress of the checks of one timeline.
+/// Tracks which archived segments of a timeline have been checked.
 #[derive(Debug, Default)]
 pub(super) struct Repair {
     listed_at: Option<Instant>,
@@ -77,7 +77,8 @@ impl Repair {
     }
 }
 
-/// Returns the archived segment that has all transactions of a JournalNode's segment.
+/// Returns the archived segment that contains all transactions of `segment`, which is stored on a
+/// JournalNode.
 fn stored<'a>(catalog: &'a Catalog, segment: &Segment) -> Option<&'a Piece> {
     let (first, last) = (segment.first, segment.last?);
     catalog.replacement(&Piece { first, last, is_finished: false, bytes: 0, written_ms: 0 })

@@ -1,11 +1,11 @@
-//! The operations with which an in-place restore ends the log. They make Hadoop itself enforce
+//! The operations that an in-place restore appends to the edit log. They make Hadoop itself enforce
 //! three rules.
 //!
 //! 1. No block is deleted before the operator has checked the result. Hold files refer to blocks
 //!    that do not exist, so no NameNode reaches the threshold at which it would leave safe mode.
-//! 2. DataNodes obey the restored NameNode. They ignore an active NameNode whose transaction ID is
-//!    lower than one that they have seen, so padding continues the log past the end of the
-//!    abandoned timeline.
+//! 2. DataNodes accept commands from the restored NameNode. A DataNode ignores an active NameNode
+//!    whose transaction ID is lower than the highest ID it has seen, so the log is padded past the
+//!    end of the abandoned timeline.
 //! 3. A NameNode with a checkpoint of the abandoned timeline cannot load its namespace. That
 //!    NameNode skips the start of the restored log, and the last operations need a file that the
 //!    skipped part has created or kept.
@@ -24,15 +24,15 @@ use crate::types::TxId;
 /// `dfs.namenode.max.op.size`.
 const BLOCKS_PER_FILE: usize = 10_000;
 
-/// The maximum number of blocks in all hold files. More would use a noticeable share of a
-/// NameNode's heap.
+/// The maximum total number of blocks in the hold files. More blocks would use a noticeable share
+/// of a NameNode's heap.
 const MAX_HOLD_BLOCKS: f64 = 20e6;
 
 /// The maximum number of padding transactions. They take 500 MB, which a NameNode replays in about
 /// a minute.
 const MAX_PADDING_TXNS: i64 = 20_000_000;
 
-/// The facts about the cluster that the epilogue depends on.
+/// The cluster properties that are needed to generate the epilogue.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Hold {
     /// `dfs.namenode.safemode.threshold-pct`.
@@ -47,8 +47,8 @@ impl Hold {
         self.highest_txid.0 - last.0 <= MAX_PADDING_TXNS
     }
 
-    /// Returns how many missing blocks keep a NameNode with up to `real_blocks` blocks below its
-    /// safe mode threshold.
+    /// Returns the number of missing blocks that are needed to keep a NameNode below its safe mode
+    /// threshold, given at most `real_blocks` real blocks.
     fn missing_blocks(&self, real_blocks: u64) -> Result<i64> {
         let threshold = self.safe_mode_threshold.min(1.0);
         // Hadoop multiplies in single precision, and rounds down.
@@ -63,7 +63,7 @@ impl Hold {
     }
 }
 
-/// The end of a restored log.
+/// The operations that are appended to a restored edit log.
 pub(super) struct Epilogue {
     pub(super) now_ms: u64,
     pub(super) reserved_id: i64,
@@ -79,10 +79,10 @@ impl Epilogue {
         let last_id = self.reserved_id + hold.missing_blocks(self.max_blocks)?;
         let marker = self.hold_file(0);
         let create_marker = [NewOp::create(&marker, layout_version)];
-        // An archiver of an earlier release needs the reservation right after the archived edits to
-        // notice that a deletion was undone. If no deletion was undone, the marker (the first hold
-        // file) must come first, so that every NameNode with a checkpoint of the abandoned timeline
-        // skips its creation (rule 3).
+        // If a deletion was undone, the reservation must directly follow the archived edits, or an
+        // archiver from an earlier release will not detect the restore. Otherwise the marker (the
+        // first hold file) must come first, so that every NameNode with a checkpoint of the
+        // abandoned timeline skips its creation (rule 3).
         if self.recovered_path.is_some() {
             directory.add_reservation(self.reserved_id)?;
             directory.add_operations(create_marker)?;

@@ -1,4 +1,4 @@
-//! Reads the few numbers that a restore needs from an fsimage (`FSImageFormatProtobuf`).
+//! Reads the values that a restore needs from an fsimage (`FSImageFormatProtobuf`).
 
 use std::io::{self, Read, Seek, SeekFrom};
 

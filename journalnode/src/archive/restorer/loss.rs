@@ -1,4 +1,4 @@
-//! Counts the work that a restore discards.
+//! Counts the changes that a restore discards.
 
 use std::collections::HashMap;
 
@@ -12,16 +12,16 @@ use crate::archive::timeline::Timeline;
 use crate::quorum::engine::Op;
 use crate::types::TxId;
 
-/// The work in one timeline after the restore point.
+/// The changes made in one timeline after the restore point.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Loss {
     pub(crate) timeline: u64,
     pub(crate) transactions: u64,
-    /// The timestamps of the first and the last operation that has a timestamp.
+    /// The first and the last timestamp in the discarded edits.
     pub(crate) span_ms: Option<(u64, u64)>,
-    /// The files that were created, including temporary ones.
+    /// The number of files created, including temporary files.
     pub(crate) files: u64,
-    /// The length of the new blocks in files that were closed.
+    /// The total size of the new blocks in closed files.
     pub(crate) bytes: u64,
     /// Whether the counts are incomplete because some edits are missing or damaged.
     pub(crate) is_incomplete: bool,
@@ -35,8 +35,8 @@ struct Tally {
 }
 
 impl Loss {
-    /// Counts the work after transaction `after` or, if that is `None`, since the restore that
-    /// started the timeline.
+    /// Counts the changes after transaction `after`. If `after` is `None`, counts the changes since
+    /// the restore that started the timeline.
     pub(super) async fn count(timeline: &Timeline, after: Option<TxId>) -> Result<Self> {
         let oldest = timeline.catalog.images.first().map_or(TxId(0), |image| image.txid);
         let (mut tally, mut next) = (Tally::default(), after.unwrap_or(oldest).next());

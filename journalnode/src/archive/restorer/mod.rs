@@ -34,9 +34,9 @@ pub(crate) use self::search::{Disappearance, PathQuery, SearchEvent, SearchResul
 pub(crate) enum Target {
     /// The last archived transaction.
     Newest,
-    /// The last transaction at this time, by the clock of the NameNode that was active.
+    /// The last transaction as of this time, according to the clock of the active NameNode.
     Time(u64),
-    /// This transaction.
+    /// The transaction with this ID.
     Transaction(TxId),
 }
 
@@ -46,7 +46,7 @@ pub(crate) struct Restorer {
     pub(crate) name: String,
     /// The timelines, the oldest first.
     timelines: Vec<Timeline>,
-    /// The timelines after the one that the operator has chosen.
+    /// The timelines that are newer than the selected timeline.
     later_timelines: Vec<Timeline>,
 }
 
@@ -186,7 +186,7 @@ impl Restorer {
         RestorePlan::new(timeline, last, request).await
     }
 
-    /// Returns the work that a restore discards, for each affected timeline.
+    /// Returns the changes that a restore discards, for each affected timeline.
     pub(crate) async fn losses(&self, plan: &RestorePlan<'_>) -> Result<Vec<Loss>> {
         let mut losses = vec![Loss::count(plan.timeline, Some(plan.last)).await?];
         for timeline in self.timelines.iter().chain(&self.later_timelines) {
@@ -232,8 +232,8 @@ impl Restorer {
     }
 }
 
-/// Describes the damage of an object, if any. An object that `--keep` has deleted in the meantime
-/// is not damaged.
+/// Describes the damage to an object, if any. An object that `--keep` has deleted in the meantime
+/// is not reported as damaged.
 async fn damage(store: &Store, name: &str, read: Result<()>) -> Result<Option<String>> {
     match read {
         Err(error) if is_damage(&error) => Ok(Some(format!("{error:#}"))),

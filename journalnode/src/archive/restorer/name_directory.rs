@@ -105,7 +105,8 @@ impl NameDirectory {
         Ok(fs::remove_file(path)?)
     }
 
-    /// Copies the next transactions of a piece, up to `last`, into a finalized segment.
+    /// Copies the next transactions from an archived range of edits, up to `last`, into a finalized
+    /// segment.
     pub(super) async fn add_edits(
         &mut self,
         store: &Store,
@@ -144,7 +145,7 @@ impl NameDirectory {
         Ok(())
     }
 
-    /// Appends operations as finalized segments of their own.
+    /// Appends operations in separate finalized segments.
     pub(super) fn add_operations(&mut self, ops: impl IntoIterator<Item = NewOp>) -> Result<()> {
         let mut ops = ops.into_iter().peekable();
         while ops.peek().is_some() {
@@ -168,8 +169,8 @@ impl NameDirectory {
         self.hand_over()
     }
 
-    /// Copies the complete directory into another parent. An edits-only directory needs no
-    /// fsimages.
+    /// Copies the complete directory into another parent directory. The fsimages can be omitted for
+    /// an edits-only directory.
     pub(crate) fn copy_to(&self, parent: &Path, with_images: bool) -> Result<()> {
         let copied = || {
             let copy = Self::begin(parent, self.last, self.layout_version)?;

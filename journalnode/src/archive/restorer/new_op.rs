@@ -1,4 +1,4 @@
-//! The operations that a restore writes itself (`FSEditLogOp.writeFields`).
+//! Encodes the edit log operations that a restore generates (`FSEditLogOp.writeFields`).
 
 use crate::archive::operation::{
     ADD, ALLOCATE_BLOCK_ID, CLOSE, RENAME, SET_GENSTAMP_V2, SET_OWNER, START_LOG_SEGMENT, body,
@@ -65,7 +65,8 @@ impl NewOp {
         op.with([0, 0]).with(NO_CALL.to_be_bytes())
     }
 
-    /// Closes a file with blocks of one byte each. Fails on a NameNode that does not have the file.
+    /// Returns an operation that closes a file whose blocks are one byte each. The operation fails
+    /// on a NameNode that does not have the file.
     pub(super) fn close(file: &NewFile, block_ids: &[i64]) -> Self {
         Self::of_file(CLOSE, file, block_ids)
     }

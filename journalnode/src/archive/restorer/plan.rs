@@ -49,8 +49,8 @@ struct Route<'a> {
     at_ms: Option<u64>,
     highest_id: i64,
     allocated_blocks: u64,
-    /// Whether the last rolling upgrade operation starts an upgrade; `None` if the edits have no
-    /// such operation.
+    /// Whether the last rolling upgrade operation in the edits starts an upgrade; `None` if the
+    /// edits contain no rolling upgrade operation.
     starts_upgrade: Option<bool>,
 }
 
@@ -60,7 +60,7 @@ pub(crate) enum RollingUpgrade {
     None,
     /// The directory has the rollback image, or the NameNodes will create it.
     InProgress,
-    /// The archive lacks the rollback image, so the NameNodes will forget the upgrade.
+    /// The archive lacks the rollback image, so the NameNodes will lose the rolling upgrade state.
     WithoutRollback,
 }
 
@@ -102,7 +102,7 @@ impl<'a> RestorePlan<'a> {
         self.route.image.bytes + self.route.pieces.iter().map(|piece| piece.bytes).sum::<u64>()
     }
 
-    /// Writes the directory into `parent`. If a hold is given, the log ends with the epilogue of an
+    /// Writes the directory into `parent`. If `hold` is given, the log ends with the epilogue of an
     /// in-place restore.
     pub(crate) async fn write(&mut self, parent: &Path, hold: Option<Hold>) -> Result<Written> {
         let written = async {
@@ -154,8 +154,8 @@ impl<'a> RestorePlan<'a> {
     }
 
     /// Adds the rollback image if the fsimage was saved during a rolling upgrade that is still in
-    /// progress. A NameNode remembers a rolling upgrade only while it has the rollback image. Also
-    /// sets `namespace` to the rollback image's description, because VERSION keeps the layout of
+    /// progress. A NameNode retains the rolling upgrade state only while it has the rollback image.
+    /// Also sets `namespace` to the rollback image's metadata, because VERSION keeps the layout of
     /// the old release until the upgrade is finalized.
     async fn add_rollback_image(
         &self,
@@ -187,7 +187,8 @@ impl<'a> RestorePlan<'a> {
 }
 
 impl<'a> Route<'a> {
-    /// Reads the route from the newest fsimage that contains no transaction after `before`.
+    /// Selects the newest fsimage that contains no transaction after `before`, and reads the edits
+    /// that follow it.
     async fn read(
         timeline: &'a Timeline,
         last: TxId,

@@ -1,8 +1,8 @@
 //! Maps a point in time to a transaction ID.
 //!
-//! Only some operations have a timestamp. Any other operation is restored only if a later operation
-//! has a timestamp up to the requested time, or if the operation was archived by that time. This
-//! ensures that a later `chmod`, for example, is not restored.
+//! Only some operations have a timestamp. An operation without a timestamp is restored only if a
+//! later operation has a timestamp at or before the requested time, or if the operation was
+//! archived by that time. This ensures that a later `chmod`, for example, is not restored.
 
 use anyhow::{Result, bail, ensure};
 use hadoop_common::tools::time::{now_ms, utc};
@@ -15,11 +15,11 @@ use crate::archive::store::Store;
 use crate::archive::timeline::Timeline;
 use crate::types::TxId;
 
-/// The last transaction of a range that is known to have happened by the requested time.
+/// The last transaction in a restorable range that definitely occurred by the requested time.
 struct Candidate {
     last: TxId,
-    /// The latest time, up to the requested time, at which the cluster is known to have used this
-    /// timeline.
+    /// The latest time at which this timeline is known to have been in use. It is never later than
+    /// the requested time.
     seen_ms: u64,
 }
 
@@ -104,7 +104,8 @@ async fn search(
     Ok(found)
 }
 
-/// Returns the number of pieces up to the last piece whose first timestamp is at or before `at_ms`.
+/// Returns the length of the prefix of `pieces` that ends with the last element whose first
+/// timestamp is at or before `at_ms`.
 async fn count_begun(store: &Store, pieces: &[&Piece], at_ms: u64) -> Result<usize> {
     let (mut low, mut high) = (0, pieces.len());
     while low < high {
@@ -117,7 +118,8 @@ async fn count_begun(store: &Store, pieces: &[&Piece], at_ms: u64) -> Result<usi
     Ok(low)
 }
 
-/// Returns the index of the first piece that has a timestamp, and that timestamp.
+/// Returns the first timestamp in `pieces`, together with the index of the element that contains
+/// it.
 async fn first_time(store: &Store, pieces: &[&Piece]) -> Result<Option<(usize, u64)>> {
     for (index, piece) in pieces.iter().enumerate() {
         if let Some(at_ms) = restore_time(store, piece).await? {
@@ -133,8 +135,8 @@ async fn first_time(store: &Store, pieces: &[&Piece]) -> Result<Option<(usize, u
     Ok(None)
 }
 
-/// If a restore wrote the piece, returns the time of that restore. The cluster uses the piece's
-/// timeline from then on, even if the timeline is first archived or written to much later.
+/// If `piece` was written by a restore, returns the time of the restore. The cluster uses the new
+/// timeline from that time on, even if the timeline is first archived or written to much later.
 async fn restore_time(store: &Store, piece: &Piece) -> Result<Option<u64>> {
     if !reservation::TXNS.contains(&(piece.last.0 - piece.first.0 + 1)) {
         return Ok(None);

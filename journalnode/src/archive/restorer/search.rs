@@ -10,7 +10,7 @@ use crate::archive::store::{Store, is_damage};
 use crate::archive::timeline::Timeline;
 use crate::types::TxId;
 
-/// The maximum gap between two deletions in a directory that count as part of the same accident.
+/// The maximum time between two deletions in a directory for them to be treated as one accident.
 const ACCIDENT_GAP_MS: u64 = 300_000;
 
 /// The missing path that the operator is searching for.
@@ -43,9 +43,9 @@ pub(crate) enum SearchEvent<'a> {
 pub(crate) struct SearchResult {
     /// The operations of the latest accident, the newest first.
     pub(crate) accident: Vec<Disappearance>,
-    /// The snapshots that were created in the searched part of the accident's timeline.
+    /// The snapshots created in the timeline of the accident, within the range that was searched.
     pub(crate) snapshots: Vec<(TxId, String)>,
-    /// Whether the search ended before the start of the archive.
+    /// Whether the search stopped before it reached the start of the archive.
     pub(crate) has_stopped_early: bool,
 }
 
@@ -68,8 +68,8 @@ impl PathQuery {
     }
 
     /// Whether a matching change counts as part of the accident. For `/data/*`, a deletion or
-    /// rename counts only if it removed a whole entry. The creation of a file never counts, because
-    /// it is more likely to be the work of a job that ran after the accident.
+    /// rename counts only if it removed a whole entry. A file creation never counts, because the
+    /// file was more likely created by a job that ran after the accident.
     fn is_removal(&self, change: &Change) -> bool {
         let (Change::Deleted(path) | Change::Renamed(path, _) | Change::Replaced(path, _)) = change
         else {
@@ -131,8 +131,7 @@ impl Restorer {
 }
 
 impl SearchResult {
-    /// Whether operations at or before this time are too old to belong to the accident that was
-    /// found.
+    /// Whether operations at or before `at_ms` are too old to be part of the accident found so far.
     fn ends_before(&self, query: &PathQuery, at_ms: Option<u64>) -> bool {
         let Some(oldest) = self.accident.last() else { return false };
         let gap_ms = oldest.at_ms.zip(at_ms).map(|(oldest, at_ms)| oldest.saturating_sub(at_ms));

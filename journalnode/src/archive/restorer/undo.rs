@@ -12,7 +12,7 @@ use anyhow::{Result, ensure};
 use crate::archive::operation::{Change, Meaning};
 use crate::types::TxId;
 
-/// A deletion that a restore leaves out.
+/// A deletion that a restore undoes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct UndoneDeletion {
     pub(crate) txid: TxId,
@@ -27,7 +27,7 @@ pub(crate) struct UndoneDeletion {
 pub(super) struct UndoPlanner<'a> {
     wanted: &'a [RangeInclusive<TxId>],
     deletions: Vec<(TxId, String, Destination)>,
-    /// The deletions that have had no conflict so far, by their paths.
+    /// The deletions with no conflict so far: maps each deleted path to its index in `deletions`.
     in_place: BTreeMap<String, usize>,
 }
 
@@ -35,7 +35,7 @@ pub(super) struct UndoPlanner<'a> {
 enum Destination {
     InPlace,
     Renamed,
-    /// A directory above the path was deleted too, and that deletion is undone as well.
+    /// An ancestor directory was also deleted, and the deletion of the ancestor is undone too.
     Inside(usize),
 }
 

@@ -1,4 +1,4 @@
-//! Creates the client of a backup location.
+//! Creates the object store client for a backup location.
 
 use std::fs;
 use std::path::PathBuf;
@@ -19,9 +19,9 @@ use crate::archive::cloud;
 pub(super) struct Backend {
     pub(super) client: Arc<dyn ObjectStore>,
     pub(super) root: Path,
-    /// `None` for a bucket.
+    /// The local directory of the archive; `None` if the archive is in a bucket.
     pub(super) directory: Option<PathBuf>,
-    /// Whether every upload to S3 carries a checksum, which not every compatible server accepts.
+    /// Whether every upload to S3 includes a checksum. Some S3-compatible servers reject checksums.
     pub(super) sends_checksums: bool,
 }
 

@@ -12,8 +12,8 @@ use tokio::time::sleep;
 
 use super::Store;
 
-/// The maximum number of attempts to resume without receiving any data. The library itself resumes
-/// only during the first three minutes of a download, and a large fsimage takes longer.
+/// The maximum number of attempts to resume a download without receiving any data. `object_store`
+/// resumes a download only during its first three minutes, and a large fsimage takes longer.
 const RESUME_ATTEMPTS: u32 = 5;
 const RESUME_DELAY: Duration = Duration::from_millis(500);
 
@@ -42,7 +42,7 @@ impl Download {
         })
     }
 
-    /// Returns the next part; `None` at the end.
+    /// Returns the next chunk, or `None` at the end of the object.
     pub(crate) async fn next(&mut self) -> Result<Option<Vec<u8>>> {
         while let Some(part) = self.receive().await? {
             let decoded = self.decoder.write_all(&part).and_then(|()| self.decoder.flush());

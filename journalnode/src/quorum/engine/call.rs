@@ -35,7 +35,7 @@ pub enum Call {
         /// The last transaction.
         last: TxId,
     },
-    /// `purgeLogs` of the segments before this transaction.
+    /// `purgeLogs`, which deletes the segments before this transaction.
     Purge(TxId),
 }
 
@@ -48,25 +48,25 @@ pub struct Batch {
     pub first: TxId,
     /// The number of transactions.
     pub count: u32,
-    /// The operations, back to back.
+    /// The encoded operations, concatenated.
     pub records: Bytes,
 }
 
 /// A node's response to a successful call.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Answer {
-    /// The answer to `getJournalState`.
+    /// The response to `getJournalState`.
     JournalState {
         /// The epoch that the node has promised.
         promised: Epoch,
         /// The address at which the node serves segments: `http://host:port`.
         http: String,
     },
-    /// The answer to `newEpoch`: the newest segment that has a transaction.
+    /// The response to `newEpoch`: the first transaction ID of the newest non-empty segment.
     NewEpoch(Option<TxId>),
-    /// The answer to `prepareRecovery`.
+    /// The response to `prepareRecovery`.
     Prepared(PreparedRecovery),
-    /// The answer to any other call.
+    /// The response to a call that returns no data.
     Done,
 }
 
@@ -77,12 +77,13 @@ pub struct Outgoing {
     pub node: NodeIndex,
     /// The request.
     pub call: Call,
-    /// The request header that identifies the writer; `None` for calls that have no such header.
+    /// The request header that identifies the writer; `None` for calls that are sent without it.
     pub info: Option<RequestInfo>,
 }
 
 impl Call {
-    /// Whether the call identifies the writer: epoch, serial number, committed transaction.
+    /// Whether the call carries a header with the writer's epoch, serial number and committed
+    /// transaction ID.
     pub(super) fn has_request_info(&self) -> bool {
         !matches!(self, Self::JournalState | Self::NewEpoch(_))
     }
@@ -101,7 +102,7 @@ impl Call {
     }
 }
 
-/// An operation that the writer's owner requests. Only one order runs at a time.
+/// An operation that the writer's owner requests. Only one operation runs at a time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Order {
     /// Negotiate an epoch and recover the last segment.
@@ -114,7 +115,7 @@ pub enum Order {
         first: TxId,
         /// The number of transactions.
         count: u32,
-        /// The operations, back to back.
+        /// The encoded operations, concatenated.
         records: Bytes,
     },
     /// Finalize the open segment.
@@ -131,7 +132,7 @@ pub enum Order {
 /// An event that the writer handles.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// An order from the owner. The previous order must have finished.
+    /// The owner requests an operation. The previous operation must have finished.
     Order(Order),
     /// A node responded to its call, or the call failed.
     Answered(NodeIndex, Result<Answer, NodeFailure>),
@@ -146,10 +147,11 @@ pub enum Command {
     Await(RoundId, Operation),
     /// Send a call to a node.
     Send(Outgoing),
-    /// Report the result of an order to the owner.
+    /// Report the result of the requested operation to the writer's owner.
     Finish(Result<(), QuorumError>),
 }
 
-/// Identifies one request to all nodes. Responses from an earlier round no longer count.
+/// Identifies a round, in which one request is sent to all nodes. Responses from an earlier round
+/// no longer count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RoundId(pub u64);

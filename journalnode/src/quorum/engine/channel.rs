@@ -7,11 +7,11 @@ use super::{Answer, Call, NodeFailure, RoundId};
 use crate::engine::RequestInfo;
 use crate::types::{Epoch, TxId};
 
-/// The shortest interval at which a node that is out of sync is informed of the writer's progress
+/// The minimum interval between heartbeats that report the writer's progress to an out-of-sync node
 /// (`IPCLoggerChannel.HEARTBEAT_INTERVAL_MILLIS`).
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The status of one node, as the writer sees it.
+/// The status of one node, from the writer's perspective.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NodeStatus {
     /// Whether the node receives edits. A node that is out of sync receives edits again when the
@@ -98,7 +98,8 @@ impl Channel {
         Ok(())
     }
 
-    /// Returns the next action. The caller repeats this until the channel is idle.
+    /// Returns the next action. The caller must call this method repeatedly until the channel is
+    /// idle.
     pub(super) fn next(
         &mut self,
         now: Duration,
@@ -168,8 +169,8 @@ impl Channel {
         }
     }
 
-    /// Creates the header of a request. Its serial number is used up even if the call fails: the
-    /// node may have seen it.
+    /// Creates the header of a request. The serial number is consumed even if the call fails,
+    /// because the node may have received the request.
     fn request_info(&mut self, epoch: Epoch, committed_txid: Option<TxId>) -> RequestInfo {
         let ipc_serial = self.next_serial;
         self.next_serial += 1;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-/// A pause of this process that is longer than this fraction of the timeout does not count against
-/// the nodes (`QuorumCall.WAIT_PROGRESS_INFO_THRESHOLD`).
+/// If this process is paused for longer than this fraction of the timeout, the pause does not count
+/// toward the timeout (`QuorumCall.WAIT_PROGRESS_INFO_THRESHOLD`).
 const PAUSE_SHARE: f64 = 0.3;
 
 /// The number of wake-ups per timeout. A late wake-up reveals a pause of this process.

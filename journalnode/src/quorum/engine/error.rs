@@ -6,7 +6,7 @@ use super::tally::Vote;
 use super::{Phase, RecoveryContradiction, Tally};
 use crate::types::{Epoch, TxId};
 
-/// A node and its vote.
+/// A node and its response to a request.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct NodeVote {
     /// `host:port`.
@@ -24,11 +24,11 @@ pub struct QuorumLost {
     pub needed: usize,
     /// Whether the request timed out while a quorum was still possible.
     pub expired: bool,
-    /// The vote of every node.
+    /// The response of each node.
     pub votes: Vec<NodeVote>,
 }
 
-/// The reason why an operation of the quorum failed.
+/// The reason why a quorum operation failed.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Error)]
 pub enum QuorumError {
     /// Too few nodes succeeded. The operation may have taken effect on some nodes, so its outcome
@@ -39,7 +39,7 @@ pub enum QuorumError {
     /// writer.
     #[error("fenced by a newer writer: {0}")]
     Fenced(QuorumLost),
-    /// The nodes' answers about the segment to recover contradict each other.
+    /// The nodes' responses about the segment to recover contradict each other.
     #[error("cannot recover the segment: {0}")]
     Recovery(#[from] RecoveryContradiction),
     /// A node has promised the highest possible epoch.
@@ -53,12 +53,13 @@ pub enum QuorumError {
         /// The phase of the writer.
         phase: Phase,
     },
-    /// The operation does not continue at the next transaction. Transaction IDs must have no gaps.
+    /// The operation does not start at the next expected transaction. Transaction IDs must have no
+    /// gaps.
     #[error("{operation} is not possible: the next transaction is {next}")]
     OutOfOrder {
         /// The operation.
         operation: Operation,
-        /// The only transaction that may come next.
+        /// The expected next transaction ID.
         next: TxId,
     },
     /// The records do not contain the transactions that the caller specified.

@@ -37,11 +37,12 @@ impl fmt::Display for Phase {
     }
 }
 
-/// A contradiction that no correct quorum produces. Continuing would lose transactions, so Hadoop's
-/// client throws `AssertionError`.
+/// An inconsistency between recovery responses that correct nodes never produce. Continuing would
+/// lose transactions, so Hadoop's client throws `AssertionError`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Error)]
 pub enum RecoveryContradiction {
-    /// Nodes report different ends for a finalized segment, which can never change.
+    /// Nodes report different last transactions for a finalized segment, although finalized
+    /// segments are immutable.
     #[error(
         "segment {first} was finalized with different end txids on different nodes: {one} and \
          {other}"
@@ -61,7 +62,7 @@ pub enum RecoveryContradiction {
     CommittedBeyondEnd {
         /// The segment that would be chosen.
         segment: SegmentState,
-        /// The highest transaction that a node knows to be committed.
+        /// The highest transaction that any node reports as committed.
         committed: TxId,
     },
     /// A node responded with a different segment than the one requested.
@@ -69,7 +70,7 @@ pub enum RecoveryContradiction {
     OtherSegment {
         /// First transaction of the segment to recover.
         asked: TxId,
-        /// First transaction of the segment in the answer.
+        /// First transaction of the segment in the response.
         told: TxId,
     },
 }

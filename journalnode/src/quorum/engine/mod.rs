@@ -1,5 +1,5 @@
-//! The client side without I/O: it decides which nodes must agree, what to recover, and what to
-//! send next.
+//! The I/O-free logic of the quorum client. It decides which nodes must agree, which segment to
+//! recover, and which call to send next.
 //!
 //! [`Writer`] consumes events and returns commands, [`Tally`] counts responses, and [`choose`]
 //! selects the segment in a recovery. This module uses no sockets, clocks or tasks: the current

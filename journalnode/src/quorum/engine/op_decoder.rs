@@ -11,7 +11,7 @@ const CHECKSUM_BYTES: usize = 4;
 /// Splits an edit log into operations as its bytes arrive, and verifies each operation
 /// (`FSEditLogOp.Reader`).
 ///
-/// The decoder buffers at most one operation plus the bytes that were fed last.
+/// The decoder buffers at most one operation plus the most recent input chunk.
 #[derive(Debug, Default)]
 pub struct OpDecoder {
     buffer: BytesMut,
@@ -19,7 +19,7 @@ pub struct OpDecoder {
     ended: bool,
 }
 
-/// The reason why bytes are not a valid edit log. The preceding operations are valid.
+/// The reason why the input is not a valid edit log. The operations before the error are valid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum BadOp {
     /// The header is missing or unsupported.
@@ -104,10 +104,10 @@ pub struct Op {
 /// Returns the longest prefix of operations on which `majority` copies agree byte for byte. These
 /// operations are durable.
 ///
-/// For the length, this matches Hadoop's rule of taking the majority-th largest count
-/// (`selectRpcInputStreams`). Hadoop then uses any copy of that length. However, a node that missed
-/// a recovery may hold different operations with the same transaction IDs, so this function also
-/// requires the content to match.
+/// The length of the prefix follows Hadoop's rule: take the n-th largest operation count, where n
+/// is the size of a majority (`selectRpcInputStreams`). Hadoop then uses any copy of that length.
+/// However, a node that missed a recovery may hold different operations with the same transaction
+/// IDs, so this function also requires the content to match.
 pub fn agreed_prefix(copies: &[Vec<Op>], majority: usize) -> Vec<Op> {
     let mut group: Vec<&Vec<Op>> = copies.iter().collect();
     let mut agreed = Vec::new();

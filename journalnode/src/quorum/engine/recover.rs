@@ -92,7 +92,7 @@ pub fn next_epoch(promises: impl IntoIterator<Item = Epoch>) -> Result<Epoch, Qu
     Ok(Epoch(next))
 }
 
-/// Returns the segment to recover, if any node has one.
+/// Returns the newest segment that any node reported, which is the segment to recover.
 pub fn newest_segment(answers: impl IntoIterator<Item = Option<TxId>>) -> Option<TxId> {
     answers.into_iter().flatten().max()
 }

@@ -12,9 +12,9 @@ pub struct Tally<T> {
 /// The outcome of a request to all nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Verdict {
-    /// More answers are needed.
+    /// More responses are needed.
     Open,
-    /// Enough nodes succeeded. Later answers change nothing.
+    /// Enough nodes succeeded. Later responses do not change the outcome.
     Won,
     /// The request can no longer succeed on enough nodes, it has timed out, or a node has reported
     /// a violated invariant.
@@ -22,13 +22,13 @@ pub enum Verdict {
 }
 
 impl<T> Tally<T> {
-    /// Creates a tally that is won if a majority of `nodes` succeed.
+    /// Creates a tally that requires a majority of `nodes` to succeed.
     pub fn majority_of(nodes: usize) -> Self {
         let minority = mutant::is("acknowledge-with-a-minority");
         Self::needing(nodes / 2 + usize::from(!minority), nodes)
     }
 
-    /// Creates a tally that is won if every one of `nodes` succeeds.
+    /// Creates a tally that requires all `nodes` to succeed.
     pub fn all_of(nodes: usize) -> Self {
         Self::needing(nodes, nodes)
     }
@@ -37,7 +37,8 @@ impl<T> Tally<T> {
         Self { answers: (0..nodes).map(|_| None).collect(), needed, expired: false }
     }
 
-    /// Counts a response while the outcome is open. Only the first response of each node counts.
+    /// Records a response if the outcome is still undecided. Only the first response of each node
+    /// counts.
     pub fn note(&mut self, node: NodeIndex, answer: Result<T, NodeFailure>) -> Verdict {
         if self.verdict() == Verdict::Open
             && let Some(slot @ None) = self.answers.get_mut(node.0)
@@ -47,13 +48,13 @@ impl<T> Tally<T> {
         self.verdict()
     }
 
-    /// Records a timeout. If the outcome is still open, the tally is lost.
+    /// Records a timeout. If the outcome is still undecided, the request fails.
     pub fn expire(&mut self) -> Verdict {
         self.expired |= self.verdict() == Verdict::Open;
         self.verdict()
     }
 
-    /// Returns the current verdict.
+    /// Returns the current outcome of the request.
     pub fn verdict(&self) -> Verdict {
         let failed = self.failures().count();
         let broken = self.failures().any(NodeFailure::is_assertion);
@@ -71,12 +72,12 @@ impl<T> Tally<T> {
         self.needed
     }
 
-    /// Whether the tally was lost because of a timeout.
+    /// Whether the request failed because of a timeout.
     pub fn is_expired(&self) -> bool {
         self.expired
     }
 
-    /// Returns the answers of the nodes that succeeded, in the order of the nodes.
+    /// Returns the responses of the nodes that succeeded, in node order.
     pub fn successes(&self) -> impl Iterator<Item = (NodeIndex, &T)> {
         self.answers.iter().enumerate().filter_map(|(index, answer)| match answer {
             Some(Ok(answer)) => Some((NodeIndex(index), answer)),
@@ -109,12 +110,13 @@ pub enum Vote {
     Succeeded,
     /// The node failed.
     Failed(NodeFailure),
-    /// The node had not answered yet.
+    /// The node has not responded yet.
     Silent,
 }
 
 /// The exception that JournalNodes throw if a protocol invariant is violated. Hadoop's client
-/// aborts on this exception, whatever the other nodes respond (`QuorumCall.checkAssertionErrors`).
+/// aborts on this exception, regardless of the other nodes' responses
+/// (`QuorumCall.checkAssertionErrors`).
 const ASSERTION: &str = "java.lang.AssertionError";
 
 /// The messages from `Journal.checkRequest`, `Journal.checkWriteRequest` and `Journal.newEpoch`

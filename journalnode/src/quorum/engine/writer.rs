@@ -10,8 +10,8 @@ use crate::editlog::split;
 use crate::engine::PreparedRecovery;
 use crate::types::{Epoch, SegmentState, TxId};
 
-/// The single writer of a journal, on a majority of nodes (`QuorumJournalManager`,
-/// `AsyncLoggerSet`, `QuorumOutputStream`).
+/// The state machine of a journal's single writer, which replicates edits to a majority of the
+/// nodes (`QuorumJournalManager`, `AsyncLoggerSet`, `QuorumOutputStream`).
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Writer {
     names: Vec<String>,
@@ -97,7 +97,8 @@ impl Writer {
         }
     }
 
-    /// Returns the call that executes an order, if the order is allowed now.
+    /// Returns the call that executes `order`, or an error if the operation is not currently
+    /// allowed.
     fn check(&self, order: &Order) -> Result<(Call, Operation), QuorumError> {
         let (call, operation) = match order {
             Order::Open => (Call::JournalState, Operation::JournalState),
@@ -165,7 +166,7 @@ impl Writer {
         }
     }
 
-    /// Gives every idle channel its next call.
+    /// Sends the next queued call on every idle channel.
     fn send_all(&mut self, now: Duration, commands: &mut Vec<Command>) {
         for index in 0..self.channels.len() {
             let node = NodeIndex(index);
@@ -287,9 +288,9 @@ fn last_of(first: TxId, count: u32) -> TxId {
     TxId(first.0.saturating_add(i64::from(count)).saturating_sub(1))
 }
 
-/// Whether a batch holds exactly the transactions that it claims. Hadoop's writer frames the
-/// records itself. This writer receives them from the caller, and without this check only a reader
-/// would detect a wrong transaction ID.
+/// Whether a batch contains exactly the transactions that it declares. Hadoop's writer frames the
+/// records itself, but this writer receives them from the caller. Without this check, a wrong
+/// transaction ID would not be detected until the log is read.
 fn holds_its_transactions(batch: &Batch) -> bool {
     let mut expected = batch.first;
     let whole = split(&batch.records).all(|op| {

@@ -54,7 +54,7 @@ impl Sim {
         call
     }
 
-    /// Delivers the same answer from every node.
+    /// Delivers `answer` as the response of every node.
     fn answer_all(&mut self, answer: &Answer) {
         for node in 0..3 {
             self.answer(node, Ok(answer.clone()));
@@ -306,7 +306,7 @@ fn purging_is_not_waited_for() {
     assert_eq!(sim.phase(), Phase::Streaming);
 }
 
-/// An action on a writer that is open.
+/// A test action on an open writer.
 #[derive(Clone, Debug)]
 enum Action {
     Order,
@@ -322,7 +322,7 @@ fn any_action() -> impl Strategy<Value = Action> {
     ]
 }
 
-/// Returns the next order that a correctly behaving owner would give.
+/// Returns the next operation that a well-behaved caller would request.
 fn next_order(status: &WriterStatus) -> Order {
     let next = status.next_txid.unwrap_or(TxId(1));
     match status.segment {
@@ -333,8 +333,8 @@ fn next_order(status: &WriterStatus) -> Order {
 }
 
 proptest! {
-    /// Each order finishes exactly once, a majority holds every committed transaction, and serial
-    /// numbers have no gaps.
+    /// Each operation finishes exactly once, every committed transaction is stored on a majority,
+    /// and serial numbers have no gaps.
     #[test]
     fn writer_invariants_hold_for_any_node_behaviour(
         actions in prop::collection::vec(any_action(), 0..120)

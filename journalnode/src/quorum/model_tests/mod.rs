@@ -1,6 +1,6 @@
 //! Checks every interleaving of two or three writers, three JournalNodes and a bounded number of
 //! faults. The real writer ([`Writer`](super::engine::Writer)) runs against the real acceptor
-//! ([`crate::engine`]), on in-memory disks that keep what was synced.
+//! ([`crate::engine`]), on in-memory disks that track which data has been synced.
 //!
 //! Any writer may start at any time and continues as long as it can. A request is served at any
 //! later time; it may be lost, served after its writer abandoned it, or served twice; its answer
@@ -11,9 +11,9 @@
 //! crash, and whenever no request is pending, a new writer that reaches any two of the nodes must
 //! complete its recovery.
 //!
-//! The model does not cover connections, time, the bytes in the files, or the steps within one
-//! effect. The storage crash tests cover the last two. The amount written and the number of faults
-//! are bounded; within these bounds every interleaving is checked.
+//! The model does not cover connections, time, file contents, or the steps within one effect. The
+//! storage crash tests cover file contents and the steps within an effect. The amount written and
+//! the number of faults are bounded; within these bounds every interleaving is checked.
 //!
 //! `cargo test` runs the scenarios that take a second or two, `scripts/test all` also runs
 //! `larger`, and `make model` runs all scenarios.

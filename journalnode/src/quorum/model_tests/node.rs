@@ -17,7 +17,7 @@ pub(super) enum Crash {
     PowerCut,
 }
 
-/// Returns the content that the JournalNodes would serve for a fetch.
+/// A callback that returns the segment content that a peer would serve for a fetch.
 pub(super) type Served<'a> = &'a dyn Fn(&Fetch) -> Option<Log>;
 
 /// One node's journal: the real acceptor, running on an in-memory disk.
@@ -61,7 +61,7 @@ impl Node {
         files.take_while(|(file, _)| file.first == first).last().map(|(_, log)| log)
     }
 
-    /// Decides a call, makes its effects durable, and responds.
+    /// Handles a call, makes its effects durable, and returns the response.
     pub(super) fn serve(
         &mut self,
         call: &Call,
@@ -73,7 +73,7 @@ impl Node {
         answer
     }
 
-    /// Crashes after this many durable effects of a call, without responding.
+    /// Applies the given number of a call's durable effects, and then crashes without responding.
     pub(super) fn crash_behind(
         &mut self,
         durable: usize,

@@ -10,11 +10,11 @@ use crate::types::{Epoch, TxId};
 
 /// The names of the nodes, which are also their addresses.
 pub(super) const NAMES: [&str; 3] = ["a", "b", "c"];
-/// The mark of transactions whose content is identical for every writer.
+/// The content marker for transactions that are identical for every writer.
 pub(super) const START: u8 = 0;
 const QUEUE_LIMIT_BYTES: usize = 10_000;
 
-/// The remaining work of a writer's owner.
+/// The work that remains for a simulated writer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Workload {
     /// Segments to be written.
@@ -26,13 +26,14 @@ pub(super) struct Workload {
     pub(super) alike: bool,
 }
 
-/// A writer, its owner, and the messages on their way to the nodes.
+/// A writer, its simulated caller, and its in-flight requests to the nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct ModelWriter {
     pub(super) writer: Writer,
     /// The unanswered request to each node.
     pub(super) flights: [Option<(Call, Option<RequestInfo>)>; 3],
-    /// For each node, whether requests to other nodes overtake its unanswered request.
+    /// For each node, whether its pending request is delayed, so that requests to other nodes
+    /// overtake it.
     pub(super) held: [bool; 3],
     pub(super) mark: u8,
     workload: Workload,
@@ -154,7 +155,7 @@ impl ModelWriter {
         }
     }
 
-    /// Returns the owner's next order; `None` once a quorum was lost.
+    /// Returns the next operation to request from the writer; `None` once a quorum was lost.
     fn next_order(&mut self) -> Option<Order> {
         let status = self.writer.status();
         if status.phase != Phase::Streaming {
@@ -182,7 +183,7 @@ impl ModelWriter {
 
 fn batch_of(order: &Order) -> Option<(TxId, u8)> {
     match order {
-        // The offset at which `Log` looks for the mark.
+        // `Log` reads the content marker at offset 13.
         Order::Write { first, records, .. } => Some((*first, records[13])),
         _ => None,
     }

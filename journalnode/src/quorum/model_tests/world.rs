@@ -13,15 +13,16 @@ use crate::types::{Epoch, TxId};
 pub(super) struct Bounds {
     pub(super) writers: u8,
     pub(super) workload: Workload,
-    /// How often a request or its answer may be lost, or a fetch from a peer may fail.
+    /// The maximum number of lost requests, lost responses and failed fetches from a peer.
     pub(super) losses: u8,
-    /// How often a request may be delivered at any later time, either as a duplicate or after its
-    /// writer has abandoned it.
+    /// The maximum number of requests that are delivered arbitrarily late, either as duplicates or
+    /// after their writer has abandoned them.
     pub(super) late: u8,
-    /// How often a node may crash, while idle or after any durable effect, and restart.
+    /// The maximum number of node crashes. A node may crash while idle or after any durable effect,
+    /// and then restarts.
     pub(super) crashes: u8,
-    /// How often a request may be overtaken by requests to other nodes, for an arbitrarily long
-    /// time.
+    /// The maximum number of requests that are delayed for an arbitrarily long time while requests
+    /// to other nodes overtake them.
     pub(super) holds: u8,
 }
 
@@ -40,7 +41,7 @@ pub(super) enum Action {
     CrashBehind(usize, usize, usize, Crash),
 }
 
-/// A call that its writer no longer waits for.
+/// A call that the writer has abandoned.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Stray {
     node: usize,
@@ -98,8 +99,9 @@ impl World {
         self.seats.iter().rposition(|seat| !seat.is_new()).unwrap_or(0)
     }
 
-    /// Returns a request of an older writer that its node refuses, now or later, without changing
-    /// state. Nothing depends on the timing of such a request, so it is served at once.
+    /// Returns a request from an older writer that the node will reject without changing state,
+    /// whenever it arrives. The timing of the request cannot affect the outcome, so it is served
+    /// immediately.
     fn refused(&self) -> Option<(usize, usize)> {
         let mut older = (0..self.newest()).flat_map(|s| (0..3).map(move |n| (s, n)));
         older.find(|(s, n)| {
@@ -112,8 +114,8 @@ impl World {
         })
     }
 
-    /// Returns the requests that may be served next: the first request of each writer, and the held
-    /// requests.
+    /// Returns the requests that may be served next: the first request of each writer, and the
+    /// delayed requests.
     fn servable(&self) -> Vec<(usize, usize)> {
         let of_seat = |(s, seat): (usize, &Arc<ModelWriter>)| {
             let waits = |n: &usize| seat.flights[*n].is_some();
@@ -320,10 +322,11 @@ pub(super) enum Broken {
     NoRecovery,
 }
 
-/// The guarantees that the nodes have given to the writers, recorded independently of both.
+/// An independent record of the guarantees that the nodes have given to the writers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Oracle {
-    /// The acknowledged transactions, each with the epoch of its writer and the mark.
+    /// The acknowledged transactions, each with its writer's epoch and the byte that identifies its
+    /// content.
     acknowledged: BTreeMap<TxId, (Epoch, u8)>,
     /// The first guarantee that was violated.
     pub(super) broken: Option<Broken>,
@@ -345,8 +348,8 @@ impl Oracle {
     }
 
     /// Checks that no transaction acknowledged to an earlier writer is written again. Transactions
-    /// of a later writer are ignored: this writer may learn late that its recovery succeeded, but
-    /// no majority serves it any more.
+    /// of later writers are ignored: a writer may learn that its recovery succeeded only after it
+    /// has been fenced, and a majority then no longer accepts its requests.
     fn opened(&mut self, epoch: Epoch, next: Option<TxId>) {
         let earlier = self.acknowledged.iter().rfind(|(_, (writer, _))| *writer < epoch);
         let last = earlier.map(|(txid, _)| *txid);
@@ -384,7 +387,7 @@ impl Oracle {
     }
 }
 
-/// Whether the transaction survives a power loss in a file that the next recovery reads.
+/// Whether the transaction would survive a power loss, in a file that the next recovery will read.
 fn is_durable(node: &Node, txid: TxId, mark: u8) -> bool {
     let directory = &node.directory;
     let accepted = directory

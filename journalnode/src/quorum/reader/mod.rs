@@ -30,8 +30,8 @@ pub use segment_stream::{ReadError, SegmentReadError};
 /// How long a read waits for the remaining nodes if the first majority to respond does not agree.
 const LAGGARD_GRACE: Duration = Duration::from_secs(1);
 
-/// A reader of a journal, like a standby NameNode. It does not disturb writers: nothing on the
-/// nodes changes.
+/// Reads a journal in the same way as a standby NameNode. Reading does not change any state on the
+/// nodes, so it does not disturb writers.
 pub struct QuorumReader {
     nodes: Vec<Arc<NodeClient>>,
     options: QuorumOptions,
@@ -41,7 +41,7 @@ pub struct QuorumReader {
 }
 
 impl QuorumReader {
-    /// Creates a reader that connects at the first call.
+    /// Creates a reader. Connections are opened on the first call.
     pub fn new(
         journal: &JournalId,
         nodes: &[Target],
@@ -55,7 +55,7 @@ impl QuorumReader {
         Self { nodes, options, segments, journal, storage }
     }
 
-    /// Creates a reader that accepts whichever namespace the nodes have.
+    /// Creates a reader that does not check the namespace of the nodes.
     pub fn of_any_namespace(journal: &JournalId, nodes: &[Target], options: QuorumOptions) -> Self {
         // A placeholder is sufficient, because only writers send the namespace.
         let unknown = NamespaceInfo::of_storage(StorageInfo {
@@ -96,8 +96,8 @@ impl QuorumReader {
         self.edits_of_files(since).await.map(|ops| CommittedEdits { ops })
     }
 
-    /// Reads from the nodes' caches. Returns `None` if some cache has transactions but no majority
-    /// agrees on the first of them. The caller must then read the files.
+    /// Reads from the nodes' caches. Returns `None` if at least one cache has transactions but no
+    /// majority agrees on the first transaction. The caller must then read the segment files.
     async fn cached_edits(&self, since: TxId) -> Result<Option<Vec<Op>>, QuorumError> {
         let mut calls: FuturesUnordered<_> = self
             .nodes
@@ -202,19 +202,20 @@ async fn cached_ops(node: &NodeClient, since: TxId) -> Result<Vec<Op>, NodeFailu
     Ok(ops)
 }
 
-/// Transactions that no recovery can undo, in order and without gaps.
+/// A gapless, ordered sequence of committed transactions, which no recovery can undo.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CommittedEdits {
     ops: Vec<Op>,
 }
 
 impl CommittedEdits {
-    /// Returns each operation with its transaction; empty if there is nothing new.
+    /// Returns each operation with its transaction ID. The iterator is empty if there are no new
+    /// transactions.
     pub fn ops(&self) -> impl ExactSizeIterator<Item = (TxId, &Bytes)> {
         self.ops.iter().map(|op| (op.txid, &op.bytes))
     }
 
-    /// Returns the last transaction; `None` if there is nothing new.
+    /// Returns the last transaction ID; `None` if there are no new transactions.
     pub fn last(&self) -> Option<TxId> {
         self.ops.last().map(|op| op.txid)
     }
@@ -224,7 +225,7 @@ impl CommittedEdits {
         self.ops.len()
     }
 
-    /// Whether there is nothing new.
+    /// Whether there are no new transactions.
     pub fn is_empty(&self) -> bool {
         self.ops.is_empty()
     }
@@ -233,9 +234,10 @@ impl CommittedEdits {
 /// The plan for reading the log, starting at a given transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Plan {
-    /// There is nothing new.
+    /// There are no new transactions.
     Nothing,
-    /// Everything in a finalized segment is committed, so any of these copies can be used.
+    /// Copies of a finalized segment. All of its transactions are committed, so any copy can be
+    /// used.
     Finalized(Vec<Source>),
     /// Copies of in-progress segments. The copies may differ, so a majority must agree.
     InProgress(Vec<Source>),

@@ -128,10 +128,10 @@ impl Taken {
 /// The reason why committed edits could not be read.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum ReadError {
-    /// No majority answered.
+    /// The request did not succeed on a majority of the nodes.
     #[error(transparent)]
     Quorum(#[from] QuorumError),
-    /// None of the responding nodes has the requested transaction any more.
+    /// The requested transaction is no longer available on any responding node.
     #[error("txid {since} is no longer available: the log starts at txid {oldest}")]
     Gone {
         /// The requested transaction.
@@ -139,7 +139,7 @@ pub enum ReadError {
         /// The start of the first finalized segment after `since` on any responding node.
         oldest: TxId,
     },
-    /// No node that has the transaction could deliver it.
+    /// The transaction could not be read from any of the nodes that store it.
     #[error("txid {since} cannot be read: {}", reasons(.why))]
     Unreadable {
         /// The requested transaction.
@@ -161,7 +161,7 @@ pub enum SegmentReadError {
     /// `Content-Length` is missing or 0. Without a length, a truncated transfer cannot be detected.
     #[error("the Content-Length header is missing or 0")]
     NoContentLength,
-    /// The bytes are damaged.
+    /// The segment data is corrupt.
     #[error(transparent)]
     BadOp(#[from] BadOp),
     /// The segment has a gap, or is not the requested segment.

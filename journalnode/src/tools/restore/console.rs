@@ -53,7 +53,8 @@ pub(super) fn confirm(question: &str, has_agreed: bool) -> Result<()> {
     Ok(())
 }
 
-/// Shows a progress bar on a terminal while `work` downloads about this many bytes.
+/// Runs `work`, and shows a progress bar on a terminal. `bytes` is the approximate size of the
+/// download.
 pub(super) async fn with_progress<T>(
     store: &Store,
     bytes: u64,

@@ -17,13 +17,14 @@ use crate::archive::{
 };
 use crate::types::TxId;
 
-/// Above this number of deletions, `--without` is given a range, to keep the command line short.
+/// The maximum number of transaction IDs to list in a suggested `--without` option. For more
+/// deletions, a range is used to keep the command line short.
 const LISTED_TRANSACTIONS: usize = 200;
 
-/// The running HDFS, in which the trash and the snapshots are searched.
+/// Access to the running HDFS cluster, used to search the trash and the snapshots.
 pub(super) struct RunningHdfs {
     client: FileSystemClient,
-    /// `hdfs dfs`, with the option that selects the nameservice if that is needed.
+    /// The `hdfs dfs` command line, including the option that selects the nameservice if required.
     command: String,
     /// The snapshots of each directory that was checked.
     snapshots: HashMap<String, Vec<DirectoryEntry>>,
@@ -113,8 +114,8 @@ pub(super) async fn advise(
     ToolExit::Clean
 }
 
-/// Returns the path that the operator is looking for, and its new location if the operation only
-/// moved it.
+/// Returns the affected path that the operator is searching for. If the operation only moved the
+/// path, also returns the new location.
 fn affected(query: &PathQuery, change: &Change) -> (String, Option<String>) {
     let (from, to) = match change {
         Change::Deleted(path) => (path, None),
@@ -128,8 +129,8 @@ fn affected(query: &PathQuery, change: &Change) -> (String, Option<String>) {
     (path.clone(), to.map(|to| format!("{to}{}", &path[from.len().min(path.len())..])))
 }
 
-/// Advises on a move without checking HDFS. A move needs no restore, even if the new location
-/// cannot be confirmed.
+/// Prints advice for a moved path without querying HDFS. A moved path needs no restore, even if its
+/// new location cannot be confirmed.
 fn advise_without_hdfs(query: &PathQuery, operation: &Disappearance) -> bool {
     let (path, Some(moved_to)) = affected(query, &operation.change) else { return false };
     say(format_args!(
@@ -215,7 +216,8 @@ impl RunningHdfs {
         Ok(true)
     }
 
-    /// Finds a moved path, allowing for the trash renaming `Current` to a timestamped checkpoint.
+    /// Finds a moved path. Handles the case in which the trash directory `Current` has since been
+    /// renamed to a timestamped checkpoint.
     async fn find_moved(&self, moved_to: Option<String>) -> Result<Option<String>, ClientError> {
         let Some(moved_to) = moved_to else { return Ok(None) };
         if self.client.exists(&moved_to).await? {

@@ -18,7 +18,7 @@ const PAGE_TIMEOUT: Duration = Duration::from_secs(20);
 /// The text that every Hadoop version reports while safe mode is waiting for blocks.
 const BLOCK_COUNTS: &str = r"reported blocks (\d+) .*? of total blocks (\d+)";
 
-/// A NameNode that responds.
+/// A NameNode that responded to the poll.
 struct RunningNameNode<'a> {
     namenode: &'a ClusterNameNode,
     client: FileSystemClient,
@@ -76,7 +76,7 @@ pub(super) async fn run(cluster: &Cluster, has_agreed: bool, is_forced: bool) ->
     Ok(())
 }
 
-/// Returns the NameNodes that respond, and a problem for each that does not.
+/// Returns the NameNodes that respond, and an error message for each NameNode that does not.
 async fn poll(cluster: &Cluster) -> (Vec<RunningNameNode<'_>>, Vec<String>) {
     let (mut running, mut problems) = (Vec::new(), Vec::new());
     for namenode in &cluster.namenodes {
@@ -97,8 +97,8 @@ async fn poll(cluster: &Cluster) -> (Vec<RunningNameNode<'_>>, Vec<String>) {
 }
 
 /// Fails if another NameNode is ahead of the active NameNode. The active NameNode writes nothing in
-/// safe mode, so a NameNode that is ahead of it must be on a different timeline.
-/// Returns a problem for each NameNode that could not be checked.
+/// safe mode, so a NameNode that is ahead of it must be on a different timeline. Returns an error
+/// message for each NameNode that could not be checked.
 async fn check_timelines(
     running: &[RunningNameNode<'_>],
     active: &RunningNameNode<'_>,

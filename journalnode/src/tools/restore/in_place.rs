@@ -33,8 +33,8 @@ const PENDING_FILE: &str = "restore-pending.json";
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Safety margins for transaction IDs that the old active NameNode may have assigned but that are
-/// not in the archive. The first margin applies if the last edits were copied, and the second if
-/// they were not.
+/// not in the archive. `UNCOMMITTED_TXNS` applies if the latest edits were archived, and
+/// `UNARCHIVED_TXNS` applies otherwise.
 const UNCOMMITTED_TXNS: i64 = 1000;
 const UNARCHIVED_TXNS: i64 = 100_000;
 
@@ -52,7 +52,7 @@ pub(super) struct InPlaceRestore<'a> {
 /// journal and all directories have been replaced.
 #[derive(Debug, Serialize, Deserialize)]
 struct PendingRestore {
-    /// The options that chose the restore point.
+    /// The command-line options that selected the restore point.
     options: String,
     started_ms: u64,
     statement: Vec<String>,
@@ -119,7 +119,7 @@ impl InPlaceRestore<'_> {
             say(format_args!("Writing {}", other.join(UNFINISHED).display()));
             written.directory.copy_to(other, index < self.local.image_directories)?;
         }
-        // The confirmation and the download may have taken a long time.
+        // Check again, because the confirmation prompt and the download may have taken a long time.
         self.ensure_namenodes_stopped().await?;
         if let Some(last) = copied {
             ensure!(

@@ -56,8 +56,8 @@ impl LocalNameNode {
     }
 
     fn of(conf: &Configuration, cluster: &Cluster, namenode: &ClusterNameNode) -> Result<Self> {
-        // As a NameNode does, copy the keys with its suffix to the plain keys, so that `${…}`
-        // references resolve to the same values.
+        // Like a NameNode, copy the NameNode-specific (suffixed) keys to the generic keys, so that
+        // `${…}` references resolve as they do in the NameNode.
         let mut conf = conf.clone();
         let nameservice = cluster.nameservice.as_deref().unwrap_or_default();
         for key in [NAME_DIR, EDITS_DIR] {
@@ -108,7 +108,7 @@ impl LocalNameNode {
         Ok(directory)
     }
 
-    /// Returns the content of a small file in each `current` that has it.
+    /// Returns the content of the file `name` from each `current` directory that contains the file.
     pub(super) fn read_current(&self, name: &str) -> impl Iterator<Item = String> {
         let read =
             move |directory: &PathBuf| fs::read_to_string(directory.join(CURRENT).join(name));
@@ -139,7 +139,7 @@ pub(super) fn parse_directories(key: &str, value: &str) -> Result<Vec<PathBuf>> 
     let entries = value.split(',').map(str::trim).filter(|entry| !entry.is_empty());
     let paths = entries.map(|entry| {
         let path = entry.strip_prefix("file://").or(entry.strip_prefix("file:"));
-        // Hadoop decodes or truncates a URI at these characters.
+        // Hadoop would decode or truncate a URI that contains any of the characters checked below.
         let is_plain = path.map_or(!entry.contains("://"), |path| {
             path.starts_with('/') && !path.contains(['%', '#', '?'])
         });

@@ -73,8 +73,8 @@ impl SharedJournal {
         Ok(formatted)
     }
 
-    /// Makes each `journalnode` keep a copy of the journal. Hadoop's JournalNode does not support
-    /// this.
+    /// Instructs each `journalnode` daemon to keep a copy of the journal. Hadoop's JournalNode does
+    /// not support keeping a copy.
     pub(super) async fn keep_copies(&self, restore_ms: u64) -> Result<()> {
         for node in self.formatted_nodes().await? {
             match keep_journal(node, restore_ms).await.map_err(|error| failure(node, &error))? {
@@ -106,7 +106,8 @@ impl SharedJournal {
         )?;
         let (progress, mut done_bytes) = (Progress::on_terminal(), 0);
         progress.expect(segments.iter().map(|segment| segment.bytes).sum());
-        // A writer has one layout version, and an upgrade changes it.
+        // A writer uses a single layout version, so segments from before and after an upgrade need
+        // separate writers.
         for run in segments.chunk_by(|one, next| one.layout_version == next.layout_version) {
             info.storage.layout_version = run[0].layout_version;
             let mut writer =
@@ -143,7 +144,8 @@ fn local_segments(directory: &Path) -> Result<Vec<LocalSegment>> {
     Ok(segments)
 }
 
-/// Waits for every node after each batch, so that the writer never excludes a slow one.
+/// Uploads a segment. Waits for every node after each batch, so that the writer never excludes a
+/// slow node.
 async fn upload(writer: &mut QuorumWriter, segment: &LocalSegment) -> Result<()> {
     let (mut file, mut decoder) = (File::open(&segment.path)?, OpDecoder::default());
     let (mut buffer, mut next) = (vec![0; BATCH_BYTES], segment.first);

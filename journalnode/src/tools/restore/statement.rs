@@ -1,4 +1,5 @@
-//! Describes what an archive contains, what a restore discards, and what to do next.
+//! Prints the contents of an archive, the changes that a restore discards, and the operator's next
+//! steps.
 
 use hadoop_common::internal::counted;
 use hadoop_common::tools::time::{span, utc};
@@ -86,7 +87,8 @@ pub(super) const NEXT_STEPS: [&str; 4] = [
     "Run `journalnode restore --finish`. It ends safe mode on all NameNodes, including the standbys.",
 ];
 
-/// Returns what else the operator has to do if the restore point is inside a rolling upgrade.
+/// Returns additional instructions for the operator if the restore point falls within a rolling
+/// upgrade.
 pub(super) fn upgrade_advice(upgrade: RollingUpgrade) -> Option<String> {
     let start = "A rolling upgrade was in progress at the restore point. Start each NameNode with \
         `-rollingUpgrade started`.";

@@ -102,8 +102,8 @@ impl QuorumPoller {
         }
     }
 
-    /// Polls the quorum. On an idle cluster, only the NameNodes' HA states show whether the writer
-    /// has excluded a node that has no in-progress segment.
+    /// Polls the quorum. On an idle cluster, the NameNodes' HA states are the only way to determine
+    /// whether a node without an in-progress segment has been excluded by the writer.
     async fn poll(&self) -> QuorumStatus {
         let polled = self.journal.poll(&Sources::default()).await;
         let has_active_namenode = polled.has_node_without_segment()

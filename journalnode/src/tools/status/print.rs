@@ -31,7 +31,7 @@ const HEAD: [&str; 13] = [
     "VERSION",
 ];
 
-/// One poll of the JournalNodes of a journal.
+/// The result of polling the JournalNodes of one journal.
 #[derive(Clone, Debug)]
 pub(super) struct QuorumStatus {
     pub(super) quorum: Quorum,
@@ -48,7 +48,7 @@ impl QuorumStatus {
     }
 }
 
-/// Returns the error of a node that has denied access.
+/// Returns the node's error if the node denied access.
 fn denial(node: &JournalNodeInfo) -> Option<&PollError> {
     node.state.as_ref().err().filter(|error| error.is_restriction())
 }
@@ -151,12 +151,13 @@ fn positive(txid: Option<u64>) -> Option<u64> {
     txid.filter(|txid| *txid > 0)
 }
 
-/// Returns the error of a node that gave no usable response at all.
+/// Returns the node's error if the node gave no usable response at all.
 fn failure(node: &JournalNodeInfo) -> Option<&PollError> {
     node.state.as_ref().err().filter(|_| node.details.is_none())
 }
 
-/// Returns the calls that a node has refused and, for a rejoining node, what it is waiting for.
+/// Describes the calls that a node has refused. For a rejoining node, also reports the condition
+/// that the node is waiting for.
 fn refusals(node: &JournalNodeInfo) -> Vec<String> {
     let awaited = node.reason.as_ref().filter(|_| node.is(SyncState::NotFormatted));
     let refused = node.details.iter().flat_map(|details| details.refusals.clone());

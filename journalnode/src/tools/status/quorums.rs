@@ -25,8 +25,8 @@ pub fn quorums(conf: &Configuration) -> Result<Vec<Quorum>, SharedEditsError> {
     for nameservice in nameservices {
         let Some(written) = shared_journal(conf, nameservice.as_deref())? else { continue };
         let uri = SharedJournal::new(conf, written).resolve()?;
-        // A key without a suffix applies to several nameservices, but only one of them writes the
-        // journal.
+        // A configuration key without a nameservice suffix applies to several nameservices, but
+        // only one of them writes to the journal.
         let is_own = nameservice.as_deref().is_some_and(|name| own_journal(conf, name).is_ok());
         match found.iter_mut().find(|quorum| quorum.uri == uri) {
             Some(known) if is_own => known.nameservice = nameservice,

@@ -1,7 +1,7 @@
 use super::{Finding, Problem, SegmentFacts};
 use crate::types::{Epoch, LayoutVersion, PaxosRecord, TxId};
 
-/// The readable content of a journal's directory.
+/// The information that could be read from a journal's directory.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct JournalFacts {
     /// The version in VERSION; `None` if the file is missing or damaged.

@@ -15,7 +15,7 @@ use crate::storage::{JournalFiles, StorageError};
 use crate::tools::progress_bar::ProgressReader;
 use crate::types::{Epoch, SegmentFile, TxId};
 
-/// The maximum size of a metadata file that is read, in bytes. Valid files are much smaller.
+/// The size limit for reading a metadata file, in bytes. Valid files are much smaller.
 const SMALL_FILE_LIMIT_BYTES: usize = 4096;
 
 const INTERRUPTED: [&str; 4] =
@@ -176,7 +176,7 @@ impl<'a> Reading<'a> {
         segments.iter().for_each(|(name, file)| self.segment(name, *file, progress));
     }
 
-    /// Reports the files that a syncer was downloading.
+    /// Reports the files left by downloads of the journal syncer.
     fn syncing(&mut self) {
         let directory = self.current.join(SYNC_DIRECTORY);
         for entry in self.list(&directory, "current/edits.sync") {
@@ -233,7 +233,7 @@ pub(super) enum FileName {
     Temporary,
     /// A segment that was moved aside: `.empty`, `.stale`, `.corrupt` or `.trash`.
     PutAside,
-    /// Anything else.
+    /// An unrecognized file name.
     Unknown,
 }
 
@@ -246,7 +246,7 @@ const SYNC_DIRECTORY: &str = "edits.sync";
 const PUT_ASIDE: [&str; 4] = [".empty", ".stale", ".corrupt", ".trash"];
 
 impl FileName {
-    /// Parses a name.
+    /// Classifies a file name.
     pub(super) fn parse(name: &str) -> Self {
         if let Some(file) = segment(name) {
             return Self::Segment(file);

@@ -26,7 +26,7 @@ pub use journal_dir::{JournalReport, verify_journal};
 pub use problem::{Finding, Problem, Severity};
 pub use segment::{SegmentFacts, check_segment};
 
-/// The subdirectories that identify a journal, in any state.
+/// The subdirectories whose presence identifies a journal directory, whatever the journal's state.
 const MARKS: [&str; 4] = ["current", "previous", "previous.tmp", "removed.tmp"];
 
 /// Check every segment, checksum and metadata file of a journal.
@@ -73,7 +73,8 @@ pub fn run(options: &VerifyArgs) -> ToolExit {
     ToolExit::of("journalnode", printed.and_then(|()| out.flush()).map(|()| exit(&reports)))
 }
 
-/// Returns the directory itself if it is a journal, else the journals in it.
+/// Returns `directory` itself if it is a journal directory, and otherwise the journal directories
+/// that it contains.
 pub(super) fn journals(directory: &Path) -> Result<Vec<PathBuf>, DiskError> {
     let entries = RealDisk.read_dir(directory)?;
     if entries.iter().any(|entry| MARKS.contains(&entry.name.as_str())) {

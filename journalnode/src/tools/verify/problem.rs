@@ -21,12 +21,12 @@ pub enum Problem {
     /// A layout version that Hadoop 3.4 or this tool does not support.
     #[error("layout version {0} is unknown")]
     UnknownLayout(LayoutVersion),
-    /// The layout version differs from the journal's.
+    /// The segment's layout version differs from the journal's layout version.
     #[error("the segment has layout version {found}, but VERSION specifies {expected}")]
     OtherLayout {
         /// The version in the segment.
         found: LayoutVersion,
-        /// The version in VERSION.
+        /// The layout version in the VERSION file.
         expected: LayoutVersion,
     },
     /// Invalid data in place of an operation, other than at the end of an in-progress segment.
@@ -47,7 +47,7 @@ pub enum Problem {
         /// The kind of damage.
         reason: Damage,
     },
-    /// The number of further problems in the file that are not listed.
+    /// The number of additional problems in the file that were omitted from the report.
     #[error("additional problems in this file that are not listed: {0}")]
     More(u64),
     /// An operation has a valid checksum, but an opcode that Hadoop 3.4 does not define.
@@ -78,7 +78,7 @@ pub enum Problem {
     FirstTxId {
         /// The transaction in the file.
         found: Option<TxId>,
-        /// The transaction in the name.
+        /// The transaction ID in the file name.
         named: TxId,
     },
     /// The last transaction differs from the one in the file name.
@@ -89,16 +89,16 @@ pub enum Problem {
     LastTxId {
         /// The transaction in the file.
         found: Option<TxId>,
-        /// The transaction in the name.
+        /// The transaction ID in the file name.
         named: TxId,
     },
-    /// A name such as `edits_9-3`.
+    /// The file name has a reversed transaction range, such as `edits_9-3`.
     #[error("the last transaction in the file name is lower than the first")]
     Backwards,
     /// A byte in the padding that is not 0xFF.
     #[error("the padding byte at offset {at} is not 0xFF")]
     StrayPadding {
-        /// The first such byte.
+        /// The offset of the first padding byte that is not 0xFF.
         at: u64,
     },
     /// Transactions that are missing from every segment on this node.
@@ -126,7 +126,7 @@ pub enum Problem {
     /// An epoch file that does not consist of a number followed by a newline.
     #[error("the file must contain a number followed by a newline, but contains {0:?}")]
     EpochFile(String),
-    /// The writer's epoch was never promised.
+    /// The last writer's epoch is higher than the last promised epoch.
     #[error("the writer's epoch {writer} is higher than the promised epoch {promised}")]
     WriterAbovePromise {
         /// The value in `last-writer-epoch`.
@@ -169,7 +169,7 @@ pub enum Problem {
     /// A recovery record that cannot be read.
     #[error("{0}")]
     PaxosFile(String),
-    /// A recovery was accepted in an epoch that was never promised.
+    /// A recovery was accepted in an epoch higher than the last promised epoch.
     #[error(
         "a recovery was accepted in epoch {accepted}, which is higher than the promised epoch \
         {promised}"
@@ -410,15 +410,15 @@ impl Problem {
     }
 }
 
-/// The severity of a finding. Every level except a note makes the exit status 1 or 2.
+/// The severity of a finding. Every level except `Note` results in exit status 1 or 2.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, derive_more::Display)]
 #[display(rename_all = "lowercase")]
 pub enum Severity {
     /// Informational only.
     Note,
-    /// May be harmless or resolve itself, but should be checked.
+    /// The problem may be harmless or may resolve itself, but should be checked.
     Attention,
-    /// Corruption: no JournalNode would have written this.
+    /// Corruption: data that a JournalNode would never write.
     Damage,
     /// The file could not be read, so its state is unknown.
     Unreadable,

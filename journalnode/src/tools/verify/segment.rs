@@ -5,7 +5,7 @@ use crate::types::{LayoutVersion, SegmentFile, TxId};
 /// The maximum number of problems listed per file, so that random data does not flood the report.
 const MAX_LISTED: usize = 16;
 
-/// The readable content of a segment.
+/// The information that could be read from a segment file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SegmentFacts {
     /// The file name.
