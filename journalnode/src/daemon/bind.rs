@@ -48,7 +48,8 @@ pub(super) async fn bind_web(
     Ok(HttpServer::on(first, listeners.next(), options))
 }
 
-/// Builds the error for a failure to listen on the address configured by these keys.
+/// Builds the error for a failure to listen on an address. The error names the configuration keys
+/// that set the address.
 fn bind_error(
     address: SocketAddr,
     key: &'static str,
@@ -75,8 +76,8 @@ pub(super) async fn bind_rpc(
     bound.map_err(bind_error(address, RPC_ADDRESS, RPC_BIND_HOST))
 }
 
-/// Binds the port of the inspection service. Hadoop's JournalNode has no such port, so a failure
-/// must not keep this node out of its quorum.
+/// Binds the port of the inspection service. Hadoop's JournalNode has no such port, so a failure to
+/// bind it must not prevent this node from joining the quorum.
 pub(super) async fn bind_inspect(
     options: &InspectOptions,
     sockets: &mut Sockets,
@@ -168,7 +169,8 @@ pub enum StartError {
 }
 
 impl StartError {
-    /// Returns the message with the key and the file to correct.
+    /// Returns the error message, extended with the configuration key and the file that need to be
+    /// corrected.
     pub fn explain(&self, conf: &Configuration) -> String {
         match self.culprit(conf) {
             Some((conf, key)) => conf.explain(self, Some(&key)),
@@ -176,8 +178,8 @@ impl StartError {
         }
     }
 
-    /// Returns the key to correct, and the configuration that contains it. The HTTPS port has a
-    /// separate configuration.
+    /// Returns the configuration key that caused the error, and the configuration that contains the
+    /// key. The HTTPS port has a separate configuration.
     pub fn culprit(&self, conf: &Configuration) -> Option<(Configuration, String)> {
         if let Self::Tls(error) = self
             && let Some(path) = path_of(error)
@@ -189,7 +191,7 @@ impl StartError {
         self.key(conf).map(|key| (conf.clone(), key))
     }
 
-    /// Returns the key to correct, if a key caused the error.
+    /// Returns the configuration key that caused the error, if any.
     pub fn key(&self, conf: &Configuration) -> Option<String> {
         let key = match self {
             Self::Conf(error) => error.key(),
@@ -225,7 +227,8 @@ fn path_of(error: &TlsError) -> Option<&Path> {
     }
 }
 
-/// Returns the key to correct after a failed login. The keytab may be that of the web server.
+/// Returns the configuration key that caused a failed Kerberos login. The failure may involve the
+/// web server's keytab.
 fn key_of_login(conf: &Configuration, error: &KerberosError) -> String {
     let keytab = match error {
         KerberosError::Keytab { path, .. } | KerberosError::NoKey { path, .. } => path,
@@ -234,7 +237,7 @@ fn key_of_login(conf: &Configuration, error: &KerberosError) -> String {
     key_of(conf, keytab).unwrap_or_else(|| KEYTAB.to_owned())
 }
 
-/// Returns the key that names a file.
+/// Returns the configuration key whose value is `path`.
 fn key_of(conf: &Configuration, path: &Path) -> Option<String> {
     let mut properties = conf.properties();
     let named = properties.find(|property| Path::new(property.value.trim()) == path);

@@ -43,7 +43,7 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(3);
 /// The timeout for closing the index. The index can be rebuilt, so it must not delay a shutdown.
 const INDEX_CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// How long the readiness notification to the supervisor waits for this node to be in sync.
+/// The maximum time to wait for this node to catch up before reporting readiness to the supervisor.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A JournalNode that is bound to its ports and ready to serve.
@@ -186,9 +186,9 @@ impl Daemon {
         Self { replaceable: Some((program, requests)), ..self }
     }
 
-    /// Serves until `stop` resolves and the quorum can do without this node, or until a new process
-    /// takes over. Then finishes the requests in flight and releases the directories, or leaves
-    /// them to the new process.
+    /// Serves until `stop` resolves and the quorum no longer needs this node, or until a new
+    /// process takes over. Then finishes the requests in flight and releases the directories, or
+    /// leaves them to the new process.
     pub async fn serve(mut self, stop: impl Future<Output = Exit>) -> Exit {
         let mut stop = pin!(stop);
         let (stopping, stopped) = watch::channel(false);
@@ -196,7 +196,8 @@ impl Daemon {
         let inspected = Arc::new(self.inspected());
         let is_hand_over = self.predecessor.is_some();
         let alone = self.start_background_tasks();
-        // Dropped before the servers stop: its descriptors would keep their ports open.
+        // This must be dropped before the servers stop, because its duplicated descriptors would
+        // keep the ports open.
         let replaceable = self.replaceable.zip(self.offer).map(|((program, requests), offer)| {
             HandOverTrigger { program, requests, offer, alone: alone.clone() }
         });
@@ -251,9 +252,9 @@ impl Daemon {
         info!("serving RPC on {}{}", self.rpc_address(), web_addresses(&self.http));
     }
 
-    /// Starts fetching from peers once the previous process has exited. The result signals that
-    /// moment to the other tasks that two processes must not run at the same time, such as
-    /// scrubbing and indexing.
+    /// Starts fetching from peers once the previous process has exited. Other tasks that must not
+    /// run in both processes at once, such as scrubbing and indexing, use the returned value to
+    /// wait for that exit.
     fn start_background_tasks(&mut self) -> SoleOwner {
         let alone = SoleOwner::default();
         match self.predecessor.take() {
@@ -293,8 +294,8 @@ async fn await_end(
         alone.reached().await;
         restarts.request_rolls(is_hand_over).await;
     };
-    // `systemctl restart` returns when it gets this notification, and the next host to be restarted
-    // may be running Hadoop's JournalNode.
+    // Wait to catch up before reporting readiness. `systemctl restart` returns as soon as readiness
+    // is reported, and the next host to be restarted may be running Hadoop's JournalNode.
     let report_start = async {
         if !is_hand_over {
             let _ = timeout(CATCH_UP_TIMEOUT, restarts.caught_up()).await;
@@ -322,7 +323,7 @@ fn edits_directories(settings: &Settings) -> Result<EditsDirectories, StartError
     Ok(directories)
 }
 
-/// Logs what an operator should know about the configuration. This runs after every step that can
+/// Logs the configuration details that matter to operators. This runs after every step that can
 /// fail, so that the first line of the log gives the reason for a failed start.
 fn log_configuration(conf: &Configuration, node: &JournalNode) {
     // The key is read again when a journal is first used, but a misspelling should be reported now.
@@ -347,8 +348,8 @@ fn assemble_node(
     let ClusterAccess { to_journalnodes: (_, identity), to_namenodes, credentials } = access;
     let syncers = Syncers::new(conf.clone(), settings.sync.clone(), identity.clone());
     let syncers = Arc::new(syncers.with_credentials(credentials));
-    // Recovery fetches ignore the disk space reserve. The reserve exists for the writer, and no
-    // writer can start without a recovery.
+    // Downloads for a recovery ignore the disk space reserve. The space is reserved for the writer,
+    // and a writer cannot start until recovery has completed.
     let fetcher = SegmentFetcher::new(settings.transfer_timeout).with_credentials(credentials);
     let journals = settings.journals.clone();
     let node = JournalNode::new(directories, Arc::new(RealDisk), Arc::new(fetcher), journals);
@@ -379,8 +380,8 @@ fn web_addresses(server: &HttpServer) -> String {
     each.collect()
 }
 
-/// Warns about an edits directory in /tmp. That is Hadoop's default, and reboots have deleted edits
-/// there.
+/// Warns if an edits directory is under `/tmp`. Hadoop uses that location by default, but a reboot
+/// can delete the edits stored in it.
 fn warn_if_temporary(directory: &Path) {
     if directory.starts_with("/tmp") || directory.starts_with("/var/tmp") {
         warn!(

@@ -27,8 +27,8 @@ pub(super) enum ShutdownCause {
 }
 
 impl HandOverTrigger {
-    /// Waits for a hand-over request. The next process waits only for this process to exit, so the
-    /// previous process must have exited first.
+    /// Waits for a hand-over request, and then for the previous process to exit. The second wait is
+    /// needed because a new process waits only for its immediate predecessor.
     async fn await_request(&mut self) {
         self.requests.next().await;
         if !self.alone.is_set() {
@@ -163,7 +163,7 @@ impl Exit {
         }
     }
 
-    /// Returns the status that the parent process sees.
+    /// Returns the exit status of the process.
     pub fn status(self) -> u8 {
         match self {
             Self::StartFailed => 255,
@@ -201,8 +201,8 @@ pub(super) async fn second_signal() {
 pub struct HandOverRequests(Signal);
 
 impl HandOverRequests {
-    /// Installs the signal handler. Call this first: without the handler, as in versions that do
-    /// not support hand-over, the signal kills the process.
+    /// Installs the SIGUSR2 handler. Call this early during startup. Without the handler, the
+    /// signal terminates the process, as it does in versions that do not support hand-over.
     pub fn listen() -> io::Result<Self> {
         Ok(Self(signal(SignalKind::user_defined2())?))
     }

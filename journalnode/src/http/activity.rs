@@ -107,8 +107,8 @@ impl RequestStats {
     }
 }
 
-/// Shortest period for measuring a rate, so that pages requested in quick succession show the same
-/// value.
+/// The minimum period over which a rate is measured, so that requests in quick succession return a
+/// stable value.
 const MIN_SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// `TotalRequestsPerSecond`: the growth rate of a counter between its last two readings.

@@ -42,7 +42,8 @@ pub(super) async fn conf(
 
 const KEY: &str = "hadoop.security.sensitive-config-keys";
 
-/// ZooKeeper credentials (`scheme:user:password`) are always hidden. Hadoop's patterns miss them.
+/// Matches the keys of ZooKeeper credentials (`scheme:user:password`), which are always hidden.
+/// Hadoop's patterns do not match them.
 const ZOOKEEPER_LOGIN: &str = r"(zk|zookeeper)[.-]auth$";
 
 /// The patterns that apply if none are configured.
@@ -54,7 +55,8 @@ const MAX_PATTERN_BYTES: usize = 1 << 20;
 /// Hides the values of keys that hold secrets (`ConfigRedactor`).
 #[derive(Debug)]
 struct Redactor {
-    /// `None` if a pattern is invalid: the keys that it was meant to hide are unknown.
+    /// The compiled patterns, or `None` if a pattern is invalid and the sensitive keys therefore
+    /// cannot be identified.
     patterns: Option<Vec<Regex>>,
 }
 

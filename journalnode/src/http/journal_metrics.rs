@@ -18,7 +18,7 @@ pub(super) struct JournalMetric<T> {
 #[derive(Clone, Copy)]
 pub(super) enum Reading {
     Number(i64),
-    /// A number that only a formatted journal has.
+    /// A value that is defined only for a formatted journal.
     OfFormatted(i64),
     Flag(bool),
     Age(Duration),
@@ -106,7 +106,7 @@ pub(super) fn counters(journal: &Journal) -> Vec<JournalMetric<u64>> {
     ]
 }
 
-/// Returns the journal's gauges. Reads the free space from a disk that may hang.
+/// Returns the journal's gauges. Reading the free space can block if the disk hangs.
 pub(super) fn gauges(journal: &Journal, status: &JournalStatus) -> Vec<JournalMetric<Reading>> {
     let now = Instant::now();
     let mut all = position_gauges(status);

@@ -23,8 +23,8 @@ pub(super) const HTML: &str = "text/html;charset=utf-8";
 /// The maximum length of an error text, in bytes. Some texts echo the client's request.
 const MAX_MESSAGE_BYTES: usize = 8 << 10;
 
-/// An error page in Jetty's format: clients and operators find the text in the title and the body,
-/// never in the reason phrase.
+/// An error page in Jetty's format. The error text appears in the title and the body, but never in
+/// the HTTP reason phrase.
 pub(super) struct ErrorPage<'a> {
     pub(super) status: StatusCode,
     /// The error text, or the status's reason phrase if Hadoop gives no other text.

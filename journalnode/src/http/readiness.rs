@@ -76,7 +76,7 @@ impl Readiness {
         self.journals.push(id);
     }
 
-    /// Adds journals that were requested but could not be loaded.
+    /// Adds journals that were requested but failed to load.
     pub(super) fn failed(&mut self, journals: Vec<(JournalId, String)>) {
         for (id, why) in journals {
             self.seen.insert(id.to_string());
@@ -84,7 +84,8 @@ impl Readiness {
         }
     }
 
-    /// Adds journals that the peers hold and this node has lost, each with the reason to show.
+    /// Adds journals that exist on the peers but are missing on this node, each with the reason to
+    /// report.
     fn add_missing(&mut self, journals: Vec<(String, String)>) {
         for (id, reason) in journals {
             self.waiting.retain(|waiting| *waiting != id);
@@ -92,8 +93,8 @@ impl Readiness {
         }
     }
 
-    /// Adds journals written before this process started and not requested since. A request from a
-    /// writer would have loaded them.
+    /// Adds journals that were written before this process started but are not loaded. No writer
+    /// has contacted them since, because any request from a writer would have loaded them.
     pub(super) fn add_unloaded(&mut self, directory: &Path, relation: WriterRelation) {
         for id in written_before(directory) {
             if self.seen.contains(&id) {
@@ -131,7 +132,8 @@ fn fault(status: &JournalStatus) -> Option<String> {
     if let Some(reason) = &status.out_of_service {
         return Some(format!("journal {id} is out of service: {reason}"));
     }
-    // Report a full disk before its consequences, because rolling the edit log frees no space.
+    // Report a full disk ahead of the problems that it causes, because rolling the edit log would
+    // not free any space.
     if let Some(full) = status.full_disk() {
         return Some(format!(
             "journal {id} cannot start a new segment: {full}; free some disk space"
@@ -150,7 +152,7 @@ fn fault(status: &JournalStatus) -> Option<String> {
     Some(format!("segment {first} of journal {id} was closed because the disk failed: {reason}"))
 }
 
-/// Returns the error that loading the journal will return if its cluster id is missing.
+/// If the journal has no cluster ID, returns the error that loading it would produce.
 fn no_cluster_id(journal: &Path) -> Option<StorageError> {
     let files = JournalFiles::new(Arc::new(RealDisk), journal.to_owned());
     let error = files.current_version().err()?;

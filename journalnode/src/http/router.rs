@@ -97,8 +97,8 @@ async fn admitted(shared: &Arc<Shared>, request: Request, next: Next) -> Respons
     response
 }
 
-/// Returns the length of a request's head. hyper only limits its buffer, which may grow slightly
-/// beyond the limit before it is checked.
+/// Returns the length of the request line and headers. hyper limits only the size of its buffer,
+/// which may grow slightly beyond the limit before it is checked.
 fn head_bytes(request: &Request) -> usize {
     let uri = request.uri();
     let target = uri.path().len() + uri.query().map_or(0, str::len);
@@ -184,8 +184,8 @@ fn is_guarded(conf: &Configuration, path: &str) -> bool {
         _ if !is_on(conf, "hadoop.security.authorization") => false,
         "/logLevel" => true,
         "/jmx" | "/conf" | "/stacks" => is_closed(),
-        // These pages show the same data as `/jmx`. Scrapers send no user name, so they can be
-        // admitted by path.
+        // These pages expose the same data as `/jmx`. Scrapers send no user name, so access to
+        // these pages can be allowed by path.
         "/metrics" | "/prom" | overview::Response::PAGE_PATH | overview::Response::DATA_PATH => {
             is_closed() && !is_open(conf, path)
         }
@@ -207,7 +207,7 @@ mod tests {
     use super::*;
     use crate::settings::conf_of;
 
-    /// `ann` is in the group `ops`.
+    /// A group mapping in which the user `ann` belongs to the group `ops`.
     #[derive(Debug)]
     struct Ops;
 

@@ -37,7 +37,7 @@ use crate::tls::ServerTls;
 /// node is built.
 #[derive(Debug)]
 pub struct HttpServer {
-    /// The listener announced to peers. Always present.
+    /// The listener whose address is advertised to peers. It is always present.
     first: HttpListener,
     second: Option<HttpListener>,
     options: HttpOptions,
@@ -52,8 +52,8 @@ impl HttpServer {
         Ok(Self::on(HttpListener::bind(address, None)?, None, options))
     }
 
-    /// Creates a server on listeners that are already open. The first listener is announced to
-    /// peers.
+    /// Creates a server on listeners that are already open. The address of the first listener is
+    /// advertised to peers.
     pub fn on(first: HttpListener, second: Option<HttpListener>, options: HttpOptions) -> Self {
         Self { first, second, options, overview: None, login: None, restarts: None }
     }
@@ -70,7 +70,7 @@ impl HttpServer {
         Self { login, ..self }
     }
 
-    /// Makes `/ready` check for journals that the peers hold and this node has lost.
+    /// Makes `/ready` check for journals that exist on the peers but are missing on this node.
     pub(crate) fn with_restarts(self, restarts: Arc<RestartCoordinator>) -> Self {
         Self { restarts: Some(restarts), ..self }
     }
@@ -80,12 +80,12 @@ impl HttpServer {
         [&self.first].into_iter().chain(&self.second)
     }
 
-    /// Returns the listener announced to peers.
+    /// Returns the listener whose address is advertised to peers.
     pub fn main_listener(&self) -> &HttpListener {
         &self.first
     }
 
-    /// Returns the address of the listener announced to peers.
+    /// Returns the address that is advertised to peers.
     pub fn local_addr(&self) -> SocketAddr {
         self.first.address()
     }
@@ -186,8 +186,8 @@ impl HttpListener {
     }
 }
 
-/// If other connections are waiting for a slot, a connection must send its request within the idle
-/// timeout divided by this number.
+/// The divisor that shortens the idle timeout while other connections are waiting for a slot. A
+/// connection must then send its request within the shortened timeout.
 const REQUEST_PART: u32 = 60;
 
 /// The conditions under which a connection is closed after its current request.
@@ -255,8 +255,7 @@ pub(super) async fn serve(
     options: &HttpOptions,
     stop: impl Future<Output = ()>,
 ) {
-    // hyper applies a timeout to the relevant reads, but not to writes to a peer that has stopped
-    // reading.
+    // hyper has its own read timeout, but no timeout for writes to a peer that has stopped reading.
     let mut stream = TimeoutWriter::new(stream);
     stream.set_timeout(Some(options.idle_timeout));
     let io = TokioIo::new(Box::pin(stream));

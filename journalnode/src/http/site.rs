@@ -19,7 +19,7 @@ use crate::overview::OverviewRelay;
 use crate::restart::RestartCoordinator;
 use crate::tls::ServerTls;
 
-/// The state shown by the pages.
+/// The node state that the web pages display.
 #[derive(Debug)]
 pub struct Site {
     /// The journals.
@@ -49,7 +49,7 @@ pub struct Site {
 pub(super) struct Shared {
     pub(super) site: Arc<Site>,
     pub(super) options: HttpOptions,
-    /// The address of the listener that is announced to peers.
+    /// The address that is advertised to peers.
     pub(super) address: SocketAddr,
     /// Limits the number of concurrent segment transfers.
     pub(super) transfers: Arc<Semaphore>,
@@ -71,16 +71,16 @@ pub struct Access {
     pub requestors: Option<Requestors>,
 }
 
-/// Hadoop's default, in bytes.
+/// Hadoop's default limit on the size of request headers, in bytes.
 const DEFAULT_HEADER_BYTES: i32 = 64 << 10;
 
 /// The minimum buffer size that hyper accepts, in bytes.
 const MIN_HEADER_BYTES: usize = 8 << 10;
 
-/// Enough for several hundred peers and browsers, but still bounded.
+/// The default connection limit. It is enough for several hundred peers and browsers.
 const DEFAULT_CONNECTIONS: i32 = 1024;
 
-/// Hadoop's default, in milliseconds.
+/// Hadoop's default idle timeout, in milliseconds.
 const DEFAULT_IDLE_MS: i32 = 60_000;
 
 const HEADER_PREFIX: &str = "hadoop.http.header.";
@@ -91,10 +91,11 @@ const MAX_CONNECTIONS_KEY: &str = "dfs.journalnode.http.max-connections";
 /// Limits of the HTTP server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HttpOptions {
-    /// How long a client may take to send a request's head, stay idle between requests, or read
-    /// nothing of a response (`hadoop.http.idle_timeout.ms`).
+    /// How long a client may take to send the request headers, stay idle between requests, or stall
+    /// while reading a response (`hadoop.http.idle_timeout.ms`).
     pub idle_timeout: Duration,
-    /// The maximum size of a request's head, in bytes (`hadoop.http.max.request.header.size`).
+    /// The maximum size of the request line and headers, in bytes
+    /// (`hadoop.http.max.request.header.size`).
     pub max_header_bytes: usize,
     /// The maximum number of concurrent connections per port. Further connections wait to be
     /// accepted.

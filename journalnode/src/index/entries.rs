@@ -1,4 +1,4 @@
-//! The typed entries of the index, with the keys and the value of each kind.
+//! The types of index entries, and the encoding of their keys and values.
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -56,7 +56,8 @@ impl Entries {
         Ok(journals)
     }
 
-    /// Returns the state of a journal when it was last followed; `None` if it never was.
+    /// Returns the state of a journal when it was last indexed, or `None` if it has never been
+    /// indexed.
     pub(super) fn known(&self, journal: &JournalId) -> Result<Option<KnownJournal>, StoreError> {
         self.message(&Keys::new(journal).known())
     }
@@ -69,8 +70,8 @@ impl Entries {
         self.put(Keys::new(journal).known(), known.encode_to_vec())
     }
 
-    /// Removes the entries for a journal's files and the mark that the journal is known, but keeps
-    /// its history.
+    /// Removes the entries for a journal's files and the marker that the journal has been indexed.
+    /// The journal's history is preserved.
     pub(super) fn forget_files(&self, journal: &JournalId) -> Result<(), StoreError> {
         let (from, to) = Keys::new(journal).files();
         let mut batch = Batch::default();
@@ -78,7 +79,8 @@ impl Entries {
         self.0.write(batch)
     }
 
-    /// Removes the entries for a journal's files, but keeps the journal marked as known.
+    /// Removes the entries for a journal's files, but preserves the marker that the journal has
+    /// been indexed.
     pub(super) fn forget_files_if_known(&self, journal: &JournalId) -> Result<(), StoreError> {
         let known = self.known(journal)?;
         self.forget_files(journal)?;
@@ -97,8 +99,8 @@ impl Entries {
         self.0.value(key)?.map(|value| decode(&value)).transpose()
     }
 
-    /// Returns the first messages in a range, each converted together with its key. Messages that
-    /// `convert` does not recognize are skipped.
+    /// Decodes up to `limit` messages from the start of a key range, and passes each to `convert`
+    /// along with its key. Messages for which `convert` returns `None` are skipped.
     pub(super) fn messages<M: Message + Default, T, C: FromIterator<T>>(
         &self,
         (from, to): KeyRange,

@@ -13,9 +13,10 @@ pub(super) const MAX_EVENTS: u64 = 100_000;
 /// How far the history may exceed the limit before the oldest events are dropped in one batch.
 const SLACK: u64 = 1_000;
 
-/// The history of journals.
+/// Methods for the event history of journals.
 impl Entries {
-    /// Appends and numbers events of one journal, and drops its oldest events.
+    /// Appends events to a journal's history, assigns their sequence numbers, and drops the oldest
+    /// events.
     pub(super) fn append_events(
         &self,
         journal: &JournalId,
@@ -59,7 +60,7 @@ impl Entries {
     }
 }
 
-/// A [`HistoryEvent`] as it is stored. Each kind uses the fields it needs.
+/// The stored form of a [`HistoryEvent`]. Each kind of event uses only some of the fields.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct StoredEvent {
     #[prost(uint64, tag = "1")]
@@ -117,7 +118,7 @@ impl StoredEvent {
         Self { kind, first: first.0, last: last.0, ..self }
     }
 
-    /// Returns the decoded event; `None` for a kind that only a newer build knows.
+    /// Returns the decoded event, or `None` if its kind was introduced by a newer version.
     pub(super) fn event(self, seq: u64, journal: &JournalId) -> Option<HistoryEvent> {
         use HistoryKind as K;
         let (epoch, first, last) = (Epoch(self.epoch), TxId(self.first), TxId(self.last));

@@ -19,7 +19,7 @@ use crate::types::{SegmentFile, TxId};
 /// segments.
 const RETRY_INTERVAL: Duration = Duration::from_secs(600);
 
-/// The parts of the index that are needed to follow a journal.
+/// The parts of the index that are needed to keep a journal's entries up to date.
 #[derive(Clone, Copy)]
 pub(crate) struct IndexContext<'a> {
     pub(crate) shared: &'a Shared,
@@ -37,7 +37,7 @@ pub(crate) struct IndexedJournal {
     /// The finalized segments still to be read. The last element is read next.
     missing: Vec<SegmentFile>,
     later: BTreeMap<SegmentFile, Instant>,
-    /// The number of segments that existed when this index began the journal's history.
+    /// The number of segments that existed when the journal's history was first created.
     seeded: Option<usize>,
 }
 
@@ -210,7 +210,7 @@ impl IndexedJournal {
         Ok(())
     }
 
-    /// Reads a finalized segment. Returns false if its content does not match its name.
+    /// Reads a finalized segment. Returns false if its content does not match its file name.
     fn read_finished(
         &self,
         context: IndexContext<'_>,
@@ -262,7 +262,7 @@ fn seeds(
     events
 }
 
-/// Returns an event of a journal, without a peer.
+/// Creates a history event for a journal, with no peer address.
 pub(crate) fn event(journal: &Journal, at: SystemTime, what: HistoryKind) -> HistoryEvent {
     HistoryEvent { seq: 0, at, journal: journal.id().clone(), what, peer: None }
 }

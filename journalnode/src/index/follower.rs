@@ -1,4 +1,4 @@
-//! Fills the index: checks the journals' states and reads new content of their files.
+//! Keeps the index up to date by polling the journals and reading new data from their files.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -31,14 +31,14 @@ const IDLE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The journals of a process, and the index that covers them.
 pub trait Journals: Debug + Send + Sync {
-    /// Returns the index to fill.
+    /// Returns the index to update.
     fn index(&self) -> &Index;
 
     /// Returns the currently loaded journals.
     fn loaded(&self) -> Vec<Arc<Journal>>;
 }
 
-/// Fills an index: one task for all journals of the process.
+/// The background task that keeps the index up to date for all journals of the process.
 #[derive(Debug)]
 pub struct Follower {
     journals: Arc<dyn Journals>,
@@ -55,7 +55,7 @@ impl Follower {
         Self { journals, index, pace, stopping: CancellationToken::new() }
     }
 
-    /// Opens the index, fills it until [`stop`](Self::stop), and closes it.
+    /// Opens the index, updates it until [`stop`](Self::stop) is called, and then closes it.
     pub async fn run(&self) {
         let Some(directory) = &self.index.0.options.directory else { return };
         let mut index_loop = IndexLoop {
@@ -111,7 +111,7 @@ impl Follower {
     }
 }
 
-/// The state of the journals, and when it last changed.
+/// The last observed state of the journals, and the time at which it last changed.
 struct Idleness {
     summaries: Vec<JournalSummary>,
     since: Instant,
@@ -126,10 +126,10 @@ impl Idleness {
     }
 }
 
-/// The maximum time spent on finalized segments before everything else is checked again.
+/// The maximum time spent indexing finalized segments before the journals are polled again.
 const TIME_SLICE: Duration = Duration::from_secs(1);
 
-/// Polls all journals in a loop. Blocking.
+/// The loop that polls all journals. Its methods block the thread.
 #[derive(Debug)]
 struct IndexLoop {
     journals: Arc<dyn Journals>,
@@ -180,8 +180,8 @@ impl IndexLoop {
         Ok(self.missing() > 0)
     }
 
-    /// Registers new journals before their events are written, so that each history begins with
-    /// what happened before those events.
+    /// Updates the index for all journals. New journals are registered before the queued events are
+    /// written, so that the history reconstructed from their files precedes the queued events.
     fn update_all(
         &mut self,
         entries: &Entries,

@@ -152,7 +152,7 @@ fn split_txid(key: &[u8]) -> Option<(&[u8], TxId)> {
     Some((rest, TxId((u64::from_be_bytes(*number) ^ SIGN) as i64)))
 }
 
-/// Converts a txid to a number whose bytes sort like the txids.
+/// Converts a txid to a number whose big-endian bytes sort in txid order.
 fn ordered(txid: TxId) -> u64 {
     txid.0 as u64 ^ SIGN
 }

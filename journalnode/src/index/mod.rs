@@ -1,11 +1,11 @@
 //! The index caches the results of reading the journals' files, so that the files need not be read
 //! again. It also stores the history of the journals.
 //!
-//! The index follows the journals in the background, so no journal waits for it or is affected by
-//! its failure. It can be deleted at any time, because the code that follows the files also
-//! rebuilds the index from them. The scrub's results are then lost, and the history restarts with
-//! the times at which the remaining segments were finalized. The index must not be inside an edits
-//! directory, where Hadoop's JournalNode treats every subdirectory as a journal.
+//! The index is updated in the background, so journals never wait for it and are not affected if it
+//! fails. It can be deleted at any time, because the same background task rebuilds it from the
+//! edits files. The scrub's results are then lost, and the history is reduced to the times at which
+//! the remaining segments were finalized. The index must not be inside an edits directory, where
+//! Hadoop's JournalNode treats every subdirectory as a journal.
 
 mod entries;
 mod events;
@@ -40,8 +40,7 @@ pub use follower::{Follower, Journals};
 
 /// The index of all journals of the process. Cheap to clone.
 ///
-/// If the index fails in any way, lookups simply return "not known". A [`Follower`] fills the
-/// index.
+/// If the index fails in any way, lookups simply find nothing. A [`Follower`] populates the index.
 #[derive(Clone, Debug)]
 pub struct Index(Arc<Shared>);
 
@@ -82,8 +81,8 @@ impl Index {
         }
     }
 
-    /// Returns the newest position at or before a transaction from which a scan of its segment may
-    /// start. Blocks the thread while it reads the index.
+    /// Returns the closest indexed position at or before `txid`, from which a scan of the segment
+    /// can start. Blocks the thread while it reads the index.
     pub fn position(&self, journal: &JournalId, txid: TxId) -> Option<Position> {
         let found = self.with_entries(|entries| entries.position(journal, txid)).ok().flatten();
         self.0.counters.count_lookup(found)
@@ -113,17 +112,17 @@ impl Index {
         self.with_entries(|entries| entries.events(journal, query))
     }
 
-    /// Returns the record of a finalized segment. Reads the index, which blocks the thread.
+    /// Returns the scrub record of a finalized segment. Blocks the thread while it reads the index.
     pub fn segment_record(&self, journal: &JournalId, file: SegmentFile) -> Option<SegmentRecord> {
         self.with_entries(|entries| entries.record(journal, file)).ok().flatten()
     }
 
-    /// Returns the records of all finalized segments of a journal. Blocks the thread.
+    /// Returns the scrub records of all finalized segments of a journal. Blocks the thread.
     pub fn segment_records(&self, journal: &JournalId) -> Vec<SegmentRecord> {
         self.with_entries(|entries| entries.records(journal)).unwrap_or_default()
     }
 
-    /// Writes the record of a finalized segment. Blocks the thread.
+    /// Writes the scrub record of a finalized segment. Blocks the thread.
     pub fn put_segment_record(&self, journal: &JournalId, record: &SegmentRecord) {
         // If this fails, the segment is read again later.
         let _ = self.with_entries(|entries| entries.write_record(journal, record));
@@ -212,7 +211,7 @@ pub struct IndexStatus {
 /// The state of the index.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum IndexState {
-    /// The index is unavailable for this reason.
+    /// The index is unavailable, for the given reason.
     Off(String),
     /// The index is being opened.
     Opening,

@@ -8,8 +8,8 @@ use tracing::info;
 
 use super::IndexState;
 
-/// If fewer segments than this are missing, they are read without logging progress, unless a
-/// journal is being indexed for the first time.
+/// The minimum number of unindexed segments for which progress is logged. The minimum does not
+/// apply when a journal is indexed for the first time.
 const MANY: u64 = 8;
 
 /// The delay before the first progress message. Most rebuilds finish sooner.
@@ -27,7 +27,7 @@ pub(crate) struct Rebuild {
 }
 
 impl Rebuild {
-    /// Whether this many missing segments are worth a progress report.
+    /// Whether enough segments are missing from the index to justify progress messages.
     pub(crate) fn is_worth_reporting(missing: u64, is_new: bool) -> bool {
         missing >= MANY || (missing > 0 && is_new)
     }

@@ -14,9 +14,9 @@ const LOWEST: TxId = TxId(i64::MIN);
 
 const HIGHEST: TxId = TxId(i64::MAX);
 
-/// The entries about segments.
+/// Methods for the index entries that describe segments.
 impl Entries {
-    /// Returns the newest position at or before a transaction.
+    /// Returns the closest indexed position at or before a transaction.
     pub(super) fn position(
         &self,
         journal: &JournalId,
@@ -30,7 +30,7 @@ impl Entries {
         self.position_in(journal, segment, txid)
     }
 
-    /// Returns the newest position of a segment at or before a transaction.
+    /// Returns the closest indexed position at or before a transaction, within the given segment.
     pub(super) fn position_in(
         &self,
         journal: &JournalId,
@@ -46,7 +46,8 @@ impl Entries {
         }))
     }
 
-    /// Stores positions, and how far their in-progress segment has been read.
+    /// Stores transaction positions in a segment, and how far the segment has been read if it is in
+    /// progress.
     pub(super) fn write_positions(
         &self,
         journal: &JournalId,
@@ -102,7 +103,7 @@ impl Entries {
         Ok(pairs.iter().filter_map(|(key, _)| key::finished(key)).collect())
     }
 
-    /// Marks a finalized segment as indexed, and stores its record if there is none yet.
+    /// Marks a finalized segment as indexed, and stores its scrub record unless it already has one.
     pub(super) fn write_finished(
         &self,
         journal: &JournalId,

@@ -25,7 +25,8 @@ pub(super) struct Shared {
     state: watch::Sender<IndexState>,
     rebuild_left: Mutex<Option<Duration>>,
     entries: RwLock<Option<Entries>>,
-    /// An in-memory copy of the checkpoints, because the owner of a journal looks them up.
+    /// An in-memory copy of the checkpoints, so that the owner of a journal can look them up
+    /// without disk I/O.
     checkpoints: RwLock<BTreeMap<JournalId, BTreeMap<TxId, Checkpoint>>>,
     waiting: Mutex<Vec<HistoryEvent>>,
 }
@@ -83,8 +84,8 @@ impl Shared {
         })
     }
 
-    /// Replaces the entries, and returns the previous entries so that their last user can close
-    /// them.
+    /// Replaces the entries. Returns the previous entries, so that their store can be closed once
+    /// it is no longer in use.
     pub(super) fn replace_entries(&self, entries: Option<Entries>) -> Option<Entries> {
         let mut now = self.entries.write().unwrap_or_else(PoisonError::into_inner);
         std::mem::replace(&mut now, entries)

@@ -17,7 +17,8 @@ pub(super) use memory::MemoryStore;
 /// A key and its value.
 pub(super) type Pair = (Vec<u8>, Vec<u8>);
 
-/// An ordered map that may be lost at any time. Calls block; reads may run during a write.
+/// An ordered map whose contents may be lost at any time. All methods block, and reads may run
+/// concurrently with a write.
 pub(super) trait Store: Debug + Send + Sync {
     /// Returns the value of a key.
     fn value(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError>;
@@ -49,7 +50,7 @@ pub(super) fn open(directory: &Path) -> Result<Arc<dyn Store>, StoreError> {
     Ok(Arc::new(MemoryStore::default()))
 }
 
-/// A file that exists unless the store was deleted while it was open.
+/// The file whose absence shows that the store was deleted while it was open.
 pub(super) const MARK: &str = "CURRENT";
 
 /// Changes that are applied atomically and in order.

@@ -17,7 +17,7 @@ use super::{IndexState, store};
 use crate::editlog::Checkpoint;
 use crate::types::{JournalId, TxId};
 
-/// The delay before an index that could not be opened or written is tried again.
+/// The delay before a retry after the index could not be opened or written.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// How long to wait for a running `rm -r` of the index. Creating a new index too early would make

@@ -5,7 +5,8 @@ use crate::storage::StorageError;
 use crate::storage::paced_file::{Digest, PacedFile, PacedReadError};
 use crate::types::TxId;
 
-/// The distance between positions, in bytes: the most that must be read to find a transaction.
+/// The distance between indexed positions, in bytes. It bounds the amount of data that must be read
+/// to find a transaction.
 const SPACING_BYTES: u64 = 64 << 10;
 
 /// The maximum number of positions held in memory.
@@ -23,7 +24,7 @@ pub(crate) struct SegmentWalk<'a> {
 }
 
 impl<'a> SegmentWalk<'a> {
-    /// Starts a walk. Returns `None` if the file's header is missing or unsupported.
+    /// Starts a scan. Returns `None` if the file's header is missing or unsupported.
     pub(crate) fn begin(
         file: &'a PacedFile<'a>,
         first: TxId,
@@ -33,7 +34,8 @@ impl<'a> SegmentWalk<'a> {
         Ok(records.map(|records| Self { file, records, first, at: None, kept: None, found }))
     }
 
-    /// Continues where another walk ended, if the file is unchanged there.
+    /// Resumes an earlier scan from `checkpoint`, provided that the file still matches the
+    /// checkpoint.
     pub(crate) fn resume(
         &mut self,
         checkpoint: Checkpoint,
@@ -81,8 +83,8 @@ impl<'a> SegmentWalk<'a> {
         }
     }
 
-    /// Returns the file as a finalized segment with its digest; `None` unless the file ends with
-    /// this transaction, followed only by padding.
+    /// Returns the file as a finalized segment with its digest. Returns `None` unless the file ends
+    /// with the given transaction, followed only by padding.
     pub(crate) fn finish(
         mut self,
         last: TxId,
@@ -179,7 +181,7 @@ mod tests {
         Checkpoint { offset, last: TxId(txid), last_op_offset, header }
     }
 
-    /// Walks up to `through` and returns the positions and the last checkpoint.
+    /// Scans up to `through`, and returns the positions found and the last checkpoint.
     fn walk(
         content: &[u8],
         from: Option<Checkpoint>,

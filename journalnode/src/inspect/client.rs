@@ -20,7 +20,8 @@ use crate::fetch::root_cause;
 /// Time limit for connecting to a node.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The flow control window of a stream, which limits the data in transit to a suspended reader.
+/// The flow control window of a stream. It limits how much data is sent to a client that has
+/// stopped reading.
 const WINDOW_BYTES: u32 = 256 << 10;
 
 /// A client of a node's inspection service, used by the tools and tests.
@@ -49,7 +50,7 @@ impl InspectClient {
         answer.map(tonic::Response::into_inner).map_err(|status| self.failed("status", &status))
     }
 
-    /// Follows the status, which is sent again after each change.
+    /// Subscribes to the node's status, which the server sends again after each change.
     pub async fn watch(
         &mut self,
         request: WatchRequest,
@@ -67,7 +68,7 @@ impl InspectClient {
         answer.map(tonic::Response::into_inner).map_err(|status| self.failed("history", &status))
     }
 
-    /// Follows the committed transactions.
+    /// Streams the committed transactions.
     pub async fn tail(
         &mut self,
         request: TailRequest,
@@ -85,7 +86,7 @@ impl InspectClient {
         answer.map(tonic::Response::into_inner).map_err(|status| self.failed("scrub", &status))
     }
 
-    /// Converts the error of a call or of an interrupted stream.
+    /// Converts the gRPC status of a failed call or an interrupted stream to a client error.
     pub fn failed(&self, call: &'static str, status: &Status) -> InspectClientError {
         InspectClientError::of_status(&self.node, call, status)
     }
@@ -110,8 +111,8 @@ fn endpoint(node: &HostPort, tls: Option<&TlsFiles>) -> Result<Endpoint, Inspect
 /// Substrings that identify a TLS error on either side.
 const TLS_WORDS: [&str; 5] = ["alert", "certificate", "TLS", "handshake", "InvalidContentType"];
 
-/// Errors seen when a node closes the connection: it requires TLS, rejects the certificate, or is
-/// stopping.
+/// Substrings of the errors that occur when a node closes the connection because it requires TLS,
+/// rejects the certificate, or is shutting down.
 const HUNG_UP_WORDS: [&str; 6] = [
     "FRAME_SIZE_ERROR",
     "invalid size",
@@ -154,7 +155,7 @@ pub enum InspectClientError {
         /// The cause.
         reason: String,
     },
-    /// One side does not accept the identity of the other.
+    /// TLS authentication failed, because the client or the node rejected the other's certificate.
     #[error(
         "TLS authentication between this tool and {node} failed: {reason}; each side needs a \
          certificate from a CA that the other side trusts \

@@ -45,12 +45,13 @@ impl InspectContext {
 /// A stream of responses that continues until the caller cancels it.
 pub(super) type ResponseStream<A> = ReceiverStream<Result<A, Status>>;
 
-/// Sends the responses of a streaming call. A slow caller blocks only the producer of its own
-/// responses.
+/// Sends the responses of a streaming call. A slow client blocks only the task that serves its own
+/// call.
 pub(super) struct ResponseSender<A>(mpsc::Sender<Result<A, Status>>);
 
 impl<A> ResponseSender<A> {
-    /// Waits until the caller has room for the response. Fails if the caller has disconnected.
+    /// Sends a response, waiting for space in the queue if necessary. Fails if the client has
+    /// disconnected.
     pub(super) async fn send(&self, answer: A) -> Result<(), Status> {
         self.0.send(Ok(answer)).await.map_err(|_| Status::cancelled("the caller has disconnected"))
     }

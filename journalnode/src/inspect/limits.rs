@@ -40,8 +40,8 @@ pub(super) const KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(20);
 /// The timeout for sending pending responses at shutdown.
 pub(super) const DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// The range of intervals that a watcher may choose.
+/// The range of update intervals that a client may request when it watches the status.
 pub(super) const WATCH_INTERVAL_MS: std::ops::RangeInclusive<u32> = 100..=60_000;
 
-/// The interval if the watcher does not choose one.
+/// The update interval that applies if a watch request does not specify one.
 pub(super) const DEFAULT_WATCH_INTERVAL_MS: u32 = 1000;

@@ -11,13 +11,13 @@ use tonic::transport::{Certificate, Identity};
 pub enum InspectOptions {
     /// Disabled.
     Off {
-        /// The reason.
+        /// The reason why the service is disabled.
         reason: String,
-        /// Whether the service was configured explicitly, in which case the reason is logged as a
-        /// warning.
+        /// Whether the service was configured explicitly. If so, a warning explains why it is
+        /// disabled.
         asked_for: bool,
     },
-    /// Enabled on its own address.
+    /// The service is enabled and listens on the given address.
     On(InspectAddress),
 }
 

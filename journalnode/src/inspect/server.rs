@@ -127,8 +127,8 @@ fn with_mutual_tls(server: Server, pem: Pem) -> Result<Server, InspectError> {
     server.tls_config(tls).map_err(|error| InspectError::Tls(root_cause(&error).to_string()))
 }
 
-/// Accepts connections until stopped. Closes connections above the limit, and closes silent
-/// connections after a timeout. Neither case blocks other callers.
+/// Accepts connections until stopped. A connection is closed if it exceeds the connection limit or
+/// sends nothing within a timeout. Neither case blocks other clients.
 pub(super) fn callers(
     listener: TcpListener,
     stopping: CancellationToken,
@@ -154,7 +154,7 @@ async fn accept_connection(
     }
 }
 
-/// A connection, which counts towards the limit.
+/// An accepted connection, which counts towards the connection limit.
 pub(super) struct Connection {
     pub(super) stream: TcpStream,
     pub(super) _slot: Slot,

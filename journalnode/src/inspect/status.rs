@@ -21,7 +21,7 @@ use crate::version;
 /// Returns the current status of the node.
 pub(super) async fn read(inspected: &Arc<InspectContext>) -> Result<v1::StatusResponse, Status> {
     let inspected = Arc::clone(inspected);
-    // Free space is read from a disk that may hang.
+    // Reading the free space can block if the disk hangs.
     let read = spawn_blocking(move || read_status(&inspected)).await;
     read.map_err(|panic| Status::internal(panic.to_string()))
 }
@@ -197,7 +197,7 @@ fn millis(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// Returns the shortest interval between two updates for a watcher.
+/// Returns the minimum interval between status updates for a watch request.
 pub(super) fn interval(request: &WatchRequest) -> Result<Duration, Status> {
     let millis = match request.min_interval_ms {
         0 => DEFAULT_WATCH_INTERVAL_MS,
@@ -232,7 +232,8 @@ pub(super) async fn watch(
     }
 }
 
-/// Clears the values that change constantly or for reasons outside this node.
+/// Clears the fields that change constantly or depend on external factors, such as uptime and free
+/// space.
 fn without_clocks(mut status: StatusResponse) -> StatusResponse {
     status.uptime_ms = 0;
     if let Some(index) = &mut status.index {

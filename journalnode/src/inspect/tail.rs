@@ -27,7 +27,7 @@ const MISSING_TXN_TIMEOUT: Duration = Duration::from_secs(300);
 /// The maximum interval between checks for a missing transaction.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// A caller that follows the committed transactions of a journal.
+/// The state of a call that streams the committed transactions of a journal.
 pub(super) struct Tail {
     journal: Arc<Journal>,
     progress: watch::Receiver<Progress>,
@@ -171,7 +171,7 @@ pub struct TransactionDescriber {
 }
 
 impl TransactionDescriber {
-    /// Starts in the given segment; `None` if the segment is unknown.
+    /// Creates a describer that starts in `segment`. Pass `None` if the segment is unknown.
     pub fn within(segment: Option<TxId>) -> Self {
         Self { segment }
     }

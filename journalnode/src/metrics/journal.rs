@@ -43,7 +43,7 @@ pub struct JournalCounters {
     pub bytes_served_via_rpc: u64,
     /// `RpcEmptyResponses`.
     pub rpc_empty_responses: u64,
-    /// `NumEditLogsSynced`: segments that were missing here and were fetched from a peer.
+    /// `NumEditLogsSynced`: the number of missing segments that were fetched from a peer.
     pub edit_logs_synced: u64,
 }
 
@@ -120,7 +120,7 @@ impl JournalMetrics {
         [self.back_fill[0].load(Relaxed), self.back_fill[1].load(Relaxed)]
     }
 
-    /// Returns the times that requests spend on the disk, in the queue and with the writer.
+    /// Returns the histograms of sync time, queueing time, and time between the writer's requests.
     pub fn times(&self) -> &RequestTimes {
         &self.times
     }
@@ -197,7 +197,7 @@ impl JournalMetrics {
     }
 }
 
-/// The number of `getJournaledEdits` misses, and of the transactions missed.
+/// Counts the `getJournaledEdits` cache misses, and the total size of the misses in transactions.
 #[derive(Debug, Default)]
 pub struct CacheMissStat {
     misses: AtomicU64,
@@ -205,7 +205,7 @@ pub struct CacheMissStat {
 }
 
 impl CacheMissStat {
-    /// Counts one miss, and the number of transactions by which the request missed.
+    /// Records one cache miss. `by_txns` is the size of the miss, in transactions.
     pub fn record(&self, by_txns: u64) {
         self.misses.fetch_add(1, Relaxed);
         self.missed_txns.fetch_add(by_txns, Relaxed);
@@ -216,7 +216,7 @@ impl CacheMissStat {
         self.misses.load(Relaxed)
     }
 
-    /// Returns the average number of transactions by which requests missed; 0 if there was no miss.
+    /// Returns the average size of a cache miss in transactions, or 0 if there were no misses.
     pub fn average_txns(&self) -> f64 {
         match self.misses() {
             0 => 0.0,
@@ -225,8 +225,8 @@ impl CacheMissStat {
     }
 }
 
-/// The time that a writer's requests spend on the disk, in the queue before it, and with the
-/// writer.
+/// Latency histograms for a writer's requests: sync time, queueing time, and the time between
+/// requests.
 #[derive(Debug, Default)]
 pub struct RequestTimes {
     /// The time to write and sync a batch. Batches that needed no sync are excluded.
@@ -277,7 +277,7 @@ impl ScrubMetrics {
 /// lost on restart.
 #[derive(Debug, Default)]
 struct Samples {
-    /// The time of the last sample, and the number of transactions written by then.
+    /// The time of the last sample, and the total number of transactions written up to that time.
     last: Option<(u64, u64)>,
     /// The samples, keyed by the index of the time step in which each was taken.
     taken: BTreeMap<u64, Sample>,
@@ -336,8 +336,8 @@ mod tests {
 
     #[test]
     fn unsynced_batches_do_not_hide_a_slow_disk() {
-        // One minute at 188 writes per second. After each slow sync, the node catches up through
-        // unsynced batches.
+        // Simulate one minute at 188 writes per second. After each slow sync, the node catches up
+        // by writing batches without syncing them.
         let metrics = JournalMetrics::default();
         for _ in 0..40 {
             metrics.batch_written(1, 100, false, Duration::from_millis(1500));

@@ -60,8 +60,8 @@ const MAX_MICROS: u64 = 600_000_000;
 /// Two significant digits distinguish a p99 of 20 ms from one of 20.2 ms.
 const PRECISION_DIGITS: u8 = 2;
 
-/// Quantiles over a time window. Like Hadoop's `MutableQuantiles`, it reports the last complete
-/// window until the next window is complete.
+/// Latency quantiles over a time window. Like Hadoop's `MutableQuantiles`, this type always reports
+/// the last complete window.
 #[derive(Debug)]
 pub struct LatencyWindow {
     length: Duration,
@@ -94,7 +94,7 @@ impl LatencyWindow {
         Self { length, started: now, filling, shown: LatencyQuantiles::default() }
     }
 
-    /// Returns the window's length in seconds, part of the metric's name.
+    /// Returns the window's length in seconds, which is part of the metric's name.
     pub fn seconds(&self) -> u64 {
         self.length.as_secs()
     }

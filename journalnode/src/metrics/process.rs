@@ -41,8 +41,8 @@ impl ProcessStatistics {
     }
 }
 
-/// Returns the CPU time, which is the sum of fields 14 and 15. Field 2 is a name in parentheses
-/// that may contain any character.
+/// Returns the CPU time, which is the sum of fields 14 and 15 of `/proc/self/stat`. Field 2 is the
+/// command name in parentheses, and may contain any character.
 fn cpu(stat: &str, ticks_per_second: u64) -> Duration {
     let after_name = stat.rsplit_once(')').map_or("", |(_, rest)| rest);
     let times = after_name.split_whitespace().skip(11).take(2);
@@ -53,7 +53,7 @@ fn cpu(stat: &str, ticks_per_second: u64) -> Duration {
 /// Kernel statistics of this machine. Values that cannot be read are 0 or empty.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct MachineStatistics {
-    /// The host name, which includes a domain only if the kernel's value does.
+    /// The host name as reported by the kernel, which may or may not include a domain.
     pub hostname: String,
     /// The kernel's version.
     pub kernel: String,
@@ -111,9 +111,9 @@ pub(super) fn field_bytes(content: &str, name: &str) -> u64 {
 pub struct ThreadStates {
     /// Running or runnable threads.
     pub running: u64,
-    /// Waiting for a disk.
+    /// Threads waiting for disk I/O.
     pub disk: u64,
-    /// Waiting for anything else.
+    /// Threads waiting for anything other than disk I/O.
     pub waiting: u64,
     /// Stopped or exited threads.
     pub ended: u64,

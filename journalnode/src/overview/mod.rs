@@ -1,8 +1,8 @@
-//! The overview of the cluster, as a JournalNode serves it.
+//! The cluster overview that a JournalNode serves.
 //!
-//! A controller assembles the overview from the reports of all JournalNodes. A JournalNode relays
-//! the controller's response ([`OverviewRelay`]). If no controller responds, the JournalNode shows
-//! what it can observe itself.
+//! A failover controller assembles the overview from the reports of all JournalNodes. A JournalNode
+//! relays the controller's response ([`OverviewRelay`]). If no controller responds, the JournalNode
+//! builds the overview from its own observations.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
@@ -28,14 +28,15 @@ use crate::journal::Journal;
 use crate::node;
 use crate::types::TxId;
 
-/// Relays the overview from a controller, because controllers can see ZooKeeper and this node
-/// cannot. If no controller responds, the relay polls the NameNodes and JournalNodes itself.
+/// Relays the cluster overview from a failover controller, which has access to ZooKeeper, unlike
+/// this node. If no controller responds, the relay polls the NameNodes and JournalNodes itself.
 #[derive(derive_more::Debug)]
 #[debug("OverviewRelay({latest:?})")]
 pub struct OverviewRelay {
     node: Arc<node::JournalNode>,
     nameservices: Vec<NameservicePoller>,
-    /// The index of the controller that responded last, among the controllers of all nameservices.
+    /// The index of the most recently responsive controller in the list of all nameservices'
+    /// controllers.
     preferred: AtomicUsize,
     latest: PollCache<Response>,
 }
@@ -77,7 +78,7 @@ impl OverviewRelay {
         }
     }
 
-    /// Returns the page's data. All readers share one poll.
+    /// Returns the data for the overview page. All callers share the result of a single poll.
     pub async fn read(&self) -> Response {
         Response::clone(&*self.latest.read(self.collect()).await)
     }
@@ -89,7 +90,8 @@ impl OverviewRelay {
         }
     }
 
-    /// Calls the controller that responded last, and tries the others only if that call fails.
+    /// Fetches the overview from the controller that responded last. The other controllers are
+    /// tried only if that request fails.
     async fn of_controller(&self) -> Option<String> {
         let all: Vec<_> =
             self.nameservices.iter().flat_map(NameservicePoller::controllers).collect();
@@ -127,7 +129,7 @@ impl OverviewRelay {
     }
 }
 
-/// Returns this node's report on a journal. Reads the free space from a disk that may hang.
+/// Returns this node's report on a journal. Reading the free space can block if the disk hangs.
 pub(crate) fn report(journal: &Journal) -> JournalReport {
     let status = journal.status();
     let metrics = journal.metrics();
@@ -174,7 +176,7 @@ fn alone(journal: &Arc<Journal>) -> NameserviceInfo {
     }
 }
 
-/// Samples all journals whenever the clock shows a multiple of [`Hours::STEP_MS`].
+/// Samples all journals at wall-clock multiples of [`Hours::STEP_MS`].
 pub(crate) async fn take_samples(node: Arc<node::JournalNode>) {
     loop {
         sleep(Duration::from_millis(Hours::STEP_MS - now_ms() % Hours::STEP_MS)).await;

@@ -20,10 +20,10 @@ pub(super) struct Checked {
 
 #[derive(Clone, Debug)]
 pub(super) enum ScrubVerdict {
-    /// The segment is intact. The value is its new record.
+    /// The segment is intact. Contains the segment's new scrub record.
     Sound(SegmentRecord),
-    /// The segment is damaged. The content is included only if all checksums are valid, which means
-    /// that the segment merely differs from its record.
+    /// The segment is damaged. The content is included only if all checksums are valid and the
+    /// segment merely differs from its scrub record.
     Damaged(SegmentDamage, Option<Content>),
     /// The segment could not be verified, for example because it is temporarily unreadable or its
     /// layout is too old. This does not indicate damage.
@@ -33,7 +33,8 @@ pub(super) enum ScrubVerdict {
 }
 
 /// Reads a segment, verifies every checksum and the sequence of transaction IDs, and compares the
-/// segment with its record. Blocks the thread, including the pauses of the bandwidth limit.
+/// segment with its scrub record. Blocks the thread, and sleeps as needed to respect the bandwidth
+/// limit.
 pub(super) fn check(
     files: &JournalFiles,
     segment: SegmentFile,
@@ -68,8 +69,8 @@ fn check_opened(
     Checked { bytes: file.bytes_read(), verdict }
 }
 
-/// Compares a segment with its record. The digest detects more than the checksums, which cover
-/// neither the header nor missing transactions.
+/// Compares a segment with its scrub record. The digest also detects a corrupt header and missing
+/// transactions, which the checksums do not.
 fn compare(
     opened: &OpenedSegment,
     (first, last): (TxId, TxId),
@@ -91,8 +92,8 @@ fn compare(
         Err(error) => return unreadable(&error),
     };
     opened.file.forget_cached();
-    // A different amount of padding is not damage: a recovery keeps the padding, and a writer
-    // truncates it.
+    // A different amount of padding is not corruption, because a recovery preserves the padding
+    // whereas a writer truncates it.
     if extent.stray.is_none() && content.is_recorded_as(record) {
         return ScrubVerdict::Sound(found);
     }
@@ -108,8 +109,8 @@ fn damaged(what: String, withheld: bool, content: Option<Content>) -> ScrubVerdi
     ScrubVerdict::Damaged(SegmentDamage { what, withheld }, content)
 }
 
-/// Classifies a failed read. A missing file or a disk error is damage. A lack of resources or
-/// permissions says nothing about the segment.
+/// Classifies a failed read. A missing file or a disk error counts as damage. A resource or
+/// permission error does not indicate whether the segment is intact.
 fn unreadable(error: &DiskError) -> ScrubVerdict {
     const PASSING: [Errno; 8] = [
         Errno::NOMEM,
@@ -132,7 +133,7 @@ fn unreadable(error: &DiskError) -> ScrubVerdict {
 pub enum Finding {
     /// The segment is intact.
     Sound,
-    /// The segment matches a peer's copy, and the local record was wrong.
+    /// The segment matches a peer's copy, so the local scrub record was wrong.
     NotRecorded,
     /// The segment is damaged.
     Damaged {

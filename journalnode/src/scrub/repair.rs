@@ -20,7 +20,7 @@ const DISAGREEMENT: &str = "the peers' copies differ and no version has a majori
 /// Replaces a damaged segment with a peer's copy, if it is clear which copy is correct.
 pub(super) struct Repair<'a> {
     pub(super) journal: &'a Arc<Journal>,
-    /// The other nodes of the journal, if there are any.
+    /// The other JournalNodes that host this journal, if any.
     pub(super) peers: Option<&'a Peers>,
     pub(super) segment: SegmentFile,
     /// The length and digest that were recorded while the segment was intact.
@@ -123,9 +123,9 @@ pub(super) struct Candidate {
 /// The decision about a segment that seems to be damaged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Choice {
-    /// Take this peer's copy.
+    /// Use the copy from the peer with this index.
     Take(usize),
-    /// The local copy is correct, and its record is wrong.
+    /// The local copy is correct, and its scrub record is wrong.
     Ours,
     /// No intact copy could be fetched from any peer.
     NoCopy,
@@ -150,8 +150,9 @@ pub(super) fn choose(
     if candidates.is_empty() {
         return Choice::NoCopy;
     }
-    // The record is only local, and may describe an earlier version of the segment. A peer cannot
-    // have the same corruption by chance, so a matching copy shows that the local file is correct.
+    // The scrub record is only local, and may describe an earlier version of the segment. A peer is
+    // very unlikely to have identical corruption, so a matching copy shows that the local file is
+    // correct.
     if candidates.iter().any(|candidate| Some(candidate.identity) == ours) {
         return Choice::Ours;
     }

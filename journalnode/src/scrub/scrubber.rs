@@ -22,8 +22,8 @@ use crate::storage::paced_file::{Content, ReadPace};
 use crate::sync::Peers;
 use crate::types::{JournalId, SegmentFile};
 
-/// The interval between two searches for segments that are due, unless the scrub interval
-/// is shorter.
+/// The interval between searches for segments that are due for a check. If the scrub interval is
+/// shorter, it is used instead.
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The delay before a failed check or repair is retried, if no syncer provides an interval.
@@ -41,12 +41,12 @@ pub struct Scrubber {
     node: Arc<JournalNode>,
     options: ScrubOptions,
     pace: Arc<ReadPace>,
-    /// The read pace for requested checks that bypass the bandwidth limit.
+    /// The read pacing for on-demand checks that bypass the bandwidth limit.
     unpaced: Arc<ReadPace>,
     /// The results of earlier checks. The lock is held while a segment is checked, so that two
     /// checks never repair the same segment.
     known: Mutex<BTreeMap<JournalId, ScrubState>>,
-    /// Held while a requested check is running.
+    /// Held while an on-demand check is running.
     requested: Semaphore,
     stopping: CancellationToken,
 }
@@ -92,7 +92,8 @@ impl Scrubber {
         self.stopping.cancel();
     }
 
-    /// Returns the results for a journal's segments, locked against other checks.
+    /// Locks and returns the scrub results for a journal's segments. The lock excludes other
+    /// checks.
     async fn lock_state(&self, journal: &Journal) -> MappedMutexGuard<'_, ScrubState> {
         let id = journal.id();
         let mut known = self.known.lock().await;
@@ -271,7 +272,7 @@ fn pause(peers: Option<&Peers>) -> Duration {
     peers.map_or(DEFAULT_RETRY_INTERVAL, |peers| peers.interval)
 }
 
-/// The longest pause between two searches for due segments, if nothing changes.
+/// The maximum interval between searches for segments to check while nothing changes.
 const MAX_IDLE_INTERVAL: Duration = Duration::from_secs(120);
 
 /// The results for one journal's segments.
@@ -280,8 +281,8 @@ struct ScrubState {
     good: BTreeMap<SegmentFile, SegmentRecord>,
     /// The earliest retry time of each postponed segment.
     later: BTreeMap<SegmentFile, Instant>,
-    /// A version of the segment list, and the time until which nothing is due unless that list
-    /// changes.
+    /// The version of the segment list, and the time until which no segment needs a check unless
+    /// the list changes.
     idle_until: Option<(u64, Instant)>,
 }
 
@@ -292,8 +293,8 @@ impl ScrubState {
         self.later.retain(|segment, _| here(segment));
     }
 
-    /// Whether it is certain that no segment is due yet. This avoids a pass over as many as 100,000
-    /// segments.
+    /// Whether the search for segments to check can be skipped because none is due yet. This avoids
+    /// a pass over as many as 100,000 segments.
     fn is_idle(&self, version: u64) -> bool {
         self.idle_until.is_some_and(|(same, until)| same == version && Instant::now() < until)
     }
@@ -443,7 +444,7 @@ impl Scrubber {
         Ok(())
     }
 
-    /// Whether a requested check is running.
+    /// Whether an on-demand check is running.
     pub fn is_checking_now(&self) -> bool {
         self.requested.available_permits() == 0
     }

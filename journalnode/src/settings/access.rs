@@ -16,7 +16,8 @@ use crate::http::{
     Access, Filter, FilterOptions, Kind, KnownCallers, Negotiator, Requestors, Spnego,
 };
 
-/// The path that Hadoop's JournalNode opens to any caller that claims to be the NameNode's user.
+/// The path for segment downloads. Hadoop's JournalNode serves it to any caller that claims to be
+/// the NameNode's user.
 const SEGMENTS: &str = "/getJournal";
 
 /// Returns the access rules of the web server. `login` is this node's Kerberos login on a secure
@@ -60,7 +61,8 @@ pub(super) fn local_users(conf: &Configuration) -> Result<AuthToLocal, SettingsE
 
 type Keys = Arc<dyn Negotiator>;
 
-/// Returns the keys that protect all pages if `hadoop.http.authentication.type` is `kerberos`.
+/// Returns the Kerberos keys that protect all pages if `hadoop.http.authentication.type` is
+/// `kerberos`.
 ///
 /// Clients request a ticket for `HTTP/host` regardless of the configured principal, and Hadoop's
 /// JournalNode looks for that key in the keytab. Hadoop's JournalNode does not start without the
@@ -107,8 +109,8 @@ fn segment_keys(
         (Some(principal), Some(keytab)) => {
             let has_key =
                 |principal: &String| Spnego::new(principal, keytab.as_ref(), users.clone()).is_ok();
-            // Kubernetes operators give all pods the keys for one service name, which no caller
-            // uses.
+            // Kubernetes operators give all pods the keys for a single service host name, which
+            // clients never request a ticket for.
             let is_for_this_host = principal.starts_with("HTTP/")
                 || web_principals(conf, login, names)?.iter().any(has_key);
             match Spnego::with_all_keys(keytab.as_ref(), users.clone()) {

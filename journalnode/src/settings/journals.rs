@@ -12,8 +12,8 @@ use crate::restart::RestartOptions;
 use crate::scrub::ScrubOptions;
 use crate::sync::SyncOptions;
 
-/// Hadoop's default is half the JVM heap. This daemon has no such heap, and needs no larger cache
-/// because it reads older edits from the segments.
+/// The default size of the edits cache. Hadoop uses half the JVM heap. This daemon has no JVM heap,
+/// and a small cache is enough because older edits are read from the segment files.
 const DEFAULT_BYTES: usize = 64 << 20;
 
 /// Returns the size of the edits cache of each journal, in bytes; `None` without in-progress
@@ -52,15 +52,15 @@ fn check_fraction(conf: &Configuration) -> Result<(), SettingsError> {
     })
 }
 
-/// The default from `DFSConfigKeys`, used if no configuration file sets the key.
+/// The default edit log roll period from `DFSConfigKeys`, used if no configuration file sets one.
 const LOG_ROLL_PERIOD_SECONDS: u64 = 120;
 
 /// The number of roll periods after which a journal counts as idle. A roll can be late, because the
 /// standby checks the clock only about once a minute.
 const PERIODS: u32 = 2;
 
-/// Returns how long a journal must receive no writer requests to count as idle. If no standby
-/// requests rolls, there is no correct value, so Hadoop's default roll period is used.
+/// Returns how long a journal must go without writer requests before it counts as idle. If periodic
+/// rolls by the standby are disabled, the value is derived from Hadoop's default roll period.
 pub(super) fn idle_after(conf: &Configuration) -> Result<Duration, ConfError> {
     let set = conf.trimmed(keys::LOG_ROLL_PERIOD)?.filter(|text| !text.is_empty());
     let seconds = match set {
@@ -72,14 +72,14 @@ pub(super) fn idle_after(conf: &Configuration) -> Result<Duration, ConfError> {
     conf.duration_or(keys::IDLE_AFTER, TimeUnit::Milliseconds, period.saturating_mul(PERIODS))
 }
 
-/// The default from `DFSConfigKeys`, used if no configuration file sets the key.
+/// The default writer timeout from `DFSConfigKeys`, used if no configuration file sets one.
 const DEFAULT_WRITER_TIMEOUT: Duration = Duration::from_secs(120);
 
 const DEFAULT_SYNC_INTERVAL: Duration = Duration::from_secs(120);
 
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A shorter interval would be a busy loop.
+/// The minimum interval. Anything shorter would amount to a busy loop.
 const SHORTEST_INTERVAL: Duration = Duration::from_millis(10);
 
 pub(super) fn sync_options(
@@ -106,8 +106,8 @@ pub(super) fn sync_options(
     })
 }
 
-/// The packaged systemd unit kills the process 30 s after the stop signal, and so does Kubernetes
-/// by default.
+/// The default wait at shutdown. It must end before the process is killed, which the packaged
+/// systemd unit and Kubernetes (by default) do 30 s after the stop signal.
 const DEFAULT_SHUTDOWN_WAIT: Duration = Duration::from_secs(20);
 
 pub(crate) fn restart_options(conf: &Configuration) -> Result<RestartOptions, ConfError> {

@@ -50,18 +50,20 @@ pub(super) const ENABLE_SYNC: &str = "dfs.journalnode.enable.sync";
 pub(super) const SYNC_INTERVAL: &str = "dfs.journalnode.sync.interval";
 pub(super) const EDITS_TRANSFER_TIMEOUT: &str = "dfs.edit.log.transfer.timeout";
 pub(super) const EDITS_TRANSFER_BANDWIDTH: &str = "dfs.edit.log.transfer.bandwidthPerSec";
-/// A Hadoop 3.5.0 key. It is off by default in Hadoop, which trusts the response of a single peer.
+/// A key from Hadoop 3.5.0. Hadoop disables it by default, and trusts the response of a single peer
+/// when it is enabled.
 pub(super) const SYNC_FORMAT: &str = "dfs.journalnode.enable.sync.format";
 pub(super) const NEW_EPOCH_TIMEOUT: &str = "dfs.qjournal.new-epoch.timeout.ms";
 pub(super) const ACCEPT_RECOVERY_TIMEOUT: &str = "dfs.qjournal.accept-recovery.timeout.ms";
 
-/// Not in Hadoop: how long an empty node waits before it asks its peers for the epoch that it may
-/// have promised. The default is the writer's timeout for an election or a recovery.
+/// Not in Hadoop: how long an empty node waits before it queries its peers for the epoch that it
+/// may have promised before it lost its data. The default is the writer's timeout for an election
+/// or a recovery.
 pub(super) const SYNC_FORMAT_WAIT: &str = "dfs.journalnode.sync.format.wait";
 
 pub(super) const LOG_ROLL_PERIOD: &str = "dfs.ha.log-roll.period";
-/// Not in Hadoop: how long a journal must receive no writer requests to count as idle. The default
-/// is twice the period after which a standby makes the writer roll the edit log.
+/// Not in Hadoop: how long a journal must go without writer requests before it counts as idle. The
+/// default is twice the period at which a standby triggers edit log rolls.
 pub(super) const IDLE_AFTER: &str = "dfs.journalnode.ready.idle-after";
 
 /// Not in Hadoop: the maximum interval between checks of a finalized segment; 0 disables the
@@ -85,7 +87,8 @@ pub(super) const INSPECT_TLS_CLIENT_CA: &str = "dfs.journalnode.inspect.tls.clie
 /// Not in Hadoop: the free space, in bytes, that an edits directory needs for a new segment to
 /// start.
 pub(super) const RESERVE: &str = "dfs.journalnode.free-space.reserve.bytes";
-/// 64 MiB holds several segments, so in-progress segments can still grow.
+/// The default free space reserve. 64 MiB is enough for several segments, so in-progress segments
+/// can still grow.
 pub(super) const DEFAULT_RESERVE_BYTES: i64 = 64 << 20;
 
 /// Not in Hadoop: whether a node that the writer has excluded requests a roll of the edit log.

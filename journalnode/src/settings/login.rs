@@ -64,7 +64,8 @@ pub(crate) fn user_access(conf: &Configuration) -> Result<ClusterAccess, Setting
     })
 }
 
-/// A node can serve without calling NameNodes, so an invalid NameNode principal must not stop it.
+/// Returns the identity for calls to NameNodes. A node can serve without these calls, so an invalid
+/// NameNode principal must not prevent it from starting.
 fn to_namenodes(conf: &Configuration, login: Option<&Login>, own: &Identity) -> Identity {
     Identity::of(conf, login.cloned(), keys::NAMENODE_PRINCIPAL).unwrap_or_else(|_| own.clone())
 }

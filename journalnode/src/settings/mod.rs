@@ -1,5 +1,5 @@
-//! The settings that the daemon takes from Hadoop's configuration, typed and checked before
-//! anything starts.
+//! The daemon's settings. They are read from Hadoop's configuration and validated before any
+//! component starts.
 
 mod access;
 mod journals;
@@ -48,7 +48,7 @@ pub use ssl::server_store;
 /// The NameNode's default interval at which standbys poll for edits.
 const TAIL_PERIOD: Duration = Duration::from_secs(60);
 
-/// Everything the daemon takes from its configuration.
+/// All settings that the daemon reads from its configuration.
 #[derive(Clone)]
 pub struct Settings {
     /// `dfs.journalnode.edits.dir`.
@@ -188,7 +188,7 @@ fn bandwidth(conf: &Configuration, key: &str, default: i64) -> Result<Option<u64
     Ok(u64::try_from(bytes_per_second).ok().filter(|rate| *rate > 0))
 }
 
-/// A configuration that the daemon will not start with.
+/// A configuration error that prevents the daemon from starting.
 #[derive(Debug, Error)]
 pub enum SettingsError {
     /// A file or a value cannot be read.
@@ -199,7 +199,7 @@ pub enum SettingsError {
     Value {
         /// The key.
         key: &'static str,
-        /// Its value.
+        /// The invalid value.
         value: String,
         /// The reason and the remedy.
         reason: &'static str,
@@ -212,7 +212,7 @@ pub enum SettingsError {
     Resolve {
         /// The key.
         key: &'static str,
-        /// The name.
+        /// The host name.
         host: String,
         /// The error reported by the system.
         source: io::Error,

@@ -78,7 +78,7 @@ const DEFAULT_HANDLERS: i32 = 5;
 const IDLE_FACTOR: u32 = 2;
 
 /// Returns the limits of the RPC server. This server has no handler threads, so the handler count
-/// only sizes the call queue, which it also does in Hadoop.
+/// only determines the size of the call queue, using Hadoop's formula.
 pub(super) fn rpc_options(conf: &Configuration) -> Result<ServerOptions, ConfError> {
     let defaults = ServerOptions::default();
     let handlers = match conf.int_or(keys::HANDLER_COUNT, DEFAULT_HANDLERS)? {
@@ -132,9 +132,9 @@ const NEEDS_TLS: &str = "mutual TLS is required on a secure cluster; set \
     dfs.journalnode.inspect.tls.certificate, .key and .client-ca";
 
 /// Returns the address and the access rules of the inspection service. Hadoop's JournalNode has no
-/// such service, so the service must not prevent `journalnode` from starting with the site files of
-/// a secure cluster. On such a cluster, the service is disabled until client authentication is
-/// configured.
+/// such service, so the existing site files of a secure cluster do not configure it, and
+/// `journalnode` must still start with them. On a secure cluster, the service is therefore disabled
+/// until client authentication is configured.
 pub(super) fn inspect_options(
     conf: &Configuration,
     secure: bool,

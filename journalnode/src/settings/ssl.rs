@@ -6,8 +6,8 @@ use crate::tls::{CipherRules, IdentitySource, ServerTlsOptions, TrustSource};
 
 const SERVER_PREFIX: &str = "ssl.server";
 
-/// Returns the TLS options of the HTTPS port, from the PEM keys of `journalnode` or else from
-/// `ssl-server.xml`.
+/// Returns the TLS options of the HTTPS port. They come from the PEM settings of `journalnode` if
+/// present, and otherwise from `ssl-server.xml`.
 pub(super) fn server_tls(conf: &Configuration) -> Result<ServerTlsOptions, SettingsError> {
     let resource = SslResource::read(conf, keys::SSL_SERVER_RESOURCE, SERVER_PREFIX)?;
     let own = pem_identity(conf)?;

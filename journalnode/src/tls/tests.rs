@@ -1,6 +1,6 @@
-//! Tests certificates created with `openssl`, as operators create them, in a handshake between this
-//! crate's server and client. Whether Java accepts each certificate was determined with JDK 17,
-//! using one connection per row.
+//! Tests handshakes between this crate's server and client, using certificates created with
+//! `openssl` as an operator would create them. Whether Java accepts each certificate was determined
+//! with JDK 17, using one connection per test case.
 
 use std::path::Path;
 use std::process::Command;
@@ -12,7 +12,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex};
 
 use super::*;
 
-/// Shell definitions shared by all rows. `authority` and `request` take a key type, and `sign`
+/// Shell functions shared by all test cases. `authority` and `request` take a key type, and `sign`
 /// takes extra options. `$DATA` holds the files that are slow to generate: RSA keys, and a
 /// certificate for the longest key.
 const COMMANDS: &str = r#"

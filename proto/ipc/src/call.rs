@@ -158,18 +158,18 @@ impl Failure {
 }
 
 impl ResponseTo {
-    /// Addresses a connection-level reply.
+    /// Returns the header fields for a connection-level reply.
     pub fn connection(call_id: CallId) -> Self {
         Self { call_id, client_id: Bytes::new(), retry_count: NO_RETRY_COUNT }
     }
 
-    /// Addresses a reply to a packet that never became a call. Hadoop omits the client ID from such
-    /// a reply.
+    /// Returns the header fields for a reply to a packet that was not dispatched as a call. Hadoop
+    /// omits the client ID from these replies.
     pub fn packet(header: &RequestHeader) -> Self {
         Self { call_id: header.call_id, client_id: Bytes::new(), retry_count: header.retry_count }
     }
 
-    /// Addresses the reply to a call.
+    /// Returns the header fields for the reply to a call.
     pub fn call(header: &RequestHeader) -> Self {
         Self { client_id: header.client_id.clone(), ..Self::packet(header) }
     }

@@ -41,10 +41,10 @@ pub const RETRIABLE: &str = "org.apache.hadoop.ipc.RetriableException";
 /// The NameNode does not support the operation while it is standby.
 pub const STANDBY: &str = "org.apache.hadoop.ipc.StandbyException";
 
-/// The server's own connection to another server was refused.
+/// The server tried to connect to another server, and the connection was refused.
 pub const CONNECT: &str = "java.net.ConnectException";
 
-/// The server's own call to another server timed out.
+/// The server called another server, and the call timed out.
 pub const SOCKET_TIMEOUT: &str = "java.net.SocketTimeoutException";
 
 /// Any IO failure.

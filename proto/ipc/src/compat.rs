@@ -1,5 +1,5 @@
-//! Deprecated names from an earlier release. They are kept so that programs written against that
-//! release still compile. Each name is reachable at its old path. New code must not use them.
+//! Deprecated names, kept at their original paths so that programs written against an earlier
+//! release still compile. New code must not use them.
 
 use std::time::Duration;
 

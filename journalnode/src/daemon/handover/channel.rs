@@ -153,24 +153,24 @@ pub(super) enum Message {
         /// field.
         #[serde(default)]
         https: Option<SocketAddr>,
-        /// Whether the old process hands over connections with protected packets. Early releases
-        /// did not.
+        /// Whether the old process can hand over SASL-protected connections. Early releases could
+        /// not.
         #[serde(default)]
         protected: bool,
     },
-    /// New to old: ready for the journals and connections.
+    /// New to old: the new process is ready to receive the journals and connections.
     Ready,
-    /// New to old: like `Ready`, from a process that also accepts protected connections.
+    /// New to old: like `Ready`, but the new process also accepts SASL-protected connections.
     ReadyForProtected,
-    /// New to old: the new process is exiting for this reason.
+    /// New to old: the new process is exiting, for the given reason.
     Refused(String),
     /// Old to new: a journal, sent with its lock.
     Journal(WireJournal),
     /// Old to new: a connection, sent with its socket and the bytes already read from it.
     Connection(WireConnection),
-    /// Old to new: everything was sent.
+    /// Old to new: all journals and connections have been sent.
     End,
-    /// New to old: everything arrived and is valid.
+    /// New to old: all journals and connections have been received and validated.
     Verified,
     /// Old to new: the new process is now the owner.
     Go,
@@ -192,17 +192,18 @@ pub(super) struct WireConnection {
     protection: Option<WireProtection>,
 }
 
-/// The protection state of a connection. Unwrapped bytes are at the end of the bytes already read.
+/// The SASL protection state of a connection. Bytes that were already unwrapped are appended to the
+/// bytes read from the socket.
 #[derive(Serialize, Deserialize)]
 struct WireProtection {
-    /// The keys, in base64.
+    /// The exported security context, including its keys, in base64.
     context: String,
     confidential: bool,
     unwrapped_bytes: usize,
 }
 
 impl fmt::Debug for WireProtection {
-    /// Omits the keys.
+    /// Formats the value without its secret keys.
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.write_str("WireProtection")
     }
@@ -214,7 +215,7 @@ struct WireCaller {
     protocol: Option<String>,
 }
 
-/// A journal without its lock.
+/// The state of a journal as sent during a hand-over, excluding its lock.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct WireJournal {
     id: String,
@@ -378,7 +379,7 @@ impl WireSegment {
     }
 }
 
-/// Converts the open segment. Only synced data is handed over.
+/// Converts the in-progress segment. Only synced data is handed over.
 fn open_segment(segment: ExportedSegment) -> OpenSegment {
     let ExportedSegment { first, layout_version, last, .. } = segment;
     OpenSegment { first, layout_version, last, last_synced: last }

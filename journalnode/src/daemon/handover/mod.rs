@@ -1,5 +1,5 @@
-//! Hand-over to a new process of the same node. Sockets, connections and open segments move without
-//! an interruption for writers (docs/decisions.md).
+//! Hand-over to a new process on the same node. Sockets, connections and in-progress segments are
+//! transferred without interrupting writers (docs/decisions.md).
 //!
 //! [`Predecessor`] represents the old process in the new process, and [`Successor`] represents the
 //! new process in the old process. The two exchange [`Message`](channel::Message)s through a
@@ -59,7 +59,7 @@ pub enum HandOverError {
     /// The new process exited or did not respond. Its own log messages precede this error.
     #[error("the new process did not {step} within {limit:?}: {source}")]
     Silent {
-        /// The expected step.
+        /// The step that the new process failed to complete.
         step: &'static str,
         /// The time limit.
         limit: Duration,
@@ -83,7 +83,7 @@ pub enum HandOverError {
     Journal {
         /// The journal.
         id: JournalId,
-        /// The reason.
+        /// The reason why the journal could not be exported.
         source: ExportError,
     },
     /// The channel between the two processes failed.
@@ -104,7 +104,7 @@ pub(crate) struct HandOverState {
 }
 
 impl HandOverState {
-    /// Returns `None` if no hand-over is possible.
+    /// Collects the state to hand over. Returns `None` if no hand-over is possible.
     pub(crate) fn pack(node: &Arc<JournalNode>, rpc: &Server, sockets: Sockets) -> Option<Self> {
         let packed = sockets.pack().inspect_err(|error| {
             warn!("this process will not be able to hand over to a new process: {error}");
@@ -144,8 +144,8 @@ impl Program {
             .arg0(&self.name)
             .args(&self.arguments)
             .env(PREDECESSOR, std::process::id().to_string())
-            // `WATCHDOG_PID` names this process, but the watchdog follows the new process after the
-            // hand-over.
+            // `WATCHDOG_PID` holds the PID of this process, but the watchdog must monitor the new
+            // process after the hand-over.
             .env_remove("WATCHDOG_PID")
             .stdin(Stdio::from(std::os::fd::OwnedFd::from(theirs)));
         let child = command
@@ -155,7 +155,8 @@ impl Program {
     }
 }
 
-/// Searches `PATH` like a shell. Keeps symbolic links, because an upgrade may change them.
+/// Searches `PATH` as a shell does. Symbolic links are not resolved, because an upgrade may change
+/// their targets.
 fn found(name: &OsString) -> Option<PathBuf> {
     let path = Path::new(name);
     if name.as_bytes().contains(&b'/') {

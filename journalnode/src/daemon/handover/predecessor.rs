@@ -24,7 +24,7 @@ pub struct Predecessor(Channel);
 #[derive(Debug)]
 pub(crate) struct GreetedPredecessor {
     channel: Channel,
-    /// Whether the previous process hands over connections with protected packets.
+    /// Whether the previous process can hand over SASL-protected connections.
     passes_protected: bool,
 }
 
@@ -74,12 +74,12 @@ impl GreetedPredecessor {
         refuse(self.channel, why).await
     }
 
-    /// Takes over the journals and the connections, and confirms them to the old process. When this
-    /// returns, they belong to this process.
+    /// Receives the journals and the connections, and acknowledges them to the old process. When
+    /// this function returns, this process owns them.
     ///
-    /// Nothing is changed before that point. The old process always kills this process before it
-    /// resumes, so if the old process exits without cancelling the hand-over, it must have been
-    /// killed. In that case, too, this process takes ownership.
+    /// Nothing is modified until ownership has been transferred. This process also takes ownership
+    /// if the old process exits in the middle of the hand-over. The old process must have been
+    /// killed in that case, because it always kills this process before it resumes serving.
     pub(crate) async fn take_over(
         self,
         node: &JournalNode,
@@ -99,8 +99,8 @@ impl GreetedPredecessor {
         for journal in node.loaded() {
             journal.take_ownership().await;
         }
-        // This must not happen earlier, because reading or closing a connection affects both
-        // processes.
+        // Adopt the connections only after ownership has been transferred, because reading or
+        // closing a connection affects both processes.
         for (connection, protection) in connections {
             let resumed = match protection {
                 Some(protection) => server.resume_protected(connection, protection),
@@ -193,7 +193,7 @@ async fn send_plain(channel: Channel, message: Message) -> Result<Channel, HandO
 }
 
 async fn refuse(channel: Channel, why: String) -> HandOverError {
-    // If the message is lost, the old process still notices that this one exits.
+    // If the message is lost, the old process still detects the exit of this process.
     let _ = send_plain(channel, Message::Refused(why.clone())).await;
     HandOverError::Refused(why)
 }

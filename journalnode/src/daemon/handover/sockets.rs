@@ -109,8 +109,8 @@ impl Sockets {
         Ok((addresses, sockets))
     }
 
-    /// Takes the socket for a configured address. Returns `None` if the configuration has changed:
-    /// then a new socket is opened.
+    /// Takes the inherited socket for a configured address. Returns `None` if the configuration has
+    /// changed, in which case a new socket must be opened.
     fn take(&mut self, endpoint: Endpoint, address: SocketAddr) -> Option<TcpListener> {
         let place =
             self.inherited.iter().position(|(of, asked, _)| (*of, *asked) == (endpoint, address));

@@ -28,7 +28,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(1);
 /// Time limit for the new process to receive and verify everything.
 const VERIFY_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// A connection and its packet protection state, if any.
+/// A connection and its SASL protection state, if any.
 type Connection = (ExportedConnection, Option<CarriedProtection>);
 
 /// The process that has taken over.
@@ -39,20 +39,21 @@ pub(crate) struct Successor {
     _channel: Arc<Channel>,
 }
 
-/// The new process, while this one can still cancel the hand-over.
+/// The new process during a hand-over that can still be cancelled.
 struct Candidate {
     child: Child,
-    /// Stays open as long as this process might resume, even if a step fails, because the new
-    /// process interprets a closed channel as the exit of this process.
+    /// The channel to the new process. It must stay open while this process might still resume,
+    /// even after a failed step, because the new process treats a closed channel as the exit of
+    /// this process.
     channel: Arc<Channel>,
-    /// Whether the new process accepts connections with protected packets.
+    /// Whether the new process accepts SASL-protected connections.
     takes_protected: bool,
     killed: bool,
 }
 
 impl Successor {
-    /// Starts the program again and hands over to it. On failure the new process is killed and this
-    /// one continues to serve.
+    /// Starts a new process and hands over to it. On failure, the new process is killed and the
+    /// current process continues to serve.
     pub(crate) async fn install(
         program: &Program,
         offer: &HandOverState,
@@ -87,7 +88,7 @@ impl Successor {
         self.child.id()
     }
 
-    /// Forwards a signal that was meant for the service.
+    /// Forwards a signal to the new process.
     pub(crate) fn signal(&self, signal: Signal) {
         if let Err(error) = kill_process(Pid::from_child(&self.child), signal) {
             warn!("cannot signal process {}: {error}", self.pid());
@@ -121,8 +122,8 @@ impl Candidate {
         sent
     }
 
-    /// Pauses all work, sends everything and gives up ownership. If a step before the final message
-    /// fails, the new process is killed and this one resumes.
+    /// Pauses all work, sends the journals and connections, and gives up ownership. If a step
+    /// before the final message fails, the new process is killed and the current process resumes.
     async fn hand_over(&mut self, offer: &HandOverState) -> Result<(), HandOverError> {
         offer.node.set_handed_over(true);
         let passed = self.pass(offer).await;
@@ -210,7 +211,7 @@ impl Candidate {
         }
     }
 
-    /// Runs a blocking step.
+    /// Runs a blocking operation on the channel.
     async fn with_channel<T: Send + 'static>(
         &self,
         step: impl FnOnce(&Channel) -> io::Result<T> + Send + 'static,
@@ -220,9 +221,10 @@ impl Candidate {
         Ok(done.await.map_err(io::Error::other)??)
     }
 
-    /// Kills the new process before this process resumes. A killed process that hangs in the kernel
-    /// never runs again, so the wait is limited. In that case the channel stays open, so that the
-    /// new process cannot conclude that this process has exited.
+    /// Kills the new process before this process resumes. The wait for its exit has a timeout,
+    /// which is safe because a killed process that is stuck in the kernel never runs again. After a
+    /// timeout, the channel stays open so that the new process cannot conclude that this process
+    /// has exited.
     async fn kill(&mut self) {
         if std::mem::replace(&mut self.killed, true) {
             return;

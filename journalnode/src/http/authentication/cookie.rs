@@ -106,12 +106,13 @@ impl AuthToken {
         over(self.expires) || self.max_inactive.is_some_and(over)
     }
 
-    /// Returns the same token with a new deadline.
+    /// Returns this token with a new inactivity deadline.
     pub(super) fn renewed(self, max_inactive: i64) -> Self {
         Self { max_inactive: Some(max_inactive), ..self }
     }
 
-    /// Returns `None` if the token was issued for another authentication type.
+    /// Returns the caller that the token identifies, or `None` if the token was issued for another
+    /// authentication type.
     pub(super) fn caller(self, kind: &str) -> Option<Caller> {
         let Self { user, principal, .. } = self;
         match self.kind == kind {
@@ -134,7 +135,7 @@ const SIGNATURE: &str = "&s=";
 pub(super) struct Signer(Key);
 
 impl Signer {
-    /// Uses the secret in a file (`signature.secret.file`), or a random one.
+    /// Creates a signer with the secret from `signature.secret.file`, or with a random secret.
     pub(super) fn new(file: Option<&Path>) -> Self {
         match file.map(|path| (path, fs::read(path))) {
             Some((_, Ok(secret))) if !secret.is_empty() => {
@@ -173,9 +174,9 @@ impl Signer {
     }
 }
 
-/// Decodes the secret as Hadoop does: as text, although many secrets are random bytes. Java and
-/// Rust replace invalid UTF-8 with the same character, but half of a surrogate pair counts as one
-/// error in Java and as three in Rust.
+/// Decodes the secret as text, as Hadoop does, even though many secrets are random bytes. Java and
+/// Rust both replace invalid UTF-8 with U+FFFD, but an encoded surrogate counts as one error in
+/// Java and as three in Rust.
 fn decode_like_java(secret: &[u8]) -> Vec<u8> {
     let mut text = Vec::new();
     let mut rest = secret;

@@ -30,7 +30,8 @@ pub struct Filter {
     negotiator: Option<Arc<dyn Negotiator>>,
     /// Paths that require Kerberos even if a user name is enough for other paths.
     guarded: Vec<&'static str>,
-    /// Callers admitted to those paths without a ticket while the KDC is unavailable.
+    /// The callers that may access the `guarded` paths without a ticket while the KDC is
+    /// unavailable.
     known: Option<Arc<KnownCallers>>,
 }
 
@@ -65,7 +66,8 @@ impl Filter {
         Self { guarded: paths.to_vec(), ..self }
     }
 
-    /// Admits these callers to the guarded paths while the KDC is unavailable.
+    /// Allows `callers` to access Kerberos-protected paths without a ticket while the KDC is
+    /// unavailable.
     #[must_use]
     pub fn knowing(self, callers: Arc<KnownCallers>) -> Self {
         Self { known: Some(callers), ..self }

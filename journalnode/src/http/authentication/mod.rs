@@ -110,11 +110,11 @@ impl Kdc for Login {
     }
 }
 
-/// Callers that have authenticated to the RPC server and received a list of segments.
+/// Callers that have recently authenticated to the RPC server and received a list of segments.
 ///
-/// While the KDC is unavailable, no caller can get a ticket for the web server, and a standby
-/// NameNode that cannot fetch segments exits. Only during such an outage may a known caller fetch
-/// segments without a ticket, from the address at which it authenticated.
+/// While the KDC is unavailable, no caller can obtain a ticket for the web server, and a standby
+/// NameNode exits if it cannot fetch segments. During a KDC outage only, these callers may
+/// therefore fetch segments without a ticket, from the address at which they authenticated.
 #[derive(Debug)]
 pub struct KnownCallers {
     kdc: Arc<dyn Kdc>,
@@ -138,7 +138,8 @@ impl KnownCallers {
         known.insert(address.to_canonical(), (now, principal.to_owned()));
     }
 
-    /// Returns the caller at this address, if it is known and the KDC is unavailable.
+    /// Returns the caller that recently authenticated from `address`, but only if the KDC is
+    /// unavailable.
     async fn without_ticket(&self, address: IpAddr) -> Option<Caller> {
         let principal = self.principal_at(address)?;
         let user = self.names.short_name(&principal).ok()?;
@@ -160,7 +161,7 @@ impl KnownCallers {
     }
 
     async fn is_kdc_unreachable(&self) -> bool {
-        // One request queries the KDC; the others wait for its result.
+        // Only one request probes the KDC. Concurrent requests wait for its result.
         let mut known = self.kdc_is_away.lock().await;
         if let Some((asked, is_away)) = *known
             && asked.elapsed() < if is_away { KDC_DOWN_TTL } else { KDC_UP_TTL }
@@ -186,7 +187,7 @@ pub(in crate::http) enum Caller {
     /// The request was not authenticated.
     #[default]
     Anonymous,
-    /// The caller gave this name without proof.
+    /// The caller supplied this user name, which has not been verified.
     Claimed(String),
     /// The caller authenticated by Kerberos.
     Proven {

@@ -9,7 +9,7 @@ use super::cookie::CookieRules;
 
 const PREFIX: &str = "hadoop.http.authentication";
 
-/// Ten hours, as in Hadoop.
+/// The default validity of a token: ten hours, as in Hadoop.
 const VALIDITY_SECONDS: i64 = 36_000;
 
 /// The authentication type (`hadoop.http.authentication.type`).

@@ -110,7 +110,8 @@ fn send(
 enum DownloadRefusal {
     /// This caller is not allowed to fetch segments.
     Forbidden(String),
-    /// No segment starts at this transaction, or the only such segment is in progress.
+    /// No segment starts at this transaction, except possibly an in-progress segment that the
+    /// caller did not ask for.
     #[display("No edit log found starting at txid {_0}")]
     NoSegment(TxId),
     /// Any other error. Hadoop handles all exceptions in the same way.
@@ -152,7 +153,7 @@ impl From<NodeError> for DownloadRefusal {
 }
 
 /// The parameters of a request. They are read in the same order as in Hadoop, because the order
-/// determines which of two errors is reported.
+/// determines which error is reported if several parameters are invalid.
 struct SegmentRequest<'a>(&'a Query);
 
 impl SegmentRequest<'_> {

@@ -23,24 +23,25 @@ use crate::throttle::Throttle;
 /// The maximum number of concurrent segment transfers across all journals. Further requests wait.
 pub(in crate::http) const MAX_TRANSFERS: usize = 64;
 
-/// The buffer size for one transfer. Each chunk costs two thread switches, which dominated the cost
-/// at 64 KiB.
+/// The buffer size for one transfer. Each chunk requires two thread switches, which dominated the
+/// transfer cost with 64 KiB chunks.
 const PIECE_BYTES: usize = 512 << 10;
 
 /// The padding at the end of an in-progress segment.
 const PADDING: u8 = 0xff;
 
-/// A segment that is being sent. It is read piece by piece as the client receives it; reading stops
+/// A segment that is being sent. It is read in chunks as the client receives it, and reading stops
 /// if the client disconnects.
 pub(super) struct Transfer {
     name: String,
     padded: bool,
     file: Arc<dyn DiskFile>,
-    /// The queue of file ranges that the connection sends directly, if it supports that.
+    /// The queue of file ranges for zero-copy sending, if the connection supports it.
     sent: Option<FileQueue>,
     offset: u64,
     remaining: u64,
-    /// The buffer of the previous piece, reusable once the client has received the whole piece.
+    /// The buffer of the previous chunk. It can be reused once the client has received the whole
+    /// chunk.
     buffer: BytesMut,
     throttle: Option<Throttle>,
     turns: Arc<Semaphore>,
@@ -102,7 +103,7 @@ impl Transfer {
         Ok(Some((piece, self)))
     }
 
-    /// Returns the length of the next piece, at most `most` bytes.
+    /// Returns the length of the next chunk, which is at most `most` bytes.
     fn piece_bytes(&self, most: usize) -> usize {
         let most = self.throttle.as_ref().map_or(most, |throttle| throttle.piece_bytes().min(most));
         most.min(usize::try_from(self.remaining).unwrap_or(usize::MAX))
@@ -142,8 +143,8 @@ pub(super) const MAX_PIECE_BYTES: usize = 256 << 10;
 /// takes no memory.
 static STAND_IN: [u8; MAX_PIECE_BYTES] = [0; MAX_PIECE_BYTES];
 
-/// Pieces of files that a connection has to send, in the order of their placeholders. The kernel
-/// sends them from the page cache without copying them into this process.
+/// The file ranges that a connection has to send, in the order of their placeholders in the
+/// response body. The kernel sends them from the page cache without copying them into this process.
 #[derive(Clone, Debug, Default)]
 pub(in crate::http) struct FileQueue(Arc<Mutex<VecDeque<Piece>>>);
 
@@ -155,14 +156,14 @@ struct Piece {
 }
 
 impl FileQueue {
-    /// Adds a piece and returns its placeholder for the response body.
+    /// Queues a file range and returns its placeholder for the response body.
     pub(super) fn push(&self, file: Arc<dyn DiskFile>, offset: u64, len_bytes: usize) -> Bytes {
         let left_bytes = len_bytes.min(MAX_PIECE_BYTES);
         self.pieces().push_back(Piece { file, offset, left_bytes });
         Bytes::from_static(&STAND_IN[..left_bytes])
     }
 
-    /// Whether these bytes are a placeholder.
+    /// Whether `slice` is a placeholder for a file range.
     pub(in crate::http) fn is_stand_in(slice: &IoSlice<'_>) -> bool {
         STAND_IN.as_ptr_range().contains(&slice.as_ptr())
     }
@@ -207,7 +208,7 @@ impl Piece {
     }
 }
 
-/// A socket that sends the bytes of files in place of their placeholders.
+/// A socket that replaces placeholders in its output with the file data that they represent.
 pub(in crate::http) struct FileSocket {
     stream: TcpStream,
     files: FileQueue,

@@ -10,8 +10,8 @@ pub(in crate::http) struct Bean {
     pub(super) name: ObjectName,
     pub(super) text: String,
     pub(super) modeler_type: String,
-    /// Name of the metrics record, if the bean shows metrics: the first part of the names in
-    /// `/prom`.
+    /// The name of the metrics record, if this is a metrics bean. It is the prefix of the metric
+    /// names in `/prom`.
     pub(in crate::http) record: Option<&'static str>,
     pub(in crate::http) attributes: Vec<Attribute>,
 }
@@ -117,7 +117,7 @@ pub(in crate::http) enum Value {
     Record(Vec<(String, Value)>),
 }
 
-/// Java has no unsigned numbers, so larger values are shown as the largest signed one.
+/// Java has no unsigned integers, so values above `i64::MAX` are clamped.
 impl From<u64> for Value {
     fn from(value: u64) -> Self {
         Self::Integer(i64::try_from(value).unwrap_or(i64::MAX))
@@ -146,7 +146,7 @@ fn indented(value: &Value, indent: &str) -> String {
     match value {
         Value::Boolean(value) => value.to_string(),
         Value::Integer(value) => value.to_string(),
-        // Debug keeps the ".0", which shows that the value is a float.
+        // The `Debug` format includes the ".0", which shows that the value is a float.
         Value::Number(value) if value.is_finite() => format!("{value:?}"),
         Value::Null | Value::Number(_) => "null".to_owned(),
         Value::Text(text) => json!(text).to_string(),

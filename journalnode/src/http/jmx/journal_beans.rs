@@ -46,9 +46,9 @@ fn collect(shared: &Shared) -> Vec<Bean> {
     beans
 }
 
-/// `Journal-<jid>` (`JournalMetrics`). Attributes that Hadoop lacks come last: segments closed
-/// after a disk failure, whether the journal accepts changes, free space, cache size, damaged
-/// segments, stall time, the writer and its state.
+/// Builds the `Journal-<jid>` bean (`JournalMetrics`). The attributes that Hadoop lacks come last.
+/// They report the segments closed after a disk failure, whether the journal accepts changes, free
+/// space, cache size, damaged segments, stall time, and the writer and its state.
 fn journal_bean(journal: &Journal, host: &str) -> Bean {
     let (status, metrics) = (journal.status(), journal.metrics());
     let mut journal_bean = Bean::hadoop(&format!("Journal-{}", status.id), Some("JournalNode"))
@@ -142,7 +142,7 @@ fn storage_infos(site: &Site) -> Vec<String> {
     site.node.loaded().iter().map(|journal| map_text(journal.status().info.as_ref())).collect()
 }
 
-/// Returns a namespace in the format of a Java map with these keys (`StorageInfo.toMapString`).
+/// Formats the storage info like a Java map, as `StorageInfo.toMapString` does.
 fn map_text(info: Option<&StorageInfo>) -> String {
     let (cluster, c_time, id, layout) = info.map_or(("", 0, 0, 0), |info| {
         (info.cluster_id.as_str(), info.c_time, info.namespace_id, info.layout_version.0)

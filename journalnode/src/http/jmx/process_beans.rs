@@ -88,8 +88,8 @@ fn threading(process: &ProcessStatistics) -> Bean {
 
 const MEBIBYTE: f64 = 1024.0 * 1024.0;
 
-/// `JvmMetrics` for a process without a virtual machine: resident memory is shown as the heap, the
-/// machine's memory as the limit. There is no garbage collector.
+/// Builds the `JvmMetrics` bean for a process without a JVM. Resident memory is reported as the
+/// heap, and the machine's memory as the heap limit. There is no garbage collector.
 pub(super) fn jvm_metrics(machine: &MachineStatistics, process: &ProcessStatistics) -> Bean {
     let used = process.resident_bytes as f64 / MEBIBYTE;
     let limit = machine.memory_bytes as f64 / MEBIBYTE;

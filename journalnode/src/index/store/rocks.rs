@@ -19,10 +19,11 @@ const MANIFEST_BYTES: usize = 1 << 20;
 const LOG_BYTES: usize = 256 << 10;
 const LOG_FILES: usize = 2;
 const OPEN_FILES: i32 = 32;
-/// One thread to flush and one to compact.
+/// The number of RocksDB background threads: one for flushes and one for compactions.
 const BACKGROUND_JOBS: i32 = 2;
 
-/// RocksDB, tuned for a small footprint rather than speed, because nothing waits for it.
+/// A RocksDB store. It is tuned for a small footprint rather than speed, because it is not on any
+/// critical path.
 #[derive(Debug)]
 pub(super) struct RocksStore(DB);
 
@@ -124,10 +125,10 @@ fn classify(error: Error) -> StoreError {
     classify_text(error.kind(), error.to_string())
 }
 
-/// Distinguishes transient errors from corruption. A full disk, a missing permission or another
-/// process causes a transient error; any other RocksDB error concerns the data that it has read.
-/// Only the end of an `IOError` is the operating system's message. The text before it contains file
-/// names and RocksDB's own terms, such as "block" and "quota".
+/// Distinguishes transient errors from corruption. A full disk, a missing permission or a lock held
+/// by another process is transient. Any other RocksDB error indicates a problem with the stored
+/// data. Only the end of an `IOError` text is matched, because that is the operating system's
+/// message. The rest contains file names and RocksDB's own terms, such as "block" and "quota".
 fn classify_text(kind: ErrorKind, text: String) -> StoreError {
     const PASSING: [&str; 9] = [
         "No space left on device",

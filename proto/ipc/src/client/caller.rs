@@ -68,7 +68,7 @@ impl Client {
     }
 
     /// Like [`call`](Self::call), with a separate timeout. The timeout starts once the server's
-    /// name is resolved, because slow DNS says nothing about the server.
+    /// name is resolved, because slow DNS does not indicate a slow server.
     pub async fn call_within<Req: Message, Resp: Required>(
         &self,
         limit: Duration,

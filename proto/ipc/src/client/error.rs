@@ -25,7 +25,7 @@ pub enum ClientError {
     /// The server replied with an exception.
     #[error(transparent)]
     Remote(RemoteException),
-    /// There was no connection: the server did not see the call.
+    /// The connection could not be established, so the server did not receive the call.
     #[error("cannot connect to {target}: {source}")]
     Connect {
         /// The server that could not be reached.
@@ -33,11 +33,11 @@ pub enum ClientError {
         /// The operating system's error, or `TimedOut` if the attempt timed out.
         source: Arc<io::Error>,
     },
-    /// The client does not trust the server, or has no credentials: the server did not see the
+    /// The client does not trust the server, or has no credentials. The server did not receive the
     /// call.
     #[error("cannot authenticate: {0}")]
     Authentication(#[from] SaslError),
-    /// No ticket was available: the server did not see the call.
+    /// No Kerberos ticket was available, so the server did not receive the call.
     #[error(transparent)]
     Kerberos(#[from] KerberosError),
     /// The call timed out.
@@ -95,7 +95,7 @@ pub struct Closed {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum HowClosed {
     /// The server's operating system sent EOF, so the server process has closed the socket or has
-    /// exited. A middlebox does not do that on its own.
+    /// exited. A firewall or other middlebox does not send EOF on its own.
     HungUp,
     /// The connection was reset. Either the server process has exited, or a middlebox dropped the
     /// connection.

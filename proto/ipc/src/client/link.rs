@@ -98,7 +98,7 @@ impl Link {
             answer,
             received_before: self.received.load(Relaxed),
         };
-        // If the task is gone, it has failed the call already.
+        // If the I/O task has exited, it has already failed the call.
         let _ = self.requests.send(packet).await;
         Some(waiting)
     }
@@ -161,7 +161,8 @@ impl Drop for Link {
 }
 
 impl PendingCall {
-    /// Waits for the reply or for the end of the connection; `None` at the deadline.
+    /// Waits for the reply or for the connection to close. Returns `None` if the deadline passes
+    /// first.
     pub(super) async fn answer(mut self, deadline: Instant) -> Option<Result<Bytes, ClientError>> {
         match timeout_at(deadline, &mut self.answer).await {
             Ok(answer) => Some(answer.unwrap_or_else(|_| {
@@ -177,8 +178,8 @@ impl PendingCall {
         }
     }
 
-    /// If no byte arrived while the call waited, the server may have died silently. Closes the
-    /// connection, so that the next call resolves the name and connects again.
+    /// Closes the connection if no data arrived while the call was waiting, because the server may
+    /// have died silently. The next call then resolves the name and reconnects.
     fn close_if_silent(&self) {
         if self.link.received.load(Relaxed) == self.received_before {
             self.link.close("the server is not responding");

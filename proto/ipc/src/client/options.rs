@@ -114,7 +114,8 @@ impl Identity {
     }
 }
 
-/// The login of a client in a secure cluster, and its checks of a server's principal.
+/// The Kerberos login of a client in a secure cluster, and the rules for verifying a server's
+/// principal.
 #[derive(Debug, Clone)]
 pub struct SecureClient {
     pub(super) login: Login,

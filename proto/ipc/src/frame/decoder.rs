@@ -12,12 +12,12 @@ pub const INBOX_BYTES: usize = 16 * 1024;
 pub const FIRST_RESERVE_BYTES: usize = 1024 * 1024 + 4 * 1024;
 
 const LENGTH_BYTES: usize = 4;
-/// The maximum size of one read from a blocking source. The buffer is zeroed first, and at this
-/// size it is still in the CPU cache for the read.
+/// The maximum size of one read from a blocking source. The buffer is zeroed before each read, and
+/// this size is small enough for it to stay in the CPU cache until the read.
 const READ_BYTES: usize = 128 * 1024;
 
-/// An invalid frame length, after which no frame can follow. Hadoop closes such a connection
-/// silently.
+/// An invalid frame length, which makes the rest of the stream undecodable. Hadoop closes the
+/// connection without a reply in this case.
 #[derive(Debug, Error, Clone, Copy, PartialEq, Eq)]
 pub enum FrameError {
     /// The length field is negative.
@@ -200,7 +200,8 @@ mod tests {
         out
     }
 
-    /// Feeds `stream` in pieces of the given sizes (repeated) and returns the frames and the error.
+    /// Feeds `stream` to a decoder in chunks, cycling through `sizes`. Returns the frames and any
+    /// error.
     fn decode(limit: usize, stream: &[u8], sizes: &[usize]) -> (Vec<Bytes>, Option<FrameError>) {
         let mut decoder = FrameDecoder::new(limit);
         let mut frames = Vec::new();

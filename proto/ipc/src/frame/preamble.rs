@@ -72,7 +72,7 @@ impl Preamble {
     }
 }
 
-/// The page that a web browser gets from the RPC port.
+/// Returns the response for a web browser that connects to the RPC port.
 pub fn http_refusal() -> Bytes {
     Bytes::from_static(
         b"HTTP/1.1 404 Not Found\r\n\

@@ -108,7 +108,7 @@ impl GssContext for Mutex<Context> {
     fn step(&self, token: &[u8]) -> Result<GssStep, SaslError> {
         let mut context = lock(self);
         let token = context.step(token).map_err(|error| {
-            // The peer gets no more detail than it would get from Hadoop.
+            // Reveal no more detail to the peer than Hadoop does.
             debug!(reason = reason(&error), "rejected a Kerberos token");
             SaslError::gss_initiate_failed()
         })?;
@@ -174,7 +174,7 @@ fn server_keys(
     let keys = find(principal, is_spnego, &name(keytab), replay_cache(mech));
     keys.map_err(|error| {
         let reason = reason(&error);
-        // This host lacks the library, so the keytab was not read.
+        // The Kerberos library is not installed on this host, so the keytab was not read.
         if error.major.bits() == MajorFlags::GSS_S_UNAVAILABLE.bits() {
             let principal = principal.to_owned();
             return KerberosError::Login { principal, reason, trouble: KerberosCause::Other };
@@ -201,7 +201,8 @@ fn replay_cache(mech: Mech) -> &'static str {
 /// KRB5_CC_NOTFOUND: the ticket cache has no ticket-granting ticket.
 const NO_TICKET_IN_CACHE: i32 = -1_765_328_243;
 
-/// Numbers the logins of this process. Each login has its own in-memory ticket cache.
+/// A counter that numbers the logins of this process. Each login has its own in-memory ticket
+/// cache.
 static LOGINS: AtomicU64 = AtomicU64::new(0);
 
 /// The principal of this process as a client, with its tickets.
@@ -266,8 +267,9 @@ impl Login {
         !asked.is_err_and(|error| error.may_pass())
     }
 
-    /// Initiates a context with a server: `service/host@REALM`, or `service/host` if krb5.conf
-    /// knows the realm. May block on the KDC, so it must not run on an async worker.
+    /// Initiates a security context with a server. `target` is `service/host@REALM`, or
+    /// `service/host` if krb5.conf determines the realm. May block on the KDC, so it must not run
+    /// on an async worker.
     pub fn initiate(&self, target: &str, mech: Mech) -> Result<StartedContext, KerberosError> {
         let credentials = self.credentials(mech).map_err(|error| self.failed(&error))?;
         let first = begin(credentials, target, mech);

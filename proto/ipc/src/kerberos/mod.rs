@@ -52,7 +52,7 @@ pub enum Mech {
 
 pub use crate::compat::kerberos::{Initiated, Trouble};
 
-/// An unresponsive KDC must not delay a request for metrics for longer than this.
+/// The maximum time that an unresponsive KDC may delay a request for metrics.
 const METRICS_KDC_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Returns the expiry of a login's tickets as Unix time, for metrics; 0 without a login.

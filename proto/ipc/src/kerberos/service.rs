@@ -40,8 +40,8 @@ pub struct Service {
 
 impl Service {
     /// Checks the keytab, and then obtains tickets. A wrong key or principal is an error. Unlike in
-    /// Hadoop, an unreachable KDC is not: incoming clients can be authenticated without the KDC,
-    /// and outgoing calls work once the KDC responds.
+    /// Hadoop, an unreachable KDC is not an error, because clients can be authenticated without the
+    /// KDC, and outgoing calls succeed once it responds.
     pub async fn log_in(options: KerberosOptions) -> Result<Self, KerberosError> {
         let KerberosOptions { principal, keytab, protections } = options;
         let mechanism = KerberosMechanism::new(&principal, &keytab, protections)?;

@@ -1,6 +1,6 @@
 //! Resolves host names, opens connections and defines the asynchronous socket types for the rest of
-//! this crate. The sockets are tokio's. With the feature `simulation`, they are turmoil's inside a
-//! simulation and tokio's outside.
+//! this crate. Normally these are tokio sockets. With the `simulation` feature, turmoil sockets are
+//! used instead inside a simulation.
 //!
 //! A [`Destination`] is a server whose name has been resolved. As in Hadoop, a connect timeout does
 //! not include the DNS lookup, because DNS may be slow while the server is healthy.

@@ -156,7 +156,7 @@ mod tests {
         let hosts = [Some(Err(ErrorKind::ConnectionRefused)), None];
         let (_, took, _) = run(&hosts, Some(addresses(1)[0])).await;
         assert_eq!(took, DELAY);
-        // Without a known address, the server may be at the other address.
+        // If no address has worked before, the server might be at the second address.
         assert_eq!(run(&hosts, None).await.1, CONNECT_TIMEOUT);
     }
 

@@ -31,7 +31,7 @@ const MAX_NAMES: usize = 1024;
 /// The maximum number of ports per name for which the last working address is cached.
 const MAX_PORTS: usize = 16;
 
-/// The addresses of a name with port 0, or the reason why there are none.
+/// The result of a lookup: the name's addresses with port 0, or the reason for the failure.
 type Found = Result<Vec<SocketAddr>, LookupFailure>;
 
 /// The reason why a lookup returned no address.
@@ -80,7 +80,7 @@ struct Lookup {
 pub(super) struct Resolution {
     resolver: Arc<Resolver>,
     name: String,
-    /// Whether the name has a known address, which "no such name" would discard.
+    /// Whether the name has a cached address, which a "no such name" result would discard.
     has_known: bool,
     found: watch::Sender<Option<Found>>,
 }
@@ -101,8 +101,8 @@ fn start_system_lookup(answer: Resolution) {
     }
 }
 
-/// Calls `getaddrinfo`, which blocks. On some systems it reports an outage of DNS as "no such
-/// name", so that result is confirmed before it discards a known address.
+/// Calls `getaddrinfo`, which blocks. Some systems report a DNS outage as "no such name", so that
+/// result is confirmed before a cached address is discarded.
 fn look_up(name: &str, has_known: bool) -> Found {
     let hints = AddrInfoHints { socktype: SockType::Stream.into(), ..AddrInfoHints::default() };
     match getaddrinfo(Some(name), None, Some(hints)) {
@@ -207,7 +207,7 @@ impl Resolver {
     }
 }
 
-/// Makes room for one more name.
+/// Evicts an entry from the cache to make room for a new name.
 fn forget_one(names: &mut HashMap<String, Name>) {
     if names.len() >= MAX_NAMES {
         let idle = names.iter().filter(|(_, name)| name.lookup.is_none());
@@ -303,7 +303,8 @@ mod tests {
         vec![([10, 0, 0, last], 0).into()]
     }
 
-    /// Answers every lookup after a while, with the addresses that the test has set by then.
+    /// Returns a resolver that answers each lookup after `delay`, with the value of `found` at that
+    /// time.
     fn delayed(delay: Duration, found: &Arc<Mutex<Result<u8, LookupFailure>>>) -> Arc<Resolver> {
         let found = Arc::clone(found);
         Resolver::new(Box::new(move |answer| {

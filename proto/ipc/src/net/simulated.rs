@@ -25,7 +25,7 @@ use super::{
     system::{self, Passed},
 };
 
-/// A listening socket, either tokio's or simulated.
+/// A listening socket, backed by tokio or by the simulated network.
 pub struct TcpListener(Either<system::TcpListener, simulated::TcpListener>);
 
 /// Opens a listening socket with room for `backlog` connections not yet accepted. A simulated
@@ -132,7 +132,7 @@ pub type OwnedReadHalf = Either<system::OwnedReadHalf, tcp::OwnedReadHalf>;
 /// The sending direction of a connection; dropping it ends the stream.
 pub type OwnedWriteHalf = Either<system::OwnedWriteHalf, tcp::OwnedWriteHalf>;
 
-/// A connection, either tokio's or simulated.
+/// A TCP connection, backed by tokio or by the simulated network.
 #[derive(Debug)]
 pub struct TcpStream(Either<system::TcpStream, simulated::TcpStream>);
 

@@ -16,7 +16,7 @@ fn free_listener(host: [u8; 4]) -> (TcpListener, SocketAddr) {
     (listener, address)
 }
 
-/// Fills the queue of a listener, which then drops the packets of further connections.
+/// Fills a listener's accept queue, so that further connection attempts are dropped.
 async fn fill(address: SocketAddr) -> Vec<TcpStream> {
     let mut queued = Vec::new();
     while let Ok(Ok(stream)) =
@@ -37,7 +37,7 @@ async fn a_name_without_an_address_is_not_found() {
 #[tokio::test]
 async fn a_connection_binds_to_the_address_of_its_principals_host() {
     let (listener, address) = free_listener([127, 0, 0, 1]);
-    // The last two are not addresses of this host.
+    // The last two rows use addresses that do not belong to this host.
     let rows = [
         ("127.0.0.2", "127.0.0.2"),
         ("192.168.255.254", "127.0.0.1"),

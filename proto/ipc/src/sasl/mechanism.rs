@@ -26,7 +26,7 @@ pub trait MechanismFactory: Send + Sync {
     fn offer(&self) -> &Offer;
     /// Begins a negotiation with one client.
     fn start(&self) -> Result<Box<dyn Mechanism>, SaslError>;
-    /// Resumes the protection of a client's packets from another process.
+    /// Restores a client's SASL protection from a context that another process exported.
     fn resume(&self, _exported: &ExportedContext) -> Result<Arc<dyn Wrapper>, SaslError> {
         Err(SaslError::sasl("this mechanism cannot import a context from another process"))
     }
@@ -71,13 +71,13 @@ pub trait Wrapper: Send + Sync {
     }
 }
 
-/// The protection of a connection's packets, exported for another process.
+/// The SASL protection state of a connection, exported for another process.
 #[derive(Clone, PartialEq, Eq, derive_more::Debug)]
 pub struct ExportedContext {
     /// The library's serialized context, including the keys.
     #[debug(skip)]
     pub token: Bytes,
-    /// Whether packets are encrypted too.
+    /// Whether packets are encrypted as well as signed.
     pub confidential: bool,
 }
 
@@ -108,7 +108,8 @@ impl Unwrapper {
         Self { wrapper, packets: FrameDecoder::new(limit_bytes), plain: Bytes::new() }
     }
 
-    /// Continues with the bytes that another process has unwrapped and not consumed.
+    /// Creates an unwrapper that starts with the bytes that another process unwrapped but did not
+    /// consume.
     pub fn resume(wrapper: Arc<dyn Wrapper>, limit_bytes: usize, undecoded: &[u8]) -> Self {
         let packets = FrameDecoder::resume(limit_bytes, undecoded);
         Self { wrapper, packets, plain: Bytes::new() }

@@ -16,8 +16,8 @@ const SIMPLE: &str = "SIMPLE";
 /// The names of Kerberos in Hadoop and in SASL.
 const KERBEROS: (&str, &str) = ("KERBEROS", "GSSAPI");
 
-/// The client's half of a negotiation, until the server has authenticated it. Source:
-/// `SaslRpcClient.saslConnect`.
+/// The client side of a SASL negotiation, up to the point where the client is authenticated.
+/// Source: `SaslRpcClient.saslConnect`.
 pub struct SaslClient {
     protections: QopMask,
     stage: Stage,
@@ -31,7 +31,7 @@ enum Stage {
     Proving(GssClient),
 }
 
-/// The next step after a message.
+/// The client's next step after it has processed a server message.
 pub enum SaslProgress {
     /// Check the server's principal, initiate a security context with the server, and then call
     /// [`SaslClient::initiate`].
@@ -111,15 +111,15 @@ impl SaslClient {
     }
 }
 
-/// The server's half of a negotiation, until it ends in SIMPLE or in an authenticated user.
-/// Source: `Server.Connection.processSaslMessage`.
+/// The server side of a SASL negotiation, which ends when the user is authenticated or the client
+/// switches to SIMPLE. Source: `Server.Connection.processSaslMessage`.
 pub struct SaslServer {
     factory: Option<Arc<dyn MechanismFactory>>,
     sent_negotiate: bool,
     mechanism: Option<Box<dyn Mechanism>>,
 }
 
-/// The next step after a message.
+/// The server's next step after it has processed a client message.
 pub enum SaslReply {
     /// Send this message and wait for the client.
     Continue(RpcSaslProto),

@@ -20,7 +20,7 @@ pub enum Qop {
 /// The protection levels that one side accepts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct QopMask {
-    /// In the configured order, which is a client's order of preference.
+    /// The levels in their configured order, which a client treats as its order of preference.
     in_order: [Option<Qop>; 3],
 }
 

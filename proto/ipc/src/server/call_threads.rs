@@ -1,8 +1,8 @@
 //! Threads that read a call, run it and write its reply, so that no thread has to wake another.
 //! They serve busy connections, whose clients send calls back to back, as a writing NameNode does.
 //!
-//! While there are few busy connections, each thread stays with one of them and blocks on its
-//! socket. With more, the threads take the connections from an epoll set in the order in which
+//! While there are few busy connections, each thread is dedicated to one connection and blocks on
+//! its socket. With more connections, the threads take them from an epoll set in the order in which
 //! their calls arrive. A thread then finds its next call without sleeping, and no connection is
 //! starved.
 
@@ -30,8 +30,8 @@ use tokio::{runtime::Handle, task::spawn_blocking};
 /// compete for the CPU, and some connections would then wait several times as long as others.
 const THREADS: usize = 4;
 
-/// The number of threads while calls are slow. Such calls wait for a disk, which can sync for
-/// several of them at once. Hadoop's JournalNode has five handlers by default.
+/// The number of threads while calls are slow. Slow calls are waiting for a disk, which can serve
+/// several syncs at once. Hadoop's JournalNode has five handlers by default.
 const THREADS_FOR_SLOW_CALLS: usize = 8;
 
 /// The average duration at which calls start to count as slow.
@@ -76,7 +76,8 @@ impl CallThreads {
         Ok(self.epoll.get_or_init(|| epoll))
     }
 
-    /// Whether a thread has to move on after each call, because other connections may be waiting.
+    /// Whether threads must switch connections after each call, because other connections may be
+    /// waiting.
     pub(super) fn is_shared(&self) -> bool {
         self.is_shared.load(Relaxed)
     }
@@ -124,8 +125,8 @@ impl CallThreads {
         }
     }
 
-    /// Makes a thread serve a new connection at once: its first call has already been read, so this
-    /// does not wait for the socket to become readable.
+    /// Schedules a new connection to be served immediately. Its first call has already been read,
+    /// so there is no need to wait for the socket to become readable.
     pub(super) fn watch(&self, id: u64, socket: &std::net::TcpStream) -> io::Result<()> {
         let flags = EventFlags::IN | EventFlags::OUT | EventFlags::ONESHOT;
         Ok(epoll::add(self.epoll()?, socket, EventData::new_u64(id), flags)?)
@@ -163,7 +164,7 @@ impl CallThreads {
         match epoll::wait(self.epoll.get()?, &mut events, Some(&timeout)) {
             Ok(1) => Some(events[0].data.u64()),
             Ok(_) | Err(Errno::INTR) => None,
-            // The sessions will take their connections back. Sleep to avoid spinning until then.
+            // The sessions will reclaim their connections. Sleep to avoid spinning until then.
             Err(_) => {
                 std::thread::sleep(IDLE_CHECK_INTERVAL);
                 None

@@ -23,14 +23,14 @@ pub struct ExportedConnection {
     pub carried: ConnectionState,
 }
 
-/// The mode of a server: it reads requests, or has stopped for a hand-over.
+/// The mode of a server: serving requests, or stopped for a hand-over.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Mode {
     /// The server reads requests.
     Serving,
-    /// The server has paused reading, and each session parks once all its calls have been replied
-    /// to. Halts are numbered, so that a session that parks late for one halt does not count for
-    /// the next.
+    /// The server has paused reading, and each session parks once it has replied to all its calls.
+    /// Each halt has a number, so that a session that parks late for one halt is not counted as
+    /// parked for the next halt.
     Halted(u64),
     /// The server has stopped permanently, because another process has taken over.
     Left,
@@ -66,7 +66,7 @@ impl HandOverGate {
         self.mode.send_replace(Mode::Halted(stopped.halts));
     }
 
-    /// Resumes reading, and forgets the parked sessions.
+    /// Resumes reading, and clears the list of parked sessions.
     pub(super) fn serve(&self) {
         let mut stopped = self.stopped();
         stopped.parked.clear();
@@ -83,7 +83,7 @@ impl HandOverGate {
         *self.mode.borrow() == Mode::Serving
     }
 
-    /// Waits until the server leaves this mode, and returns the new one.
+    /// Waits until the server is no longer in `mode`, and returns the new mode.
     pub(super) async fn leaves(&self, mode: Mode) -> Mode {
         let mut modes = self.mode.subscribe();
         let left = modes.wait_for(|now| *now != mode).await.map(|now| *now);
@@ -150,6 +150,6 @@ struct Stopped {
     halts: u64,
     /// The sessions that are parked in the current mode.
     parked: BTreeMap<u64, Parked>,
-    /// The sessions that have nothing left to do but close their connections.
+    /// The sessions that only have to close their connections before they end.
     ending: BTreeSet<u64>,
 }

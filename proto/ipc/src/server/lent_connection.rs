@@ -33,9 +33,9 @@ const RETURN_TIMEOUT: Duration = Duration::from_millis(100);
 /// The time that a thread waits for its socket before it checks for other events.
 const SOCKET_TIMEOUT: Duration = Duration::from_millis(10);
 
-/// The number of consecutive reads without a pause after which a connection is lent. A call costs
-/// the async workers twice the CPU time that it costs a call thread, and lending costs about as
-/// much as one call.
+/// The number of back-to-back reads after which a connection is lent to the call threads. A call
+/// takes twice as much CPU time on an async worker as on a call thread, and lending a connection
+/// costs about as much as one call.
 const STEADY_READS: u32 = 4;
 
 /// A connection whose socket is in blocking mode.
@@ -58,7 +58,7 @@ struct Slot {
     owner: Owner,
     /// The time at which the owner last changed.
     since: Instant,
-    /// Whether another thread has been started in place of the one that serves this connection.
+    /// Whether a replacement has been started for the thread that serves this connection.
     is_thread_replaced: bool,
 }
 
@@ -78,7 +78,7 @@ enum Owner {
     Session(Option<Arc<Writer>>),
 }
 
-/// What a thread does next with its connection.
+/// The next action of a call thread on its connection.
 enum Step {
     Run(IncomingCall),
     Requeue,
@@ -191,8 +191,8 @@ impl LentConnection {
     /// if the thread has been replaced and must exit.
     fn release(&self, blocking: Box<BlockingConnection>, threads: Option<&CallThreads>) -> bool {
         let mut slot = self.slot();
-        // Checked under the lock, because the session checks the slot only once after an
-        // interruption.
+        // Check for an interruption under the lock, because the session inspects the slot only once
+        // after it is interrupted.
         let threads = threads.filter(|_| !self.shared.interrupts(&self.state));
         if threads.is_some_and(|threads| threads.watch_again(self.id, &blocking.socket).is_ok()) {
             slot.pass_to(Owner::Queue(blocking));
@@ -212,8 +212,8 @@ impl LentConnection {
 impl LentConnection {
     async fn await_return(&self, threads: &Arc<CallThreads>) -> io::Result<Session> {
         loop {
-            // All sessions check at the same moments, so that one wake-up of a worker serves them
-            // all.
+            // Align the checks of all sessions in time, so that a single worker wake-up handles
+            // them all.
             let elapsed =
                 Duration::from_millis(self.shared.now_ms() % RETURN_TIMEOUT.as_millis() as u64);
             threads.adapt();
@@ -274,7 +274,7 @@ impl LentConnection {
     }
 }
 
-/// Removes a connection from the threads, even if its session is cancelled.
+/// A guard that unregisters a connection from the call threads, even if its session is cancelled.
 struct Membership<'a>(&'a Arc<CallThreads>, u64);
 
 impl Drop for Membership<'_> {
@@ -289,8 +289,8 @@ impl Session {
         self.steady_reads = if paused < RETURN_TIMEOUT { self.steady_reads + 1 } else { 0 };
     }
 
-    /// Prepares a loan if this connection is busy, has no call in flight, and has no SASL
-    /// protection.
+    /// Prepares to lend this connection to the call threads if it is busy, has no call in flight,
+    /// and has no SASL protection.
     pub(super) fn try_loan(&mut self) -> Option<Loan> {
         let all_free = self.state.free_calls.available_permits()
             == self.shared.max_calls_per_connection as usize;

@@ -26,8 +26,8 @@ use super::{
 };
 use crate::net::{Passed, TcpListener, TcpStream, adopt, listen, prepare};
 
-/// After a connection is accepted, the next accept waits at most this long for the evicted
-/// connections to close.
+/// The maximum time to wait for evicted connections to close before the next connection is
+/// accepted.
 const EVICTION_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A Hadoop RPC server on one port.
@@ -251,7 +251,7 @@ impl Server {
 
     fn max_connections(&self) -> usize {
         let configured = Some(self.options.max_connections).filter(|limit| *limit > 0);
-        // The remaining file descriptors are reserved for files.
+        // The remaining file descriptors are reserved for opening files.
         connections_in(RPC_PART).min(configured.unwrap_or(usize::MAX))
     }
 

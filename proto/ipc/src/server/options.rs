@@ -86,7 +86,7 @@ impl Default for IdleRules {
     }
 }
 
-/// The state of a connection, as the idle scan sees it.
+/// The connection state that the idle scan examines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Usage {
     /// The id of the connection.

@@ -120,7 +120,8 @@ impl MetaInfo {
         }
     }
 
-    /// Hadoop's own implementation always fails, because it omits the required rpcKind.
+    /// Returns the supported versions of a protocol. Hadoop's own implementation always fails,
+    /// because it omits the required `rpcKind`.
     fn versions(&self, request: GetProtocolVersionsRequestProto) -> Result<Bytes, CallError> {
         let versions = self.versions_of(&request.protocol)?;
         let response = GetProtocolVersionsResponseProto {

@@ -38,14 +38,14 @@ pub(super) struct Session {
     pub(super) steady_reads: u32,
 }
 
-/// What a session needs to lend its connection.
+/// The resources that a session needs to lend its connection to the call threads.
 pub(super) struct Loan {
     /// A second descriptor of the socket.
     pub(super) socket: OwnedFd,
     pub(super) permit: OwnedSemaphorePermit,
 }
 
-/// The reason why a session ends, or continues elsewhere.
+/// The reason why a session stops serving its connection.
 enum End {
     /// The client sends calls back to back, so the call threads take over the connection.
     Steady(Loan),
@@ -265,7 +265,7 @@ pub(super) struct Shared {
     pub(super) started: tokio::time::Instant,
 }
 
-/// The state of a session, as the idle scan sees it.
+/// The session state that the idle scan examines.
 pub(super) struct SessionState {
     /// The time of the client's last activity, in milliseconds since the server started.
     pub(super) last_contact_ms: AtomicU64,
@@ -278,7 +278,8 @@ pub(super) struct SessionState {
 }
 
 impl Shared {
-    /// Waits until there is room for a call; `None` if its connection is closed meanwhile.
+    /// Waits until the limits allow another call. Returns `None` if the connection is closed in the
+    /// meantime.
     pub(super) async fn admit(
         &self,
         state: &SessionState,

@@ -81,7 +81,7 @@ impl Writer {
         }
     }
 
-    /// Shuts down the sending side after the data that was written.
+    /// Shuts down the sending side of the socket. Data that was already written is still sent.
     pub(super) async fn finish(&self) {
         self.closed.cancel();
         let mut side = self.side.lock().await;

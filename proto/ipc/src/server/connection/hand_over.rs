@@ -31,7 +31,7 @@ pub struct CallerState {
     pub protocol: Option<String>,
 }
 
-/// The protection of a connection's packets, if any.
+/// The SASL protection state of a connection that is being handed over.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CarriedProtection {
     /// The exported security context, including its keys.
@@ -81,8 +81,8 @@ impl Connection {
         self.actions.is_empty().then_some(ConnectionState { greeted, proved, caller, undecoded })
     }
 
-    /// Continues a connection from another process. The caller is authorized again, because the
-    /// rules may have changed.
+    /// Resumes a connection that another process handed over. The caller is authorized again,
+    /// because the rules may have changed.
     pub fn resume(
         settings: ConnectionSettings,
         peer: SocketAddr,

@@ -168,7 +168,7 @@ impl Connection {
 pub enum Action {
     /// Write a connection-level reply.
     Reply(Response),
-    /// Wrap everything written after this.
+    /// Wrap all subsequent replies with SASL protection.
     Wrap(Arc<dyn Wrapper>),
     /// Check whether the caller may use its protocol, and report the result with
     /// [`Connection::authorized`](super::Connection::authorized). No action follows until then.
@@ -215,7 +215,7 @@ pub enum CloseReason {
     /// A SASL-wrapped packet failed verification.
     #[error("cannot unwrap a packet: {0}")]
     Unwrap(SaslError),
-    /// Another process admitted the client under a different authentication setting.
+    /// The previous process accepted the client under a different authentication setting.
     #[error("the authentication method has changed")]
     OtherRules,
     /// The connection context contains an empty user name.

@@ -45,7 +45,8 @@ impl Connection {
             return self.protocol_violation(&header, error.to_string());
         }
         if self.unwrapper.is_some() && !wrapped && header.call_id != CallId::SASL {
-            // Hadoop accepts such a packet, which allows injection into a protected connection.
+            // Hadoop accepts unwrapped packets at this point, which lets an attacker inject calls
+            // into a protected connection.
             return self.protocol_violation(&header, "Packet is not wrapped");
         }
         match header.call_id {
@@ -184,7 +185,8 @@ fn connection_user(
     match (authenticated, real_user) {
         (Some(user), _) if user == effective => Ok(Some(effective)),
         (Some(user), _) => Err(ContextError::Impersonation { real: user.to_owned(), effective }),
-        // Hadoop treats any real user as impersonation, even if it equals the effective user.
+        // Hadoop treats the presence of a real user as impersonation, even if it equals the
+        // effective user.
         (None, Some(real)) => Err(ContextError::Impersonation { real, effective }),
         (None, None) => Ok(Some(effective)),
     }
