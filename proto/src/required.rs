@@ -23,7 +23,8 @@ pub trait Required: Message + Default {
     const SCHEMA: &'static Schema;
 }
 
-/// A message that cannot be decoded. Hadoop throws `InvalidProtocolBufferException` in both cases.
+/// A message that cannot be decoded. Hadoop throws `InvalidProtocolBufferException` for either
+/// variant.
 #[derive(Debug, Error)]
 pub enum DecodeError {
     /// The bytes are not protobuf, or a field has the wrong wire type.
@@ -34,7 +35,7 @@ pub enum DecodeError {
         /// The error from prost.
         source: prost::DecodeError,
     },
-    /// A required field is missing. Hadoop rejects such messages too.
+    /// A required field is missing, which Hadoop also treats as an error.
     #[error("Message missing required fields: {field} in {message}")]
     MissingRequired {
         /// Full name of the message that lacks the field.

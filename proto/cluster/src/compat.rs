@@ -1,5 +1,5 @@
-//! Released items that return the overview's types. The daemons use the poller and the cluster
-//! model.
+//! Public APIs from earlier releases that return the overview types. The daemons use the poller and
+//! the cluster model instead.
 
 use std::time::Duration;
 
@@ -12,8 +12,8 @@ use crate::namenode::NameNodeFigures;
 use crate::poll::{ClusterAccess, JournalPoller, Reader};
 use crate::web::Credentials;
 
-/// The clients for the JournalNodes of a journal. They keep their connections, and the last reports
-/// of nodes that no longer respond.
+/// The clients for the JournalNodes of a journal. The clients reuse their connections, and cache
+/// each node's last report in case the node stops responding.
 pub struct JournalReader(JournalPoller);
 
 impl JournalReader {
@@ -36,7 +36,7 @@ impl JournalReader {
         ))
     }
 
-    /// Polls all nodes, and compares them.
+    /// Polls all JournalNodes and compares their states.
     pub async fn read(&self, sources: &Sources) -> (Journal, Option<Hours>) {
         let journal = self.0.poll(sources).await.compare(false);
         (Journal::from(&journal), journal.hours)

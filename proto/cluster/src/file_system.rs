@@ -14,9 +14,9 @@ use hadoop_proto::internal::{
 /// The protocol of HDFS clients.
 pub const CLIENT_PROTOCOL: &str = "org.apache.hadoop.hdfs.protocol.ClientProtocol";
 
-/// The prefix of the hold files, which are in the root directory of a restored namespace. Their
-/// blocks do not exist, so every NameNode stays in safe mode until `journalnode restore --finish`
-/// has run.
+/// The name prefix of hold files, which mark an unfinished restore in the root directory of the
+/// restored namespace. Their blocks do not exist, so every NameNode stays in safe mode until
+/// `journalnode restore --finish` has run.
 pub const HOLD_FILE_PREFIX: &str = "restore-in-progress-";
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -167,12 +167,12 @@ impl FileSystemClient {
         self.client.call::<_, EmptyProto>("deleteSnapshot", &request).await.map(drop)
     }
 
-    /// Whether the NameNode is in safe mode. A standby responds too.
+    /// Whether the NameNode is in safe mode. A standby NameNode also serves this call.
     pub async fn is_in_safe_mode(&self) -> Result<bool, ClientError> {
         self.set_safe_mode(SAFEMODE_GET).await
     }
 
-    /// Tells the NameNode to leave safe mode, and returns whether it has left.
+    /// Requests that the NameNode leave safe mode, and returns whether safe mode is now off.
     pub async fn leave_safe_mode(&self) -> Result<bool, ClientError> {
         Ok(!self.set_safe_mode(SAFEMODE_LEAVE).await?)
     }

@@ -31,19 +31,19 @@ pub async fn roll_edits(namenode: Target, identity: Identity) -> Result<(), Clie
     Ok(())
 }
 
-/// Returns a JournalNode's report as JSON; `None` if the node is Hadoop's.
+/// Returns a JournalNode's report as JSON; `None` for Hadoop's JournalNode.
 pub async fn journal_report_json(node: &JournalNodeClient) -> Result<Option<String>, ClientError> {
     node.report_json().await
 }
 
-/// Whether Hadoop's JournalNode has the segment of the latest writer open, as far as its metrics
-/// show.
+/// Whether the metrics of a Hadoop JournalNode indicate that it has an open segment from the latest
+/// writer.
 pub fn has_open_segment(beans: &JournalBeans) -> bool {
     beans.has_open_segment()
 }
 
-/// Makes a JournalNode keep a copy of its journal, and returns the directory of the copy; `None` if
-/// the node is Hadoop's.
+/// Makes a JournalNode save a copy of its journal, and returns the directory of the copy; `None`
+/// for Hadoop's JournalNode.
 pub async fn keep_journal(
     node: &JournalNodeClient,
     restore_ms: u64,

@@ -18,8 +18,8 @@ use hadoop_common::internal::without_error_codes;
 use hadoop_ipc::call::class_name::RPC_NO_SUCH_METHOD;
 use hadoop_ipc::client::ClientError;
 
-/// How long a server is remembered as one of Hadoop's daemons. During this time, the methods that
-/// only this project's daemons have are not called again, because Hadoop logs each call of an
+/// How long a server stays cached as a Hadoop daemon. Until the entry expires, this project's
+/// additional RPC methods are not called on the server, because Hadoop logs every call to an
 /// unknown method.
 pub const JAVA_LASTS: Duration = Duration::from_secs(600);
 
@@ -38,8 +38,8 @@ pub fn reason(error: &ClientError) -> String {
     }
 }
 
-/// Whether the server lacks the called method, which only this project's daemons or newer Hadoop
-/// releases have.
+/// Whether the server lacks the called method. Some methods exist only in this project's daemons or
+/// in newer Hadoop releases.
 pub fn is_unknown_method(error: &ClientError) -> bool {
     matches!(error, ClientError::Remote(remote) if remote.exception.class == RPC_NO_SUCH_METHOD)
 }

@@ -26,7 +26,7 @@ pub struct NameNodePages {
     http: HttpClient,
 }
 
-/// The progress of a NameNode.
+/// The metrics that describe a NameNode's progress.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct NameNodeFigures {
     pub(crate) since_ms: Option<u64>,
@@ -43,7 +43,7 @@ pub(crate) struct NameNodeIdentity {
 }
 
 impl NameNodePages {
-    /// Creates a client with this overall timeout for reading the metrics.
+    /// Creates a client. `total_timeout` limits the total time for reading the metrics.
     pub fn new(servers: Vec<String>, total_timeout: Duration, credentials: &Credentials) -> Self {
         Self { servers, http: HttpClient::new(total_timeout / 2, credentials) }
     }
@@ -114,8 +114,8 @@ impl NameNodePages {
     }
 }
 
-/// Extracts an attribute from the response to a request for that attribute. A NameNode that is
-/// starting has no beans yet.
+/// Extracts the value from the response to a single-attribute JMX query. The value is missing
+/// during NameNode startup, before the beans are registered.
 fn attribute_in(answer: &[u8], name: &str) -> Option<Value> {
     let answer: Value = serde_json::from_slice(answer).ok()?;
     let (_, figure) = name.split_once("::")?;

@@ -1,8 +1,9 @@
-//! The command-line handling that both binaries share: the help for Hadoop's generic options,
-//! suggestions for misspelled names, and the tools that generate shell completions and manual
-//! pages.
+//! The command-line handling that `journalnode` and `zkfc-rs` share: the help for Hadoop's generic
+//! options, suggestions for misspelled names, and the tools that generate shell completions and
+//! manual pages.
 //!
-//! Each binary describes its command line in one [`Command`], from which all of these are derived.
+//! Each binary describes its command line in one [`Command`], from which the help, suggestions,
+//! completions and manual pages are derived.
 
 use std::fmt::Write as _;
 use std::io::{self, Write};
@@ -17,7 +18,7 @@ use crate::tools::ToolExit;
 
 pub use clap_complete::Shell;
 
-/// The version of both daemons. In a release build it includes the commit.
+/// The version of `journalnode` and `zkfc-rs`. In a release build it includes the commit.
 pub const BUILD: &str = concat!(env!("CARGO_PKG_VERSION"), env!("VERSION_SUFFIX"));
 
 /// Returns Hadoop's generic options, for help, completions and manual pages. Clap never parses

@@ -19,8 +19,8 @@ pub mod cluster {
     pub use crate::cluster::*;
 }
 
-/// The method of `QJournalProtocol` that makes `journalnode` keep a copy of a journal before a
-/// restore replaces it. Hadoop's JournalNode does not have it.
+/// The method of `QJournalProtocol` that makes `journalnode` save a copy of a journal before a
+/// restore replaces the journal. Hadoop's JournalNode does not have this method.
 pub const KEEP_JOURNAL_METHOD: &str = "keepJournal";
 
 /// The request of [`KEEP_JOURNAL_METHOD`].

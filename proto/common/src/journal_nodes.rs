@@ -34,7 +34,7 @@ pub struct SharedJournal {
 )]
 pub struct NoAddress(String);
 
-/// Converts the error for released functions, whose error type has no variant for it.
+/// Converts the error for public functions whose error type has no matching variant.
 impl From<NoAddress> for SharedEditsError {
     fn from(error: NoAddress) -> Self {
         let (key, origin) = (SHARED_EDITS_DIR.to_owned(), "the site files".to_owned());
@@ -44,8 +44,7 @@ impl From<NoAddress> for SharedEditsError {
 }
 
 impl SharedJournal {
-    /// Takes an address that [`shared_journal`](crate::conf::nameservices::shared_journal)
-    /// returned.
+    /// Wraps an address returned by [`shared_journal`](crate::conf::nameservices::shared_journal).
     pub fn new(conf: &Configuration, written: QuorumJournalUri) -> Self {
         Self { written, has_group_names: conf.boolean(GROUP_NAMES).unwrap_or_default() }
     }
@@ -122,8 +121,8 @@ struct Group {
 }
 
 impl Known {
-    /// Stores the result of a lookup, unless it has fewer nodes than are known. Returns the known
-    /// nodes.
+    /// Stores the result of a lookup, unless it has fewer nodes than the stored result. Returns the
+    /// stored nodes.
     fn update(&mut self, name: &HostPort, found: Vec<HostPort>) -> Vec<HostPort> {
         let group = self.0.entry(name.to_string()).or_default();
         let (now, before) = (found.len(), group.nodes.len());

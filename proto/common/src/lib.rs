@@ -1,5 +1,5 @@
-//! The code that both daemons share, apart from RPC: Hadoop's configuration files, keystores,
-//! authorization, and the output for operators and scripts, including the overview page.
+//! The code that `journalnode` and `zkfc-rs` share, apart from RPC: Hadoop's configuration files,
+//! keystores, authorization, and the output for operators and scripts, including the overview page.
 
 mod cluster;
 pub mod command_line;

@@ -1,12 +1,12 @@
-//! Known bugs that can be switched on one at a time, so that `scripts/mutants` can show that a test
-//! fails for each. They are compiled in only with the feature `mutants`, which production binaries
-//! never have. Without that feature, [`is`] is always false.
+//! Deliberate bugs that can be enabled one at a time, so that `scripts/mutants` can show that a
+//! test fails for each. They are compiled in only with the feature `mutants`, which production
+//! binaries never have. Without that feature, [`is`] is always false.
 
 /// The environment variable that names the bug to switch on.
 #[cfg(feature = "mutants")]
 const VARIABLE: &str = "HDFS_HA_QUORUM_MUTANT";
 
-/// Whether this bug is switched on in this process.
+/// Whether the named bug is enabled in this process.
 #[cfg(feature = "mutants")]
 pub fn is(name: &str) -> bool {
     use std::sync::LazyLock;

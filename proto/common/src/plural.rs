@@ -1,4 +1,4 @@
-//! Counts in messages.
+//! Formats counts with singular or plural nouns for messages.
 
 use std::fmt::Display;
 

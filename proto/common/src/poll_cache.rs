@@ -11,7 +11,7 @@ pub(crate) const POLL_TTL: Duration = Duration::from_millis(1500);
 /// The cached result of the latest poll. A poll runs only when the result is read.
 #[derive(Debug)]
 pub struct PollCache<T> {
-    /// Held by the reader that polls, while the others wait.
+    /// Held by the reader that runs the poll. All other readers wait on this lock.
     poller: Mutex<()>,
     latest: RwLock<Option<(Arc<T>, Instant)>>,
 }

@@ -86,10 +86,10 @@ fn address(name: &OsStr) -> Option<SocketAddr> {
 /// each may be late by one iteration.
 const TICKS_PER_TIMEOUT: u32 = 4;
 
-/// A watchdog that tells the supervisor that the main loop is running, if `WatchdogSec` is set.
+/// A watchdog that notifies systemd that the main loop is running, if `WatchdogSec` is set.
 ///
-/// It has no thread and no timer: only the loop that calls [`tick`](Self::tick) can keep the
-/// process alive.
+/// The watchdog has no thread or timer, so only the loop that calls [`tick`](Self::tick) can keep
+/// the process alive.
 #[derive(Debug)]
 pub struct Watchdog {
     supervisor: Supervisor,

@@ -12,7 +12,7 @@ pub struct JournalBeans {
 }
 
 impl JournalBeans {
-    /// The page with the journals' beans and `JournalNodeInfo`.
+    /// The URL path of the JMX query for the per-journal beans and `JournalNodeInfo`.
     pub(super) const PATH: &str = "/jmx?qry=Hadoop:service=JournalNode,name=Journal*";
 
     /// Returns the beans of a journal; `None` if the page has none.
@@ -60,15 +60,15 @@ impl JournalBeans {
         &self.info
     }
 
-    /// Every segment begins with an edit, so a node that has written no batch since it started has
-    /// no in-progress segment open. An epoch promise to a new writer closes the old writer's
-    /// segment.
+    /// Whether the node has an in-progress segment open. Every segment begins with an edit, so no
+    /// segment is open if the node has written no batch since startup. Promising an epoch to a new
+    /// writer closes the old writer's segment.
     pub(crate) fn has_open_segment(&self) -> bool {
         self.positive("BatchesWritten").is_some()
             && self.number("LastWriterEpoch") == self.number("LastPromisedEpoch")
     }
 
-    /// Returns the node as its beans describe it. Only `journalnode` has the attribute `Standing`.
+    /// Builds the node's state from its JMX beans. Only `journalnode` has the attribute `Standing`.
     pub(crate) fn to_info(&self) -> JournalNodeInfo {
         let own_standing = self.text("Standing").and_then(Standing::from_name);
         let is_out_of_service = self.flag("OutOfService") == Some(true);

@@ -52,7 +52,7 @@ struct PeerClients {
 }
 
 impl JournalNodeClient {
-    /// Creates a client with this timeout for each call. The client connects at the first call.
+    /// Creates a client that applies the given timeout to each call. It connects on the first call.
     pub fn new(
         target: Target,
         journal: &str,
@@ -206,9 +206,9 @@ impl JournalNodeClient {
         })
     }
 
-    /// Returns the URL of the node's web server, with the reported scheme and port and the
-    /// configured host. A node often reports only 0.0.0.0 as its host (`QuorumJournalManager`,
-    /// `IPCLoggerChannel`).
+    /// Returns the URL of the node's web server, built from the reported scheme and port and the
+    /// configured host. The reported host is ignored because it is often 0.0.0.0 (see
+    /// `QuorumJournalManager` and `IPCLoggerChannel`).
     pub fn web_address(&self, from_url: Option<&str>, http_port: u32) -> String {
         let own = from_url.and_then(|text| url::Url::parse(text).ok());
         let scheme = own.as_ref().map_or("http", url::Url::scheme);
@@ -239,8 +239,8 @@ impl JournalNodeClient {
     }
 }
 
-/// Whether the error shows that a JournalNode lacks `InterQJournalProtocol`. Such a node rejects
-/// the call or, with service-level authorization, the connection.
+/// Whether the error shows that a JournalNode lacks `InterQJournalProtocol`. A node without this
+/// protocol rejects the call, or the connection if service-level authorization is enabled.
 fn is_hadoop_2_error(error: &ClientError) -> bool {
     let ClientError::Remote(error) = error else { return false };
     let exception = &error.exception;

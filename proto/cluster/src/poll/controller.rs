@@ -40,7 +40,7 @@ pub struct ControllerPoller {
 /// The result of one poll.
 pub(super) struct PolledController {
     pub(super) info: ControllerInfo,
-    /// The report that the controller has just sent.
+    /// The report that the controller sent in this poll.
     pub(super) report: Option<FullControllerReport>,
     /// The last report of a controller that no longer responds.
     pub(super) outdated_report: Option<ControllerReport>,
@@ -82,7 +82,7 @@ impl ControllerPoller {
         let result = self.report(&address).await;
         let listens = match &result {
             Err(error) if error.is_fault() => Err(error.clone()),
-            // These results may come from a cache.
+            // The result may be cached, so it does not prove that the port is still open.
             Ok(None) | Err(_) => self.probe_port(&address).await,
             Ok(Some(_)) => Ok(()),
         };
@@ -96,8 +96,8 @@ impl ControllerPoller {
         } else if listens.is_ok() {
             *last_report = None;
         }
-        // A controller that no longer responds may be partitioned, and its self-fencing then
-        // applies.
+        // Use the last reported self-fencing state. An unresponsive controller may be partitioned
+        // from the network, which is exactly when self-fencing applies.
         let self_fencing = last_report.as_ref().and_then(|last| {
             SelfFencing::from_report(last.self_fencing, last.self_fencing_error.clone())
         });

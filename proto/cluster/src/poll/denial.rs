@@ -1,4 +1,4 @@
-//! Stops repeating a call that a server denies. Hadoop logs each denial with a stack trace.
+//! Avoids repeating calls that a server has denied. Hadoop logs each denial with a stack trace.
 
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -10,12 +10,12 @@ use super::locked;
 /// The time after which a denied call is made again, in case an operator has granted access.
 const DENIAL_TTL: Duration = Duration::from_secs(3600);
 
-/// The last denial of one call.
+/// Caches the most recent denial of one kind of call.
 #[derive(Debug, Default)]
 pub struct DenialCache(Mutex<Option<(PollError, Instant)>>);
 
 impl DenialCache {
-    /// Runs `call`, unless the server has recently denied the same call.
+    /// Runs `call`, unless a recent denial is cached.
     pub async fn call<T>(&self, call: impl Future<Output = Polled<T>>) -> Polled<T> {
         if let Some((denial, _)) =
             locked(&self.0).as_ref().filter(|(_, at)| at.elapsed() < DENIAL_TTL)
@@ -23,8 +23,8 @@ impl DenialCache {
             return Err(denial.clone());
         }
         let result = call.await;
-        // A missing ticket is not cached, because the server has not seen the call and `kinit` may
-        // follow. A server's refusal of simple authentication is cached.
+        // Do not cache a missing Kerberos ticket: the call never reached the server, and the user
+        // may run `kinit` at any time. Do cache a server's rejection of simple authentication.
         let is_final = |error: &&PollError| match error.kind {
             PollErrorKind::NotLoggedIn => error.message.starts_with("AccessControlException"),
             kind => [PollErrorKind::Denied, PollErrorKind::UnknownProtocol].contains(&kind),

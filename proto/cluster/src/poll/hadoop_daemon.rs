@@ -1,4 +1,4 @@
-//! Remembers that a server is one of Hadoop's daemons, until that process exits.
+//! Caches the fact that a server is a Hadoop daemon until the server process exits.
 
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -11,9 +11,10 @@ use tokio::io::AsyncReadExt;
 use super::locked;
 use crate::JAVA_LASTS;
 
-/// Hadoop's daemons log each call of an unknown method, so such a call is not repeated. An idle
-/// connection detects when the daemon exits, and the next process is then called immediately. The
-/// TTL covers a host that has lost power, because that closes no connection.
+/// Records that a server is a Hadoop daemon, to avoid repeated calls to unknown methods, which
+/// Hadoop logs. An idle connection detects when the daemon exits, so that its replacement is probed
+/// immediately. The entry also has a TTL, because a host that loses power does not close its
+/// connections.
 #[derive(Default)]
 pub struct HadoopDaemonCache(Mutex<Option<(TcpStream, Instant)>>);
 
@@ -25,13 +26,13 @@ impl HadoopDaemonCache {
         })
     }
 
-    /// Records that the server has just responded as one of Hadoop's daemons.
+    /// Records that the server has just been identified as a Hadoop daemon.
     pub async fn remember(&self, server: &Target, timeout: Duration) {
         let connection = connect_within(timeout, &server.host, server.port).await;
         *locked(&self.0) = connection.ok().map(|connection| (connection, Instant::now()));
     }
 
-    /// Forgets the process, after it has failed to respond.
+    /// Clears the cache entry after the server has failed to respond.
     pub(super) fn forget(&self) {
         *locked(&self.0) = None;
     }

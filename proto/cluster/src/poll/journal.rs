@@ -15,7 +15,8 @@ use super::{ClusterAccess, Reader, locked};
 use crate::journal::{Caller, JournalNodeClient};
 use crate::web::HttpClient;
 
-/// The time within which a node that is in sync receives a committed transaction or a new segment.
+/// The delay before a node is polled again. A node that is in sync receives a committed transaction
+/// or a new segment within this time.
 const RECHECK_DELAY: Duration = Duration::from_millis(400);
 
 /// The clients for the JournalNodes of a journal.
@@ -78,13 +79,13 @@ impl JournalPoller {
         }
     }
 
-    /// Polls all nodes. They respond at different times while a NameNode writes or rolls, so a node
-    /// that seems to lag or has no segment open is polled again.
+    /// Polls all JournalNodes. Their responses can straddle a write or an edit log roll, so a node
+    /// that appears to lag or has no open segment is polled again.
     pub async fn poll(&self, sources: &Sources) -> PolledJournal {
         self.poll_for(self.reader, sources).await
     }
 
-    /// Polls all nodes in as much detail as this kind of reader needs.
+    /// Polls all JournalNodes at the level of detail that `reader` requires.
     pub(super) async fn poll_for(&self, reader: Reader, sources: &Sources) -> PolledJournal {
         let (first, second) = match reader {
             Reader::Page => (Detail::Summary, Detail::CurrentTxid),
@@ -108,7 +109,8 @@ impl JournalPoller {
         PolledJournal { committed_txid: expected.committed(&nodes).filter(|txid| *txid > 0), nodes }
     }
 
-    /// Returns the nodes' clients, which are replaced only if a group name resolves to other nodes.
+    /// Returns the clients for the JournalNodes. The clients are recreated only if a DNS name that
+    /// represents all nodes resolves to a different set of nodes.
     async fn pollers(&self) -> Arc<Vec<JournalNodePoller>> {
         let resolved = self.journal.resolve_apart().await;
         // A name that does not resolve is shown as an unresponsive node.

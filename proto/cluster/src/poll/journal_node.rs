@@ -1,5 +1,5 @@
-//! Polls one JournalNode. `journalnode` sends a report. The state of Hadoop's JournalNode is put
-//! together from its RPC responses and its beans.
+//! Polls one JournalNode. `journalnode` returns its state in a single report. For Hadoop's
+//! JournalNode, the state is assembled from RPC responses and JMX beans.
 
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -21,7 +21,7 @@ use crate::journal::JournalNodeClient;
 use crate::poll_error::of_call;
 use crate::web::HttpClient;
 
-/// A little more than the ten seconds for which Hadoop caches its metrics.
+/// Slightly longer than the ten-second lifetime of Hadoop's metrics cache.
 const METRICS_TTL: Duration = Duration::from_secs(13);
 
 /// Advice on repairing a VERSION file that an upgrade has damaged. Hadoop's JournalNode gives none.
@@ -52,7 +52,7 @@ pub(super) struct JournalNodePoller {
 struct EarlierPolls {
     /// The last response, with its timestamp.
     last: Option<(JournalNodeInfo, u64)>,
-    /// The last transaction ID in the beans. `advanced` is when it was last seen to increase.
+    /// The last transaction ID from the JMX beans. `advanced` records when the ID last increased.
     cached_txid: Option<u64>,
     advanced: Option<Instant>,
 }
@@ -76,7 +76,7 @@ impl JournalNodePoller {
         }
     }
 
-    /// Polls the node. A page keeps showing the last values of a node that does not respond.
+    /// Polls the node. If the node does not respond, web pages continue to show its last values.
     pub(super) async fn poll(&self, detail: Detail, sources: &Sources) -> JournalNodeInfo {
         let result = self.call_denials.call(self.read(detail, sources)).await;
         record_poll(sources, format!("JournalNode {}", self.address), &result);
@@ -114,8 +114,8 @@ impl JournalNodePoller {
             };
         }
         let node = self.read_like_hadoop(detail, sources).await?;
-        // If the beans identify Hadoop's JournalNode, skip the report call, which that node would
-        // log as unknown.
+        // If the beans identify Hadoop's JournalNode, skip the report call, because Hadoop would
+        // log it as a call to an unknown method.
         let has_beans = node.details.as_ref().is_some_and(|details| details.beans_error.is_none());
         if has_beans && node.implementation == Some(Implementation::Hadoop) {
             return Ok(node);
@@ -126,7 +126,7 @@ impl JournalNodePoller {
         })
     }
 
-    /// Returns the report of a `journalnode`; `None` if the node is Hadoop's.
+    /// Returns the report of a `journalnode`; `None` for Hadoop's JournalNode.
     async fn report(&self, sources: &Sources) -> Polled<Option<JournalNodeInfo>> {
         if self.hadoop.is_hadoop() {
             return Ok(None);
@@ -147,8 +147,9 @@ impl JournalNodePoller {
         Ok(Some(JournalNodeInfo { accepts_edits, web_address, ..report.into() }))
     }
 
-    /// Polls with the calls that Hadoop's JournalNode supports. The calls fail independently,
-    /// because Hadoop's JournalNode cannot list its segments for a while after a restart.
+    /// Polls the node using only the calls that Hadoop's JournalNode supports. One failed call does
+    /// not affect the other calls, because Hadoop's JournalNode cannot list its segments for a
+    /// while after a restart.
     async fn read_like_hadoop(&self, detail: Detail, sources: &Sources) -> Polled<JournalNodeInfo> {
         let hadoop = JournalNodeInfo {
             implementation: Some(Implementation::Hadoop),
@@ -208,12 +209,12 @@ impl JournalNodePoller {
 }
 
 fn add_manifest(node: &mut JournalNodeInfo, response: &GetEditLogManifestResponseProto) {
-    // Hadoop sends a negative number for a transaction that it does not know.
+    // Hadoop sends a negative number if a transaction ID is unknown.
     let known = |txid: u64| i64::try_from(txid).is_ok().then_some(txid);
     let (logs, cached_txid) = (&response.manifest.logs, node.last_txid);
-    // A node that has written to an in-progress segment since its metrics were cached has that
-    // segment open. For ten seconds after its start it has no metrics, and its old segment must not
-    // count.
+    // An in-progress segment is open if it has grown since the metrics were cached. For the first
+    // ten seconds after startup the node has no metrics, and a segment left over from before the
+    // restart must not count as open.
     let has_written = logs.iter().any(|log| {
         let is_open = log.is_in_progress == Some(true) && log.end_tx_id >= log.start_tx_id;
         is_open && cached_txid.is_some() && known(log.end_tx_id) > cached_txid

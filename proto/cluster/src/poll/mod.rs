@@ -1,7 +1,7 @@
-//! The poller that fills the cluster model. It changes nothing in the cluster.
+//! The poller that populates the cluster model. Polling never modifies the cluster.
 //!
-//! A poller keeps its connections and what it has learned between polls. `zkfc-rs` adds the state
-//! of ZooKeeper to its results.
+//! A poller retains its connections and cached state between polls. `zkfc-rs` adds the state of
+//! ZooKeeper to the poller's results.
 
 mod controller;
 mod denial;
@@ -30,7 +30,7 @@ pub use namenode::NameNodeAddresses;
 pub use nameservice::{NameservicePoller, judge_cluster, needs_another_poll};
 pub use service_probe::ServiceProbe;
 
-/// The protocol for the roles and the health of NameNodes.
+/// The RPC protocol that reports the HA state and the health of a NameNode.
 pub const HA_PROTOCOL: &str = "org.apache.hadoop.ha.HAServiceProtocol";
 
 /// The kind of program that reads a poller's results.
@@ -39,8 +39,8 @@ pub enum Reader {
     /// Web pages and metrics. They poll continuously, and need short timeouts because the overview
     /// page waits only 5 s for its data.
     Page,
-    /// A command-line tool. It waits longer and reads every detail, and controllers test fencing
-    /// for it.
+    /// A command-line tool. It uses longer timeouts, reads every detail, and makes the controllers
+    /// run fencing tests.
     Tool,
 }
 

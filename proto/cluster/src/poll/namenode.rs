@@ -213,8 +213,9 @@ impl NameNodePoller {
         self.denials.health.call(call).await
     }
 
-    /// Hadoop 2 reserves `getServiceStatus` for the superuser. The web server and a client call
-    /// also show the role, and show whether the NameNode still runs.
+    /// Determines the HA state without `getServiceStatus`, which Hadoop 2 restricts to the
+    /// superuser. Falls back to the web server and then to a client RPC, which also reveal whether
+    /// the NameNode is still running.
     async fn role_for_any_user(&self, denial: &PollError) -> Polled<NameNodeState> {
         if let Ok(Some(role)) = self.denials.pages.call(self.pages.role()).await {
             return Ok(role);
@@ -243,7 +244,8 @@ impl NameNodePoller {
         report: Option<&FullControllerReport>,
     ) -> Polled<ServiceCheck> {
         if !info.is_active() {
-            // If the NameNode is only unresponsive, the pending call may still occupy a handler.
+            // Do not reset the probe of an unresponsive NameNode, because the pending call may
+            // still occupy a handler.
             if !info.is_silent() {
                 self.probe.reset();
             }
@@ -319,7 +321,7 @@ fn status(response: GetServiceStatusResponseProto) -> Status {
     (role, readiness)
 }
 
-/// Replaces a timeout with its cause, if the NameNode's controller knows it.
+/// Replaces a timeout error with its cause, if the NameNode's controller has reported the cause.
 fn explain_silence(info: &mut NameNodeInfo, report: Option<&FullControllerReport>) {
     let Some(FullControllerReport { report, suspension, .. }) = report else { return };
     let transition = report.failover.as_ref().and_then(transition_began_ms).map(|began_ms| {

@@ -22,7 +22,7 @@ use crate::poll_error::of_call;
 /// The maximum time that a tool waits to confirm a suspected stall.
 const MAX_CONFIRMATION_MS: u64 = 20_000;
 
-/// Two polls that are further apart than this do not show that HDFS was down in between.
+/// The maximum gap between two polls for an outage to count as continuous.
 const MAX_POLL_GAP_MS: u64 = 90_000;
 
 /// The clients for the servers of one nameservice.
@@ -40,16 +40,15 @@ pub struct NameservicePoller {
 #[derive(Default)]
 struct EarlierPolls {
     unsynced_edits: UnsyncedEditsWatch,
-    /// The time of the first poll in the current run of polls that found no NameNode serving
-    /// writes.
+    /// The time of the first of the consecutive polls that have found no NameNode serving writes.
     down_since_ms: Option<u64>,
     last_poll_ms: u64,
     had_unfinished_restore: bool,
 }
 
 impl NameservicePoller {
-    /// Creates the clients without calling any server. A NameNode without a valid address is left
-    /// out.
+    /// Creates the clients without contacting any server. NameNodes without a valid address are
+    /// skipped.
     pub fn new(conf: &Configuration, name: &str, access: &ClusterAccess, reader: Reader) -> Self {
         let ids = namenode_ids(conf, name).unwrap_or_default();
         let ids = if ids.is_empty() { vec![None] } else { ids.into_iter().map(Some).collect() };
@@ -75,7 +74,7 @@ impl NameservicePoller {
         }
     }
 
-    /// Returns the record of this nameservice's servers that do not respond.
+    /// Returns the tracker for the unresponsive servers of this nameservice.
     pub fn sources(&self) -> &Sources {
         &self.sources
     }
@@ -144,8 +143,8 @@ impl NameservicePoller {
             stall
         };
         active.unsynced_edits = observe(&nameservice.journal);
-        // A page reads cached metrics from Hadoop's JournalNodes, so confirm the stall with exact
-        // IDs before raising an alarm.
+        // Polls for web pages read cached metrics from Hadoop's JournalNodes, so confirm the stall
+        // with exact transaction IDs before raising an alarm.
         if let (Some(true), Reader::Page, Ok(journal)) =
             (active.unsynced_edits.map(Stall::is_confirmed), self.reader, &self.journal)
         {
@@ -156,9 +155,9 @@ impl NameservicePoller {
             self.has_hold_files(&self.namenodes[index], active).await;
     }
 
-    /// Estimates when the outage began. Each candidate is a time at which no NameNode served
-    /// writes. A later write shows that HDFS has been up since then, so the result is a lower bound
-    /// for the duration of the outage.
+    /// Estimates when the outage began. The estimate is the earliest time at which no NameNode was
+    /// observed to serve writes, or the time of the last journal write if that is later. The actual
+    /// outage may have begun earlier.
     fn add_down_since(&self, nameservice: &mut NameserviceInfo, polled: &[PolledNameNode]) {
         let (now_ms, mut history) = (now_ms(), locked(&self.history));
         if now_ms.saturating_sub(std::mem::replace(&mut history.last_poll_ms, now_ms))
@@ -172,7 +171,8 @@ impl NameservicePoller {
         }
         let first_poll_ms = *history.down_since_ms.get_or_insert(now_ms);
         if nameservice.active().is_some() {
-            // A NameNode in safe mode writes to the journal when it rolls its edit log.
+            // Ignore the time of the last journal write, because a NameNode in safe mode still
+            // writes when it rolls its edit log.
             nameservice.down_since_ms = Some(first_poll_ms);
             return;
         }
@@ -227,8 +227,8 @@ fn combine(one: &PolledNameNode, all: &[PolledNameNode]) -> NameNodeInfo {
     info
 }
 
-/// Returns the result of a controller's fencing test. An unresponsive controller is unreliable,
-/// regardless of its last result.
+/// Returns the result of a controller's fencing test. If the controller is unresponsive, the test
+/// is reported as inconclusive regardless of its last result.
 fn fencing_test(tester: &PolledNameNode, target: &Text) -> Option<FencingTest> {
     let by = tester.info.id.clone();
     if let Some(report) = &tester.controller.report {
@@ -239,7 +239,7 @@ fn fencing_test(tester: &PolledNameNode, target: &Text) -> Option<FencingTest> {
     Some(FencingTest { by, tested_ms, found, ..FencingTest::default() })
 }
 
-/// Evaluates the nameservices, and adds the unresponsive servers, except those of other clusters.
+/// Evaluates the nameservices and lists the unresponsive servers that belong to this cluster.
 pub fn judge_cluster<'a>(
     by: Text,
     nameservices: Vec<NameserviceInfo>,
@@ -254,7 +254,7 @@ pub fn judge_cluster<'a>(
         cluster.silent.extend(poller.sources.silent());
         cluster.clocks_ahead_ms.extend(poller.sources.clocks_ahead_ms());
     }
-    // Nameservices share JournalNodes.
+    // Remove duplicates, because nameservices can share JournalNodes.
     cluster.silent.sort_by(|one, other| one.source.cmp(&other.source));
     cluster.silent.dedup_by(|one, other| one.source == other.source);
     cluster

@@ -1,8 +1,8 @@
 //! Checks whether an active NameNode serves clients, with `getFileInfo("/")`.
 //!
-//! A call that waits for the namespace lock occupies one of the NameNode's handlers. Further calls
-//! would take the handlers that health checks need and so cause a failover. A probe therefore has
-//! at most one call in flight, and that call has practically no timeout.
+//! A call that waits for the namespace lock occupies one of the NameNode's RPC handlers. Further
+//! calls would exhaust the handlers, block health checks and cause a failover. A probe therefore
+//! has at most one call in flight, with a very long timeout.
 
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -57,7 +57,7 @@ impl ServiceProbe {
         }
     }
 
-    /// Forgets the call in flight once the NameNode is known not to be active.
+    /// Discards the pending call. Use this once the NameNode is known not to be active.
     pub fn reset(&self) {
         *locked(&self.latest) = None;
     }

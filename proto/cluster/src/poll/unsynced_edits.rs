@@ -1,5 +1,5 @@
-//! Detects an active NameNode whose edits do not reach the JournalNodes, as when its own disk
-//! hangs.
+//! Detects an active NameNode whose edits do not reach the JournalNodes, for example because its
+//! local disk hangs.
 
 use std::time::Duration;
 
@@ -42,8 +42,9 @@ impl SyncPolicy {
         }
     }
 
-    /// The asynchronous edit log, the default since Hadoop 3, syncs every edit at once. The
-    /// synchronous one leaves an access time unsynced until the next write or roll.
+    /// Returns how long edits may stay unsynced before a stall is reported. The asynchronous edit
+    /// log (the default since Hadoop 3) syncs every edit immediately. The synchronous edit log
+    /// leaves access time updates unsynced until the next write or roll.
     pub(super) fn threshold_ms(self, major_version: Option<u32>) -> u64 {
         let is_async = major_version >= Some(3) && self.is_async != Some(false);
         match is_async || !self.has_unsynced_operations {
@@ -53,7 +54,7 @@ impl SyncPolicy {
     }
 }
 
-/// The observations of one nameservice.
+/// Tracks the unsynced edits of one nameservice across polls.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct UnsyncedEditsWatch(Option<FirstSighting>);
 

@@ -19,7 +19,7 @@ use tokio_rustls::client::TlsStream;
 pub struct ClientTlsOptions {
     /// The trusted certificates; `None` for the system's CAs.
     pub trust: Option<TrustSource>,
-    /// This node's certificate, if a peer asks for one.
+    /// The client certificate to present if a peer requests one.
     pub identity: Option<IdentitySource>,
     /// Whether a certificate must name the host.
     pub host_check: HostCheck,
@@ -45,14 +45,14 @@ impl ClientTls {
         Self::with_wildcard(move || Ok((options()?, Wildcard::AnyDepth)))
     }
 
-    /// Like `new`, but also takes the wildcard rule, for which the released options have no field.
+    /// Like `new`, but also accepts the wildcard rule, which the public options type cannot hold.
     pub(super) fn with_wildcard(
         options: impl Fn() -> Result<(ClientTlsOptions, Wildcard), TlsError> + Send + Sync + 'static,
     ) -> Self {
         Self(Arc::new(Source { options: Box::new(options), opened: OnceCell::new() }))
     }
 
-    /// Reads the files now, to find out whether they are usable.
+    /// Reads the certificate files immediately to verify that they are usable.
     pub async fn check(&self) -> Result<(), TlsError> {
         self.config().await.map(drop)
     }

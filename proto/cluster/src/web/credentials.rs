@@ -82,8 +82,8 @@ impl ClientLogin for KerberosLogin {
     }
 
     fn token(&self, host: &str) -> Result<Vec<u8>, String> {
-        // A principal contains a host name, even if the configuration has an IP address. Hadoop
-        // gets that name from `InetSocketAddress`.
+        // The service principal needs a host name even if the configuration has an IP address.
+        // Hadoop resolves the name through `InetSocketAddress`.
         let host = match host.trim_matches(['[', ']']).parse() {
             Ok(address) => self.names.name_of(address),
             Err(_) => host.to_lowercase(),

@@ -70,7 +70,7 @@ impl HttpClient {
     /// Downloads a small page. The client's timeout applies to the whole request.
     pub async fn page(&self, url: &str) -> io::Result<Bytes> {
         if url.starts_with("https:") {
-            // Load the local keystores first, so that this does not count against the server's
+            // Load the local keystores first, so that loading does not count against the request
             // timeout.
             self.tls.check().await.map_err(io::Error::other)?;
         }
@@ -108,8 +108,8 @@ async fn authenticated(
     let request = match token.unwrap_or_else(|panic| Err(panic.to_string())) {
         Ok(token) => request.header(AUTHORIZATION, format!("Negotiate {}", STANDARD.encode(token))),
         Err(reason) => {
-            // This is normal if servers accept a plain user name, because the realm may have no
-            // principals for them.
+            // A missing service ticket is normal if the servers accept a plain user name, because
+            // the realm may have no principals for those servers.
             debug!("cannot obtain a Kerberos service ticket for {url}: {reason}");
             request
         }
@@ -144,7 +144,7 @@ const HTTP_PORT: u16 = 80;
 
 const HTTPS_PORT: u16 = 443;
 
-/// Connects to the host of a URL, using the same socket layer as RPC.
+/// Connects to the host of a URL through the socket layer that the RPC client uses.
 #[derive(Clone, Debug)]
 struct Connector {
     io_timeout: Duration,
@@ -178,7 +178,7 @@ impl Service<Uri> for Connector {
 }
 
 async fn open(uri: &Uri, tls: &ClientTls, io_timeout: Duration) -> io::Result<Box<dyn Stream>> {
-    // Only the URL encloses an IPv6 address in brackets.
+    // Strip the brackets that enclose an IPv6 address in a URL.
     let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
     if uri.scheme() != Some(&Scheme::HTTPS) {
         let port = uri.port_u16().unwrap_or(HTTP_PORT);

@@ -63,7 +63,7 @@ pub struct OngoingFailover {
     pub why: Text,
     /// How the old active NameNode failed.
     pub cause: Option<Text>,
-    /// When the old active NameNode stopped serving, as far as is known.
+    /// The estimated time at which the old active NameNode stopped serving.
     pub began_ms: u64,
     /// The durations of the phases that have completed.
     pub phases: Phases,

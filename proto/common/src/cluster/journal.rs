@@ -7,8 +7,8 @@ use super::namenode::Implementation;
 use super::poll_error::{PollError, Polled};
 use super::text::Text;
 
-/// The time without writes after which a Hadoop JournalNode counts as having no writer. A standby
-/// makes the active NameNode roll its edit log every two minutes.
+/// The idle time after which a Hadoop JournalNode is assumed to have no writer. Even an idle
+/// cluster writes every two minutes, when a standby triggers an edit log roll.
 const WRITER_TIMEOUT_MS: u64 = 240_000;
 
 /// The JournalNodes of a nameservice.
@@ -24,7 +24,7 @@ pub struct JournalInfo {
     pub configuration_error: Option<Text>,
     /// The latest report from an archiver.
     pub archive: Option<Archive>,
-    /// The samples of all nodes.
+    /// The merged metric history of all nodes.
     pub hours: Option<Hours>,
 }
 
@@ -50,11 +50,11 @@ pub struct JournalNodeInfo {
     pub state: Polled<SyncState>,
     /// The reason why the state is not [`SyncState::InSync`].
     pub reason: Option<Text>,
-    /// The node's own view of its writer.
+    /// The status of the writer, as reported by the node itself.
     pub standing: Option<Standing>,
     /// Whether the node has a segment open and would accept the next batch.
     pub accepts_edits: Option<bool>,
-    /// The implementation that the node runs.
+    /// Whether the node is `journalnode` or Hadoop's JournalNode.
     pub implementation: Option<Implementation>,
     /// The node's last transaction.
     pub last_txid: Option<u64>,
@@ -81,7 +81,7 @@ pub struct JournalNodeInfo {
     pub promised_epoch: Option<u64>,
     /// The URL of the web server: `http://host:port` or `https://host:port`.
     pub web_address: Option<Text>,
-    /// The node's own samples.
+    /// The metric history that this node has recorded.
     pub hours: Option<Hours>,
     /// The last report that the node has received from an archiver.
     pub archive: Option<Archive>,
@@ -92,12 +92,12 @@ pub struct JournalNodeInfo {
 /// The state of a responsive JournalNode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SyncState {
-    /// The node has every committed transaction, and there is no sign that the writer has excluded
+    /// The node has every committed transaction, and nothing indicates that the writer has excluded
     /// it.
     InSync,
     /// The node lacks committed transactions, but the writer may still be sending to it.
     Lagging,
-    /// The writer sends the node nothing until the next segment.
+    /// The writer has excluded the node, and sends it no edits until the next segment starts.
     Excluded,
     /// The node's disk has failed or is full.
     OutOfService,
@@ -105,7 +105,8 @@ pub enum SyncState {
     NotFormatted,
 }
 
-/// A JournalNode's own view of its writer. The names are part of the JSON and of the metrics.
+/// The status of the writer, as reported by a JournalNode. The variant names appear in the JSON
+/// output and in the metrics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, derive_more::Display)]
 pub enum Standing {
     /// The node has an in-progress segment, and has recently received a request from its writer.
@@ -176,7 +177,7 @@ pub struct IndexProgress {
     pub seconds_left: Option<u64>,
 }
 
-/// Describes a disk that has no room for another segment; `None` if it has room.
+/// Returns a "disk full" message if there is no room for another segment, and otherwise `None`.
 pub fn full_disk(free_bytes: Option<u64>, reserve_bytes: Option<u64>) -> Option<String> {
     let (free, reserve) = (free_bytes?, reserve_bytes?);
     (free < reserve).then(|| {
@@ -213,7 +214,7 @@ impl Default for JournalNodeInfo {
 }
 
 impl JournalNodeInfo {
-    /// Whether the node responds and is in this state.
+    /// Whether the node is responsive and in the given state.
     pub fn is(&self, state: SyncState) -> bool {
         self.state.as_ref().is_ok_and(|own| *own == state)
     }
@@ -223,7 +224,7 @@ impl JournalNodeInfo {
         matches!(self.state, Ok(SyncState::InSync | SyncState::Lagging | SyncState::Excluded))
     }
 
-    /// Describes the node's disk if it has no room for another segment.
+    /// Returns a "disk full" message if the node has no room for another segment.
     pub fn full_disk(&self) -> Option<String> {
         full_disk(self.free_bytes, self.reserve_bytes)
     }
@@ -265,8 +266,8 @@ impl JournalNodeInfo {
 }
 
 impl JournalInfo {
-    /// Compares the nodes with each other, and with a transaction that was committed before they
-    /// responded. On an idle cluster, `has_active_namenode` is the only evidence that a writer
+    /// Compares the nodes with each other and with a transaction ID that was already committed when
+    /// they responded. On an idle cluster, `has_active_namenode` is the only evidence that a writer
     /// exists.
     pub fn compare(
         mut nodes: Vec<JournalNodeInfo>,
@@ -304,8 +305,8 @@ impl JournalInfo {
     }
 }
 
-/// A transaction that is stored on a majority of the nodes is committed, although the nodes do not
-/// learn this until the next batch.
+/// Returns the highest transaction that is stored on a majority of the nodes. This transaction is
+/// committed, although the nodes are not notified of the commit until the next batch.
 fn majority_txid(nodes: &[JournalNodeInfo]) -> Option<u64> {
     let current = |node: &JournalNodeInfo| node.last_txid.filter(|_| node.as_of_ms.is_none());
     let mut last_txids: Vec<_> = nodes.iter().map(current).collect();
@@ -340,8 +341,8 @@ impl ExpectedTxids {
         self.committed.max(self.held_by_majority)
     }
 
-    /// Returns the committed transaction ID to display after the second poll. This is the ID that
-    /// the nodes report, unless using it would hide a node that has missed only the last batch.
+    /// Returns the committed transaction ID to display after the second poll. The ID reported by
+    /// the nodes is used, unless it would hide that a node has missed only the last batch.
     pub fn committed(self, nodes: &[JournalNodeInfo]) -> Option<u64> {
         let hidden = self.committed.unwrap_or(0)..self.highest().unwrap_or(0);
         let mut last_txids = nodes.iter().filter_map(|node| node.last_txid);

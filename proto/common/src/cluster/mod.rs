@@ -1,5 +1,5 @@
-//! The cluster model: everything that a poll finds out about a cluster, and the rules that assess
-//! it.
+//! The cluster model: the state that a poll collects from a cluster, and the rules that assess this
+//! state.
 //!
 //! The overview page, the metrics, `zkfc-rs status`, `zkfc-rs doctor` and `journalnode status` all
 //! read this model, so they cannot disagree. `hadoop-cluster` populates the model. This module does

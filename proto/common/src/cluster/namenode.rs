@@ -37,7 +37,7 @@ pub struct NameNodeInfo {
 }
 
 impl NameNodeInfo {
-    /// Creates a NameNode that has not been polled.
+    /// Creates the entry for a NameNode that has not been polled yet.
     pub fn new(id: Text, address: Text) -> Self {
         Self {
             id,
@@ -55,7 +55,7 @@ impl NameNodeInfo {
         }
     }
 
-    /// Whether the NameNode reports this HA state.
+    /// Whether the NameNode reports the given HA state.
     pub fn is(&self, state: NameNodeState) -> bool {
         self.role.as_ref().is_ok_and(|role| *role == state)
     }
@@ -75,8 +75,8 @@ impl NameNodeInfo {
         error_kind(&self.role) == Some(PollErrorKind::Silent)
     }
 
-    /// Replaces the timeout errors with the known reason why the NameNode is unresponsive. Has no
-    /// effect if the NameNode responds.
+    /// Replaces the timeout errors of an unresponsive NameNode with their cause, `condition`. Has
+    /// no effect if the NameNode responds.
     pub fn explain_silence(&mut self, condition: Condition) {
         if !self.is_silent() {
             return;
@@ -93,13 +93,13 @@ impl NameNodeInfo {
         self.safe_mode.as_ref().ok()?.as_ref()
     }
 
-    /// Returns the values from the web server. All of them are `None` if the server did not
-    /// respond.
+    /// Returns the metrics from the NameNode's web server. All fields are `None` if the server did
+    /// not respond.
     pub fn known_progress(&self) -> NameNodeProgress {
         self.progress.clone().unwrap_or_default()
     }
 
-    /// Returns the signs that the NameNode may have stalled, whether or not they are confirmed.
+    /// Returns all symptoms of a NameNode stall, including unconfirmed ones.
     pub fn stall_signs(&self) -> impl Iterator<Item = Stall> {
         let no_reply = match self.service_check {
             Ok(ServiceCheck::Waiting { for_ms }) => Some(Stall::no_reply(for_ms)),
@@ -130,7 +130,7 @@ pub enum NameNodeState {
     Initializing,
 }
 
-/// The result of a health check that the NameNode has responded to.
+/// The result of a completed health check.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Health {
@@ -201,36 +201,36 @@ pub enum ServiceCheck {
     },
 }
 
-/// A sign that an active NameNode is not serving any clients. A stall never triggers a failover,
-/// because a large delete causes the same symptoms.
+/// An indication that an active NameNode is not serving any clients. A stall never triggers a
+/// failover, because deleting a large directory causes identical symptoms.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stall {
-    /// What was observed.
+    /// The observed symptom.
     pub sign: StallSign,
-    /// How long the sign has been observed.
+    /// How long the symptom has persisted.
     pub duration_ms: u64,
-    /// The minimum duration before the sign is reported.
+    /// How long the symptom must persist before it is reported.
     pub threshold_ms: u64,
 }
 
-/// The signs of a [`Stall`].
+/// The symptoms of a [`Stall`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StallSign {
-    /// `getFileInfo("/")` gets no reply.
+    /// The NameNode does not reply to `getFileInfo("/")`.
     NoReply,
     /// The NameNode's transaction ID is ahead of the JournalNodes, which are making no progress.
     UnsyncedEdits,
 }
 
 impl Stall {
-    /// Matches Hadoop, which warns about a lock that is held for five seconds.
+    /// Five seconds, which is also Hadoop's threshold for warning about a long-held lock.
     const NO_REPLY_THRESHOLD_MS: u64 = 5000;
 
     fn no_reply(duration_ms: u64) -> Self {
         Self { sign: StallSign::NoReply, duration_ms, threshold_ms: Self::NO_REPLY_THRESHOLD_MS }
     }
 
-    /// Whether the sign has lasted long enough to be reported.
+    /// Whether the stall has lasted long enough to be reported.
     pub fn is_confirmed(self) -> bool {
         self.duration_ms >= self.threshold_ms
     }
@@ -261,7 +261,7 @@ pub struct NameNodeProgress {
     pub lag_txns: Option<u64>,
     /// The time of the last checkpoint, for the active NameNode only.
     pub checkpoint_ms: Option<u64>,
-    /// The number of transactions since that checkpoint.
+    /// The number of transactions since the last checkpoint.
     pub txns_since_checkpoint: Option<u64>,
     /// The ID of the cluster that the NameNode belongs to.
     pub cluster_id: Option<Text>,
@@ -330,7 +330,8 @@ pub enum SelfFencing {
 }
 
 impl SelfFencing {
-    /// Combines the two fields of a report.
+    /// Builds the state from the `self_fencing` and `self_fencing_error` fields of a controller's
+    /// report.
     pub fn from_report(works: Option<bool>, error: Option<Text>) -> Option<Self> {
         works.map(|works| if works { Self::On } else { Self::Off(error) })
     }

@@ -55,11 +55,11 @@ pub struct NameserviceInfo {
     pub journal: JournalInfo,
     /// Whether the namespace contains the hold files that mark an unfinished restore.
     pub has_unfinished_restore: bool,
-    /// The earliest known start of the current period in which no NameNode has served writes.
+    /// The estimated start of the current write outage.
     pub down_since_ms: Option<u64>,
-    /// The verdict, which [`ClusterInfo::judge`] fills in.
+    /// The health assessment, which [`ClusterInfo::judge`] fills in.
     pub verdict: Verdict,
-    /// What could not be checked, and who can check it. [`ClusterInfo::judge`] fills it in.
+    /// The skipped checks, with the users who can run them. Set by [`ClusterInfo::judge`].
     pub unchecked: Vec<Text>,
 }
 
@@ -72,7 +72,7 @@ impl NameserviceInfo {
             && standbys.all(|node| matches!(node.health, Ok(Health::Unhealthy(_))))
     }
 
-    /// Creates a nameservice that has not been polled.
+    /// Creates the entry for a nameservice that has not been polled yet.
     pub fn new(name: Text) -> Self {
         Self {
             name,
@@ -107,7 +107,7 @@ impl NameserviceInfo {
 pub struct ForeignNameservice {
     /// The nameservice's name.
     pub name: Text,
-    /// What the entry refers to.
+    /// The kind of servers that the entry refers to.
     pub kind: ForeignKind,
 }
 
@@ -135,7 +135,7 @@ impl fmt::Display for ForeignNameservice {
     }
 }
 
-/// Formats the verdicts for a terminal.
+/// Formats the health assessment of each nameservice for a terminal.
 impl fmt::Display for ClusterInfo {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for nameservice in &self.nameservices {

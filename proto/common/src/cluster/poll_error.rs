@@ -1,12 +1,12 @@
-//! The reasons why a fact about a server is missing.
+//! The errors that prevent a value from being polled from a server.
 
 use super::text::Text;
 use crate::logging::without_error_codes;
 
-/// A fact about a server, or the reason why it is missing.
+/// A value polled from a server, or the reason why it is missing.
 pub type Polled<T> = Result<T, PollError>;
 
-/// The reason why a poll did not return a fact.
+/// The reason why a poll did not return a value.
 #[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 #[display("{message}")]
 pub struct PollError {
@@ -19,7 +19,7 @@ pub struct PollError {
 /// The kinds of [`PollError`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PollErrorKind {
-    /// The fact has not been polled.
+    /// The value has not been polled.
     NotPolled,
     /// The host refuses connections, so the server is not running.
     Refused,
@@ -33,7 +33,7 @@ pub enum PollErrorKind {
     Denied,
     /// The server requires Kerberos, and this process has no usable ticket.
     NotLoggedIn,
-    /// The fact is not available to this kind of poller, or with this host's site files.
+    /// The value is not available to this kind of poller, or with this host's site files.
     Unavailable,
 }
 
@@ -43,30 +43,30 @@ impl PollError {
         Self { kind, message: without_error_codes(message.as_ref()).into() }
     }
 
-    /// Returns the error for a fact that has not been polled.
+    /// Returns the error for a value that has not been polled.
     pub fn not_polled() -> Self {
         Self::new(PollErrorKind::NotPolled, "not polled")
     }
 
-    /// Whether the error is caused by a restriction on the poller rather than by a server fault. A
-    /// restriction is listed as not checked, and never raises an alarm.
+    /// Whether the error is caused by a restriction on the poller rather than by a server fault.
+    /// Restrictions are reported as skipped checks, and never raise an alarm.
     pub fn is_restriction(&self) -> bool {
         use PollErrorKind::{Denied, NotLoggedIn, Unavailable};
         matches!(self.kind, Denied | NotLoggedIn | Unavailable)
     }
 
-    /// Whether the server was polled and is at fault.
+    /// Whether the poll was attempted and failed because of a server fault.
     pub fn is_fault(&self) -> bool {
         !self.is_restriction() && self.kind != PollErrorKind::NotPolled
     }
 }
 
-/// Whether a fact is missing because of a [restriction](PollError::is_restriction).
+/// Whether a polled value is missing because of a [restriction](PollError::is_restriction).
 pub(crate) fn is_restricted<T>(polled: &Polled<T>) -> bool {
     polled.as_ref().is_err_and(PollError::is_restriction)
 }
 
-/// Returns the kind of error, if the fact is missing.
+/// Returns the kind of error, if the polled value is missing.
 pub(super) fn error_kind<T>(polled: &Polled<T>) -> Option<PollErrorKind> {
     polled.as_ref().err().map(|error| error.kind)
 }

@@ -36,8 +36,8 @@ impl ControllerReport {
     pub const TEST_FENCING: &'static str = "test-fencing";
 }
 
-/// The wire format of a controller's report. Fields cannot be added to the released
-/// [`ControllerReport`], so newer fields are declared in this type. Earlier releases neither send
+/// The wire format of a controller's report. Adding fields to the public [`ControllerReport`] would
+/// be a breaking change, so newer fields are declared in this type. Earlier releases neither send
 /// nor read the newer fields.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct FullControllerReport {
@@ -53,7 +53,7 @@ pub struct FullControllerReport {
     /// Whether the NameNode serves clients, if it is active.
     #[serde(default)]
     pub service_check: Option<ServiceCheck>,
-    /// How long the controller has known that no NameNode is active.
+    /// The time since the controller detected that no NameNode is active.
     #[serde(default)]
     pub no_active_for_ms: Option<u64>,
 }

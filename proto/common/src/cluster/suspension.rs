@@ -39,7 +39,7 @@ impl Suspension {
         Self { pid, by: SuspendedBy::Unknown, since_ms: None }
     }
 
-    /// Returns the state and its cause.
+    /// Returns a description of the suspension and its cause.
     pub fn description(&self) -> String {
         let since = self.since_ms.map(|at| format!(" at {}", utc(at))).unwrap_or_default();
         match self.by {

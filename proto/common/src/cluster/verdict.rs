@@ -5,18 +5,18 @@ use serde::{Deserialize, Serialize};
 use super::text::Text;
 use crate::tools::time::utc;
 
-/// The assessment of a nameservice's state. The overview page, the tools and the alerts all use the
-/// same text.
+/// The assessment of a nameservice's state. Its text is shared by the overview page, the tools and
+/// the alerts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Verdict {
-    /// The urgency; `None` if too little is known to decide it.
+    /// The severity; `None` if there is not enough information to determine it.
     pub level: Option<Level>,
     /// One sentence that names the active NameNode, or states that there is none.
     pub headline: Text,
     /// How many failures the service can tolerate, or why it is unavailable.
     pub sentence: Text,
-    /// The time since which no NameNode has served writes, because none is active or because the
-    /// active NameNode has stalled or is in safe mode.
+    /// The start of the current write outage, during which no NameNode is active or the active
+    /// NameNode is stalled or in safe mode.
     pub since_ms: Option<u64>,
     /// The number of servers of each kind that may still fail.
     pub margins: Margins,
@@ -24,7 +24,7 @@ pub struct Verdict {
     pub steps: Vec<Step>,
 }
 
-/// The urgency of a verdict.
+/// The severity of a health assessment.
 #[derive(
     Clone,
     Copy,
@@ -52,11 +52,11 @@ pub enum Level {
 /// The number of servers of each kind that may still fail.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Margins {
-    /// The margin of NameNodes that could take over.
+    /// How many more NameNodes may fail, counting only standbys that could take over.
     pub namenodes: Margin,
-    /// The margin of JournalNodes.
+    /// How many more JournalNodes may fail.
     pub journalnodes: Margin,
-    /// The margin of voting ZooKeeper servers.
+    /// How many more voting ZooKeeper servers may fail.
     pub zookeeper: Margin,
 }
 

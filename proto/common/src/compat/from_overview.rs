@@ -1,4 +1,4 @@
-//! Converts the released overview types to the cluster model.
+//! Converts the public overview types to the cluster model.
 
 use crate::cluster::{
     ClusterInfo, ControllerInfo, EnsembleInfo, Health, Implementation, JournalInfo,

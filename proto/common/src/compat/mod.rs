@@ -1,7 +1,7 @@
-//! Keeps the released API working: deprecated names, and the conversions between the released
-//! overview types and the cluster model. The daemons use the conversions for `/overview.json` and
-//! for the reports of JournalNodes. Programs written against an earlier release still compile,
-//! because each item remains reachable at its old path.
+//! Preserves compatibility with earlier releases: deprecated names, and the conversions between the
+//! public overview types and the cluster model. The daemons use the conversions for
+//! `/overview.json` and for JournalNode reports. Programs written against an earlier release still
+//! compile, because each item remains reachable at its old path.
 
 mod from_overview;
 mod overview_methods;

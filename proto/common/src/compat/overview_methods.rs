@@ -1,4 +1,4 @@
-//! The released methods of the overview types. Each converts to the cluster model and back.
+//! The public methods of the overview types. Each method converts to the cluster model and back.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use crate::poll_cache::{POLL_TTL, PollCache};
 use crate::tools::time::now_ms;
 
 impl Overview {
-    /// Computes the verdict of each nameservice, replacing any existing verdict.
+    /// Assesses the health of each nameservice, replacing any earlier assessment.
     #[must_use]
     pub fn judge(self) -> Self {
         self.judge_with_model().0
@@ -24,8 +24,8 @@ impl Overview {
         (self, cluster)
     }
 
-    /// Returns the verdicts and their steps, for a terminal. A nameservice without a verdict is
-    /// left out.
+    /// Formats the health assessments and repair steps for a terminal. Nameservices that have not
+    /// been assessed are omitted.
     pub fn to_text(&self) -> String {
         let judged = self.nameservices.iter().filter_map(|nameservice| {
             Some(format!("{}: {}", nameservice.nameservice, nameservice.verdict.as_ref()?))
@@ -35,7 +35,7 @@ impl Overview {
 }
 
 impl Response {
-    /// Returns the data for the overview page, with a verdict for each nameservice.
+    /// Returns the data for the overview page, with a health assessment for each nameservice.
     pub fn data(overview: Overview) -> Self {
         let (overview, cluster) = overview.judge_with_model();
         json_response(extended_json(&overview, &cluster))
@@ -52,8 +52,8 @@ impl JournalReport {
 }
 
 impl Journal {
-    /// Compares the JournalNodes of a journal with each other, and with a transaction that was
-    /// committed before they responded.
+    /// Compares the JournalNodes of a journal with each other and with a transaction ID that was
+    /// already committed when they responded.
     pub fn of_reports(
         reports: Vec<JournalReport>,
         committed: Option<u64>,
@@ -81,7 +81,7 @@ impl SharedOverview {
         self.0.read(judged).await.1.clone()
     }
 
-    /// Returns the latest judged overview with its age, without waiting.
+    /// Returns the latest assessed overview and its age, without waiting.
     pub fn last_read(&self) -> Option<(Arc<Overview>, Duration)> {
         self.0.latest().map(|(latest, age)| (Arc::clone(&latest.0), age))
     }

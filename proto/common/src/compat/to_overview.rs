@@ -1,4 +1,4 @@
-//! Converts the cluster model to the released overview types, which are the format of
+//! Converts the cluster model to the public overview types, which define the format of
 //! `/overview.json`.
 
 use serde_json::{Value, json};
@@ -13,12 +13,13 @@ use crate::overview::{
     ZooKeeperServer, json_response,
 };
 
-/// Returns the response to `/overview.json` for a cluster that has been judged.
+/// Returns the response to `/overview.json` for a cluster that has already been assessed.
 pub fn overview_data(cluster: &ClusterInfo) -> Response {
     json_response(extended_json(&Overview::from(cluster), cluster))
 }
 
-/// Returns the JSON of an overview, with additional keys for the facts that its types cannot hold.
+/// Returns the JSON of an overview, with additional keys for values that the overview types cannot
+/// represent.
 pub(super) fn extended_json(overview: &Overview, cluster: &ClusterInfo) -> String {
     let mut json = json!(overview);
     json["notes"] = cluster.foreign.iter().map(ToString::to_string).collect();
@@ -40,7 +41,7 @@ fn items(array: &mut Value) -> impl Iterator<Item = &mut Value> {
     array.as_array_mut().into_iter().flatten()
 }
 
-/// Returns the error text for a fact that was polled without success.
+/// Returns the error text if a value was polled and the poll failed.
 fn error_text<T>(fact: &Polled<T>) -> Option<Text> {
     let error = fact.as_ref().err().filter(|error| error.kind != PollErrorKind::NotPolled)?;
     Some(error.message.clone())

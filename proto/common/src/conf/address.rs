@@ -14,8 +14,7 @@ use super::values::java_trim;
 pub struct HostPort {
     /// Host name or address.
     pub host: String,
-    /// The port. It is 0, which binds to any free port, if it was omitted and the caller's default
-    /// is 0.
+    /// The port. An omitted port takes the caller's default, which may be 0 (any free port).
     pub port: u16,
 }
 
@@ -167,7 +166,7 @@ pub enum QuorumJournalUriError {
     Address {
         /// The text that was read.
         text: String,
-        /// The address and what is wrong with it.
+        /// The invalid address and the reason why it was rejected.
         source: HostPortError,
     },
     /// There is no journal ID after the addresses.
@@ -176,7 +175,7 @@ pub enum QuorumJournalUriError {
         /// The text that was read.
         text: String,
     },
-    /// The journal ID is one that JournalNodes reject.
+    /// The journal ID is invalid, so JournalNodes would reject it.
     #[error(
         "invalid journal ID {journal_id:?} in {text:?}: the ID must not contain '/' or '%' or \
          begin with '.'"
@@ -236,8 +235,8 @@ mod tests {
 
     use super::*;
 
-    /// Every row was printed by Hadoop 3.4.3's `NetUtils.createSocketAddr(text, 9)`, except that
-    /// Java keeps the brackets of an IPv6 host.
+    /// The expected values come from Hadoop 3.4.3's `NetUtils.createSocketAddr(text, 9)`, except
+    /// that Java keeps the brackets of an IPv6 host.
     #[test]
     fn addresses_are_read_as_java_reads_them() {
         let rows: [(&str, Option<(&str, u16)>); 25] = [

@@ -21,17 +21,17 @@ use super::values::{java_trim, trimmed_strings};
 pub struct Misspelling {
     /// The key as it is written.
     pub found: String,
-    /// The intended key. The daemon reads this key, but it is not set, and it differs from `found`
-    /// by one letter.
+    /// The intended key: an unset key that the daemon reads and that differs from `found` by one
+    /// letter.
     pub meant: String,
     /// The file or option that sets the misspelled key.
     pub place: String,
 }
 
 impl Configuration {
-    /// Returns the keys in files and `-D` options that differ by one letter from a key that was
-    /// read but is not set. Only keys read so far are considered, so call this after reading all
-    /// settings.
+    /// Returns the probable misspellings in files and `-D` options. A key counts as misspelled if
+    /// it differs by one letter from an unset key that the daemon has read. Call this after reading
+    /// all settings.
     pub fn misspellings(&self) -> Vec<Misspelling> {
         let read = self.noted().read.clone();
         let missed: Vec<_> = read.iter().filter(|key| self.is_default(key)).collect();
@@ -96,8 +96,8 @@ impl Configuration {
     }
 }
 
-/// Whether `found` differs from `key` only in case and in at most one letter. Operators choose the
-/// IDs at the end of a key, so a difference in those is not a misspelling.
+/// Whether `found` differs from `key` only in case and in at most one letter. The nameservice and
+/// NameNode IDs at the end of a key are user-defined, so a different ID is not a misspelling.
 fn is_meant(found: &str, key: &str, ids: &BTreeSet<String>) -> bool {
     let mut base = key;
     while let Some((rest, id)) = base.rsplit_once('.')
@@ -132,7 +132,7 @@ const SIMILAR_HADOOP_KEYS: [&str; 10] = [
     "dfs.namenode.secondary.https-address",
 ];
 
-/// Advice that tells an operator which file to correct.
+/// Methods that point an operator to the file that needs correcting.
 impl Configuration {
     /// Returns where a key is set: `-D`, or the full path of a file. The full path is given because
     /// several copies of the file may exist.
@@ -157,8 +157,7 @@ impl Configuration {
         self.conf_dir().map(|directory| format!("{} ({origin})", directory.display()))
     }
 
-    /// Returns a sentence that names the file that sets a key, or the file in which the key
-    /// belongs.
+    /// Returns a sentence that names the file in which a key is set or should be set.
     pub fn advice_on(&self, key: &str) -> String {
         if !self.is_default(key) {
             return self.origin_with(key, self.raw(key).and_then(look_alike));
@@ -184,8 +183,8 @@ impl Configuration {
         }
     }
 
-    /// Extends a message about a key with the file to correct, unless the message already names it,
-    /// and with any look-alike character in the value.
+    /// Extends a message about a key. Adds the file to correct, unless the message already names
+    /// the file, and points out any look-alike character in the value.
     pub fn explain(&self, message: &impl Display, key: Option<&str>) -> String {
         let message = message.to_string();
         let Some(key) = key else { return message };
@@ -220,8 +219,8 @@ mod tests {
     use super::*;
     use crate::conf::{Environment, GenericOptions, nameservices::suffixed_key};
 
-    /// Returns the misspellings in a configuration with two nameservices and these keys, after
-    /// reading some keys as a daemon would.
+    /// Builds a configuration with two nameservices and the given keys, reads some settings as a
+    /// daemon would, and returns the misspellings.
     fn misspelled(keys: &[&str]) -> Vec<(String, String)> {
         let ids = ["dfs.nameservices=ns1,ns2", "dfs.ha.namenodes.ns1=nn1,nn2"].map(str::to_owned);
         let set = ids.into_iter().chain(keys.iter().map(|key| format!("{key}=x")));

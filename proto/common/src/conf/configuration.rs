@@ -24,7 +24,7 @@ pub struct Configuration {
     finals: BTreeSet<String>,
     environment: Environment,
     conf_dir: Option<PathBuf>,
-    /// The option or variable that names the directory.
+    /// The option or environment variable that specified the configuration directory.
     pub(super) conf_dir_origin: Option<&'static str>,
     warnings: Vec<Warning>,
     /// The keys that were read and the warnings that were logged. All copies share this record.
@@ -83,7 +83,7 @@ impl Configuration {
         self.conf_dir.as_deref()
     }
 
-    /// The values outside the configuration that `${…}` refers to.
+    /// The environment variables and system properties that `${…}` can refer to.
     pub fn environment(&self) -> &Environment {
         &self.environment
     }
@@ -403,7 +403,7 @@ mod tests {
         );
     }
 
-    /// JN-143: what `/conf` shows.
+    /// JN-143: the properties shown on the `/conf` page.
     #[test]
     fn properties_come_sorted_with_value_origin_and_finality() {
         let mut conf = load(&[

@@ -4,7 +4,7 @@
 /// file is omitted, so that it cannot hide a value from core-site.xml, which is loaded before
 /// hdfs-default.xml.
 pub(super) struct Defaults {
-    /// The name `/conf` shows.
+    /// The resource name that is shown on the `/conf` page.
     pub(super) resource: &'static str,
     /// The keys and their values, in order.
     pub(super) values: &'static [(&'static str, &'static str)],

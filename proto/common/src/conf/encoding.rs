@@ -6,7 +6,7 @@ use regex::Regex;
 use super::error::{ConfError, MAX_FILE_BYTES};
 
 /// Decodes an XML file in the encoding that its first bytes indicate. Invalid UTF-8 is an error. In
-/// any other encoding, invalid bytes become U+FFFD, as in Java. Such bytes are usually in comments.
+/// any other encoding, invalid bytes, which usually occur in comments, become U+FFFD as in Java.
 pub(super) fn decode(bytes: Vec<u8>, path: &Path) -> Result<String, ConfError> {
     let (encoding, mark) = match Encoding::for_bom(&bytes) {
         Some(found) => found,

@@ -206,7 +206,7 @@ mod tests {
         substitute(text, &environment, |key| keys.get(key).cloned())
     }
 
-    /// JN-141. Every row was printed by Hadoop 3.4.3's own Configuration.
+    /// JN-141. The expected values come from Hadoop 3.4.3's `Configuration`.
     #[test]
     #[expect(clippy::too_many_lines, reason = "a table of cases")]
     fn variables_are_replaced_as_java_replaces_them() {
@@ -264,7 +264,8 @@ mod tests {
         }
     }
 
-    /// JN-141: the substitution limit, and a cycle of two keys that only the limit stops.
+    /// JN-141: the substitution limit, including a cycle of two keys that would otherwise never
+    /// end.
     #[test]
     fn variable_expansion_fails_at_twenty_rounds() {
         assert_eq!(evaluate("${d0}"), Err(TooDeep));

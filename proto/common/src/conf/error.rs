@@ -26,7 +26,8 @@ pub(super) const STORE_PASSWORD: &str = "none";
 /// The reason why a credential provider cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub enum ProviderProblem {
-    /// The provider has an unknown type, or is stored in HDFS, which may depend on this daemon.
+    /// The provider has an unknown type or is stored in HDFS. HDFS providers are unsupported
+    /// because HDFS may depend on this daemon.
     #[error(
         "only local providers (jceks://file/… and localjceks://file/…) are supported; copy the \
          provider to this host, and add the copy to hadoop.security.credential.provider.path"
@@ -200,7 +201,7 @@ pub enum ConfError {
     NoSuchDirectory {
         /// The directory.
         path: PathBuf,
-        /// The option or variable that names it.
+        /// The option or environment variable that specified the directory.
         origin: &'static str,
     },
     /// The file given by `-conf` does not exist.

@@ -27,7 +27,7 @@ pub struct GenericOptions {
     warnings: Vec<Warning>,
 }
 
-/// The source that `/conf` shows for a `-D` value. The text is the same as in Hadoop.
+/// The source that `/conf` shows for a `-D` value. The text matches Hadoop's.
 pub(super) const COMMAND_LINE: &str = "from command line";
 
 /// Options for MapReduce jobs. They are consumed with their argument, and have no effect on a
@@ -146,10 +146,10 @@ fn split_option(arg: &str) -> Option<(&'static str, Option<&str>)> {
     }
 }
 
-/// Returns the configuration directory, and the option or variable that names it. The order of
+/// Returns the configuration directory, and the option or variable that specifies it. The order of
 /// precedence is `--config`, `HADOOP_CONF_DIR`, `etc/hadoop` under `HADOOP_PREFIX` (Hadoop 2) or
-/// `HADOOP_HOME`, and `/etc/hadoop/conf`. The first two must exist if they are given. The others
-/// are used only if they exist.
+/// `HADOOP_HOME`, and `/etc/hadoop/conf`. A directory given by `--config` or `HADOOP_CONF_DIR` must
+/// exist. The remaining candidates are skipped if they do not exist.
 pub(super) fn conf_dir(
     option: Option<&Path>,
     environment: &Environment,

@@ -198,8 +198,8 @@ pub fn shared_journal(
 ) -> Result<Option<QuorumJournalUri>, SharedEditsError> {
     let dir = shared_edits_dir(conf, nameservice)?;
     let Some(dir) = dir else { return Ok(None) };
-    // This key decides how the host names are resolved, so the URI is unusable if the variables in
-    // the key's value cannot be substituted.
+    // The `GROUP_NAMES` setting controls how the host names are resolved, so the URI is unusable if
+    // that setting cannot be read.
     conf.boolean(GROUP_NAMES)?;
     Ok(Some(QuorumJournalUri::parse(&dir)?))
 }

@@ -17,7 +17,7 @@ pub enum JournalLookupError {
     /// No key applies to the nameservice.
     #[error("{SHARED_EDITS_DIR}.{0} is not set in the site files on this host")]
     NotSet(String),
-    /// The key without a suffix belongs, or may belong, to another nameservice.
+    /// Only the unsuffixed shared edits key applies, and it may belong to another nameservice.
     #[error(
         "{SHARED_EDITS_DIR} has no nameservice suffix, but several nameservices cannot share one \
          journal; set {SHARED_EDITS_DIR}.{0}"

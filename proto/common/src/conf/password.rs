@@ -32,7 +32,8 @@ impl Configuration {
                 Err(problem) => skipped.push((provider, Box::new(problem))),
             }
         }
-        // A missing file holds no password, so any other skipped provider is the likelier reason.
+        // A missing file cannot contain the password, so prefer to report a provider that was
+        // skipped for another reason.
         match skipped.into_iter().min_by_key(|(_, problem)| is_missing(problem)) {
             Some((provider, problem)) if value.is_none() => {
                 Err(ConfError::Provider { key: key.to_owned(), provider, problem })

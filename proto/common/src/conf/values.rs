@@ -131,7 +131,7 @@ pub fn trimmed_strings(text: &str) -> Vec<String> {
     items.unique().map(str::to_owned).collect()
 }
 
-// Every row below was printed by Hadoop 3.4.3's own Configuration.
+// All expected values in these tests come from Hadoop 3.4.3's `Configuration`.
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -247,7 +247,7 @@ mod tests {
         assert_eq!(parse_float("half"), None);
     }
 
-    /// Rows printed by Hadoop 3.4.3's own `getTrimmedStringCollection`.
+    /// The expected values come from Hadoop 3.4.3's `getTrimmedStringCollection`.
     #[test]
     fn lists_are_split_as_java_splits_them() {
         let rows: [(&str, &[&str]); 12] = [

@@ -76,8 +76,8 @@ fn malformed(path: &Path, error: &roxmltree::Error) -> ConfError {
     ConfError::Malformed { path, line: at.row, column: at.col, problem }
 }
 
-/// The parser state, which mirrors Hadoop's so that unusual files have the same meaning: a
-/// misplaced `<value>`, a repeated name, or elements within a value.
+/// The parser state. It mirrors Hadoop's parser so that both interpret unusual files identically,
+/// such as files with a misplaced `<value>`, a repeated name, or elements within a value.
 #[derive(Default)]
 struct PropertyParser {
     path: PathBuf,

@@ -35,7 +35,7 @@ pub struct Acceptor {
     failures: AcceptFailures,
 }
 
-/// One connection's share of the limit. Dropping the slot frees it.
+/// A permit for one connection. Dropping the slot releases the permit.
 #[derive(Debug)]
 pub struct Slot {
     _permit: OwnedSemaphorePermit,

@@ -1,5 +1,5 @@
-//! Divides the file descriptor limit of this process. Each server gets a fraction for its
-//! connections, so that idle clients cannot use up the descriptors that are needed for files.
+//! Divides the file descriptor limit of this process among its servers. Each server may use only a
+//! fraction for connections, so that idle clients cannot exhaust the descriptors needed for files.
 
 use std::io;
 use std::time::{Duration, Instant};
@@ -12,7 +12,7 @@ use tracing::warn;
 /// each connection.
 pub const RPC_PART: u64 = 4;
 
-/// Every other port may use a sixteenth of the descriptors for its connections.
+/// Each non-RPC port may use a sixteenth of the file descriptors for its connections.
 pub const OTHER_PART: u64 = 16;
 
 /// Returns the connection limit: the file descriptor limit divided by `parts`.

@@ -1,8 +1,9 @@
 //! Confirms that a name does not exist.
 //!
 //! glibc reports the result of the last source in `/etc/nsswitch.conf`. With `hosts: files dns
-//! myhostname`, the default of RHEL, or with `hosts: dns files`, an outage of DNS is therefore
-//! reported as "no such name". Only the response code of a DNS server tells the two apart.
+//! myhostname`, the default of RHEL, or with `hosts: dns files`, a DNS outage is therefore reported
+//! as "no such name". Only the response code of a DNS server distinguishes an outage from a
+//! nonexistent name.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::time::Duration;
@@ -13,7 +14,7 @@ use itertools::Itertools;
 const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
 const DNS_PORT: u16 = 53;
 
-/// glibc ignores any further name servers.
+/// The maximum number of name servers that glibc uses.
 const MAX_SERVERS: usize = 3;
 
 /// Record types and response codes of RFC 1035.
@@ -72,7 +73,8 @@ struct ResolverConf {
 }
 
 impl ResolverConf {
-    /// The defaults are a name server on this host, and the domain of `own_name`.
+    /// Parses `resolv.conf`. The name server defaults to the local host, and the search domain
+    /// defaults to the domain of `own_name`.
     fn parse(text: &str, own_name: &str) -> Self {
         let mut servers = Vec::new();
         let mut domains = Vec::from_iter(own_name.split_once('.').map(|(_, domain)| domain));

@@ -109,7 +109,7 @@ impl Process {
 /// The owner of a port.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PortOwner {
-    /// A process that this process may inspect.
+    /// A process that the current process has permission to inspect.
     Process(Process),
     /// A process for which only the owning user is known.
     User(String),
@@ -153,7 +153,8 @@ pub fn overlap(one: SocketAddr, other: SocketAddr) -> bool {
     one.port() == other.port() && same_host
 }
 
-/// Finds the process that has this socket open, among the processes that this process may inspect.
+/// Finds the process that has the given socket open. Only processes that the caller may inspect are
+/// searched.
 fn process_with(inode: u64) -> Option<u32> {
     all_processes().ok()?.flatten().find_map(|process| {
         let mut files = process.fd().ok()?.flatten();
@@ -182,7 +183,7 @@ pub struct Obstacle {
 }
 
 impl Obstacle {
-    /// Diagnoses an error of `bind` for the daemon that wants to listen.
+    /// Diagnoses a `bind` error that occurred for `daemon`.
     pub fn of(daemon: Daemon, address: SocketAddr, error: &io::Error) -> Self {
         let plain = |reason, remedy: &str| Self { owner: None, reason, remedy: remedy.to_owned() };
         match error.kind() {

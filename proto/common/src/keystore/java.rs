@@ -3,8 +3,8 @@
 //! of `sun.security.provider`; `JceKeyStore`, `KeyProtector` and `PBES1Core` of
 //! `com.sun.crypto.provider`.
 //!
-//! Java omits the public half of an elliptic curve key. `ring` requires it, so the public key is
-//! taken from the certificate.
+//! Java omits the public key from an elliptic curve private key. `ring` requires the public key, so
+//! it is extracted from the certificate.
 
 use bytes::Buf;
 use cbc::{

@@ -64,7 +64,7 @@ impl KeyStore {
     pub fn read_pem_pair(certificate: &Path, key: &Path) -> Result<Self, KeyStoreError> {
         let failed = |path: &Path, problem| KeyStoreError { path: path.to_owned(), problem };
         let mut both = read(certificate).map_err(|problem| failed(certificate, problem))?;
-        // The first file may lack a final newline.
+        // The certificate file may lack a final newline.
         both.push(b'\n');
         both.extend(read(key).map_err(|problem| failed(key, problem))?);
         parse_pem(&both).map_err(|problem| failed(key, problem))
@@ -138,7 +138,7 @@ pub enum Problem {
     /// The file is not in any supported format.
     #[error("unknown format: expected a JKS, JCEKS or PKCS12 keystore, or a PEM file")]
     Unknown,
-    /// The format is known, but the content is invalid.
+    /// The format is recognized, but the content is invalid.
     #[error("the file is damaged: {0}")]
     Damaged(String),
     /// A password is needed, but none is configured.

@@ -1,5 +1,5 @@
-//! Reads the serialized Java objects of a JCEKS keystore, `SealedObject` and `SecretKeySpec`. The
-//! fields of both are strings and byte arrays, so the reader needs no recursion and follows no
+//! Reads the serialized Java objects of a JCEKS keystore, `SealedObject` and `SecretKeySpec`. These
+//! classes have only string and byte array fields, so the reader needs no recursion and follows no
 //! references. Source: "Java Object Serialization Specification", chapter 6.
 
 use bytes::Buf;

@@ -1,6 +1,6 @@
-//! The released form of the cluster overview: the format of `/overview.json`, and the page that
-//! displays it. A verdict says how many more failures each nameservice can tolerate, and what to do
-//! next.
+//! The public cluster overview: the format of `/overview.json`, and the page that displays it. The
+//! overview states how many more failures each nameservice can tolerate, and recommends repair
+//! steps.
 //!
 //! Serve an [`Overview`] with [`Response::page`] and [`Response::data`]. The daemons themselves use
 //! a private cluster model, and convert it to these types. This module does no I/O.

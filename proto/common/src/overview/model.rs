@@ -1,5 +1,5 @@
-//! The released format of `/overview.json`. New information is added to the cluster model instead,
-//! and appears in the JSON under additional keys.
+//! The stable format of `/overview.json`. New information is added to the cluster model rather than
+//! to these types, and appears in the JSON under additional keys.
 
 use std::collections::BTreeMap;
 
@@ -64,7 +64,7 @@ pub struct ZooKeeperServer {
 pub struct Nameservice {
     /// The nameservice's name.
     pub nameservice: Text,
-    /// The verdict. Collectors leave it empty, and [`Overview::judge`] fills it in.
+    /// The health assessment. Collectors leave it empty, and [`Overview::judge`] fills it in.
     #[serde(default)]
     pub verdict: Option<Verdict>,
     /// An old active NameNode that must be fenced before a takeover, as `nameservice/namenode`.
@@ -157,9 +157,9 @@ pub struct JournalNode {
     pub address: Text,
     /// The node's state compared with the other nodes; `None` if it was not polled.
     pub state: Option<JournalNodeState>,
-    /// The node's own view of its writer: `in-step`, `idle`, `awaiting-writer` or `out-of-step`.
-    /// Hadoop's JournalNode does not report it, but is shown as `awaiting-writer` if its metrics
-    /// show no open segment.
+    /// The status of the writer, as reported by the node: `in-step`, `idle`, `awaiting-writer` or
+    /// `out-of-step`. Hadoop's JournalNode does not report this status, but is shown as
+    /// `awaiting-writer` if its metrics indicate no open segment.
     pub standing: Option<Text>,
     /// Why the node's state is not `ok`.
     pub reason: Option<Text>,
@@ -197,7 +197,7 @@ impl JournalNode {
     }
 }
 
-/// The state of a JournalNode compared with the others, as `journalnode status --json` names it.
+/// The state of a JournalNode relative to its peers, as shown by `journalnode status --json`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum JournalNodeState {

@@ -10,7 +10,7 @@ impl Overview {
     pub const METHOD: &'static str = "getOverview";
 }
 
-/// A journal as its JournalNode sees it.
+/// The state of a journal, as reported by one JournalNode.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct JournalReport {
     /// The time of the report.
@@ -21,7 +21,7 @@ pub struct JournalReport {
     /// The node's own state. It is never `behind` or `out-of-step`, because those states require a
     /// comparison with other nodes.
     pub node: JournalNode,
-    /// The node's samples.
+    /// The metric history that the node has recorded.
     pub hours: Option<Hours>,
     /// The latest report from an archiver.
     #[serde(default)]

@@ -265,9 +265,9 @@ mod tests {
         AuthToLocal::new(rules, mechanism, "EX.COM").ok()?.short_name(principal).ok()
     }
 
-    /// The rows come from Hadoop 3.4.3's KerberosName with the default realm EX.COM. They give the
-    /// results for the mechanisms hadoop and MIT, or none if Hadoop throws for the rule or the
-    /// name.
+    /// The expected values come from Hadoop 3.4.3's `KerberosName` with the default realm EX.COM.
+    /// Each row has the results for the `hadoop` and `MIT` mechanisms. A result is absent if Hadoop
+    /// throws an exception for the rule or the name.
     #[test]
     #[expect(clippy::too_many_lines, reason = "a table of cases")]
     fn principals_are_mapped_as_java_maps_them() {

@@ -235,9 +235,9 @@ pub enum KerberosError {
 pub enum KerberosCause {
     /// No KDC answered. This may be temporary.
     KdcUnreachable,
-    /// The KDC does not know this process's principal.
+    /// This process's principal is not in the KDC's database.
     UnknownClient,
-    /// The KDC does not know the server's principal.
+    /// The server's principal is not in the KDC's database.
     UnknownServer,
     /// The key in the keytab differs from the key in the KDC.
     WrongKey,

@@ -11,8 +11,8 @@ use ipnet::IpNet;
 use super::{error::SecurityError, expiring_cache::ExpiringCache};
 use crate::{conf::trimmed_strings, host::dns::is_reverse_name_absent, process::LOOKUP_TIMEOUT};
 
-/// The timeout of a reverse lookup if an earlier result is cached. Connections wait for the lookup,
-/// and DNS may be down.
+/// The timeout of a reverse lookup that refreshes a cached name. It is short because connections
+/// wait for the lookup, and DNS may be down.
 const REFRESH_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// How long a name is cached. The cache avoids a DNS round trip for every connection (HDFS-17776).
@@ -82,9 +82,8 @@ impl HostNames for SystemHostNames {
     }
 }
 
-/// Returns the name that a reverse lookup finds. Returns `None` if the lookup reports that there is
-/// no name and `is_absent` confirms that. After any other failure, or after `timeout`, returns the
-/// `earlier` name.
+/// Performs a reverse lookup. Returns `None` if the address has no name and `is_absent` confirms
+/// this result. Returns the `earlier` name after any other failure, or after `timeout`.
 fn reverse_lookup(
     look_up: impl FnOnce() -> Result<String, LookupError> + Send + 'static,
     is_absent: impl Fn() -> bool + Send + 'static,

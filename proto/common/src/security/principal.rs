@@ -171,8 +171,8 @@ impl ServerPrincipal {
         })
     }
 
-    /// Returns the full principal of the server at this address that claims to be `service/host`,
-    /// or the reason to reject the server. Makes a reverse lookup if the principal contains
+    /// Verifies a server that claims to be `service/host`. Returns the server's full principal, or
+    /// the reason for rejecting the server. Performs a reverse lookup if the principal contains
     /// `_HOST`.
     pub fn check(
         &self,
@@ -256,7 +256,7 @@ mod tests {
         }
     }
 
-    /// Rows printed by Hadoop 3.4.3's SecurityUtil.
+    /// The expected values come from Hadoop 3.4.3's `SecurityUtil`.
     #[test]
     fn the_host_is_substituted_as_in_hadoop() {
         let rows = [

@@ -112,7 +112,7 @@ mod tests {
         Ok(Replacement::parse(to, &pattern)?.apply(base, &pattern, repeat))
     }
 
-    /// Rows printed by Java's own Matcher.
+    /// The expected values come from Java's `Matcher`.
     #[test]
     fn text_is_replaced_as_java_replaces_it() {
         let rows = [

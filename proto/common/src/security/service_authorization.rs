@@ -276,9 +276,9 @@ pub(super) const HDFS_POLICY: [ProtocolPolicy; 16] = [
     ),
 ];
 
-/// Interfaces that Hadoop's daemons can load but that no policy covers. Those daemons recognize
-/// every class on their class path. This list contains the interfaces that a Hadoop client could
-/// name.
+/// Interfaces that Hadoop's daemons can load but that no policy covers. Hadoop's daemons recognize
+/// every class on their class path, so this list is limited to the interfaces that a Hadoop client
+/// could request.
 pub(super) const WITHOUT_POLICY: [&str; 8] = [
     "org.apache.hadoop.hdfs.qjournal.protocolPB.QJournalProtocolPB",
     "org.apache.hadoop.hdfs.qjournal.protocolPB.InterQJournalProtocolPB",
@@ -335,7 +335,7 @@ mod tests {
     use super::*;
     use crate::security::groups::NoGroups;
 
-    /// Rows printed by Hadoop 3.4.3's AccessControlList.
+    /// The expected values come from Hadoop 3.4.3's `AccessControlList`.
     #[test]
     fn lists_are_read_as_java_reads_them() {
         let rows: [(&str, bool, &str, &str); 15] = [

@@ -1,4 +1,4 @@
-//! TLS that is compatible with Hadoop's daemons: the same keystores and the same trust rules.
+//! TLS that is compatible with the keystores and the trust rules of Hadoop's daemons.
 //!
 //! `rustls` handles the connections. Its verifier and `ring` reject some certificates from private
 //! CAs that Java accepts, so this module replaces both: `path` validates certificate chains, and

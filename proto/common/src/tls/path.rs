@@ -162,8 +162,8 @@ fn check_signature(
     check_certificate(signed, &PublicKey::decode(issuer.public_key())?)
 }
 
-/// Checks that a trust anchor may sign certificates. An X.509 version 1 certificate cannot express
-/// this right, and is accepted.
+/// Checks that a trust anchor may sign certificates. X.509 version 1 certificates have no field for
+/// this permission, and are accepted.
 fn check_anchor(anchor: &X509Certificate<'_>) -> Result<(), CertificateError> {
     if anchor.version() == X509Version::V3 { check_right_to_sign(anchor).map(drop) } else { Ok(()) }
 }

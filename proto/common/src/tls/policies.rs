@@ -55,7 +55,7 @@ struct PolicyState<'a> {
 }
 
 impl<'a> PolicyState<'a> {
-    /// Keeps the expected policies that a certificate asserts.
+    /// Restricts the expected policies to those that a certificate asserts.
     fn narrow(
         &mut self,
         certificate: &'a X509Certificate<'_>,

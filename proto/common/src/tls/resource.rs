@@ -1,5 +1,5 @@
-//! Reads `ssl-server.xml` and `ssl-client.xml`, and this project's keys for using PEM files
-//! instead.
+//! Reads `ssl-server.xml` and `ssl-client.xml`, and this project's settings for using PEM files
+//! instead of keystores.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -148,7 +148,8 @@ mod tests {
         store.map(|store| store.unwrap().1).map_err(|error| error.to_string())
     }
 
-    /// The last provider has the keystore password, but not the key password.
+    /// Returns a list of credential providers whose last entry has the keystore password, but not
+    /// the key password.
     fn all_providers() -> String {
         format!("{SKIPPED},localjceks://file{DATA}/credentials.jceks")
     }

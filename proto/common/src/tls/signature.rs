@@ -190,7 +190,7 @@ fn pss(named: &AlgorithmIdentifier<'_>) -> Option<(Method, Hash)> {
         "2.16.840.1.101.3.4.2.3" => Hash::Sha512,
         _ => return None,
     };
-    // `openssl` and `keytool` always use the same hash for the mask generation function.
+    // Require MGF1 to use the signature's hash algorithm, as `openssl` and `keytool` always do.
     let mask = parameters.mask_gen_algorithm().ok()?;
     let is_usual = mask.hash.to_id_string() == name && parameters.trailer_field() == 1;
     let salt_bytes = usize::try_from(parameters.salt_length()).ok()?;

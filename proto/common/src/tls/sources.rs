@@ -119,7 +119,7 @@ impl TrustSource {
 pub struct Trust(Vec<(PlainName, CertificateDer<'static>)>);
 
 impl Trust {
-    /// Returns `None` if none of the certificates is usable as a trusted certificate.
+    /// Builds the set of trusted certificates. Returns `None` if no certificate is usable.
     fn from_certificates(
         certificates: impl Iterator<Item = CertificateDer<'static>>,
     ) -> Option<Self> {

@@ -19,15 +19,15 @@ pub struct Finding {
     pub area: &'static str,
     /// The checked item.
     pub subject: String,
-    /// The verdict.
+    /// The result of the check.
     pub verdict: Verdict,
-    /// What the check found.
+    /// A description of the finding.
     pub found: String,
     /// The remedy.
     pub remedy: Option<String>,
 }
 
-/// The verdict of a check.
+/// The result of a check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Verdict {
     /// The check passed.

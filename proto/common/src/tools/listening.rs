@@ -25,7 +25,8 @@ pub fn check(daemon: Daemon, conf: &Configuration, key: &str, address: SocketAdd
         Some(Some(Kind::Ours)) => Finding::good(AREA, key, found),
         // The owner of the port may be this daemon, running as another user.
         Some(None) => Finding::unknown(AREA, key, found),
-        // Do not suggest another port, because both daemons would then run at the same time.
+        // Do not suggest another port, because this daemon would then run alongside Hadoop's
+        // daemon.
         Some(Some(Kind::Javas)) => Finding::bad(AREA, key, found, remedy),
         _ => {
             let remedy = format!("{remedy}, or change {key}; {}", conf.advice_on(key));

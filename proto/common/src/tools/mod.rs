@@ -1,5 +1,5 @@
-//! The code that the tools of both daemons share: exit statuses, findings, messages, time formats,
-//! tables and terminal output.
+//! The code shared by the command-line tools of `journalnode` and `zkfc-rs`: exit statuses,
+//! findings, messages, time formats, tables and terminal output.
 
 pub mod finding;
 pub mod listening;

@@ -1,9 +1,9 @@
-//! The site files that were read, and the keys in them that have no effect.
+//! Reports which site files were read, and which of their keys have no effect.
 
 use super::finding::Finding;
 use crate::conf::Configuration;
 
-/// The area of these findings, and of findings about individual settings.
+/// The report area for findings about site files and individual settings.
 pub const AREA: &str = "configuration";
 
 /// Returns a finding for the directory, and one for each deprecated, ignored or misspelled key.

@@ -281,7 +281,8 @@ impl Drop for ServerKeys {
 #[derive(Debug)]
 pub struct ServerContext {
     raw: gss_ctx_id_t,
-    /// Present until the client is authenticated. A context imported from another process has none.
+    /// The acceptor credentials, held until the client is authenticated. Always `None` for a
+    /// context imported from another process.
     keys: Option<Arc<ServerKeys>>,
     peer: Option<String>,
 }
@@ -336,8 +337,8 @@ impl ServerContext {
         self.keys.is_none()
     }
 
-    /// Returns the client's principal. It is known only in the process that authenticated the
-    /// client.
+    /// Returns the client's principal, which is available only in the process that authenticated
+    /// the client.
     pub fn peer(&self) -> Option<&str> {
         self.peer.as_deref()
     }

@@ -19,7 +19,7 @@ pub fn limit_malloc_arenas() {
 #[allow(deprecated, reason = "the old path of a deprecated name")]
 pub use compat::share_heaps;
 
-/// Deprecated names that a release offered.
+/// Deprecated names from earlier releases.
 mod compat {
     /// The former name of [`limit_malloc_arenas`](crate::limit_malloc_arenas).
     #[deprecated(note = "renamed to `limit_malloc_arenas`")]
@@ -48,7 +48,8 @@ mod tests {
         limit_malloc_arenas();
         // SAFETY: as above. The tests of other crates run with a threshold that keeps all memory.
         let _ = unsafe { libc::mallopt(libc::M_TRIM_THRESHOLD, 128 << 10) };
-        // After a block of this size is freed, malloc serves such blocks from its arenas.
+        // Once a block of this size has been freed, malloc serves later blocks of this size from
+        // its arenas.
         drop(vec![1_u8; PACKET_BYTES]);
         let before = resident_bytes();
         let all_there = Barrier::new(THREADS + 1);

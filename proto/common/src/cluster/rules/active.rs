@@ -39,7 +39,7 @@ pub(super) fn judge(situation: &Situation<'_>, active: &NameNodeInfo) -> Opinion
     Opinion { level, headline, sentence, namenodes, steps, ..Opinion::default() }
 }
 
-/// The problems that were found, and the facts that are unknown.
+/// The problems that the rules have found, and the information that is missing.
 #[derive(Default)]
 struct Findings {
     faults: Vec<String>,
@@ -132,7 +132,7 @@ fn slow_fencing(situation: &Situation<'_>, active: &NameNodeInfo, findings: &mut
 fn journal(situation: &Situation<'_>, findings: &mut Findings) {
     let Margin { spare, silent, total, .. } = situation.journal;
     let journal = &situation.ns.journal;
-    // The writer may still be sending to a node that lags.
+    // A lagging node makes the result uncertain, because the writer may still be sending to it.
     let is_certain = silent == 0 && !journal.nodes.iter().any(|node| node.is(SyncState::Lagging));
     let is_unchecked = journal.configuration_error.is_some()
         || journal.nodes.iter().any(|node| is_restricted(&node.state));
@@ -157,7 +157,8 @@ fn journal(situation: &Situation<'_>, findings: &mut Findings) {
     }
 }
 
-/// Checks the ZooKeeper margin. A lost quorum is already listed as an obstacle for the standbys.
+/// Checks how many more ZooKeeper servers may fail. A lost quorum is already listed as an obstacle
+/// for the standbys.
 fn zookeeper(situation: &Situation<'_>, findings: &mut Findings) {
     let Margin { spare, silent, total, .. } = situation.zookeeper;
     let servers = &situation.cluster.zookeeper.servers;
@@ -179,7 +180,8 @@ fn zookeeper(situation: &Situation<'_>, findings: &mut Findings) {
     }
 }
 
-/// Describes the smallest margins in a sentence. Every known margin must be at least one.
+/// Returns a sentence that states how many more failures the nameservice can tolerate. Each margin
+/// must be either unknown or at least one.
 fn survival(situation: &Situation<'_>, namenodes: &Margin) -> String {
     let kinds = [
         (namenodes.spare, "NameNode"),

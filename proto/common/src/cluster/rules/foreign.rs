@@ -24,10 +24,11 @@ fn kind(cluster: &ClusterInfo, ns: &NameserviceInfo) -> Option<ForeignKind> {
     is_remote(cluster, ns).then_some(ForeignKind::RemoteCluster)
 }
 
-/// A nameservice is remote if this cluster's ZooKeeper does not know it, and either the site files
-/// name no journal for it or its NameNodes have another cluster ID. If ZooKeeper could not be read,
-/// both conditions must hold. A nameservice that is declared internal, or that has this cluster's
-/// ID, is never remote.
+/// Whether a nameservice belongs to a remote cluster. Two conditions are checked: the site files
+/// name no journal for the nameservice, and its NameNodes have a different cluster ID. One
+/// condition is enough if the nameservice is absent from this cluster's ZooKeeper. Both are
+/// required if ZooKeeper could not be read. A nameservice that is declared internal, or that has
+/// this cluster's ID, is never remote.
 fn is_remote(cluster: &ClusterInfo, ns: &NameserviceInfo) -> bool {
     let others = || cluster.nameservices.iter().filter(|other| other.name != ns.name);
     let own_ids: Vec<_> = others().filter(|other| is_local(other)).filter_map(cluster_id).collect();

@@ -19,8 +19,9 @@ pub(super) fn working_state(ns: &NameserviceInfo) -> &'static str {
     if may_have_writer(ns) { "in sync" } else { "available" }
 }
 
-/// A writer needs nodes that are in sync. A NameNode that becomes active only needs available
-/// nodes, because it starts a new segment on all of them.
+/// Returns how many more JournalNodes may fail. An existing writer needs nodes that are in sync. A
+/// NameNode that becomes active only needs available nodes, because it starts a new segment on all
+/// of them.
 pub(super) fn of_journalnodes(ns: &NameserviceInfo) -> Margin {
     let nodes = &ns.journal.nodes;
     let works = |node: &&JournalNodeInfo| match may_have_writer(ns) {
@@ -80,7 +81,7 @@ pub(super) fn of_zookeeper(zookeeper: &EnsembleInfo, was_read: bool) -> Margin {
     margin
 }
 
-/// Derives `spare` and the summary from the counts.
+/// Computes the `spare` and `summary` fields from the server counts.
 fn complete(margin: Margin, detail: String) -> Margin {
     // If no server responds, the fault may be on the polling host.
     let is_known = margin.needed > 0 && margin.total > 0 && margin.silent < margin.total;
@@ -89,7 +90,7 @@ fn complete(margin: Margin, detail: String) -> Margin {
     Margin { spare, summary: summary(spare).into(), detail: detail.into(), ..margin }
 }
 
-/// Describes `spare` for an operator.
+/// Formats the number of spare servers for an operator.
 pub(super) fn summary(spare: Option<i64>) -> String {
     match spare {
         None => "Unknown".to_owned(),

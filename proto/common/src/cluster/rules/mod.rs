@@ -1,5 +1,6 @@
-//! The rules that produce the verdict. An unresponsive server is never assumed to be working. A
-//! fact that the poller is not allowed to read raises no alarm, and is listed as not checked.
+//! The rules that assess the health of a nameservice. An unresponsive server is never assumed to be
+//! working. A value that the poller is not allowed to read raises no alarm, and is listed as not
+//! checked.
 
 mod active;
 mod foreign;
@@ -23,14 +24,14 @@ use super::text::Text;
 use super::verdict::{Level, Margin, Margins, Step, Verdict};
 
 impl ClusterInfo {
-    /// Sets aside the nameservices that do not belong to this cluster, and judges the others.
+    /// Separates out the nameservices of other clusters, and assesses the remaining nameservices.
     #[must_use]
     pub fn judge(mut self) -> Self {
         foreign::set_aside(&mut self);
         self.judge_all()
     }
 
-    /// Judges every nameservice, regardless of which cluster it belongs to.
+    /// Assesses every nameservice, regardless of which cluster it belongs to.
     pub(crate) fn judge_all(mut self) -> Self {
         let verdicts: Vec<_> = self.nameservices.iter().map(|ns| judge(&self, ns)).collect();
         for (nameservice, judged) in self.nameservices.iter_mut().zip(verdicts) {
@@ -61,7 +62,7 @@ struct Situation<'a> {
     ns: &'a NameserviceInfo,
     journal: Margin,
     zookeeper: Margin,
-    /// Whether everything could be checked.
+    /// Whether no check had to be skipped.
     is_complete: bool,
 }
 
@@ -77,8 +78,8 @@ impl<'a> Situation<'a> {
         lock.namenode.as_deref().map(namenode)
     }
 
-    /// Whether the poller contacted ZooKeeper. A JournalNode does not, and relies on the
-    /// controllers.
+    /// Whether the poller contacted ZooKeeper. The poller in a JournalNode relies on the
+    /// controllers instead.
     fn has_asked_zookeeper(&self) -> bool {
         !self.cluster.zookeeper.servers.is_empty()
     }
@@ -121,7 +122,7 @@ impl<'a> Situation<'a> {
     }
 }
 
-/// The result of the rules, excluding the margins that are common to all rules.
+/// The result of the rules, before the margins that all rules share are added.
 #[derive(Default)]
 struct Opinion {
     level: Option<Level>,
@@ -156,8 +157,8 @@ impl Opinion {
     }
 }
 
-/// Produces the opinion for a split-brain. Only one NameNode can write, because the JournalNodes
-/// reject the others.
+/// Assesses a split-brain, in which several NameNodes report that they are active. Only one of them
+/// can write, because the JournalNodes reject all other writers.
 fn several_active(situation: &Situation<'_>, active: &[&NameNodeInfo]) -> Opinion {
     let names: Vec<_> = active.iter().map(|node| brief(&node.id)).collect();
     let holder = situation.holder().filter(|holder| active.iter().any(|node| *node.id == **holder));

@@ -11,7 +11,7 @@ use crate::cluster::verdict::{Level, Margin, Step};
 /// A failover that takes longer than this needs an operator's attention.
 const FAILOVER_TIMEOUT_MS: u64 = 60_000;
 
-/// Once a transition to active has taken this long, the verdict shows its duration.
+/// The threshold above which the duration of an ongoing transition to active is displayed.
 const SLOW_TRANSITION_MS: u64 = 3000;
 
 pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
@@ -21,7 +21,8 @@ pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
     let silent: Vec<_> = nodes.iter().filter(may_run).collect();
     if let Some(run) = &situation.ns.failover {
         let age_ms = situation.cluster.at_ms.saturating_sub(run.began_ms);
-        // The controller itself decides how long a transition may take.
+        // The timeout no longer applies once the transition has begun, because the controller
+        // enforces its own.
         let is_in_time = age_ms <= FAILOVER_TIMEOUT_MS || run.transition_began_ms().is_some();
         return if run.reason.is_none() && is_in_time {
             under_way(situation, run)
@@ -119,7 +120,7 @@ fn under_way(situation: &Situation<'_>, run: &OngoingFailover) -> Opinion {
     }
 }
 
-/// Tells the operator how long to wait, based on the durations of recent failovers.
+/// Returns advice on how long to wait, based on the durations of recent failovers.
 fn usual(failovers: &[Failover]) -> String {
     let done = failovers.iter().filter(|failover| failover.outcome == Outcome::Activated);
     let took: Vec<_> = done
@@ -170,7 +171,7 @@ fn outlook(situation: &Situation<'_>, holder: &str) -> String {
     }
 }
 
-/// Returns the opinion that the NameNodes in `who` may be active, although they do not respond.
+/// Reports that the NameNodes in `who` are unresponsive but may still be active.
 fn maybe(situation: &Situation<'_>, who: String, why: String) -> Opinion {
     let mut steps = vec![elsewhere(situation)];
     steps.extend(steps::servers(situation, None));
@@ -184,7 +185,7 @@ fn maybe(situation: &Situation<'_>, who: String, why: String) -> Opinion {
     }
 }
 
-/// Returns an opinion without a level, for a poll that returned too little information.
+/// Returns an assessment without a severity level, for a poll that returned too little information.
 fn unknown(situation: &Situation<'_>, headline: &str, sentence: String) -> Opinion {
     Opinion {
         headline: headline.to_owned(),
@@ -217,7 +218,7 @@ fn down(
         (Some(old), Some(run)) if is_stuck => stuck(situation, old, run),
         _ => (cause(situation, silent, run, old), Vec::new()),
     };
-    // If no NameNode is healthy, the old active NameNode needs repair like the others.
+    // If no standby is healthy, also include the repair steps for the old active NameNode.
     let skips_old_active = !situation.ns.is_every_standby_unhealthy();
     steps.extend(steps::repairs_without_active(situation, skips_old_active));
     Opinion {
@@ -230,9 +231,9 @@ fn down(
     }
 }
 
-/// Explains a failover that is blocked because the old active NameNode cannot be fenced. The steps
-/// offer `confirm-fenced` only if that NameNode does not respond, and only after a step that makes
-/// sure it is down.
+/// Explains a failover that is blocked because the old active NameNode cannot be fenced.
+/// `confirm-fenced` is suggested only if the old active NameNode is unresponsive, and only after a
+/// step that ensures it is down.
 fn stuck(situation: &Situation<'_>, old: &str, run: &OngoingFailover) -> (String, Vec<Step>) {
     let (name, next) = (brief(old), namenode(&run.to));
     let sentence = format!(

@@ -9,7 +9,7 @@ use crate::cluster::namenode::{NameNodeInfo, NameNodeState, SafeMode, Stall, Sta
 use crate::cluster::verdict::{Level, Step};
 use crate::tools::time::span;
 
-/// Overrides the opinion on a nameservice if its active NameNode is not serving writes.
+/// Overrides the assessment of a nameservice if its active NameNode is not serving writes.
 pub(super) fn overrule(
     situation: &Situation<'_>,
     active: &NameNodeInfo,
@@ -18,8 +18,8 @@ pub(super) fn overrule(
     if situation.ns.has_unfinished_restore {
         return unfinished_restore(situation, active, usual);
     }
-    // A NameNode also stalls if it loses its JournalNode quorum. `usual` already explains that
-    // case.
+    // A NameNode also stalls if it loses its JournalNode quorum, but the assessment in `usual`
+    // already covers a lost quorum.
     if usual.level == Some(Level::Trouble) {
         return usual;
     }
@@ -37,7 +37,7 @@ fn in_safe_mode(
     usual: Opinion,
 ) -> Opinion {
     let mut steps = vec![leave_safe_mode(situation, active, safe_mode)];
-    // Omit only the steps that repeat this command on the same host.
+    // Omit only the steps that duplicate the command and the host of the first step.
     let first = (steps[0].command.clone(), steps[0].host.clone());
     let is_new = |step: &Step| (&step.command, &step.host) != (&first.0, &first.1);
     steps.extend(usual.steps.into_iter().filter(is_new));

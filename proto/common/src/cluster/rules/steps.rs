@@ -1,4 +1,4 @@
-//! The steps that tell an operator how to repair each problem.
+//! The repair steps that are suggested to an operator for each problem.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::tools::time::{span, utc};
 /// A disk with less free space than this is reported as almost full.
 const LOW_BYTES: u64 = 1 << 30;
 
-/// A sync that takes this long is reported as slow. The writer times out after 20 s.
+/// The latency at which a sync is reported as slow. The writer times out after 20 s.
 const SLOW_MICROS: u64 = 1_000_000;
 
 pub(super) fn step(
@@ -67,7 +67,8 @@ pub(super) fn servers(situation: &Situation<'_>, active: Option<&NameNodeInfo>) 
     steps
 }
 
-/// A backup older than this is reported. The archiver normally updates it every few seconds.
+/// The age above which a backup is reported as stale. The archiver normally updates the backup
+/// every few seconds.
 const OLD_BACKUP_MS: u64 = 600_000;
 
 fn backup(situation: &Situation<'_>) -> Option<Step> {
@@ -107,7 +108,8 @@ fn journalnodes(situation: &Situation<'_>, active: Option<&NameNodeInfo>) -> Vec
 /// Returns the steps for the JournalNodes that the writer has excluded.
 fn excluded(situation: &Situation<'_>, names: &[String]) -> Vec<Step> {
     let nodes = situation.ns.journal.nodes.iter().zip(names);
-    // Every release of `journalnode` that reports `accepts_edits` requests a roll by itself.
+    // A `journalnode` that reports `accepts_edits` is recent enough to request an edit log roll
+    // automatically.
     let (self_healing, others): (Vec<_>, Vec<_>) =
         nodes.filter(|(node, _)| node.is(SyncState::Excluded)).partition(|(node, _)| {
             node.implementation == Some(Implementation::Rust) && node.accepts_edits.is_some()
@@ -274,7 +276,7 @@ fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
         return Some(step(text, "df -h", at));
     }
     if node.controller.is_down() {
-        // If the controller has never responded, assume the same implementation as the other
+        // If the controller has never responded, infer its implementation from the other
         // controllers.
         let others = situation.ns.namenodes.iter();
         let mut controllers = [node].into_iter().chain(others).map(|node| &node.controller);
@@ -350,7 +352,8 @@ pub(super) fn fencing_tests(situation: &Situation<'_>, active: &NameNodeInfo) ->
     let is_standby = |node: &&NameNodeInfo| node.is(NameNodeState::Standby);
     let standbys = situation.ns.namenodes.iter().filter(is_standby);
     let steps = standbys.filter_map(|standby| {
-        // A controller that is down has its own step, and tests fencing when it starts.
+        // Skip controllers that are down. They have a separate repair step, and test fencing at
+        // startup.
         let obstacle = takeover::fencing(situation, active, standby)
             .filter(|_| !standby.controller.is_down())?;
         if !obstacle.is_known && takeover::waits_for_self_fencing(active, standby) {

@@ -13,7 +13,7 @@ const FENCING_TEST_TTL_MS: u64 = 3_600_000;
 /// The reason why a NameNode cannot take over.
 pub(super) struct Obstacle {
     pub(super) why: String,
-    /// `true` for a known fault, `false` if information is missing.
+    /// `true` for a confirmed fault, `false` if information is missing.
     pub(super) is_known: bool,
 }
 
@@ -27,8 +27,8 @@ impl Obstacle {
     }
 }
 
-/// Returns how many NameNodes can fail, including the active NameNode, and the obstacles that
-/// exclude the remaining standbys from that count.
+/// Returns how many NameNodes may fail, including the active NameNode, and the reasons why any
+/// standbys cannot take over.
 pub(super) fn of_namenodes(
     situation: &Situation<'_>,
     active: &NameNodeInfo,
@@ -147,8 +147,8 @@ pub(super) fn readiness(node: &NameNodeInfo) -> Option<Obstacle> {
     health.or(readiness).or(controller)
 }
 
-/// Returns an obstacle with the text `bad` if the fact is not `good` or the server is at fault, or
-/// with the text `missing` if the fact was not polled.
+/// Compares a polled value with `good`. Returns an obstacle with the text `bad` if the value
+/// differs or the server has failed, or with the text `missing` if the value was not polled.
 fn check<T: PartialEq>(
     fact: &Polled<T>,
     good: &T,
@@ -162,8 +162,8 @@ fn check<T: PartialEq>(
     }
 }
 
-/// Whether the fencing tests of this NameNode's controller are unavailable. Hadoop's ZKFC runs no
-/// such tests, and `zkfc-rs` may deny access to its report.
+/// Whether fencing test results are unavailable from this NameNode's controller. Hadoop's ZKFC does
+/// not test fencing, and `zkfc-rs` may deny access to its report.
 pub(super) fn is_fencing_unchecked(node: &NameNodeInfo) -> bool {
     node.controller.is_hadoop() || is_restricted(&node.controller.implementation)
 }

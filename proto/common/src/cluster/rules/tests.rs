@@ -1,5 +1,5 @@
-//! Tests the rules for facts that the released overview types cannot represent. The other rules are
-//! tested through those types, in `overview::tests`.
+//! Tests the rules whose inputs the public overview types cannot represent. All other rules are
+//! tested in `overview::tests`.
 
 use crate::cluster::PollErrorKind::{
     Denied, NotLoggedIn, Refused, Silent, Unavailable, UnknownProtocol,

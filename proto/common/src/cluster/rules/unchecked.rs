@@ -1,4 +1,4 @@
-//! Lists what could not be checked and which user can check it, once for each kind of server.
+//! Lists the skipped checks and the users who can run them, grouped by kind of server.
 
 use super::names::{brief, distinct, host, list};
 use crate::cluster::namenode::{NameNodeInfo, NameNodeState};
@@ -7,7 +7,7 @@ use crate::cluster::poll_error::{PollError, PollErrorKind, Polled};
 use crate::cluster::text::Text;
 use crate::cluster::zookeeper::ZooKeeperRole;
 
-/// A fact to which a NameNode or its controller may deny access.
+/// A value that a NameNode or its controller may refuse to report to this user.
 struct NameNodeFact {
     what: &'static str,
     who_may: &'static str,

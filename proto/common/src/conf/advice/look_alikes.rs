@@ -13,7 +13,7 @@ pub(in crate::conf) fn look_alike(value: &str) -> Option<String> {
     })
 }
 
-/// The character that an operator probably wanted to write.
+/// The character that the operator probably intended.
 enum Meant {
     Nothing,
     Letter,

@@ -1,4 +1,4 @@
-//! Tests the verdicts for the sample states of the page, and for randomly corrupted states.
+//! Tests the health assessments of the sample cluster states and of randomly corrupted states.
 
 mod rules;
 
@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::{Level, NameNodeState, Overview, Text};
 
-/// Parses a state and judges it.
+/// Parses a cluster state and assesses its health.
 fn state(json: &str) -> Overview {
     let overview: Overview = serde_json::from_str(json).unwrap();
     overview.judge()
@@ -145,7 +145,7 @@ fn no_state_panics_or_is_ok_without_an_active_namenode() {
     assert!(read > SEEDS / 4 && well > SEEDS / 50, "{read} were read, {well} are well");
 }
 
-/// Parses a state without its samples, which no rule reads.
+/// Parses a cluster state without its metric history, which the rules do not use.
 fn without_hours(json: &str) -> Value {
     let mut state: Value = serde_json::from_str(json).unwrap();
     for nameservice in state["nameservices"].as_array_mut().unwrap() {

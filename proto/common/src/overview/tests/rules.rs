@@ -1,4 +1,4 @@
-//! Tests each rule of the verdict by changing one thing in a sample cluster.
+//! Tests each assessment rule by making a single change to a sample cluster.
 
 use super::state;
 use crate::overview::{

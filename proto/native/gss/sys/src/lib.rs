@@ -1,12 +1,12 @@
 //! The GSSAPI declarations of the crate `libgssapi-sys`, loaded at run time instead of linked.
 //!
-//! That crate links `libgssapi_krb5.so.2`, so a program would not start on a host without the
+//! `libgssapi-sys` links `libgssapi_krb5.so.2`, so a program would not start on a host without the
 //! library. This crate loads the library on the first call. If the library is missing, calls fail
-//! with `GSS_S_UNAVAILABLE`, and the error text says what to install.
+//! with `GSS_S_UNAVAILABLE`, and the error text names the package to install.
 //!
-//! The declarations are those that `libgssapi` uses without optional features, and those that
-//! `gss-credentials` adds. Names and values are from MIT's `gssapi.h` and `gssapi_ext.h`; RFC 2744
-//! defines their meaning.
+//! This crate declares the items that `libgssapi` uses without optional features, and the
+//! additional items that `gss-credentials` needs. Names and values are from MIT's `gssapi.h` and
+//! `gssapi_ext.h`; RFC 2744 defines their meaning.
 
 #![allow(non_camel_case_types)]
 
