@@ -205,7 +205,7 @@ pub(super) async fn mark(session: Arc<dyn LockSession>, data: Bytes) {
             warn!(
                 "cannot mark the lock for takeover, so restarting this controller may cause a \
                  failover: {error}"
-            )
+            );
         }
     }
 }

@@ -72,7 +72,7 @@ pub trait LockSession: Send + Sync + 'static {
         self.create_lock(data)
     }
 
-    /// Returns the owner of the lock, if any. The next change of the lock is reported as an event.
+    /// Returns the lock's owner, if any. The next change to the lock is reported as an event.
     fn stat_lock(&self) -> BoxFuture<'_, Result<Option<LockOwner>, LockError>>;
 
     /// Returns the data that the holder wrote into the lock.
@@ -135,7 +135,8 @@ pub struct LockOwner {
 }
 
 impl LockOwner {
-    /// The version of a lock that was written once since its creation.
+    /// The data version of a lock znode that has been marked for takeover. A new znode has version
+    /// 0, and marking it is the only write.
     pub(crate) const MARKED: i32 = 1;
 }
 

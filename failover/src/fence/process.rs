@@ -70,7 +70,7 @@ impl Drop for ProcessGroup {
 /// The maximum length of a logged line, in bytes. Longer lines are split.
 const MAX_LINE_BYTES: u64 = 8 << 10;
 
-/// The maximum length of the command prefix of each log line, in characters.
+/// The maximum number of characters of the command that are used to prefix each log line.
 const PREFIX_CHARS: usize = 20;
 
 /// Logs the output of a fencing command line by line, like Hadoop's `StreamPumper`. The last line

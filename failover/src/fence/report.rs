@@ -108,7 +108,7 @@ fn java_ip(ip: IpAddr) -> String {
     }
 }
 
-/// One row of the dry run of a fencing method.
+/// The result of one check in a fencing method's dry run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CheckResult {
     /// The method, as it is configured.

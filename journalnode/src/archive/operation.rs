@@ -94,7 +94,7 @@ pub(crate) enum Bookkeeping {
     /// A block was allocated. A negative ID denotes an erasure-coded block group.
     BlockAllocated(i64),
     GenerationStampSet(i64),
-    /// A file was closed. Holds the ID and the length of each of its blocks.
+    /// A file was closed. Holds each block's ID and length.
     FileClosed(Vec<(i64, u64)>),
     /// The snapshot with this path was created.
     SnapshotCreated(String),

@@ -12,7 +12,7 @@ use hadoop_common::tools::time::now_ms;
 use crate::tools::status::Quorum;
 use crate::types::{Epoch, TxId};
 
-/// A snapshot of all JournalNodes of one journal.
+/// A snapshot of all JournalNodes that serve one journal.
 #[derive(Clone, Debug)]
 pub struct QuorumView {
     /// The nodes that were queried.

@@ -235,9 +235,7 @@ impl Daemon {
         // The index is closed last, so that the history includes the shutdown events.
         self.follower.stop();
         if timeout(INDEX_CLOSE_TIMEOUT, index).await.is_err() {
-            warn!(
-                "the index did not close within {INDEX_CLOSE_TIMEOUT:?}; part of it will be rebuilt"
-            );
+            warn!("the index did not close in {INDEX_CLOSE_TIMEOUT:?}; it will be partly rebuilt");
         }
         watch.abort();
         samples.abort();

@@ -121,7 +121,7 @@ fn first_garbage(bytes: &[u8]) -> Option<usize> {
     bytes.iter().position(|byte| !matches!(*byte, 0 | OP_INVALID))
 }
 
-/// The maximum number of bytes of a file that are held in memory at a time.
+/// The maximum number of bytes from a file that are held in memory at a time.
 pub(super) const WINDOW_BYTES: usize = 256 * 1024;
 
 /// A file read through one bounded buffer, so that a log of any size is scanned in constant
@@ -131,7 +131,7 @@ pub(super) struct Window<'a, S: ReadAt + ?Sized> {
     buffer: Vec<u8>,
     /// Offset of the buffer in the file.
     start: u64,
-    /// The length of the filled part of the buffer.
+    /// The number of valid bytes in the buffer.
     filled: usize,
 }
 

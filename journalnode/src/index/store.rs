@@ -57,7 +57,7 @@ pub(super) const MARK: &str = "CURRENT";
 #[derive(Debug, Default)]
 pub(super) struct Batch(Vec<Change>);
 
-/// One change of a [`Batch`].
+/// One write operation in a [`Batch`].
 #[derive(Debug)]
 pub(super) enum Change {
     /// Sets the value of a key.

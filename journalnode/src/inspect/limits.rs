@@ -22,7 +22,7 @@ pub(super) const MAX_HEADER_BYTES: u32 = 16 << 10;
 /// The maximum size of a response. It is large enough for any operation and its metadata.
 pub(super) const MAX_ANSWER_BYTES: usize = MAX_OP_BYTES + (8 << 20);
 
-/// The maximum number of responses of a streaming call that are queued for a slow caller.
+/// The maximum number of responses that a streaming call queues for a slow caller.
 pub(super) const MAX_QUEUED_ANSWERS: usize = 4;
 
 /// Time limit for the first bytes of a new connection.

@@ -19,7 +19,7 @@ use crate::journal::Journal;
 use crate::scrub::{Finding, ScrubEvent, Scrubber};
 use crate::types::{JournalId, SegmentFile};
 
-/// The implementation of the calls of `proto/inspect/v1`.
+/// Implements the gRPC service defined in `proto/inspect/v1`.
 pub(super) struct InspectService {
     inspected: Arc<InspectContext>,
     long_calls: LongCalls,

@@ -62,7 +62,7 @@ pub(crate) enum WriterState {
     None,
 }
 
-/// A snapshot of the JournalNodes of one journal.
+/// A snapshot of the JournalNodes that serve one journal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct QuorumState {
     /// The number of configured nodes. `members` may have fewer.

@@ -16,8 +16,8 @@ use crate::sync::SyncOptions;
 /// and a small cache is enough because older edits are read from the segment files.
 const DEFAULT_BYTES: usize = 64 << 20;
 
-/// Returns the size of the edits cache of each journal, in bytes; `None` without in-progress
-/// tailing.
+/// Returns the size of each journal's edits cache in bytes, or `None` if in-progress tailing is
+/// disabled.
 pub(super) fn cache_bytes(conf: &Configuration) -> Result<Option<usize>, SettingsError> {
     if !conf.boolean(keys::TAIL_IN_PROGRESS)? {
         return Ok(None);

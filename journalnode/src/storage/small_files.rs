@@ -46,7 +46,7 @@ pub(super) fn sync_parent(disk: &dyn Disk, path: &Path) -> Result<(), DiskError>
     path.parent().map_or(Ok(()), |parent| disk.sync_dir(parent))
 }
 
-/// The maximum length of the first line of an epoch file, in bytes.
+/// The maximum length of an epoch file's first line, in bytes.
 const LINE_LIMIT_BYTES: usize = 64;
 
 /// A number in a text file that is replaced atomically and durably (`PersistentLongFile`). It

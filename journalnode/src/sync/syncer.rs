@@ -178,7 +178,7 @@ pub struct Syncers {
     stopping: CancellationToken,
 }
 
-/// The state of the syncer of one journal.
+/// The syncer's state for one journal.
 struct SyncedJournal {
     journal: Weak<Journal>,
     trigger: SyncTrigger,

@@ -25,7 +25,7 @@ use crate::types::{ActiveNode, Health, NameNodeId};
 /// treated as unknown.
 pub(super) const MAX_POLL_GAP: Duration = Duration::from_secs(3);
 
-/// The activity of each of the other NameNodes.
+/// The poll results for each of the other NameNodes.
 pub(super) type PeerActivities<'a> = [(&'a NameNodeId, Activity)];
 
 /// A condition that keeps this controller from taking over.

@@ -56,7 +56,7 @@ impl MemoryEnsemble {
         state.notify(session, SessionEvent::Disconnected);
     }
 
-    /// Reconnects the session. A missed change of the lock is then reported.
+    /// Reconnects the session, and reports any change to the lock that the session has missed.
     pub fn reconnect(&self, session: SessionId) {
         let mut state = self.state();
         let Some(found) = state.sessions.get_mut(&session) else { return };

@@ -33,7 +33,7 @@ pub struct ZooKeeperLedger {
 }
 
 impl ZooKeeperLedger {
-    /// Returns the ledger of the nameservice of this session.
+    /// Returns the ledger for this session's nameservice.
     pub(crate) fn new(znodes: Znodes) -> Self {
         let base = znodes.paths().ledger();
         Self {

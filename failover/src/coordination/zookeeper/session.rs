@@ -23,7 +23,7 @@ pub struct ZooKeeperSession {
     pub(super) znodes: Znodes,
     sender: mpsc::UnboundedSender<SessionEvent>,
     events: Mutex<Option<mpsc::UnboundedReceiver<SessionEvent>>>,
-    /// The task that waits for the next change of the lock. At most one task runs at a time, so
+    /// The task that waits for the next change to the lock. At most one task runs at a time, so
     /// that each change is reported once.
     lock_watch: tokio::sync::Mutex<Option<AbortOnDropHandle<()>>>,
     _contact: AbortOnDropHandle<()>,

@@ -15,7 +15,7 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The interval between checks of the port.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The maximum number of checks of the port in one remote command, 50 ms apart.
+/// How many times one remote command checks the port at most. The checks are 50 ms apart.
 const REMOTE_CHECKS: u32 = 40;
 
 /// The prefix of the lines that separate the output of several commands.

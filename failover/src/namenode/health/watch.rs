@@ -139,7 +139,7 @@ pub(super) struct WatchStep {
     pub(super) then: NextCheck,
 }
 
-/// A conclusion about the health, with its reason.
+/// The NameNode's health state, and the reason for that state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct HealthConclusion {
     pub(super) health: Health,

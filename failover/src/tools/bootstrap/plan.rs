@@ -94,7 +94,7 @@ pub(super) enum OtherJournal {
     Formatted(String),
 }
 
-/// The state of the znodes of another nameservice.
+/// The state of another nameservice's znodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum OtherZnodes {
     /// The znodes are in another ensemble, or their ACL denies access.

@@ -96,7 +96,7 @@ pub struct AcceptRecovery {
     pub info: RequestInfo,
     /// The state that the segment must have after the recovery.
     pub segment: SegmentState,
-    /// The URL of a copy of the chosen segment.
+    /// The URL from which the chosen segment can be downloaded.
     pub url: String,
 }
 

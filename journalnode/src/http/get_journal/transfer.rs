@@ -136,7 +136,7 @@ impl Transfer {
     }
 }
 
-/// The maximum number of bytes of a file sent at a time.
+/// The maximum size of each chunk in which a file is sent, in bytes.
 pub(super) const MAX_PIECE_BYTES: usize = 256 << 10;
 
 /// A placeholder for the bytes of a file: hyper counts and frames it, but it is never read, so it

@@ -3,7 +3,7 @@ use heck::ToSnakeCase;
 
 use crate::http::jmx::{Attribute, Bean, Kind, Value};
 
-/// This tag is omitted, because every change of its value would create a new time series.
+/// This tag is omitted, because each new value would create a new time series.
 const LEFT_OUT: &str = "NumOpenConnectionsPerUser";
 
 /// Renders the metrics of the beans, as Hadoop's sink writes them (`PrometheusMetricsSink`).

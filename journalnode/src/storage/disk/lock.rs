@@ -24,7 +24,7 @@ use tracing::warn;
 
 use super::{DiskError, HeldLock, LockAttempt};
 
-/// The maximum number of bytes of the owner's name that are read from the lock file.
+/// The maximum length of the owner's name that is read from the lock file, in bytes.
 const OWNER_LIMIT_BYTES: usize = 512;
 
 /// The maximum number of attempts if the lock file keeps being removed between being opened and

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow, bail, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use hadoop_cluster::internal::{FileSystemClient, last_txid, roll_edits, safe_mode_text};
 use hadoop_cluster::namenode::NameNodePages;
 use hadoop_cluster::reason;

@@ -40,7 +40,7 @@ pub struct NameservicePoller {
 #[derive(Default)]
 struct EarlierPolls {
     unsynced_edits: UnsyncedEditsWatch,
-    /// The time of the first of the consecutive polls that have found no NameNode serving writes.
+    /// The time since which every poll has found that no NameNode is serving writes.
     down_since_ms: Option<u64>,
     last_poll_ms: u64,
     had_unfinished_restore: bool,

@@ -12,7 +12,7 @@ use super::text::Text;
 use super::verdict::Verdict;
 use super::zookeeper::EnsembleInfo;
 
-/// The result of one poll of a cluster.
+/// The result of polling a cluster once.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ClusterInfo {
     /// The time of the poll.

@@ -76,7 +76,7 @@ struct Lookup {
     found: watch::Receiver<Option<Found>>,
 }
 
-/// The recipient of the result of a lookup.
+/// A pending DNS lookup, through which the lookup thread delivers its result.
 pub(super) struct Resolution {
     resolver: Arc<Resolver>,
     name: String,

@@ -56,7 +56,7 @@ pub(super) struct CallThreads {
     state: Mutex<PoolState>,
     /// Whether there are more connections than threads.
     is_shared: AtomicBool,
-    /// The exponential moving average of the duration of a call.
+    /// The exponential moving average of call durations.
     average_call_nanos: AtomicU64,
 }
 

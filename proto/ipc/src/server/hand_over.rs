@@ -28,9 +28,9 @@ pub struct HandOverControl {
 }
 
 impl HandOverControl {
-    /// Stops accepting and reading, and waits until every call has been replied to. Returns the
-    /// connections that can be handed over, except those with SASL protection. If a call is still
-    /// running after the timeout, the server resumes serving.
+    /// Stops accepting connections and reading requests, and waits until all responses have been
+    /// sent. Returns the connections to hand over. Connections with SASL integrity or privacy are
+    /// not returned. If a call is still running after the timeout, the server resumes serving.
     ///
     /// If a client has not read its replies by the timeout, its connection is closed.
     pub async fn halt(

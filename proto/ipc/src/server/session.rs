@@ -138,7 +138,7 @@ impl Session {
         }
     }
 
-    /// Waits until every call has been replied to, and then until this server resumes or another
+    /// Waits until all responses have been sent, and then until this server resumes or another
     /// process takes over.
     async fn park(&mut self, mode: Mode) -> Option<End> {
         if mode == Mode::Left {
@@ -225,7 +225,7 @@ impl Session {
         None
     }
 
-    /// Waits until every call has been replied to. The server enforces the timeout.
+    /// Waits until all responses have been sent. The server enforces the timeout.
     async fn finish_calls(&mut self) {
         let all = self.shared.max_calls_per_connection;
         tokio::select! {

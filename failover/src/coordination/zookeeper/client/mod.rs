@@ -161,7 +161,7 @@ impl Client {
         Ok((stat(answer)?, watch))
     }
 
-    /// Returns the names of the children of a znode.
+    /// Returns the names of a znode's children.
     pub async fn get_children(&self, path: &str) -> Result<Vec<String>, LockError> {
         let record = Record::default().text(&self.at(path)).flag(false);
         let mut answer = self.request(code::GET_CHILDREN, record, None).await?;

@@ -293,7 +293,7 @@ impl Change {
     }
 }
 
-/// A receiver of the next change of a znode. It fails if changes can no longer be reported.
+/// Receives the next change to a znode. Receiving fails if changes can no longer be reported.
 pub(in crate::coordination::zookeeper) type Watch = oneshot::Receiver<Change>;
 
 /// The watches of a session. A server keeps at most one watch per znode, and removes the watch when
