@@ -122,7 +122,7 @@ mod journal {
 
     methods!(
         Journal:
-        close, committed_edits, edits_from, finalized_segments, hold_still, id, load,
+        close, committed_edits, edits_from, finished_segments, hold_still, id, load,
         metrics, open_segment, progress, queued_since, resume, running, scrub_metrics,
         standing, status, take_up, writer
     );
