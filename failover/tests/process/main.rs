@@ -96,7 +96,10 @@ fn the_first_line_names_the_key_the_file_and_the_remedy() {
             &["ha.zookeeper.quorum"],
             &[("ha.zookeeper.qourum", "127.0.0.1:1")],
             1,
-            ["ha.zookeeper.quorum is not set", "DIR/core-site.xml has ha.zookeeper.qourum"],
+            [
+                "ha.zookeeper.quorum is not set",
+                "DIR/core-site.xml sets the unknown key ha.zookeeper.qourum",
+            ],
         ),
         (
             &["ha.zookeeper.session-timeout.ms"],
@@ -123,7 +126,10 @@ fn the_first_line_names_the_key_the_file_and_the_remedy() {
             &["dfs.namenode.rpc-address.ns1.nn2"],
             &[("dfs.namenode.rpc-adress.ns1.nn2", "127.0.0.12:20102")],
             1,
-            ["HA is not enabled for nameservice ns1", "has dfs.namenode.rpc-adress.ns1.nn2, which"],
+            [
+                "HA is not enabled for nameservice ns1",
+                "sets the unknown key dfs.namenode.rpc-adress.ns1.nn2; did you mean",
+            ],
         ),
         (
             &[],

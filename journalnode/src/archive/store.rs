@@ -302,7 +302,7 @@ impl Upload {
     }
 
     fn failed(&self, error: &io::Error) -> anyhow::Error {
-        located_error(&self.shown, error).context("cannot write to the backup location")
+        located_error(&self.shown, error).context("cannot write")
     }
 }
 

@@ -263,7 +263,7 @@ mod tests {
         for bad in [1, 99, 60_001, u32::MAX] {
             let refused = of(bad).unwrap_err();
             assert_eq!(refused.code(), tonic::Code::InvalidArgument);
-            assert!(refused.message().contains("100 to 60000"), "{refused}");
+            assert!(refused.message().contains("between 100 and 60000"), "{refused}");
         }
     }
 

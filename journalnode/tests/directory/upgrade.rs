@@ -160,7 +160,7 @@ fn a_cluster_id_is_restored_only_from_the_same_namespace() {
     assert_eq!(restore(namenode).unwrap(), info(77));
     assert_eq!(restore(namenode).unwrap(), info(77));
     let refusal = restore(&namenode.replace("CID-x", "CID-y")).unwrap_err().to_string();
-    assert!(refusal.contains("of cluster CID-y, not CID-x"), "{refusal}");
+    assert!(refusal.contains("belongs to cluster CID-y, not CID-x"), "{refusal}");
     assert_eq!(journal.restart().unwrap().info, Some(info(77)));
 }
 

@@ -238,7 +238,7 @@ fn the_keystore_is_looked_for_where_its_own_file_says() {
     let config = ConfigDir::new(&https);
     let keystore = [("ssl.server.keystore.location", "/no/such/keystore")];
     config.write("ssl-server.xml", &site_file(&keystore));
-    let expected = "HTTPS: /no/such/keystore: No such file or directory; \
+    let expected = "cannot set up HTTPS: /no/such/keystore: No such file or directory; \
                     ssl.server.keystore.location is set by DIR/ssl-server.xml";
     assert_first_line(&config, config.command(), expected);
 }

@@ -155,7 +155,9 @@ fn other_controllers_may_be_down_or_silent() {
     let mut sim = Sim::standby();
     sim.on(failover_request(1));
     sim.lock_data(Ok(Some(data("nn2"))));
-    sim.ceded("nn3", Err(down())).does(["cede ns1/nn2 10000"]).logs("continuing without ns1/nn3");
+    sim.ceded("nn3", Err(down()))
+        .does(["cede ns1/nn2 10000"])
+        .logs("ns1/nn3 did not leave the election: refused; continuing");
     let mut sim = Sim::standby();
     sim.on(failover_request(1));
     sim.lock_data(Ok(Some(data("nn2"))));

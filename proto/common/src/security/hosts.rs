@@ -235,7 +235,7 @@ pub(crate) mod tests {
     fn a_bad_range_names_its_key() {
         for entry in ["1.2.3.4/33", "nn01/8", "1.2.3.4/", "/8", "1.2.3.4/-1"] {
             let error = MachineList::parse("k.hosts", entry, &Names::default()).unwrap_err();
-            assert!(error.to_string().starts_with("k.hosts"), "{error}");
+            assert!(error.to_string().contains(" in k.hosts: expected"), "{error}");
         }
     }
 }
