@@ -31,8 +31,8 @@ use crate::types::{ActiveNode, ServiceState, locked};
 /// The maximum delay in detecting an expired lease.
 const TICK_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The interval between two polls of the JournalNodes while the lease cannot be renewed by holding
-/// the lock.
+/// The interval between two polls of the JournalNodes. The polls renew the lease while ZooKeeper
+/// does not confirm that this controller holds the lock.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 const CALL_TIMEOUT: Duration = Duration::from_millis(1500);
@@ -242,8 +242,8 @@ impl LeaseKeeper {
         }
     }
 
-    /// Polls the JournalNodes and the NameNode whenever the lease cannot be renewed by holding the
-    /// lock.
+    /// Polls the JournalNodes and the NameNode to renew the lease, whenever ZooKeeper does not
+    /// confirm that this controller holds the lock.
     pub(super) async fn poll_forever(&self) {
         let epochs = self.whenever_needed(async || {
             let mut journal = Arc::clone(&locked(&self.journal));

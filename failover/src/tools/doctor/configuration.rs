@@ -135,7 +135,9 @@ pub(super) async fn check_names(context: &Context, settings: &NameserviceSetting
     for namenode in settings.good_namenodes() {
         let id = &namenode.id.namenode;
         hosts.add(&namenode.service_address.host, id.as_str());
-        hosts.add(&namenode.health_address().host, format!("{id} lifeline"));
+        if namenode.health_address() != &namenode.service_address {
+            hosts.add(&namenode.health_address().host, format!("{id} lifeline"));
+        }
         hosts.add(&namenode.http_address.host, format!("{id} web server"));
     }
     for (_, zookeeper) in &settings.zookeeper {

@@ -92,7 +92,8 @@ pub(super) fn check_evidence(settings: &NameserviceSettings) -> Option<Finding> 
 
 fn described(silence: Option<Duration>) -> String {
     match silence {
-        None => "off: if no fencing method can reach the old active NameNode's host, the failover \
+        None => "off: if neither a fencing method nor self-fencing can stop the old active \
+             NameNode, the failover \
                  waits for `zkfc-rs confirm-fenced`"
             .to_owned(),
         Some(silence) => format!(

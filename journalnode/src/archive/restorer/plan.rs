@@ -102,8 +102,9 @@ impl<'a> RestorePlan<'a> {
         self.route.image.bytes + self.route.pieces.iter().map(|piece| piece.bytes).sum::<u64>()
     }
 
-    /// Writes the directory into `parent`. If `hold` is given, the log ends with the epilogue of an
-    /// in-place restore.
+    /// Writes the restored NameNode directory into `parent`. If `hold` is given, the restored edit
+    /// log also creates the files that keep the NameNodes in safe mode until the restore is
+    /// finished.
     pub(crate) async fn write(&mut self, parent: &Path, hold: Option<Hold>) -> Result<Written> {
         let written = async {
             let (mut directory, facts, mut namespace) = self.write_image(parent).await?;
