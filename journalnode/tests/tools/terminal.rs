@@ -55,7 +55,7 @@ fn verify_shows_its_progress_until_the_report() {
     let shown = on_terminal(command(arguments), 80, None);
     let (progress, report) = split(&shown);
     assert!(progress.contains(" %, 0 of 1 MiB"), "{progress:?}");
-    assert!(report.contains("\u{1b}[32mclean\u{1b}[0m (damage: 0,"), "{report:?}");
+    assert!(report.contains("\u{1b}[32mclean\u{1b}[0m: 0 damage"), "{report:?}");
 
     let mut plain = command(arguments);
     plain.env("NO_COLOR", "1");

@@ -27,7 +27,7 @@ fn what_hadoop_wrote_is_clean_and_stays_as_it_is() {
         assert_eq!(ran.status, 0, "{ran:?}");
         assert!(ran.out.contains("segments: 2, operations: 6, transactions 1 to 6"), "{}", ran.out);
         assert!(ran.out.contains("promised epoch 2, writer epoch 1, layout version -67"));
-        assert!(ran.out.ends_with("clean (damage: 0, attention: 0, unreadable: 0, notes: 0)\n"));
+        assert!(ran.out.ends_with("clean: 0 damage, 0 attention, 0 unreadable, 0 notes\n"));
         assert_eq!(ran.err, "");
     }
     assert!(copy.snapshot() == before);

@@ -81,7 +81,7 @@ fn a_partitioned_namenode_is_suspended_by_its_controller() {
             hosts.lab.lose("nn01", other)?;
             hosts.lab.lose(other, "nn01")?;
         }
-        hosts.await_logged("nn02", "by self-fencing")?;
+        hosts.await_logged("nn02", "using self-fencing")?;
         hosts.await_state("nn2", "active")?;
         let read = hosts.client().dfs(&["-fs", "hdfs://nn01:8020", "-ls", "/"]);
         ensure!(read.is_err(), "nn1 answers beside an active nn2: {read:?}");

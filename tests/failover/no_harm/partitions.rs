@@ -36,7 +36,7 @@ fn a_partitioned_or_paused_host_is_replaced_and_its_namenode_is_killed() {
         let outcome = testbed.run(&idle(&[TimedFault(ActivePartitioned, 0..22)]))?;
         println!("partition: {outcome}; the standby served after {:?}", outcome.failover_at);
         ensure!(outcome.stale_reads == 0 && outcome.failovers == 1, "{outcome}");
-        ensure_logged(&outcome, "by self-fencing", true)?;
+        ensure_logged(&outcome, "using self-fencing", true)?;
         testbed.recover()?;
         pause_host(testbed)
     });

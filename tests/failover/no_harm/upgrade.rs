@@ -31,11 +31,11 @@ fn controllers_are_upgraded_and_downgraded_without_a_failover() {
             reload(testbed, role, binary)?;
             ensure!(testbed.hosts.settled()? == Some(active), "{role:?} with {}", binary.display());
         }
-        // The current standby relies on a lease record of the release.
-        testbed.hosts.await_logged(active, "self-fencing is enabled")?;
+        // The current standby relies on a lease record of the release, which logs the old wording.
+        testbed.hosts.await_logged(active, "the NameNode is guarded")?;
         let outcome = testbed.run(&idle(&[TimedFault(ActivePartitioned, 0..20)]))?;
         ensure!(outcome.stale_reads == 0 && outcome.failovers == 1, "{outcome}");
-        ensure_logged(&outcome, "by self-fencing", true)
+        ensure_logged(&outcome, "using self-fencing", true)
     });
 }
 
@@ -51,7 +51,8 @@ fn reload(testbed: &mut Testbed, role: Role, binary: &Path) -> Result<()> {
     hosts.start_controller_binary(host, binary)?;
     match role {
         Active => {
-            hosts.await_logged(host, "took over the lock from the previous process")?;
+            // The rest of this message differs between the versions.
+            hosts.await_logged(host, "took over the lock")?;
             hosts.await_logged(host, "the NameNode is active")
         }
         Standby => hosts.await_logged(host, "another node holds the lock"),

@@ -133,7 +133,7 @@ fn undo_a_format(site: &mut Accident) -> Result<String> {
     site.hosts.namenode_command("nn01", &["-format", "-force"])?;
     // A DataNode that meets the new namespace exits, and keeps its blocks.
     site.hosts.start_namenode("nn01")?;
-    let two = format!("{RESTORE} --list | tee /dev/stderr | grep -c 'size of'");
+    let two = format!("{RESTORE} --list | tee /dev/stderr | grep -c 'archive size for'");
     let list = site.await_output("nn01", &two, "\n2\n")?;
     site.stop_namenodes()?;
     let namespace = list.split([' ', ',']).nth(1).context("no namespace")?;

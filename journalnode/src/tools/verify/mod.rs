@@ -123,8 +123,7 @@ fn print(out: &mut impl Write, reports: &[JournalReport], style: OutputStyle) ->
     let (unreadable, notes) = (count(Severity::Unreadable), count(Severity::Note));
     writeln!(
         out,
-        "{verdict} (damage: {damage}, attention: {attention}, unreadable: {unreadable}, notes: \
-         {notes})"
+        "{verdict}: {damage} damage, {attention} attention, {unreadable} unreadable, {notes} notes"
     )
 }
 
