@@ -4,7 +4,7 @@ use std::io::{self, ErrorKind};
 
 use hadoop_common::internal::cluster::{PollError, PollErrorKind};
 use hadoop_ipc::call::class_name::{ACCESS_CONTROL, AUTHORIZATION, RPC_NO_SUCH_PROTOCOL};
-use hadoop_ipc::client::ClientError;
+use hadoop_ipc::client::{ClientError, HowClosed};
 
 use crate::reason;
 
@@ -36,6 +36,8 @@ pub(crate) fn of_call(error: &ClientError) -> PollError {
         }
         ClientError::Connect { source, .. } => kind_of_connect(source),
         ClientError::Timeout { .. } => PollErrorKind::Silent,
+        // The first call that times out closes the connection, which fails the other calls on it.
+        ClientError::Closed(closed) if closed.how == HowClosed::Here => PollErrorKind::Silent,
         ClientError::Kerberos(_) => PollErrorKind::NotLoggedIn,
         _ => PollErrorKind::Failed,
     };
@@ -56,4 +58,30 @@ pub(crate) fn of_page(server: &str, error: &io::Error) -> PollError {
     let is_denied = error.kind() == ErrorKind::PermissionDenied;
     let kind = if is_denied { PollErrorKind::Denied } else { PollErrorKind::Failed };
     PollError::new(kind, format!("{server}: {error}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use hadoop_ipc::client::{Client, ClientOptions, Identity, Target};
+    use hadoop_proto::JsonProto;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn every_call_to_a_suspended_server_counts_as_unanswered() {
+        // The kernel accepts the connection, but nothing reads from it.
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let target = Target::new("127.0.0.1", listener.local_addr().unwrap().port());
+        let client = Client::new(target, ClientOptions::new("p", 1, Identity::Claimed(None)));
+        client.connect().await.unwrap();
+        let kind = async |timeout| {
+            let reply: Result<JsonProto, _> =
+                client.call_within(timeout, "m", &JsonProto::default()).await;
+            of_call(&reply.unwrap_err()).kind
+        };
+        let kinds = tokio::join!(kind(Duration::from_secs(60)), kind(Duration::from_millis(100)));
+        assert_eq!(kinds, (PollErrorKind::Silent, PollErrorKind::Silent));
+    }
 }

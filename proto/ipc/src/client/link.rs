@@ -165,12 +165,11 @@ impl PendingCall {
     /// first.
     pub(super) async fn answer(mut self, deadline: Instant) -> Option<Result<Bytes, ClientError>> {
         match timeout_at(deadline, &mut self.answer).await {
-            Ok(answer) => Some(answer.unwrap_or_else(|_| {
-                Err(ClientError::closed(
-                    "the RPC client has been \
-                     shut down",
-                ))
-            })),
+            Ok(answer) => {
+                Some(answer.unwrap_or_else(|_| {
+                    Err(ClientError::closed("the RPC client has been shut down"))
+                }))
+            }
             Err(_) => {
                 self.close_if_silent();
                 None
