@@ -99,7 +99,7 @@ impl HdfsClient {
 
     /// Runs `hdfs dfsadmin <args>` and returns its output.
     pub fn dfsadmin(&self, args: &[&str]) -> Result<String> {
-        self.call(&[&["dfsadmin"], args].concat())
+        self.admin_tool("dfsadmin", args)
     }
 
     /// Runs `hdfs dfs <args>` and returns its output.
@@ -109,7 +109,19 @@ impl HdfsClient {
 
     /// Runs `hdfs haadmin <args>` and returns its output.
     pub fn haadmin(&self, args: &[&str]) -> Result<String> {
-        self.call(&[&["haadmin"], args].concat())
+        self.admin_tool("haadmin", args)
+    }
+
+    /// Runs an administration tool, and retries while the NameNode is finishing its startup. A
+    /// NameNode shows its HA state in JMX shortly before it accepts calls, and unlike the file
+    /// system client, these tools do not retry by themselves.
+    fn admin_tool(&self, tool: &str, args: &[&str]) -> Result<String> {
+        wait_until("the NameNode to accept calls", HEALTHY_TIMEOUT, || {
+            match self.call(&[&[tool], args].concat()) {
+                Err(error) if format!("{error:#}").contains("still not started") => Err(error),
+                output => Ok(Some(output)),
+            }
+        })?
     }
 
     /// Runs `hdfs haadmin -failover <from> <to>`. Retries while the controller of `to` has not yet
