@@ -297,7 +297,9 @@ impl Disk for FaultyDisk {
         }
         let node = self.open_or_create(path, false)?;
         let mut state = self.state();
-        let write = state.file_mut(node).map(|file| file.write(0, owner.as_bytes()));
+        // The real owner contains the PID and the host name. Their length would change the random
+        // choices of a crash, so the same seed would not always produce the same run.
+        let write = state.file_mut(node).map(|file| file.write(0, b"1234@sim"));
         write.map_err(|e| DiskError::new("write", path, e))?;
         state.locked.insert(path.to_owned());
         let (generation, path) = (state.generation, path.to_owned());
