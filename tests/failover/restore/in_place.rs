@@ -171,7 +171,9 @@ fn replace_a_lost_quorum(site: &mut Accident, namespace: &str) -> Result<()> {
     site.expect("nn01", &format!("{restore} --in-place --yes"), 2, "requires all JournalNodes")?;
     site.hosts.start_journalnodes()?;
     site.expect("nn01", &format!("{restore} --in-place --yes"), 0, "zkfc-rs -formatZK")?;
-    site.expect("nn01", "zkfc-rs -formatZK -force", 0, "")?;
+    // A controller that was stopped before it noticed the NameNode's exit leaves its lock until the
+    // session expires, and -formatZK refuses while the lock is held.
+    site.await_output("nn01", "zkfc-rs -formatZK -force", "initialized /hadoop-ha/nsd1907")?;
     site.start_namenode("nn01", &[], "active")?;
     site.join_and_finish("nn02", &[])?;
     load.stop()?;
