@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 pub(super) use activity::{Activity, Observation};
+use hadoop_common::internal::counted;
 use vacancy::Vacancy;
 
 use crate::coordination::ledger::FailoverRecord;
@@ -249,10 +250,7 @@ impl OutageTracker {
     fn delays_since(&self, start: Instant) -> Vec<String> {
         let ended = self.delays.iter().filter(|(_, ended_at)| **ended_at > start);
         let failed = self.failed_attempts.filter(|(first, _)| *first >= start);
-        let failed = failed.map(|(_, count)| match count {
-            1 => "1 failed attempt".to_owned(),
-            count => format!("{count} failed attempts"),
-        });
+        let failed = failed.map(|(_, count)| counted(count, "failed attempt"));
         ended.map(|(delay, _)| delay.to_string()).chain(failed).collect()
     }
 }

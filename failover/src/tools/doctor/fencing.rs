@@ -93,8 +93,7 @@ pub(super) fn check_evidence(settings: &NameserviceSettings) -> Option<Finding> 
 fn described(silence: Option<Duration>) -> String {
     match silence {
         None => "off: if neither a fencing method nor self-fencing can stop the old active \
-             NameNode, the failover \
-                 waits for `zkfc-rs confirm-fenced`"
+                 NameNode, the failover waits for `zkfc-rs confirm-fenced`"
             .to_owned(),
         Some(silence) => format!(
             "on: if every fencing method fails, the old active NameNode is considered fenced once \
