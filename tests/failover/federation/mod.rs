@@ -44,11 +44,14 @@ fn two_nameservices_share_a_cluster_id_and_are_judged_separately() {
 
 fn check_status(cluster: &Federation) -> Result<()> {
     let alice = cluster.alice();
-    let text =
-        wait_until("a healthy cluster", WAIT_TIMEOUT, || alice.run(0, "zkfc-rs status").map(Some))?;
+    // Exit status 0 is not enough: the verdict is unknown until self-fencing is on or a standby's
+    // controller has tested fencing, and an unknown verdict also exits with 0.
+    wait_until("a healthy cluster", WAIT_TIMEOUT, || {
+        ensure_healthy(&alice.json(0, "zkfc-rs status --json")?).map(Some)
+    })?;
+    let text = alice.run(0, "zkfc-rs status")?;
     ensure_contains(&text, &["ns1", "ns2", ROUTER_NOTE])?;
-    ensure_no_false_alarm(&text)?;
-    ensure_healthy(&alice.json(0, "zkfc-rs status --json")?)
+    ensure_no_false_alarm(&text)
 }
 
 fn check_observer(observer: SocketAddrV4) -> Result<()> {
