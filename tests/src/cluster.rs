@@ -12,7 +12,7 @@ use crate::formatted;
 use crate::hadoop::{
     HdfsClient, JournalNode, JournalNodeKind, NameNode, Release, Site, add_tickets,
 };
-use crate::inspect::JournalDir;
+use crate::inspect::{JournalDir, unless_gone};
 use crate::kerberos::{Kdc, REALM};
 use crate::process::{Launcher, built_binary, wait_until};
 
@@ -415,7 +415,8 @@ impl Cluster {
         ensure!(shared > 0, "no finalized segment is on two JournalNodes");
         for dir in &dirs {
             for segment in dir.finalized()? {
-                let read = self.client()?.read_segment(&segment.path)?;
+                let read = self.client()?.read_segment(&segment.path);
+                let Some(read) = unless_gone(&segment.path, read)? else { continue };
                 let named = (segment.first, segment.last, segment.last - segment.first + 1);
                 ensure!(read == named, "{}: Hadoop reads {read:?}", segment.path.display());
             }

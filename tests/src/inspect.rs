@@ -79,12 +79,14 @@ impl JournalDir {
         Ok(text.trim().parse()?)
     }
 
-    /// Returns every file of `current`, with its bytes.
+    /// Returns every file of `current`, with its bytes. Omits a file that a running JournalNode
+    /// renames or deletes before it is read.
     pub fn contents(&self) -> Result<BTreeMap<String, Vec<u8>>> {
         let mut contents = BTreeMap::new();
         for name in self.files()? {
-            let bytes = fs::read(self.current().join(&name))?;
-            contents.insert(name, bytes);
+            let path = self.current().join(&name);
+            let bytes = unless_gone(&path, fs::read(&path))?;
+            contents.extend(bytes.map(|bytes| (name, bytes)));
         }
         Ok(contents)
     }
@@ -109,15 +111,32 @@ impl JournalDir {
                 copies.entry((segment.first, segment.last)).or_default().push(segment);
             }
         }
-        copies.retain(|_, held| held.len() > 1);
-        for held in copies.values() {
-            let first = held[0].content()?;
-            for other in &held[1..] {
-                let (a, b) = (held[0].path.display(), other.path.display());
-                ensure!(other.content()? == first, "{a} and {b} differ");
+        let mut shared = 0;
+        for held in copies.values().filter(|held| held.len() > 1) {
+            let mut read = Vec::new();
+            for copy in held {
+                let content = unless_gone(&copy.path, copy.content())?;
+                read.extend(content.map(|content| (copy.path.display(), content)));
             }
+            for pair in read.windows(2) {
+                ensure!(pair[0].1 == pair[1].1, "{} and {} differ", pair[0].0, pair[1].0);
+            }
+            shared += usize::from(read.len() > 1);
         }
-        Ok(copies.len())
+        Ok(shared)
+    }
+}
+
+/// Returns the result of reading `path`, or `None` if reading failed and the file no longer exists.
+/// A running JournalNode may purge or rename a file between the listing and the read.
+pub(crate) fn unless_gone<T>(
+    path: &Path,
+    read: Result<T, impl Into<anyhow::Error>>,
+) -> Result<Option<T>> {
+    match read {
+        Ok(value) => Ok(Some(value)),
+        Err(_) if !path.try_exists()? => Ok(None),
+        Err(error) => Err(error.into()),
     }
 }
 
@@ -164,6 +183,31 @@ impl SegmentFile {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_the_read_error_of_a_missing_file_is_ignored() {
+        let folder = tempfile::tempdir().unwrap();
+        let missing = folder.path().join("purged");
+        assert_eq!(unless_gone(&missing, fs::read(&missing)).unwrap(), None);
+        assert!(unless_gone(folder.path(), fs::read(folder.path())).is_err());
+    }
+
+    #[test]
+    fn a_different_copy_on_any_node_is_found() {
+        let folder = tempfile::tempdir().unwrap();
+        let nodes = ["jn1", "jn2", "jn3"].map(|name| JournalDir::at(folder.path().join(name)));
+        let segment = |node: &JournalDir| node.current().join("edits_1-2");
+        for node in &nodes {
+            fs::create_dir_all(node.current()).unwrap();
+            fs::write(segment(node), "same").unwrap();
+        }
+        assert_eq!(JournalDir::ensure_equal(&nodes).unwrap(), 1);
+        for node in &nodes {
+            fs::write(segment(node), "different").unwrap();
+            assert!(JournalDir::ensure_equal(&nodes).is_err());
+            fs::write(segment(node), "same").unwrap();
+        }
+    }
 
     #[test]
     fn in_progress_files_are_not_finalized() {
