@@ -41,7 +41,7 @@ fn kerberos() {
             HaCluster::builder(root, &[Java, or_java(Rust)]).secure().set(timeout.0, timeout.1);
         let mut cluster = builder.set("dfs.ha.zkfc.rs.http-address", "127.0.0.1:0").build()?;
         cluster.bring_up()?;
-        ensure_seen(&cluster)?;
+        wait_until("a complete overview", WAIT_TIMEOUT, || ensure_seen(&cluster).map(Some))?;
         let load = cluster.start_load("secure")?;
         // Each controller receives a call from haadmin, and calls the other controller.
         for (from, to, active) in [("nn1", "nn2", 1), ("nn2", "nn1", 0)] {

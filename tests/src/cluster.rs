@@ -239,10 +239,12 @@ impl Cluster {
         ClusterBuilder::new(root)
     }
 
-    /// Starts everything on copies of folders that were formatted once: nn1 active, nn2 standby.
+    /// Starts everything on copies of folders that were formatted once: nn1 active, nn2 standby,
+    /// and all JournalNodes in sync.
     pub fn bring_up(&mut self) -> Result<()> {
         self.start_namenodes()?;
-        self.activate(0)
+        self.activate(0)?;
+        self.await_all_in_sync()
     }
 
     /// Like [`Self::bring_up`], but leaves all NameNodes standby.
@@ -263,7 +265,8 @@ impl Cluster {
         self.namenodes[0].await_serving()?;
         self.namenodes[1].run(&["-bootstrapStandby", "-nonInteractive"])?;
         self.namenodes[1].start(&[])?;
-        self.activate(0)
+        self.activate(0)?;
+        self.await_all_in_sync()
     }
 
     /// Starts all JournalNodes and waits for them.

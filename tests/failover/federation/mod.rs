@@ -43,9 +43,15 @@ fn two_nameservices_share_a_cluster_id_and_are_judged_separately() {
 }
 
 fn check_status(cluster: &Federation) -> Result<()> {
+    // Until a standby's controller has tested fencing, the verdict depends on self-fencing. It is
+    // then unknown shortly after the start, and again after a pause.
+    for host in [&cluster.hosts[1], &cluster.hosts[3]] {
+        wait_until("a fencing test", WAIT_TIMEOUT, || {
+            ensure_contains(&host.controller.logged()?, &["fencing test passed"]).map(Some)
+        })?;
+    }
     let alice = cluster.alice();
-    // Exit status 0 is not enough: the verdict is unknown until self-fencing is on or a standby's
-    // controller has tested fencing, and an unknown verdict also exits with 0.
+    // Exit status 0 is not enough, because an unknown verdict also exits with 0.
     wait_until("a healthy cluster", WAIT_TIMEOUT, || {
         ensure_healthy(&alice.json(0, "zkfc-rs status --json")?).map(Some)
     })?;

@@ -53,7 +53,8 @@ impl HaCluster {
         HaBuilder::new(root, controllers)
     }
 
-    /// Starts everything: nn1 active and all others standby.
+    /// Starts everything, and waits until nn1 is active, all other NameNodes are standbys in the
+    /// election, and all JournalNodes are in sync.
     pub fn bring_up(&mut self) -> Result<()> {
         self.start_namenodes()?;
         self.format_zookeeper(0)?;
@@ -62,7 +63,14 @@ impl HaCluster {
         for controller in &mut self.controllers[1..] {
             controller.start()?;
         }
-        Ok(())
+        for (index, controller) in self.controllers.iter().enumerate().skip(1) {
+            let joined = match controller.kind() {
+                FailoverControllerKind::Java => "to standby state",
+                FailoverControllerKind::Rust => "the NameNode is now standby",
+            };
+            self.await_logged(index, joined)?;
+        }
+        self.await_all_in_sync()
     }
 
     /// Starts everything but the controllers on copies of folders that were formatted once. All
