@@ -118,8 +118,7 @@ impl Recorder {
                 if self.running.is_none() {
                     // The node joins the election after the lock becomes free, so keep the earliest
                     // indication of the failover.
-                    let text = reason.to_string();
-                    self.sign.get_or_insert((now, text));
+                    self.sign.get_or_insert_with(|| (now, cause(reason)));
                 }
             }
             Reason::LockElsewhere | Reason::Leaving { .. } => {
@@ -144,7 +143,7 @@ impl Recorder {
 
     fn begin(&mut self, now: Time, reason: &Reason) {
         self.has_left = false;
-        let (begun, why) = self.sign.take().unwrap_or_else(|| (now, reason.to_string()));
+        let (begun, why) = self.sign.take().unwrap_or_else(|| (now, cause(reason)));
         self.running = Some(Running { why, begun, locked: now, ..Running::default() });
     }
 
@@ -231,6 +230,15 @@ impl Recorder {
             _ => return,
         };
         *counter += 1;
+    }
+}
+
+/// Returns the reason as a clause that can follow "because".
+fn cause(reason: &Reason) -> String {
+    match reason {
+        Reason::Joining => "this node joined the election".to_owned(),
+        Reason::LockTaken => "this node acquired the lock".to_owned(),
+        other => other.to_string(),
     }
 }
 

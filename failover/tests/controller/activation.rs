@@ -19,7 +19,7 @@ async fn fc_023_healthy_namenode_becomes_active_after_lock_and_breadcrumb() {
     assert_eq!(world.ensemble.breadcrumb().unwrap().data, data);
     let timeline = node.failover().await;
     assert_eq!((timeline.from, timeline.outcome), (None, Outcome::Activated));
-    assert_eq!(timeline.why, "joining the election");
+    assert_eq!(timeline.why, "this node joined the election");
 }
 
 #[tokio::test]
