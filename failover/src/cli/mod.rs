@@ -136,9 +136,11 @@ async fn format_now(
             error!("{parent} already exists in ZooKeeper; nothing was changed");
         }
         FormatOutcome::Locked(owner) => error!(
-            "nothing was changed: {parent} already exists, and its lock is held by session {}, so \
-             a controller is running. Stop all controllers and NameNodes of the nameservice first. \
-             To format anyway, specify -force twice; the running controllers will then exit",
+            "nothing was changed: {parent} already exists, and its lock is held by session {}. A \
+             controller is running, or it has stopped and its session has not expired yet. Stop \
+             all controllers and NameNodes of the nameservice, wait for \
+             ha.zookeeper.session-timeout.ms, and try again. To format anyway, specify -force \
+             twice; any running controllers will then exit",
             owner.session
         ),
     }

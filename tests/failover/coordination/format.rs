@@ -108,6 +108,7 @@ fn a_held_lock_is_cleared_only_when_forced_twice() {
         for arguments in [&["-formatZK"][..], &["-formatZK", "-force"]] {
             let text = controller.stderr(2, arguments, "y\n").await?;
             ensure!(text.contains("-force twice"), "{text}");
+            ensure!(text.contains("its session has not expired yet"), "{text}");
         }
         ensure!(holder.stat_lock().await?.is_some());
         controller.stderr(0, &["-formatZK", "-force", "-force"], "").await?;
