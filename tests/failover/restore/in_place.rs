@@ -9,9 +9,9 @@ use system_tests::ha::{QUORUM, UserProcess};
 use system_tests::hadoop::FailoverControllerKind::Java;
 use system_tests::hadoop::{JournalNodeKind, Site};
 use system_tests::object_server::ObjectServer;
-use system_tests::process::{Daemon, WorkDir};
+use system_tests::process::{Daemon, WorkDir, wait_until};
 
-use super::fixture::{Accident, URI};
+use super::fixture::{Accident, URI, WAIT_TIMEOUT};
 
 const RESTORE: &str = "journalnode restore --from $PLACE";
 
@@ -173,7 +173,10 @@ fn replace_a_lost_quorum(site: &mut Accident, namespace: &str) -> Result<()> {
     site.expect("nn01", &format!("{restore} --in-place --yes"), 0, "zkfc-rs -formatZK")?;
     // A controller that was stopped before it noticed the NameNode's exit leaves its lock until the
     // session expires, and -formatZK refuses while the lock is held.
-    site.await_output("nn01", "zkfc-rs -formatZK -force", "initialized /hadoop-ha/nsd1907")?;
+    wait_until("-formatZK to succeed", WAIT_TIMEOUT, || {
+        let initialized = "initialized /hadoop-ha/nsd1907";
+        site.expect("nn01", "zkfc-rs -formatZK -force", 0, initialized).map(Some)
+    })?;
     site.start_namenode("nn01", &[], "active")?;
     site.join_and_finish("nn02", &[])?;
     load.stop()?;
