@@ -86,6 +86,31 @@ fn a_lock_watch_reports_each_change_once() {
     });
 }
 
+/// The controller checks the lock as soon as it receives an event, and relies on the new watch.
+#[test]
+fn a_check_that_races_with_a_change_leaves_the_lock_watched() {
+    with_server("failover-lock-watch-race", async |server| {
+        let lock = formatted(&settings(server.address())).await?;
+        let mut watching = ObservedSession::open(&lock).await?;
+        let path = format!("{PARENT}/ActiveStandbyElectorLock");
+        let operator = client(server.address()).await?;
+        operator.create(&path, b"", &world(), CreateMode::Ephemeral).await?;
+        watching.session.stat_lock().await?;
+        for version in 1..=200 {
+            let changed = operator.set_data(&path, b"x", None);
+            let (changed, owner) = tokio::join!(biased; changed, watching.session.stat_lock());
+            changed?;
+            watching.expect(SessionEvent::LockChanged).await?;
+            // A check that saw the change must have set a watch for the next change.
+            if owner?.is_none_or(|owner| owner.version != version) {
+                watching.session.stat_lock().await?;
+            }
+        }
+        ensure!(watching.events.try_recv().is_err(), "reported twice");
+        Ok(())
+    });
+}
+
 #[test]
 fn fc_039_a_breadcrumb_is_written_and_deleted_by_version() {
     with_server("failover-lock-breadcrumb", async |server| {

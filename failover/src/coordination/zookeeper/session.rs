@@ -5,9 +5,7 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use tokio::sync::mpsc;
 use tokio_util::task::AbortOnDropHandle;
-use tracing::debug;
 
-use super::client::Change;
 use super::{Client, CreateMode, ElectionPaths, Ensemble, Operation, Znodes};
 use crate::coordination::ledger::Ledger;
 use crate::coordination::zookeeper::lease_store::LeaseStore;
@@ -21,11 +19,7 @@ use crate::types::locked;
 #[derive(Debug)]
 pub struct ZooKeeperSession {
     pub(super) znodes: Znodes,
-    sender: mpsc::UnboundedSender<SessionEvent>,
     events: Mutex<Option<mpsc::UnboundedReceiver<SessionEvent>>>,
-    /// The task that waits for the next change to the lock. At most one task runs at a time, so
-    /// that each change is reported once.
-    lock_watch: tokio::sync::Mutex<Option<AbortOnDropHandle<()>>>,
     _contact: AbortOnDropHandle<()>,
 }
 
@@ -36,15 +30,13 @@ impl ZooKeeperSession {
         acl: Vec<AclEntry>,
     ) -> Result<Self, LockError> {
         let (sender, events) = mpsc::unbounded_channel();
-        let client = Arc::new(ensemble.open(sender.clone()).await?);
+        let client = Arc::new(ensemble.open(sender).await?);
         // The leader's response starts the first lease.
         let _ = client.sync("/").await;
         let contact = AbortOnDropHandle::new(tokio::spawn(keep(Arc::clone(&client))));
         Ok(Self {
             znodes: Znodes { client, paths, acl },
-            sender,
             events: Mutex::new(Some(events)),
-            lock_watch: tokio::sync::Mutex::default(),
             _contact: contact,
         })
     }
@@ -63,34 +55,11 @@ impl ZooKeeperSession {
     }
 
     async fn read_lock_owner(&self) -> Result<Option<LockOwner>, LockError> {
-        let mut lock_watch = self.lock_watch.lock().await;
         let (client, path) = (self.client(), &self.paths().lock);
-        let is_watched = lock_watch.as_ref().is_some_and(|watch| !watch.is_finished());
-        let read = async {
-            match is_watched {
-                true => Ok((client.exists(path).await?, None)),
-                false => client.watch(path).await.map(|(stat, watch)| (stat, Some(watch))),
-            }
-        };
-        let (synced, found) = tokio::join!(biased; client.sync(path), read);
+        // Always set the watch, because the previous watch can fire at any moment.
+        let (synced, stat) = tokio::join!(biased; client.sync(path), client.watch_lock(path));
         synced?;
-        let (stat, watch) = found?;
-        if let Some(watch) = watch {
-            let events = self.sender.clone();
-            *lock_watch = Some(AbortOnDropHandle::new(tokio::spawn(async move {
-                // An error means that the session has ended, which is reported separately.
-                if let Ok(change) = watch.await {
-                    let event = match change {
-                        Change::Created => SessionEvent::LockCreated,
-                        Change::Deleted => SessionEvent::LockDeleted,
-                        Change::Written => SessionEvent::LockChanged,
-                    };
-                    debug!("{event}");
-                    let _ = events.send(event);
-                }
-            })));
-        }
-        Ok(stat.map(|stat| LockOwner {
+        Ok(stat?.map(|stat| LockOwner {
             session: SessionId(stat.ephemeral_owner),
             version: stat.version,
             czxid: stat.czxid,

@@ -28,7 +28,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
-use worker::{Link, Request, Shared, Worker};
+use worker::{Link, Request, Shared, Watch, Watcher, Worker};
 
 use super::Ensemble;
 use crate::coordination::{AclEntry, LockError, SessionEvent, SessionId};
@@ -36,7 +36,6 @@ use crate::types::locked;
 
 pub(super) use connection::{Connection, ServerRefusal, Transport};
 pub use operation::{CreateMode, Operation, Stat};
-pub(super) use worker::{Change, Watch};
 
 /// A session with ZooKeeper. Dropping the client closes the session in the background.
 ///
@@ -155,10 +154,16 @@ impl Client {
         path: &str,
     ) -> Result<(Option<Stat>, Watch), LockError> {
         let (change, watch) = oneshot::channel();
-        let path = self.at(path);
-        let record = Record::default().text(&path).flag(true);
-        let answer = self.request(code::EXISTS, record, Some((path, change))).await;
-        Ok((stat(answer)?, watch))
+        Ok((self.exists_with_watch(path, Watcher::Channel(change)).await?, watch))
+    }
+
+    /// Returns the metadata of the lock, if it exists. The lock's next change is reported as a
+    /// [`SessionEvent`].
+    pub(in crate::coordination::zookeeper) async fn watch_lock(
+        &self,
+        path: &str,
+    ) -> Result<Option<Stat>, LockError> {
+        self.exists_with_watch(path, Watcher::LockEvents).await
     }
 
     /// Returns the names of a znode's children.
@@ -214,6 +219,16 @@ impl Client {
         self.request(operation.code(), operation.record(&self.root), None).await
     }
 
+    async fn exists_with_watch(
+        &self,
+        path: &str,
+        watcher: Watcher,
+    ) -> Result<Option<Stat>, LockError> {
+        let path = self.at(path);
+        let record = Record::default().text(&path).flag(true);
+        stat(self.request(code::EXISTS, record, Some((path, watcher))).await)
+    }
+
     async fn get_data_at(&self, path: &str) -> Result<(Bytes, Stat), LockError> {
         let record = Record::default().text(path).flag(false);
         let mut answer = self.request(code::GET_DATA, record, None).await?;
@@ -225,7 +240,7 @@ impl Client {
         &self,
         operation: i32,
         record: Record,
-        watch: Option<(String, oneshot::Sender<Change>)>,
+        watch: Option<(String, Watcher)>,
     ) -> Result<Fields, LockError> {
         let mut link = self.shared.link.subscribe();
         let answered = async {

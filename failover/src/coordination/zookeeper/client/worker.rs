@@ -25,8 +25,8 @@ pub(super) struct Request {
     pub(super) operation: i32,
     pub(super) record: Record,
     pub(super) answer: oneshot::Sender<Result<Fields, LockError>>,
-    /// If the request sets a watch: the znode's path, and the channel on which to report a change.
-    pub(super) watch: Option<(String, oneshot::Sender<Change>)>,
+    /// If the request sets a watch: the znode's path, and where to report a change.
+    pub(super) watch: Option<(String, Watcher)>,
 }
 
 /// The state of the connection, which determines whether requests are sent, wait or fail.
@@ -197,7 +197,11 @@ impl Worker {
         match answer.xid {
             xid::NOTICE => {
                 let (change, _state) = (answer.fields.int()?, answer.fields.int()?);
-                self.watches.fire(&answer.fields.text()?, Change::of_code(change));
+                let event = self.watches.fire(&answer.fields.text()?, Change::of_code(change));
+                if let Some(event) = event {
+                    debug!("{event}");
+                    self.report(event);
+                }
                 return Ok(());
             }
             xid::PING => return Ok(()),
@@ -216,8 +220,8 @@ impl Worker {
             let mut contact = locked(&self.shared.contact);
             *contact = (*contact).max(at);
         }
-        if let Some((path, change)) = request.watch.filter(|_| is_outcome) {
-            self.watches.add(path, answer.error == 0, change);
+        if let Some((path, watcher)) = request.watch.filter(|_| is_outcome) {
+            self.watches.add(path, answer.error == 0, watcher);
         }
         let result = match answer.error {
             0 => Ok(answer.fields),
@@ -296,6 +300,15 @@ impl Change {
 /// Receives the next change to a znode. Receiving fails if changes can no longer be reported.
 pub(in crate::coordination::zookeeper) type Watch = oneshot::Receiver<Change>;
 
+/// The recipient of a znode's next change.
+pub(super) enum Watcher {
+    /// The sender of a [`Watch`].
+    Channel(oneshot::Sender<Change>),
+    /// The session's events, which report a change to the lock once, however often the watch was
+    /// set.
+    LockEvents,
+}
+
 /// The watches of a session. A server keeps at most one watch per znode, and removes the watch when
 /// it fires. ZooKeeper 3.4 has no other way to remove a watch.
 #[derive(Debug, Default)]
@@ -306,29 +319,43 @@ struct Watched {
     /// Whether the znode existed when the watch was set.
     exists: bool,
     waiting: Vec<oneshot::Sender<Change>>,
+    /// Whether the watch was set for [`Watcher::LockEvents`].
+    is_lock: bool,
 }
 
 impl Watches {
     /// Adds a watch that a server has just set.
-    pub(super) fn add(&mut self, path: String, exists: bool, waiting: oneshot::Sender<Change>) {
+    pub(super) fn add(&mut self, path: String, exists: bool, watcher: Watcher) {
         let watched = self.0.entry(path).or_default();
         watched.exists = exists;
         watched.waiting.retain(|waiting| !waiting.is_closed());
-        watched.waiting.push(waiting);
+        match watcher {
+            Watcher::Channel(waiting) => watched.waiting.push(waiting),
+            Watcher::LockEvents => watched.is_lock = true,
+        }
     }
 
-    fn fire(&mut self, path: &str, change: Change) {
-        let watched = self.0.remove(path).unwrap_or_default();
+    /// Notifies the receivers of a znode's watch. If the znode is the lock, returns the event to
+    /// report.
+    fn fire(&mut self, path: &str, change: Change) -> Option<SessionEvent> {
+        let watched = self.0.remove(path)?;
         for waiting in watched.waiting {
             // Ignore a send error: the receiver may have been dropped.
             let _ = waiting.send(change);
         }
+        watched.is_lock.then_some(match change {
+            Change::Created => SessionEvent::LockCreated,
+            Change::Deleted => SessionEvent::LockDeleted,
+            Change::Written => SessionEvent::LockChanged,
+        })
     }
 
     /// Returns the request that restores all watches after a reconnect. The server then reports the
     /// changes since `zxid`.
     pub(super) fn request(&mut self, zxid: i64) -> Option<Record> {
-        self.0.retain(|_, watched| watched.waiting.iter().any(|waiting| !waiting.is_closed()));
+        self.0.retain(|_, watched| {
+            watched.is_lock || watched.waiting.iter().any(|waiting| !waiting.is_closed())
+        });
         let paths = |exists| {
             let selected = self.0.iter().filter(move |(_, watched)| watched.exists == exists);
             selected.map(|(path, _)| path.as_str()).collect::<Vec<_>>()
@@ -346,7 +373,7 @@ mod tests {
 
     fn watch(watches: &mut Watches, path: &str, exists: bool) -> Watch {
         let (sender, receiver) = oneshot::channel();
-        watches.add(path.to_owned(), exists, sender);
+        watches.add(path.to_owned(), exists, Watcher::Channel(sender));
         receiver
     }
 
@@ -356,10 +383,26 @@ mod tests {
         let (mut one, mut other) =
             (watch(&mut watches, "/a", true), watch(&mut watches, "/a", true));
         let mut elsewhere = watch(&mut watches, "/b", true);
-        watches.fire("/a", Change::Deleted);
-        watches.fire("/a", Change::Created);
+        assert_eq!(watches.fire("/a", Change::Deleted), None);
+        assert_eq!(watches.fire("/a", Change::Created), None);
         assert_eq!((one.try_recv(), other.try_recv()), (Ok(Change::Deleted), Ok(Change::Deleted)));
         assert!(elsewhere.try_recv().is_err());
+    }
+
+    #[test]
+    fn the_lock_watch_is_restored_and_reports_one_event_each_time_it_fires() {
+        let mut watches = Watches::default();
+        for (change, event) in [
+            (Change::Created, SessionEvent::LockCreated),
+            (Change::Written, SessionEvent::LockChanged),
+            (Change::Deleted, SessionEvent::LockDeleted),
+        ] {
+            (0..2).for_each(|_| watches.add("/lock".to_owned(), true, Watcher::LockEvents));
+            assert!(watches.request(7).is_some());
+            assert_eq!(watches.fire("/lock", change), Some(event));
+            assert_eq!(watches.fire("/lock", change), None);
+            assert!(watches.request(7).is_none());
+        }
     }
 
     #[test]
