@@ -27,6 +27,9 @@ pub(super) struct Elector {
     /// The backoff between retries while the nameservice's znode is missing.
     pub(super) parent_retry: BackOff,
     pub(super) stat: Option<CallId>,
+    /// Whether the lock has changed while `stat` was pending. The event can overtake the response,
+    /// which is then outdated, and whose watch has already fired.
+    pub(super) is_stat_outdated: bool,
     pub(super) stat_retries: u32,
     /// The backoff before another session is opened.
     pub(super) reopen: BackOff,
@@ -72,6 +75,7 @@ impl Elector {
             restoring: false,
             parent_retry: BackOff::new(),
             stat: None,
+            is_stat_outdated: false,
             stat_retries: 0,
             reopen: BackOff::new(),
             lock_retry: BackOff::new(),
@@ -248,7 +252,9 @@ impl Controller {
         result: Result<Option<crate::engine::SessionId>, LockError>,
     ) {
         self.elector.stat = None;
+        let is_outdated = std::mem::take(&mut self.elector.is_stat_outdated);
         match result {
+            Ok(_) if is_outdated => self.monitor(),
             Ok(owner) => {
                 self.elector.lock_retry.reset();
                 let own = self.elector.open().map(|open| open.owner);
@@ -335,7 +341,7 @@ impl Controller {
         }
         self.elector.want = false;
         self.elector.create = None;
-        self.elector.stat = None;
+        (self.elector.stat, self.elector.is_stat_outdated) = (None, false);
         self.elector.outage.active_query = None;
         self.elector.checks = TakeoverChecks::default();
         self.failover_reads_again();
@@ -400,6 +406,9 @@ impl Controller {
     pub(super) fn session_event(&mut self, session: SessionSeq, event: SessionEvent) {
         if self.elector.open_no() != Some(session) {
             return self.out.explain(Reason::StaleSession(session));
+        }
+        if matches!(event, SessionEvent::LockDeleted | SessionEvent::LockChanged) {
+            self.elector.is_stat_outdated = self.elector.stat.is_some();
         }
         match event {
             SessionEvent::Connected => self.connected(),

@@ -332,11 +332,22 @@ fn fc_027_a_missing_lock_makes_neutral_in_every_state() {
 }
 
 #[test]
-fn a_pending_lock_check_is_not_sent_twice() {
+fn a_lock_check_that_a_change_has_overtaken_is_repeated_after_its_response() {
     for mut sim in looking() {
         sim.session(SessionEvent::LockChanged).does([]);
+        sim.owner(Ok(Some(OTHER))).does(["stat"]);
         sim.owner(Ok(Some(OTHER))).is(ElectorState::Standby);
     }
+}
+
+#[test]
+fn the_next_holder_is_watched_if_the_lock_was_deleted_during_a_check() {
+    let mut sim = Sim::standby();
+    sim.session(SessionEvent::LockChanged).does(["stat"]);
+    sim.session(SessionEvent::LockDeleted).does(["create"]);
+    sim.created(Err(LockError::NodeExists)).does([]);
+    sim.owner(Ok(Some(OTHER))).does(["stat"]);
+    sim.owner(Ok(Some(OTHER))).does([]).is(ElectorState::Standby);
 }
 
 #[test]
