@@ -158,17 +158,17 @@ impl PieceWriter {
         self.0.finish().await
     }
 
-    /// Copies all operations, and returns the last operation. Fails if `is_expected` rejects an
+    /// Copies all operations, and returns the last operation. Fails if `check` rejects an
     /// operation. A failed copy is discarded.
     pub(crate) async fn copy(
         mut self,
         mut ops: OpStream,
-        is_expected: impl Fn(&Op) -> bool,
+        check: impl Fn(&Op) -> Result<()>,
     ) -> Result<Option<Op>> {
         let copied = async {
             let mut last = None;
             while let Some(op) = ops.next_op().await? {
-                ensure!(is_expected(&op), "transaction {} differs from the archived copy", op.txid);
+                check(&op)?;
                 self.add(&op.bytes).await?;
                 last = Some(op);
             }

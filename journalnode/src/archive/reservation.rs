@@ -63,7 +63,19 @@ pub(super) fn segment(
 
 /// Whether `op` is the second operation of a reservation segment.
 pub(super) fn is_reservation(op: &Op) -> bool {
-    reserved_id(op).is_some()
+    reserved_id(op, ALLOCATE_BLOCK_ID).is_some()
+}
+
+/// Whether `op` shows that a restore generated its segment: the segment of the first hold file, the
+/// reservation segment, or a padding segment. `segment` has the transactions that are known so far.
+/// Only the first two operations of a segment can show this.
+pub(super) fn reveals_restore(op: &Op, segment: &RangeInclusive<TxId>) -> bool {
+    let first = segment.start().0;
+    match op.txid.0 - first {
+        0 => is_hold_file(op) || reserved_id(op, SET_GENSTAMP_V2).is_some(),
+        1 => is_reservation(op) && segment.end().0 - first < *TXNS.end(),
+        _ => false,
+    }
 }
 
 /// Whether an operation creates a hold file (a file that keeps the NameNode in safe mode). An
@@ -75,14 +87,14 @@ pub(super) fn is_hold_file(op: &Op) -> bool {
 
 /// If `ops` are a reservation segment, returns an upper bound for the time of the restore.
 pub(super) fn restored_by_ms(ops: &[Op], layout_version: LayoutVersion) -> Option<u64> {
-    let reserved = reserved_id(ops.get(1)?)?;
+    let reserved = reserved_id(ops.get(1)?, ALLOCATE_BLOCK_ID)?;
     let second = u64::try_from(reserved / IDS_PER_SECOND).ok()?;
     let (expected, _) = segment(ops.first()?.txid, layout_version, reserved);
     let found: Vec<u8> = ops.iter().flat_map(|op| op.bytes.iter().copied()).collect();
     expected.ends_with(&found).then_some((second + 1) * 1000)
 }
 
-fn reserved_id(op: &Op) -> Option<i64> {
+fn reserved_id(op: &Op, opcode: u8) -> Option<i64> {
     let id = i64::from_be_bytes(*op.bytes.get(13..)?.first_chunk()?);
-    (op.bytes.first() == Some(&ALLOCATE_BLOCK_ID) && id % IDS_PER_SECOND == 0).then_some(id)
+    (op.bytes.first() == Some(&opcode) && id % IDS_PER_SECOND == 0).then_some(id)
 }

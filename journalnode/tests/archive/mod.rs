@@ -9,7 +9,7 @@ use std::fs;
 use hadoop_proto::qjournal::*;
 use journalnode::editlog::encode_op;
 use journalnode::types::TxId;
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use site::Site;
 
 use crate::support::quorum::ALL;
@@ -183,9 +183,7 @@ fn archiving_edits_does_not_wait_for_an_fsimage() {
 fn unnoticed(site: &mut Site, change: impl FnOnce(&mut Site), logged: &str, listed: &str) {
     let archiver = site.service("one");
     archiver.await_metric("zkfc_backup");
-    kill_process(Pid::from_child(&archiver.child), Signal::STOP).unwrap();
-    change(site);
-    kill_process(Pid::from_child(&archiver.child), Signal::CONT).unwrap();
+    archiver.suspended(|| change(site));
     archiver.await_logged(logged);
     site.await_listed(listed);
     let old = ["--namespace", "CID-test.12345", "--timeline", "1"];

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::io::{BufRead, BufReader};
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -10,10 +11,10 @@ use journalnode::editlog::encode_op;
 use journalnode::types::TxId;
 
 use super::site::Site;
-use super::{assert_ended, format, write, written};
+use super::{assert_ended, finalize, format, restored_ops, write, written};
 use crate::support::quorum::ALL;
-use crate::support::run_to_the_end;
 use crate::support::served::names;
+use crate::support::{requests, run_to_the_end};
 
 /// Returns two directories for fsimages and one for edits, each with an old namespace.
 fn name_directories(site: &Site, seen_txid: u64) -> [PathBuf; 3] {
@@ -116,9 +117,133 @@ fn a_half_uploaded_restore_does_not_change_the_archived_history() {
     format(&mut site);
     site.quorum.start_segment(&ALL, 1);
     write(&mut site, &ALL, (1, 1, 2), &[encode_op(24, TxId(1), b""), rest].concat());
-    super::finalize(&mut site, 1, 2);
+    finalize(&mut site, 1, 2);
     assert_ended(&site.archive("--once"), 2, "transaction 1 differs from the archived copy");
     assert_ended(&site.restore(&["--deleted", "/a"]), 0, "/a was deleted");
+}
+
+/// A segment's first and last transaction, and its operations.
+type Segment = (u64, u64, Vec<u8>);
+
+/// The last transaction before the restores of the following tests.
+const LAST: u64 = 9;
+
+/// Returns the operations before a restore. Transactions 2 and 5 are deletions, and no other
+/// operation has a timestamp.
+fn original_ops(txids: RangeInclusive<u64>) -> Vec<u8> {
+    let deletion = |txid: u64| {
+        let body = [&[0, 2, b'/', b'a' + txid as u8][..], &txid.to_be_bytes(), &[0; 21]].concat();
+        encode_op(2, TxId(txid.cast_signed()), &body)
+    };
+    let op = |txid| {
+        if [2, 5].contains(&txid) { deletion(txid) } else { requests::records(txid, 1).into() }
+    };
+    txids.flat_map(op).collect()
+}
+
+/// Returns a site whose journal and archive have the finalized segments 1-3 and 4-9.
+fn archived() -> Site {
+    let mut site = Site::start();
+    for (first, last) in [(1, 3), (4, LAST)] {
+        upload(&mut site, &(first, last, original_ops(first..=last)));
+    }
+    site.archive_up_to(LAST);
+    site
+}
+
+/// Returns the segments that an in-place restore of [`archived`] writes.
+fn restored_journal(arguments: &[&str]) -> Vec<Segment> {
+    let mut site = archived();
+    site.serving = None;
+    let directories = name_directories(&site, 0);
+    let restore = in_place(&site, &directories, &[arguments, &["--yes"]].concat());
+    assert_ended(&run_to_the_end(restore), 0, "The namespace has been restored");
+    let current = directories[0].join("current");
+    let read = |name: String| {
+        let (first, last) = name["edits_".len()..].split_once('-').unwrap();
+        let ops = fs::read(current.join(&name)).unwrap().split_off(8);
+        (first.parse().unwrap(), last.parse().unwrap(), ops)
+    };
+    segments(&current).into_iter().map(read).collect()
+}
+
+fn begin_upload(site: &mut Site, (first, last, ops): &Segment) {
+    site.quorum.start_segment(&ALL, *first);
+    write(site, &ALL, (*first, *first, u32::try_from(last - first + 1).unwrap()), ops);
+}
+
+fn upload(site: &mut Site, segment: &Segment) {
+    begin_upload(site, segment);
+    finalize(site, segment.0, segment.1);
+}
+
+/// Checks that timeline 1 has the original transactions, and nothing else.
+#[track_caller]
+fn assert_history_is_unchanged(site: &Site) {
+    assert_ended(&site.restore(&["--list"]), 0, &format!("timeline 1: transactions 0 to {LAST},"));
+    assert_eq!(restored_ops(site, &["--timeline", "1"]), original_ops(1..=LAST));
+}
+
+#[test]
+fn an_archiver_that_runs_during_any_step_of_a_restore_keeps_the_timelines_apart() {
+    for arguments in [&[][..], &["--without", "2"], &["--to-txid", "8"], &["--to-txid", "3"]] {
+        let (journal, mut site) = (restored_journal(arguments), archived());
+        let namenode = site.serving.take();
+        format(&mut site);
+        for segment in &journal {
+            begin_upload(&mut site, segment);
+            site.archive("--once");
+            finalize(&mut site, segment.0, segment.1);
+            site.archive("--once");
+        }
+        assert_history_is_unchanged(&site);
+        site.serving = namenode;
+        let log = site.archive_up_to(journal.last().unwrap().1);
+        assert!(log.contains("starting timeline 2"), "{arguments:?}: {log}");
+    }
+}
+
+/// The archiver takes the same path if the restore uploads its segments between the archiver's
+/// comparison with the journal and its first pass.
+#[test]
+fn a_restore_after_unarchived_edits_is_detected_in_the_first_pass() {
+    let (journal, mut site) = (restored_journal(&["--without", "2"]), Site::start());
+    upload(&mut site, &(1, 3, original_ops(1..=3)));
+    begin_upload(&mut site, &(4, 5, original_ops(4..=5)));
+    site.archive_up_to(5);
+    format(&mut site);
+    journal.iter().for_each(|segment| upload(&mut site, segment));
+    assert_ended(&site.archive("--once"), 2, "the namespace was restored");
+    assert_history_is_unchanged(&site);
+    assert!(site.archive_up_to(journal.last().unwrap().1).contains("starting timeline 2"));
+}
+
+#[test]
+fn a_restore_whose_padding_directly_follows_the_archive_is_detected() {
+    let (journal, mut site) = (restored_journal(&["--to-txid", "3"]), archived());
+    assert_eq!(journal[3].0, LAST + 1, "the padding follows the hold file and the reservation");
+    let archiver = site.service("one");
+    archiver.await_metric("zkfc_backup");
+    archiver.suspended(|| {
+        format(&mut site);
+        journal.iter().for_each(|segment| upload(&mut site, segment));
+    });
+    site.await_listed(&format!("timeline 2: transactions 0 to {},", journal.last().unwrap().1));
+    assert_history_is_unchanged(&site);
+}
+
+#[test]
+fn an_archiver_that_was_interrupted_in_the_segments_of_a_restore_continues_its_timeline() {
+    let (journal, mut site) = (restored_journal(&["--to-txid", "3"]), Site::start());
+    for segment in &journal[..2] {
+        upload(&mut site, segment);
+    }
+    site.archive_up_to(journal[1].1);
+    for segment in &journal[2..] {
+        upload(&mut site, segment);
+        let log = site.archive_up_to(segment.1);
+        assert!(!log.contains("timeline-2"), "{log}");
+    }
 }
 
 #[test]

@@ -15,6 +15,7 @@ use hadoop_ipc::server::{Call, CallError, Protocol, ProtocolDescriptor, Server, 
 use hadoop_proto::Message;
 use hadoop_proto::hdfs::{NamespaceInfoProto, VersionResponseProto};
 use md5::{Digest, Md5};
+use rustix::process::{Pid, Signal, kill_process};
 use tokio::net::TcpSocket;
 use tokio::runtime::Runtime;
 
@@ -171,6 +172,13 @@ pub struct Service {
 impl Service {
     pub fn await_logged(&self, text: &str) {
         await_text(text, || fs::read_to_string(&self.log).unwrap());
+    }
+
+    /// Runs `change` while the archiver is suspended, so that the archiver sees no outage.
+    pub fn suspended(&self, change: impl FnOnce()) {
+        kill_process(Pid::from_child(&self.child), Signal::STOP).unwrap();
+        change();
+        kill_process(Pid::from_child(&self.child), Signal::CONT).unwrap();
     }
 
     pub fn await_metric(&self, text: &str) {

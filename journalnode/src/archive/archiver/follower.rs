@@ -2,6 +2,7 @@
 //! archived history.
 
 use std::collections::HashSet;
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
@@ -14,7 +15,7 @@ use crate::archive::catalog::Piece;
 use crate::archive::edits::{OpStream, PieceWriter};
 use crate::archive::namespace::Namespace;
 use crate::archive::operation::{DELETE, Meaning, opcode};
-use crate::archive::reservation;
+use crate::archive::reservation::reveals_restore;
 use crate::archive::timeline::Timeline;
 use crate::quorum::engine::Op;
 use crate::types::TxId;
@@ -45,6 +46,10 @@ pub(super) struct Follower {
     /// undoes a deletion rewrites the segment with a different operation at the deletion's
     /// transaction ID. The rewritten segment must not replace the archived parts.
     open_deletions: HashSet<TxId>,
+    /// Whether the timeline has yet to copy the segments of the restore that started it: it has no
+    /// edits, or it ends among those segments. At any other time, a segment that a restore generated
+    /// belongs to the next timeline.
+    accepts_restore: bool,
     /// The first transaction of the in-progress segment; `None` before the first pass.
     segment: Option<TxId>,
     /// The position of `last` in the in-progress segment.
@@ -58,6 +63,7 @@ impl Follower {
         let mut pieces: Vec<_> = timeline.catalog.pieces.iter().collect();
         pieces.sort_by_key(|piece| (piece.last, piece.is_finished));
         let (mut last, mut dated, mut open_deletions) = (None, None, HashSet::new());
+        let mut accepts_restore = pieces.is_empty();
         for (age, piece) in pieces.into_iter().rev().enumerate() {
             let is_open = !piece.is_finished && timeline.catalog.replacement(piece).is_none();
             let is_searched = dated.is_none() && age < SEARCHED_PIECES;
@@ -72,13 +78,25 @@ impl Follower {
                     newest_dated = Some(op.clone());
                 }
                 if age == 0 {
+                    accepts_restore |=
+                        piece.is_finished && reveals_restore(&op, &(piece.first..=piece.last));
                     last = Some(op);
                 }
             }
             dated = dated.or(newest_dated);
         }
         let (segment, position) = (None, None);
-        Ok(Self { timeline, namespace, c_time, last, dated, open_deletions, segment, position })
+        Ok(Self {
+            timeline,
+            namespace,
+            c_time,
+            last,
+            dated,
+            open_deletions,
+            accepts_restore,
+            segment,
+            position,
+        })
     }
 
     /// Whether the journal either contains the last archived operations or has already purged them.
@@ -90,8 +108,8 @@ impl Follower {
                 return Ok(false);
             }
         }
-        match listing.segments().find(|segment| segment.first == last.txid.next()) {
-            Some(next) => Ok(!self.was_written_by_restore(journal, &next).await?),
+        match listing.segments().find(|segment| segment.last > Some(last.txid)) {
+            Some(next) => Ok(!self.starts_next_timeline(journal, &next).await?),
             None => Ok(true),
         }
     }
@@ -117,23 +135,39 @@ impl Follower {
         Ok(found.as_ref() == Some(op))
     }
 
-    /// Whether a restore wrote this segment. After a restore that undid a deletion, the journal
-    /// ends with the same operations as the archive, and only this segment reveals the restore.
-    async fn was_written_by_restore(
+    /// Whether a later restore generated this finalized segment. After a restore that undid a
+    /// deletion, the journal has the same last operations as the archive, and only the next segment
+    /// reveals the restore.
+    async fn starts_next_timeline(
         &self,
         journal: &JournalSource,
         segment: &Segment,
     ) -> Result<bool> {
-        let txns = segment.last.map_or(0, |last| last.0 - segment.first.0 + 1);
-        if txns == 1 {
-            let only = self.read_op(journal, segment, segment.first).await?;
-            return Ok(only.is_some_and(|op| reservation::is_hold_file(&op)));
-        }
-        if !reservation::TXNS.contains(&txns) {
-            return Ok(false);
-        }
-        let second = self.read_op(journal, segment, segment.first.next()).await?;
-        Ok(second.is_some_and(|op| reservation::is_reservation(&op)))
+        let Some(last) = segment.last else { return Ok(false) };
+        let read = segment.read_any(async |copy| {
+            let mut ops = journal.open(copy, &self.namespace).await?;
+            Ok([ops.next_op().await?, ops.next_op().await?])
+        });
+        let txids = segment.first..=last;
+        Ok(read.await?.iter().flatten().any(|op| self.is_of_next_timeline(op, &txids)))
+    }
+
+    fn is_of_next_timeline(&self, op: &Op, segment: &RangeInclusive<TxId>) -> bool {
+        let is_new = self.last.as_ref().is_none_or(|last| last.txid < op.txid);
+        is_new && !self.accepts_restore && reveals_restore(op, segment)
+    }
+
+    /// Fails if `op` must not be archived in this timeline. Every operation is checked as it is
+    /// copied, because a restore can replace the journal at any moment after
+    /// [`Self::is_continued`].
+    fn ensure_belongs(&self, op: &Op, segment: &RangeInclusive<TxId>) -> Result<()> {
+        ensure!(
+            self.agrees_with_archive(op),
+            "transaction {} differs from the archived copy",
+            op.txid
+        );
+        ensure!(!self.is_of_next_timeline(op, segment), "{DIVERGED}: the namespace was restored");
+        Ok(())
     }
 
     async fn read_op(
@@ -170,6 +204,7 @@ impl Follower {
         let first = open.map(|segment| segment.first).or(self.segment).unwrap_or(next);
         self.segment = Some(first);
         let reading = self.copy_open(journal, &listing, first).await?;
+        self.accepts_restore = false;
         // A journal that ends before the archive does must not be mistaken for an idle journal.
         let has_end = self.position.is_some() || listing.segments().next().is_some();
         ensure!(
@@ -197,10 +232,6 @@ impl Follower {
             Some(segment.first) == self.segment && has_all_parts,
             "{DIVERGED}: the segment boundaries differ"
         );
-        ensure!(
-            !self.was_written_by_restore(journal, segment).await?,
-            "{DIVERGED}: the namespace was restored"
-        );
         ensure!(!self.timeline.has_successor().await?, "{DIVERGED}: a newer timeline exists");
         self.ensure_not_upgraded(journal).await
     }
@@ -224,7 +255,7 @@ impl Follower {
         let copied = segment.read_any(async |copy| {
             let ops = journal.open(copy, &self.namespace).await?;
             let writer = PieceWriter::begin(&self.timeline.store, &piece, ops.layout_version());
-            writer.await?.copy(ops, |op| self.agrees_with_archive(op)).await
+            writer.await?.copy(ops, |op| self.ensure_belongs(op, &(segment.first..=last))).await
         });
         let end = copied.await?;
         self.add(piece, end);
@@ -261,6 +292,7 @@ impl Follower {
             }
             if let Some((first, last)) = ops.first().zip(ops.last()) {
                 let (first, last) = (first.txid, last.txid);
+                ops.iter().try_for_each(|op| self.ensure_belongs(op, &(segment..=last)))?;
                 let piece =
                     Piece { first, last, is_finished: false, bytes: 0, written_ms: now_ms() };
                 let mut writer =

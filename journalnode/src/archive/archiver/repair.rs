@@ -103,7 +103,7 @@ async fn check(follower: &mut Follower, journal: &JournalSource, segment: &Segme
     let copied = segment.read_any(async |copy| {
         let ops = journal.open(copy, namespace).await?;
         let writer = PieceWriter::begin(&timeline.store, &piece, ops.layout_version()).await?;
-        writer.copy(ops, |_| true).await
+        writer.copy(ops, |_| Ok(())).await
     });
     copied.await?;
     warn!("{fault}; copied the segment again from a JournalNode");
