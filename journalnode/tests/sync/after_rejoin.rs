@@ -8,12 +8,14 @@ async fn a_rejoined_node_fetches_segments_that_it_misses_later() {
     for node in &quorum.nodes {
         node.write_segment(1, 1, 3).await;
     }
-    let b = &mut quorum.nodes[1];
+    let [a, b, c] = &mut quorum.nodes;
     b.stop().await;
     b.wipe();
+    // With both peers running, b could rejoin before the test has seen it unformatted.
+    c.stop().await;
     b.start().await;
-    let [a, b, _] = &quorum.nodes;
     assert!(!b.is_formatted().await);
+    c.start().await;
     until("b is back", async || b.is_formatted().await).await;
 
     for (first, last) in [(4, 6), (7, 9)] {

@@ -55,7 +55,10 @@ async fn a_wiped_node_does_not_help_an_old_writer_to_a_quorum() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_wiped_node_does_not_rejoin_with_only_one_peer() {
     let mut quorum = with_b_wiped(&[]).await;
+    // Restart b, so that it has no response from a that is still being processed.
+    quorum.nodes[1].stop().await;
     quorum.nodes[0].stop().await;
+    quorum.nodes[1].start().await;
     let [_, b, c] = &quorum.nodes;
     c.finalize(2, 4, 6).await.unwrap();
     c.heartbeat(2, Some(6)).await.unwrap();
