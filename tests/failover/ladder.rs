@@ -185,8 +185,9 @@ fn under_a_pause(cluster: &mut HaCluster, page: SocketAddrV4) -> Result<()> {
     wait_until("/ready to say no", WAIT_TIMEOUT, || {
         Ok(http_body(controller, "/ready").is_err().then_some(()))
     })?;
-    ensure!(tool(cluster, &["resume"])? == Some(0));
+    // The failover can complete before `resume` has exited.
     let outage = killed.elapsed();
+    ensure!(tool(cluster, &["resume"])? == Some(0));
     cluster.await_active(0)?;
     await_seen(page, "nn1 is active.", |seen| {
         let last = &seen.failovers[0];
