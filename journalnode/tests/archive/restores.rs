@@ -111,13 +111,10 @@ fn a_half_uploaded_restore_does_not_change_the_archived_history() {
     let mut site = Site::start();
     let deletion = encode_op(2, TxId(1), &[&b"\0\x02/a"[..], &[0; 14]].concat());
     let rest = encode_op(7, TxId(2), b"");
-    site.quorum.start_segment(&ALL, 1);
-    write(&mut site, &ALL, (1, 1, 2), &[&deletion[..], &rest].concat());
+    begin_upload(&mut site, &(1, 2, [&deletion[..], &rest].concat()));
     site.archive_up_to(2);
     format(&mut site);
-    site.quorum.start_segment(&ALL, 1);
-    write(&mut site, &ALL, (1, 1, 2), &[encode_op(24, TxId(1), b""), rest].concat());
-    finalize(&mut site, 1, 2);
+    upload(&mut site, &(1, 2, [encode_op(24, TxId(1), b""), rest].concat()));
     assert_ended(&site.archive("--once"), 2, "transaction 1 differs from the archived copy");
     assert_ended(&site.restore(&["--deleted", "/a"]), 0, "/a was deleted");
 }

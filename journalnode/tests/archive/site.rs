@@ -164,7 +164,7 @@ impl Site {
 
 /// A running archiver.
 pub struct Service {
-    pub child: Child,
+    child: Child,
     log: PathBuf,
     metrics: PathBuf,
 }
