@@ -55,7 +55,7 @@ async fn a_wiped_node_does_not_help_an_old_writer_to_a_quorum() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_wiped_node_does_not_rejoin_with_only_one_peer() {
     let mut quorum = with_b_wiped(&[]).await;
-    // Restart b, so that it has no response from a that is still being processed.
+    // Node b is restarted so that it cannot use a response that node a sent before stopping.
     quorum.nodes[1].stop().await;
     quorum.nodes[0].stop().await;
     quorum.nodes[1].start().await;

@@ -27,8 +27,8 @@ pub(super) struct Elector {
     /// The backoff between retries while the nameservice's znode is missing.
     pub(super) parent_retry: BackOff,
     pub(super) stat: Option<CallId>,
-    /// Whether the lock has changed while `stat` was pending. The event can overtake the response,
-    /// which is then outdated, and whose watch has already fired.
+    /// Whether the lock has changed while `stat` was pending. If the event arrives before the
+    /// response, the response may be outdated and its watch may already have fired.
     pub(super) is_stat_outdated: bool,
     pub(super) stat_retries: u32,
     /// The backoff before another session is opened.
