@@ -5,7 +5,7 @@ name: hdfs-ha
 x-conf: &conf "./conf:/etc/hadoop/conf:ro"
 
 x-journalnode: &journalnode
-  image: journalnode:0.1.1
+  image: journalnode:0.1.2
   restart: unless-stopped
 
 x-hadoop: &hadoop
@@ -16,7 +16,7 @@ x-hadoop: &hadoop
   restart: unless-stopped
 
 x-controller: &controller
-  image: zkfc-rs:0.1.1
+  image: zkfc-rs:0.1.2
   # The controller exits if the znodes do not exist yet, so restart it until a NameNode has created them.
   restart: unless-stopped
 
@@ -26,7 +26,7 @@ services:
     restart: unless-stopped
   # Copies zkfc-rs to a shared volume, so that the NameNode containers can run `zkfc-rs bootstrap`.
   copy-tools:
-    image: zkfc-rs:0.1.1
+    image: zkfc-rs:0.1.2
     user: root
     entrypoint: [cp, --remove-destination, /usr/bin/zkfc-rs, /mnt/tools/]
     volumes: ["tools:/mnt/tools"]

@@ -47,7 +47,7 @@ spec:
       securityContext: {runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000, fsGroupChangePolicy: OnRootMismatch}
       containers:
         - name: journalnode
-          image: journalnode:0.1.1
+          image: journalnode:0.1.2
           ports:
             - {name: rpc, containerPort: 8485}
             - {name: http, containerPort: 8480}
@@ -125,7 +125,7 @@ spec:
       initContainers:
         # Copies zkfc-rs to a shared volume, so that the NameNode container can run `zkfc-rs bootstrap`.
         - name: copy-tools
-          image: zkfc-rs:0.1.1
+          image: zkfc-rs:0.1.2
           command: [cp, --remove-destination, /usr/bin/zkfc-rs, /mnt/tools/]
           volumeMounts:
             - {name: tools, mountPath: /mnt/tools}
@@ -152,7 +152,7 @@ spec:
             - {name: tools, mountPath: /mnt/tools}
             - {name: image, mountPath: /var/hadoop}
         - name: zkfc
-          image: zkfc-rs:0.1.1
+          image: zkfc-rs:0.1.2
           args: [-D, dfs.ha.namenode.id=$(POD_NAME)]
           env:
             - name: POD_NAME
