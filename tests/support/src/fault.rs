@@ -1,0 +1,200 @@
+//! The faults and operator actions that a [`Schedule`](crate::schedule::Schedule) can contain.
+
+/// A NameNode's host, by its role at the start of the schedule.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Role {
+    /// The host of the active NameNode.
+    Active,
+    /// The host of the standby.
+    Standby,
+    /// The host of the second standby, in a cluster with three NameNodes.
+    Third,
+}
+
+impl Role {
+    /// All roles, in the order of their hosts.
+    pub const ALL: [Self; 3] = [Self::Active, Self::Standby, Self::Third];
+}
+
+/// The way in which all servers of a service fail.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Outage {
+    /// The servers are killed, and started again afterwards.
+    Killed,
+    /// The servers get SIGSTOP, and SIGCONT afterwards.
+    Frozen,
+}
+
+/// The way in which a daemon stops.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Shutdown {
+    /// SIGTERM.
+    Stop,
+    /// SIGKILL.
+    Crash,
+    /// SIGUSR2 for `zkfc-rs`, and SIGTERM for Hadoop's ZKFC, which cannot reload. Controllers only.
+    Reload,
+}
+
+/// The servers from which a NameNode's host is partitioned. Clients still reach the host.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Peers {
+    /// All other servers.
+    All,
+    /// All ZooKeeper servers.
+    ZooKeeper,
+    /// All JournalNodes.
+    JournalNodes,
+    /// The hosts of the other NameNodes.
+    NameNodeHosts,
+    /// The host with this index, which runs one ZooKeeper server and one JournalNode.
+    QuorumHost(usize),
+}
+
+/// What happens to the packets during a partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Packets {
+    /// Packets are dropped in both directions.
+    Dropped,
+    /// Only the packets to the NameNode's host are dropped, so its requests still arrive.
+    InboundDropped,
+    /// Only the packets from the NameNode's host are dropped.
+    OutboundDropped,
+    /// A firewall answers every packet with a TCP reset, so connections are refused.
+    Rejected,
+}
+
+/// A change to the site files of one controller.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Setting {
+    /// Self-fencing is disabled.
+    NoSelfFencing,
+    /// The controller keeps no SSH login open.
+    NoKeptLogin,
+    /// The ZooKeeper session timeout is 20 s.
+    LongSession,
+    /// The third NameNode is not configured, as if it were being added or removed.
+    NoThirdNameNode,
+}
+
+impl Setting {
+    /// Returns the changed key and its value.
+    pub fn property(self, nameservice: &str) -> (String, &'static str) {
+        match self {
+            Self::NoSelfFencing => ("dfs.ha.zkfc.rs.self-fencing".to_owned(), "false"),
+            Self::NoKeptLogin => ("dfs.ha.zkfc.rs.fencing.ssh.keep-login".to_owned(), "false"),
+            Self::LongSession => ("ha.zookeeper.session-timeout.ms".to_owned(), "20000"),
+            Self::NoThirdNameNode => (format!("dfs.ha.namenodes.{nameservice}"), "nn1,nn2"),
+        }
+    }
+}
+
+/// A fault, or an action of an operator.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Fault {
+    /// All ZooKeeper servers fail.
+    ZooKeeperDown(Outage),
+    /// The ZooKeeper server with this index is killed, and started again afterwards.
+    ZooKeeperServerDown(usize),
+    /// ZooKeeper expires the sessions of the host.
+    SessionExpired(Role),
+    /// ZooKeeper executes the host's next write, and closes the connection instead of responding.
+    ResponseLost(Role),
+    /// The host's connections to ZooKeeper are closed once. The sessions survive.
+    Reconnection(Role),
+    /// The next notification about the lock does not reach the host.
+    NotificationLost(Role),
+    /// All JournalNodes fail.
+    JournalNodesDown(Outage),
+    /// The JournalNode with this index stops, and is started again afterwards or when it has exited.
+    JournalNodeDown(usize, Shutdown),
+    /// The JournalNode with this index gets SIGSTOP.
+    JournalNodeFrozen(usize),
+    /// The controller stops, and is started again afterwards or when it has exited.
+    ControllerDown(Role, Shutdown),
+    /// The controller gets SIGSTOP.
+    ControllerFrozen(Role),
+    /// The controller is reloaded with a changed setting, and afterwards with the original setting.
+    Reconfigured(Role, Setting),
+    /// The controller is replaced by Hadoop's ZKFC, and is put back afterwards.
+    HadoopController(Role),
+    /// The NameNode's JVM stays at a safepoint, as in a full GC.
+    GcPause(Role),
+    /// The NameNode gets SIGSTOP.
+    NameNodeFrozen(Role),
+    /// The NameNode is killed, and started again afterwards.
+    NameNodeDown(Role),
+    /// The NameNode rejects some calls, because its call queue is full.
+    NameNodeBusy(Role),
+    /// The NameNode fails its health checks, as it does if its disk is full.
+    NameNodeUnhealthy(Role),
+    /// An operator puts the NameNode into safe mode.
+    SafeMode(Role),
+    /// The active NameNode is killed, and stays down.
+    ActiveKilled,
+    /// An operator requests a graceful failover to this NameNode.
+    FailoverTo(Role),
+    /// An operator runs `zkfc-rs pause`, and `zkfc-rs resume` afterwards.
+    Paused,
+    /// The host cannot reach some other servers.
+    Partitioned(Role, Peers, Packets),
+    /// Every packet to or from the host is delayed by up to 200 ms.
+    SlowNetwork(Role),
+    /// The host loses power, and boots afterwards.
+    PowerLoss(Role),
+    /// All services on the host get SIGTERM together, and the power goes off 3 s later. The host
+    /// boots afterwards.
+    HostShutdown(Role),
+}
+
+impl Fault {
+    /// Returns every possible fault of a cluster whose NameNode hosts have these roles.
+    pub fn all(roles: &[Role]) -> Vec<Self> {
+        let mut faults = vec![Self::ActiveKilled, Self::Paused];
+        for outage in [Outage::Killed, Outage::Frozen] {
+            faults.extend([Self::ZooKeeperDown(outage), Self::JournalNodesDown(outage)]);
+        }
+        for index in 0..3 {
+            faults.extend([Self::ZooKeeperServerDown(index), Self::JournalNodeFrozen(index)]);
+            let shutdowns = [Shutdown::Stop, Shutdown::Crash];
+            faults.extend(shutdowns.map(|shutdown| Self::JournalNodeDown(index, shutdown)));
+        }
+        faults.extend(roles.iter().flat_map(|role| Self::all_of_host(*role)));
+        faults
+    }
+
+    fn all_of_host(role: Role) -> Vec<Self> {
+        use {Packets::*, Peers::*, Setting::*};
+        let simple = [
+            Self::SessionExpired,
+            Self::ResponseLost,
+            Self::Reconnection,
+            Self::NotificationLost,
+            Self::ControllerFrozen,
+            Self::HadoopController,
+            Self::GcPause,
+            Self::NameNodeFrozen,
+            Self::NameNodeDown,
+            Self::NameNodeBusy,
+            Self::NameNodeUnhealthy,
+            Self::SafeMode,
+            Self::FailoverTo,
+            Self::SlowNetwork,
+            Self::PowerLoss,
+            Self::HostShutdown,
+        ];
+        let mut faults = simple.map(|fault| fault(role)).to_vec();
+        let shutdowns = [Shutdown::Stop, Shutdown::Crash, Shutdown::Reload];
+        faults.extend(shutdowns.map(|shutdown| Self::ControllerDown(role, shutdown)));
+        let settings = [NoSelfFencing, NoKeptLogin, LongSession, NoThirdNameNode].into_iter();
+        let settings =
+            settings.filter(|setting| (role, *setting) != (Role::Third, NoThirdNameNode));
+        faults.extend(settings.map(|setting| Self::Reconfigured(role, setting)));
+        let services = [All, ZooKeeper, JournalNodes, NameNodeHosts];
+        for peers in services.into_iter().chain((0..3).map(QuorumHost)) {
+            let packets = [Dropped, InboundDropped, OutboundDropped, Rejected];
+            faults.extend(packets.map(|packets| Self::Partitioned(role, peers, packets)));
+        }
+        faults
+    }
+}

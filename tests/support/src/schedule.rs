@@ -1,0 +1,144 @@
+//! A fault schedule, and its text form: `idle; Paused 0..5; ControllerDown(Active, Reload) 1..1.5`.
+//! The simulation prints this form, and `scripts/chaos --replay` runs it on real Hadoop.
+
+use std::fmt;
+use std::ops::Range;
+use std::str::FromStr;
+use std::time::Duration;
+
+use crate::fault::{Fault, Role};
+
+/// The latest time at which a fault may end, in seconds.
+const MAX_SECONDS: f64 = 86_400.0;
+
+/// A fault, and the part of the schedule for which it lasts.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TimedFault(pub Fault, pub Range<Duration>);
+
+impl Fault {
+    /// Schedules the fault for a range of whole seconds.
+    pub fn during(self, seconds: Range<u64>) -> TimedFault {
+        TimedFault(self, Duration::from_secs(seconds.start)..Duration::from_secs(seconds.end))
+    }
+}
+
+/// The faults of one run, and the conditions under which they occur.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Schedule {
+    /// Whether a client writes. A client always reads.
+    pub is_busy: bool,
+    /// Whether the nameservice has three NameNodes instead of two.
+    pub has_third_namenode: bool,
+    /// Whether the ZooKeeper session timeout is 5 s, as in Hadoop 2.7, instead of 10 s.
+    pub has_short_sessions: bool,
+    /// The length of every transition to active.
+    pub transition_seconds: u64,
+    /// The faults, which may overlap.
+    pub faults: Vec<TimedFault>,
+}
+
+impl Schedule {
+    /// Returns the roles of the NameNode hosts.
+    pub fn roles(&self) -> &'static [Role] {
+        &Role::ALL[..2 + usize::from(self.has_third_namenode)]
+    }
+
+    /// Returns the time at which the last fault ends.
+    pub fn end(&self) -> Duration {
+        self.faults.iter().map(|TimedFault(_, span)| span.end).max().unwrap_or_default()
+    }
+
+    /// Returns the faults that are in effect at this time.
+    pub fn faults_at(&self, time: Duration) -> impl Iterator<Item = Fault> + '_ {
+        self.faults.iter().filter(move |timed| timed.1.contains(&time)).map(|timed| timed.0)
+    }
+
+    fn parse_fault(&self, text: &str) -> Option<TimedFault> {
+        let (name, span) = text.rsplit_once(' ')?;
+        let compact = |name: &str| name.replace(' ', "");
+        let mut faults = Fault::all(self.roles()).into_iter();
+        let fault = faults.find(|fault| compact(&format!("{fault:?}")) == compact(name))?;
+        let (start, end) = span.split_once("..")?;
+        let span = parse_seconds(start)?..parse_seconds(end)?;
+        (!span.is_empty()).then_some(TimedFault(fault, span))
+    }
+}
+
+fn parse_seconds(text: &str) -> Option<Duration> {
+    let seconds = text.parse().ok().filter(|seconds| (0.0..=MAX_SECONDS).contains(seconds))?;
+    Some(Duration::from_millis((seconds * 1000.0).round() as u64))
+}
+
+fn parse_transitions(text: &str) -> Option<u64> {
+    let seconds = text.strip_prefix("transitions of ")?.strip_suffix(" s")?;
+    seconds.parse::<u16>().ok().map(u64::from)
+}
+
+impl fmt::Display for Schedule {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(if self.is_busy { "busy" } else { "idle" })?;
+        if self.has_third_namenode {
+            f.write_str("; three NameNodes")?;
+        }
+        if self.has_short_sessions {
+            f.write_str("; short sessions")?;
+        }
+        if self.transition_seconds > 0 {
+            write!(f, "; transitions of {} s", self.transition_seconds)?;
+        }
+        let seconds = |time: Duration| time.as_millis() as f64 / 1000.0;
+        self.faults.iter().try_for_each(|TimedFault(fault, span)| {
+            write!(f, "; {fault:?} {}..{}", seconds(span.start), seconds(span.end))
+        })
+    }
+}
+
+impl FromStr for Schedule {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let mut schedule = Self::default();
+        for part in text.split(';').map(str::trim).filter(|part| !part.is_empty()) {
+            match (part, parse_transitions(part)) {
+                ("busy" | "idle", _) => schedule.is_busy = part == "busy",
+                ("three NameNodes", _) => schedule.has_third_namenode = true,
+                ("short sessions", _) => schedule.has_short_sessions = true,
+                (_, Some(seconds)) => schedule.transition_seconds = seconds,
+                _ => schedule.faults.push(schedule.parse_fault(part).ok_or_else(|| {
+                    format!(
+                        "{part:?} is not a fault of this cluster with a start and a later end in \
+                         seconds. Write, for example, \"GcPause(Active) 0..10\". The faults are \
+                         listed in tests/support/src/fault.rs"
+                    )
+                })?),
+            }
+        }
+        Ok(schedule)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_schedule_with_every_fault_is_read_back_unchanged() {
+        let span = Duration::from_millis(1001)..Duration::from_millis(64_370);
+        let faults = Fault::all(&Role::ALL).into_iter();
+        let schedule = Schedule {
+            is_busy: true,
+            has_third_namenode: true,
+            has_short_sessions: true,
+            transition_seconds: 20,
+            faults: faults.map(|fault| TimedFault(fault, span.clone())).collect(),
+        };
+        assert_eq!(schedule.to_string().parse(), Ok(schedule));
+    }
+
+    #[test]
+    fn an_invalid_fault_is_named_in_the_error() {
+        for part in ["Paused", "Paused 3..1", "Paused 0..inf", "GcPause(Third) 0..1", "Fire 0..1"] {
+            assert!(format!("idle; {part}").parse::<Schedule>().unwrap_err().contains(part));
+        }
+    }
+}
