@@ -5,3 +5,4 @@
 
 pub mod fault;
 pub mod schedule;
+pub mod zookeeper;

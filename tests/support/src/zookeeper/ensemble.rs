@@ -1,0 +1,208 @@
+//! The state that all servers share: the tree, the sessions, and the connections with their watches.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+use std::time::Duration;
+
+use bytes::Bytes;
+use tokio::sync::mpsc;
+
+use super::tree::Tree;
+use super::wire::{Decoder, Encoder, ErrorCode, EventType, notification};
+
+/// The wall-clock time at which the leader starts, in milliseconds since 1970.
+const EPOCH_MILLIS: i64 = 1_700_000_000_000;
+
+pub(super) type ConnectionId = u64;
+
+#[derive(Debug)]
+pub(super) struct Session {
+    pub(super) host: IpAddr,
+    timeout: Duration,
+    /// The time after which the next tick expires the session. `None` restarts the timeout.
+    pub(super) deadline: Option<Duration>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum WatchKind {
+    Data,
+    Children,
+}
+
+/// An open connection. If it is dropped, its server sends the queued frames and closes the socket.
+#[derive(Debug)]
+pub(super) struct ClientConnection {
+    pub(super) host: IpAddr,
+    pub(super) session: Option<i64>,
+    pub(super) watches: BTreeSet<(WatchKind, String)>,
+    /// Responses and notifications share this queue, which keeps them in order.
+    outbox: mpsc::UnboundedSender<Bytes>,
+}
+
+#[derive(Debug)]
+pub(super) struct EnsembleState {
+    pub(super) tick: Duration,
+    /// The time since the leader started, as of the leader's latest step.
+    pub(super) now: Duration,
+    pub(super) has_quorum: bool,
+    pub(super) tree: Tree,
+    pub(super) sessions: BTreeMap<i64, Session>,
+    pub(super) connections: BTreeMap<ConnectionId, ClientConnection>,
+    last_connection: ConnectionId,
+    /// The frames that wait for the leader. `None` marks the end of a connection.
+    pub(super) inbox: Vec<(ConnectionId, Option<Bytes>)>,
+    pub(super) responses_to_lose: BTreeSet<IpAddr>,
+    pub(super) notifications_to_lose: BTreeSet<(IpAddr, String)>,
+    pub(super) lost_notifications: BTreeMap<IpAddr, usize>,
+}
+
+impl EnsembleState {
+    pub(super) fn new(tick: Duration) -> Self {
+        Self {
+            tick,
+            now: Duration::ZERO,
+            has_quorum: true,
+            tree: Tree::new(),
+            sessions: BTreeMap::new(),
+            connections: BTreeMap::new(),
+            last_connection: 0,
+            inbox: Vec::new(),
+            responses_to_lose: BTreeSet::new(),
+            notifications_to_lose: BTreeSet::new(),
+            lost_notifications: BTreeMap::new(),
+        }
+    }
+
+    /// Registers a connection, unless the ensemble has no quorum.
+    pub(super) fn accept(
+        &mut self,
+        host: IpAddr,
+        outbox: mpsc::UnboundedSender<Bytes>,
+    ) -> Option<ConnectionId> {
+        self.has_quorum.then(|| {
+            self.last_connection += 1;
+            let watches = BTreeSet::new();
+            let connection = ClientConnection { host, session: None, watches, outbox };
+            self.connections.insert(self.last_connection, connection);
+            self.last_connection
+        })
+    }
+
+    /// Executes the waiting requests and expires sessions. Returns the time of the next tick.
+    pub(super) fn step(&mut self, now: Duration) -> Duration {
+        self.now = now;
+        for (id, frame) in std::mem::take(&mut self.inbox) {
+            let result = frame.map(|frame| self.handle(id, Decoder(frame)));
+            if result != Some(Ok(())) {
+                self.connections.remove(&id);
+            }
+        }
+        for session in self.sessions.values_mut() {
+            session.deadline.get_or_insert(now + session.timeout);
+        }
+        let last_tick = self.tick * (now.as_nanos() / self.tick.as_nanos()) as u32;
+        if self.has_quorum {
+            self.expire(|session| session.deadline.is_some_and(|deadline| deadline < last_tick));
+        }
+        last_tick + self.tick
+    }
+
+    /// Starts or resumes a session. An error closes the connection.
+    pub(super) fn handshake(
+        &mut self,
+        id: ConnectionId,
+        host: IpAddr,
+        mut request: Decoder,
+    ) -> Result<(), ErrorCode> {
+        let (_version, seen_zxid, millis) = (request.int()?, request.long()?, request.int()?);
+        let (mut session, offered_password) = (request.long()?, request.buffer()?);
+        if seen_zxid > self.tree.zxid {
+            return Err(ErrorCode::BadArguments);
+        }
+        if session == 0 {
+            session = self.transact(|tree| tree.zxid);
+        } else if !self.sessions.contains_key(&session) || *offered_password != password(session) {
+            self.send(id, connect_response(0, Duration::ZERO));
+            self.connections.remove(&id);
+            return Ok(());
+        }
+        let timeout = Duration::from_millis(millis.try_into().unwrap_or(0));
+        let timeout = timeout.clamp(2 * self.tick, 20 * self.tick);
+        self.sessions.insert(session, Session { host, timeout, deadline: None });
+        self.connections.retain(|_, older| older.session != Some(session));
+        self.connections.entry(id).and_modify(|connection| connection.session = Some(session));
+        self.send(id, connect_response(session, timeout));
+        Ok(())
+    }
+
+    pub(super) fn expire(&mut self, is_expired: impl Fn(&Session) -> bool) {
+        while let Some((&id, _)) = self.sessions.iter().find(|(_, session)| is_expired(session)) {
+            self.connections.retain(|_, connection| connection.session != Some(id));
+            self.close_session(id);
+        }
+    }
+
+    pub(super) fn close_session(&mut self, session: i64) {
+        self.sessions.remove(&session);
+        self.transact(|tree| tree.delete_all(|_, znode| znode.owner == Some(session)));
+    }
+
+    /// Changes the tree in one transaction, and fires the watches.
+    pub(super) fn transact<T>(&mut self, change: impl FnOnce(&mut Tree) -> T) -> T {
+        self.tree.begin(EPOCH_MILLIS + self.now.as_millis() as i64);
+        let result = change(&mut self.tree);
+        for (event, path) in std::mem::take(&mut self.tree.events) {
+            self.fire_watches(event, &path);
+        }
+        result
+    }
+
+    fn fire_watches(&mut self, event: EventType, path: &str) {
+        let kinds: &[WatchKind] = match event {
+            EventType::Created | EventType::DataChanged => &[WatchKind::Data],
+            EventType::ChildrenChanged => &[WatchKind::Children],
+            EventType::Deleted => &[WatchKind::Data, WatchKind::Children],
+        };
+        let mut watchers = BTreeSet::new();
+        for watch in kinds.iter().map(|kind| (*kind, path.to_owned())) {
+            for (id, connection) in &mut self.connections {
+                if connection.watches.remove(&watch) {
+                    watchers.insert(*id);
+                }
+            }
+        }
+        watchers.into_iter().for_each(|id| self.notify(id, event, path));
+    }
+
+    pub(super) fn watch(&mut self, id: ConnectionId, kind: WatchKind, path: &str) {
+        if let Some(connection) = self.connections.get_mut(&id) {
+            connection.watches.insert((kind, path.to_owned()));
+        }
+    }
+
+    pub(super) fn notify(&mut self, id: ConnectionId, event: EventType, path: &str) {
+        let Some(&ClientConnection { host, .. }) = self.connections.get(&id) else { return };
+        if self.notifications_to_lose.remove(&(host, path.to_owned())) {
+            *self.lost_notifications.entry(host).or_default() += 1;
+        } else {
+            self.send(id, notification(event, path));
+        }
+    }
+
+    /// Queues a frame. If the connection is closed, the frame is lost.
+    pub(super) fn send(&self, id: ConnectionId, frame: Bytes) {
+        if let Some(connection) = self.connections.get(&id) {
+            let _ = connection.outbox.send(frame);
+        }
+    }
+}
+
+fn password(session: i64) -> [u8; 16] {
+    i128::from(session).to_le_bytes()
+}
+
+fn connect_response(session: i64, timeout: Duration) -> Bytes {
+    let (version, is_read_only) = (0, false);
+    let record = Encoder::default().int(version).int(timeout.as_millis() as i32);
+    record.long(session).buffer(password(session)).flag(is_read_only).finish()
+}
