@@ -3,11 +3,13 @@
 //! resumes.
 
 use std::sync::Mutex;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use hadoop_common::mutant;
 use rustix::time::{ClockId, clock_gettime};
+use tokio::time::Instant;
 
+use crate::simulation;
 use crate::types::locked;
 
 /// The shortest system suspend that is detected. Smaller changes in the offset between the
@@ -17,12 +19,15 @@ const SHORTEST_SUSPEND: Duration = Duration::from_millis(100);
 /// Returns the time since boot, including time spent suspended. All processes on a host share this
 /// clock.
 pub(crate) fn since_boot() -> Duration {
-    read(ClockId::Boottime)
+    simulation::host().map_or_else(|| read(ClockId::Boottime), |host| host.since_boot())
 }
 
 /// Returns the time since `earlier`, including any time the host spent suspended.
 pub(crate) fn elapsed(earlier: Instant) -> Duration {
     static SUSPENDS: Mutex<Suspends> = Mutex::new(Suspends { total: None, last: None });
+    if simulation::host().is_some() {
+        return earlier.elapsed();
+    }
     // Read the clocks in this order, so that a delay between the reads is not mistaken for a
     // suspend.
     let total = since_boot().saturating_sub(read(ClockId::Monotonic));

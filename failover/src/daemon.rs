@@ -10,13 +10,14 @@ use anyhow::Context;
 use hadoop_common::conf::HostPort;
 use hadoop_common::host::ports::{self, ZKFC};
 use hadoop_common::internal::simple_user;
+use hadoop_common::internal::task;
 use hadoop_common::security::{CachedGroups, GroupMapping, SystemGroups};
 use hadoop_common::supervisor::{Supervisor, Watchdog};
 use hadoop_ipc::kerberos::Service;
 use hadoop_ipc::server::{Auth, Protocol, Server, ServerOptions, ServiceLevel};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::{mpsc, watch};
-use tokio::task::{JoinHandle, spawn_blocking};
+use tokio::task::JoinHandle;
 use tokio::time::timeout;
 use tracing::{error, info, warn};
 
@@ -224,19 +225,19 @@ impl Daemon {
         let Self { event_loop, handle, mut watchdog, rpc, .. } = self;
         let (stopping, stopped) = watch::channel(false);
         info!("serving {} on {}", self.settings.local.id, rpc.local_addr());
-        let monitor = tokio::spawn(self.monitor.run());
+        let monitor = task::spawn(self.monitor.run());
         // The controller of an active NameNode never fences, so it needs no SSH logins.
         let controller = handle.clone();
         let is_needed = move || controller.service_state() != ServiceState::Active;
-        let logins = tokio::spawn(self.peers.keep_logins(is_needed));
-        let fencing_tests = tokio::spawn(self.fencing_tests.run(self.settings, handle.clone()));
-        let mut parts = vec![tokio::spawn(rpc.serve(until(stopped.clone())))];
+        let logins = task::spawn(self.peers.keep_logins(is_needed));
+        let fencing_tests = task::spawn(self.fencing_tests.run(self.settings, handle.clone()));
+        let mut parts = vec![task::spawn(rpc.serve(until(stopped.clone())))];
         if let Some(http) = self.http {
             let source = Arc::new(handle.clone());
-            parts.push(tokio::spawn(http.serve(source, until(stopped))));
+            parts.push(task::spawn(http.serve(source, until(stopped))));
         }
         let keeper = self.keeper.and_then(start_keeper);
-        let mut running = tokio::spawn(event_loop.run(move || watchdog.tick()));
+        let mut running = task::spawn(event_loop.run(move || watchdog.tick()));
         let supervisor = Supervisor::of_process();
         supervisor.ready();
         let exit = tokio::select! {
@@ -403,7 +404,7 @@ async fn resolve(address: &HostPort, key: &'static str) -> Result<SocketAddr, St
 /// Resolves a listen address without blocking the runtime.
 pub(crate) async fn listen_address(address: &HostPort) -> io::Result<SocketAddr> {
     let address = address.clone();
-    spawn_blocking(move || address.listen_address()).await?
+    task::spawn_blocking(move || address.listen_address()).await?
 }
 
 fn bind_failure(address: SocketAddr, key: &'static str, error: &io::Error) -> StartFailure {

@@ -1,4 +1,4 @@
-//! Items that the `zkfc-rs` binary and the benchmarks need beyond the public API. This module is
+//! Items that the `zkfc-rs` binary and the tests need beyond the public API. This module is
 //! unsupported and may change in any release.
 
 use hadoop_common::conf::{Configuration, Environment, GenericOptions};
@@ -7,6 +7,8 @@ use crate::cli::{Arguments, run_with, watch_lease};
 use crate::self_fencing::watchdog;
 use crate::settings::StartFailure;
 use crate::tools::doctor::clients;
+
+pub use crate::simulation::{SimulatedHost, SimulatedLogin, SimulatedProcess};
 
 /// Like [`crate::cli::run`], but also lets the controller start a second instance of this binary as
 /// its lease watchdog. `generic_options` are the options from which `conf` was read.
@@ -38,4 +40,32 @@ pub fn run_watchdog() -> anyhow::Result<()> {
     // A DNS lookup that hangs must not keep the process alive.
     runtime.shutdown_background();
     result
+}
+
+/// The entry points of the simulated processes.
+#[cfg(feature = "simulation")]
+pub mod simulated {
+    use hadoop_common::conf::Configuration;
+
+    use crate::cli;
+    use crate::coordination::zookeeper::ZooKeeperLock;
+    use crate::daemon::Exit;
+    use crate::settings::{ControllerSettings, StartFailure};
+
+    pub use crate::simulation::install_host;
+
+    /// Runs a controller, and returns its exit status. `stop_signal` installs the signal handlers.
+    pub async fn run_controller<S: Future<Output = Exit>>(
+        conf: &Configuration,
+        stop_signal: impl FnOnce() -> S,
+    ) -> Result<u8, StartFailure> {
+        let settings = ControllerSettings::from_conf(conf)?;
+        let lock = ZooKeeperLock::new(&settings.zookeeper)?;
+        cli::serve(conf, settings, None, lock, Some(&[]), || Ok(stop_signal())).await
+    }
+
+    /// Runs a lease watchdog.
+    pub async fn run_watchdog(conf: &Configuration) -> anyhow::Result<()> {
+        cli::watch_lease(conf).await
+    }
 }

@@ -29,6 +29,7 @@ mod overview;
 pub mod rpc;
 mod self_fencing;
 pub mod settings;
+mod simulation;
 pub mod tools;
 pub mod types;
 

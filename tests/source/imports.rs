@@ -13,10 +13,13 @@ use super::{files_below, root, shown};
 const ORDER: [(&str, &str); 5] = [
     (
         "proto/common/src",
-        "plural process host mutant keystore conf tls security journal_nodes logging supervisor \
+        "plural task process host mutant keystore conf tls security journal_nodes logging supervisor \
          prometheus tools command_line poll_cache cluster overview compat internal",
     ),
-    ("proto/ipc/src", "class_name exception frame call sasl kerberos net client server compat"),
+    (
+        "proto/ipc/src",
+        "class_name exception frame call sasl kerberos net client server compat internal",
+    ),
     ("proto/cluster/src", "web poll_error journal namenode file_system poll compat internal"),
     (
         "journalnode/src",
@@ -25,7 +28,7 @@ const ORDER: [(&str, &str); 5] = [
     ),
     (
         "failover/src",
-        "types clock engine settings coordination namenode rpc fence http evidence self_fencing cluster \
+        "types simulation clock engine settings coordination namenode rpc fence http evidence self_fencing cluster \
          controller overview logging daemon cli tools internal compat",
     ),
 ];

@@ -2,7 +2,7 @@
 
 mod arguments;
 
-use std::io::{stderr, stdin};
+use std::io::{self, stderr, stdin};
 use std::pin::pin;
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use tracing::{error, info, warn};
 
 use crate::coordination::zookeeper::{Administration, AncestorAcls, Refusals, ZooKeeperLock};
 use crate::coordination::{LockError, LockOwner, LockService};
-use crate::daemon::{Daemon, run_watchdog, stop_signal};
+use crate::daemon::{Daemon, Exit, run_watchdog, stop_signal};
 use crate::settings::{ControllerSettings, NameNodeSettings, StartFailure};
 
 pub use arguments::{Action, Arguments, FormatRequest, USAGE, confirm};
@@ -36,7 +36,9 @@ pub(crate) async fn run_with(
     let secure = log_in(&settings).await?;
     let lock = ZooKeeperLock::new(&settings.zookeeper)?;
     match arguments.action() {
-        Ok(Action::Serve) => serve(conf, settings, secure, lock, generic_options).await,
+        Ok(Action::Serve) => {
+            serve(conf, settings, secure, lock, generic_options, stop_signal).await
+        }
         Ok(Action::Format(request)) => {
             let administration = reach(&settings, &lock).await?;
             log_configuration(conf, &settings);
@@ -83,12 +85,14 @@ async fn reach(
     lock.administer().await.map_err(|error| unreachable_at(settings, &error, &refusals))
 }
 
-async fn serve(
+/// Runs the controller. `stop_signal` installs the signal handlers.
+pub(crate) async fn serve<S: Future<Output = Exit>>(
     conf: &Configuration,
     settings: ControllerSettings,
     secure: Option<Service>,
     lock: ZooKeeperLock,
     generic_options: Option<&[String]>,
+    stop_signal: impl FnOnce() -> io::Result<S>,
 ) -> Result<u8, StartFailure> {
     let (first, refusals) = lock.with_refusals();
     let opened = LockService::open(&first).await;

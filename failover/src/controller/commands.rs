@@ -1,10 +1,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
+use hadoop_common::internal::task;
 use hadoop_common::mutant;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::fencing::Fencing;
@@ -206,8 +207,8 @@ impl Executor {
 
     fn spawn_input(&mut self, no: CallId, call: impl Future<Output = Input> + Send + 'static) {
         let inputs = self.inputs.clone();
-        let call = AbortOnDropHandle::new(tokio::spawn(call));
-        let task = tokio::spawn(async move {
+        let call = AbortOnDropHandle::new(task::spawn(call));
+        let task = task::spawn(async move {
             let _ = inputs.send(match call.await {
                 Ok(input) => input,
                 // The call will never get a response. This is fatal, as in Hadoop's ZKFC.
@@ -224,7 +225,7 @@ impl Executor {
             return;
         }
         let servers = self.namenodes.thread_dumps();
-        let task = tokio::spawn(async move { ThreadDump::log_first(&servers).await });
+        let task = task::spawn(async move { ThreadDump::log_first(&servers).await });
         self.dump = Some(AbortOnDropHandle::new(task));
     }
 
@@ -237,7 +238,7 @@ impl Executor {
             return drop(reply.send(result));
         }
         let closed = self.sessions.closed();
-        tokio::spawn(async move {
+        task::spawn(async move {
             closed.await;
             let _ = reply.send(result);
         });

@@ -1,10 +1,11 @@
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use hadoop_common::internal::counted;
+use hadoop_common::internal::task;
 use hadoop_common::tools::time::now_ms;
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::{sleep_until, timeout};
+use tokio::time::{Instant, sleep_until, timeout};
 use tracing::{debug, info, warn};
 
 use super::commands::Executor;
@@ -63,7 +64,7 @@ impl EventLoop {
         let own = parts.settings.own.clone();
         let engine = Controller::new(parts.settings);
         let engine = if parts.namenodes.has_surveys { engine.with_surveys() } else { engine };
-        let start = parts.session.last_contact().min(Instant::now());
+        let start = Instant::now().min(parts.session.last_contact().into());
         // The send cannot fail, because this function owns the receiver. The queue is still empty,
         // so this input is handled first.
         let _ = inputs.send(Input::Opened(SessionSeq::FIRST, Ok(parts.session)));
@@ -123,7 +124,7 @@ impl EventLoop {
             biased;
             Some(input) = self.received.recv() => input,
             report = health => Input::Health(report),
-            () = sleep_until(wake.into()) => Input::Woken,
+            () = sleep_until(wake) => Input::Woken,
         }
     }
 
@@ -262,7 +263,7 @@ impl EventLoop {
         if matches!(reason, Reason::Activated { .. })
             && let Some(session) = self.executor.sessions.current()
         {
-            tokio::spawn(sessions::mark(session, self.own.encode().into()));
+            task::spawn(sessions::mark(session, self.own.encode().into()));
         }
         if matches!(reason, Reason::Stopping { hand_over: true }) {
             let why = format!("the controller of {} was stopped", self.own.id.namenode);
@@ -303,7 +304,7 @@ impl EventLoop {
             why,
             noticed_ms: noticed.as_millis() as u64,
         });
-        tokio::spawn(async move {
+        task::spawn(async move {
             if let Err(problem) = session.ledger().note_failure(failure).await {
                 debug!(
                     "cannot record the state of the NameNode for the failover history: {problem}"
@@ -355,9 +356,9 @@ impl EventLoop {
             Ok(session) => {
                 self.failed_sessions = 0;
                 let (owner, timeout) = (session.id(), session.timeout());
-                let contact = self.timers.at(session.last_contact());
+                let contact = self.timers.at(session.last_contact().into());
                 self.ledger.follow(session.ledger());
-                self.executor.takeover_delay.note_contact(session.last_contact(), timeout);
+                self.executor.takeover_delay.note_contact(session.last_contact().into(), timeout);
                 self.executor.sessions.opened(no, session);
                 self.timers.set_session_timeout(timeout);
                 // The lock of a previous process is acquired by `LockTakeover`, not by resuming its
@@ -471,7 +472,7 @@ impl EventLoop {
         let Some(session) = self.executor.sessions.current().filter(|_| is_held) else {
             return self.latest.change(|snapshot| snapshot.lock_owner = None);
         };
-        tokio::spawn(async move {
+        task::spawn(async move {
             if let Ok(data) = session.read_lock().await {
                 let owner = data.and_then(|data| ActiveNode::decode(&data).ok());
                 let _ = inputs.send(Input::LockRead(owner));

@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use evidence::EvidenceCollector;
 use futures_util::FutureExt;
+use hadoop_common::internal::task;
 use lease_expiry::LeaseExpiry;
 use old_active::OldActive;
 use tokio::sync::Notify;
-use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::{info, warn};
@@ -58,7 +58,7 @@ impl Fencing {
             return (FenceOutcome::Failed(why.clone()), why);
         }
         let (namenodes, node) = (Arc::clone(&self.namenodes), self.node.clone());
-        let found = spawn_blocking(move || OldActive::find(&namenodes.settings, &node)).await;
+        let found = task::spawn_blocking(move || OldActive::find(&namenodes.settings, &node)).await;
         let old = match found {
             Ok(Ok(Some(old))) => old,
             Ok(Ok(None)) => {
@@ -205,7 +205,7 @@ impl ForcedFencing {
     ) -> Self {
         let needed = Arc::new(Notify::new());
         let (begin, old_active) = (Arc::clone(&needed), Arc::clone(&peer));
-        let ready = tokio::spawn(async move {
+        let ready = task::spawn(async move {
             // The login starts when it is needed or when the delay has passed, whichever comes
             // first.
             let _ = timeout(PREPARATION_DELAY, begin.notified()).await;

@@ -2,6 +2,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hadoop_common::internal::task;
 use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::{debug, warn};
@@ -47,7 +48,7 @@ impl LedgerWriter {
     /// Starts watching for operator requests in this session.
     pub(super) fn follow(&mut self, ledger: Arc<dyn Ledger>) {
         let (inputs, mut seen) = (self.inputs.clone(), self.operator_requests.clone());
-        let watch = tokio::spawn(async move {
+        let watch = task::spawn(async move {
             loop {
                 match ledger.changed(seen.clone()).await {
                     Ok(now) => {
@@ -95,7 +96,7 @@ impl LedgerWriter {
         let ledger = session.ledger();
         let records = std::mem::take(&mut self.unwritten);
         let inputs = self.inputs.clone();
-        tokio::spawn(async move {
+        task::spawn(async move {
             for record in records {
                 match ledger.record(record.clone()).await {
                     Ok(()) => report_amendment(ledger.as_ref(), &record, &inputs).await,
@@ -119,7 +120,7 @@ impl LedgerWriter {
         // later change.
         self.operator_requests.confirmation = None;
         let taking = async move { take_confirmation(ledger, version, &inputs).await };
-        self.taking = Some(AbortOnDropHandle::new(tokio::spawn(taking)));
+        self.taking = Some(AbortOnDropHandle::new(task::spawn(taking)));
     }
 }
 

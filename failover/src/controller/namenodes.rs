@@ -2,6 +2,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use hadoop_common::internal::task;
 use hadoop_ipc::client::Target;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -121,7 +122,7 @@ impl NameNodes {
 
     /// Polls the other NameNodes until the handle is dropped.
     pub(super) fn watch_peers(&self) -> AbortOnDropHandle<()> {
-        AbortOnDropHandle::new(tokio::spawn(self.peers().watch()))
+        AbortOnDropHandle::new(task::spawn(self.peers().watch()))
     }
 
     /// Returns the poll summary for each of the other NameNodes.

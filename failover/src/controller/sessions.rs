@@ -1,9 +1,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Instant;
 
 use bytes::Bytes;
+use hadoop_common::internal::task;
 use tokio::sync::watch;
+use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::{info, warn};
 
@@ -38,7 +39,7 @@ impl Sessions {
 
     pub(super) fn start_opening(&mut self, no: SessionSeq) {
         let (lock, inputs) = (Arc::clone(&self.lock), self.inputs.clone());
-        let task = tokio::spawn(async move {
+        let task = task::spawn(async move {
             let opened = lock.open().await;
             let _ = inputs.send(Input::Opened(no, opened));
         });
@@ -50,12 +51,12 @@ impl Sessions {
     pub(super) fn opened(&mut self, no: SessionSeq, session: Arc<dyn LockSession>) {
         self.opening.remove(&no);
         let (mut events, inputs) = (session.events(), self.inputs.clone());
-        let forward = tokio::spawn(async move {
+        let forward = task::spawn(async move {
             while let Some(event) = events.recv().await {
                 let _ = inputs.send(Input::Event(Event::Session(no, converted(event))));
             }
         });
-        let (opened, reported_contact) = (Instant::now(), session.last_contact());
+        let (opened, reported_contact) = (Instant::now(), session.last_contact().into());
         let events = AbortOnDropHandle::new(forward);
         self.open.insert(no, Open { session, opened, reported_contact, _events: events });
     }
@@ -69,7 +70,7 @@ impl Sessions {
         let Some(open) = self.open.remove(&no) else { return };
         self.closing.send_modify(|count| *count += 1);
         let closing = self.closing.clone();
-        tokio::spawn(async move {
+        task::spawn(async move {
             open.session.close().await;
             closing.send_modify(|count| *count -= 1);
         });
@@ -102,7 +103,7 @@ impl Sessions {
     /// engine.
     pub(super) fn new_contact(&mut self) -> Option<(SessionSeq, Instant)> {
         let mut last = self.open.last_entry()?;
-        let contact = last.get().session.last_contact();
+        let contact = Instant::from(last.get().session.last_contact());
         if contact <= last.get().reported_contact {
             return None;
         }

@@ -1,8 +1,9 @@
 use std::sync::{Arc, Mutex, MutexGuard};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use hadoop_common::overview::{OngoingFailover, Phases};
 use hadoop_common::tools::time::now_ms;
+use tokio::time::Instant;
 
 use super::recorder::{Recorder, Timeline};
 use crate::coordination::LockSession;

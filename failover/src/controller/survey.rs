@@ -2,14 +2,14 @@
 //! before a failover.
 
 use std::sync::Mutex;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures_util::future::join_all;
 use hadoop_common::conf::nameservices::shared_journal;
 use hadoop_common::conf::{Configuration, GenericOptions, QuorumJournalUri};
+use hadoop_common::internal::task;
 use hadoop_common::journal_nodes::SharedJournal;
-use tokio::task::spawn_blocking;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::peer::{Peer, PortState};
 use crate::coordination::LockSession;
@@ -89,7 +89,7 @@ impl QuorumCheck {
 
     async fn journal_in_site_files(&self) -> Option<QuorumJournalUri> {
         let ((options, conf), nameservice) = (self.site_files.clone()?, self.nameservice.clone());
-        let read = spawn_blocking(move || {
+        let read = task::spawn_blocking(move || {
             let conf = options.read(conf.environment().clone()).ok()?;
             shared_journal(&conf, Some(&nameservice)).ok().flatten()
         });

@@ -55,7 +55,7 @@ pub trait LockSession: Send + Sync + 'static {
     /// Returns how long the session is guaranteed to stay valid. During that time, no other session
     /// can take a lock that this session holds.
     fn lease_left(&self) -> Duration {
-        time::lease_left(self.timeout(), clock::elapsed(self.last_contact()))
+        time::lease_left(self.timeout(), clock::elapsed(self.last_contact().into()))
     }
 
     /// Whether the parent znode of the lock and the breadcrumb exists.

@@ -11,15 +11,15 @@ use std::io;
 use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures_util::future::join_all;
 use hadoop_common::conf::HostPort;
+use hadoop_common::internal::task;
 use hadoop_common::internal::without_error_codes;
-use hadoop_ipc::net::resolve;
-use tokio::net::TcpStream;
+use hadoop_ipc::net::{TcpStream, resolve};
 use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::info;
 
@@ -57,7 +57,7 @@ impl HostWatch {
         let (reports, silence) = watch::channel(Silence::default());
         let renewed_at = Arc::new(Mutex::new(Instant::now()));
         let probing =
-            tokio::spawn(keep_probing(endpoints.clone(), Arc::clone(&renewed_at), reports));
+            task::spawn(keep_probing(endpoints.clone(), Arc::clone(&renewed_at), reports));
         Self { endpoints, renewed_at, silence, _probing: AbortOnDropHandle::new(probing) }
     }
 

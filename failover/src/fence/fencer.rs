@@ -1,9 +1,9 @@
 use std::future;
 use std::net::IpAddr;
-use std::time::Instant;
 
 use hadoop_common::conf::Configuration;
 use hadoop_common::internal::without_error_codes;
+use tokio::time::Instant;
 use tracing::{info, warn};
 
 use super::methods::{Method, Methods, SshLogin};
@@ -13,6 +13,7 @@ use super::{
     CheckResult, FenceConfigError, FenceOptions, FenceReport, FenceTarget, MethodAttempt, Outcome,
 };
 use crate::settings::NameNodeSettings;
+use crate::simulation;
 
 /// The methods of `dfs.ha.fencing.methods`, ready to run. Corresponds to Hadoop's `NodeFencer`.
 #[derive(Clone, Debug)]
@@ -52,7 +53,7 @@ impl Fencer {
 
     /// Deletes the control sockets that killed controller processes have left behind.
     pub async fn delete_abandoned_files(&self) {
-        if self.first_ssh().is_some() {
+        if self.first_ssh().is_some() && simulation::host().is_none() {
             ControlDir::delete_abandoned(&self.options.ssh.run_dir).await;
         }
     }
@@ -60,7 +61,7 @@ impl Fencer {
     /// Returns the local problems that currently prevent fencing methods from working against any
     /// target.
     pub fn obstacles(&self) -> Vec<String> {
-        if self.ssh_ports().is_empty() {
+        if self.ssh_ports().is_empty() || simulation::host().is_some() {
             return Vec::new();
         }
         let missing = ControlDir::make(&self.options.ssh.run_dir).err();

@@ -3,12 +3,14 @@ use std::{fs, io};
 
 use hadoop_common::conf::HostPort;
 use hadoop_common::host::ports::{Daemon, Kind, PortOwner};
+use hadoop_common::internal::task;
 use hadoop_common::internal::without_error_codes;
 use hadoop_common::mutant;
 use rustix::param::clock_ticks_per_second;
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use serde::{Deserialize, Serialize};
-use tokio::task::spawn_blocking;
+
+use crate::simulation;
 
 const NAMENODE: Daemon = Daemon {
     title: "NameNode",
@@ -30,11 +32,15 @@ impl NameNodeProcess {
     pub(crate) async fn find(address: &HostPort) -> Result<Self, String> {
         let address = address.clone();
         // This reads many files in /proc, and resolves a name.
-        let found = spawn_blocking(move || Self::find_blocking(&address)).await;
+        let found = task::spawn_blocking(move || Self::find_blocking(&address)).await;
         found.map_err(|died| died.to_string())?
     }
 
     fn find_blocking(address: &HostPort) -> Result<Self, String> {
+        if let Some(host) = simulation::host() {
+            let found = host.namenode_at(address.port).and_then(Self::with_pid);
+            return found.ok_or_else(|| "the NameNode has exited".to_owned());
+        }
         let listens = address.listen_address().map_err(|error| error.to_string())?;
         let process = match PortOwner::of(listens) {
             Some(PortOwner::Process(process)) if process.kind(NAMENODE) == Kind::Javas => process,
@@ -67,6 +73,9 @@ impl NameNodeProcess {
 
     /// Checks that this process can suspend the NameNode with SIGSTOP.
     pub(crate) fn check_suspendable(&self) -> Result<(), String> {
+        if simulation::host().is_some() {
+            return Ok(());
+        }
         // The kernel silently drops SIGSTOP and SIGKILL for PID 1 of the sender's own namespace.
         if self.pid == 1 && !mutant::is("offer-a-lease-for-pid-1") {
             return Err(
@@ -103,6 +112,9 @@ impl NameNodeProcess {
     /// Whether the process has an in-progress segment open in a local edits directory, as an active
     /// NameNode does. Returns true if the open files cannot be listed.
     pub(crate) fn has_open_segment(&self) -> bool {
+        if let Some(host) = simulation::host() {
+            return host.process(self.pid).is_none_or(|process| process.has_open_segment);
+        }
         let Ok(descriptors) = fs::read_dir(format!("/proc/{}/fd", self.pid)) else { return true };
         descriptors.flatten().filter_map(|entry| fs::read_link(entry.path()).ok()).any(|file| {
             let name = file.file_name().and_then(|name| name.to_str());
@@ -111,6 +123,10 @@ impl NameNodeProcess {
     }
 
     pub(crate) fn signal(&self, signal: Signal) -> io::Result<()> {
+        if let Some(host) = simulation::host() {
+            host.signal(self.pid, signal);
+            return Ok(());
+        }
         let pid = Pid::from_raw(self.pid).filter(|_| self.is_running());
         Ok(kill_process(pid.ok_or(io::ErrorKind::NotFound)?, signal)?)
     }
@@ -137,6 +153,15 @@ struct Stat {
 
 impl Stat {
     fn of_process(pid: i32) -> Option<Self> {
+        if let Some(host) = simulation::host() {
+            let process = host.process(pid)?;
+            let used = process.cpu_time.as_millis() as u64 * clock_ticks_per_second() / 1000;
+            return Some(Self {
+                state: if process.is_stopped { 'T' } else { 'S' },
+                used,
+                started: 0,
+            });
+        }
         Self::read(&fs::read_to_string(format!("/proc/{pid}/stat")).ok()?)
     }
 

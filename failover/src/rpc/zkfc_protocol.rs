@@ -6,6 +6,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use hadoop_common::conf::{ConfError, Configuration};
 use hadoop_common::internal::cluster::FullControllerReport;
+use hadoop_common::internal::task;
 use hadoop_common::overview::{ControllerReport, Overview};
 use hadoop_ipc::server::{
     Authorize, Call, CallError, Caller, Protocol, ProtocolDescriptor, RpcException, ServerOptions,
@@ -17,7 +18,6 @@ use hadoop_proto::common::{
 };
 use hadoop_proto::{JsonProto, Message};
 use tokio::sync::Semaphore;
-use tokio::task::spawn_blocking;
 
 use super::calls::PROTOCOL;
 use super::{Admins, CallFailure, ControllerCalls, Reports, Requester};
@@ -142,9 +142,10 @@ impl ZkfcProtocol {
         };
         let (admins, asking) = (Arc::clone(&self.admins), requester.clone());
         // The group lookup blocks. If it panics, access is denied.
-        let verdict = spawn_blocking(move || admins.check(&asking)).await.unwrap_or_else(|_| {
-            Err(CallFailure::AccessDenied("the access check failed".to_owned()))
-        });
+        let verdict =
+            task::spawn_blocking(move || admins.check(&asking)).await.unwrap_or_else(|_| {
+                Err(CallFailure::AccessDenied("the access check failed".to_owned()))
+            });
         verdict.map_err(thrown)?;
         Ok(requester)
     }

@@ -1,12 +1,13 @@
 //! Enforces the lease by sending signals to the local NameNode.
 
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use hadoop_common::tools::time::now_ms;
 use rustix::process::Signal;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
+use tokio::time::Instant;
 use tracing::{error, info, warn};
 
 use super::lease::{EpochVerdict, Epochs, Lease, LeaseAction};

@@ -7,6 +7,7 @@ use std::{io, thread};
 
 use futures_util::future::join_all;
 use hadoop_common::conf::QuorumJournalUri;
+use hadoop_common::internal::task;
 use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_common::mutant;
 use rustix::time::{
@@ -26,6 +27,7 @@ use crate::coordination::zookeeper::lease_store::{LeaseStore, LeaseTerms};
 use crate::evidence::JournalQuorum;
 use crate::namenode::{CallOptions, NameNode, NameNodeProcess, rpc_target};
 use crate::settings::ControllerSettings;
+use crate::simulation;
 use crate::types::{ActiveNode, ServiceState, locked};
 
 /// The maximum delay in detecting an expired lease.
@@ -117,17 +119,21 @@ impl LeaseKeeper {
         let (stop, stopped) = (CancellationToken::new(), CancellationToken::new());
         let running = RunningKeeper { stop: stop.clone(), stopped: stopped.clone() };
         let ticker = start_ticker(self.enforcer.clone())?;
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        thread::Builder::new().name("lease-keeper".to_owned()).spawn(move || {
+        let run = async move {
             let _guards = (ticker, stopped.drop_guard());
-            runtime.block_on(async {
-                // The loops are independent: a renewal may wait for DNS or ZooKeeper for a long
-                // time.
-                let work = async { tokio::join!(self.renew_forever(), self.poll_forever()) };
-                stop.run_until_cancelled(work).await;
-                self.withdraw_before_exit().await;
-            });
-        })?;
+            // The loops are independent: a renewal may wait for DNS or ZooKeeper for a long time.
+            let work = async { tokio::join!(self.renew_forever(), self.poll_forever()) };
+            stop.run_until_cancelled(work).await;
+            self.withdraw_before_exit().await;
+        };
+        if simulation::host().is_some() {
+            task::spawn(run);
+        } else {
+            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+            thread::Builder::new()
+                .name("lease-keeper".to_owned())
+                .spawn(move || runtime.block_on(run))?;
+        }
         Ok(running)
     }
 
@@ -245,7 +251,7 @@ impl LeaseKeeper {
     /// Polls the JournalNodes and the NameNode to renew the lease, whenever ZooKeeper does not
     /// confirm that this controller holds the lock.
     pub(super) async fn poll_forever(&self) {
-        let epochs = self.whenever_needed(async || {
+        let epochs = self.whenever_needed(|| async {
             let mut journal = Arc::clone(&locked(&self.journal));
             // An adopted lease has not been renewed yet, so the JournalNode clients have not been
             // created.
@@ -259,7 +265,7 @@ impl LeaseKeeper {
             self.enforcer.record_epochs(requested_at, &journal.nodes(), &epochs);
         });
         // Another controller may have made the NameNode standby.
-        let state = self.whenever_needed(async || {
+        let state = self.whenever_needed(|| async {
             if self.enforcer.suspension().is_some() {
                 return;
             }
@@ -276,7 +282,7 @@ impl LeaseKeeper {
         tokio::join!(epochs, state);
     }
 
-    async fn whenever_needed(&self, poll: impl AsyncFn()) {
+    async fn whenever_needed<F: Future<Output = ()>>(&self, poll: impl Fn() -> F) {
         loop {
             if self.enforcer.needs_epochs() && !mutant::is("renew-the-lease-by-the-lock-alone") {
                 poll().await;
@@ -317,12 +323,21 @@ impl LeaseKeeper {
 /// Starts the thread that enforces the lease until the guard is dropped. The thread's timer
 /// includes time that the host spends suspended, so it fires as soon as the host resumes.
 pub(super) fn start_ticker(enforcer: LeaseEnforcer) -> io::Result<DropGuard> {
+    let stop = CancellationToken::new();
+    let guard = stop.clone().drop_guard();
+    if simulation::host().is_some() {
+        task::spawn(async move {
+            while !stop.is_cancelled() {
+                enforcer.tick();
+                sleep(TICK_INTERVAL).await;
+            }
+        });
+        return Ok(guard);
+    }
     let timer = timerfd_create(TimerfdClockId::Boottime, TimerfdFlags::CLOEXEC)?;
     let interval = Timespec::try_from(TICK_INTERVAL).map_err(io::Error::other)?;
     let period = Itimerspec { it_interval: interval, it_value: interval };
     timerfd_settime(&timer, TimerfdTimerFlags::empty(), &period)?;
-    let stop = CancellationToken::new();
-    let guard = stop.clone().drop_guard();
     thread::Builder::new().name("lease-enforcer".to_owned()).spawn(move || {
         while !stop.is_cancelled() {
             enforcer.tick();

@@ -13,12 +13,13 @@ use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use hadoop_common::internal::task;
 use hadoop_common::mutant;
 use rustix::fs::{OFlags, fcntl_setfl};
 use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tracing::{debug, info, warn};
 
 use super::enforcer::LeasedNameNode;
@@ -26,6 +27,7 @@ use super::keeper::start_ticker;
 use super::lease::LEASE_TTL;
 use super::{LeaseEnforcer, LeaseKeeper};
 use crate::coordination::LockService;
+use crate::simulation;
 
 /// The process name of the watchdog. It does not overlap with the controller's name, so that
 /// `pkill` and process monitors match only the controller.
@@ -66,9 +68,12 @@ impl WatchdogProcess {
             return;
         }
         self.has_sent_lease = leased.is_some();
+        let line = serde_json::to_string(&leased).unwrap_or_default() + "\n";
+        if let Some(host) = simulation::host() {
+            return host.send_to_watchdog(line);
+        }
         self.keep_running();
         let Some(pipe) = self.child.as_mut().and_then(|child| child.stdin.as_mut()) else { return };
-        let line = serde_json::to_string(&leased).unwrap_or_default() + "\n";
         // The pipe is non-blocking. If it is full or broken, the watchdog cannot help anyway.
         if let Err(problem) = pipe.write_all(line.as_bytes()) {
             debug!("cannot send a heartbeat to the lease watchdog: {problem}");
@@ -170,11 +175,21 @@ async fn withdraw(keeper: &LeaseKeeper, lock: &dyn LockService) -> bool {
 /// Returns the latest heartbeat. The channel closes when the controller has exited.
 fn read_heartbeats() -> io::Result<watch::Receiver<Option<LeasedNameNode>>> {
     let (sender, receiver) = watch::channel(None);
-    thread::Builder::new().name("heartbeats".to_owned()).spawn(move || {
-        let lines = io::stdin().lock().lines().map_while(Result::ok);
-        for leased in lines.filter_map(|line| serde_json::from_str(&line).ok()) {
+    let publish = move |line: String| {
+        if let Ok(leased) = serde_json::from_str(&line) {
             sender.send_replace(leased);
         }
-    })?;
+    };
+    if let Some(host) = simulation::host() {
+        let mut lines = host.watchdog_input();
+        task::spawn(async move {
+            while let Some(line) = lines.recv().await {
+                publish(line);
+            }
+        });
+    } else {
+        let read = move || io::stdin().lock().lines().map_while(Result::ok).for_each(publish);
+        thread::Builder::new().name("heartbeats".to_owned()).spawn(read)?;
+    }
     Ok(receiver)
 }

@@ -9,6 +9,7 @@ use hadoop_common::conf::nameservices::{
 use hadoop_common::security::{HostNames, SystemHostNames};
 
 use super::{StartFailure, keys, non_empty};
+use crate::simulation;
 use crate::types::NameNodeId;
 
 /// The host that the controller runs on.
@@ -31,15 +32,24 @@ pub struct SystemHost {
 
 impl Host for SystemHost {
     fn addresses_of(&self, name: &str) -> Vec<IpAddr> {
+        if simulation::host().is_some() {
+            return name.parse().into_iter().collect();
+        }
         self.names.addresses_of(name)
     }
 
     fn name_of(&self, address: IpAddr) -> String {
+        if simulation::host().is_some() {
+            return address.to_string();
+        }
         self.names.name_of(address)
     }
 
     /// Tries to bind the address, which works only for an interface of this host.
     fn is_local(&self, address: IpAddr) -> bool {
+        if let Some(host) = simulation::host() {
+            return address == host.address();
+        }
         address.is_unspecified() || address.is_loopback() || UdpSocket::bind((address, 0)).is_ok()
     }
 }

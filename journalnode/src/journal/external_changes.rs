@@ -4,6 +4,7 @@ use std::sync::{Arc, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use hadoop_common::internal::counted;
+use hadoop_common::internal::task;
 use tokio::time::{Instant, sleep};
 use tracing::{error, warn};
 
@@ -174,7 +175,7 @@ impl Journal {
     /// already running.
     pub fn delete_purged(self: &Arc<Self>) {
         if !self.is_deleting.swap(true, Relaxed) {
-            tokio::spawn(Arc::clone(self).delete_in_rounds());
+            task::spawn(Arc::clone(self).delete_in_rounds());
         }
     }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hadoop_common::internal::task;
 use hadoop_ipc::client::Target;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::{AbortHandle, JoinSet};
@@ -46,7 +47,7 @@ impl QuorumWriter {
         let limit = options.queued_edits_limit_bytes;
         let (driver, status) =
             Driver::new(journal.to_string(), &clients, limit, options.timeouts, received);
-        let driver = tokio::spawn(driver.run()).abort_handle();
+        let driver = task::spawn(driver.run()).abort_handle();
         let writer = Self { orders, status, driver };
         writer.order(Order::Open).await?;
         Ok(writer)
@@ -164,7 +165,7 @@ impl Driver {
         let mut calls = Vec::new();
         for node in nodes {
             let (call, received) = mpsc::channel(1);
-            loggers.spawn(run(Arc::clone(node), received, answered.clone()));
+            loggers.spawn(task::in_this_process(run(Arc::clone(node), received, answered.clone())));
             calls.push(call);
         }
         let driver = Self {

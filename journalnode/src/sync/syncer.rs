@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use hadoop_common::conf::Configuration;
 use hadoop_common::internal::counted;
+use hadoop_common::internal::task;
 use hadoop_ipc::client::Identity;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
@@ -223,7 +224,8 @@ impl Syncers {
         if synced.trigger.is_open() && synced.trigger.should_start(nameservice.is_some()) {
             let nameservice = nameservice.map(str::to_owned);
             let start = Arc::clone(self).start(Arc::clone(journal), synced, nameservice, *own);
-            self.tasks.spawn(self.stopping.clone().run_until_cancelled_owned(start));
+            let syncer = self.stopping.clone().run_until_cancelled_owned(start);
+            self.tasks.spawn(task::in_this_process(syncer));
         }
     }
 

@@ -19,6 +19,11 @@ pub mod cluster {
     pub use crate::cluster::*;
 }
 
+/// Tasks, random numbers and the wall clock, for code that also runs in the simulation.
+pub mod task {
+    pub use crate::task::*;
+}
+
 /// The method of `QJournalProtocol` that makes `journalnode` save a copy of a journal before a
 /// restore replaces the journal. Hadoop's JournalNode does not have this method.
 pub const KEEP_JOURNAL_METHOD: &str = "keepJournal";

@@ -19,6 +19,7 @@ mod process;
 pub mod prometheus;
 pub mod security;
 pub mod supervisor;
+mod task;
 #[cfg(feature = "tls")]
 pub mod tls;
 pub mod tools;

@@ -9,6 +9,9 @@ pub mod client;
 mod compat;
 mod exception;
 pub mod frame;
+#[cfg(feature = "simulation")]
+#[doc(hidden)]
+pub mod internal;
 pub mod kerberos;
 pub mod net;
 pub mod sasl;

@@ -1,6 +1,6 @@
 //! Uses the polls of one NameNode to track when it was last active.
 
-use std::time::Instant;
+use tokio::time::Instant;
 
 use crate::namenode::{Fault, FaultKind};
 use crate::types::ServiceState;

@@ -12,10 +12,11 @@ mod tests;
 mod vacancy;
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 pub(super) use activity::{Activity, Observation};
 use hadoop_common::internal::counted;
+use tokio::time::Instant;
 use vacancy::Vacancy;
 
 use crate::coordination::ledger::FailoverRecord;

@@ -4,9 +4,8 @@
 //! promotes its NameNode. So no other NameNode was promoted while this controller saw the lock
 //! free, or between two reads that returned the same version of the breadcrumb.
 
-use std::time::Instant;
-
 use bytes::Bytes;
+use tokio::time::Instant;
 
 use crate::engine::Breadcrumb;
 

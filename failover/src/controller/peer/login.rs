@@ -1,8 +1,9 @@
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use hadoop_common::conf::Configuration;
-use tokio::time::sleep;
+use hadoop_common::internal::task;
+use tokio::time::{Instant, sleep};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::{debug, info};
 
@@ -96,7 +97,7 @@ impl PeerLogin {
         let (conf, peer) = (conf.clone(), peer.clone());
         // As with an open login, the remote shell does not run a kill command that arrives late.
         let logging_in = async move { (log_in(&conf, &peer).await, Instant::now()) };
-        *locked(&self.begun) = Some(AbortOnDropHandle::new(tokio::spawn(logging_in)));
+        *locked(&self.begun) = Some(AbortOnDropHandle::new(task::spawn(logging_in)));
     }
 
     /// Cancels the login that [`begin`](Self::begin) has started, because the NameNode responds
@@ -144,7 +145,7 @@ impl Peer {
         let open = self.login.take_open(target);
         let pause = if open.is_some() { SECOND_LOGIN_DELAY } else { Duration::ZERO };
         let (peer, fencer, target) = (Arc::clone(self), fencer.clone(), target.clone());
-        let fresh = tokio::spawn(async move {
+        let fresh = task::spawn(async move {
             sleep(pause).await;
             if !peer.login.has_begun() {
                 return fencer.begin(&target).await;

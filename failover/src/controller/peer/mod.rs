@@ -3,13 +3,13 @@ mod login;
 use std::io::ErrorKind;
 use std::pin::pin;
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use hadoop_common::conf::HostPort;
 use hadoop_common::mutant;
 use hadoop_ipc::net;
 use login::PeerLogin;
-use tokio::time::{sleep, sleep_until, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::outage::{Activity, MAX_POLL_GAP, Observation};
 use crate::evidence::{HostWatch, is_host_silent};
@@ -219,7 +219,7 @@ impl Peer {
                 // stalled.
                 suspected = (poll_start.elapsed() < period * 2).then_some(poll_start);
             }
-            sleep_until((poll_start + period).into()).await;
+            sleep_until(poll_start + period).await;
         }
     }
 

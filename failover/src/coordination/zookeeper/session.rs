@@ -3,6 +3,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
+use hadoop_common::internal::task;
 use tokio::sync::mpsc;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -33,7 +34,7 @@ impl ZooKeeperSession {
         let client = Arc::new(ensemble.open(sender).await?);
         // The leader's response starts the first lease.
         let _ = client.sync("/").await;
-        let contact = AbortOnDropHandle::new(tokio::spawn(keep(Arc::clone(&client))));
+        let contact = AbortOnDropHandle::new(task::spawn(keep(Arc::clone(&client))));
         Ok(Self {
             znodes: Znodes { client, paths, acl },
             events: Mutex::new(Some(events)),

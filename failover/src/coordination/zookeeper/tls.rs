@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hadoop_common::internal::task;
 use hadoop_common::security::{HostNames, SystemHostNames};
 use hadoop_common::tls::{
     HostCheck, IdentitySource, Names, Renewed, TrustSource, Wildcard, client_config,
@@ -12,7 +13,6 @@ use hadoop_common::tls::{
 use hadoop_ipc::net::TcpStream;
 use rustls::pki_types::ServerName;
 use rustls::{CertificateError, ClientConfig, Error};
-use tokio::task::spawn_blocking;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
@@ -87,7 +87,7 @@ async fn check_name(
     }
     let name = match host {
         ServerName::IpAddress(_) => {
-            let found = spawn_blocking(move || SystemHostNames::new().name_of(address)).await;
+            let found = task::spawn_blocking(move || SystemHostNames::new().name_of(address)).await;
             found.map_err(io::Error::other)?
         }
         host => host.to_str().into_owned(),

@@ -21,6 +21,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 
 use super::methods::SshLogin;
 use super::{CheckResult, FenceTarget, Outcome};
+use crate::simulation::{self, SimulatedLogin};
 
 pub use super::options::{KnownHosts, SshOptions};
 pub(super) use control_master::ControlDir;
@@ -49,35 +50,47 @@ impl SshMethod<'_> {
 
     /// Logs in. This changes nothing on the target.
     pub(super) async fn log_in(self, target: &FenceTarget) -> Login {
-        Login(self.connect(target, Remarks::Ignored).await)
+        if let Some(host) = simulation::host() {
+            let login = host.log_in(bare_host(target), self.options.connect_timeout).await;
+            return Login(login.map(Channel::Simulated));
+        }
+        Login::over_ssh(self.connect(target, Remarks::Ignored).await)
     }
 
     /// Like [`log_in`](Self::log_in), for a login that is kept open until a failover. Also starts a
     /// shell on the target, unless the key has a forced command, which might kill the NameNode.
     pub(super) async fn log_in_ahead(self, target: &FenceTarget) -> Login {
+        if simulation::host().is_some() {
+            return self.log_in(target).await;
+        }
         let mut connection = self.connect(target, Remarks::Kept).await;
         if let Ok(connection) = &mut connection
             && !connection.has_forced_command().await
         {
             connection.start_shell().await;
         }
-        Login(connection)
+        Login::over_ssh(connection)
     }
 
     /// Kills the owner of the port through an existing login.
     pub(super) async fn fence_through(self, login: Login, target: &FenceTarget) -> Outcome {
-        match login.0.and_then(|connection| Ok((connection, port_of(target)?))) {
-            Err(why) => Outcome::NotFenced(why),
-            Ok((mut connection, port)) => {
-                let probe = self.probe(target, port);
-                let limit = self.options.command_deadline;
-                let kill = Kill { connection: &mut connection, probe: &probe, user: self.user() };
-                let outcome = timeout(limit, kill.run()).await;
-                // A hung command keeps its channel open. Terminating ssh closes the channel.
-                drop(connection);
-                outcome.unwrap_or_else(|_| Outcome::NotFenced(self.timeout_message(target)))
+        let kill = async {
+            match login.0.and_then(|channel| Ok((channel, port_of(target)?))) {
+                Err(why) => Outcome::NotFenced(why),
+                Ok((Channel::Ssh(mut connection), port)) => {
+                    let probe = self.probe(target, port);
+                    Kill { connection: &mut connection, probe: &probe, user: self.user() }
+                        .run()
+                        .await
+                }
+                Ok((Channel::Simulated(login), port)) => {
+                    login.kill(port).await.map_or_else(Outcome::NotFenced, Outcome::Fenced)
+                }
             }
-        }
+        };
+        // A hung command keeps its channel open. The timeout drops the login, which terminates ssh.
+        let outcome = timeout(self.options.command_deadline, kill).await;
+        outcome.unwrap_or_else(|_| Outcome::NotFenced(self.timeout_message(target)))
     }
 
     /// Fences through the existing login `ready` and a `fresh` login in parallel, because the
@@ -212,12 +225,26 @@ fn bare_host(target: &FenceTarget) -> &str {
 /// The result of logging in on the target: a connection, or the reason for the failure. Dropping it
 /// closes the connection.
 #[derive(Debug)]
-pub(super) struct Login(Result<Connection, String>);
+pub(super) struct Login(Result<Channel, String>);
+
+#[derive(Debug)]
+enum Channel {
+    Ssh(Box<Connection>),
+    Simulated(Box<dyn SimulatedLogin>),
+}
 
 impl Login {
+    fn over_ssh(connection: Result<Connection, String>) -> Self {
+        Self(connection.map(|connection| Channel::Ssh(Box::new(connection))))
+    }
+
     /// Whether the connection appears to be open. The target is not contacted.
     pub(super) fn is_open(&mut self) -> bool {
-        self.0.as_mut().is_ok_and(Connection::is_open)
+        match &mut self.0 {
+            Ok(Channel::Ssh(connection)) => connection.is_open(),
+            Ok(Channel::Simulated(login)) => login.is_open(),
+            Err(_) => false,
+        }
     }
 
     /// Whether the login failed because the host is unreachable.

@@ -61,7 +61,7 @@ pub struct HealthMonitor {
 #[derive(Clone, Debug)]
 pub(crate) struct TimedOutCheck {
     /// The start of the call.
-    pub(crate) since: std::time::Instant,
+    pub(crate) since: Instant,
     pub(crate) why: String,
     /// The NameNode's process, if it is in the stopped state.
     pub(crate) stopped: Option<NameNodeProcess>,
@@ -212,7 +212,7 @@ impl HealthMonitor {
 
     async fn pass_on_timeout(&mut self, fault: &Fault) {
         let (since, stopped) = *locked(&self.last_call);
-        let check = TimedOutCheck { since: since.into_std(), why: fault.to_string(), stopped };
+        let check = TimedOutCheck { since, why: fault.to_string(), stopped };
         self.on_timeout.iter().for_each(|listener| listener(check.clone()));
         (self.first_sign, self.status) = (None, None);
         self.namenode.disconnect().await;

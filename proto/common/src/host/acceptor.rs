@@ -13,6 +13,7 @@ use tokio::time::{sleep, timeout};
 use tracing::debug;
 
 use super::descriptors::{AcceptFailures, OTHER_PART, connections_in};
+use crate::task;
 
 /// The interval at which open connections are asked to free a slot.
 const REQUEST_INTERVAL: Duration = Duration::from_millis(100);
@@ -71,7 +72,7 @@ impl Acceptor {
                 Some(_) = connections.join_next() => continue,
                 admitted = self.admit(&accept) => admitted,
             };
-            connections.spawn(serve(stream, slot));
+            connections.spawn(task::in_this_process(serve(stream, slot)));
         }
     }
 

@@ -9,6 +9,7 @@ use std::{
 };
 
 use bytes::{Buf, Bytes};
+use hadoop_common::internal::task;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     sync::{mpsc, oneshot},
@@ -74,7 +75,7 @@ impl Link {
             received: received.clone(),
             wrapper,
         };
-        let task = tokio::spawn(io.run(halves, opening, queue)).abort_handle();
+        let task = task::spawn(io.run(halves, opening, queue)).abort_handle();
         Ok(Self { peer, requests, pending, received, task })
     }
 

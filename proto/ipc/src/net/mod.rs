@@ -1,11 +1,13 @@
 //! Resolves host names, opens connections and defines the asynchronous socket types for the rest of
-//! this crate. Normally these are tokio sockets. With the `simulation` feature, turmoil sockets are
-//! used instead inside a simulation.
+//! this crate. Normally these are tokio sockets. With the `simulation` feature, simulated sockets
+//! are used instead inside a simulation.
 //!
 //! A [`Destination`] is a server whose name has been resolved. As in Hadoop, a connect timeout does
 //! not include the DNS lookup, because DNS may be slow while the server is healthy.
 
 mod destination;
+#[cfg(feature = "simulation")]
+pub(crate) mod network;
 mod race;
 mod resolver;
 #[cfg(feature = "simulation")]

@@ -12,32 +12,28 @@ use std::{
     task::{Context, Poll},
 };
 
-use futures_util::FutureExt;
 use tokio::{
-    io::{AsyncRead, AsyncWrite, ReadBuf},
+    io::{AsyncRead, AsyncWrite, Join, ReadBuf, join},
     net::{ToSocketAddrs, lookup_host},
 };
 use tokio_util::either::Either;
-use turmoil::net::{self as simulated, tcp};
 
 use super::{
     SendFile,
+    network::{self, Connection, Listener, Reader, Writer},
     system::{self, Passed},
 };
 
 /// A listening socket, backed by tokio or by the simulated network.
-pub struct TcpListener(Either<system::TcpListener, simulated::TcpListener>);
+pub struct TcpListener(Either<system::TcpListener, Box<dyn Listener>>);
 
 /// Opens a listening socket with room for `backlog` connections not yet accepted. A simulated
 /// socket uses the backlog of its network instead.
 pub fn listen(address: SocketAddr, backlog: u32, reuse_address: bool) -> io::Result<TcpListener> {
-    if !turmoil::in_simulation() {
-        return Ok(TcpListener(Either::Left(system::listen(address, backlog, reuse_address)?)));
-    }
-    // A simulated bind completes immediately.
-    let bound = simulated::TcpListener::bind(address).now_or_never();
-    let bound = bound.unwrap_or_else(|| Err(io::ErrorKind::WouldBlock.into()));
-    Ok(TcpListener(Either::Right(bound?)))
+    Ok(TcpListener(match network::current() {
+        None => Either::Left(system::listen(address, backlog, reuse_address)?),
+        Some(network) => Either::Right(network.listen(address)?),
+    }))
 }
 
 impl TcpListener {
@@ -46,11 +42,12 @@ impl TcpListener {
         match &self.0 {
             Either::Left(listener) => {
                 let (stream, peer) = listener.accept().await?;
-                Ok((TcpStream(Either::Left(stream)), peer))
+                Ok((TcpStream::real(stream), peer))
             }
             Either::Right(listener) => {
-                let (stream, peer) = listener.accept().await?;
-                Ok((TcpStream(Either::Right(stream)), peer))
+                let connection = listener.accept().await?;
+                let peer = connection.peer;
+                Ok((TcpStream::simulated(connection), peer))
             }
         }
     }
@@ -94,7 +91,7 @@ pub fn adopt_listener(listener: std::net::TcpListener) -> io::Result<TcpListener
 /// if the peer has disconnected.
 pub fn adopt(socket: OwnedFd) -> io::Result<(TcpStream, SocketAddr)> {
     let (stream, peer) = system::adopt(socket)?;
-    Ok((TcpStream(Either::Left(stream)), peer))
+    Ok((TcpStream::real(stream), peer))
 }
 
 /// Releases a connection that is shared with another process. A normal drop would shut the socket
@@ -107,7 +104,7 @@ pub fn leave(half: OwnedWriteHalf) {
 
 impl SendFile for TcpStream {
     fn poll_room(&self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        match &self.0 {
+        match &self.socket {
             Either::Left(stream) => stream.poll_room(cx),
             Either::Right(_) => Poll::Ready(Err(io::ErrorKind::Unsupported.into())),
         }
@@ -119,7 +116,7 @@ impl SendFile for TcpStream {
         offset: &mut u64,
         len_bytes: usize,
     ) -> io::Result<usize> {
-        match &self.0 {
+        match &self.socket {
             Either::Left(stream) => stream.try_send_file(file, offset, len_bytes),
             Either::Right(_) => Err(io::ErrorKind::Unsupported.into()),
         }
@@ -127,18 +124,24 @@ impl SendFile for TcpStream {
 }
 
 /// The receiving direction of a connection.
-pub type OwnedReadHalf = Either<system::OwnedReadHalf, tcp::OwnedReadHalf>;
+pub type OwnedReadHalf = Either<system::OwnedReadHalf, Box<dyn Reader>>;
 
 /// The sending direction of a connection; dropping it ends the stream.
-pub type OwnedWriteHalf = Either<system::OwnedWriteHalf, tcp::OwnedWriteHalf>;
+pub type OwnedWriteHalf = Either<system::OwnedWriteHalf, Box<dyn Writer>>;
 
 /// A TCP connection, backed by tokio or by the simulated network.
 #[derive(Debug)]
-pub struct TcpStream(Either<system::TcpStream, simulated::TcpStream>);
+pub struct TcpStream {
+    socket: Either<system::TcpStream, SimulatedSocket>,
+    /// The address of the peer, if the socket is simulated.
+    simulated_peer: Option<SocketAddr>,
+}
+
+type SimulatedSocket = Join<Box<dyn Reader>, Box<dyn Writer>>;
 
 /// Sets Hadoop's socket options on a real socket. A simulated socket has no such options.
 pub fn prepare(stream: &TcpStream) -> io::Result<()> {
-    match &stream.0 {
+    match &stream.socket {
         Either::Left(stream) => system::prepare(stream),
         Either::Right(_) => Ok(()),
     }
@@ -146,22 +149,30 @@ pub fn prepare(stream: &TcpStream) -> io::Result<()> {
 
 /// Connects with `own` as the source address. A simulated host has only one address.
 pub async fn connect_from(own: IpAddr, peer: SocketAddr) -> io::Result<TcpStream> {
-    if turmoil::in_simulation() {
+    if network::current().is_some() {
         return TcpStream::connect(peer).await;
     }
-    Ok(TcpStream(Either::Left(system::connect_from(own, peer).await?)))
+    Ok(TcpStream::real(system::connect_from(own, peer).await?))
 }
 
 impl TcpStream {
+    fn real(stream: system::TcpStream) -> Self {
+        Self { socket: Either::Left(stream), simulated_peer: None }
+    }
+
+    fn simulated(Connection { peer, reader, writer }: Connection) -> Self {
+        Self { socket: Either::Right(join(reader, writer)), simulated_peer: Some(peer) }
+    }
+
     /// Connects to the first of these addresses that answers.
     pub async fn connect(addresses: impl ToSocketAddrs) -> io::Result<Self> {
-        if !turmoil::in_simulation() {
-            return Ok(Self(Either::Left(system::TcpStream::connect(addresses).await?)));
-        }
+        let Some(network) = network::current() else {
+            return Ok(Self::real(system::TcpStream::connect(addresses).await?));
+        };
         let mut failure = io::ErrorKind::InvalidInput.into();
         for address in lookup_host(addresses).await? {
-            match simulated::TcpStream::connect(address).await {
-                Ok(stream) => return Ok(Self(Either::Right(stream))),
+            match network.connect(address).await {
+                Ok(connection) => return Ok(Self::simulated(connection)),
                 Err(error) => failure = error,
             }
         }
@@ -170,31 +181,30 @@ impl TcpStream {
 
     /// Returns the address of the peer.
     pub fn peer_addr(&self) -> io::Result<SocketAddr> {
-        match &self.0 {
+        match &self.socket {
             Either::Left(stream) => stream.peer_addr(),
-            Either::Right(stream) => stream.peer_addr(),
+            Either::Right(_) => self.simulated_peer.ok_or(io::ErrorKind::NotConnected.into()),
         }
     }
 
     /// Sets `TCP_NODELAY`.
     pub fn set_nodelay(&self, nodelay: bool) -> io::Result<()> {
-        match &self.0 {
+        match &self.socket {
             Either::Left(stream) => stream.set_nodelay(nodelay),
-            Either::Right(stream) => stream.set_nodelay(nodelay),
+            Either::Right(_) => Ok(()),
         }
     }
 
     /// Splits the connection into a read half and a write half.
     pub fn into_split(self) -> (OwnedReadHalf, OwnedWriteHalf) {
-        match self.0 {
+        match self.socket {
             Either::Left(stream) => {
                 let (reader, writer) = stream.into_split();
                 (Either::Left(reader), Either::Left(writer))
             }
             Either::Right(stream) => {
-                let (reader, writer) = stream.into_split();
-                let reader = Either::Right(reader);
-                (reader, Either::Right(writer))
+                let (reader, writer) = stream.into_inner();
+                (Either::Right(reader), Either::Right(writer))
             }
         }
     }
@@ -206,7 +216,7 @@ impl AsyncRead for TcpStream {
         cx: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_read(cx, buffer)
+        Pin::new(&mut self.socket).poll_read(cx, buffer)
     }
 }
 
@@ -216,7 +226,7 @@ impl AsyncWrite for TcpStream {
         cx: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.0).poll_write(cx, bytes)
+        Pin::new(&mut self.socket).poll_write(cx, bytes)
     }
 
     fn poll_write_vectored(
@@ -224,18 +234,18 @@ impl AsyncWrite for TcpStream {
         cx: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.0).poll_write_vectored(cx, slices)
+        Pin::new(&mut self.socket).poll_write_vectored(cx, slices)
     }
 
     fn is_write_vectored(&self) -> bool {
-        self.0.is_write_vectored()
+        self.socket.is_write_vectored()
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_flush(cx)
+        Pin::new(&mut self.socket).poll_flush(cx)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_shutdown(cx)
+        Pin::new(&mut self.socket).poll_shutdown(cx)
     }
 }

@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use hadoop_common::host::descriptors::{AcceptFailures, Episode, RPC_PART, connections_in};
+use hadoop_common::internal::task;
 use tokio::{
     sync::{Notify, Semaphore},
     time::{Instant, sleep, sleep_until, timeout, timeout_at},
@@ -221,14 +222,14 @@ impl Server {
         self.shared.sessions().insert(id, state.clone());
         let (shared, ended) = (self.shared.clone(), Arc::clone(&self.ended));
         let session = Session::new(id, shared.clone(), state, stream, connection);
-        self.tasks.spawn(async move {
+        self.tasks.spawn(task::in_this_process(async move {
             let open = Gauge::enter(&metrics.open_connections);
             session.run().await;
             drop(open);
             shared.sessions().remove(&id);
             shared.gate.forget(id);
             ended.notify_waiters();
-        });
+        }));
     }
 
     /// Waits for evicted connections to finish closing. Each of them holds a file descriptor until

@@ -10,6 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use hadoop_common::internal::task;
 use tokio::{
     io::AsyncReadExt,
     sync::{OwnedSemaphorePermit, Semaphore},
@@ -204,7 +205,7 @@ impl Session {
             return self.connection.authorized(Ok(()));
         };
         // Authorization may block on a host name lookup.
-        let verdict = tokio::task::spawn_blocking(move || {
+        let verdict = task::spawn_blocking(move || {
             let (user, protocol) = (caller.user.as_deref(), caller.protocol.as_deref());
             authorize.authorize(user, protocol, caller.address.ip())
         });
@@ -221,7 +222,8 @@ impl Session {
             return Some(End::Gone);
         };
         let (executor, writer) = (self.shared.executor.clone(), self.writer.clone());
-        self.shared.calls.spawn(async move { executor.execute(queued, writer).await });
+        let execution = async move { executor.execute(queued, writer).await };
+        self.shared.calls.spawn(task::in_this_process(execution));
         None
     }
 

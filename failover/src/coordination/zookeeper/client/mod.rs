@@ -18,14 +18,15 @@ mod worker;
 
 use std::io;
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
+use hadoop_common::internal::task;
 use operation::{ANY_VERSION, code, outcome, transaction};
 use record::{Fields, Record};
 use session::Session;
 use tokio::sync::{mpsc, oneshot, watch};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 use worker::{Link, Request, Shared, Watch, Watcher, Worker};
@@ -74,7 +75,7 @@ impl Client {
         };
         let (requests, receiver) = mpsc::unbounded_channel();
         let (id, timeout) = (session.id, session.timeout);
-        tokio::spawn(Worker::new(session, shared.clone(), receiver).run(connection));
+        task::spawn(Worker::new(session, shared.clone(), receiver).run(connection));
         Ok(Self { id, timeout, root, requests, shared })
     }
 
@@ -94,8 +95,8 @@ impl Client {
     }
 
     /// Returns the send time of the last request that the ZooKeeper leader acknowledged.
-    pub fn last_contact(&self) -> Instant {
-        *locked(&self.shared.contact)
+    pub fn last_contact(&self) -> std::time::Instant {
+        locked(&self.shared.contact).into_std()
     }
 
     /// Creates a znode.

@@ -6,6 +6,7 @@ use std::{fmt, io};
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use hadoop_common::conf::HostPort;
+use hadoop_common::internal::task;
 use hadoop_ipc::net::{Race, TcpStream, connect_any, resolve};
 use rand::seq::SliceRandom;
 use tokio::time::{sleep, timeout};
@@ -117,7 +118,7 @@ impl Servers {
         let servers = found.into_iter().filter(|(_, address)| once.insert(*address));
         self.left = servers.map(|(name, address)| Server { name, address }).collect();
         // The shuffle prevents all clients from connecting to the first server.
-        self.left.shuffle(&mut rand::rng());
+        self.left.shuffle(&mut task::rng());
         self.left.sort_by_key(|server| self.last == Some(server.address));
         self.count = self.left.len().max(self.configured.len());
         self.rounds = self.rounds.saturating_add(1);

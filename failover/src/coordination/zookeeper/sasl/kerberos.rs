@@ -2,9 +2,9 @@ use std::net::IpAddr;
 use std::path::Path;
 use std::sync::Arc;
 
+use hadoop_common::internal::task;
 use hadoop_common::security::{HostNames, SystemHostNames};
 use hadoop_ipc::kerberos::{KerberosError, Login, Mech, StartedContext};
-use tokio::task::spawn_blocking;
 
 use super::super::client::{Connection, ServerRefusal};
 use super::failure;
@@ -43,7 +43,7 @@ impl KerberosClient {
         address: IpAddr,
     ) -> Result<KerberosLogin, ServerRefusal> {
         let (client, host) = (Arc::clone(self), host.to_owned());
-        let begun = spawn_blocking(move || {
+        let begun = task::spawn_blocking(move || {
             client.login.initiate(&client.server(&host, address), Mech::Krb5).map_err(failure)
         });
         Ok(KerberosLogin(begun.await.map_err(failure)??))

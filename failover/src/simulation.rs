@@ -1,0 +1,85 @@
+//! The interface through which a simulation replaces the controller's host: its boot clock, its
+//! processes and its SSH client. Everything else in the controller runs unchanged.
+
+use std::net::IpAddr;
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use rustix::process::Signal;
+use tokio::sync::mpsc;
+
+/// The host of the simulated process whose task is running.
+pub trait SimulatedHost: Sync {
+    /// Returns the IP address of the host. A simulated host has no name.
+    fn address(&self) -> IpAddr;
+
+    /// Returns the time since boot.
+    fn since_boot(&self) -> Duration;
+
+    /// Returns the PID of the NameNode that listens on a port.
+    fn namenode_at(&self, port: u16) -> Option<i32>;
+
+    /// Returns the state of a NameNode's process, or `None` if the process has exited.
+    fn process(&self, pid: i32) -> Option<SimulatedProcess>;
+
+    /// Sends a signal to a process.
+    fn signal(&self, pid: i32, signal: Signal);
+
+    /// Logs in to another host over SSH.
+    fn log_in(
+        &self,
+        host: &str,
+        timeout: Duration,
+    ) -> BoxFuture<'static, Result<Box<dyn SimulatedLogin>, String>>;
+
+    /// Writes a line to the standard input of this controller's lease watchdog, and starts the
+    /// watchdog if necessary.
+    fn send_to_watchdog(&self, line: String);
+
+    /// Returns the standard input of this lease watchdog.
+    fn watchdog_input(&self) -> mpsc::UnboundedReceiver<String>;
+}
+
+/// The state of a simulated NameNode's process.
+#[derive(Clone, Copy, Debug)]
+pub struct SimulatedProcess {
+    /// Whether a signal has suspended the process.
+    pub is_stopped: bool,
+    /// The CPU time that the process has used.
+    pub cpu_time: Duration,
+    /// Whether the process has an in-progress segment open.
+    pub has_open_segment: bool,
+}
+
+/// A simulated SSH connection.
+pub trait SimulatedLogin: std::fmt::Debug + Send + Sync {
+    /// Whether the connection appears to be open.
+    fn is_open(&self) -> bool;
+
+    /// Kills the process that listens on a port, and confirms that the port is free.
+    fn kill(self: Box<Self>, port: u16) -> BoxFuture<'static, Result<String, String>>;
+}
+
+#[cfg(feature = "simulation")]
+thread_local! {
+    static HOST: std::cell::Cell<Option<&'static dyn SimulatedHost>> =
+        const { std::cell::Cell::new(None) };
+}
+
+/// Makes all controllers on this thread use a simulated host.
+#[cfg(feature = "simulation")]
+pub fn install_host(host: &'static dyn SimulatedHost) {
+    HOST.set(Some(host));
+}
+
+/// Returns the simulated host, if this thread is part of a simulation.
+#[cfg(feature = "simulation")]
+pub(crate) fn host() -> Option<&'static dyn SimulatedHost> {
+    HOST.get()
+}
+
+/// Returns `None`, because the host can only be replaced with the feature `simulation`.
+#[cfg(not(feature = "simulation"))]
+pub(crate) const fn host() -> Option<&'static dyn SimulatedHost> {
+    None
+}
