@@ -148,7 +148,7 @@ impl Daemon {
         let fencing_tests = FencingTests::default();
         let login = secure.as_ref().map(|secure| secure.login().clone());
         let pages = credentials(&settings.conf, login.clone());
-        let namenodes = NameNodes::new(Arc::clone(&settings), options.clone()).with_surveys();
+        let namenodes = NameNodes::new(Arc::clone(&settings), options.clone());
         let (enforcer, peers) = (namenodes.enforcer.clone(), namenodes.peers());
         let reports = Arc::new(Reporter::new(
             handle.clone(),

@@ -2,6 +2,7 @@
 //! model. Each item is still reachable at its old path, so programs written against those releases
 //! still compile. New code must not use these items.
 
+mod step;
 pub(crate) mod views;
 
 use std::panic::{RefUnwindSafe, UnwindSafe};

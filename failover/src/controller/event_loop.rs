@@ -63,7 +63,6 @@ impl EventLoop {
         let Mailbox { inputs, received, latest } = mailbox;
         let own = parts.settings.own.clone();
         let engine = Controller::new(parts.settings);
-        let engine = if parts.namenodes.has_surveys { engine.with_surveys() } else { engine };
         let start = Instant::now().min(parts.session.last_contact().into());
         // The send cannot fail, because this function owns the receiver. The queue is still empty,
         // so this input is handled first.

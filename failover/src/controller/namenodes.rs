@@ -33,8 +33,6 @@ pub struct NameNodes {
     former: Mutex<Vec<Arc<Peer>>>,
     /// Enforces self-fencing for the local NameNode.
     pub(crate) enforcer: LeaseEnforcer,
-    /// Whether the engine surveys the cluster before a failover.
-    pub(super) has_surveys: bool,
     quorum: Option<QuorumCheck>,
 }
 
@@ -82,19 +80,13 @@ impl NameNodes {
         let peers = settings.peers.iter().map(|peer| Peer::new(&settings, peer.clone(), &options));
         Self {
             peers: Peers(peers.collect()),
+            quorum: QuorumCheck::new(&settings, &options),
             settings,
             options,
             own,
             former: Mutex::default(),
             enforcer: LeaseEnforcer::default(),
-            has_surveys: false,
-            quorum: None,
         }
-    }
-
-    /// Makes every failover check the JournalNodes and the other NameNodes first.
-    pub(crate) fn with_surveys(self) -> Self {
-        Self { has_surveys: true, quorum: QuorumCheck::new(&self.settings, &self.options), ..self }
     }
 
     pub(super) async fn survey(

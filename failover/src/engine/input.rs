@@ -62,6 +62,14 @@ pub(crate) struct Survey {
     pub(crate) standbys: Vec<Standby>,
 }
 
+impl Survey {
+    /// Returns the result for a cluster in which every server responds and `standby` is ready.
+    pub(crate) fn healthy(standby: NameNodeId) -> Self {
+        let standbys = vec![Standby { id: standby, is_ready: true }];
+        Self { journal_quorum: Ok(()), has_zookeeper: true, is_ready: true, standbys }
+    }
+}
+
 /// Another NameNode that could become active.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Standby {

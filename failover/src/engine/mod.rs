@@ -33,7 +33,8 @@
 //!
 //! A NameNode aborts if it cannot reach a majority of JournalNodes during a transition to active or
 //! to standby. The daemon therefore checks the JournalNodes (a *survey*) before it requests the
-//! lock for a standby, and before an active NameNode steps down on request.
+//! lock for a standby, and before an active NameNode steps down on request. Callers of
+//! [`Controller::step`] cannot perform surveys, so that method assumes a healthy cluster.
 //!
 //! # Duties of the event loop
 //!

@@ -271,7 +271,7 @@ impl Controller {
     pub(super) fn failover_timed_out(&mut self) {
         let after = self.failover_phase_timeout();
         // The promotion has a timeout of its own, and its result ends the failover.
-        if self.has_surveys && self.is_promoting() {
+        if self.is_promoting() {
             return self.out.set_timer(Timer::Graceful, self.out.now.after(after));
         }
         let node = self.settings.own.id.clone();

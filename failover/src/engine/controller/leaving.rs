@@ -163,8 +163,8 @@ impl Controller {
     pub(super) fn stop_timed_out(&mut self) {
         self.out.explain(Reason::StopTimedOut);
         // Releasing the lock would cause the NameNode to be fenced while it is still busy.
-        let is_busy = matches!(self.work.task, Some(Task::CheckStepDown(..)))
-            || self.has_surveys && self.is_promoting();
+        let is_busy =
+            matches!(self.work.task, Some(Task::CheckStepDown(..))) || self.is_promoting();
         if self.lifecycle.stopping == Some(Stop::Detach) || is_busy {
             return self.detach();
         }

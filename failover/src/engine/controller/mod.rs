@@ -21,7 +21,7 @@ use graceful::Graceful;
 
 use super::{
     Answer, Call, CallId, Command, EngineInput, EngineOutput, Event, Note, Reason, Refusal,
-    RequestId, SessionEvent, SessionSeq, Settings, Status, Step, Stop, SurveyPurpose, Time, Timer,
+    RequestId, SessionEvent, SessionSeq, Settings, Status, Stop, SurveyPurpose, Time, Timer,
 };
 use crate::types::{Health, ServiceState};
 
@@ -44,9 +44,6 @@ pub struct Controller {
     namenode: NameNodeState,
     graceful: Option<Graceful>,
     lifecycle: Lifecycle,
-    /// Whether the event loop performs surveys. Callers of [`Controller::step`] cannot perform
-    /// them.
-    has_surveys: bool,
 }
 
 /// The state of this node's NameNode.
@@ -101,18 +98,7 @@ impl Controller {
             },
             graceful: None,
             lifecycle: Lifecycle::default(),
-            has_surveys: false,
         }
-    }
-
-    /// Makes the engine survey the cluster before a takeover and before a step-down.
-    pub(crate) fn with_surveys(self) -> Self {
-        Self { has_surveys: true, ..self }
-    }
-
-    /// Handles an event at the time `now` and returns the resulting commands.
-    pub fn step(&mut self, now: Time, event: Event) -> Step {
-        self.handle(now, EngineInput::Event(event)).step
     }
 
     /// Handles an input at the time `now`.

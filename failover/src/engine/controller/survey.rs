@@ -33,8 +33,7 @@ impl Controller {
     /// The survey precedes the lock request, because the old active's controller demotes its
     /// NameNode as soon as it sees another holder.
     pub(super) fn request_lock(&mut self) {
-        let is_active = self.namenode.reported == Some(ServiceState::Active);
-        if !self.has_surveys || is_active {
+        if self.namenode.reported == Some(ServiceState::Active) {
             return self.create_lock();
         }
         let elector = &mut self.elector;
@@ -45,7 +44,7 @@ impl Controller {
 
     /// Steps down, after a survey if the local NameNode is active.
     pub(super) fn request_step_down(&mut self, after: AfterRelease) {
-        if !self.has_surveys || self.elector.state != ElectorState::Active {
+        if self.elector.state != ElectorState::Active {
             return self.hand_over(after);
         }
         let survey = self.out.survey(SurveyPurpose::StepDown);

@@ -4,7 +4,8 @@
 //! A call to the local NameNode arrives when it is sent, and the response arrives at any later
 //! time. The lock service responds to each session in order, at any later time. Fencing takes
 //! effect at any time. The ensemble may expire a session at any time after [`EARLIEST_END`] without
-//! contact, measured by the clock of the session's node.
+//! contact, measured by the clock of the session's node. A survey observes the cluster when it
+//! starts, and its result arrives at any later time, independently of all other responses.
 //!
 //! The model is limited to two nodes and at most two faults per run, of the kinds that each test
 //! names. Within these limits every interleaving is checked. The largest checks have over a million
@@ -24,7 +25,9 @@ use std::time::Duration;
 use stateright::{Checker, Model, Property};
 use world::{Action, Faults, World};
 
-use super::{CallId, Controller, EngineInput, Event, Mutant, SessionSeq, Settings, Time, Timer};
+use super::{
+    CallId, Controller, EngineInput, Event, Mutant, SessionSeq, Settings, Survey, Time, Timer,
+};
 use crate::types::{ActiveNode, Health, NameNodeId, ServiceState};
 
 struct Election {
@@ -237,6 +240,8 @@ struct Node {
     watches: bool,
     from_lock: VecDeque<(Time, Event)>,
     from_namenode: VecDeque<EngineInput>,
+    /// The survey results in transit, which arrive in any order.
+    surveys: Vec<(CallId, Survey)>,
     fencing: Option<Fencing>,
     timers: BTreeMap<Timer, Time>,
     namenode: NameNode,
@@ -275,6 +280,7 @@ impl Node {
             from_namenode: [Event::Reported(report), Event::Health(health)]
                 .map(EngineInput::Event)
                 .into(),
+            surveys: Vec::new(),
             fencing: None,
             timers: BTreeMap::new(),
             namenode: is,
@@ -301,11 +307,15 @@ impl Node {
         (idle && (differs || awaited)).then_some(is)
     }
 
+    /// Whether no message is in transit to this node.
+    fn has_received_all(&self) -> bool {
+        self.from_lock.is_empty() && self.from_namenode.is_empty() && self.surveys.is_empty()
+    }
+
     /// Whether the node is idle. Repeated checks for the parent znode do not count as activity.
     fn is_quiet(&self, parent_missing: bool) -> bool {
         let awaited = |timer: &Timer| !parent_missing || *timer != Timer::RetryLock;
-        self.from_lock.is_empty()
-            && self.from_namenode.is_empty()
+        self.has_received_all()
             && self.fencing.is_none()
             && !self.is_suspended
             && !self.timers.keys().any(awaited)

@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use super::NameNode;
 use super::world::World;
-use crate::engine::{Answer, Call, CallId, EngineInput, Event, LocalRole, Survey, Time};
+use crate::engine::{
+    Answer, Call, CallId, EngineInput, Event, LocalRole, Survey, SurveyPurpose, Time,
+};
 use crate::types::Health;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -109,11 +111,11 @@ impl World {
         node.from_namenode.push_back(EngineInput::Event(Event::Health(Health::Healthy)));
     }
 
-    pub(super) fn answer_survey(&mut self, n: usize, call: CallId) {
+    pub(super) fn start_survey(&mut self, n: usize, call: CallId, purpose: SurveyPurpose) {
         let journal_quorum = self.has_journal_quorum.then_some(()).ok_or_else(String::new);
-        let survey =
-            Survey { journal_quorum, has_zookeeper: true, is_ready: true, standbys: Vec::new() };
-        self.nodes[n].from_namenode.push_back(EngineInput::Surveyed(call, survey));
+        let has_zookeeper = purpose == SurveyPurpose::Takeover || self.nodes[n].session.is_some();
+        let survey = Survey { journal_quorum, has_zookeeper, is_ready: true, standbys: Vec::new() };
+        self.nodes[n].surveys.push((call, survey));
     }
 
     /// Records a violation if the call would abort or kill a NameNode, or let a stale NameNode

@@ -36,8 +36,7 @@ pub(super) struct Faults {
     pub(super) slow_transitions: u8,
     /// Self-fencing suspends the active NameNode, whose controller has lost its connection.
     pub(super) suspensions: u8,
-    /// No majority of JournalNodes is reachable for a while. The engine's surveys are enabled only
-    /// with this fault.
+    /// No majority of JournalNodes is reachable for a while.
     pub(super) journal_outages: u8,
 }
 
@@ -45,6 +44,8 @@ pub(super) struct Faults {
 pub(super) enum Action {
     FromLock(usize),
     FromNameNode(usize),
+    /// A node receives the result of the pending survey with this index.
+    Surveyed(usize, usize),
     Report(usize),
     FenceHits(usize),
     FenceKills(usize),
@@ -107,11 +108,6 @@ impl World {
             deleted_wrongly: false,
             exited: false,
         };
-        if faults.journal_outages > 0 {
-            for node in &mut world.nodes {
-                node.controller = node.controller.clone().with_surveys();
-            }
-        }
         world.open(0, SessionSeq::FIRST);
         world.open(1, SessionSeq::FIRST);
         world
@@ -194,6 +190,9 @@ impl World {
             may(answer && self.faults.losses > 0, Action::LoseAnswer(n));
             may(self.orphan.is_none() && self.faults.crashes > 0, Action::Crash(n));
             may(self.faults.cedes > 0, Action::Cede(n));
+            for index in 0..node.surveys.len() {
+                may(true, Action::Surveyed(n, index));
+            }
             for timer in node.timers.keys() {
                 may(self.may_fire(*timer), Action::Ring(n, *timer));
             }
@@ -204,13 +203,12 @@ impl World {
     /// the parent znode, or a node is waiting for an active peer that never learns that the lock is
     /// free.
     fn may_fire(&self, timer: Timer) -> bool {
-        let has_heard = |node: &Node| node.from_lock.is_empty() && node.from_namenode.is_empty();
         if !self.has_journal_quorum && timer == Timer::RetryLock {
             return false;
         }
         !self.cleared
             || !(self.parent_missing && timer == Timer::RetryLock)
-                && self.nodes.iter().all(has_heard)
+                && self.nodes.iter().all(Node::has_received_all)
     }
 
     #[expect(clippy::too_many_lines, reason = "one arm for each variant")]
@@ -226,6 +224,10 @@ impl World {
                 if let Some(input) = self.nodes[n].from_namenode.pop_front() {
                     self.handle(n, input);
                 }
+            }
+            Action::Surveyed(n, index) => {
+                let (call, survey) = self.nodes[n].surveys.remove(index);
+                self.handle(n, EngineInput::Surveyed(call, survey));
             }
             Action::Report(n) => {
                 if let Some(state) = self.nodes[n].report() {
@@ -293,8 +295,8 @@ impl World {
         for command in output.step.commands {
             self.execute(n, command);
         }
-        for (call, _) in output.surveys {
-            self.answer_survey(n, call);
+        for (call, purpose) in output.surveys {
+            self.start_survey(n, call, purpose);
         }
     }
 
@@ -500,7 +502,7 @@ impl World {
             if node.session.is_some() {
                 node.last_contact = node.clock;
             }
-            node.controller.step(node.clock, Event::Tick);
+            node.controller.handle(node.clock, EngineInput::Event(Event::Tick));
         }
         let clock = node.clock;
         self.contact(n, clock);

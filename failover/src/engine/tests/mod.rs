@@ -18,7 +18,7 @@ use bytes::Bytes;
 use super::{
     Answer, Breadcrumb, Call, CallId, Command, Controller, ElectorState, EngineInput, Event,
     FenceOutcome, LockError, Reason, RequestId, SessionEvent, SessionId, SessionSeq, Settings,
-    Time, Timer,
+    Survey, Time, Timer,
 };
 use crate::types::{ActiveNode, Health, NameNodeId, ServiceState};
 
@@ -49,6 +49,8 @@ struct Sim {
     replies: Vec<(RequestId, Result<(), String>)>,
     calls: Vec<(CallId, Call)>,
     survey: Option<CallId>,
+    /// Whether the test answers surveys. If false, the simulation reports a healthy cluster.
+    has_manual_surveys: bool,
     session: SessionSeq,
     /// Whether the test answers the query for an active NameNode after an outage. If false, the
     /// simulation answers that no NameNode is active.
@@ -65,6 +67,7 @@ impl Sim {
             replies: Vec::new(),
             calls: Vec::new(),
             survey: None,
+            has_manual_surveys: false,
             session: SessionSeq::FIRST,
             knows_active: false,
         };
@@ -153,18 +156,27 @@ impl Sim {
     }
 
     fn handle(&mut self, input: EngineInput) -> &mut Self {
-        let output = self.controller.handle(self.now, input);
-        self.logged = output.step.reasons.iter().map(Reason::to_string).collect();
-        self.logged.extend(output.notes.iter().map(ToString::to_string));
+        self.logged.clear();
         self.did.clear();
+        self.deliver(input);
+        self
+    }
+
+    fn deliver(&mut self, input: EngineInput) {
+        let output = self.controller.handle(self.now, input);
+        self.logged.extend(output.step.reasons.iter().map(Reason::to_string));
+        self.logged.extend(output.notes.iter().map(ToString::to_string));
         for command in output.step.commands {
             self.note(command);
         }
         for (call, purpose) in output.surveys {
-            self.did.push(format!("survey {purpose:?}"));
-            self.survey = Some(call);
+            if self.has_manual_surveys {
+                self.did.push(format!("survey {purpose:?}"));
+                self.survey = Some(call);
+            } else {
+                self.deliver(EngineInput::Surveyed(call, Survey::healthy(node("nn2").id)));
+            }
         }
-        self
     }
 
     fn note(&mut self, command: Command) {

@@ -1,7 +1,7 @@
 //! Tests of the surveys that precede a takeover or a step-down.
 
 use super::*;
-use crate::engine::{Standby, Stop, Survey};
+use crate::engine::{Standby, Stop};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -17,8 +17,8 @@ fn survey(has_quorum: bool, is_ready: bool, standby_is_ready: Option<bool>) -> S
 }
 
 impl Sim {
-    fn with_surveys(mut self) -> Self {
-        self.controller = self.controller.with_surveys();
+    fn with_manual_surveys(mut self) -> Self {
+        self.has_manual_surveys = true;
         self
     }
 
@@ -28,7 +28,7 @@ impl Sim {
     }
 
     fn sees_free_lock() -> Self {
-        let mut sim = Self::standby().with_surveys();
+        let mut sim = Self::standby().with_manual_surveys();
         sim.session(SessionEvent::LockDeleted).does(["survey Takeover"]);
         sim
     }
@@ -49,7 +49,7 @@ fn a_standby_leaves_the_lock_free_until_a_majority_of_journalnodes_is_back() {
 
 #[test]
 fn an_active_namenode_takes_its_lock_back_without_journalnodes() {
-    let mut sim = Sim::active().with_surveys();
+    let mut sim = Sim::active().with_manual_surveys();
     sim.on(Event::Reported(ServiceState::Active));
     sim.session(SessionEvent::LockDeleted).does(["create"]);
 }
@@ -83,18 +83,18 @@ fn a_stopping_controller_hands_over_only_if_another_namenode_can_take_over() {
             &["detach 0", "exit 0"],
         ),
     ] {
-        let mut sim = Sim::active().with_surveys();
+        let mut sim = Sim::active().with_manual_surveys();
         sim.on(Event::Stop(Stop::HandOver)).does(["Stop in 4000 ms", "survey StepDown"]);
         assert_eq!(sim.surveyed(found).did, did);
     }
-    let mut sim = Sim::active().with_surveys();
+    let mut sim = Sim::active().with_manual_surveys();
     sim.on(Event::Stop(Stop::HandOver));
     sim.fires(Timer::Stop, SECOND * 4).does(["detach 0", "exit 0"]);
 }
 
 #[test]
 fn the_active_namenode_does_not_cede_without_a_journal_quorum() {
-    let mut sim = Sim::active().with_surveys();
+    let mut sim = Sim::active().with_manual_surveys();
     let cede = Event::CedeActive { request: RequestId(1), period_ms: 9, caller: String::new() };
     sim.on(cede.clone()).surveyed(survey(false, true, Some(true))).does(["reply"]);
     sim.is(ElectorState::Active).logs("keeping the NameNode active");
@@ -104,7 +104,25 @@ fn the_active_namenode_does_not_cede_without_a_journal_quorum() {
 
 #[test]
 fn a_controller_that_stops_during_a_promotion_leaves_its_lock() {
-    let mut sim = Sim::promoting().with_surveys();
+    let mut sim = Sim::promoting();
     sim.on(Event::Stop(Stop::HandOver));
     sim.fires(Timer::Stop, SECOND * 4).does(["detach 0", "exit 0"]);
+}
+
+#[test]
+fn the_released_step_method_answers_surveys_with_a_healthy_result() {
+    let mut without_peers = Sim::with(Settings::new(node("nn1"), Vec::new()));
+    without_peers.joins();
+    without_peers.activates();
+    let lock_deleted = Event::Session(SessionSeq::FIRST, SessionEvent::LockDeleted);
+    for (mut sim, event, did) in [
+        (Sim::standby(), lock_deleted, &["create"][..]),
+        (without_peers, Event::Stop(Stop::HandOver), &["Stop in 4000 ms", "to standby"]),
+    ] {
+        sim.did.clear();
+        for command in sim.controller.step(sim.now, event).commands {
+            sim.note(command);
+        }
+        assert_eq!(sim.did, did);
+    }
 }
