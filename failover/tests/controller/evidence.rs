@@ -1,4 +1,5 @@
 use std::net::SocketAddr;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -121,8 +122,9 @@ async fn without_the_policy_silence_counts_for_nothing() {
 #[tokio::test]
 async fn silence_without_a_majority_of_journalnodes_is_not_enough() {
     let lost = LostActive::silent().await.with_policy();
-    lost.journal[0].kill();
-    lost.journal[1].kill();
+    // The JournalNodes stay reachable, because the survey would otherwise prevent fencing.
+    lost.journal[0].fail_calls();
+    lost.journal[1].fail_calls();
     let node = lost.world.run("nn1").await;
     lost.stays_stuck(
         &node,
@@ -171,9 +173,12 @@ static DESCRIPTOR: ProtocolDescriptor = ProtocolDescriptor {
     method_hashes: &[],
 };
 
-/// The last promised epoch, and an epoch that a competing writer obtains before the next
-/// `newEpoch`.
-struct Journal(Mutex<(u64, Option<u64>)>);
+struct Journal {
+    /// The last promised epoch, and an epoch that a competing writer obtains before the next
+    /// `newEpoch`.
+    epochs: Mutex<(u64, Option<u64>)>,
+    is_failing: AtomicBool,
+}
 
 /// A fake JournalNode that only promises epochs, and the server that runs it.
 pub struct FakeJournalNode {
@@ -184,7 +189,8 @@ pub struct FakeJournalNode {
 
 impl FakeJournalNode {
     pub async fn promised(epoch: u64) -> Self {
-        let journal = Arc::new(Journal(Mutex::new((epoch, None))));
+        let journal =
+            Arc::new(Journal { epochs: Mutex::new((epoch, None)), is_failing: false.into() });
         let protocols: Vec<Arc<dyn Protocol>> = vec![journal.clone()];
         let loopback = SocketAddr::from(([127, 0, 0, 1], 0));
         let server = Server::bind(loopback, ServerOptions::default(), protocols).await.unwrap();
@@ -194,12 +200,17 @@ impl FakeJournalNode {
     }
 
     pub fn epoch(&self) -> u64 {
-        self.journal.0.lock().unwrap().0
+        self.journal.epochs.lock().unwrap().0
     }
 
     /// Makes a competing writer obtain `epoch` just before the next `newEpoch` call.
     pub fn expect_rival(&self, epoch: u64) {
-        self.journal.0.lock().unwrap().1 = Some(epoch);
+        self.journal.epochs.lock().unwrap().1 = Some(epoch);
+    }
+
+    /// Makes the JournalNode respond to every call with an exception.
+    pub fn fail_calls(&self) {
+        self.journal.is_failing.store(true, Ordering::Relaxed);
     }
 
     pub fn kill(&self) {
@@ -215,7 +226,7 @@ impl Drop for FakeJournalNode {
 
 impl Journal {
     fn new_epoch(&self, request: &NewEpochRequestProto) -> Result<Bytes, CallError> {
-        let mut journal = self.0.lock().unwrap();
+        let mut journal = self.epochs.lock().unwrap();
         if let Some(rival) = journal.1.take() {
             journal.0 = rival;
         }
@@ -237,9 +248,12 @@ impl Protocol for Journal {
 
     fn call(self: Arc<Self>, call: Call) -> BoxFuture<'static, Result<Bytes, CallError>> {
         async move {
+            if self.is_failing.load(Ordering::Relaxed) {
+                return Err(RpcException::new(class_name::IO, "the disk has failed").into());
+            }
             match call.method.as_str() {
                 "getJournalState" => Ok(GetJournalStateResponseProto {
-                    last_promised_epoch: self.0.lock().unwrap().0,
+                    last_promised_epoch: self.epochs.lock().unwrap().0,
                     http_port: 0,
                     from_url: None,
                 }

@@ -48,6 +48,8 @@ pub enum Behaviour {
     FailsPromotion,
     /// Transitions to standby fail.
     FailsDemotion,
+    /// Transitions to standby never finish.
+    HangsInDemotion,
     /// Each response takes more than half of the graceful fencing timeout.
     Slow,
     /// The NameNode never responds.
@@ -178,6 +180,9 @@ impl Protocol for Shared {
             let behaviour = self.0.lock().unwrap().behaviour;
             match behaviour {
                 Behaviour::Hung => std::future::pending().await,
+                Behaviour::HangsInDemotion if call.method == "transitionToStandby" => {
+                    std::future::pending::<()>().await;
+                }
                 Behaviour::Slow => tokio::time::sleep(GRACEFUL_TIMEOUT * 3 / 5).await,
                 _ => {}
             }

@@ -15,11 +15,21 @@ use hadoop_ipc::client::Target;
 use crate::namenode::Behaviour;
 use crate::{LONG_SESSION_TIMEOUT, Node, World, soon, until};
 
+/// Starts the controller of nn2 and configures its port, so that a survey by nn1 finds a standby.
+/// nn2 is unhealthy, which keeps its controller out of the election.
+async fn world_with_unhealthy_standby() -> (World, Node) {
+    let world = World::new(LONG_SESSION_TIMEOUT).await;
+    world.nn2.set_behaviour(Behaviour::Unhealthy);
+    let standby = world.run("nn2").await;
+    (world.set("dfs.ha.zkfc.port.ns1.nn2", standby.own.zkfc_port), standby)
+}
+
 #[tokio::test]
 async fn a_stop_hands_over_without_fencing() {
-    let world = World::new(LONG_SESSION_TIMEOUT).await;
+    let (world, second) = world_with_unhealthy_standby().await;
     let first = world.run_until("nn1", "ACTIVE").await;
-    let second = world.run_until("nn2", "STANDBY").await;
+    world.nn2.set_behaviour(Behaviour::Normal);
+    second.is("STANDBY").await;
     assert_eq!(first.stop().await.code, 0);
     second.is("ACTIVE").await;
     assert!(world.nn2.is_active() && !world.nn1.is_active());
@@ -39,17 +49,30 @@ async fn a_stop_of_a_standby_touches_nothing() {
     assert_eq!(world.ensemble.sessions().len(), 1);
 }
 
-#[tokio::test]
-async fn hung_namenode_delays_shutdown_only_until_the_stop_timeout() {
-    let world = World::new(LONG_SESSION_TIMEOUT).await;
+/// Stops the controller of the active nn1 while nn1 hangs, and checks that the stop timeout ends
+/// the shutdown.
+async fn stop_during_hang(hang: Behaviour) -> World {
+    let (world, _standby) = world_with_unhealthy_standby().await;
     let stop_timeout = Duration::from_millis(300);
     let mut node = world.run_with("nn1", |parts| parts.settings.stop_timeout = stop_timeout).await;
     node.is("ACTIVE").await;
-    world.nn1.set_behaviour(Behaviour::Hung);
+    world.nn1.set_behaviour(hang);
     let begun = Instant::now();
     node.handle.stop(Stop::HandOver);
     assert_eq!(node.ended().await.code, 0);
     assert!(begun.elapsed() >= stop_timeout && begun.elapsed() < Duration::from_secs(3));
+    world
+}
+
+#[tokio::test]
+async fn a_stop_that_times_out_during_the_survey_leaves_the_lock() {
+    let world = stop_during_hang(Behaviour::Hung).await;
+    assert!(world.ensemble.lock().is_some() && world.ensemble.breadcrumb().is_some());
+}
+
+#[tokio::test]
+async fn hung_namenode_delays_shutdown_only_until_the_stop_timeout() {
+    let world = stop_during_hang(Behaviour::HangsInDemotion).await;
     assert_eq!(world.ensemble.lock(), None);
     assert!(world.ensemble.breadcrumb().is_some(), "standby was never confirmed");
 }
