@@ -5,8 +5,11 @@
 //! run starts with a fault phase, in which no acknowledged transaction may be lost. Then all faults
 //! are healed, a new writer must make progress, and all replicas must converge. The invariants are
 //! in [`checks`], independent of the code under test.
+//!
+//! [`ha`] is a second simulation, of a whole cluster with its failover controllers.
 
 pub mod checks;
+pub mod ha;
 mod history;
 mod hosts;
 mod nemesis;

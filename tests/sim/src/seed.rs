@@ -32,6 +32,11 @@ impl Seed {
         self.0.random_range(0..len)
     }
 
+    /// Returns one of the choices.
+    pub(crate) fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
+        choices[self.index(choices.len())]
+    }
+
     /// True with this probability, in percent.
     pub(crate) fn percent(&mut self, percent: u32) -> bool {
         self.0.random_ratio(percent, 100)

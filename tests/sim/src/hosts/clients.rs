@@ -43,20 +43,20 @@ pub(crate) const JOURNAL: &str = "j";
 /// real machine, because its existence is checked.
 pub(crate) const ROOT: &str = "/tmp/j";
 
-pub(super) const RPC_PORT: u16 = 8485;
+pub(crate) const RPC_PORT: u16 = 8485;
 
-pub(super) const HTTP_PORT: u16 = 8480;
+pub(crate) const HTTP_PORT: u16 = 8480;
 
-pub(super) fn journal() -> Result<JournalId, journalnode::types::BadJournalId> {
+pub(crate) fn journal() -> Result<JournalId, journalnode::types::BadJournalId> {
     JournalId::new(JOURNAL)
 }
 
-pub(super) fn targets() -> Vec<Target> {
+pub(crate) fn targets() -> Vec<Target> {
     let target = |index| Target::new(Host::Node(index).address().to_string(), RPC_PORT);
     (0..NODES).map(target).collect()
 }
 
-pub(super) fn namespace() -> NamespaceInfo {
+pub(crate) fn namespace() -> NamespaceInfo {
     NamespaceInfo::of_storage(StorageInfo {
         layout_version: LayoutVersion::CURRENT,
         namespace_id: 1907,

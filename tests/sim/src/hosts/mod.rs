@@ -12,7 +12,9 @@ use std::time::{Duration, SystemTime};
 
 use tokio::time::{advance, sleep};
 
-pub(crate) use clients::{NODES, ROOT, format, tail};
+pub(crate) use clients::{
+    HTTP_PORT, JOURNAL, NODES, ROOT, RPC_PORT, format, journal, namespace, tail, targets,
+};
 pub(crate) use node::{EDITS, Node};
 pub(crate) use writer::{WriterHost, write_on};
 

@@ -66,9 +66,29 @@ impl Node {
 
     /// The simulated process: all parts of a JournalNode that serve writers, readers and peers.
     pub(crate) async fn serve(self: Rc<Self>) -> turmoil::Result {
+        self.serve_with(sync_options(), self.clock.follow()).await
+    }
+
+    /// Like [`Self::serve`], for a simulation in which waiting costs no real time.
+    pub(crate) async fn serve_with_default_timeouts(self: Rc<Self>) -> turmoil::Result {
+        let (interval, settle) = (Duration::from_secs(120), Duration::from_secs(120));
+        let transfer_timeout = Duration::from_secs(60);
+        self.serve_with(
+            SyncOptions { interval, settle, transfer_timeout, ..sync_options() },
+            pending(),
+        )
+        .await
+    }
+
+    async fn serve_with(
+        &self,
+        sync: SyncOptions,
+        clock: impl Future<Output = ()>,
+    ) -> turmoil::Result {
+        let transfer_timeout = sync.transfer_timeout;
         self.starts.set(self.starts.get() + 1);
-        let syncers = Arc::new(Syncers::new(peers(), sync_options(), Identity::Claimed(None)));
-        let node = Arc::new(self.journal_node().with_syncers(Arc::clone(&syncers)));
+        let syncers = Arc::new(Syncers::new(peers(), sync, Identity::Claimed(None)));
+        let node = Arc::new(self.journal_node(transfer_timeout).with_syncers(Arc::clone(&syncers)));
         *self.running.borrow_mut() = Arc::downgrade(&node);
         let any = |port| SocketAddr::from((Ipv4Addr::UNSPECIFIED, port));
         let http = HttpServer::bind(any(HTTP_PORT), HttpOptions::default()).await?;
@@ -80,13 +100,13 @@ impl Node {
         let rpc = Server::bind(any(RPC_PORT), ServerOptions::default(), protocols).await?;
         syncers.serve_at(SocketAddr::from((Host::Node(self.index).address(), RPC_PORT)));
         let site = Arc::new(site(node, &rpc));
-        tokio::join!(rpc.serve(pending()), http.serve(site, pending()), self.clock.follow());
+        tokio::join!(rpc.serve(pending()), http.serve(site, pending()), clock);
         Ok(())
     }
 
-    fn journal_node(&self) -> JournalNode {
+    fn journal_node(&self, transfer_timeout: Duration) -> JournalNode {
         let directories = EditsDirectories::new(EDITS.into(), BTreeMap::new());
-        let fetcher = SegmentFetcher::new(TRANSFER_TIMEOUT).with_reserve(RESERVE_BYTES);
+        let fetcher = SegmentFetcher::new(transfer_timeout).with_reserve(RESERVE_BYTES);
         let storage = StorageOptions {
             sync_on_write: self.sync_on_write,
             now: wall_clock,

@@ -1,0 +1,118 @@
+//! Runs the simulation of a whole HA cluster for many seeds, or for one schedule with its trace.
+
+use std::collections::BTreeMap;
+use std::process::ExitCode;
+use std::sync::Mutex;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use clap::Parser;
+use simulation::ha::{Daemons, RunPlan, capture_logs, generate, judge, run, shrink};
+use test_support::schedule::Schedule;
+
+/// Simulates an HA cluster with zkfc-rs, and compares it with a model of Hadoop's ZKFC.
+#[derive(Debug, Parser)]
+#[command(bin_name = "scripts/sim cluster")]
+struct Arguments {
+    /// Number of seeds to run.
+    #[arg(long, default_value_t = 200)]
+    seeds: u64,
+    /// First seed to run.
+    #[arg(long, default_value_t = 0)]
+    first: u64,
+    /// Number of seeds to run in parallel. The default is the number of CPU cores.
+    #[arg(long)]
+    jobs: Option<std::num::NonZeroUsize>,
+    /// Stops after this many seeds have failed.
+    #[arg(long, default_value_t = 10)]
+    max_failures: usize,
+    /// Prints a failing schedule as it is, without reducing it to the fewest faults.
+    #[arg(long)]
+    no_shrink: bool,
+    /// Runs only this seed, and prints its trace.
+    #[arg(long)]
+    seed: Option<u64>,
+    /// With --seed, prints the trace of the model of Hadoop's ZKFC instead.
+    #[arg(long, requires = "seed")]
+    reference: bool,
+    /// Runs this schedule. The seeds then determine only the order of tasks.
+    #[arg(long)]
+    schedule: Option<Schedule>,
+}
+
+impl Arguments {
+    fn schedule_of(&self, seed: u64) -> Schedule {
+        self.schedule.clone().unwrap_or_else(|| generate(seed))
+    }
+}
+
+#[derive(Debug, Default)]
+struct Totals {
+    seeds: u64,
+    failures: usize,
+    simulated: Duration,
+    exceptions: BTreeMap<&'static str, u64>,
+}
+
+fn main() -> ExitCode {
+    let arguments = Arguments::parse();
+    if !cfg!(tokio_unstable) {
+        eprintln!("this build cannot reproduce a run from its seed; use scripts/sim");
+        return ExitCode::from(2);
+    }
+    capture_logs();
+    let has_passed = match arguments.seed {
+        Some(seed) => trace(&arguments, seed),
+        None => explore(&arguments),
+    };
+    if has_passed { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+}
+
+fn trace(arguments: &Arguments, seed: u64) -> bool {
+    let schedule = arguments.schedule_of(seed);
+    let daemons = if arguments.reference { Daemons::Reference } else { Daemons::Shipped };
+    println!("{schedule}\n{}", run(&RunPlan::new(&schedule, daemons, seed)).trace.join("\n"));
+    let violation = judge(&schedule, seed).violation;
+    violation.inspect(|violation| println!("violated: {violation}")).is_none()
+}
+
+fn explore(arguments: &Arguments) -> bool {
+    let jobs = arguments.jobs.or(thread::available_parallelism().ok()).map_or(1, usize::from);
+    let (next, totals, started) =
+        (AtomicU64::new(0), Mutex::new(Totals::default()), Instant::now());
+    let work = || loop {
+        let offset = next.fetch_add(1, Relaxed);
+        if offset >= arguments.seeds || totals.lock().unwrap().failures >= arguments.max_failures {
+            return;
+        }
+        check(arguments, arguments.first + offset, &totals);
+    };
+    thread::scope(|scope| (0..jobs).for_each(|_| drop(scope.spawn(work))));
+    let Totals { seeds, failures, simulated, exceptions } = totals.into_inner().unwrap();
+    for (name, count) in exceptions {
+        println!("accepted difference in {count} seeds: {name}");
+    }
+    let (hours, seconds) = (simulated.as_secs_f64() / 3600.0, started.elapsed().as_secs_f64());
+    println!(
+        "{seeds} seeds, {failures} failed; {hours:.1} h simulated in {seconds:.1} s with {jobs} threads"
+    );
+    failures == 0
+}
+
+fn check(arguments: &Arguments, seed: u64, totals: &Mutex<Totals>) {
+    let schedule = arguments.schedule_of(seed);
+    let verdict = judge(&schedule, seed);
+    {
+        let mut totals = totals.lock().unwrap();
+        totals.seeds += 1;
+        totals.failures += usize::from(verdict.violation.is_some());
+        totals.simulated += verdict.simulated;
+        verdict.exceptions.iter().for_each(|name| *totals.exceptions.entry(name).or_default() += 1);
+    }
+    let Some(violation) = verdict.violation else { return };
+    let (schedule, violation) =
+        if arguments.no_shrink { (schedule, violation) } else { shrink(schedule, seed, violation) };
+    println!("violated: {violation}\n  scripts/sim cluster --seed {seed} --schedule '{schedule}'");
+}

@@ -1,0 +1,117 @@
+//! The differences from Hadoop's ZKFC that are accepted on purpose. Each has a row in
+//! `docs/testing.md`, and is only as wide as its reason.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use test_support::fault::{Fault, Role, Shutdown};
+use test_support::schedule::Schedule;
+
+use super::reachability::Period;
+use crate::ha::record::{Event, Loss, Record, Sample, Service};
+
+/// The names of the exceptions that a run needed.
+pub(super) type Exceptions = BTreeSet<&'static str>;
+
+const PARTITIONED_HOST: &str = "a partitioned host is replaced";
+const EXPIRED_LEASE: &str = "a NameNode without a lease serves no reads";
+const UNENFORCED_LEASE: &str = "nothing can enforce the lease";
+const STOPPED_PROCESS: &str = "a stopped process counts as hung";
+const REQUESTED_FAILOVER: &str = "a requested failover takes place";
+const PAUSE: &str = "a pause prevents failovers";
+
+/// Returns the exception that allows a superseded NameNode to serve reads.
+pub(super) fn for_stale_reads(
+    schedule: &Schedule,
+    role: Role,
+    at: Duration,
+) -> Option<&'static str> {
+    let is_controller_frozen = Period::before(schedule, at, 1).has(Fault::ControllerFrozen(role))
+        && Period::new(schedule, Duration::ZERO..at).lacks_zookeeper(role);
+    let is_resumed_by_operator =
+        Period::new(schedule, Duration::ZERO..at).has(Fault::NameNodeFrozen(role));
+    (is_controller_frozen || is_resumed_by_operator).then_some(UNENFORCED_LEASE)
+}
+
+/// Returns the exception that allows a NameNode to lose its process or the active role.
+pub(super) fn for_event(
+    schedule: &Schedule,
+    record: &Record,
+    at: Duration,
+    event: Event,
+) -> Option<&'static str> {
+    let (Event::Lost(role, _) | Event::Demoting(role)) = event else { return None };
+    if matches!(event, Event::Demoting(_)) && is_requested(schedule, record, role, at) {
+        return Some(REQUESTED_FAILOVER);
+    }
+    let was_stopped = schedule.faults.iter().any(|timed| {
+        timed.0 == Fault::NameNodeFrozen(role)
+            && timed.1.start + Duration::from_secs(7) <= timed.1.end.min(at)
+            && at < timed.1.end + Duration::from_secs(10)
+    });
+    if was_stopped {
+        return Some(STOPPED_PROCESS);
+    }
+    (event != Event::Lost(role, Loss::NoQuorum) && looked_powered_off(schedule, record, role, at))
+        .then_some(PARTITIONED_HOST)
+}
+
+/// Whether an operator has asked a NameNode to step down, with a command or with SIGTERM.
+fn is_requested(schedule: &Schedule, record: &Record, role: Role, at: Duration) -> bool {
+    let count =
+        |wanted| record.times(move |event| event == wanted).filter(|time| *time <= at).count();
+    let stops = [
+        Fault::ControllerDown(role, Shutdown::Stop),
+        Fault::HostShutdown(role),
+        Fault::HadoopController(role),
+    ];
+    count(Event::FailoverRequested) > count(Event::FailoverReturned)
+        || Period::before(schedule, at, 4).any(|fault| stops.contains(&fault))
+}
+
+/// Whether another controller held the lock and could not reach the NameNode's host, although that
+/// controller had been connected to ZooKeeper for a whole session timeout.
+fn looked_powered_off(schedule: &Schedule, record: &Record, role: Role, until: Duration) -> bool {
+    let timeout = crate::ha::topology::session_timeout(schedule).as_secs();
+    record.samples.iter().filter(|sample| sample.at <= until).any(|sample| {
+        sample.lock_holder.is_some_and(|holder| {
+            Period::before(schedule, sample.at, 0).separates(role, holder)
+                && !Period::before(schedule, sample.at, timeout).lacks_zookeeper(holder)
+        })
+    })
+}
+
+/// Returns the exception that allows HDFS to be unavailable at the time of a sample.
+pub(super) fn for_downtime(
+    schedule: &Schedule,
+    record: &Record,
+    sample: &Sample,
+) -> Option<&'static str> {
+    let count =
+        |wanted| record.times(move |event| event == wanted).filter(|at| *at <= sample.at).count();
+    if count(Event::PauseRequested) > count(Event::Resumed) {
+        return Some(PAUSE);
+    }
+    if sample.services.contains(&Service::Changing) {
+        // The transition to active is part of the failover that an exception has allowed.
+        let cause = record.events.iter().rfind(|(at, event)| {
+            *at <= sample.at
+                && matches!(
+                    event,
+                    Event::Lost(..) | Event::Demoting(_) | Event::Suspended(_) | Event::Promoted(_)
+                )
+        });
+        if let Some(exception) =
+            cause.and_then(|(at, event)| for_event(schedule, record, *at, *event))
+        {
+            return Some(exception);
+        }
+    }
+    let period = Period::before(schedule, sample.at, 2);
+    let lacks_lease = |role: Role| {
+        sample.services[role as usize] == Service::Frozen
+            && period.lacks_journal_quorum(role)
+            && period.lacks_zookeeper(role)
+    };
+    Role::ALL.into_iter().any(lacks_lease).then_some(EXPIRED_LEASE)
+}

@@ -1,0 +1,7 @@
+//! The programs that run on the simulated hosts.
+
+pub(super) mod controller;
+mod edit_log;
+pub(super) mod namenode;
+pub(super) mod operator;
+pub(super) mod ssh;

@@ -1,0 +1,325 @@
+//! A model of Hadoop's NameNode. As in Hadoop, all HA calls wait while a transition runs, and the
+//! process aborts if a call to a majority of JournalNodes fails.
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+use std::future::pending;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use bytes::Bytes;
+use failover::internal::SimulatedProcess;
+use futures_util::future::BoxFuture;
+use hadoop_common::internal::task;
+use hadoop_ipc::call::class_name;
+use hadoop_ipc::net::listen;
+use hadoop_ipc::server::{
+    Call, CallError, Protocol, ProtocolDescriptor, RpcException, Server, ServerOptions,
+};
+use hadoop_proto::Message;
+use hadoop_proto::common::{GetServiceStatusResponseProto, HaServiceStateProto};
+use hadoop_proto::hdfs::{NamespaceInfoProto, StorageInfoProto, VersionResponseProto};
+use journalnode::quorum::QuorumError;
+use journalnode::types::TxId;
+use test_support::fault::Role;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::time::{Instant, sleep};
+
+use super::edit_log::EditLog;
+use crate::ha::kernel::{self, Freeze, ProcessId};
+use crate::ha::record::{self, Event, Loss, Service};
+use crate::ha::topology::{
+    NAMENODE_HTTP_PORT, NAMENODE_PORT, any_address, namenode_host, namenode_id,
+};
+use crate::hosts::namespace;
+
+/// The time from the start of the process until it opens its ports.
+const JVM_START_DURATION: Duration = Duration::from_secs(2);
+/// The time for which a starting NameNode rejects all calls.
+const STARTING_DURATION: Duration = Duration::from_secs(1);
+/// `dfs.namenode.safemode.extension`.
+const SAFE_MODE_EXTENSION: Duration = Duration::from_secs(30);
+const WRITE_INTERVAL: Duration = Duration::from_secs(1);
+
+static PROTOCOLS: [ProtocolDescriptor; 2] = [
+    protocol("org.apache.hadoop.ha.HAServiceProtocol"),
+    protocol("org.apache.hadoop.hdfs.server.protocol.NamenodeProtocol"),
+];
+
+const fn protocol(name: &'static str) -> ProtocolDescriptor {
+    ProtocolDescriptor { name, version: 1, pb_class: name, method_hashes: &[] }
+}
+
+thread_local! {
+    static NAMENODES: RefCell<BTreeMap<ProcessId, Arc<NameNode>>> = RefCell::default();
+    /// The transaction that follows the last acknowledged transaction of any NameNode.
+    static ACKNOWLEDGED_END: Cell<TxId> = const { Cell::new(TxId(1)) };
+}
+
+/// Forgets the NameNodes of a run that has ended.
+pub(in crate::ha) fn reset() {
+    drop(NAMENODES.take());
+    ACKNOWLEDGED_END.set(TxId(1));
+}
+
+/// Returns the NameNode that runs in this process, unless the process has exited.
+pub(in crate::ha) fn in_process(process: ProcessId) -> Option<Arc<NameNode>> {
+    NAMENODES.with_borrow(|all| all.get(&process).cloned()).filter(|_| kernel::is_alive(process))
+}
+
+/// Kills a NameNode, and records the loss.
+pub(super) fn lose(process: ProcessId, loss: Loss) {
+    if let Some(namenode) = in_process(process) {
+        if !namenode.state().conditions.is_terminating {
+            record::event(Event::Lost(namenode.role, loss));
+        }
+        kernel::kill(process);
+    }
+}
+
+/// The conditions that the schedule imposes on a NameNode.
+#[derive(Clone, Copy, Debug, Default)]
+pub(in crate::ha) struct Conditions {
+    pub(in crate::ha) has_writing_client: bool,
+    pub(in crate::ha) transition_duration: Duration,
+    pub(in crate::ha) is_overloaded: bool,
+    pub(in crate::ha) is_unhealthy: bool,
+    pub(in crate::ha) is_in_safe_mode: bool,
+    /// Whether the process has received SIGTERM.
+    pub(in crate::ha) is_terminating: bool,
+}
+
+#[derive(Default)]
+struct State {
+    conditions: Conditions,
+    /// The time at which the ports were opened, or `None` for a NameNode that started long ago.
+    listening_since: Option<Instant>,
+    is_active: bool,
+    is_in_transition: bool,
+    writing_since: Option<Instant>,
+    cpu_time: Duration,
+}
+
+pub(in crate::ha) struct NameNode {
+    role: Role,
+    state: Mutex<State>,
+    /// The monitor of Hadoop's `NameNode` object.
+    monitor: tokio::sync::Mutex<()>,
+    edit_log: tokio::sync::Mutex<Option<EditLog>>,
+}
+
+/// Starts a NameNode. A warm NameNode is a ready standby at once.
+pub(in crate::ha) fn start(role: Role, is_warm: bool) -> ProcessId {
+    let namenode = Arc::new(NameNode {
+        role,
+        state: Mutex::default(),
+        monitor: Default::default(),
+        edit_log: Default::default(),
+    });
+    let process =
+        kernel::start(namenode_host(role), namenode_id(role), Arc::clone(&namenode).run(is_warm));
+    NAMENODES.with_borrow_mut(|all| all.insert(process, namenode));
+    process
+}
+
+impl NameNode {
+    pub(in crate::ha) fn role(&self) -> Role {
+        self.role
+    }
+
+    pub(in crate::ha) fn set_conditions(&self, conditions: Conditions) {
+        self.state().conditions = conditions;
+    }
+
+    pub(in crate::ha) fn service(&self, process: ProcessId) -> Service {
+        let state = self.state();
+        match state.is_active {
+            _ if state.is_in_transition => Service::Changing,
+            false => Service::Standby,
+            true if !kernel::is_running(process) => Service::Frozen,
+            true if state.writing_since.is_some_and(|since| since.elapsed() > WRITE_INTERVAL) => {
+                Service::ReadsOnly
+            }
+            true => Service::Serving,
+        }
+    }
+
+    pub(super) fn as_process(&self, process: ProcessId) -> SimulatedProcess {
+        let (state, is_stopped) = (self.state(), kernel::is_frozen_by(process, Freeze::Signal));
+        SimulatedProcess { is_stopped, cpu_time: state.cpu_time, has_open_segment: state.is_active }
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap()
+    }
+
+    fn has_listened_for(&self, duration: Duration) -> bool {
+        self.state().listening_since.is_none_or(|since| since.elapsed() >= duration)
+    }
+
+    fn is_in_safe_mode(&self) -> bool {
+        !self.has_listened_for(SAFE_MODE_EXTENSION) || self.state().conditions.is_in_safe_mode
+    }
+
+    async fn run(self: Arc<Self>, is_warm: bool) {
+        if !is_warm {
+            sleep(JVM_START_DURATION).await;
+            self.state().listening_since = Some(Instant::now());
+        }
+        let endpoint =
+            |descriptor| Arc::new(Endpoint(Arc::clone(&self), descriptor)) as Arc<dyn Protocol>;
+        let protocols = PROTOCOLS.iter().map(endpoint).collect();
+        let server =
+            Server::bind(any_address(NAMENODE_PORT), ServerOptions::default(), protocols).await;
+        task::spawn(server.expect("the NameNode's port is free").serve(pending()));
+        task::spawn(serve_thread_dumps());
+        loop {
+            sleep(WRITE_INTERVAL).await;
+            let has_writing_client = self.state().conditions.has_writing_client;
+            if has_writing_client && !self.is_in_safe_mode() {
+                self.write().await;
+            }
+        }
+    }
+
+    async fn write(&self) {
+        if let Some(log) = self.edit_log.lock().await.as_mut() {
+            self.state().writing_since = Some(Instant::now());
+            or_abort(log.write().await).await;
+            ACKNOWLEDGED_END.set(ACKNOWLEDGED_END.get().max(log.next_txid()));
+            self.state().writing_since = None;
+        }
+    }
+
+    async fn respond(self: Arc<Self>, method: &str) -> Result<Bytes, CallError> {
+        let throw = |class, text: &str| Err(RpcException::new(class, text).into());
+        let conditions = self.state().conditions;
+        if conditions.is_overloaded {
+            return throw(class_name::RETRIABLE, "Server too busy");
+        } else if !self.has_listened_for(STARTING_DURATION) {
+            return throw(class_name::RETRIABLE, "NameNode still not started");
+        }
+        match method {
+            "versionRequest" => return Ok(version().encode_to_vec().into()),
+            "getServiceStatus" => return Ok(self.status().await.encode_to_vec().into()),
+            "monitorHealth" if conditions.is_unhealthy => {
+                return throw(
+                    class_name::HEALTH_CHECK_FAILED,
+                    "The NameNode has no resources available",
+                );
+            }
+            "monitorHealth" => drop(self.monitor.lock().await),
+            // A transition continues even if its caller disconnects.
+            "transitionToActive" => drop(task::spawn(self.promote()).await),
+            "transitionToStandby" => drop(task::spawn(self.demote()).await),
+            _ => panic!("the simulated NameNode has no method {method}"),
+        }
+        Ok(Bytes::new())
+    }
+
+    async fn status(&self) -> GetServiceStatusResponseProto {
+        let _monitor = self.monitor.lock().await;
+        let is_active = self.state().is_active;
+        let is_ready = is_active || !self.is_in_safe_mode();
+        let state =
+            if is_active { HaServiceStateProto::Active } else { HaServiceStateProto::Standby };
+        GetServiceStatusResponseProto {
+            state: state as i32,
+            ready_to_become_active: Some(is_ready),
+            not_ready_reason: (!is_ready).then(|| "The NameNode is in safemode.".to_owned()),
+        }
+    }
+
+    async fn promote(self: Arc<Self>) {
+        let _monitor = self.monitor.lock().await;
+        if self.state().is_active {
+            return;
+        }
+        record::event(Event::Promoting(self.role));
+        self.state().is_in_transition = true;
+        let acknowledged_end = ACKNOWLEDGED_END.get();
+        let mut log = or_abort(EditLog::recover().await).await;
+        if log.next_txid() < acknowledged_end {
+            let detail =
+                format!("the log continues at {} instead of {acknowledged_end}", log.next_txid());
+            record::violation("no acknowledged edit is lost", detail);
+        }
+        let duration = self.state().conditions.transition_duration;
+        for _ in 0..duration.as_secs() {
+            sleep(Duration::from_secs(1)).await;
+            self.state().cpu_time += Duration::from_secs(1);
+        }
+        sleep(kernel::choose(|seed| seed.millis(0, 300))).await;
+        or_abort(log.start_segment().await).await;
+        *self.edit_log.lock().await = Some(log);
+        self.end_transition(true);
+        record::event(Event::Promoted(self.role));
+    }
+
+    async fn demote(self: Arc<Self>) {
+        let _monitor = self.monitor.lock().await;
+        if !self.state().is_active {
+            return;
+        }
+        record::event(Event::Demoting(self.role));
+        self.state().is_in_transition = true;
+        sleep(kernel::choose(|seed| seed.millis(0, 100))).await;
+        if let Some(mut log) = self.edit_log.lock().await.take() {
+            or_abort(log.end_segment().await).await;
+        }
+        self.end_transition(false);
+        record::event(Event::Demoted(self.role));
+    }
+
+    fn end_transition(&self, is_active: bool) {
+        let mut state = self.state();
+        (state.is_active, state.is_in_transition) = (is_active, false);
+    }
+}
+
+async fn or_abort<T>(result: Result<T, QuorumError>) -> T {
+    let error = match result {
+        Ok(value) => return value,
+        Err(error) => error.to_string(),
+    };
+    record::note(format_args!("aborting: {error}"));
+    lose(
+        kernel::current(),
+        if error.contains("last promise") { Loss::Superseded } else { Loss::NoQuorum },
+    );
+    pending().await
+}
+
+fn version() -> VersionResponseProto {
+    let storage = namespace().storage;
+    let storage_info = StorageInfoProto {
+        layout_version: storage.layout_version.0 as u32,
+        namespce_id: storage.namespace_id as u32,
+        cluster_id: storage.cluster_id,
+        c_time: 0,
+    };
+    VersionResponseProto { info: NamespaceInfoProto { storage_info, ..Default::default() } }
+}
+
+async fn serve_thread_dumps() {
+    let listener = listen(any_address(NAMENODE_HTTP_PORT), 1, true).expect("the web port is free");
+    while let Ok((mut stream, _)) = listener.accept().await {
+        task::spawn(async move {
+            let _request = stream.read(&mut [0; 1024]).await;
+            stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n").await
+        });
+    }
+}
+
+/// One RPC protocol of a NameNode.
+struct Endpoint(Arc<NameNode>, &'static ProtocolDescriptor);
+
+impl Protocol for Endpoint {
+    fn descriptor(&self) -> &ProtocolDescriptor {
+        self.1
+    }
+
+    fn call(self: Arc<Self>, call: Call) -> BoxFuture<'static, Result<Bytes, CallError>> {
+        Box::pin(async move { Arc::clone(&self.0).respond(&call.method).await })
+    }
+}

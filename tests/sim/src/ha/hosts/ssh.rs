@@ -1,0 +1,113 @@
+//! A model of sshd and of the SSH client, as far as `sshfence` uses them. A request names the port
+//! whose owner is to be killed, or port 0 for a keep-alive message.
+
+use std::io;
+use std::time::Duration;
+
+use failover::internal::SimulatedLogin;
+use futures_util::future::BoxFuture;
+use hadoop_common::internal::task;
+use hadoop_ipc::net::{TcpStream, connect, listen};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::sync::oneshot;
+use tokio::task::JoinHandle;
+use tokio::time::{sleep, timeout};
+
+use super::namenode;
+use crate::ha::kernel;
+use crate::ha::record::Loss;
+use crate::ha::topology::{SSH_PORT, any_address};
+
+const KEEP_ALIVE: u16 = 0;
+const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(5);
+/// The time after which ssh gives up on a server that does not respond.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
+/// The remote shell ignores a command that takes longer than this to arrive.
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(5);
+
+pub(in crate::ha) async fn run_sshd() {
+    let listener = listen(any_address(SSH_PORT), 1, true).expect("the SSH port is free");
+    while let Ok((stream, _)) = listener.accept().await {
+        task::spawn(serve(stream));
+    }
+}
+
+async fn serve(mut stream: TcpStream) -> io::Result<()> {
+    sleep(kernel::choose(|seed| seed.millis(100, 400))).await;
+    loop {
+        let (port, sent_ms) = (stream.read_u16().await?, stream.read_u64().await?);
+        if port != KEEP_ALIVE {
+            if kernel::uptime() > Duration::from_millis(sent_ms) + DELIVERY_TIMEOUT {
+                return Ok(());
+            }
+            sleep(kernel::choose(|seed| seed.millis(10, 60))).await;
+            if let Some(owner) = kernel::port_owner(port) {
+                namenode::lose(owner, Loss::KilledOverSsh);
+            }
+        }
+        stream.write_u8(0).await?;
+    }
+}
+
+async fn request(stream: &mut TcpStream, port: u16) -> io::Result<()> {
+    let sent_ms = kernel::uptime().as_millis() as u64;
+    stream.write_all(&[&port.to_be_bytes()[..], &sent_ms.to_be_bytes()].concat()).await?;
+    timeout(RESPONSE_TIMEOUT, stream.read_u8()).await?.map(drop)
+}
+
+pub(in crate::ha) async fn log_in(
+    host: String,
+    limit: Duration,
+) -> Result<Box<dyn SimulatedLogin>, String> {
+    let handshake = async {
+        let mut stream = connect(&host, SSH_PORT).await?;
+        request(&mut stream, KEEP_ALIVE).await.map(|()| stream)
+    };
+    let stream = timeout(limit, handshake).await.unwrap_or_else(|elapsed| Err(elapsed.into()));
+    let stream = stream.map_err(|error| format!("cannot log in to {host}: {error}"))?;
+    let (command, commanded) = oneshot::channel();
+    Ok(Box::new(Login {
+        command: Some(command),
+        client: task::spawn(run_client(stream, commanded)),
+    }))
+}
+
+async fn run_client(
+    mut stream: TcpStream,
+    mut commanded: oneshot::Receiver<u16>,
+) -> io::Result<()> {
+    loop {
+        tokio::select! {
+            port = &mut commanded => return request(&mut stream, port.map_err(io::Error::other)?).await,
+            _ = stream.read_u8() => return Err(io::ErrorKind::ConnectionAborted.into()),
+            () = sleep(KEEP_ALIVE_INTERVAL) => request(&mut stream, KEEP_ALIVE).await?,
+        }
+    }
+}
+
+#[derive(Debug)]
+struct Login {
+    command: Option<oneshot::Sender<u16>>,
+    client: JoinHandle<io::Result<()>>,
+}
+
+impl SimulatedLogin for Login {
+    fn is_open(&self) -> bool {
+        !self.client.is_finished()
+    }
+
+    fn kill(mut self: Box<Self>, port: u16) -> BoxFuture<'static, Result<String, String>> {
+        Box::pin(async move {
+            // If the client has exited, its result explains why.
+            let _ = self.command.take().map(|command| command.send(port));
+            let result = (&mut self.client).await.map_err(|error| error.to_string())?;
+            result.map(|()| format!("port {port} is free")).map_err(|error| error.to_string())
+        })
+    }
+}
+
+impl Drop for Login {
+    fn drop(&mut self) {
+        self.client.abort();
+    }
+}

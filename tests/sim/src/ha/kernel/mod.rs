@@ -1,0 +1,174 @@
+//! Simulated processes and TCP connections on one tokio runtime whose clock is paused.
+//!
+//! The clock jumps to the next timer whenever all tasks wait, so Hadoop's default timeouts cost no
+//! real time. Turmoil, on which the journal simulation runs, advances every host in fixed steps,
+//! and has only one process per host.
+//!
+//! A task runs only while its process is running. The tasks of a killed process are never polled
+//! again and are not dropped, because SIGKILL runs no destructors.
+
+mod routes;
+mod socket;
+mod state;
+mod tcp;
+
+use std::net::IpAddr;
+use std::task::{Context, Poll};
+use std::time::{Duration, SystemTime};
+
+use hadoop_common::internal::task::simulated::{self, Scheduled, Scheduler};
+use state::{Kernel, Process, with};
+use tokio::time::{Instant, sleep};
+
+use crate::seed::Seed;
+
+pub(super) use hadoop_common::internal::task::simulated::ProcessId;
+pub(super) use routes::{Routes, SHUTDOWN_DURATION, is_between};
+
+/// The wall-clock time at which a run begins: the start of 2025.
+const EPOCH: Duration = Duration::from_secs(1_735_689_600);
+
+/// The reason why a process that is alive does not run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Freeze {
+    /// SIGSTOP.
+    Signal,
+    /// A JVM safepoint, which other processes cannot see.
+    Safepoint,
+}
+
+/// Starts a new simulation on this thread.
+pub(super) fn boot(seed: Seed) {
+    state::reset(Kernel::new(seed));
+    simulated::install(&SeededScheduler);
+    hadoop_ipc::internal::install_network(&socket::SimulatedNetwork);
+}
+
+pub(super) fn set_routes(routes: Routes) {
+    with(|kernel| kernel.tcp.routes = routes);
+}
+
+/// Makes a choice with the seed of the run.
+pub(super) fn choose<T>(choose: impl FnOnce(&mut Seed) -> T) -> T {
+    with(|kernel| choose(&mut kernel.seed))
+}
+
+pub(super) fn uptime() -> Duration {
+    with(|kernel| kernel.booted.elapsed())
+}
+
+/// Starts a process, which exits when `main` completes.
+pub(super) fn start(
+    host: IpAddr,
+    name: String,
+    main: impl Future<Output = ()> + 'static,
+) -> ProcessId {
+    let process = with(|kernel| {
+        kernel.processes.push(Process::new(host, name));
+        ProcessId(kernel.processes.len() - 1)
+    });
+    tokio::task::spawn_local(Scheduled::new(Some(process), async move {
+        main.await;
+        kill(process);
+    }));
+    process
+}
+
+pub(super) fn current() -> ProcessId {
+    state::current()
+}
+
+pub(super) fn current_host() -> IpAddr {
+    with(|kernel| kernel.processes[current().0].host)
+}
+
+pub(super) fn current_name() -> Option<String> {
+    simulated::current_process()
+        .map(|process| with(|kernel| kernel.processes[process.0].name.clone()))
+}
+
+pub(super) fn is_alive(process: ProcessId) -> bool {
+    with(|kernel| kernel.processes[process.0].is_alive)
+}
+
+pub(super) fn is_running(process: ProcessId) -> bool {
+    with(|kernel| kernel.processes[process.0].is_running())
+}
+
+pub(super) fn is_frozen_by(process: ProcessId, freeze: Freeze) -> bool {
+    with(|kernel| kernel.processes[process.0].freezes[freeze as usize])
+}
+
+/// Returns the process that listens on a port of the current host.
+pub(super) fn port_owner(port: u16) -> Option<ProcessId> {
+    let address = (current_host(), port).into();
+    with(|kernel| kernel.tcp.port_owner(address))
+}
+
+/// Keeps a resource open until the current process exits, like a file descriptor.
+pub(super) fn hold_until_exit(resource: impl std::any::Any) {
+    with(|kernel| kernel.processes[current().0].resources.push(Box::new(resource)));
+}
+
+pub(super) fn set_frozen(process: ProcessId, freeze: Freeze, is_frozen: bool) {
+    with(|kernel| {
+        let process = &mut kernel.processes[process.0];
+        process.freezes[freeze as usize] = is_frozen;
+        process.waiting.drain(..).for_each(std::task::Waker::wake);
+    });
+}
+
+/// Terminates a process. Its host closes the sockets of the process.
+pub(super) fn kill(process: ProcessId) {
+    let resources = with(|kernel| {
+        kernel.tcp.close_all_of(process);
+        let process = &mut kernel.processes[process.0];
+        process.is_alive = false;
+        std::mem::take(&mut process.resources)
+    });
+    drop(resources);
+}
+
+/// Terminates all processes of a host without notifying their peers.
+pub(super) fn power_off(host: IpAddr) {
+    with(|kernel| {
+        kernel.tcp.power_off(host, Instant::now());
+        let processes = kernel.processes.iter_mut().filter(|process| process.host == host);
+        processes.for_each(|process| process.is_alive = false);
+    });
+}
+
+struct SeededScheduler;
+
+impl Scheduler for SeededScheduler {
+    /// Lets the seed defer a task, because tokio alone would always run the ready tasks in the order
+    /// in which they were woken.
+    fn poll_turn(&self, process: ProcessId, cx: &mut Context<'_>) -> Poll<()> {
+        with(|kernel| {
+            let process = &mut kernel.processes[process.0];
+            if !process.is_running() {
+                process.waiting.push(cx.waker().clone());
+            } else if !kernel.seed.percent(kernel.deferral_percent) {
+                return Poll::Ready(());
+            } else if kernel.seed.percent(10) {
+                // A thread that has lost its CPU is overtaken even by messages from other hosts.
+                let (waker, delay) = (cx.waker().clone(), kernel.seed.millis(1, 6));
+                tokio::spawn(async move {
+                    sleep(delay).await;
+                    waker.wake();
+                });
+            } else {
+                cx.waker().wake_by_ref();
+            }
+            Poll::Pending
+        })
+    }
+
+    fn random(&self) -> u64 {
+        choose(|seed| seed.within(0, u64::MAX))
+    }
+
+    fn wall_clock(&self) -> SystemTime {
+        SystemTime::UNIX_EPOCH + EPOCH + uptime()
+    }
+}

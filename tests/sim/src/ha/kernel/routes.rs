@@ -1,0 +1,83 @@
+//! Decides what happens to a packet. The schedule is known in advance, so the fate of a future
+//! retransmission is known too.
+
+use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
+
+use test_support::fault::{Fault, Packets, Peers};
+use test_support::schedule::TimedFault;
+use tokio::time::Instant;
+
+use crate::ha::topology::{ZOOKEEPER_PORT, namenode_host, operator_host, quorum_host, role_of};
+use crate::hosts::{HTTP_PORT, RPC_PORT};
+
+/// The time from the start of an orderly shutdown until the power goes off.
+pub(in crate::ha) const SHUTDOWN_DURATION: Duration = Duration::from_secs(3);
+
+/// The time after which the neighbours of a host without power have forgotten its MAC address.
+const ARP_TTL: Duration = Duration::from_secs(30);
+
+/// The fate of a packet. If several faults apply, the greatest value wins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Fate {
+    Delivered,
+    Delayed,
+    Rejected,
+    Dropped,
+    Unroutable,
+}
+
+/// The faults that affect the network.
+pub(in crate::ha) struct Routes {
+    pub(in crate::ha) start: Instant,
+    pub(in crate::ha) faults: Vec<TimedFault>,
+}
+
+impl Routes {
+    pub(super) fn fate(&self, from: SocketAddr, to: SocketAddr, at: Instant) -> Fate {
+        let time = at.saturating_duration_since(self.start);
+        let current = self.faults.iter().filter(|timed| timed.1.contains(&time));
+        let fates =
+            current.map(|TimedFault(fault, span)| fate_under(*fault, time - span.start, from, to));
+        fates.max().unwrap_or(Fate::Delivered)
+    }
+}
+
+fn fate_under(fault: Fault, age: Duration, from: SocketAddr, to: SocketAddr) -> Fate {
+    let involves = |role| [from.ip(), to.ip()].contains(&namenode_host(role));
+    match fault {
+        Fault::HostShutdown(_) if age < SHUTDOWN_DURATION => Fate::Delivered,
+        Fault::PowerLoss(role) | Fault::HostShutdown(role) if involves(role) => {
+            if age < ARP_TTL {
+                Fate::Dropped
+            } else {
+                Fate::Unroutable
+            }
+        }
+        Fault::SlowNetwork(role) if involves(role) => Fate::Delayed,
+        Fault::Partitioned(role, peers, packets) => {
+            let is_outbound = is_between(namenode_host(role), peers, from.ip(), to);
+            let is_inbound = is_between(namenode_host(role), peers, to.ip(), from);
+            match packets {
+                Packets::Dropped if is_outbound || is_inbound => Fate::Dropped,
+                Packets::Rejected if is_outbound || is_inbound => Fate::Rejected,
+                Packets::InboundDropped if is_inbound => Fate::Dropped,
+                Packets::OutboundDropped if is_outbound => Fate::Dropped,
+                _ => Fate::Delivered,
+            }
+        }
+        _ => Fate::Delivered,
+    }
+}
+
+/// Whether a partition of `host` from `peers` lies between the host `near` and the socket `far`.
+pub(in crate::ha) fn is_between(host: IpAddr, peers: Peers, near: IpAddr, far: SocketAddr) -> bool {
+    near == host
+        && match peers {
+            Peers::All => far.ip() != operator_host(),
+            Peers::ZooKeeper => far.port() == ZOOKEEPER_PORT,
+            Peers::JournalNodes => [RPC_PORT, HTTP_PORT].contains(&far.port()),
+            Peers::NameNodeHosts => role_of(far.ip()).is_some(),
+            Peers::QuorumHost(index) => far.ip() == quorum_host(index),
+        }
+}

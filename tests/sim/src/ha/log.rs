@@ -1,0 +1,66 @@
+//! Copies the daemons' logs into the trace of the current run.
+
+use std::fmt::{Debug, Write};
+
+use hadoop_common::internal::task::simulated::current_process;
+use test_support::fault::Role;
+use tracing::Subscriber;
+use tracing::field::{Field, Visit};
+use tracing_subscriber::filter::Targets;
+use tracing_subscriber::layer::{Context, Layer, SubscriberExt};
+use tracing_subscriber::util::SubscriberInitExt;
+
+use super::record::{self, Event};
+use super::{kernel, topology};
+
+type HostEvent = fn(Role) -> Event;
+
+/// The beginnings of the log messages that the checks need. If a message is reworded and this table
+/// is not, a bug in `scripts/mutants` escapes.
+const LOGGED_EVENTS: [(&str, HostEvent); 5] = [
+    ("ZooKeeper did not report", Event::UnreportedLockChange),
+    ("acquired the lock", Event::LockCreated),
+    ("this node holds the lock", Event::LockConfirmed),
+    ("the lock is free", Event::LockNotHeld),
+    ("opened ZooKeeper session", Event::LockNotHeld),
+];
+
+/// Starts copying the controllers' logs, and any further logs that `RUST_LOG` selects.
+pub fn capture_logs() {
+    let targets = match std::env::var("RUST_LOG") {
+        Ok(more) => format!("failover=info,{more}"),
+        Err(_) => "failover=info".to_owned(),
+    };
+    let targets: Targets = targets.parse().expect("RUST_LOG must be a list of TARGET=LEVEL");
+    // The subscriber is global, so only the first call installs it.
+    let _ = tracing_subscriber::registry().with(targets).with(TraceLayer).try_init();
+}
+
+struct TraceLayer;
+
+impl<S: Subscriber> Layer<S> for TraceLayer {
+    fn on_event(&self, event: &tracing::Event<'_>, _: Context<'_, S>) {
+        if current_process().is_none() {
+            return;
+        }
+        let mut message = Message::default();
+        event.record(&mut message);
+        record::note(&message.0);
+        if let Some((_, event)) = LOGGED_EVENTS.iter().find(|(text, _)| message.0.starts_with(text))
+            && let Some(role) = topology::role_of(kernel::current_host())
+        {
+            record::silent_event(event(role));
+        }
+    }
+}
+
+#[derive(Default)]
+struct Message(String);
+
+impl Visit for Message {
+    fn record_debug(&mut self, field: &Field, value: &dyn Debug) {
+        if field.name() == "message" {
+            let _ = write!(self.0, "{value:?}");
+        }
+    }
+}

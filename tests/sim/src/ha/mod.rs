@@ -1,0 +1,26 @@
+//! A whole HA cluster under a seed: the shipped controllers with their lease watchdogs, real
+//! JournalNodes, and models of the NameNodes, ZooKeeper and sshd. All timeouts have their defaults.
+//!
+//! A seed produces a fault schedule and an order of tasks. The schedule runs once with `zkfc-rs`,
+//! and at least once with a model of Hadoop's ZKFC. The seed fails if the run with `zkfc-rs`
+//! violates a property, or suffers harm that the model avoids.
+
+mod checks;
+mod cluster;
+mod generator;
+mod hosts;
+mod kernel;
+mod log;
+mod record;
+mod reference;
+mod run;
+mod shrink;
+mod topology;
+
+pub use checks::{Verdict, judge};
+pub use generator::generate;
+pub use log::capture_logs;
+pub use record::Record;
+pub use run::{RunPlan, run};
+pub use shrink::shrink;
+pub use topology::Daemons;

@@ -1,0 +1,62 @@
+//! The calls that Hadoop's ZKFC makes to other servers, with its timeouts and retries.
+
+use std::io;
+use std::time::Duration;
+
+use failover::namenode::{CallOptions, FaultKind, NameNode};
+use failover::rpc::PeerController;
+use failover::types::NameNodeId;
+use hadoop_ipc::client::Target;
+use hadoop_ipc::net::connect;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::time::{sleep, timeout};
+
+use crate::ha::hosts::ssh;
+use crate::ha::record;
+use crate::ha::topology::{CONTROLLER_PORT, NAMENODE_HTTP_PORT, NAMENODE_PORT, NAMESERVICE, USER};
+
+pub(super) const GRACEFUL_TIMEOUT: Duration = Duration::from_secs(5);
+pub(super) const PROMOTION_TIMEOUT: Duration = Duration::from_secs(60);
+const CONNECT_RETRY_INTERVAL: Duration = Duration::from_secs(1);
+const SSH_CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
+const THREAD_DUMP_TIMEOUT: Duration = Duration::from_secs(20);
+
+fn options() -> CallOptions {
+    CallOptions::new(Some(USER.to_owned()))
+}
+
+pub(super) fn namenode(host: &str) -> NameNode {
+    NameNode::new(NameNodeId::new(NAMESERVICE, host), Target::new(host, NAMENODE_PORT), &options())
+}
+
+/// Asks a NameNode to become standby. The RPC timeout does not include the two connection attempts.
+pub(super) async fn demote(host: &str) -> bool {
+    let namenode = namenode(host);
+    if namenode.connect().await.is_err_and(|fault| fault.kind != FaultKind::ConnectTimedOut) {
+        sleep(CONNECT_RETRY_INTERVAL).await;
+    }
+    namenode.connect().await.is_ok()
+        && namenode.transition_to_standby(GRACEFUL_TIMEOUT).await.is_ok()
+}
+
+pub(super) async fn fence(host: &str) -> Result<(), String> {
+    record::note(format_args!("fencing {host}"));
+    if demote(host).await {
+        return Ok(());
+    }
+    ssh::log_in(host.to_owned(), SSH_CONNECT_TIMEOUT).await?.kill(NAMENODE_PORT).await.map(drop)
+}
+
+pub(super) async fn cede(host: &str, millis: i32) -> Result<(), String> {
+    let controller = PeerController::new(Target::new(host, CONTROLLER_PORT), &options());
+    controller.cede_active(millis, GRACEFUL_TIMEOUT * 2).await.map_err(|fault| fault.to_string())
+}
+
+pub(super) async fn fetch_thread_dump(host: &str) {
+    let fetch = async {
+        let mut stream = connect(host, NAMENODE_HTTP_PORT).await?;
+        stream.write_all(b"GET /stacks HTTP/1.1\r\n\r\n").await?;
+        io::Result::Ok(stream.read_u8().await?)
+    };
+    let _ = timeout(THREAD_DUMP_TIMEOUT, fetch).await;
+}

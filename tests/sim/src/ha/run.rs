@@ -1,0 +1,202 @@
+//! One run: sets up a healthy cluster, applies a schedule, and waits until the cluster has settled.
+
+use std::collections::VecDeque;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::time::Duration;
+
+use test_support::fault::{Fault, Role, Setting, Shutdown};
+use test_support::schedule::{Schedule, TimedFault};
+use tokio::runtime::Builder;
+use tokio::task::LocalSet;
+use tokio::time::{Instant, sleep, sleep_until};
+
+use super::cluster::Cluster;
+use super::hosts::{controller, namenode};
+use super::kernel::{self, Routes, SHUTDOWN_DURATION};
+use super::record::{self, Event, Record, SAMPLE_INTERVAL, Sample, Service};
+use super::topology::{
+    Daemons, LOCK_ZNODE, namenode_host, namenode_id, operator_host, session_timeout,
+};
+use crate::seed::Seed;
+use crate::{Violation, hosts, process};
+
+const SETUP_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The time within which a cluster must settle after the last fault, apart from slow transitions.
+/// It is long because TCP may take a minute to retransmit after a long partition.
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// Everything that determines a run.
+#[derive(Clone, Debug)]
+pub struct RunPlan {
+    pub(super) schedule: Schedule,
+    daemons: Daemons,
+    /// The seed for the order of tasks, the latencies and the phases of all timers.
+    pub(super) order: u64,
+    pub(super) first_active: Role,
+    /// The NameNodes that are down when the schedule begins.
+    pub(super) dead: Vec<Role>,
+}
+
+impl RunPlan {
+    /// Plans a run on a healthy cluster. `order` is the seed for the order of tasks.
+    pub fn new(schedule: &Schedule, daemons: Daemons, order: u64) -> Self {
+        Self {
+            schedule: schedule.clone(),
+            daemons,
+            order,
+            first_active: Role::Active,
+            dead: Vec::new(),
+        }
+    }
+}
+
+/// Executes a plan on this thread. The same plan always produces the same record.
+pub fn run(plan: &RunPlan) -> Record {
+    process::watch();
+    let mut builder = Builder::new_current_thread();
+    builder.enable_time().start_paused(true);
+    // `select!` and `watch` channels make random choices. `scripts/sim` sets this flag.
+    #[cfg(tokio_unstable)]
+    builder.rng_seed(tokio::runtime::RngSeed::from_bytes(&plan.order.to_le_bytes()));
+    let runtime = builder.build().expect("a runtime without I/O needs no resources");
+    let tasks = LocalSet::new();
+    // The panic hook records the panics of all tasks, including this one.
+    let _ = catch_unwind(AssertUnwindSafe(|| tasks.block_on(&runtime, simulate(plan))));
+    let mut record = record::with(std::mem::take);
+    record.violations.extend(process::take().map(|panic| Violation::new("nothing panics", panic)));
+    let context = runtime.enter();
+    drop(tasks);
+    namenode::reset();
+    controller::reset();
+    drop(context);
+    record
+}
+
+async fn simulate(plan: &RunPlan) {
+    kernel::boot(Seed::new(plan.order, 20));
+    let schedule = &plan.schedule;
+    let mut cluster = set_up(plan).await;
+    let start = Instant::now();
+    record::with(|record| record.start = Some(start));
+    kernel::set_routes(Routes { start, faults: schedule.faults.clone() });
+    let mut actions = actions(schedule);
+    let deadline = schedule.end() + RECOVERY_TIMEOUT + cluster.transition_duration * 3;
+    let (mut now, mut quiet_since, settle_time) =
+        (Duration::ZERO, schedule.end(), settle_time(schedule));
+    while now < quiet_since + settle_time {
+        while let Some((at, action)) = actions.pop_front_if(|(at, _)| *at <= now) {
+            sleep_until(start + at).await;
+            apply(&mut cluster, action);
+        }
+        sleep_until(start + now).await;
+        cluster.supervise();
+        let sample = cluster.sample(now);
+        record::with(|record| record.samples.push(sample));
+        if now >= schedule.end()
+            && let Some(problem) = unsettled(&cluster, &sample, plan.daemons)
+        {
+            quiet_since = now;
+            if now >= deadline {
+                return record::violation("the cluster recovers after the faults", problem);
+            }
+        }
+        now += SAMPLE_INTERVAL;
+    }
+    check_notifications(&cluster);
+}
+
+async fn set_up(plan: &RunPlan) -> Cluster<'_> {
+    let mut cluster = Cluster::new(&plan.schedule, plan.daemons);
+    let hold = |role: Role| Fault::ControllerDown(role, Shutdown::Crash);
+    Role::ALL.into_iter().for_each(|role| cluster.begin(hold(role)));
+    cluster.supervise();
+    kernel::start(operator_host(), "format".to_owned(), async {
+        hosts::format().await.expect("the journal is formatted")
+    });
+    sleep(kernel::choose(|seed| seed.millis(500, 2500))).await;
+    cluster.end(hold(plan.first_active));
+    cluster.supervise();
+    while !cluster.sample(Duration::ZERO).is_settled() {
+        assert!(kernel::uptime() < SETUP_TIMEOUT, "no NameNode became active in a new cluster");
+        sleep(kernel::choose(|seed| seed.millis(100, 1000))).await;
+    }
+    Role::ALL.into_iter().for_each(|role| cluster.end(hold(role)));
+    cluster.supervise();
+    // The other controllers join the election, and the active NameNode gets its lease.
+    sleep(kernel::choose(|seed| seed.millis(2500, 4500))).await;
+    plan.dead.iter().for_each(|role| cluster.kill_namenode(*role));
+    cluster.transition_duration = Duration::from_secs(plan.schedule.transition_seconds);
+    cluster
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Action {
+    Begin(Fault),
+    PowerOff(Role),
+    End(Fault),
+}
+
+fn actions(schedule: &Schedule) -> VecDeque<(Duration, Action)> {
+    let mut actions = Vec::new();
+    for TimedFault(fault, span) in &schedule.faults {
+        actions.push((span.start, Action::Begin(*fault)));
+        if let Fault::HostShutdown(role) = fault {
+            actions.push((span.end.min(span.start + SHUTDOWN_DURATION), Action::PowerOff(*role)));
+        }
+        actions.push((span.end, Action::End(*fault)));
+    }
+    actions.sort_by_key(|(at, _)| *at);
+    actions.into()
+}
+
+fn apply(cluster: &mut Cluster<'_>, action: Action) {
+    record::note(format_args!("** {action:?}"));
+    match action {
+        Action::Begin(fault) => cluster.begin(fault),
+        Action::PowerOff(role) => kernel::power_off(namenode_host(role)),
+        Action::End(fault) => cluster.end(fault),
+    }
+    cluster.supervise();
+}
+
+/// Returns how long the cluster must stay settled. An abandoned session expires within this time.
+fn settle_time(schedule: &Schedule) -> Duration {
+    let is_long =
+        |timed: &TimedFault| matches!(timed.0, Fault::Reconfigured(_, Setting::LongSession));
+    let has_long_sessions = schedule.faults.iter().any(is_long);
+    let timeout =
+        if has_long_sessions { Duration::from_secs(20) } else { session_timeout(schedule) };
+    timeout + Duration::from_secs(4)
+}
+
+/// Returns the reason why a cluster without faults has not settled yet.
+fn unsettled(cluster: &Cluster<'_>, sample: &Sample, daemons: Daemons) -> Option<String> {
+    let alive =
+        || Role::ALL.into_iter().filter(|role| sample.services[*role as usize] != Service::Down);
+    alive().next()?;
+    let not_standby = alive().filter(|role| sample.services[*role as usize] != Service::Standby);
+    if !sample.is_settled() || not_standby.count() > 1 {
+        return Some(format!(
+            "the NameNodes are {:?}, and the lock holder is {:?}",
+            sample.services, sample.lock_holder
+        ));
+    }
+    let watchers = cluster.ensemble.watchers(LOCK_ZNODE);
+    let blind = alive().find(|role| !watchers.contains(&namenode_host(*role)))?;
+    (daemons == Daemons::Shipped)
+        .then(|| format!("the controller of {} has no watch on the lock", namenode_id(blind)))
+}
+
+/// Checks that the periodic check of the lock has not hidden a bug in the handling of watches.
+fn check_notifications(cluster: &Cluster<'_>) {
+    for role in Role::ALL {
+        let found = record::with(|record| {
+            record.times(|event| event == Event::UnreportedLockChange(role)).count()
+        });
+        if found > cluster.ensemble.lost_notifications(namenode_host(role)) {
+            let detail = format!("the controller of {} missed a change", namenode_id(role));
+            record::violation("only a lost notification hides a change of the lock", detail);
+        }
+    }
+}

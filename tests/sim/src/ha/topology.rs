@@ -1,0 +1,99 @@
+//! The hosts of the simulated cluster, their ports and their site files.
+
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::time::Duration;
+
+use hadoop_common::conf::{Configuration, Environment};
+use test_support::fault::Role;
+use test_support::schedule::Schedule;
+
+use crate::hosts::{Host, JOURNAL, NODES, RPC_PORT};
+
+pub(super) const NAMESERVICE: &str = "ns1";
+pub(super) const PARENT_ZNODE: &str = "/hadoop-ha/ns1";
+pub(super) const LOCK_ZNODE: &str = "/hadoop-ha/ns1/ActiveStandbyElectorLock";
+
+pub(super) const SSH_PORT: u16 = 22;
+pub(super) const ZOOKEEPER_PORT: u16 = 2181;
+pub(super) const CONTROLLER_PORT: u16 = 8019;
+pub(super) const NAMENODE_PORT: u16 = 8020;
+pub(super) const NAMENODE_HTTP_PORT: u16 = 9870;
+
+/// The user that runs all daemons and tools.
+pub(super) const USER: &str = "hdfs";
+
+/// The implementation of the controllers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Daemons {
+    /// `zkfc-rs`.
+    Shipped,
+    /// The model of Hadoop's ZKFC.
+    Reference,
+}
+
+pub(super) fn namenode_host(role: Role) -> IpAddr {
+    Host::Writer(role as usize).address()
+}
+
+pub(super) fn namenode_id(role: Role) -> String {
+    Host::Writer(role as usize).to_string()
+}
+
+/// Returns the ephemeral znode that `zkfc-rs` creates when it joins the election.
+pub(super) fn candidate_znode(role: Role) -> String {
+    format!("{PARENT_ZNODE}/zkfc-rs/candidate-{}", namenode_id(role))
+}
+
+pub(super) fn role_of(host: IpAddr) -> Option<Role> {
+    Role::ALL.into_iter().find(|role| namenode_host(*role) == host)
+}
+
+/// Returns the address of a host that runs one ZooKeeper server and one JournalNode.
+pub(super) fn quorum_host(index: usize) -> IpAddr {
+    Host::Node(index).address()
+}
+
+pub(super) fn operator_host() -> IpAddr {
+    Host::Operator.address()
+}
+
+pub(super) fn any_address(port: u16) -> SocketAddr {
+    (Ipv4Addr::UNSPECIFIED, port).into()
+}
+
+pub(super) fn session_timeout(schedule: &Schedule) -> Duration {
+    Duration::from_secs(if schedule.has_short_sessions { 5 } else { 10 })
+}
+
+/// Returns the site files of a NameNode's host.
+pub(super) fn site(schedule: &Schedule, local: Role) -> Configuration {
+    let mut conf =
+        Configuration::empty(Environment::empty().with_variable("HADOOP_USER_NAME", USER));
+    let mut set = |key: &str, value: &str| conf.set(key, value, "simulation");
+    let servers = |port: u16, separator: &str| {
+        let servers = (0..NODES).map(|index| format!("{}:{port}", quorum_host(index)));
+        servers.collect::<Vec<_>>().join(separator)
+    };
+    let ids: Vec<_> = schedule.roles().iter().map(|role| namenode_id(*role)).collect();
+    set("dfs.nameservices", NAMESERVICE);
+    set(&format!("dfs.ha.namenodes.{NAMESERVICE}"), &ids.join(","));
+    set("dfs.ha.namenode.id", &namenode_id(local));
+    for (role, id) in schedule.roles().iter().zip(&ids) {
+        for (kind, port) in [("rpc", NAMENODE_PORT), ("http", NAMENODE_HTTP_PORT)] {
+            let address = format!("{}:{port}", namenode_host(*role));
+            set(&format!("dfs.namenode.{kind}-address.{NAMESERVICE}.{id}"), &address);
+        }
+    }
+    set(
+        "dfs.namenode.shared.edits.dir",
+        &format!("qjournal://{}/{JOURNAL}", servers(RPC_PORT, ";")),
+    );
+    set("dfs.ha.automatic-failover.enabled", "true");
+    set("dfs.ha.fencing.methods", "sshfence");
+    set("ha.zookeeper.quorum", &servers(ZOOKEEPER_PORT, ","));
+    set("ha.zookeeper.session-timeout.ms", &session_timeout(schedule).as_millis().to_string());
+    // The fencing test and the status pages are not simulated. Neither affects a decision.
+    set("dfs.ha.zkfc.rs.fencing.test-interval", "0");
+    set("dfs.ha.zkfc.rs.http-address", "off");
+    conf
+}
