@@ -2,7 +2,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Result, bail, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use bytes::Bytes;
 use failover::coordination::zookeeper::{
     AncestorAcls, Client, CreateMode, Ensemble, ZooKeeperLock,
@@ -13,7 +13,8 @@ use failover::coordination::{
 use failover::settings::ZooKeeperSettings;
 use failover::types::{ActiveNode, NameNodeId};
 use system_tests::process::WorkDir;
-use system_tests::zookeeper::{Chroot, Gate};
+use system_tests::zookeeper::{Chroot, Gate, TICK};
+use test_support::zookeeper::SimulatedEnsemble;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::time::timeout;
 
@@ -162,6 +163,20 @@ where
     WorkDir::run(name, |_| {
         let chroot = Chroot::create()?;
         block_on(scenario(chroot))
+    });
+}
+
+/// Runs a scenario with the address of real ZooKeeper, and then with that of the simulated
+/// ensemble. This checks that the simulation's ZooKeeper behaves like the real server.
+pub fn with_both_servers(name: &str, scenario: impl AsyncFn(&str) -> Result<()>) {
+    with_server(name, async |real| {
+        scenario(&real.address()).await.context("with real ZooKeeper")?;
+        let listener = hadoop_ipc::net::listen(([127, 0, 0, 1], 0).into(), 16, false)?;
+        let address = listener.local_addr()?.to_string();
+        let ensemble = SimulatedEnsemble::new(TICK);
+        tokio::spawn(ensemble.clone().lead());
+        tokio::spawn(ensemble.serve(listener));
+        scenario(&address).await.context("with the simulated ensemble")
     });
 }
 

@@ -4,14 +4,15 @@ use std::time::Instant;
 
 use anyhow::{Result, ensure};
 use bytes::Bytes;
-use failover::coordination::zookeeper::CreateMode;
+use failover::coordination::zookeeper::{CreateMode, Operation};
 use failover::coordination::{LockError, LockService, SessionEvent};
 use failover::types::ActiveNode;
 use system_tests::process::PortLease;
+use system_tests::zookeeper::Gate;
 
 use crate::fixture::{
-    JAVA_NN1, ObservedSession, PARENT, TIMEOUT, block_on, client, formatted, settings, with_server,
-    world,
+    JAVA_NN1, ObservedSession, PARENT, TIMEOUT, block_on, client, formatted, settings,
+    with_both_servers, world,
 };
 
 #[test]
@@ -26,8 +27,8 @@ fn fc_018_a_first_connect_fails_within_the_session_timeout() {
 
 #[test]
 fn fc_037_closing_a_session_releases_the_lock_at_once() {
-    with_server("failover-lock-close", async |server| {
-        let lock = formatted(&settings(server.address())).await?;
+    with_both_servers("failover-lock-close", async |server| {
+        let lock = formatted(&settings(server)).await?;
         let one = ObservedSession::open(&lock).await?;
         let mut two = ObservedSession::open(&lock).await?;
         ensure!(one.session.timeout() == TIMEOUT);
@@ -50,8 +51,8 @@ fn fc_037_closing_a_session_releases_the_lock_at_once() {
 
 #[test]
 fn a_dropped_session_releases_the_lock() {
-    with_server("failover-lock-drop", async |server| {
-        let lock = formatted(&settings(server.address())).await?;
+    with_both_servers("failover-lock-drop", async |server| {
+        let lock = formatted(&settings(server)).await?;
         let one = lock.open().await?;
         let mut two = ObservedSession::open(&lock).await?;
         one.create_lock(JAVA_NN1).await?;
@@ -63,11 +64,11 @@ fn a_dropped_session_releases_the_lock() {
 
 #[test]
 fn a_lock_watch_reports_each_change_once() {
-    with_server("failover-lock-watch", async |server| {
-        let lock = formatted(&settings(server.address())).await?;
+    with_both_servers("failover-lock-watch", async |server| {
+        let lock = formatted(&settings(server)).await?;
         let mut watching = ObservedSession::open(&lock).await?;
         let path = format!("{PARENT}/ActiveStandbyElectorLock");
-        let operator = client(server.address()).await?;
+        let operator = client(server).await?;
         // Several calls must set only a single watch.
         for _ in 0..3 {
             ensure!(watching.session.stat_lock().await?.is_none());
@@ -89,11 +90,11 @@ fn a_lock_watch_reports_each_change_once() {
 /// The controller checks the lock as soon as it receives an event, and relies on the new watch.
 #[test]
 fn a_check_that_races_with_a_change_leaves_the_lock_watched() {
-    with_server("failover-lock-watch-race", async |server| {
-        let lock = formatted(&settings(server.address())).await?;
+    with_both_servers("failover-lock-watch-race", async |server| {
+        let lock = formatted(&settings(server)).await?;
         let mut watching = ObservedSession::open(&lock).await?;
         let path = format!("{PARENT}/ActiveStandbyElectorLock");
-        let operator = client(server.address()).await?;
+        let operator = client(server).await?;
         operator.create(&path, b"", &world(), CreateMode::Ephemeral).await?;
         watching.session.stat_lock().await?;
         for version in 1..=200 {
@@ -113,8 +114,8 @@ fn a_check_that_races_with_a_change_leaves_the_lock_watched() {
 
 #[test]
 fn fc_039_a_breadcrumb_is_written_and_deleted_by_version() {
-    with_server("failover-lock-breadcrumb", async |server| {
-        let lock = formatted(&settings(server.address())).await?;
+    with_both_servers("failover-lock-breadcrumb", async |server| {
+        let lock = formatted(&settings(server)).await?;
         let session = lock.open().await?;
         ensure!(session.parent_exists().await?);
         ensure!(session.read_breadcrumb().await?.is_none());
@@ -135,9 +136,9 @@ fn fc_039_a_breadcrumb_is_written_and_deleted_by_version() {
 
 #[test]
 fn fc_108_a_lock_that_java_wrote_is_read() {
-    with_server("failover-lock-java", async |server| {
-        let lock = formatted(&settings(server.address())).await?;
-        let java = client(server.address()).await?;
+    with_both_servers("failover-lock-java", async |server| {
+        let lock = formatted(&settings(server)).await?;
+        let java = client(server).await?;
         let path = format!("{PARENT}/ActiveStandbyElectorLock");
         java.create(&path, &JAVA_NN1, &world(), CreateMode::Ephemeral).await?;
         let session = lock.open().await?;
@@ -154,8 +155,8 @@ fn fc_108_a_lock_that_java_wrote_is_read() {
 
 #[test]
 fn fc_051_without_the_parent_there_is_no_lock_to_take() {
-    with_server("failover-lock-no-parent", async |server| {
-        let session = crate::fixture::lock(&settings(server.address()))?.open().await?;
+    with_both_servers("failover-lock-no-parent", async |server| {
+        let session = crate::fixture::lock(&settings(server))?.open().await?;
         ensure!(!session.parent_exists().await?);
         ensure!(session.create_lock(JAVA_NN1).await == Err(LockError::NoNode));
         Ok(())
@@ -164,8 +165,8 @@ fn fc_051_without_the_parent_there_is_no_lock_to_take() {
 
 #[test]
 fn only_a_marked_lock_with_its_breadcrumb_is_taken_over() {
-    with_server("failover-take-over", async |server| {
-        let lock = formatted(&settings(server.address())).await?;
+    with_both_servers("failover-take-over", async |server| {
+        let lock = formatted(&settings(server)).await?;
         let (before, next) = (lock.open().await?, lock.open().await?);
         before.create_lock(JAVA_NN1).await?;
         before.write_breadcrumb(JAVA_NN1, None).await?;
@@ -188,13 +189,69 @@ fn only_a_marked_lock_with_its_breadcrumb_is_taken_over() {
 
 #[test]
 fn a_lock_that_is_gone_is_not_taken_over() {
-    with_server("failover-take-over-gone", async |server| -> Result<()> {
-        let lock = formatted(&settings(server.address())).await?;
+    with_both_servers("failover-take-over-gone", async |server| -> Result<()> {
+        let lock = formatted(&settings(server)).await?;
         let session = lock.open().await?;
         session.write_breadcrumb(JAVA_NN1, None).await?;
         ensure!(session.take_over(JAVA_NN1, 0).await == Err(LockError::NoNode));
         let breadcrumb = session.read_breadcrumb().await?.map(|found| found.version);
         ensure!(breadcrumb == Some(0), "both or neither: {breadcrumb:?}");
+        Ok(())
+    });
+}
+
+#[test]
+fn a_disconnected_session_expires_and_loses_the_lock() {
+    with_both_servers("failover-lock-expiry", async |server| {
+        let gate = Gate::before(server)?;
+        let mut holder =
+            ObservedSession::open(&formatted(&settings(gate.address())).await?).await?;
+        let mut waiting = ObservedSession::open(&crate::fixture::lock(&settings(server))?).await?;
+        let last_request = Instant::now();
+        holder.session.create_lock(JAVA_NN1).await?;
+        waiting.session.stat_lock().await?;
+        gate.shut();
+        holder.expect(SessionEvent::Disconnected).await?;
+        waiting.expect(SessionEvent::LockDeleted).await?;
+        ensure!(last_request.elapsed() >= TIMEOUT, "expired after {:?}", last_request.elapsed());
+        gate.open();
+        holder.expect(SessionEvent::Expired).await
+    });
+}
+
+#[test]
+fn a_restored_watch_reports_a_change_during_or_after_the_disconnection() {
+    with_both_servers("failover-lock-restored-watch", async |server| {
+        let gate = Gate::before(server)?;
+        let mut settings = settings(gate.address());
+        settings.session_timeout = TIMEOUT * 2;
+        let mut watching = ObservedSession::open(&formatted(&settings).await?).await?;
+        let (operator, acl) = (client(server).await?, &world());
+        let path = &format!("{PARENT}/ActiveStandbyElectorLock");
+        let create = Operation::Create { path, data: b"", acl, mode: CreateMode::Ephemeral };
+        let write = Operation::SetData { path, data: b"x", version: None };
+        for (change, event, is_missed) in [
+            (create, SessionEvent::LockCreated, true),
+            (write, SessionEvent::LockChanged, true),
+            (write, SessionEvent::LockChanged, false),
+            (Operation::Delete { path, version: None }, SessionEvent::LockDeleted, true),
+        ] {
+            watching.session.stat_lock().await?;
+            gate.shut();
+            watching.expect(SessionEvent::Disconnected).await?;
+            if is_missed {
+                operator.multi(&[change]).await?;
+            }
+            gate.open();
+            watching.expect(SessionEvent::Connected).await?;
+            if !is_missed {
+                // The server has restored the watch once it responds to a later request.
+                watching.session.parent_exists().await?;
+                ensure!(watching.events.try_recv().is_err(), "an event without a change");
+                operator.multi(&[change]).await?;
+            }
+            watching.expect(event).await?;
+        }
         Ok(())
     });
 }
