@@ -155,6 +155,13 @@ impl Sshd {
         Ok(Self { daemon, dir: dir.to_owned(), port: 22, lease: None })
     }
 
+    /// Starts the server of a lab host again, with the same host keys.
+    pub fn restart_on_host(&mut self, launcher: &Launcher) -> Result<()> {
+        self.daemon = None;
+        self.daemon = Some(spawn(launcher, &self.dir)?);
+        Ok(())
+    }
+
     /// Returns the port that it listens on.
     pub fn port(&self) -> u16 {
         self.port

@@ -1,9 +1,10 @@
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use system_tests::compare::{Daemons, Outcome, Schedule, Testbed, TimedFault};
+use system_tests::compare::{Daemons, Outcome, Testbed};
 use system_tests::hadoop::Site;
 use system_tests::process::WorkDir;
+use test_support::schedule::{Schedule, TimedFault};
 
 pub(super) const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 

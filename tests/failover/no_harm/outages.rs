@@ -1,13 +1,15 @@
 //! ZooKeeper and the JournalNodes are down, so the controller suspends its NameNode.
 
 use anyhow::{Result, ensure};
-use system_tests::compare::Fault::{ControllerDown, JournalNodesDown, ZooKeeperDown};
-use system_tests::compare::Outage::{Frozen, Killed};
-use system_tests::compare::Role::{Active, Standby};
-use system_tests::compare::{Schedule, Shutdown, Testbed, TimedFault};
+use system_tests::compare::Testbed;
 use system_tests::ha::{JOURNALS, UserProcess};
 use system_tests::hadoop::{FailoverControllerKind, Site};
 use system_tests::process::wait_until;
+use test_support::fault::Fault::{ControllerDown, JournalNodesDown, ZooKeeperDown};
+use test_support::fault::Outage::{Frozen, Killed};
+use test_support::fault::Role::{Active, Standby};
+use test_support::fault::Shutdown;
+use test_support::schedule::Schedule;
 
 use super::fixture::{
     SUSPENDED, WAIT_TIMEOUT, ensure_logged, ensure_unharmed, idle, on_testbed, run_unharmed,
@@ -16,8 +18,8 @@ use super::fixture::{
 /// Both services fail at once, and return at these seconds.
 fn outage(zookeeper_until: u64, journalnodes_until: u64) -> Schedule {
     idle(&[
-        TimedFault(ZooKeeperDown(Frozen), 0..zookeeper_until),
-        TimedFault(JournalNodesDown(Frozen), 0..journalnodes_until),
+        ZooKeeperDown(Frozen).during(0..zookeeper_until),
+        JournalNodesDown(Frozen).during(0..journalnodes_until),
     ])
 }
 
@@ -26,10 +28,10 @@ fn both_namenodes_survive_when_zookeeper_returns_before_the_journalnodes() {
     on_testbed("zookeeper_first", &Site::new(), |testbed| {
         ensure_logged(&run_unharmed(testbed, &outage(20, 23))?, SUSPENDED, true)?;
         let schedule = idle(&[
-            TimedFault(ZooKeeperDown(Killed), 0..20),
-            TimedFault(JournalNodesDown(Killed), 0..50),
+            ZooKeeperDown(Killed).during(0..20),
+            JournalNodesDown(Killed).during(0..50),
             // Now only the standby's controller could take the lock.
-            TimedFault(ControllerDown(Active, Shutdown::Stop), 30..48),
+            ControllerDown(Active, Shutdown::Stop).during(30..48),
         ]);
         let outcome = run_unharmed(testbed, &schedule)?;
         ensure_logged(
@@ -47,7 +49,7 @@ fn a_suspended_namenode_survives_a_restart_of_its_controller() {
             [(Shutdown::Reload, 13..14), (Shutdown::Crash, 13..14), (Shutdown::Stop, 13..30)];
         for (shutdown, seconds) in restarts {
             let mut schedule = outage(17, 17);
-            schedule.faults.push(TimedFault(ControllerDown(Active, shutdown), seconds));
+            schedule.faults.push(ControllerDown(Active, shutdown).during(seconds));
             ensure_logged(&run_unharmed(testbed, &schedule)?, SUSPENDED, true)?;
         }
         Ok(())
@@ -126,7 +128,7 @@ fn nothing_is_suspended_while_zookeeper_and_dns_are_down_and_the_journalnodes_re
         testbed.hosts.restart(active, UserProcess::Controller)?;
         testbed.recover()?;
         testbed.hosts.lab.host(active)?.ask_dead_name_server()?;
-        let schedule = idle(&[TimedFault(ZooKeeperDown(Frozen), 0..20)]);
+        let schedule = idle(&[ZooKeeperDown(Frozen).during(0..20)]);
         let outcome = testbed.run(&schedule)?;
         ensure_unharmed(&schedule, &outcome)?;
         ensure_logged(&outcome, "check the DNS servers", true)?;

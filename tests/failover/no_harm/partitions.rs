@@ -4,14 +4,14 @@ use std::fs;
 
 use anyhow::{Result, ensure};
 use rustix::process::Signal;
-use system_tests::compare::Fault::{
-    ActivePartitioned, ControllerDown, ControllerFrozen, NameNodeFrozen, NameNodeHostsPartitioned,
-};
-use system_tests::compare::Role::{Active, Standby};
-use system_tests::compare::{Shutdown, Testbed, TimedFault};
+use system_tests::compare::Testbed;
 use system_tests::ha::UserProcess;
 use system_tests::hadoop::{NameNode, Site, java_words};
 use system_tests::process::{Daemon, built_binary};
+use test_support::fault::Fault::{ControllerDown, ControllerFrozen, NameNodeFrozen, Partitioned};
+use test_support::fault::Packets::Dropped;
+use test_support::fault::Role::{Active, Standby};
+use test_support::fault::{Peers, Shutdown};
 
 use super::fixture::{ensure_logged, idle, on_testbed};
 
@@ -19,9 +19,9 @@ use super::fixture::{ensure_logged, idle, on_testbed};
 fn the_lease_of_a_dead_or_frozen_controller_is_not_relied_on() {
     on_testbed("dead_controller", &Site::new(), |testbed| {
         for fault in [ControllerDown(Active, Shutdown::Crash), ControllerFrozen(Active)] {
-            let partition = TimedFault(NameNodeHostsPartitioned, 0..26);
+            let partition = Partitioned(Active, Peers::NameNodeHosts, Dropped).during(0..26);
             testbed.recover()?;
-            let outcome = testbed.run(&idle(&[partition, TimedFault(fault, 3..26)]))?;
+            let outcome = testbed.run(&idle(&[partition, fault.during(3..26)]))?;
             println!("{fault:?}: {outcome}");
             ensure!(outcome.stale_reads == 0 && outcome.has_recovered, "{outcome}");
             ensure_logged(&outcome, "the NameNode's controller has no current lease record", true)?;
@@ -33,7 +33,8 @@ fn the_lease_of_a_dead_or_frozen_controller_is_not_relied_on() {
 #[test]
 fn a_partitioned_or_paused_host_is_replaced_and_its_namenode_is_killed() {
     on_testbed("lost_host", &Site::new(), |testbed| {
-        let outcome = testbed.run(&idle(&[TimedFault(ActivePartitioned, 0..22)]))?;
+        let outcome =
+            testbed.run(&idle(&[Partitioned(Active, Peers::All, Dropped).during(0..22)]))?;
         println!("partition: {outcome}; the standby served after {:?}", outcome.failover_at);
         ensure!(outcome.stale_reads == 0 && outcome.failovers == 1, "{outcome}");
         ensure_logged(&outcome, "using self-fencing", true)?;
@@ -47,8 +48,8 @@ fn a_partitioned_or_paused_host_is_replaced_and_its_namenode_is_killed() {
 fn pause_host(testbed: &mut Testbed) -> Result<()> {
     // The NameNode wakes up first. Otherwise its SIGCONT could undo the controller's SIGSTOP.
     let (frozen, mut is_awake) = ([NameNodeFrozen(Active), ControllerFrozen(Active)], false);
-    let mut faults = frozen.map(|fault| TimedFault(fault, 0..22)).to_vec();
-    faults.push(TimedFault(ActivePartitioned, 0..28));
+    let mut faults = frozen.map(|fault| fault.during(0..22)).to_vec();
+    faults.push(Partitioned(Active, Peers::All, Dropped).during(0..28));
     testbed.signal_watchdog(Active, Signal::STOP)?;
     let outcome = testbed.run_observed(&idle(&faults), |testbed, now| {
         match now.as_secs() >= 22 && !std::mem::replace(&mut is_awake, true) {

@@ -6,18 +6,25 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use rustix::process::Signal;
-use system_tests::compare::Fault::{ActiveKilled, PlannedFailover};
-use system_tests::compare::Role::{Active, Standby};
-use system_tests::compare::{Fault, Schedule, Testbed, TimedFault};
+use system_tests::compare::Testbed;
 use system_tests::ha::{HaCluster, UserProcess};
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::Site;
 use system_tests::process::{WorkDir, wait_until};
+use test_support::fault::Fault;
+use test_support::fault::Fault::{ActiveKilled, FailoverTo};
+use test_support::fault::Role::{Active, Standby};
+use test_support::schedule::Schedule;
 
 use super::fixture::{WAIT_TIMEOUT, ensure_logged, ensure_unharmed, on_testbed, run_unharmed};
 
 fn slow(transition_seconds: u64, trigger: Fault) -> Schedule {
-    Schedule { is_busy: true, transition_seconds, faults: vec![TimedFault(trigger, 1..2)] }
+    Schedule {
+        is_busy: true,
+        transition_seconds,
+        faults: vec![trigger.during(1..2)],
+        ..Schedule::default()
+    }
 }
 
 /// With idle handlers, a NameNode executes a call even if its caller has given up.
@@ -30,7 +37,7 @@ fn many_handlers() -> Site {
 #[test]
 fn a_transition_that_outlasts_both_timeouts_causes_one_failover() {
     on_testbed("transition_85", &many_handlers(), |testbed| {
-        let (schedule, mut status) = (slow(85, PlannedFailover), None);
+        let (schedule, mut status) = (slow(85, FailoverTo(Standby)), None);
         let outcome = testbed.run_observed(&schedule, |testbed, now| {
             if now.as_secs() >= 65 && status.is_none() {
                 status = Some(testbed.hosts.tool_output("client", "zkfc-rs", &["status"])?);
@@ -54,7 +61,7 @@ fn a_transition_that_outlasts_both_timeouts_causes_one_failover() {
 #[ignore = "four minutes"]
 fn writes_resume_after_a_single_slow_transition() {
     on_testbed("transition_50_70", &many_handlers(), |testbed| {
-        for schedule in [slow(50, PlannedFailover), slow(70, ActiveKilled)] {
+        for schedule in [slow(50, FailoverTo(Standby)), slow(70, ActiveKilled)] {
             let outcome = run_unharmed(testbed, &schedule)?;
             ensure!(outcome.failovers == 1, "{outcome}");
             ensure_logged(&outcome, "did not become active", false)?;
@@ -68,7 +75,7 @@ fn writes_resume_after_a_single_slow_transition() {
 fn a_namenode_that_is_frozen_during_its_transition_loses_the_lock_at_the_timeout() {
     on_testbed("transition_frozen", &many_handlers(), |testbed| {
         let (standby, mut is_frozen) = (testbed.host(Standby), false);
-        let outcome = testbed.run_observed(&slow(70, PlannedFailover), |testbed, now| {
+        let outcome = testbed.run_observed(&slow(70, FailoverTo(Standby)), |testbed, now| {
             if now.as_secs() >= 55 && !std::mem::replace(&mut is_frozen, true) {
                 testbed.hosts.signal(standby, UserProcess::NameNode, Signal::STOP)?;
                 let host = testbed.hosts.lab.host(testbed.host(Active))?;
@@ -87,7 +94,7 @@ fn a_namenode_that_is_frozen_during_its_transition_loses_the_lock_at_the_timeout
 fn a_planned_failover_lets_a_lagging_standby_catch_up_first() {
     on_testbed("lagging_standby", &Site::new(), |testbed| {
         log_a_million_edits(testbed)?;
-        let cold = testbed.run(&slow(0, PlannedFailover))?;
+        let cold = testbed.run(&slow(0, FailoverTo(Standby)))?;
         println!("a million edits of lag, graceful failover at once: {cold}");
 
         log_a_million_edits(testbed)?;

@@ -6,12 +6,14 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Result, ensure};
 use rustix::process::Signal;
-use system_tests::compare::Fault::ActivePartitioned;
-use system_tests::compare::Role::{Active, Standby};
-use system_tests::compare::{Role, Testbed, TimedFault};
+use system_tests::compare::Testbed;
 use system_tests::ha::UserProcess;
 use system_tests::hadoop::Site;
 use system_tests::process::{built_binary, wait_until};
+use test_support::fault::Fault::Partitioned;
+use test_support::fault::Packets::Dropped;
+use test_support::fault::Role::{Active, Standby};
+use test_support::fault::{Peers, Role};
 
 use super::fixture::{WAIT_TIMEOUT, ensure_logged, idle, on_testbed};
 
@@ -33,7 +35,8 @@ fn controllers_are_upgraded_and_downgraded_without_a_failover() {
         }
         // The current standby relies on a lease record of the release, which logs the old wording.
         testbed.hosts.await_logged(active, "the NameNode is guarded")?;
-        let outcome = testbed.run(&idle(&[TimedFault(ActivePartitioned, 0..20)]))?;
+        let outcome =
+            testbed.run(&idle(&[Partitioned(Active, Peers::All, Dropped).during(0..20)]))?;
         ensure!(outcome.stale_reads == 0 && outcome.failovers == 1, "{outcome}");
         ensure_logged(&outcome, "using self-fencing", true)
     });
@@ -55,7 +58,7 @@ fn reload(testbed: &mut Testbed, role: Role, binary: &Path) -> Result<()> {
             hosts.await_logged(host, "took over the lock")?;
             hosts.await_logged(host, "the NameNode is active")
         }
-        Standby => hosts.await_logged(host, "another node holds the lock"),
+        Standby | Role::Third => hosts.await_logged(host, "another node holds the lock"),
     }
 }
 

@@ -7,8 +7,11 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result, bail, ensure};
 use system_tests::chaos::{Kept, Report, Run};
-use system_tests::compare::{Comparison, Daemons, Schedule, compare};
+use system_tests::compare::{
+    Comparison, Daemons, Testbed, compare, mixed_schedule, restart_schedule,
+};
 use system_tests::process::cache_dir;
+use test_support::schedule::Schedule;
 
 const DEFAULT_ROUNDS: usize = 2;
 const DEFAULT_SEED: u64 = 1;
@@ -23,6 +26,8 @@ struct Options {
     judge: Option<PathBuf>,
     /// The number of schedules to compare with Hadoop's daemons, instead of running rounds.
     schedules: Option<u64>,
+    /// The schedules to compare, instead of seeded schedules.
+    replays: Vec<Schedule>,
     /// The number of pairs of clusters that run schedules at the same time.
     pairs: usize,
     /// Returns the schedule of a seed.
@@ -49,8 +54,9 @@ fn options() -> Result<Options> {
         report: None,
         judge: None,
         schedules: None,
+        replays: Vec::new(),
         pairs: DEFAULT_PAIRS,
-        schedule_of: Schedule::of,
+        schedule_of: mixed_schedule,
         daemons: Daemons::Ours,
     };
     let mut words = std::env::args().skip(1);
@@ -64,26 +70,41 @@ fn options() -> Result<Options> {
             "--compare" => {
                 options.schedules = Some(value.parse().context("--compare requires a number")?)
             }
+            "--replay" => {
+                let schedule = value.parse().map_err(anyhow::Error::msg)?;
+                Testbed::ensure_supported(&schedule)?;
+                options.replays.push(schedule);
+            }
             "--pairs" => {
                 let pairs: NonZeroUsize =
                     value.parse().context("--pairs requires a positive number")?;
                 options.pairs = pairs.get();
             }
-            "--faults" if value == "restarts" => options.schedule_of = Schedule::of_restarts,
+            "--faults" if value == "restarts" => options.schedule_of = restart_schedule,
             "--journalnodes" if value == "mixed" => options.daemons = Daemons::Mixed,
             _ => bail!(
                 "the options are --rounds N, --seed S, --report FILE, --judge FOLDER, --compare N, \
-                 --pairs N, --faults restarts and --journalnodes mixed"
+                 --replay SCHEDULE, --pairs N, --faults restarts and --journalnodes mixed"
             ),
         }
     }
+    ensure!(
+        options.replays.is_empty() || options.schedules.is_none(),
+        "--replay and --compare cannot be combined; run them one after the other"
+    );
     Ok(options)
 }
 
 fn run(options: &Options) -> Result<bool> {
     ensure!(rustix::process::geteuid().is_root(), "network namespaces need root: run this as root");
     if let Some(schedules) = options.schedules {
-        return run_comparison(options, schedules);
+        let seeds = options.seed..options.seed.saturating_add(schedules);
+        let seeds: Vec<_> = seeds.map(|seed| (seed, (options.schedule_of)(seed))).collect();
+        return run_comparison(options, &seeds);
+    }
+    if !options.replays.is_empty() {
+        let numbered: Vec<_> = (1..).zip(options.replays.iter().cloned()).collect();
+        return run_comparison(options, &numbered);
     }
     let report = match &options.judge {
         Some(folder) => Kept::at(folder).judge()?,
@@ -97,12 +118,10 @@ fn run(options: &Options) -> Result<bool> {
 }
 
 /// A comparison that shows any harm keeps its folder, even if the harm did not recur.
-fn run_comparison(options: &Options, schedules: u64) -> Result<bool> {
-    let seeds = options.seed..options.seed.saturating_add(schedules);
-    let seeds: Vec<_> = seeds.map(|seed| (seed, (options.schedule_of)(seed))).collect();
+fn run_comparison(options: &Options, seeds: &[(u64, Schedule)]) -> Result<bool> {
     let folder = cache_dir()?.join(format!("compare-{}-{}", options.seed, std::process::id()));
     fs::create_dir_all(&folder)?;
-    let results = compare(&folder, &seeds, options.daemons, options.pairs);
+    let results = compare(&folder, seeds, options.daemons, options.pairs);
     let results = results.with_context(|| format!("logs are in {}", folder.display()))?;
     let seeds_with = |is_it: fn(&Comparison) -> bool| -> Vec<u64> {
         results.iter().filter(|one| is_it(one)).map(|one| one.seed).collect()
@@ -111,12 +130,12 @@ fn run_comparison(options: &Options, schedules: u64) -> Result<bool> {
     let doubtful = seeds_with(|one| one.confirmed.is_empty() && !one.verdict.harms.is_empty());
     let accepted = seeds_with(|one| !one.verdict.accepted.is_empty()).len();
     println!("\nschedules: {}; with an accepted difference: {accepted}", results.len());
-    println!("seeds with harm in both runs: {harmful:?}; in only one run: {doubtful:?}");
+    println!("schedules with harm in both runs: {harmful:?}; in only one run: {doubtful:?}");
     if harmful.is_empty() && doubtful.is_empty() {
         fs::remove_dir_all(&folder)?;
     } else {
         println!("logs: {}", folder.display());
-        println!("to repeat one schedule, run the same command with --compare 1 --seed SEED");
+        println!("to repeat one schedule, pass its text to scripts/chaos --replay");
     }
     println!("{}", if harmful.is_empty() { "passed" } else { "FAILED" });
     Ok(harmful.is_empty())

@@ -3,8 +3,10 @@
 use std::fmt;
 use std::time::Duration;
 
+use test_support::fault::{Fault, Peers, Role};
+use test_support::schedule::{Schedule, TimedFault};
+
 use super::probe::Sample;
-use super::{Fault, Schedule, TimedFault};
 
 /// A shorter gap between two successful calls is not downtime.
 const SHORTEST_DOWNTIME: Duration = Duration::from_secs(1);
@@ -45,7 +47,8 @@ impl Outcome {
         let served = || samples.iter().filter(|one| one.has_succeeded);
         let reads = || served().filter(|one| !one.is_write);
         let gaps = gaps(schedule, samples, end);
-        let lacks_lease = |tenth: &u128| schedule.prevents_renewal_at((tenth / 10) as u64);
+        let lacks_lease =
+            |tenth: &u128| prevents_renewal(schedule, Duration::from_millis(*tenth as u64 * 100));
         let tenths =
             gaps.iter().flat_map(|(from, to)| from.as_millis() / 100..to.as_millis() / 100);
         let mut servers: Vec<_> =
@@ -77,6 +80,19 @@ impl fmt::Display for Outcome {
         let Self { failovers, lost, stale_reads, .. } = self;
         write!(f, ", failovers {failovers}, lost {lost:?}, stale reads {stale_reads}")
     }
+}
+
+/// Whether the active's controller can renew its lease neither through ZooKeeper nor through the
+/// JournalNodes at this time.
+pub(super) fn prevents_renewal(schedule: &Schedule, time: Duration) -> bool {
+    [Peers::ZooKeeper, Peers::JournalNodes].into_iter().all(|service| {
+        schedule.faults_at(time).any(|fault| match fault {
+            Fault::Partitioned(Role::Active, peers, _) => peers == Peers::All || peers == service,
+            Fault::ZooKeeperDown(_) => service == Peers::ZooKeeper,
+            Fault::JournalNodesDown(_) => service == Peers::JournalNodes,
+            _ => false,
+        })
+    })
 }
 
 /// Returns the periods without a successful call of the kind that the schedule measures.
@@ -134,7 +150,11 @@ pub struct Verdict {
 pub fn judge(schedule: &Schedule, hadoop: &Outcome, ours: &Outcome) -> Verdict {
     let mut verdict = Verdict::default();
     let is_partition = |TimedFault(fault, _): &TimedFault| {
-        matches!(fault, Fault::ActivePartitioned | Fault::NameNodeHostsPartitioned)
+        matches!(
+            fault,
+            Fault::Partitioned(Role::Active, Peers::All, _)
+                | Fault::Partitioned(_, Peers::NameNodeHosts, _)
+        )
     };
     let has_self_fenced = schedule.faults.iter().any(is_partition)
         && ours.controller_logs.contains("waiting for the lease of");
@@ -162,7 +182,7 @@ pub fn judge(schedule: &Schedule, hadoop: &Outcome, ours: &Outcome) -> Verdict {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::compare::Outage;
+    use test_support::fault::Outage;
 
     /// Returns a read every 200 ms, which succeeds during these seconds.
     fn reads(namenode: usize, serves: impl Fn(u64) -> bool) -> impl Iterator<Item = Sample> {
@@ -203,7 +223,7 @@ mod tests {
     fn a_suspension_is_accepted_only_while_both_services_are_down() {
         let services =
             [Fault::ZooKeeperDown(Outage::Frozen), Fault::JournalNodesDown(Outage::Frozen)];
-        let faults = services.map(|fault| TimedFault(fault, 0..30)).to_vec();
+        let faults = services.map(|fault| fault.during(0..30)).to_vec();
         let schedule = Schedule { faults, ..Schedule::default() };
         let hadoop = outcome(&schedule, |_| true, |_| false);
         let verdict = |resumed_at| {

@@ -4,10 +4,10 @@
 mod judge;
 mod probe;
 mod run;
-mod schedule;
+mod seeded;
 mod testbed;
 
 pub use judge::{Harm, Outcome, Verdict, judge};
 pub use run::{Comparison, compare};
-pub use schedule::{Fault, Outage, Role, Schedule, Shutdown, TimedFault};
+pub use seeded::{mixed_schedule, restart_schedule};
 pub use testbed::{Daemons, Testbed};

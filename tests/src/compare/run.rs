@@ -5,14 +5,14 @@ use std::sync::{Mutex, PoisonError};
 use std::thread::{self, Scope};
 
 use anyhow::{Context, Result, anyhow};
+use test_support::schedule::Schedule;
 
-use super::{Daemons, Harm, Outcome, Schedule, Testbed, Verdict, judge};
-use crate::hadoop::Site;
+use super::{Daemons, Harm, Outcome, Testbed, Verdict, judge};
 
 /// The result of one schedule.
 #[derive(Clone, Debug)]
 pub struct Comparison {
-    /// The seed of the schedule.
+    /// The seed of the schedule, or its position among the replayed schedules.
     pub seed: u64,
     /// The verdict of the first run.
     pub verdict: Verdict,
@@ -65,6 +65,9 @@ fn compare_one(
             format!("{seed}{attempt}: {schedule}\n    Hadoop   {hadoop}\n    zkfc-rs  {ours}");
         text.extend(verdict.accepted.iter().map(|why| format!("\n    accepted: {why}")));
         text.extend(verdict.harms.iter().map(|harm| format!("\n    HARM: {harm:?}")));
+        if verdict.harms.is_empty() {
+            text.push_str("\n    no harm");
+        }
         println!("{text}");
         if !verdict.harms.is_empty() {
             let logs = [text, ours.controller_logs, hadoop.controller_logs].join("\n\n");
@@ -93,10 +96,18 @@ impl ClusterThread {
         let ((schedules, requests), (responses, outcomes)) = (channel(), channel());
         scope.spawn(move || {
             let serve = || -> Result<()> {
-                let mut testbed = Testbed::start(&root, daemons, &Site::new())?;
-                while let Ok(schedule) = requests.recv() {
-                    testbed.recover()?;
-                    let _ = responses.send(Ok(testbed.run(&schedule)?));
+                let (mut requests, mut generation) = (requests.iter().peekable(), 0);
+                // A schedule with another session timeout gets a new cluster.
+                while let Some(first) = requests.peek() {
+                    generation += 1;
+                    let mut testbed =
+                        Testbed::start_for(&root.join(generation.to_string()), daemons, first)?;
+                    while let Some(schedule) =
+                        requests.next_if(|next| testbed.is_configured_for(next))
+                    {
+                        testbed.recover()?;
+                        let _ = responses.send(Ok(testbed.run(&schedule)?));
+                    }
                 }
                 Ok(())
             };

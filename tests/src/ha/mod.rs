@@ -15,7 +15,7 @@ pub use builder::{HaBuilder, Realm};
 pub use cluster::HaCluster;
 pub use coordination::{Coordination, ElectorZnodes};
 pub use host_faults::{HostClock, JournalDisk};
-pub(crate) use user_hosts::ZOOKEEPER_PORT;
 pub use user_hosts::{JOURNALS, NAMENODES, QUORUM, UserHosts};
+pub(crate) use user_hosts::{ZOOKEEPER_PORT, ZOOKEEPERS};
 pub use user_processes::{Restart, UserProcess};
 pub use witness::Witness;

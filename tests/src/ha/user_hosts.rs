@@ -29,7 +29,7 @@ pub const QUORUM: [&str; 3] = ["node1", "node2", "node3"];
 pub const JOURNALS: &str = "journals";
 
 /// The ZooKeeper hosts, ordered by server ID. The last one is an observer.
-const ZOOKEEPERS: [&str; 4] = ["node1", "node2", "node3", "nn01"];
+pub(crate) const ZOOKEEPERS: [&str; 4] = ["node1", "node2", "node3", "nn01"];
 
 /// The hosts with a NameNode, its controller and an sshd.
 pub const NAMENODES: [&str; 2] = ["nn01", "nn02"];
@@ -48,12 +48,12 @@ const STEP_TIMEOUT: Duration = Duration::from_secs(120);
 pub struct UserHosts {
     conf: PathBuf,
     client: Rc<HdfsClient>,
-    pub(super) zookeepers: Vec<Daemon>,
+    pub(super) zookeepers: BTreeMap<String, Daemon>,
     pub(super) journalnodes: BTreeMap<String, Daemon>,
     pub(super) datanodes: Vec<Daemon>,
     pub(super) namenodes: BTreeMap<String, Daemon>,
     pub(super) controllers: BTreeMap<String, Daemon>,
-    _sshds: Vec<Sshd>,
+    pub(super) sshds: BTreeMap<&'static str, Sshd>,
     /// The network between the hosts. It is dropped last, because that removes the namespaces.
     pub lab: Lab,
 }
@@ -77,26 +77,29 @@ impl UserHosts {
         let lab = Lab::create(root, &hosts)?;
         lab.name_together(JOURNALS, &QUORUM)?;
         let key = KeyPair::generate(&root.join("ssh"), CONTROLLERS_KEY, key)?;
-        let mut sshds = Vec::new();
+        let mut sshds = BTreeMap::new();
         for name in NAMENODES {
             let host = lab.host(name)?;
             let home = host.home().join(".ssh");
             fs::create_dir_all(&home)?;
             fs::set_permissions(&home, fs::Permissions::from_mode(0o700))?;
             fs::copy(key.private(), home.join(CONTROLLERS_KEY))?;
-            sshds.push(Sshd::on_host(&host.launcher(), &root.join(name).join("sshd"), &[&key])?);
+            sshds.insert(
+                name,
+                Sshd::on_host(&host.launcher(), &root.join(name).join("sshd"), &[&key])?,
+            );
         }
         let client = lab.host("client")?;
         let client = HdfsClient::start(&client.launcher(), &conf, &client.log("client"))?;
         let mut hosts = Self {
             conf,
             client: Rc::new(client),
-            zookeepers: Vec::new(),
+            zookeepers: BTreeMap::new(),
             journalnodes: BTreeMap::new(),
             datanodes: Vec::new(),
             namenodes: BTreeMap::new(),
             controllers: BTreeMap::new(),
-            _sshds: sshds,
+            sshds,
             lab,
         };
         hosts.set_up_zookeeper(ticks)?;
@@ -110,7 +113,7 @@ impl UserHosts {
 
     /// Reaps daemons that were killed from outside.
     pub fn reap(&mut self) -> Result<()> {
-        let daemons = self.zookeepers.iter_mut().chain(&mut self.datanodes);
+        let daemons = self.zookeepers.values_mut().chain(&mut self.datanodes);
         let daemons = daemons.chain(self.journalnodes.values_mut());
         let daemons = daemons.chain(self.namenodes.values_mut());
         let mut daemons = daemons.chain(self.controllers.values_mut());
@@ -132,23 +135,20 @@ impl UserHosts {
     }
 
     /// Starts all ZooKeeper servers and does not wait.
-    pub fn start_zookeeper(&mut self) -> Result<()> {
-        for name in ZOOKEEPERS {
-            let mut command = zookeeper(&self.lab.host(name)?.launcher(), &self.conf)?;
-            command.arg("/var/hadoop/zoo.cfg");
-            self.zookeepers.push(self.spawn(name, "zookeeper", command)?);
-        }
+    fn start_zookeeper(&mut self) -> Result<()> {
+        ZOOKEEPERS.into_iter().try_for_each(|name| self.start_zookeeper_server(name))
+    }
+
+    pub(super) fn start_zookeeper_server(&mut self, name: &str) -> Result<()> {
+        let mut command = zookeeper(&self.lab.host(name)?.launcher(), &self.conf)?;
+        command.arg("/var/hadoop/zoo.cfg");
+        self.zookeepers.insert(name.to_owned(), self.spawn(name, "zookeeper", command)?);
         Ok(())
     }
 
     /// Whether any ZooKeeper server serves clients.
     pub(crate) fn has_zookeeper(&self) -> bool {
         QUORUM.into_iter().any(|name| zookeeper_role(&self.lab, name).is_ok())
-    }
-
-    /// Kills all ZooKeeper servers with SIGKILL.
-    pub fn kill_zookeeper(&mut self) -> Result<()> {
-        self.zookeepers.drain(..).try_for_each(Daemon::kill)
     }
 
     fn set_up_zookeeper(&mut self, ticks: &str) -> Result<()> {
@@ -160,7 +160,7 @@ impl UserHosts {
             fs::write(host.var_hadoop().join("zoo.cfg"), zoo_cfg(&ZOOKEEPERS, ticks))?;
         }
         self.start_zookeeper()?;
-        for (name, daemon) in ZOOKEEPERS.into_iter().zip(&mut self.zookeepers) {
+        for (name, daemon) in &mut self.zookeepers {
             // A server listens before it has a leader, and a controller tries to connect once.
             let role = || zookeeper_role(&self.lab, name).map(Some);
             daemon.await_ready("in the quorum", STEP_TIMEOUT, role)?;
@@ -325,9 +325,21 @@ impl UserHosts {
 
     /// Starts the controller of a host and does not wait.
     pub fn start_controller(&mut self, name: &str, kind: FailoverControllerKind) -> Result<()> {
+        self.start_controller_with(name, kind, &[])
+    }
+
+    /// Starts a controller with arguments, such as a `-D` property for this controller only.
+    pub fn start_controller_with(
+        &mut self,
+        name: &str,
+        kind: FailoverControllerKind,
+        args: &[String],
+    ) -> Result<()> {
         let host = self.lab.host(name)?;
         let launcher = HostClock::of(host).launcher(&host.launcher());
-        let daemon = self.spawn(name, "zkfc", kind.command(&launcher, &self.conf)?)?;
+        let mut command = kind.command(&launcher, &self.conf)?;
+        command.args(args);
+        let daemon = self.spawn(name, "zkfc", command)?;
         self.controllers.insert(name.to_owned(), daemon);
         Ok(())
     }

@@ -26,6 +26,8 @@ pub enum UserProcess {
     NameNode,
     /// `zkfc-rs`, next to each NameNode.
     Controller,
+    /// A ZooKeeper server, on node1 to node3 and on nn01.
+    ZooKeeper,
 }
 
 /// The way in which a process was restarted.
@@ -43,6 +45,7 @@ impl fmt::Display for UserProcess {
             Self::JournalNode => "journalnode",
             Self::NameNode => "namenode",
             Self::Controller => "zkfc-rs",
+            Self::ZooKeeper => "zookeeper",
         })
     }
 }
@@ -60,6 +63,7 @@ impl UserHosts {
             UserProcess::JournalNode => self.start_journalnode(name),
             UserProcess::NameNode => self.start_namenode(name),
             UserProcess::Controller => self.start_controller(name, FailoverControllerKind::Rust),
+            UserProcess::ZooKeeper => self.start_zookeeper_server(name),
         }
     }
 
@@ -119,7 +123,14 @@ impl UserHosts {
 
     /// Sends a signal to all servers of ZooKeeper.
     pub fn signal_zookeeper(&self, signal: Signal) -> Result<()> {
-        self.zookeepers.iter().try_for_each(|server| server.signal(signal))
+        self.zookeepers.values().try_for_each(|server| server.signal(signal))
+    }
+
+    /// Reconnects a NameNode's host after a power loss, and starts its sshd but no other daemon.
+    pub fn power_on(&mut self, name: &str) -> Result<()> {
+        self.lab.heal(name)?;
+        let sshd = self.sshds.get_mut(name).with_context(|| format!("{name} has no sshd"))?;
+        sshd.restart_on_host(&self.lab.host(name)?.launcher())
     }
 
     /// Kills all DataNodes that still run.
@@ -164,6 +175,7 @@ impl UserHosts {
             UserProcess::JournalNode => &mut self.journalnodes,
             UserProcess::NameNode => &mut self.namenodes,
             UserProcess::Controller => &mut self.controllers,
+            UserProcess::ZooKeeper => &mut self.zookeepers,
         }
     }
 }

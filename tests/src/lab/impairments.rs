@@ -5,7 +5,63 @@ use std::process::Command;
 use anyhow::{Context, Result, bail};
 
 use super::slow_link::QUEUE;
-use super::{Lab, SlowLink};
+use super::{Lab, LabHost, SlowLink};
+
+/// A set of firewall rules that can be removed without affecting other rules, even identical rules.
+#[derive(Debug, Default)]
+pub struct PacketFilter {
+    /// The namespace and the text of each rule.
+    rules: Vec<(String, String)>,
+    slow_links: Vec<SlowLink>,
+}
+
+impl PacketFilter {
+    /// Silently drops the TCP packets from one host to another, on one port or on all ports.
+    pub fn drop_packets(&mut self, from: &LabHost, to: &LabHost, port: Option<u16>) -> Result<()> {
+        // The `mangle` table comes first, so a packet that is dropped is never also rejected.
+        self.add(to, format!("INPUT -t mangle {} -j DROP", selector(from, port)))
+    }
+
+    /// Answers the TCP packets from one host to another with a reset.
+    pub fn reject_packets(
+        &mut self,
+        from: &LabHost,
+        to: &LabHost,
+        port: Option<u16>,
+    ) -> Result<()> {
+        // The resets from the rule for the opposite direction must pass.
+        let action = "-m tcp --tcp-flags RST NONE -j REJECT --reject-with tcp-reset";
+        self.add(to, format!("INPUT {} {action}", selector(from, port)))
+    }
+
+    /// Delays each packet to or from a host by a random time. A host can have only one delay.
+    pub fn delay_packets(&mut self, host: &LabHost, delay_ms: Range<u64>) -> Result<()> {
+        self.slow_links.push(SlowLink::of(host, delay_ms, 0)?);
+        let action = format!("-t mangle -j NFQUEUE --queue-num {QUEUE} --queue-bypass");
+        self.add(host, format!("PREROUTING -i eth0 {action}"))?;
+        self.add(host, format!("POSTROUTING -o eth0 {action}"))
+    }
+
+    /// Removes the rules.
+    pub fn remove(self) -> Result<()> {
+        self.rules.iter().try_for_each(|(namespace, rule)| change_rule(namespace, "-D", rule))
+    }
+
+    fn add(&mut self, host: &LabHost, rule: String) -> Result<()> {
+        change_rule(&host.namespace, "-A", &rule)?;
+        self.rules.push((host.namespace.clone(), rule));
+        Ok(())
+    }
+}
+
+fn selector(from: &LabHost, port: Option<u16>) -> String {
+    let ports = port.map(|port| format!("-m multiport --ports {port}")).unwrap_or_default();
+    format!("-s {} -p tcp {ports}", from.address)
+}
+
+fn change_rule(namespace: &str, action: &str, rule: &str) -> Result<()> {
+    iptables(namespace, &[action].into_iter().chain(rule.split_whitespace()).collect::<Vec<_>>())
+}
 
 /// Impairments of links that still work. They use the packet filters of the hosts, which every
 /// kernel has; the one on which this is developed has no netem.
@@ -156,6 +212,28 @@ mod tests {
             let (numbers, first) = received(lab)?;
             assert!(numbers.len() == PACKETS && numbers.is_sorted());
             assert!(first < Duration::from_millis(50), "{first:?}");
+            Ok(())
+        });
+    }
+
+    #[test]
+    fn overlapping_filters_are_removed_independently() {
+        with_two_hosts(|lab| {
+            let (a, b) = (lab.host("a")?, lab.host("b")?);
+            let (to, timeout) =
+                (format!("{}:{PORT}", b.address).parse()?, Duration::from_millis(300));
+            let error = || a.inside(|| Ok(TcpStream::connect_timeout(&to, timeout).err()));
+            let mut filters: [PacketFilter; 3] = Default::default();
+            filters[2].reject_packets(a, b, Some(PORT))?;
+            filters[2].reject_packets(b, a, Some(PORT))?;
+            filters[0].drop_packets(a, b, None)?;
+            filters[1].drop_packets(a, b, None)?;
+            let kinds = [ErrorKind::TimedOut, ErrorKind::TimedOut, ErrorKind::ConnectionRefused];
+            for (filter, kind) in filters.into_iter().zip(kinds) {
+                assert_eq!(error()?.map(|error| error.kind()), Some(kind));
+                filter.remove()?;
+            }
+            assert!(error()?.is_none());
             Ok(())
         });
     }

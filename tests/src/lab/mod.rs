@@ -22,6 +22,7 @@ use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
 use crate::process::{Launcher, start_time, wait_until};
 
+pub use impairments::PacketFilter;
 pub use slow_link::SlowLink;
 
 /// Every namespace is named `<PREFIX>-<pid of the test runner>-<lab's number>-<host>`.
@@ -81,6 +82,29 @@ impl Lab {
     /// Reconnects the host.
     pub fn heal(&self, name: &str) -> Result<()> {
         ip(&["-n", &self.switch, "link", "set", &self.host(name)?.port, "up"])
+    }
+
+    /// Sends SIGTERM to every process of the host, unless its command line starts with `spared`.
+    pub fn terminate_processes(&self, name: &str, spared: &str) -> Result<()> {
+        let mut pids = processes(&self.host(name)?.namespace)?;
+        pids.retain(|pid| {
+            fs::read(format!("/proc/{pid}/cmdline"))
+                .is_ok_and(|line| !line.starts_with(spared.as_bytes()))
+        });
+        signal_all(&pids, Signal::TERM);
+        Ok(())
+    }
+
+    /// Disconnects the host, and discards its processes and connections without telling any peer.
+    pub fn power_off(&self, name: &str) -> Result<()> {
+        self.cut(name)?;
+        kill_processes(&self.host(name)?.namespace)?;
+        self.reset_connections(name, "dport > :0")
+    }
+
+    /// Aborts the host's TCP connections that match a filter in the syntax of `ss`.
+    pub fn reset_connections(&self, name: &str, filter: &str) -> Result<()> {
+        ip(&["netns", "exec", &self.host(name)?.namespace, "ss", "--kill", "-tn", filter])
     }
 
     /// Silently drops all packets from one host to another. The opposite direction still works.
@@ -189,19 +213,32 @@ fn remove(space: &str) -> Result<()> {
     if !Path::new("/var/run/netns").join(space).exists() {
         return Ok(());
     }
-    wait_until(&format!("the processes in {space} to end"), EXIT_TIMEOUT, || {
-        let running = ip_output(&["netns", "pids", space])?;
-        let pids = running.lines().filter_map(|line| line.parse().ok().and_then(Pid::from_raw));
-        for pid in pids {
-            // The process may have exited in the meantime.
-            let _ = kill_process(pid, Signal::KILL);
-        }
-        Ok(running.is_empty().then_some(()))
-    })?;
+    kill_processes(space)?;
     // A sibling lab may have removed a left-over first.
     match ip(&["netns", "del", space]) {
         Err(error) if Path::new("/var/run/netns").join(space).exists() => Err(error),
         _ => Ok(()),
+    }
+}
+
+fn kill_processes(space: &str) -> Result<()> {
+    wait_until(&format!("the processes in {space} to end"), EXIT_TIMEOUT, || {
+        let pids = processes(space)?;
+        signal_all(&pids, Signal::KILL);
+        Ok(pids.is_empty().then_some(()))
+    })
+}
+
+/// Returns the processes in a network namespace.
+fn processes(space: &str) -> Result<Vec<Pid>> {
+    let running = ip_output(&["netns", "pids", space])?;
+    Ok(running.lines().filter_map(|line| line.parse().ok().and_then(Pid::from_raw)).collect())
+}
+
+fn signal_all(pids: &[Pid], signal: Signal) {
+    for pid in pids {
+        // The process may have exited in the meantime.
+        let _ = kill_process(*pid, signal);
     }
 }
 
