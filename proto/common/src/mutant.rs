@@ -2,7 +2,8 @@
 //! test fails for each. They are compiled in only with the feature `mutants`, which production
 //! binaries never have. Without that feature, [`is`] is always false.
 
-/// The environment variable that names the bug to switch on.
+/// The environment variable that names the bug to switch on. Bugs that are harmful only together
+/// are joined with `+`.
 #[cfg(feature = "mutants")]
 const VARIABLE: &str = "HDFS_HA_QUORUM_MUTANT";
 
@@ -11,7 +12,7 @@ const VARIABLE: &str = "HDFS_HA_QUORUM_MUTANT";
 pub fn is(name: &str) -> bool {
     use std::sync::LazyLock;
     static CHOSEN: LazyLock<Option<String>> = LazyLock::new(|| std::env::var(VARIABLE).ok());
-    CHOSEN.as_deref() == Some(name)
+    CHOSEN.as_deref().is_some_and(|names| names.split('+').any(|chosen| chosen == name))
 }
 
 /// Returns `false`, because no bug can be switched on without the feature `mutants`.
