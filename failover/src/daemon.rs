@@ -11,6 +11,7 @@ use hadoop_common::conf::HostPort;
 use hadoop_common::host::ports::{self, ZKFC};
 use hadoop_common::internal::simple_user;
 use hadoop_common::internal::task;
+use hadoop_common::mutant;
 use hadoop_common::security::{CachedGroups, GroupMapping, SystemGroups};
 use hadoop_common::supervisor::{Supervisor, Watchdog};
 use hadoop_ipc::kerberos::Service;
@@ -18,7 +19,7 @@ use hadoop_ipc::server::{Auth, Protocol, Server, ServerOptions, ServiceLevel};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
 use tracing::{error, info, warn};
 
 use crate::controller::{
@@ -30,7 +31,7 @@ use crate::engine::{EvidencePolicy, Stop};
 use crate::fence::Fencer;
 use crate::http::StatusServer;
 use crate::namenode::{
-    CallOptions, HealthMonitor, HealthReport, HealthSettings, NameNode, rpc_target,
+    CallOptions, HealthMonitor, HealthReport, HealthSettings, NameNode, ThreadDump, rpc_target,
 };
 use crate::overview::{FencingTests, Reporter, credentials};
 use crate::rpc::{Admins, Reports, ZkfcProtocol, server_options};
@@ -107,8 +108,8 @@ pub fn stop_signal() -> io::Result<impl Future<Output = Exit>> {
 }
 
 /// The timeout for handing over the active role at shutdown. Hadoop's scripts kill the process
-/// after 5 s, and the ZooKeeper session must be closed before then.
-const STOP_TIMEOUT: Duration = Duration::from_secs(2);
+/// after 5 s, and the session must be closed or the lease withdrawn before then.
+const STOP_TIMEOUT: Duration = Duration::from_millis(3500);
 /// How long calls in progress may take to finish at shutdown.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
 
@@ -245,15 +246,7 @@ impl Daemon {
             exit = stop => {
                 info!("stopping after {}", exit.cause());
                 supervisor.stopping();
-                // Stop the lease keeper while the controller still holds the lock.
-                if let Some(keeper) = &keeper {
-                    keeper.stop().await;
-                }
-                handle.stop(exit.stop());
-                match running.await {
-                    Ok(ControllerExit { code: 0, .. }) => exit,
-                    ended => failed(ended),
-                }
+                shut_down(exit, &handle, running, keeper.as_ref()).await
             }
         };
         if let Some(keeper) = &keeper {
@@ -266,6 +259,30 @@ impl Daemon {
         monitor.abort();
         info!("stopped with status {}", exit.status());
         exit
+    }
+}
+
+/// Stops the event loop after a signal, while the lease is still being enforced.
+async fn shut_down(
+    exit: Exit,
+    handle: &ControllerHandle,
+    running: JoinHandle<ControllerExit>,
+    keeper: Option<&RunningKeeper>,
+) -> Exit {
+    let deadline = Instant::now() + STOP_TIMEOUT;
+    if let Some(keeper) = keeper.filter(|_| mutant::is("withdraw-the-lease-first")) {
+        keeper.stop().await;
+    }
+    handle.stop(exit.stop());
+    let ended = running.await;
+    // If the whole host is shutting down, the NameNode is about to exit. The lease record must then
+    // stay, because no fencing method will reach this host.
+    if let Some(keeper) = keeper.filter(|_| exit.stop() == Stop::HandOver) {
+        let _ = timeout_at(deadline, keeper.lease_ended()).await;
+    }
+    match ended {
+        Ok(ControllerExit { code: 0, .. }) => exit,
+        ended => failed(ended),
     }
 }
 
@@ -434,6 +451,7 @@ fn health_monitor(
     let namenode = NameNode::new(settings.local.id.clone(), target, &once);
     let (monitor, reports) =
         HealthMonitor::new(namenode, HealthSettings::from_conf(&settings.conf)?);
+    let monitor = monitor.with_web_servers(ThreadDump::of_local(settings));
     Ok((monitor.beside(settings.local.service_address.clone()), reports))
 }
 

@@ -2,8 +2,11 @@
 
 use std::collections::VecDeque;
 
-use crate::engine::{Controller, EngineInput, Event, Step, Survey, Time};
+use crate::engine::{Command, Controller, EngineInput, Event, RequestId, Step, Survey, Time};
 use crate::types::NameNodeId;
+
+/// The request with which an assumed standby agrees to take over at a shutdown.
+const ASSUMED_CEDE: RequestId = RequestId(u64::MAX);
 
 impl Controller {
     /// Handles an event at the time `now` and returns the resulting commands.
@@ -17,12 +20,21 @@ impl Controller {
             let output = self.handle(now, input);
             step.commands.extend(output.step.commands);
             step.reasons.extend(output.step.reasons);
+            if output.takeover_request.is_some() {
+                let cede = Event::CedeActive {
+                    request: ASSUMED_CEDE,
+                    period_ms: 1,
+                    caller: String::new(),
+                };
+                inputs.push_back(EngineInput::Event(cede));
+            }
             for (call, _) in output.surveys {
                 // With a placeholder standby, a shutdown hands over even if no peer is configured.
                 let survey = Survey::healthy(NameNodeId::new("", ""));
                 inputs.push_back(EngineInput::Surveyed(call, survey));
             }
         }
+        step.commands.retain(|command| !matches!(command, Command::Reply(ASSUMED_CEDE, _)));
         step
     }
 }

@@ -1,8 +1,10 @@
 use std::collections::BTreeMap;
+use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::FutureExt;
 use hadoop_common::internal::task;
 use hadoop_common::mutant;
 use tokio::time::{Instant, timeout};
@@ -16,17 +18,18 @@ use super::sessions::{LockTakeover, Sessions};
 use super::takeover_delay::TakeoverDelay;
 use crate::coordination::{LockService, LockSession};
 use crate::engine::{
-    Answer, Call, CallId, Command, EngineInput, Event, LockError, Refusal, RequestId, SessionSeq,
-    SurveyPurpose,
+    Answer, Call, CallId, Command, EngineInput, Event, LockError, Observed, Refusal, RequestId,
+    SessionSeq, Status, SurveyPurpose,
 };
 use crate::namenode::ThreadDump;
-use crate::types::ServiceState;
+use crate::types::{NameNodeId, ServiceState};
 
 /// The timeout for the local NameNode to report its state. If the timeout expires, the failover
 /// continues with the state unknown.
 const OWN_STATE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Executes the engine's commands. Each call runs in its own task.
+/// Executes the engine's commands. The calls of a ZooKeeper session run one after another, and every
+/// other call runs in its own task.
 pub(super) struct Executor {
     pub(super) sessions: Sessions,
     pub(super) requests: PendingRequests,
@@ -34,11 +37,18 @@ pub(super) struct Executor {
     pub(super) inputs: Inputs,
     pub(super) namenodes: Arc<NameNodes>,
     pub(super) takeover_delay: TakeoverDelay,
+    /// The data that this controller writes into the lock.
+    data: Bytes,
     dump: Option<AbortOnDropHandle<()>>,
 }
 
 impl Executor {
-    pub(super) fn new(lock: Arc<dyn LockService>, namenodes: NameNodes, inputs: Inputs) -> Self {
+    pub(super) fn new(
+        lock: Arc<dyn LockService>,
+        namenodes: NameNodes,
+        inputs: Inputs,
+        data: Bytes,
+    ) -> Self {
         Self {
             sessions: Sessions::new(lock, inputs.clone()),
             requests: PendingRequests::default(),
@@ -46,17 +56,18 @@ impl Executor {
             inputs,
             namenodes: Arc::new(namenodes),
             takeover_delay: TakeoverDelay::default(),
+            data,
             dump: None,
         }
     }
 
-    /// Executes a command. `is_stuck` is true if an old active NameNode could not be fenced.
-    pub(super) fn carry_out(&mut self, command: Command, is_stuck: bool) {
+    /// Executes a command. `status` is the state of the engine that has issued the command.
+    pub(super) fn carry_out(&mut self, command: Command, status: &Status) {
         match command {
             Command::OpenSession(no) => self.sessions.start_opening(no),
             Command::CloseSession(no) => self.sessions.close(no),
             Command::DetachSession(no) => self.sessions.detach(no),
-            Command::Call(no, call) => self.call(no, call, is_stuck),
+            Command::Call(no, call) => self.call(no, call, status),
             Command::AbortFence(call) => drop(self.calls.remove(&call)),
             Command::DumpStacks => self.dump_stacks(),
             Command::Reply(request, result) => self.reply(request, result),
@@ -65,17 +76,17 @@ impl Executor {
         }
     }
 
-    fn call(&mut self, no: CallId, call: Call, is_stuck: bool) {
+    fn call(&mut self, no: CallId, call: Call, status: &Status) {
         let namenodes = Arc::clone(&self.namenodes);
         match call {
             Call::CreateLock(session, data) => self.create_lock(no, session, data),
-            Call::StatLock(seq) => self.request(no, seq, Answer::LockOwner, async |session| {
-                Ok(session.stat_lock().await?.map(|owner| owner.session))
-            }),
+            Call::StatLock(session) => self.stat_lock(no, session, status),
             Call::ReadLock(seq) => {
                 self.request(no, seq, Answer::LockData, async |session| session.read_lock().await);
             }
-            Call::ReadBreadcrumb(session) => self.read_breadcrumb(no, session, is_stuck),
+            Call::ReadBreadcrumb(session) => {
+                self.read_breadcrumb(no, session, status.stuck.is_some())
+            }
             Call::WriteBreadcrumb { session, data, expected } => {
                 self.request(no, session, Answer::BreadcrumbWritten, async move |session| {
                     session.write_breadcrumb(data, expected).await
@@ -95,9 +106,7 @@ impl Executor {
                     (Answer::Fence(outcome), Some(tried))
                 });
             }
-            Call::FindActive => self.spawn(no, async move {
-                (Answer::OtherActive(namenodes.other_active().await), None)
-            }),
+            Call::FindActive => self.find_active(no),
             Call::RestoreLock(session, data) => self.restore_lock(no, session, data),
             Call::TransitionToActive => self.promote(no),
             Call::TransitionToStandby => {
@@ -107,6 +116,45 @@ impl Executor {
                 (namenodes.ask_to_cede(&peer, zkfc_port, period_ms).await, None)
             }),
         }
+    }
+
+    /// Checks the lock's owner. If the local NameNode is active, this also checks whether the owner is
+    /// an earlier session of this controller.
+    fn stat_lock(&mut self, no: CallId, seq: SessionSeq, status: &Status) {
+        let (data, inputs) = (self.data.clone(), self.inputs.clone());
+        let is_active =
+            [status.reported, Some(status.service_state)].contains(&Some(ServiceState::Active));
+        self.request(no, seq, Answer::LockOwner, async move |session| {
+            let owner = session.stat_lock().await?.map(|owner| owner.session);
+            if let Some(other) = owner.filter(|owner| is_active && *owner != session.id())
+                && session.read_lock().await? == Some(data)
+            {
+                let _ = inputs.send(Input::Engine(EngineInput::EarlierSession(other)));
+            }
+            Ok(owner)
+        });
+    }
+
+    fn find_active(&mut self, no: CallId) {
+        let namenodes = Arc::clone(&self.namenodes);
+        self.spawn_input(no, async move {
+            match namenodes.other_active().await {
+                Observed::Known(active) => Input::Answered(no, Answer::OtherActive(active), None),
+                Observed::Unknown => Input::Engine(EngineInput::ActiveUnknown(no)),
+            }
+        });
+    }
+
+    pub(super) fn request_takeover(&mut self, no: CallId, standby: NameNodeId) {
+        let namenodes = Arc::clone(&self.namenodes);
+        self.spawn_input(no, async move {
+            // If the standby takes over from this controller, the engine has exited before the response.
+            let why = namenodes.ask_to_take_over(&standby).await.err();
+            Input::Engine(EngineInput::TakeoverRefused(
+                no,
+                why.unwrap_or_else(|| format!("{standby} is already active")),
+            ))
+        });
     }
 
     fn promote(&mut self, no: CallId) {
@@ -148,7 +196,10 @@ impl Executor {
         let namenodes = Arc::clone(&self.namenodes);
         self.request(no, session, Answer::LockCreated, async move |session| {
             match tokio::join!(namenodes.own_state(), namenodes.other_active()) {
-                (Some(ServiceState::Active), None) => session.restore_lock(data).await,
+                // An unreachable NameNode is no obstacle, because no NameNode changes its state.
+                (Some(ServiceState::Active), Observed::Known(None) | Observed::Unknown) => {
+                    session.restore_lock(data).await
+                }
                 _ => Err(LockError::NoNode),
             }
         });
@@ -191,7 +242,13 @@ impl Executor {
         R: Future<Output = Result<T, LockError>> + Send + 'static,
     {
         let request = self.sessions.find(session).map(request).ok_or(LockError::SessionExpired);
-        self.spawn(no, async move { (answer(async { request?.await }.await), None) });
+        let is_open = request.is_ok();
+        let call = async move { Input::Answered(no, answer(async { request?.await }.await), None) };
+        if is_open && !mutant::is("deliver-responses-in-any-order") {
+            self.sessions.enqueue(session, Box::pin(failing_on_panic(no, call)));
+        } else {
+            self.spawn_input(no, call);
+        }
     }
 
     fn spawn(
@@ -207,15 +264,8 @@ impl Executor {
 
     fn spawn_input(&mut self, no: CallId, call: impl Future<Output = Input> + Send + 'static) {
         let inputs = self.inputs.clone();
-        let call = AbortOnDropHandle::new(task::spawn(call));
         let task = task::spawn(async move {
-            let _ = inputs.send(match call.await {
-                Ok(input) => input,
-                // The call will never get a response. This is fatal, as in Hadoop's ZKFC.
-                Err(died) => {
-                    Input::Event(Event::HealthMonitorFailed(format!("call {}: {died}", no.0)))
-                }
-            });
+            let _ = inputs.send(failing_on_panic(no, call).await);
         });
         self.calls.insert(no, AbortOnDropHandle::new(task));
     }
@@ -243,6 +293,12 @@ impl Executor {
             let _ = reply.send(result);
         });
     }
+}
+
+/// Runs a call. A call that panics never gets a response, which is fatal, as in Hadoop's ZKFC.
+async fn failing_on_panic(no: CallId, call: impl Future<Output = Input>) -> Input {
+    let failed = |_| Input::Event(Event::HealthMonitorFailed(format!("call {} panicked", no.0)));
+    AssertUnwindSafe(call).catch_unwind().await.unwrap_or_else(failed)
 }
 
 /// The callers that are waiting for a reply, by request ID.

@@ -19,8 +19,14 @@ pub(super) fn log_decision(
 pub(super) fn log_note(own: &NameNodeId, session: &dyn Display, note: &Note) {
     let level = match note {
         Note::NoJournalQuorum(_) => Level::ERROR,
-        Note::NotSteppingDown(_) | Note::SuspendedAndPossiblyStale => Level::WARN,
-        Note::YieldingToReadyStandby { .. } | Note::TimeoutExcused(_) => Level::INFO,
+        Note::NotSteppingDown(_)
+        | Note::SuspendedAndPossiblyStale
+        | Note::TakeoverRefused(_)
+        | Note::NotReclaimingDuringPause
+        | Note::UnreportedLockChange => Level::WARN,
+        Note::YieldingToReadyStandby { .. }
+        | Note::TimeoutExcused(_)
+        | Note::TakeoverPostponed(_) => Level::INFO,
     };
     log(level, own, session, None, note);
 }

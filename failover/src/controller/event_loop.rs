@@ -82,7 +82,12 @@ impl EventLoop {
             outage: OutageTracker::new(own.clone(), detection_timeout),
             received,
             health: Some(parts.health),
-            executor: Executor::new(parts.lock, parts.namenodes, inputs.clone()),
+            executor: Executor::new(
+                parts.lock,
+                parts.namenodes,
+                inputs.clone(),
+                own.encode().into(),
+            ),
             recorder: Recorder::new(own.id.clone(), own.hostname.clone()),
             latest,
             ledger: LedgerWriter::new(inputs, parts.paused),
@@ -132,8 +137,9 @@ impl EventLoop {
             Input::Opened(no, result) => self.session_opened(no, result),
             Input::Event(event) => self.step(event),
             Input::Engine(input) => {
-                if let EngineInput::Surveyed(call, _) | EngineInput::PromotionTimedOut(call, _) =
-                    &input
+                if let EngineInput::Surveyed(call, _)
+                | EngineInput::PromotionTimedOut(call, _)
+                | EngineInput::ActiveUnknown(call) = &input
                 {
                     self.executor.calls.remove(call);
                 }
@@ -208,21 +214,31 @@ impl EventLoop {
         let output = self.engine.handle(now, input);
         for note in &output.notes {
             log_note(&self.own.id, &self.session_name(), note);
-            if matches!(note, Note::NoJournalQuorum(_)) {
-                self.outage.note_missing_quorum();
+            match note {
+                Note::NoJournalQuorum(_) => self.outage.note_missing_quorum(),
+                Note::UnreportedLockChange => {
+                    self.latest.change(|snapshot| snapshot.unreported_lock_changes += 1)
+                }
+                _ => {}
             }
         }
         for reason in &output.step.reasons {
             self.note(now, call, reason);
         }
         // Update self-fencing before running the commands, so that it never relies on a lock that
-        // is being released.
-        self.update_self_fencing();
+        // is being released. A detached session keeps its lock, and is still needed to withdraw the lease.
+        if !output.step.commands.iter().any(|command| matches!(command, Command::DetachSession(_)))
+        {
+            self.update_self_fencing();
+        }
         for command in output.step.commands {
             self.carry_out(command);
         }
         for (call, purpose) in output.surveys {
             self.executor.survey(call, purpose);
+        }
+        if let Some((call, standby)) = output.takeover_request {
+            self.executor.request_takeover(call, standby);
         }
     }
 
@@ -330,10 +346,7 @@ impl EventLoop {
         match command {
             Command::SetTimer(timer, at) => self.timers.set(timer, at),
             Command::Exit { code, text } => self.ended = Some(ControllerExit { code, text }),
-            command => {
-                let is_stuck = self.engine.status().stuck.is_some();
-                self.executor.carry_out(command, is_stuck);
-            }
+            command => self.executor.carry_out(command, &self.engine.status()),
         }
     }
 
@@ -437,6 +450,7 @@ impl EventLoop {
     fn woken(&mut self) {
         match self.timers.take_due() {
             Some(timer) => self.step(Event::Timer(timer)),
+            None if self.timers.take_lock_check() => self.handle(EngineInput::LockCheckDue),
             None => self.step(Event::Tick),
         }
     }

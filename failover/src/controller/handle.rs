@@ -132,6 +132,10 @@ impl StatusSource for ControllerHandle {
     fn status(&self) -> ControllerStatus {
         self.latest.read().page()
     }
+
+    fn unreported_lock_changes(&self) -> u64 {
+        self.latest.read().unreported_lock_changes
+    }
 }
 
 /// The inputs of the event loop.

@@ -1,10 +1,10 @@
 //! The event loop that owns the [`engine`](crate::engine), passes events to it and executes its
 //! decisions.
 //!
-//! Each call has an ID and runs in its own task. The task is cancelled when the loop exits or when
-//! the engine aborts the call, which also terminates the child processes of a fencing attempt. The
-//! loop never blocks, so the engine always learns of lost sessions, health changes and the passage
-//! of time.
+//! Each call has an ID. The calls of a ZooKeeper session run one after another, and every other call
+//! runs in its own task. That task is cancelled when the loop exits or when the engine aborts the
+//! call, which also terminates the child processes of a fencing attempt. The loop never blocks, so
+//! the engine always learns of lost sessions, health changes and the passage of time.
 
 mod commands;
 mod decision_log;

@@ -10,7 +10,7 @@ use super::outage::Activity;
 use super::peer::Peer;
 use super::survey::{QuorumCheck, survey};
 use crate::coordination::LockSession;
-use crate::engine::{Answer, Fault, Survey, SurveyPurpose};
+use crate::engine::{Answer, Fault, Observed, Survey, SurveyPurpose};
 use crate::namenode::{
     self, CallOptions, NameNode, ThreadDump, longest_transition, rpc_target, transition_deadline,
 };
@@ -192,16 +192,32 @@ impl NameNodes {
     }
 
     /// Finds another NameNode that reports that it is active.
-    pub(super) async fn other_active(&self) -> Option<NameNodeId> {
+    pub(super) async fn other_active(&self) -> Observed<Option<NameNodeId>> {
         let limit = self.settings.transitions.graceful_fence_timeout.min(MAX_STATE_TIMEOUT);
         let asked = self.peers.0.iter().map(async |peer| {
             let NameNodeSettings { id, service_address, .. } = peer.namenode();
-            let status = peer.state(&peer.client_at(service_address), limit).await.ok()?;
-            (status.state == ServiceState::Active).then(|| id.clone())
+            let status = peer.state(&peer.client_at(service_address), limit).await;
+            status.map(|status| (id, status.state))
         });
-        let active = join_all(asked).await.into_iter().flatten().next()?;
-        tracing::info!("{active} reports that it is active");
-        Some(active)
+        let states = join_all(asked).await;
+        match states.iter().flatten().find(|(_, state)| *state == ServiceState::Active) {
+            Some((active, _)) => {
+                tracing::info!("{active} reports that it is active");
+                Observed::Known(Some((*active).clone()))
+            }
+            None if states.iter().all(Result::is_ok) => Observed::Known(None),
+            None => Observed::Unknown,
+        }
+    }
+
+    /// Asks another controller to make its NameNode active.
+    pub(super) async fn ask_to_take_over(&self, peer: &NameNodeId) -> Result<(), String> {
+        let options = self.options.clone().without_retries();
+        let controller = PeerController::new(self.controller_address(peer, None)?, &options);
+        controller
+            .graceful_failover(self.settings.transitions.new_active_timeout)
+            .await
+            .map_err(|fault| fault.to_string())
     }
 
     /// Asks another controller to leave the election, or to rejoin it.
@@ -225,11 +241,7 @@ impl NameNodes {
     /// Returns the addresses for thread dumps of the local NameNode; none if dumps are disabled or
     /// the NameNode's web server uses HTTPS.
     pub(super) fn thread_dumps(&self) -> Vec<ThreadDump> {
-        let local = &self.settings.local;
-        let timeout = self.settings.health.thread_dump_timeout.filter(|_| !local.https);
-        let Some(timeout) = timeout else { return Vec::new() };
-        let dump = |address| ThreadDump { address: rpc_target(address), timeout };
-        local.web_addresses().map(dump).collect()
+        if self.settings.local.https { Vec::new() } else { ThreadDump::of_local(&self.settings) }
     }
 
     fn controller_address(

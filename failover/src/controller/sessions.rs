@@ -1,9 +1,11 @@
 use std::collections::BTreeMap;
+use std::pin::pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use hadoop_common::internal::task;
-use tokio::sync::watch;
+use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::{info, warn};
@@ -28,7 +30,7 @@ struct Open {
     opened: Instant,
     /// The last contact that was reported to the engine.
     reported_contact: Instant,
-    _events: AbortOnDropHandle<()>,
+    calls: mpsc::UnboundedSender<BoxFuture<'static, Input>>,
 }
 
 impl Sessions {
@@ -50,15 +52,18 @@ impl Sessions {
     /// a command to close the session.
     pub(super) fn opened(&mut self, no: SessionSeq, session: Arc<dyn LockSession>) {
         self.opening.remove(&no);
-        let (mut events, inputs) = (session.events(), self.inputs.clone());
-        let forward = task::spawn(async move {
-            while let Some(event) = events.recv().await {
-                let _ = inputs.send(Input::Event(Event::Session(no, converted(event))));
-            }
-        });
+        let (calls, queued) = mpsc::unbounded_channel();
+        task::spawn(deliver_in_order(no, session.events(), queued, self.inputs.clone()));
         let (opened, reported_contact) = (Instant::now(), session.last_contact().into());
-        let events = AbortOnDropHandle::new(forward);
-        self.open.insert(no, Open { session, opened, reported_contact, _events: events });
+        self.open.insert(no, Open { session, opened, reported_contact, calls });
+    }
+
+    /// Runs a call after all earlier calls of an open session.
+    pub(super) fn enqueue(&self, no: SessionSeq, call: BoxFuture<'static, Input>) {
+        if let Some(open) = self.open.get(&no) {
+            // The receiver lives as long as this sender.
+            let _ = open.calls.send(call);
+        }
     }
 
     pub(super) fn not_opened(&mut self, no: SessionSeq) {
@@ -121,6 +126,32 @@ impl Sessions {
 
     pub(super) fn is_closing(&self) -> bool {
         *self.closing.borrow() > 0
+    }
+}
+
+/// Runs the calls of a session one after another, and passes their responses and the session's events
+/// to the event loop. Events go first, so a response never overtakes an event that preceded it.
+async fn deliver_in_order(
+    no: SessionSeq,
+    mut events: mpsc::UnboundedReceiver<coordination::SessionEvent>,
+    mut calls: mpsc::UnboundedReceiver<BoxFuture<'static, Input>>,
+    inputs: Inputs,
+) {
+    let report = |event| drop(inputs.send(Input::Event(Event::Session(no, converted(event)))));
+    loop {
+        let mut next_response = pin!(async { Some(calls.recv().await?.await) });
+        let response = loop {
+            tokio::select! {
+                biased;
+                () = inputs.closed() => return,
+                Some(event) = events.recv() => report(event),
+                response = &mut next_response => break response,
+            }
+        };
+        let Some(response) = response else { return };
+        // Another thread may have queued an event and the response since the events were polled.
+        std::iter::from_fn(|| events.try_recv().ok()).for_each(report);
+        let _ = inputs.send(response);
     }
 }
 

@@ -26,6 +26,8 @@ pub(super) struct Snapshot {
     /// The time when this controller last wrote the breadcrumb.
     pub(super) breadcrumb_written: Option<Instant>,
     pub(super) counters: Counters,
+    /// The number of changes of the lock for which no notification arrived.
+    pub(super) unreported_lock_changes: u64,
     /// The most recent failovers, newest first.
     pub(super) failovers: Vec<FailoverSummary>,
     /// The failover that is under way.
@@ -51,6 +53,7 @@ impl SharedSnapshot {
             stuck_reason: String::new(),
             breadcrumb_written: None,
             counters: Counters::default(),
+            unreported_lock_changes: 0,
             failovers: Vec::new(),
             ongoing: None,
             no_active_since: None,

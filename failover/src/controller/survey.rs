@@ -13,7 +13,7 @@ use tokio::time::{Instant, timeout};
 
 use super::peer::{Peer, PortState};
 use crate::coordination::LockSession;
-use crate::engine::{Standby, Survey, SurveyPurpose};
+use crate::engine::{Observed, Standby, Survey, SurveyPurpose};
 use crate::evidence::JournalQuorum;
 use crate::namenode::{CallOptions, NameNode};
 use crate::settings::ControllerSettings;
@@ -113,27 +113,36 @@ pub(super) async fn survey(
         }
     };
     let namenodes = async {
-        let status = own.get_service_status(STATUS_TIMEOUT).await;
-        let is_ready = !status.is_ok_and(|status| status.not_ready_reason.is_some());
-        if is_ready && purpose == SurveyPurpose::Takeover {
-            return (true, Vec::new());
+        // A takeover waits for a slow NameNode, because the promotion would have to wait too.
+        let limit =
+            if purpose == SurveyPurpose::Takeover { TAKEOVER_TIMEOUT } else { STATUS_TIMEOUT };
+        let is_ready = match own.get_service_status(limit).await {
+            Ok(status) => Observed::Known(status.not_ready_reason.is_none()),
+            Err(_) => Observed::Unknown,
+        };
+        if is_ready != Observed::Known(false) && purpose == SurveyPurpose::Takeover {
+            return (is_ready, Vec::new());
         }
         let standbys = join_all(peers.iter().map(|peer| as_standby(peer.as_ref()))).await;
         (is_ready, standbys.into_iter().flatten().collect())
     };
-    // A session detects an outage only after several seconds without a response.
-    let zookeeper = async {
-        match (purpose, session) {
-            (SurveyPurpose::Takeover, _) => true,
-            (SurveyPurpose::StepDown, None) => false,
-            (SurveyPurpose::StepDown, Some(session)) => {
-                matches!(timeout(STEP_DOWN_TIMEOUT, session.read_breadcrumb()).await, Ok(Ok(_)))
-            }
-        }
-    };
-    let (journal_quorum, has_zookeeper, (is_ready, standbys)) =
-        tokio::join!(journal_quorum, zookeeper, namenodes);
-    Survey { journal_quorum, has_zookeeper, is_ready, standbys }
+    let (journal_quorum, is_paused, (is_ready, standbys)) =
+        tokio::join!(journal_quorum, read_pause(purpose, session), namenodes);
+    Survey { journal_quorum, is_paused, is_ready, standbys }
+}
+
+/// Reads the pause. This also shows whether ZooKeeper responds, which a session notices only after
+/// several seconds.
+async fn read_pause(purpose: SurveyPurpose, session: Option<&dyn LockSession>) -> Observed<bool> {
+    let Some(ledger) = session.map(LockSession::ledger) else { return Observed::Unknown };
+    let limit =
+        if purpose == SurveyPurpose::Takeover { TAKEOVER_TIMEOUT } else { STEP_DOWN_TIMEOUT };
+    match timeout(limit, ledger.paused()).await {
+        Ok(Ok(pause)) => Observed::Known(pause.is_some()),
+        // A znode that this controller may not read must not block failovers forever.
+        Ok(Err(problem)) if !problem.is_lost_contact() => Observed::Known(false),
+        Ok(Err(_)) | Err(_) => Observed::Unknown,
+    }
 }
 
 async fn as_standby(peer: &Peer) -> Option<Standby> {
@@ -144,6 +153,5 @@ async fn as_standby(peer: &Peer) -> Option<Standby> {
     );
     let status = status.ok().filter(|status| status.state == ServiceState::Standby)?;
     let is_ready = status.not_ready_reason.is_none();
-    matches!(controller, PortState::Open | PortState::Unknown)
-        .then(|| Standby { id: peer.namenode().id.clone(), is_ready })
+    (controller == PortState::Open).then(|| Standby { id: peer.namenode().id.clone(), is_ready })
 }

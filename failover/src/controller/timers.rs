@@ -9,6 +9,9 @@ use crate::engine::{Time, Timer};
 /// a stall.
 const TICKS_PER_TIMEOUT: u32 = 8;
 
+/// The interval between two checks of the lock, which limits the delay that a lost notification causes.
+const LOCK_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+
 /// The schedule of the event loop: the engine's timers, at most one of each kind, and the periodic
 /// ticks between them.
 #[derive(Debug)]
@@ -19,6 +22,7 @@ pub(super) struct Timers {
     tick: Duration,
     longest_turn: Option<Duration>,
     last_turn: Instant,
+    next_lock_check: Instant,
 }
 
 impl Timers {
@@ -28,7 +32,9 @@ impl Timers {
         longest_turn: Option<Duration>,
     ) -> Self {
         let tick = session_timeout / TICKS_PER_TIMEOUT;
-        Self { start, set: BTreeMap::new(), tick, longest_turn, last_turn: Instant::now() }
+        let last_turn = Instant::now();
+        let next_lock_check = last_turn + LOCK_CHECK_INTERVAL;
+        Self { start, set: BTreeMap::new(), tick, longest_turn, last_turn, next_lock_check }
     }
 
     pub(super) fn set_session_timeout(&mut self, timeout: Duration) {
@@ -53,9 +59,18 @@ impl Timers {
     /// Returns the latest time for the next iteration.
     pub(super) fn next_wake(&self) -> Instant {
         let pause = self.longest_turn.map_or(self.tick, |longest| longest.min(self.tick));
-        let tick = self.last_turn + pause;
+        let tick = self.next_lock_check.min(self.last_turn + pause);
         let next = self.set.values().min().map(|at| self.start + at.since(Time::default()));
         next.map_or(tick, |timer| timer.min(tick))
+    }
+
+    /// Returns whether the periodic check of the lock is due, and if so schedules the next check.
+    pub(super) fn take_lock_check(&mut self) -> bool {
+        let is_due = self.next_lock_check <= Instant::now();
+        if is_due {
+            self.next_lock_check = Instant::now() + LOCK_CHECK_INTERVAL;
+        }
+        is_due
     }
 
     /// Removes and returns a timer that is due.
@@ -91,6 +106,9 @@ mod tests {
         assert_eq!(timers.take_due_at(at(9)), None);
         let expired: Vec<_> = std::iter::from_fn(|| timers.take_due_at(at(30))).collect();
         assert_eq!(expired, [Timer::Stop, Timer::Rejoin, Timer::Recheck]);
-        assert!(timers.next_wake() > start + Duration::from_secs(5), "the tick is left");
+        assert!(
+            timers.next_wake() >= start + LOCK_CHECK_INTERVAL,
+            "only the periodic work is left"
+        );
     }
 }

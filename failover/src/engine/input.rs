@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use super::{CallId, Event, Step, Time};
+use super::{CallId, Event, SessionId, Step, Time};
 use crate::types::NameNodeId;
 
 /// An input of the engine.
@@ -24,6 +24,25 @@ pub(crate) enum EngineInput {
     Surveyed(CallId, Survey),
     /// Another node holds the lock, and its NameNode reported being active at the time `at`.
     LockHolderActive { at: Time },
+    /// The result of `FindActive` if no NameNode reported being active, but some did not respond.
+    ActiveUnknown(CallId),
+    /// The lock belongs to this session, and has this controller's own data. This input precedes the
+    /// response to `StatLock`.
+    EarlierSession(SessionId),
+    /// The periodic check of the lock is due.
+    LockCheckDue,
+    /// A standby's controller has failed the request to take over, or was not reached.
+    TakeoverRefused(CallId, String),
+}
+
+/// The result of a query to another server.
+///
+/// A timeout, a refused connection and a busy server reveal nothing. The type has no conversion to a
+/// default value, so every decision has to state what it does without an answer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Observed<T> {
+    Known(T),
+    Unknown,
 }
 
 /// The engine's output for one input.
@@ -33,6 +52,9 @@ pub(crate) struct EngineOutput {
     pub(crate) step: Step,
     /// The surveys to start. Each is answered by [`EngineInput::Surveyed`].
     pub(crate) surveys: Vec<(CallId, SurveyPurpose)>,
+    /// The standby whose controller is asked to take over (`gracefulFailover`). That controller agrees
+    /// by calling `cedeActive`. A failure is reported as [`EngineInput::TakeoverRefused`].
+    pub(crate) takeover_request: Option<(CallId, NameNodeId)>,
     /// Additional decisions to log.
     pub(crate) notes: Vec<Note>,
 }
@@ -52,11 +74,11 @@ pub(crate) enum SurveyPurpose {
 pub(crate) struct Survey {
     /// An error if no majority of JournalNodes is reachable.
     pub(crate) journal_quorum: Result<(), String>,
-    /// False if ZooKeeper did not respond to the survey. ZooKeeper is checked only before a
-    /// step-down.
-    pub(crate) has_zookeeper: bool,
-    /// False if the local NameNode reports that it is not ready, for example in safe mode.
-    pub(crate) is_ready: bool,
+    /// Whether automatic failover is paused, according to ZooKeeper. The engine's own pause state is
+    /// outdated if the controller has had no session.
+    pub(crate) is_paused: Observed<bool>,
+    /// Whether the local NameNode is ready to become active. It is not ready in safe mode.
+    pub(crate) is_ready: Observed<bool>,
     /// The other NameNodes that are standby and have a running controller. Before a takeover, they
     /// are queried only if the local NameNode is not ready.
     pub(crate) standbys: Vec<Standby>,
@@ -66,7 +88,12 @@ impl Survey {
     /// Returns the result for a cluster in which every server responds and `standby` is ready.
     pub(crate) fn healthy(standby: NameNodeId) -> Self {
         let standbys = vec![Standby { id: standby, is_ready: true }];
-        Self { journal_quorum: Ok(()), has_zookeeper: true, is_ready: true, standbys }
+        Self {
+            journal_quorum: Ok(()),
+            is_paused: Observed::Known(false),
+            is_ready: Observed::Known(true),
+            standbys,
+        }
     }
 }
 
@@ -114,4 +141,18 @@ pub(crate) enum Note {
          in the meantime"
     )]
     SuspendedAndPossiblyStale,
+    #[display("not requesting the lock yet, because {_0}")]
+    TakeoverPostponed(&'static str),
+    #[display("a standby's controller did not take over: {_0}")]
+    TakeoverRefused(String),
+    #[display(
+        "releasing the lock: automatic failover is paused, and it is not certain that this NameNode \
+         is the only active NameNode"
+    )]
+    NotReclaimingDuringPause,
+    #[display(
+        "ZooKeeper did not report a change of the lock; the periodic check has found the change. If \
+         this happens often, check the ZooKeeper servers and any proxy in front of them"
+    )]
+    UnreportedLockChange,
 }

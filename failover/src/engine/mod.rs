@@ -36,7 +36,13 @@
 //! lock for a standby, and before an active NameNode steps down on request. Callers of
 //! [`Controller::step`] cannot perform surveys, so that method assumes a healthy cluster.
 //!
+//! A missing response is never evidence. Every action beyond those of Hadoop's ZKFC needs a response
+//! that justifies it; `docs/decisions.md` lists these actions.
+//!
 //! # Duties of the event loop
+//!
+//! The event loop must deliver the responses of a session in the order of the calls, and each
+//! response after the events that preceded it. A later event may overtake a response.
 //!
 //! The event loop must send [`Event::Contact`] before a response, [`Event::Tick`] on time, and
 //! [`Event::Reported`] before [`Event::Health`] at each health check. It must check the lease again
@@ -61,7 +67,7 @@ use time::BackOff;
 pub use controller::Controller;
 pub use ids::{CallId, RequestId, SessionId, SessionSeq};
 pub(crate) use input::{
-    EngineInput, EngineOutput, LocalRole, Note, Standby, Survey, SurveyPurpose,
+    EngineInput, EngineOutput, LocalRole, Note, Observed, Standby, Survey, SurveyPurpose,
 };
 pub use interface::{
     Answer, Call, Command, ElectorState, Event, SessionEvent, Status, Step, Stop, Stuck, Timer,

@@ -23,6 +23,7 @@ pub(super) fn render(
     status: Option<&ControllerStatus>,
     reports: Option<&dyn Reports>,
     ticket_end: f64,
+    unreported_lock_changes: u64,
 ) -> String {
     let mut page = Page(Exposition::default());
     let help = "Expiry time of the Kerberos ticket, as Unix time; 0 if there is no ticket. The \
@@ -37,6 +38,8 @@ pub(super) fn render(
         page.session(status);
         page.election(status);
         page.counters(status);
+        let help = "Number of changes of the lock for which ZooKeeper sent no notification.";
+        page.counter("unreported_lock_changes", help, unreported_lock_changes);
     }
     format!("{}# EOF\n", page.0.text())
 }
@@ -301,7 +304,7 @@ mod tests {
 
     #[test]
     fn exactly_one_state_of_each_kind_is_set() {
-        let text = render(Some(&standby()), None, 0.0);
+        let text = render(Some(&standby()), None, 0.0, 0);
         for line in [
             "zkfc_elector_state{state=\"STANDBY\"} 1",
             "zkfc_elector_state{state=\"ACTIVE\"} 0",
@@ -323,7 +326,7 @@ mod tests {
 
     #[test]
     fn every_metric_family_is_described() {
-        let text = render(Some(&standby()), None, 0.0);
+        let text = render(Some(&standby()), None, 0.0, 0);
         let starts = |with| text.lines().filter(|line| line.starts_with(with)).count();
         assert_eq!(starts("# HELP "), starts("# TYPE "));
         assert_eq!(starts("# TYPE "), 21);
@@ -371,7 +374,7 @@ mod tests {
 
     #[test]
     fn verdict_and_its_inputs_are_exported_as_metrics() {
-        let text = render(Some(&standby()), Some(&Shown), 0.0);
+        let text = render(Some(&standby()), Some(&Shown), 0.0, 0);
         for line in [
             "zkfc_fencing_test_ok{namenode=\"nn1\"} 0",
             "zkfc_clock_ahead_seconds{server=\"jn1:8485\"} -1.5",
@@ -423,7 +426,7 @@ mod tests {
             let overview = serde_json::from_str::<Overview>(&state).unwrap().judge();
             let mut verdicts = overview.nameservices.iter().filter_map(|one| one.verdict.as_ref());
             let status = u8::from(verdicts.any(|verdict| verdict.asks_for_action()));
-            let text = render(None, Some(&Judged(Arc::new(overview))), 0.0);
+            let text = render(None, Some(&Judged(Arc::new(overview))), 0.0, 0);
             let values = text.lines().filter(|line| !line.starts_with('#') && line.contains('{'));
             let name = file.file_stem().unwrap().to_str().unwrap();
             found += &format!("{name}: zkfc-rs status ends with {status}\n");
@@ -444,7 +447,7 @@ mod tests {
             seconds: 0.0,
             ok: true,
         });
-        let text = render(Some(&served), Some(&Shown), 0.0);
+        let text = render(Some(&served), Some(&Shown), 0.0, 0);
         let names: Vec<_> = text.lines().filter_map(|line| line.split(['{', ' ']).next()).collect();
         for file in [
             include_str!("../../../docs/examples/prometheus/alerts.yaml"),

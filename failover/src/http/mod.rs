@@ -276,7 +276,9 @@ async fn metrics_page(State(source): State<Source>) -> Response<Body> {
     let ticket_end = ticket_end_seconds(source.login.as_ref()).await;
     source.refresh_overview().await;
     let status = source.status();
-    let text = metrics::render(status.as_ref(), source.reports.as_deref(), ticket_end);
+    let unreported =
+        source.controller.as_ref().map_or(0, |controller| controller.unreported_lock_changes());
+    let text = metrics::render(status.as_ref(), source.reports.as_deref(), ticket_end, unreported);
     page(StatusCode::OK, OPEN_METRICS, text)
 }
 

@@ -119,4 +119,9 @@ pub struct Counters {
 pub trait StatusSource: Send + Sync + 'static {
     /// Returns the current state of the controller.
     fn status(&self) -> ControllerStatus;
+
+    /// Returns the number of changes of the lock for which ZooKeeper sent no notification.
+    fn unreported_lock_changes(&self) -> u64 {
+        0
+    }
 }

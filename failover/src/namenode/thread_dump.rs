@@ -14,12 +14,13 @@ use thiserror::Error;
 use tokio::time::timeout;
 use tracing::{info, warn};
 
+use super::rpc_target;
+use crate::settings::ControllerSettings;
+
 /// The maximum size of a thread dump, in bytes. A busy NameNode has thousands of threads.
 const MAX_PAGE_BYTES: usize = 4 << 20;
 
 /// A thread dump of a NameNode, from its web server (`/stacks`).
-///
-/// The dump is only logged, so fetching it must never delay urgent work. Run the two concurrently.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ThreadDump {
     /// The address of the NameNode's web server (`http-address`).
@@ -50,6 +51,17 @@ pub enum ThreadDumpError {
 }
 
 impl ThreadDump {
+    /// Returns the addresses at which the local NameNode's web server may listen; none if thread dumps
+    /// are disabled.
+    pub(crate) fn of_local(settings: &ControllerSettings) -> Vec<Self> {
+        let Some(timeout) = settings.health.thread_dump_timeout else { return Vec::new() };
+        settings
+            .local
+            .web_addresses()
+            .map(|address| Self { address: rpc_target(address), timeout })
+            .collect()
+    }
+
     /// Fetches the dump and logs all of it at INFO. A failure is logged as a warning.
     pub async fn log(&self) {
         Self::log_first(std::slice::from_ref(self)).await;

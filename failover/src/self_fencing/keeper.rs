@@ -117,7 +117,11 @@ impl LeaseKeeper {
     /// Runs the keeper in dedicated threads, so that nothing in the controller can delay it.
     pub(crate) fn start(self) -> io::Result<RunningKeeper> {
         let (stop, stopped) = (CancellationToken::new(), CancellationToken::new());
-        let running = RunningKeeper { stop: stop.clone(), stopped: stopped.clone() };
+        let running = RunningKeeper {
+            stop: stop.clone(),
+            stopped: stopped.clone(),
+            enforcer: self.enforcer.clone(),
+        };
         let ticker = start_ticker(self.enforcer.clone())?;
         let run = async move {
             let _guards = (ticker, stopped.drop_guard());
@@ -352,9 +356,17 @@ pub(super) fn start_ticker(enforcer: LeaseEnforcer) -> io::Result<DropGuard> {
 pub(crate) struct RunningKeeper {
     stop: CancellationToken,
     stopped: CancellationToken,
+    enforcer: LeaseEnforcer,
 }
 
 impl RunningKeeper {
+    /// Completes when the NameNode has no lease, for example because it has stepped down or exited.
+    pub(crate) async fn lease_ended(&self) {
+        while self.enforcer.process().is_some() {
+            sleep(TICK_INTERVAL / 10).await;
+        }
+    }
+
     /// Withdraws the lease if possible, and stops the keeper. A second call has no effect.
     pub(crate) async fn stop(&self) {
         self.stop.cancel();

@@ -25,6 +25,8 @@ pub(super) struct Activation {
     /// Whether the breadcrumb already named this node, which means that no other node has been
     /// active since this node last was.
     was_last_active: bool,
+    /// Whether the NameNode was already active when the activation began.
+    was_active: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -91,6 +93,7 @@ impl Controller {
             cleared: false,
             written: false,
             was_last_active: false,
+            was_active: self.is_still_active(),
         }));
     }
 
@@ -122,6 +125,14 @@ impl Controller {
             Ok(breadcrumb) if self.namenode.is_suspended && !self.names_this_node(breadcrumb) => {
                 self.out.note(Note::SuspendedAndPossiblyStale);
                 self.give_up("the NameNode is suspended".to_owned(), BackOff::FIRST);
+            }
+            Ok(breadcrumb)
+                if activation.was_active
+                    && self.is_failover_paused()
+                    && !(self.names_this_node(breadcrumb)
+                        && self.namenode.reported == Some(ServiceState::Active)) =>
+            {
+                self.give_up_reclaiming()
             }
             Ok(None) => self.no_breadcrumb(activation),
             Ok(Some(breadcrumb)) => self.fence_previous_active(activation, breadcrumb.clone()),
@@ -171,6 +182,15 @@ impl Controller {
             Err(LockError::ConnectionLoss) if activation.retries < self.settings.lock_retries => {
                 activation.retries += 1;
                 self.write_breadcrumb(activation, expected);
+            }
+            // The write whose response was lost may have succeeded. Reading the breadcrumb again shows that.
+            Err(LockError::BadVersion | LockError::NodeExists)
+                if activation.retries > 0 && !mutant::is("take-a-lost-response-for-a-conflict") =>
+            {
+                (activation.retries, activation.cleared) = (0, false);
+                activation.stage =
+                    Stage::Reading(self.out.call(Call::ReadBreadcrumb(activation.session)));
+                self.work.task = Some(Task::Activate(activation));
             }
             Err(fault) => self.breadcrumb_failed(fault),
         }

@@ -1,12 +1,14 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use hadoop_common::mutant;
+
 use super::outage::Outage;
 use super::survey::TakeoverChecks;
 use super::{Controller, Task};
 use crate::engine::{
-    BackOff, Call, CallId, Command, ElectorState, LockError, Reason, SessionEvent, SessionId,
-    SessionSeq, Time, Timer, time,
+    BackOff, Call, CallId, Command, ElectorState, LockError, Observed, Reason, SessionEvent,
+    SessionId, SessionSeq, Time, Timer, time,
 };
 use crate::types::ServiceState;
 
@@ -31,6 +33,10 @@ pub(super) struct Elector {
     /// response, the response may be outdated and its watch may already have fired.
     pub(super) is_stat_outdated: bool,
     pub(super) stat_retries: u32,
+    /// The lock's owner at the last check, unless a change has been reported since.
+    pub(super) watched_owner: Observed<Option<SessionId>>,
+    /// A session that was found to hold the lock for this controller's own NameNode.
+    pub(super) earlier_session: Option<SessionId>,
     /// The backoff before another session is opened.
     pub(super) reopen: BackOff,
     /// The backoff before the lock is checked again.
@@ -77,6 +83,8 @@ impl Elector {
             stat: None,
             is_stat_outdated: false,
             stat_retries: 0,
+            watched_owner: Observed::Unknown,
+            earlier_session: None,
             reopen: BackOff::new(),
             lock_retry: BackOff::new(),
             delay_until: None,
@@ -225,8 +233,9 @@ impl Controller {
             Err(LockError::NodeExists) => {
                 self.elector.lock_retry.reset();
                 self.elector.parent_retry.reset();
-                // After a lost connection, the first attempt may have created the lock.
-                if self.elector.create_retries == 0 {
+                // After a lost connection, the first attempt may have created the lock. An active
+                // NameNode is demoted only after a check has shown that another node holds the lock.
+                if self.elector.create_retries == 0 && !self.is_still_active() {
                     self.out.explain(Reason::LockElsewhere);
                     self.become_standby();
                 }
@@ -254,13 +263,15 @@ impl Controller {
         self.elector.stat = None;
         let is_outdated = std::mem::take(&mut self.elector.is_stat_outdated);
         match result {
-            Ok(_) if is_outdated => self.monitor(),
+            Ok(_) if is_outdated && !mutant::is("trust-an-overtaken-check") => self.monitor(),
             Ok(owner) => {
                 self.elector.lock_retry.reset();
+                self.record_lock_owner(owner);
                 let own = self.elector.open().map(|open| open.owner);
                 match owner {
                     None => self.lock_is_free(),
                     Some(_) if owner == own => self.lock_is_ours(),
+                    Some(owner) if self.is_own_earlier_lock(owner) => self.take_over_earlier_lock(),
                     Some(_) => self.lock_held_by_other(),
                 }
             }
@@ -312,7 +323,11 @@ impl Controller {
         self.elector.parent_retry.reset();
         self.elector.outage.waits_until = None;
         self.elector.checks = TakeoverChecks::default();
-        if self.elector.state != ElectorState::Standby {
+        // During a pause, an operator may have made this NameNode active manually.
+        let is_operators_choice = self.is_failover_paused()
+            && self.namenode.reported == Some(ServiceState::Active)
+            && self.namenode.service_state != ServiceState::Active;
+        if self.elector.state != ElectorState::Standby && !is_operators_choice {
             self.out.explain(Reason::LockElsewhere);
             self.become_standby();
         }
@@ -342,6 +357,7 @@ impl Controller {
         self.elector.want = false;
         self.elector.create = None;
         (self.elector.stat, self.elector.is_stat_outdated) = (None, false);
+        self.elector.watched_owner = Observed::Unknown;
         self.elector.outage.active_query = None;
         self.elector.checks = TakeoverChecks::default();
         self.failover_reads_again();
@@ -396,10 +412,12 @@ impl Controller {
     }
 
     pub(super) fn note_contact(&mut self, session: SessionSeq, at: Time) {
-        if self.elector.open_no() == Some(session)
-            && let Some(open) = self.elector.open_mut()
-        {
-            open.contact = open.contact.max(at.min(self.out.now));
+        let (is_current, at) = (self.elector.open_no() == Some(session), at.min(self.out.now));
+        let Some(open) = self.elector.open_mut().filter(|_| is_current) else { return };
+        let was_partitioned = !open.holds_lease(at);
+        open.contact = open.contact.max(at);
+        if was_partitioned {
+            self.elector.outage.partition_ended = Some(at);
         }
     }
 
@@ -407,6 +425,7 @@ impl Controller {
         if self.elector.open_no() != Some(session) {
             return self.out.explain(Reason::StaleSession(session));
         }
+        self.elector.watched_owner = Observed::Unknown;
         if matches!(event, SessionEvent::LockDeleted | SessionEvent::LockChanged) {
             self.elector.is_stat_outdated = self.elector.stat.is_some();
         }

@@ -57,7 +57,7 @@ impl Controller {
 
     fn refuse_failover(&self) -> Option<Refusal> {
         let node = self.settings.own.id.clone();
-        if self.lifecycle.stopping.is_some() {
+        if self.lifecycle.stopping.or(self.lifecycle.postponed_stop).is_some() {
             Some(Refusal::Stopping(node))
         } else if self.namenode.health != Health::Healthy {
             Some(Refusal::NotHealthy { node, health: self.namenode.health })
@@ -75,11 +75,10 @@ impl Controller {
             || self.lifecycle.paused && self.namenode.reported == Some(ServiceState::Observer)
     }
 
-    /// Whether a pause prevents this node from acting. The pause stops applying once the active
-    /// NameNode's controller has been asked to cede to this node.
-    pub(super) fn is_held_by_pause(&self) -> bool {
+    /// Whether the active NameNode's controller has been asked to cede to this node.
+    pub(super) fn has_asked_active_to_cede(&self) -> bool {
         let phase = self.graceful.as_ref().map(|graceful| &graceful.phase);
-        self.lifecycle.paused && !matches!(phase, Some(Phase::CedingActive { .. } | Phase::Waiting))
+        matches!(phase, Some(Phase::CedingActive { .. } | Phase::Waiting))
     }
 
     /// Reads the lock for a pending graceful failover as soon as a session is open.

@@ -5,7 +5,10 @@ mod fencing;
 mod graceful;
 mod health;
 mod leaving;
+mod lock_check;
 mod outage;
+mod pause;
+mod stopping;
 mod survey;
 mod suspension;
 
@@ -18,12 +21,14 @@ use bytes::Bytes;
 use election::{Elector, OpenSession};
 use fencing::Fencing;
 use graceful::Graceful;
+use stopping::Succession;
 
 use super::{
-    Answer, Call, CallId, Command, EngineInput, EngineOutput, Event, Note, Reason, Refusal,
-    RequestId, SessionEvent, SessionSeq, Settings, Status, Stop, SurveyPurpose, Time, Timer,
+    Answer, Call, CallId, Command, EngineInput, EngineOutput, Event, Note, Observed, Reason,
+    Refusal, RequestId, SessionEvent, SessionSeq, Settings, Status, Stop, SurveyPurpose, Time,
+    Timer,
 };
-use crate::types::{Health, ServiceState};
+use crate::types::{Health, NameNodeId, ServiceState};
 
 /// The decision logic of a failover controller (`ZKFailoverController` with its
 /// `ActiveStandbyElector`).
@@ -72,7 +77,12 @@ struct NameNodeState {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Lifecycle {
     paused: bool,
+    /// Whether this node has found during the current pause that it may not take the lock back.
+    has_failed_to_reclaim: bool,
     stopping: Option<Stop>,
+    /// A request to stop that waits for a graceful failover to this node.
+    postponed_stop: Option<Stop>,
+    succession: Succession,
     exited: bool,
 }
 
@@ -117,6 +127,10 @@ impl Controller {
             EngineInput::PromotionTimedOut(call, why) => self.promotion_timed_out(call, why),
             EngineInput::Surveyed(call, survey) => self.surveyed(call, survey),
             EngineInput::LockHolderActive { at } => self.lock_holder_active(at),
+            EngineInput::ActiveUnknown(call) => self.active_unknown(call),
+            EngineInput::EarlierSession(owner) => self.elector.earlier_session = Some(owner),
+            EngineInput::LockCheckDue => self.check_lock_if_idle(),
+            EngineInput::TakeoverRefused(call, why) => self.takeover_refused(call, why),
         }
         self.run_deferred();
         mem::take(&mut self.out.output)
@@ -195,6 +209,9 @@ impl Controller {
 
     /// Handles the deferred events until a task has exclusive use of the elector again.
     fn run_deferred(&mut self) {
+        if let Some(stop) = self.lifecycle.postponed_stop.take_if(|_| self.graceful.is_none()) {
+            self.begin_stop(stop);
+        }
         while self.work.task.is_none() && !self.lifecycle.exited {
             if self.lifecycle.stopping.is_some() {
                 return self.end_stop();
@@ -216,7 +233,7 @@ impl Controller {
                 self.lock_owner(result);
             }
             Answer::OtherActive(found) if self.elector.outage.active_query == Some(call) => {
-                self.take_other_active(found);
+                self.take_other_active(&Observed::Known(found));
             }
             // Nothing waits for the response to a rejoin request.
             Answer::Ceded(_) => {}
@@ -299,6 +316,13 @@ impl Outbox {
         self.last_call += 1;
         let no = CallId(self.last_call);
         self.output.surveys.push((no, purpose));
+        no
+    }
+
+    fn request_takeover(&mut self, standby: NameNodeId) -> CallId {
+        self.last_call += 1;
+        let no = CallId(self.last_call);
+        self.output.takeover_request = Some((no, standby));
         no
     }
 

@@ -1,7 +1,9 @@
 use std::time::Duration;
 
+use hadoop_common::mutant;
+
 use super::Controller;
-use crate::engine::{Call, CallId, Reason, Time, Timer};
+use crate::engine::{Answer, Call, CallId, Event, Observed, Reason, Time, Timer};
 use crate::types::{NameNodeId, ServiceState};
 
 /// The interval between checks of whether another NameNode is still active after a ZooKeeper
@@ -17,6 +19,9 @@ pub(super) struct Outage {
     pub(super) has_lost_session: bool,
     /// The time at which ZooKeeper became reachable again.
     pub(super) ended: Option<Time>,
+    /// The end of the last outage that was long enough for a session to expire. Moving to another
+    /// ZooKeeper server takes less time.
+    pub(super) partition_ended: Option<Time>,
     /// The pending query for an active NameNode among the peers.
     pub(super) active_query: Option<CallId>,
     /// The deadline for the active NameNode's controller to reacquire the lock.
@@ -26,7 +31,9 @@ pub(super) struct Outage {
 impl Controller {
     pub(super) fn outage_ended(&mut self) {
         self.elector.outage.ended = Some(self.out.now);
-        self.elector.outage.has_lost_session = false;
+        if std::mem::take(&mut self.elector.outage.has_lost_session) {
+            self.elector.outage.partition_ended = Some(self.out.now);
+        }
     }
 
     /// Whether ZooKeeper has just recovered from an outage.
@@ -44,8 +51,12 @@ impl Controller {
         self.is_still_active() && self.is_after_outage()
     }
 
-    fn is_still_active(&self) -> bool {
-        self.namenode.service_state == ServiceState::Active || self.namenode.is_suspended
+    /// Whether the local NameNode was active when it last responded.
+    pub(super) fn is_still_active(&self) -> bool {
+        self.namenode.service_state == ServiceState::Active
+            || self.namenode.reported == Some(ServiceState::Active)
+                && !self.namenode.has_stepped_down
+            || self.namenode.is_suspended
     }
 
     /// Whether this node leaves a free lock for another controller to take. If so, the method also
@@ -66,13 +77,33 @@ impl Controller {
         true
     }
 
-    pub(super) fn take_other_active(&mut self, found: Option<NameNodeId>) {
-        self.elector.outage.active_query = None;
-        let until = self.elector.outage.waits_until.unwrap_or(self.out.now);
-        match found {
-            Some(_) => {
-                self.out.explain(Reason::JoinDelayed { left: until.since(self.out.now) });
-                self.out.set_timer(Timer::FlapGuard, self.out.now.after(RECHECK_INTERVAL));
+    /// Handles a query for an active NameNode that some NameNodes have not answered.
+    pub(super) fn active_unknown(&mut self, call: CallId) {
+        if self.elector.outage.active_query == Some(call)
+            && !mutant::is("take-silence-for-a-standby")
+        {
+            return self.take_other_active(&Observed::Unknown);
+        }
+        // Hadoop's ZKFC becomes active if there is no breadcrumb, without querying any NameNode.
+        self.receive(Event::Answered(call, Answer::OtherActive(None)));
+    }
+
+    pub(super) fn take_other_active(&mut self, found: &Observed<Option<NameNodeId>>) {
+        let timeout = self.elector.open().map(|open| open.timeout).unwrap_or_default();
+        let (now, outage) = (self.out.now, &mut self.elector.outage);
+        outage.active_query = None;
+        let until = match found {
+            Observed::Known(Some(_)) => Some(outage.waits_until.unwrap_or(now)),
+            Observed::Known(None) => None,
+            // Whatever has partitioned this host may still affect the active NameNode's host.
+            Observed::Unknown => {
+                outage.partition_ended.map(|at| at.after(timeout)).filter(|until| now < *until)
+            }
+        };
+        match until {
+            Some(until) => {
+                self.out.explain(Reason::JoinDelayed { left: until.since(now) });
+                self.out.set_timer(Timer::FlapGuard, now.after(RECHECK_INTERVAL));
             }
             None => {
                 self.elector.outage = Outage::default();

@@ -7,7 +7,8 @@ use hadoop_common::mutant;
 
 use super::{AfterRelease, Controller, Task};
 use crate::engine::{
-    CallId, ElectorState, Fault, Note, Reason, Refusal, Survey, SurveyPurpose, Time, Timer,
+    CallId, ElectorState, Fault, Note, Observed, Reason, Refusal, Survey, SurveyPurpose, Time,
+    Timer,
 };
 use crate::types::ServiceState;
 
@@ -23,6 +24,8 @@ pub(super) struct TakeoverChecks {
     survey: Option<CallId>,
     /// Whether the lack of a JournalNode quorum has been logged.
     awaits_quorum: bool,
+    /// The reason for postponing the request that was logged last.
+    obstacle: Option<&'static str>,
     /// The time at which the ready standby's head start ends.
     yields_until: Option<Time>,
 }
@@ -63,6 +66,7 @@ impl Controller {
     }
 
     fn takeover_surveyed(&mut self, survey: Survey) {
+        let obstacle = self.obstacle_to_takeover(&survey);
         let (now, checks) = (self.out.now, &mut self.elector.checks);
         checks.survey = None;
         if let Err(why) = survey.journal_quorum
@@ -75,8 +79,14 @@ impl Controller {
             return self.out.set_timer(Timer::RetryLock, now.after(RETRY_INTERVAL));
         }
         checks.awaits_quorum = false;
+        if let Some(obstacle) = obstacle {
+            if checks.obstacle.replace(obstacle) != Some(obstacle) {
+                self.out.note(Note::TakeoverPostponed(obstacle));
+            }
+            return self.out.set_timer(Timer::RetryLock, now.after(RETRY_INTERVAL));
+        }
         // In a graceful failover, an operator has chosen this NameNode.
-        let yields = !survey.is_ready && self.graceful.is_none();
+        let yields = survey.is_ready == Observed::Known(false) && self.graceful.is_none();
         let ready = survey.standbys.into_iter().find(|standby| standby.is_ready);
         if let Some(standby) = ready.filter(|_| yields && !mutant::is("ignore-a-ready-standby")) {
             let until = *checks.yields_until.get_or_insert(now.after(READY_STANDBY_HEAD_START));
@@ -93,24 +103,52 @@ impl Controller {
         self.create_lock();
     }
 
+    fn obstacle_to_takeover(&self, survey: &Survey) -> Option<&'static str> {
+        match (survey.is_paused, survey.is_ready) {
+            (_, Observed::Unknown) if !mutant::is("fence-for-a-silent-standby") => {
+                Some("the local NameNode is not responding")
+            }
+            _ if self.has_asked_active_to_cede()
+                || mutant::is("take-the-lock-before-reading-the-pause") =>
+            {
+                None
+            }
+            (Observed::Known(false), _) => None,
+            (Observed::Known(true), _) => Some("automatic failover is paused"),
+            (Observed::Unknown, _) => {
+                Some("ZooKeeper has not reported whether automatic failover is paused")
+            }
+        }
+    }
+
     fn step_down_surveyed(&mut self, survey: Survey, after: AfterRelease) {
         let obstacle = match (survey.journal_quorum, after) {
             (Err(why), _) => {
                 format!("the NameNode would abort during the transition to standby: {why}")
             }
-            _ if !survey.has_zookeeper && !mutant::is("step-down-without-zookeeper") => {
+            _ if survey.is_paused == Observed::Unknown
+                && !mutant::is("step-down-without-zookeeper") =>
+            {
                 "ZooKeeper is not responding, so no other NameNode could take over".to_owned()
             }
-            // Only a shutdown needs to find a standby. For `cedeActive`, the caller is the
-            // successor.
-            (Ok(()), AfterRelease::Stop) if survey.standbys.is_empty() => {
+            // The caller of `cedeActive` is the successor, and acts on an operator's request.
+            (_, AfterRelease::Cede { .. }) => return self.hand_over(after),
+            _ if survey.is_paused == Observed::Known(true)
+                && !mutant::is("hand-over-during-a-pause") =>
+            {
+                "automatic failover is paused".to_owned()
+            }
+            _ if survey.is_ready == Observed::Unknown => {
+                "the NameNode is not responding, so it could not confirm a step-down".to_owned()
+            }
+            _ if survey.standbys.is_empty() => {
                 "there is no standby NameNode with a running controller".to_owned()
             }
-            _ => return self.hand_over(after),
+            _ => return self.find_successor(survey.standbys),
         };
         self.out.note(Note::NotSteppingDown(obstacle.clone()));
         match after {
-            AfterRelease::Stop => self.detach(),
+            AfterRelease::Stop => self.exit_without_hand_over(),
             AfterRelease::Cede { request, .. } => {
                 let java_class = "org.apache.hadoop.ha.ServiceFailedException".to_owned();
                 let fault = Fault { java_class, message: obstacle };

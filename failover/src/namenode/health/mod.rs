@@ -1,6 +1,7 @@
 //! NameNode health monitoring. [`HealthMonitor`] queries the NameNode and reports its health, and
 //! [`watch`] makes the decisions without I/O.
 
+mod safepoint;
 mod stopped_process;
 mod watch;
 
@@ -10,15 +11,17 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use hadoop_common::conf::{ConfError, Configuration, HostPort};
+use hadoop_common::mutant;
 use hadoop_ipc::client::{ClientError, HowClosed};
 use hadoop_ipc::net::TcpStream;
+use safepoint::await_end_of_safepoint;
 use stopped_process::await_stopped_process;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{debug, info};
 use watch::{Failure, HealthConclusion, HealthWatch, NextCheck, Observation, Probe};
 
-use super::{Fault, FaultKind, NameNode, NameNodeProcess, ServiceStatus};
+use super::{Fault, FaultKind, NameNode, NameNodeProcess, ServiceStatus, ThreadDump};
 use crate::settings::timing;
 use crate::types::{Health, ServiceState, locked};
 
@@ -42,6 +45,8 @@ pub struct HealthMonitor {
     settings: HealthSettings,
     /// The address on which the NameNode's process listens, if it runs on this host.
     process: Option<HostPort>,
+    /// The addresses at which the NameNode's web server may listen.
+    web_servers: Vec<ThreadDump>,
     watch: HealthWatch,
     reports: mpsc::Sender<HealthReport>,
     /// The status from the current check.
@@ -80,6 +85,7 @@ impl HealthMonitor {
             namenode,
             settings,
             process: None,
+            web_servers: Vec::new(),
             watch,
             reports,
             status: None,
@@ -96,6 +102,11 @@ impl HealthMonitor {
     #[must_use]
     pub fn beside(self, process: HostPort) -> Self {
         Self { process: Some(process), ..self }
+    }
+
+    /// Gives a NameNode more time after a timeout if its web server does not respond either.
+    pub(crate) fn with_web_servers(self, web_servers: Vec<ThreadDump>) -> Self {
+        Self { web_servers, ..self }
     }
 
     /// Passes every timeout to `listener` instead of reporting the NameNode as not responding. Only
@@ -164,10 +175,20 @@ impl HealthMonitor {
     async fn check_liveness(&mut self) -> Result<(), Fault> {
         let sent_at = Instant::now();
         let answer = self.call(self.namenode.get_service_status(self.settings.rpc_timeout)).await;
-        if answer.is_err() {
-            self.first_sign.get_or_insert(sent_at);
+        match answer {
+            // Hadoop's ZKFC does not send these polls, so a busy NameNode must not fail because of them.
+            Err(fault)
+                if fault.kind == FaultKind::NotStartedYet
+                    && !mutant::is("take-a-busy-namenode-for-a-dead-one") =>
+            {
+                Ok(())
+            }
+            Err(fault) => {
+                self.first_sign.get_or_insert(sent_at);
+                Err(fault)
+            }
+            Ok(_) => Ok(()),
         }
-        answer.map(drop)
     }
 
     async fn wait(&mut self, pause: Duration) -> Option<Observation> {
@@ -198,6 +219,9 @@ impl HealthMonitor {
         match fault.kind {
             FaultKind::HealthCheckFailed => Observation::Unhealthy(fault.message),
             FaultKind::Refused => Observation::Failed(Failure::Refused, fault.to_string()),
+            FaultKind::NotStartedYet if !mutant::is("take-a-busy-namenode-for-a-dead-one") => {
+                Observation::Failed(Failure::Refused, fault.to_string())
+            }
             FaultKind::Broken(how) => {
                 self.broken_peer = self.namenode.peer().await;
                 Observation::Failed(Failure::Broken(how), fault.to_string())
@@ -213,9 +237,23 @@ impl HealthMonitor {
     async fn pass_on_timeout(&mut self, fault: &Fault) {
         let (since, stopped) = *locked(&self.last_call);
         let check = TimedOutCheck { since, why: fault.to_string(), stopped };
-        self.on_timeout.iter().for_each(|listener| listener(check.clone()));
+        if !self.responds_after_safepoint().await {
+            self.on_timeout.iter().for_each(|listener| listener(check.clone()));
+        }
         (self.first_sign, self.status) = (None, None);
         self.namenode.disconnect().await;
+    }
+
+    /// Waits for as long as Hadoop's ZKFC would wait for a thread dump, and returns whether the NameNode
+    /// has responded in that time.
+    async fn responds_after_safepoint(&self) -> bool {
+        if self.web_servers.is_empty() || mutant::is("skip-the-wait-for-a-paused-jvm") {
+            return false;
+        }
+        let begun = Instant::now();
+        await_end_of_safepoint(self.process.as_ref(), &self.web_servers).await;
+        // If the web server reacts at once, the JVM is running and the NameNode itself is hung.
+        begun.elapsed() > PROBE_TIMEOUT && self.namenode.monitor_health(PROBE_TIMEOUT).await.is_ok()
     }
 
     async fn query_state_and_health(&mut self) -> Result<(), Fault> {

@@ -176,7 +176,7 @@ pub(super) enum Observation {
 /// The kinds of check failure that the state machine distinguishes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Failure {
-    /// The connection was refused.
+    /// The connection was refused, or the NameNode has asked the caller to retry later.
     Refused,
     /// The connection broke during the call.
     Broken(HowClosed),

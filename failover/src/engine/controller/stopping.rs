@@ -1,0 +1,159 @@
+//! The shutdown of the controller.
+//!
+//! Hadoop's ZKFC simply exits, and its lock stays until the session expires. This controller releases
+//! the lock earlier only if its NameNode has confirmed that it is standby. It demotes an active
+//! NameNode only if a standby's controller has agreed to take over.
+
+use hadoop_common::mutant;
+
+use super::{AfterRelease, Controller};
+use crate::engine::{
+    CallId, Command, ElectorState, Event, LeaveReason, Note, Reason, Refusal, RequestId, Standby,
+    Stop, Timer,
+};
+
+/// The state of the search for a controller that takes over the active role.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct Succession {
+    /// The standbys that have not been asked yet. The last one is asked next.
+    candidates: Vec<Standby>,
+    /// The pending `gracefulFailover` request to a standby's controller.
+    request: Option<CallId>,
+    /// The `cedeActive` request with which that controller has agreed to take over.
+    cede: Option<RequestId>,
+}
+
+impl Controller {
+    /// Stops the controller. Cancels an activation unless `transitionToActive` is in progress, and
+    /// lets the running task finish within the stop timeout.
+    pub(super) fn stop(&mut self, stop: Stop) {
+        if self.lifecycle.stopping.or(self.lifecycle.postponed_stop).is_some() {
+            return;
+        }
+        if self.has_asked_active_to_cede() && !mutant::is("abandon-a-graceful-failover") {
+            // Exiting now would leave the cluster without an active NameNode.
+            self.lifecycle.postponed_stop = Some(stop);
+        } else {
+            self.begin_stop(stop);
+        }
+        self.out.set_timer(Timer::Stop, self.out.now.after(self.settings.stop_timeout));
+    }
+
+    pub(super) fn begin_stop(&mut self, stop: Stop) {
+        let hand_over = stop == Stop::HandOver && self.may_hand_over();
+        self.out.explain(Reason::Stopping { hand_over });
+        self.lifecycle.stopping = Some(stop);
+        self.end_failover(Err(Refusal::Stopping(self.settings.own.id.clone())));
+        self.stop_activation();
+    }
+
+    fn may_hand_over(&self) -> bool {
+        self.elector.state == ElectorState::Active
+            && !self.namenode.is_suspended
+            && (!self.lifecycle.paused || mutant::is("hand-over-during-a-pause"))
+    }
+
+    /// Continues the shutdown after the running task has finished.
+    pub(super) fn end_stop(&mut self) {
+        if self.lifecycle.stopping == Some(Stop::Detach) || !self.may_hand_over() {
+            self.exit_without_hand_over();
+        } else if self.lifecycle.succession.request.is_none() {
+            self.request_step_down(AfterRelease::Stop);
+        }
+    }
+
+    /// Asks the controllers of these standbys in turn to take over, beginning with the ready ones.
+    pub(super) fn find_successor(&mut self, mut standbys: Vec<Standby>) {
+        if mutant::is("step-down-without-a-successor") {
+            return self.hand_over(AfterRelease::Stop);
+        }
+        standbys.reverse();
+        standbys.sort_by_key(|standby| standby.is_ready);
+        self.lifecycle.succession.candidates = standbys;
+        self.ask_next_candidate();
+    }
+
+    fn ask_next_candidate(&mut self) {
+        match self.lifecycle.succession.candidates.pop() {
+            Some(standby) => {
+                self.lifecycle.succession.request = Some(self.out.request_takeover(standby.id))
+            }
+            None => self.exit_without_hand_over(),
+        }
+    }
+
+    pub(super) fn takeover_refused(&mut self, call: CallId, why: String) {
+        let Succession { request, cede, .. } = self.lifecycle.succession;
+        if request == Some(call) && cede.is_none() {
+            self.out.note(Note::TakeoverRefused(why));
+            self.ask_next_candidate();
+        }
+    }
+
+    /// Handles `cedeActive` during the shutdown.
+    pub(super) fn cede_while_stopping(&mut self, request: RequestId, period_ms: i32) {
+        if period_ms <= 0 || self.lifecycle.succession.request.is_none() || !self.may_hand_over() {
+            return self.out.reply(request, Err(Refusal::Stopping(self.settings.own.id.clone())));
+        }
+        self.lifecycle.succession.cede = Some(request);
+        self.hand_over(AfterRelease::Stop);
+    }
+
+    pub(super) fn exit_after_hand_over(&mut self) {
+        if let Some(request) = self.lifecycle.succession.cede.take() {
+            self.out.reply(request, Ok(()));
+        }
+        self.exit();
+    }
+
+    pub(super) fn stop_timed_out(&mut self) {
+        if let Some(stop) = self.lifecycle.postponed_stop.take() {
+            self.begin_stop(stop);
+        }
+        self.out.explain(Reason::StopTimedOut);
+        self.exit_without_hand_over();
+    }
+
+    /// Exits, and keeps the lock if the NameNode may be active. Releasing the lock would cause that
+    /// NameNode to be fenced, although it may only be busy, or suspended until the next process
+    /// resumes it.
+    pub(super) fn exit_without_hand_over(&mut self) {
+        self.apply_deferred_health();
+        let may_be_active = self.elector.want && !self.namenode.has_stepped_down;
+        let keeps_lock = may_be_active && !mutant::is("release-the-lock-without-a-step-down");
+        if !keeps_lock && self.lifecycle.stopping != Some(Stop::Detach) {
+            self.quit(LeaveReason::Stopping);
+        } else if let Some(session) = self.elector.session.take() {
+            self.out.explain(Reason::Detached);
+            self.out.emit(Command::DetachSession(session.no));
+        }
+        self.exit();
+    }
+
+    /// Leaves the election as usual if the NameNode has failed its health check during the shutdown.
+    fn apply_deferred_health(&mut self) {
+        let health = self.work.deferred.iter().rfind(|event| matches!(event, Event::Health(_)));
+        if let (Some(Event::Health(health)), None) = (health, &self.work.task) {
+            self.take_health(*health);
+        }
+    }
+
+    fn exit(&mut self) {
+        self.end(0, "stopped".to_owned());
+    }
+
+    /// Exits after a fatal error (FATAL in Hadoop's ZKFC). The lock is released, but the breadcrumb
+    /// and the NameNode's state are left unchanged.
+    pub(super) fn fail(&mut self, why: String) {
+        self.out.explain(Reason::Fatal(why.clone()));
+        self.stop_activation();
+        self.reset();
+        self.end(1, why);
+    }
+
+    fn end(&mut self, code: u8, text: String) {
+        self.work.task = None;
+        self.lifecycle.exited = true;
+        self.out.emit(Command::Exit { code, text });
+    }
+}
