@@ -472,6 +472,8 @@ impl Controller {
         self.abort_release();
         if self.elector.joined_before && !self.out.has_timer(Timer::Rejoin) {
             self.join();
+        } else if self.lifecycle.paused && !mutant::is("stay-paused-without-a-session") {
+            self.stay_paused();
         }
     }
 
