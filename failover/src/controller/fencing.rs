@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use evidence::EvidenceCollector;
-use futures_util::FutureExt;
 use hadoop_common::internal::task;
+use hadoop_common::mutant;
 use lease_expiry::LeaseExpiry;
 use old_active::OldActive;
 use tokio::sync::Notify;
@@ -30,6 +30,9 @@ const GRACEFUL_STEP_NAME: &str = "transitionToStandby";
 /// The interval between two connection attempts to an old active NameNode whose host does not
 /// respond.
 const RECONNECT_INTERVAL: Duration = Duration::from_millis(200);
+
+/// The timeout of each of these connection attempts.
+const RECONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Fences one old active NameNode (`ZKFailoverController.doFence`).
 ///
@@ -141,7 +144,7 @@ impl Fencing {
     async fn retry_when_reachable(&self, old: &OldActive, peer: &Peer) -> FenceReport {
         let begun = Instant::now();
         loop {
-            if PortState::of(&old.namenode.service_address, RECONNECT_INTERVAL).await
+            if PortState::of(&old.namenode.service_address, RECONNECT_TIMEOUT).await
                 == PortState::Open
                 && let Ok(outcome @ (FenceOutcome::Fenced { .. } | FenceOutcome::Harmless(_))) =
                     self.run_graceful_step(old, peer).await
@@ -152,6 +155,15 @@ impl Fencing {
                 return FenceReport { fenced_by: Some(GRACEFUL_STEP_NAME.to_owned()), attempts };
             }
             sleep(RECONNECT_INTERVAL).await;
+        }
+    }
+
+    /// Gives [`Self::retry_when_reachable`] time to finish, if the NameNode has become reachable.
+    async fn await_graceful_retry(&self, old: &OldActive) {
+        if PortState::of(&old.namenode.service_address, RECONNECT_TIMEOUT).await == PortState::Open
+        {
+            let limit = self.namenodes.settings.transitions.graceful_fence_timeout;
+            sleep(limit.saturating_add(RECONNECT_TIMEOUT + RECONNECT_INTERVAL)).await;
         }
     }
 
@@ -234,15 +246,25 @@ impl ForcedFencing {
             Err(died) => return (FenceOutcome::Failed(died.to_string()), String::new()),
         };
         let Ready { fencer, target, open_login, fresh_login, evidence } = ready;
-        let fresh_login = fresh_login.map(Result::unwrap_or_default);
         let is_host_silent =
             matches!(fault.kind, FaultKind::ConnectTimedOut | FaultKind::Unreachable);
+        let was_unreachable = is_host_silent || fault.kind == FaultKind::Refused;
+        let is_graceful_first = was_unreachable && !mutant::is("kill-a-namenode-that-is-back");
+        // A command in an existing login would be delivered as soon as a partition heals.
+        let open_login = open_login.filter(|_| !(is_host_silent && is_graceful_first));
+        let fresh_login = async {
+            let mut login = fresh_login.await.unwrap_or_default();
+            if is_graceful_first && login.is_open() {
+                fencing.await_graceful_retry(old).await;
+            }
+            login
+        };
         let (node, peer, delay) = (&target.node, self.peer.as_ref(), fencing.delay);
         let expiry = LeaseExpiry { namenodes, session, node, peer, delay, is_host_silent };
         let methods = async {
             tokio::select! {
                 report = fencer.fence_with(open_login, fresh_login, &target) => report,
-                report = fencing.retry_when_reachable(old, peer), if is_host_silent => report,
+                report = fencing.retry_when_reachable(old, peer), if was_unreachable => report,
             }
         };
         let Some(report) = expiry.fence_or_await_lease(methods).await else {

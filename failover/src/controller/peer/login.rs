@@ -156,8 +156,7 @@ impl Peer {
                 // A new attempt detects a dead host sooner, because routers and neighboring hosts
                 // have noticed by now that the host is down.
                 Some(login) = begin_again(&fencer, &target) => login,
-                // The fencing method makes another attempt itself.
-                else => PreparedLogin::default(),
+                else => fencer.begin(&target).await,
             }
         });
         (open, AbortOnDropHandle::new(fresh))
