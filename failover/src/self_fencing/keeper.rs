@@ -102,7 +102,10 @@ impl LeaseKeeper {
         if record.terms.as_ref().is_some_and(|terms| terms.process != process.identity()) {
             return;
         }
-        let terms = record.terms.map(|terms| (terms.journal_nodes, terms.epochs));
+        let is_outdated = store.may_predate_promotion(&self.own, &record).await
+            && !mutant::is("trust-the-epochs-of-an-old-lease");
+        let terms =
+            record.terms.filter(|_| !is_outdated).map(|terms| (terms.journal_nodes, terms.epochs));
         let (journal_nodes, epochs) = terms.unwrap_or_default();
         let lease = if process.is_stopped() {
             Lease::of_suspended(epochs)

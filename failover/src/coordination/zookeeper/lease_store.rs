@@ -132,6 +132,21 @@ impl LeaseStore {
         Ok(self.find(node).await?.map(|(record, _)| record))
     }
 
+    /// Whether the NameNode may have been promoted again since its lease record was written. The epochs
+    /// in the record may then be older than the NameNode's own epoch.
+    pub(crate) async fn may_predate_promotion(
+        &self,
+        own: &ActiveNode,
+        record: &LeaseRecord,
+    ) -> bool {
+        match self.breadcrumb_of(own).await {
+            Ok(breadcrumb) => {
+                breadcrumb.is_some_and(|found| found.mzxid != record.breadcrumb_mzxid)
+            }
+            Err(_) => true,
+        }
+    }
+
     /// Marks the old active NameNode's lease record as relied on, and returns whether the record is
     /// valid. The caller must hold the lock. `delay` is the time by which outages delayed the
     /// caller's lock request.
