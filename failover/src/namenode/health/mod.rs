@@ -14,7 +14,7 @@ use hadoop_common::conf::{ConfError, Configuration, HostPort};
 use hadoop_common::mutant;
 use hadoop_ipc::client::{ClientError, HowClosed};
 use hadoop_ipc::net::TcpStream;
-use safepoint::await_end_of_safepoint;
+use safepoint::recovers_after_timeout;
 use stopped_process::await_stopped_process;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
@@ -237,23 +237,13 @@ impl HealthMonitor {
     async fn pass_on_timeout(&mut self, fault: &Fault) {
         let (since, stopped) = *locked(&self.last_call);
         let check = TimedOutCheck { since, why: fault.to_string(), stopped };
-        if !self.responds_after_safepoint().await {
+        let recovery =
+            recovers_after_timeout(&self.namenode, self.process.as_ref(), &self.web_servers);
+        if mutant::is("skip-the-wait-for-a-paused-jvm") || !recovery.await {
             self.on_timeout.iter().for_each(|listener| listener(check.clone()));
         }
         (self.first_sign, self.status) = (None, None);
         self.namenode.disconnect().await;
-    }
-
-    /// Waits for as long as Hadoop's ZKFC would wait for a thread dump, and returns whether the NameNode
-    /// has responded in that time.
-    async fn responds_after_safepoint(&self) -> bool {
-        if self.web_servers.is_empty() || mutant::is("skip-the-wait-for-a-paused-jvm") {
-            return false;
-        }
-        let begun = Instant::now();
-        await_end_of_safepoint(self.process.as_ref(), &self.web_servers).await;
-        // If the web server reacts at once, the JVM is running and the NameNode itself is hung.
-        begun.elapsed() > PROBE_TIMEOUT && self.namenode.monitor_health(PROBE_TIMEOUT).await.is_ok()
     }
 
     async fn query_state_and_health(&mut self) -> Result<(), Fault> {

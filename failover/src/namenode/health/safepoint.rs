@@ -4,21 +4,32 @@
 //! lock. A JVM at a safepoint cannot respond, so a GC pause may outlast the health check's timeout by
 //! the thread dump's timeout without the NameNode being killed.
 
+use std::time::Duration;
+
 use hadoop_common::conf::HostPort;
 
-use crate::namenode::{NameNodeProcess, ThreadDump, ThreadDumpError};
+use crate::namenode::{NameNode, NameNodeProcess, ThreadDump, ThreadDumpError};
 
-/// Completes when the NameNode's web server reacts in any way, or when the request has timed out.
-/// Completes at once if a signal has suspended the process, because that is not a GC pause.
-pub(super) async fn await_end_of_safepoint(process: Option<&HostPort>, web_servers: &[ThreadDump]) {
+/// The timeout of the health check that follows the wait.
+const LAST_CHECK_TIMEOUT: Duration = Duration::from_millis(250);
+
+/// Waits until the NameNode's web server reacts in any way or the request times out, and returns
+/// whether the NameNode then passes a health check. That check also passes if the timeout was caused
+/// by a stall of the controller. A process that a signal has suspended gets no additional time.
+pub(super) async fn recovers_after_timeout(
+    namenode: &NameNode,
+    process: Option<&HostPort>,
+    web_servers: &[ThreadDump],
+) -> bool {
     if let Some(address) = process
         && NameNodeProcess::find(address).await.is_ok_and(|process| process.is_stopped())
     {
-        return;
+        return false;
     }
     for server in web_servers {
         if !matches!(server.fetch().await, Err(ThreadDumpError::Connect(_))) {
-            return;
+            break;
         }
     }
+    namenode.monitor_health(LAST_CHECK_TIMEOUT).await.is_ok()
 }
