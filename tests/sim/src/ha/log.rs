@@ -21,8 +21,8 @@ const LOGGED_EVENTS: [(&str, HostEvent); 5] = [
     ("ZooKeeper did not report", Event::UnreportedLockChange),
     ("acquired the lock", Event::LockCreated),
     ("this node holds the lock", Event::LockConfirmed),
-    ("the lock is free", Event::LockNotHeld),
-    ("opened ZooKeeper session", Event::LockNotHeld),
+    ("the lock is free", Event::LockFree),
+    ("opened ZooKeeper session", Event::SessionOpened),
 ];
 
 /// Starts copying the controllers' logs, and any further logs that `RUST_LOG` selects.

@@ -57,8 +57,9 @@ pub(super) enum Event {
     LockCreated(Role),
     /// A controller checked the lock, and found that it is the holder.
     LockConfirmed(Role),
-    /// A controller found the lock free, or opened a session that cannot hold the lock yet.
-    LockNotHeld(Role),
+    /// A controller found the lock free.
+    LockFree(Role),
+    SessionOpened(Role),
 }
 
 /// The state of a NameNode, as a client would find it.

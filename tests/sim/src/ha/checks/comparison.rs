@@ -1,23 +1,21 @@
 //! Compares a run of `zkfc-rs` with runs of the reference.
 //!
 //! Both implementations have races, so harm counts only if the reference avoids it under many orders
-//! of tasks. The two clusters may also have different active NameNodes when a later fault begins,
-//! for example because `zkfc-rs` has completed a failover sooner. No controller can foresee which
-//! host that fault hits, so the reference then also runs from the position of `zkfc-rs`.
+//! of tasks, and also in the [variants](super::variants) of the schedule that take away its luck.
 
 use std::time::Duration;
 
-use test_support::fault::{Fault, Role};
 use test_support::schedule::Schedule;
 
 use super::exceptions::{self, Exceptions};
+use super::variants;
 use crate::Violation;
-use crate::ha::record::{Event, Record, SAMPLE_INTERVAL, Service};
+use crate::ha::record::{Event, Record, SAMPLE_INTERVAL};
 use crate::ha::run::{RunPlan, run};
 use crate::ha::topology::Daemons;
 
 /// The number of task orders under which the reference must avoid the harm.
-const REFERENCE_ORDERS: u64 = 24;
+const REFERENCE_ORDERS: u64 = 40;
 
 /// Downtime is much longer if it exceeds the reference's by more than one default session timeout.
 const DOWNTIME_TOLERANCE: Duration = Duration::from_secs(10);
@@ -82,6 +80,9 @@ impl Harm {
     fn excess_over(self, reference: Self) -> Option<&'static str> {
         if self.lost_namenodes > reference.lost_namenodes {
             Some("no NameNode is lost that Hadoop's ZKFC keeps")
+        } else if self.lost_namenodes < reference.lost_namenodes {
+            // Keeping a NameNode alive is worth a longer wait.
+            None
         } else if self.has_lost_active_role && !reference.has_lost_active_role {
             Some("no NameNode is demoted that Hadoop's ZKFC keeps active")
         } else if self.downtime > reference.downtime + DOWNTIME_TOLERANCE {
@@ -103,13 +104,21 @@ pub(super) fn check(
     let harm = Harm::of(shipped, always.clone(), Some((schedule, &mut applicable)));
     let mut worst = Harm::default();
     for round in 0..REFERENCE_ORDERS {
-        let plan = RunPlan::new(schedule, Daemons::Reference, order ^ (round << 48));
+        let plan = RunPlan::new(
+            &variants::for_round(schedule, round),
+            Daemons::Reference,
+            order ^ (round << 48),
+        );
         let reference = run(&plan);
         worst = worst.worst(Harm::of(&reference, always.clone(), None));
-        for (at, plan) in diverged_positions(&plan, shipped, &reference) {
+        for variant in variants::from_diverged_positions(&plan, shipped, &reference) {
             if harm.excess_over(worst).is_some() {
-                let before = Harm::of(&reference, Duration::ZERO..at, None);
-                worst = worst.worst(before.plus(Harm::of(&run(&plan), at..Duration::MAX, None)));
+                let before = Harm::of(&reference, Duration::ZERO..variant.diverged_at, None);
+                worst = worst.worst(before.plus(Harm::of(
+                    &run(&variant.plan),
+                    variant.counts_from..Duration::MAX,
+                    None,
+                )));
             }
         }
         if harm.excess_over(worst).is_none() {
@@ -120,45 +129,4 @@ pub(super) fn check(
         }
     }
     Some(Violation::new(harm.excess_over(worst)?, format!("{harm:?}, but at most {worst:?}")))
-}
-
-/// Returns a plan for each fault at whose beginning the two clusters differed. The plan begins in the
-/// position of the cluster with `zkfc-rs`, and has only the faults that had not ended by then.
-fn diverged_positions(
-    plan: &RunPlan,
-    shipped: &Record,
-    reference: &Record,
-) -> Vec<(Duration, RunPlan)> {
-    let from_position = |at: Duration| {
-        let services = shipped.sample_before(at)?.services;
-        let active = last_promoted(shipped, at);
-        if reference.sample_before(at)?.services == services
-            && last_promoted(reference, at) == active
-        {
-            return None;
-        }
-        let mut plan = plan.clone();
-        plan.first_active = active;
-        plan.dead = plan
-            .schedule
-            .roles()
-            .iter()
-            .copied()
-            .filter(|role| *role != active && services[*role as usize] == Service::Down)
-            .collect();
-        plan.schedule.faults.retain(|timed| {
-            timed.1.end > at && (timed.1.start >= at || !matches!(timed.0, Fault::FailoverTo(_)))
-        });
-        plan.schedule.faults.iter_mut().for_each(|timed| timed.1.start = timed.1.start.max(at));
-        Some((at, plan))
-    };
-    plan.schedule.faults.iter().filter_map(|timed| from_position(timed.1.start)).collect()
-}
-
-fn last_promoted(record: &Record, before: Duration) -> Role {
-    let promoted = record.events.iter().rev().find_map(|(at, event)| match event {
-        Event::Promoting(role) if *at < before => Some(*role),
-        _ => None,
-    });
-    promoted.unwrap_or(Role::Active)
 }

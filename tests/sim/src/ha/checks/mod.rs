@@ -4,6 +4,7 @@ mod comparison;
 mod exceptions;
 mod properties;
 mod reachability;
+mod variants;
 
 use std::collections::BTreeSet;
 use std::time::Duration;

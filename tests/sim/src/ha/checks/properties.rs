@@ -160,7 +160,9 @@ fn reordered_responses(record: &Record) -> Option<String> {
     for (at, event) in &record.events {
         match *event {
             Event::LockConfirmed(role) => is_confirmed[role as usize] = true,
-            Event::LockNotHeld(role) => is_confirmed[role as usize] = false,
+            Event::LockFree(role) | Event::SessionOpened(role) => {
+                is_confirmed[role as usize] = false
+            }
             Event::LockCreated(role) if is_confirmed[role as usize] => {
                 return Some(format!("{event:?} at {at:?}"));
             }
@@ -180,6 +182,11 @@ fn lost_watch(schedule: &Schedule, record: &Record) -> Option<String> {
         };
         let role = Role::ALL.into_iter().find(lacks_watch)?;
         let at = window.last()?.at;
+        // A controller that has just opened a session is still on its way into the election.
+        let mut sessions = record.times(|event| event == Event::SessionOpened(role));
+        if sessions.any(|opened| opened <= at && at < opened + Duration::from_secs(6)) {
+            return None;
+        }
         let may_stall = |fault| match fault {
             ControllerDown(other, _)
             | SessionExpired(other)

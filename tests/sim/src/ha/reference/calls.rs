@@ -12,8 +12,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{sleep, timeout};
 
 use crate::ha::hosts::ssh;
-use crate::ha::record;
 use crate::ha::topology::{CONTROLLER_PORT, NAMENODE_HTTP_PORT, NAMENODE_PORT, NAMESERVICE, USER};
+use crate::ha::{kernel, record};
 
 pub(super) const GRACEFUL_TIMEOUT: Duration = Duration::from_secs(5);
 pub(super) const PROMOTION_TIMEOUT: Duration = Duration::from_secs(60);
@@ -59,4 +59,10 @@ pub(super) async fn fetch_thread_dump(host: &str) {
         io::Result::Ok(stream.read_u8().await?)
     };
     let _ = timeout(THREAD_DUMP_TIMEOUT, fetch).await;
+}
+
+/// Sleeps for up to two seconds, and often not at all. Winning a race by being slow is luck, which
+/// the comparison must not demand of `zkfc-rs`.
+pub(super) async fn jitter() {
+    sleep(kernel::choose(|seed| seed.millis(0, 2000) * seed.pick(&[0, 1]))).await;
 }

@@ -13,8 +13,8 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::calls::{self, PROMOTION_TIMEOUT};
+use crate::ha::record;
 use crate::ha::topology::CONTROLLER_PORT;
-use crate::ha::{kernel, record};
 
 const RETRIES: u32 = 3;
 const REJOIN_DELAY: Duration = Duration::from_secs(1);
@@ -111,7 +111,7 @@ impl Elector {
         record::note(event);
         if matches!(event, SessionEvent::Connected | SessionEvent::Expired) {
             // ZooKeeper's Java client sleeps for a random time before each connection attempt.
-            sleep(kernel::choose(|seed| seed.millis(0, 2000))).await;
+            calls::jitter().await;
         }
         match event {
             SessionEvent::Disconnected => {

@@ -33,7 +33,7 @@ const CEDE_PERIOD: Duration = GRACEFUL_TIMEOUT.saturating_mul(2);
 pub(super) fn start(role: Role, conf: Configuration) -> ProcessId {
     kernel::start(namenode_host(role), format!("{} ZKFC", namenode_id(role)), async move {
         // A JVM takes a while to start.
-        sleep(kernel::choose(|seed| seed.millis(500, 2000))).await;
+        calls::jitter().await;
         let Err(why) = run(&conf).await;
         record::note(format_args!("exiting: {why}"));
     })
