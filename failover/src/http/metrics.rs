@@ -304,8 +304,9 @@ mod tests {
 
     #[test]
     fn exactly_one_state_of_each_kind_is_set() {
-        let text = render(Some(&standby()), None, 0.0, 0);
+        let text = render(Some(&standby()), None, 0.0, 3);
         for line in [
+            "zkfc_unreported_lock_changes_total 3",
             "zkfc_elector_state{state=\"STANDBY\"} 1",
             "zkfc_elector_state{state=\"ACTIVE\"} 0",
             "zkfc_namenode_health{health=\"SERVICE_HEALTHY\"} 1",
@@ -329,7 +330,7 @@ mod tests {
         let text = render(Some(&standby()), None, 0.0, 0);
         let starts = |with| text.lines().filter(|line| line.starts_with(with)).count();
         assert_eq!(starts("# HELP "), starts("# TYPE "));
-        assert_eq!(starts("# TYPE "), 21);
+        assert_eq!(starts("# TYPE "), 22);
     }
 
     /// A stub report source for a controller that has already collected an overview.

@@ -8,7 +8,7 @@
 //! starts, and its result arrives at any later time, independently of all other responses.
 //!
 //! The model is limited to two nodes and at most two faults per run, of the kinds that each test
-//! names. Within these limits every interleaving is checked. The largest checks have over a million
+//! names. Within these limits every interleaving is checked. The largest checks have millions of
 //! states. The IDs of calls and sessions only grow, so no run is cyclic. Each run reaches a final
 //! state, in which a NameNode must be active, unless ZooKeeper has lost its data and an operator is
 //! needed.
@@ -16,6 +16,7 @@
 //! `cargo test` runs the checks that take a second or two, mostly with one fault per run.
 //! `scripts/test all` also runs `larger`, and `make model` runs all checks.
 
+mod supervision;
 mod unresponsive;
 mod world;
 
@@ -98,6 +99,9 @@ const NONE: Faults = Faults {
     slow_transitions: 0,
     suspensions: 0,
     journal_outages: 0,
+    pauses: 0,
+    lock_checks: 0,
+    lost_notifications: 0,
 };
 
 #[test]
@@ -146,14 +150,24 @@ fn nobody_is_fenced_or_promoted_without_a_journal_quorum() {
     check("suspension without JournalNodes", Faults { suspensions: 1, journal_outages: 1, ..NONE });
 }
 
+#[test]
+fn no_failover_begins_during_a_pause() {
+    check("pause and cut off", Faults { pauses: 1, late: 1, ..NONE });
+}
+
+#[test]
+fn the_periodic_check_is_safe_at_any_time_and_replaces_a_lost_notification() {
+    check("lock check and cede", Faults { lock_checks: 1, cedes: 1, ..NONE });
+    check("lost notification and crash", Faults { lost_notifications: 1, crashes: 1, ..NONE });
+}
+
 /// Checks with two faults per run and up to hundreds of thousands of states.
 mod larger {
     use super::*;
 
     #[test]
     #[ignore = "half a minute: `scripts/test all`"]
-    fn invariants_hold_when_a_node_stalls_and_is_partitioned_or_killed() {
-        check("stall and cut off", Faults { stalls: 1, late: 1, ..NONE });
+    fn invariants_hold_when_a_node_is_partitioned_and_killed() {
         check("cut off and killed", Faults { late: 1, kills: 1, ..NONE });
     }
 
@@ -182,7 +196,13 @@ mod largest {
     use super::*;
 
     #[test]
-    #[ignore = "a minute: `make model`"]
+    #[ignore = "minutes: `make model`"]
+    fn invariants_hold_when_a_node_stalls_and_is_partitioned() {
+        check("stall and cut off", Faults { stalls: 1, late: 1, ..NONE });
+    }
+
+    #[test]
+    #[ignore = "minutes: `make model`"]
     fn invariants_hold_when_zookeeper_loses_its_data_and_a_node_stalls_or_is_partitioned() {
         check("wipe and cut off", Faults { wipes: 1, late: 1, ..NONE });
         check("wipe and stall", Faults { wipes: 1, stalls: 1, ..NONE });
@@ -246,6 +266,8 @@ struct Node {
     timers: BTreeMap<Timer, Time>,
     namenode: NameNode,
     is_suspended: bool,
+    /// Whether a notification was lost, and no periodic check has followed yet.
+    needs_lock_check: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -285,7 +307,12 @@ impl Node {
             timers: BTreeMap::new(),
             namenode: is,
             is_suspended: false,
+            needs_lock_check: false,
         }
+    }
+
+    fn is_paused(&self) -> bool {
+        self.controller.status().paused
     }
 
     fn may_expire(&self) -> bool {

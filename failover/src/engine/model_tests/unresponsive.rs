@@ -5,9 +5,7 @@ use std::time::Duration;
 
 use super::NameNode;
 use super::world::World;
-use crate::engine::{
-    Answer, Call, CallId, EngineInput, Event, LocalRole, Survey, SurveyPurpose, Time,
-};
+use crate::engine::{Answer, Call, CallId, EngineInput, Event, LocalRole, Observed, Survey, Time};
 use crate::types::Health;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -111,18 +109,28 @@ impl World {
         node.from_namenode.push_back(EngineInput::Event(Event::Health(Health::Healthy)));
     }
 
-    pub(super) fn start_survey(&mut self, n: usize, call: CallId, purpose: SurveyPurpose) {
+    pub(super) fn start_survey(&mut self, n: usize, call: CallId) {
         let journal_quorum = self.has_journal_quorum.then_some(()).ok_or_else(String::new);
-        let has_zookeeper = purpose == SurveyPurpose::Takeover || self.nodes[n].session.is_some();
-        let survey = Survey { journal_quorum, has_zookeeper, is_ready: true, standbys: Vec::new() };
+        let node = &self.nodes[n];
+        let is_paused =
+            node.session.map_or(Observed::Unknown, |_| Observed::Known(node.is_paused()));
+        let survey = Survey {
+            journal_quorum,
+            is_paused,
+            is_ready: Observed::Known(true),
+            standbys: Vec::new(),
+        };
         self.nodes[n].surveys.push((call, survey));
     }
 
-    /// Records a violation if the call would abort or kill a NameNode, or let a stale NameNode
-    /// serve clients.
+    /// Records a violation if the call would abort or kill a NameNode, let a stale NameNode serve
+    /// clients, or fail over during a pause.
     pub(super) fn check_harm(&mut self, n: usize, call: &Call) {
         let node = &self.nodes[n];
         let is_active = node.namenode == NameNode::Active;
+        let is_failover =
+            matches!(call, Call::Fence { .. }) || *call == Call::TransitionToActive && !is_active;
+        self.has_done_harm |= is_failover && node.is_paused();
         self.has_done_harm |= match call {
             Call::Fence { .. } => !self.has_journal_quorum || node.is_suspended,
             Call::TransitionToActive if node.is_suspended => {

@@ -2,6 +2,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
+use super::supervision::Supervision;
 use super::unresponsive::Unresponsive;
 use super::{EARLIEST_END, Fencing, NameNode, Node, TIMEOUT, own};
 use crate::engine::{
@@ -38,6 +39,12 @@ pub(super) struct Faults {
     pub(super) suspensions: u8,
     /// No majority of JournalNodes is reachable for a while.
     pub(super) journal_outages: u8,
+    /// An operator pauses an idle cluster. Each controller resumes at any later time.
+    pub(super) pauses: u8,
+    /// The periodic check of the lock occurs at an arbitrary time.
+    pub(super) lock_checks: u8,
+    /// A notification about the lock is lost. The periodic check follows when the node is idle.
+    pub(super) lost_notifications: u8,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -62,6 +69,7 @@ pub(super) enum Action {
     Wipe,
     Format,
     Unresponsive(Unresponsive),
+    Supervision(Supervision),
 }
 
 /// Two nodes and their shared services.
@@ -131,7 +139,9 @@ impl World {
     }
 
     pub(super) fn is_quiet(&self) -> bool {
-        let idle = |node: &Node| node.is_quiet(self.parent_missing);
+        let idle = |node: &Node| {
+            node.is_quiet(self.parent_missing) && !node.is_paused() && !node.needs_lock_check
+        };
         let idle = self.orphan.is_none() && self.has_journal_quorum && self.nodes.iter().all(idle);
         idle && (0..2).all(|n| self.nodes[n].report().is_none() || self.ignores_report(n))
     }
@@ -160,6 +170,7 @@ impl World {
 
     pub(super) fn actions(&self, actions: &mut Vec<Action>) {
         actions.extend(self.unresponsive_actions().into_iter().map(Action::Unresponsive));
+        actions.extend(self.supervision_actions().into_iter().map(Action::Supervision));
         if self.faults.wipes > 0 {
             actions.push(Action::Wipe);
         }
@@ -270,6 +281,7 @@ impl World {
                 self.step(n, Event::CedeActive { request, period_ms: 10_000, caller });
             }
             Action::Unresponsive(action) => self.act_unresponsive(action),
+            Action::Supervision(action) => self.act_supervision(action),
             Action::Wipe => {
                 self.faults.wipes -= 1;
                 (self.lock, self.breadcrumb, self.orphan) = (None, None, None);
@@ -295,8 +307,8 @@ impl World {
         for command in output.step.commands {
             self.execute(n, command);
         }
-        for (call, purpose) in output.surveys {
-            self.start_survey(n, call, purpose);
+        for (call, _) in output.surveys {
+            self.start_survey(n, call);
         }
     }
 

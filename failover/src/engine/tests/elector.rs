@@ -273,13 +273,13 @@ fn fc_032_the_winner_of_the_race_activates_from_every_state() {
 
 #[test]
 fn fc_032_the_loser_of_the_race_becomes_standby_once() {
-    for (mut sim, state) in racing() {
-        sim.created(Err(LockError::NodeExists)).is(ElectorState::Standby);
-        match state {
-            ElectorState::Standby => sim.does(["stat"]),
-            _ => sim.does(["to standby", "stat"]),
-        };
-    }
+    let [mut standby, mut neutral, mut active] = racing().map(|(sim, _)| sim);
+    standby.created(Err(LockError::NodeExists)).does(["stat"]).is(ElectorState::Standby);
+    neutral.created(Err(LockError::NodeExists)).does(["to standby", "stat"]);
+    neutral.is(ElectorState::Standby);
+    // The lock may belong to an earlier session of the same controller.
+    active.created(Err(LockError::NodeExists)).does(["stat"]).is(ElectorState::Neutral);
+    active.owner(Ok(Some(OTHER))).does(["to standby"]).is(ElectorState::Standby);
 }
 
 #[test]

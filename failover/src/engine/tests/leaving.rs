@@ -4,7 +4,7 @@ use super::{Sim, crumb, node};
 use crate::engine::{ElectorState, Event, LockError, RequestId, SessionEvent, Stop, Timer};
 use crate::types::ActiveNode;
 
-fn cede(period_ms: i32) -> Event {
+pub(super) fn cede(period_ms: i32) -> Event {
     Event::CedeActive { request: RequestId(1), period_ms, caller: "nn2".to_owned() }
 }
 
@@ -84,21 +84,23 @@ fn fc_071_fc_072_the_last_cede_counts() {
 #[test]
 fn a_stop_of_the_active_hands_over_at_once() {
     let mut sim = Sim::active();
-    sim.on(Event::Stop(Stop::HandOver)).does(["Stop in 4000 ms", "to standby"]);
+    sim.on(Event::Stop(Stop::HandOver)).does(["Stop in 4000 ms", "ask ns1/nn2 to take over"]);
     sim.logs("handing over to another node before stopping");
+    sim.on(cede(10_000)).does(["to standby"]);
     sim.transitioned(Ok(())).does(["read crumb"]);
     sim.crumb(Ok(Some(crumb(&node("nn1"), 0)))).does(["delete crumb 0"]);
-    sim.deleted(Ok(())).does(["close 0", "exit 0"]);
+    sim.deleted(Ok(())).does(["close 0", "reply", "exit 0"]);
+    assert_eq!(sim.replies, [(RequestId(1), Ok(()))]);
 }
 
 #[test]
 fn fc_055_a_stop_without_confirmation_keeps_the_breadcrumb() {
     let mut sim = Sim::active();
-    sim.on(Event::Stop(Stop::HandOver));
-    sim.transitioned(Err("hangs")).does(["close 0", "exit 0"]);
+    sim.on(Event::Stop(Stop::HandOver)).on(cede(10_000)).does(["to standby"]);
+    sim.transitioned(Err("hangs")).does(["detach 0", "exit 0"]);
     let mut sim = Sim::active();
-    sim.on(Event::Stop(Stop::HandOver));
-    sim.fires(Timer::Stop, Duration::from_secs(4)).does(["close 0", "exit 0"]);
+    sim.on(Event::Stop(Stop::HandOver)).on(cede(10_000)).does(["to standby"]);
+    sim.fires(Timer::Stop, Duration::from_secs(4)).does(["detach 0", "exit 0"]);
     sim.logs("without handing over");
 }
 
@@ -106,10 +108,10 @@ fn fc_055_a_stop_without_confirmation_keeps_the_breadcrumb() {
 fn a_stop_ends_fencing_and_waits_for_a_promotion() {
     let mut sim = Sim::fencing();
     sim.on(Event::Stop(Stop::HandOver));
-    sim.does(["Stop in 4000 ms", "abort fence", "close 0", "exit 0"]);
+    sim.does(["abort fence", "Stop in 4000 ms", "close 0", "exit 0"]);
     let mut sim = Sim::promoting();
     sim.on(Event::Stop(Stop::HandOver)).does(["Stop in 4000 ms"]);
-    sim.transitioned(Ok(())).does(["stat", "to standby"]);
+    sim.transitioned(Ok(())).does(["stat", "ask ns1/nn2 to take over"]);
 }
 
 #[test]

@@ -8,6 +8,10 @@ mod graceful;
 mod guards;
 mod health;
 mod leaving;
+mod lock_check;
+mod outage;
+mod pause;
+mod stopping;
 mod survey;
 mod unresponsive;
 
@@ -24,6 +28,7 @@ use crate::types::{ActiveNode, Health, NameNodeId, ServiceState};
 
 const US: SessionId = SessionId(1);
 const OTHER: SessionId = SessionId(99);
+const SECOND: Duration = Duration::from_secs(1);
 const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
 
 fn node(name: &str) -> ActiveNode {
@@ -49,6 +54,7 @@ struct Sim {
     replies: Vec<(RequestId, Result<(), String>)>,
     calls: Vec<(CallId, Call)>,
     survey: Option<CallId>,
+    takeover_request: Option<CallId>,
     /// Whether the test answers surveys. If false, the simulation reports a healthy cluster.
     has_manual_surveys: bool,
     session: SessionSeq,
@@ -67,6 +73,7 @@ impl Sim {
             replies: Vec::new(),
             calls: Vec::new(),
             survey: None,
+            takeover_request: None,
             has_manual_surveys: false,
             session: SessionSeq::FIRST,
             knows_active: false,
@@ -110,6 +117,30 @@ impl Sim {
         let mut sim = Self::joining();
         sim.activates();
         sim
+    }
+
+    /// Returns a new controller that has requested the lock for a NameNode that is already active.
+    fn restarted() -> Self {
+        let mut sim = Self::init();
+        sim.on(Event::Reported(ServiceState::Active));
+        sim.on(Event::Health(Health::Healthy)).does(["create"]);
+        sim
+    }
+
+    /// Returns a standby's controller that has asked the controller of the active nn2 to cede.
+    fn failing_over(mut self) -> Self {
+        self.on(Event::GracefulFailover { request: RequestId(1), caller: "haadmin".to_owned() });
+        self.lock_data(Ok(Some(node("nn2").encode().into())));
+        self.ceded("nn3", Ok(())).does(["cede ns1/nn2 10000"]);
+        self
+    }
+
+    fn pauses(&mut self) -> &mut Self {
+        self.on(Event::Pause { caller: "root".to_owned() })
+    }
+
+    fn resumes(&mut self) -> &mut Self {
+        self.on(Event::Resume { caller: "root".to_owned() })
     }
 
     /// Runs an activation from the request for the lock to ACTIVE, without fencing.
@@ -168,6 +199,10 @@ impl Sim {
         self.logged.extend(output.notes.iter().map(ToString::to_string));
         for command in output.step.commands {
             self.note(command);
+        }
+        if let Some((call, standby)) = output.takeover_request {
+            self.did.push(format!("ask {standby} to take over"));
+            self.takeover_request = Some(call);
         }
         for (call, purpose) in output.surveys {
             if self.has_manual_surveys {

@@ -1,28 +1,30 @@
 //! Tests of the surveys that precede a takeover or a step-down.
 
 use super::*;
-use crate::engine::{Standby, Stop};
-
-const SECOND: Duration = Duration::from_secs(1);
+use crate::engine::{Observed, Standby, Stop};
 
 fn survey(has_quorum: bool, is_ready: bool, standby_is_ready: Option<bool>) -> Survey {
     let standby = standby_is_ready.map(|is_ready| Standby { id: node("nn2").id, is_ready });
     let journal_quorum = has_quorum.then_some(()).ok_or_else(|| "2 of 3 are down".to_owned());
     Survey {
         journal_quorum,
-        has_zookeeper: true,
-        is_ready,
+        is_paused: Observed::Known(false),
+        is_ready: Observed::Known(is_ready),
         standbys: standby.into_iter().collect(),
     }
 }
 
+fn healthy() -> Survey {
+    Survey::healthy(node("nn2").id)
+}
+
 impl Sim {
-    fn with_manual_surveys(mut self) -> Self {
+    pub(super) fn with_manual_surveys(mut self) -> Self {
         self.has_manual_surveys = true;
         self
     }
 
-    fn surveyed(&mut self, survey: Survey) -> &mut Self {
+    pub(super) fn surveyed(&mut self, survey: Survey) -> &mut Self {
         let call = self.survey.take().expect("no survey is waited for");
         self.handle(EngineInput::Surveyed(call, survey))
     }
@@ -75,13 +77,12 @@ fn a_namenode_in_safe_mode_takes_over_at_once_if_no_standby_is_ready() {
 #[test]
 fn a_stopping_controller_hands_over_only_if_another_namenode_can_take_over() {
     for (found, did) in [
-        (survey(true, true, Some(true)), &["to standby"][..]),
+        (survey(true, true, Some(true)), &["ask ns1/nn2 to take over"][..]),
+        (Survey { is_paused: Observed::Known(true), ..healthy() }, &["detach 0", "exit 0"]),
+        (Survey { is_ready: Observed::Unknown, ..healthy() }, &["detach 0", "exit 0"]),
         (survey(true, true, None), &["detach 0", "exit 0"]),
         (survey(false, true, Some(true)), &["detach 0", "exit 0"]),
-        (
-            Survey { has_zookeeper: false, ..survey(true, true, Some(true)) },
-            &["detach 0", "exit 0"],
-        ),
+        (Survey { is_paused: Observed::Unknown, ..healthy() }, &["detach 0", "exit 0"]),
     ] {
         let mut sim = Sim::active().with_manual_surveys();
         sim.on(Event::Stop(Stop::HandOver)).does(["Stop in 4000 ms", "survey StepDown"]);
@@ -125,4 +126,29 @@ fn the_released_step_method_answers_surveys_with_a_healthy_result() {
         }
         assert_eq!(sim.did, did);
     }
+}
+
+#[test]
+fn a_takeover_needs_a_responding_namenode_and_proof_that_there_is_no_pause() {
+    for (found, why) in [
+        (Survey { is_ready: Observed::Unknown, ..healthy() }, "NameNode is not responding"),
+        (Survey { is_paused: Observed::Known(true), ..healthy() }, "because automatic failover"),
+        (Survey { is_paused: Observed::Unknown, ..healthy() }, "ZooKeeper has not reported"),
+    ] {
+        let mut sim = Sim::sees_free_lock();
+        sim.surveyed(found.clone()).does(["RetryLock in 1000 ms"]).logs(why);
+        sim.retries_lock_after(SECOND).surveyed(found).does(["RetryLock in 1000 ms"]);
+        assert_eq!(sim.logged, [""; 0], "the obstacle is logged once");
+        sim.retries_lock_after(SECOND).surveyed(healthy()).does(["create"]);
+    }
+}
+
+#[test]
+fn both_sides_of_a_graceful_failover_ignore_a_pause() {
+    let paused = Survey { is_paused: Observed::Known(true), ..healthy() };
+    let mut sim = Sim::standby().failing_over().with_manual_surveys();
+    sim.session(SessionEvent::LockDeleted).surveyed(paused.clone()).does(["create"]);
+    let mut sim = Sim::active().with_manual_surveys();
+    sim.on(Event::CedeActive { request: RequestId(1), period_ms: 9, caller: String::new() });
+    sim.surveyed(paused).does(["to standby"]);
 }

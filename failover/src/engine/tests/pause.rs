@@ -1,0 +1,57 @@
+//! Tests of the lock of an active NameNode during a pause.
+
+use super::*;
+
+/// Returns a paused controller that has lost its session, and has just created the lock again.
+fn reclaiming() -> Sim {
+    let mut sim = Sim::active();
+    sim.on(Event::Reported(ServiceState::Active)).pauses();
+    sim.session(SessionEvent::Expired).opened(false).does(["create"]);
+    sim.created(Ok(())).does(["read crumb"]);
+    sim
+}
+
+#[test]
+fn the_controller_of_the_active_namenode_takes_its_lock_back_during_a_pause() {
+    let mut sim = reclaiming();
+    sim.crumb(Ok(Some(crumb(&node("nn1"), 2)))).does(["write crumb 2"]);
+    sim.wrote(Ok(())).transitioned(Ok(())).is(ElectorState::Active);
+}
+
+#[test]
+fn a_reclaimed_lock_is_released_until_the_pause_ends_if_it_would_require_a_failover() {
+    for (reported, named) in [
+        (ServiceState::Active, None),
+        (ServiceState::Active, Some("nn2")),
+        (ServiceState::Standby, Some("nn1")),
+    ] {
+        let mut sim = reclaiming();
+        sim.on(Event::Reported(reported)).crumb(Ok(named.map(|name| crumb(&node(name), 2))));
+        sim.does(["close 1", "open 2"]).logs("releasing the lock: automatic failover is paused");
+        sim.opened(false).does([]);
+        sim.on(Event::Health(Health::Unhealthy)).on(Event::Health(Health::Healthy)).does([]);
+        assert!(sim.resumes().did.contains(&"create".to_owned()), "{:?}", sim.did);
+    }
+}
+
+#[test]
+fn the_lock_is_not_reclaimed_for_an_unhealthy_namenode() {
+    let mut sim = Sim::active();
+    sim.on(Event::Reported(ServiceState::Active)).pauses().on(Event::Health(Health::Unhealthy));
+    sim.session(SessionEvent::Expired).opened(false).does([]);
+}
+
+#[test]
+fn a_namenode_that_an_operator_has_promoted_is_not_demoted_during_the_pause() {
+    let mut sim = Sim::neutral();
+    sim.pauses().on(Event::Reported(ServiceState::Active));
+    sim.session(SessionEvent::Connected).owner(Ok(Some(OTHER))).does([]);
+    sim.resumes().owner(Ok(Some(OTHER))).does(["to standby"]);
+}
+
+#[test]
+fn an_elected_namenode_is_demoted_during_a_pause_if_another_node_holds_the_lock() {
+    let mut sim = Sim::active();
+    sim.on(Event::Reported(ServiceState::Active)).pauses();
+    sim.session(SessionEvent::LockChanged).owner(Ok(Some(OTHER))).does(["to standby"]);
+}

@@ -1,0 +1,95 @@
+//! Tests of the search for a successor at a shutdown.
+
+use super::leaving::cede;
+use super::*;
+use crate::engine::{Fault, Standby, Stop};
+
+const SIGTERM: Event = Event::Stop(Stop::HandOver);
+
+fn awaiting_successor() -> Sim {
+    let mut sim = Sim::active();
+    sim.on(SIGTERM).does(["Stop in 4000 ms", "ask ns1/nn2 to take over"]);
+    sim
+}
+
+fn refusal(sim: &Sim) -> EngineInput {
+    EngineInput::TakeoverRefused(sim.takeover_request.unwrap(), "not healthy".to_owned())
+}
+
+#[test]
+fn ready_standbys_are_asked_first_and_the_lock_stays_if_all_refuse() {
+    let standby = |name, is_ready| Standby { id: node(name).id, is_ready };
+    let standbys = vec![standby("nn2", false), standby("nn3", true)];
+    let mut sim = Sim::active().with_manual_surveys();
+    sim.on(SIGTERM).surveyed(Survey { standbys, ..Survey::healthy(node("nn2").id) });
+    sim.does(["ask ns1/nn3 to take over"]);
+    let first = refusal(&sim);
+    sim.handle(first.clone()).does(["ask ns1/nn2 to take over"]).logs("not healthy");
+    sim.handle(first).does([]);
+    sim.handle(refusal(&sim)).does(["detach 0", "exit 0"]);
+}
+
+#[test]
+fn the_namenode_stays_active_if_the_successor_never_responds() {
+    let mut sim = awaiting_successor();
+    sim.on(SIGTERM).does([]);
+    sim.fires(Timer::Stop, SECOND * 4).does(["detach 0", "exit 0"]);
+}
+
+#[test]
+fn a_failed_request_does_not_interrupt_an_agreed_handover() {
+    let mut sim = awaiting_successor();
+    sim.on(cede(10_000)).does(["to standby"]);
+    sim.handle(refusal(&sim)).does([]);
+    sim.transitioned(Ok(())).does(["read crumb"]);
+}
+
+#[test]
+fn a_request_to_rejoin_is_no_agreement_to_take_over() {
+    let mut sim = awaiting_successor();
+    sim.on(cede(-1)).does(["reply"]).is(ElectorState::Active);
+    assert!(sim.replies[0].1.is_err());
+}
+
+#[test]
+fn a_timeout_after_a_confirmed_step_down_releases_the_lock() {
+    let mut sim = awaiting_successor();
+    sim.on(cede(10_000)).transitioned(Ok(()));
+    sim.fires(Timer::Stop, SECOND * 4).does(["close 0", "exit 0"]);
+}
+
+#[test]
+fn a_paused_or_disconnected_controller_does_not_hand_over() {
+    Sim::active().pauses().on(SIGTERM).does(["Stop in 4000 ms", "detach 0", "exit 0"]);
+    awaiting_successor().pauses().does(["detach 0", "exit 0"]);
+    awaiting_successor().session(SessionEvent::Disconnected).does(["detach 0", "exit 0"]);
+}
+
+#[test]
+fn the_lock_is_released_if_the_namenode_fails_during_the_shutdown() {
+    let mut sim = awaiting_successor();
+    sim.on(cede(10_000)).on(Event::Health(Health::NotResponding));
+    sim.transitioned(Err("refused")).does(["close 0", "exit 0"]);
+}
+
+#[test]
+fn a_stop_waits_for_a_graceful_failover_to_this_node() {
+    let postponed = || {
+        let mut sim = Sim::standby().failing_over();
+        sim.on(Event::Stop(Stop::Detach)).does(["Stop in 4000 ms"]);
+        sim
+    };
+    let has_exited = |sim: &Sim| sim.did.ends_with(&["detach 0".into(), "exit 0".into()]);
+    let mut sim = postponed();
+    sim.ceded("nn2", Ok(())).session(SessionEvent::LockDeleted).created(Ok(()));
+    sim.crumb(Ok(None)).wrote(Ok(())).does(["to active"]).transitioned(Ok(()));
+    assert!(has_exited(&sim), "{:?}", sim.did);
+    assert_eq!(sim.replies, [(RequestId(1), Ok(()))]);
+
+    let (mut refused, mut timed_out) = (postponed(), postponed());
+    refused.ceded("nn2", Err(Fault { java_class: String::new(), message: "down".to_owned() }));
+    timed_out.fires(Timer::Stop, SECOND * 4);
+    for sim in [refused, timed_out] {
+        assert!(has_exited(&sim) && sim.replies[0].1.is_err(), "{:?}", sim.did);
+    }
+}
