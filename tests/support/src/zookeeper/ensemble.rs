@@ -21,6 +21,8 @@ pub(super) struct Session {
     timeout: Duration,
     /// The time after which the next tick expires the session. `None` restarts the timeout.
     pub(super) deadline: Option<Duration>,
+    /// Whether a client that reconnects is told that the session has expired.
+    pub(super) seems_expired: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -121,14 +123,17 @@ impl EnsembleState {
         }
         if session == 0 {
             session = self.transact(|tree| tree.zxid);
-        } else if !self.sessions.contains_key(&session) || *offered_password != password(session) {
+        } else if self.sessions.get(&session).is_none_or(|known| known.seems_expired)
+            || *offered_password != password(session)
+        {
             self.send(id, connect_response(0, Duration::ZERO));
             self.connections.remove(&id);
             return Ok(());
         }
         let timeout = Duration::from_millis(millis.try_into().unwrap_or(0));
         let timeout = timeout.clamp(2 * self.tick, 20 * self.tick);
-        self.sessions.insert(session, Session { host, timeout, deadline: None });
+        self.sessions
+            .insert(session, Session { host, timeout, deadline: None, seems_expired: false });
         self.connections.retain(|_, older| older.session != Some(session));
         self.connections.entry(id).and_modify(|connection| connection.session = Some(session));
         self.send(id, connect_response(session, timeout));

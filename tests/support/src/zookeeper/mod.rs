@@ -22,6 +22,19 @@ use tokio::time::{Instant, timeout_at};
 
 use ensemble::EnsembleState;
 
+/// The data and the metadata of a znode.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ZnodeSnapshot {
+    /// The data of the znode.
+    pub data: Bytes,
+    /// The session that owns the znode, if the znode is ephemeral.
+    pub session: Option<i64>,
+    /// The number of changes of the data.
+    pub version: i32,
+    /// The transaction that last changed the data.
+    pub mzxid: i64,
+}
+
 /// A handle to an ensemble. Run [`lead`](Self::lead) once, and [`serve`](Self::serve) per server.
 #[derive(Clone, Debug)]
 pub struct SimulatedEnsemble {
@@ -79,6 +92,36 @@ impl SimulatedEnsemble {
     /// Expires the host's sessions immediately.
     pub fn expire_sessions_of(&self, host: IpAddr) {
         self.state().expire(|session| session.host == host);
+    }
+
+    /// Reports the host's sessions as expired, but keeps their znodes until the sessions time out. A
+    /// leader does this if it loses its quorum before the expiry is committed.
+    pub fn report_expiry_to(&self, host: IpAddr) {
+        for session in self.state().sessions.values_mut() {
+            session.seems_expired |= session.host == host;
+        }
+        self.disconnect(host);
+    }
+
+    /// Tells the host's connected clients that their authentication has failed.
+    pub fn reject_credentials_of(&self, host: IpAddr) {
+        const AUTH_XID: i32 = -4;
+        let state = self.state();
+        for (id, _) in state.connections.iter().filter(|(_, connection)| connection.host == host) {
+            state.send(*id, wire::response(AUTH_XID, 0, Err(wire::ErrorCode::AuthFailed)));
+        }
+    }
+
+    /// Whether the host has a session.
+    pub fn has_session_of(&self, host: IpAddr) -> bool {
+        self.state().sessions.values().any(|session| session.host == host)
+    }
+
+    /// Returns the znode, if it exists.
+    pub fn znode(&self, path: &str) -> Option<ZnodeSnapshot> {
+        let tree::Znode { data, owner, version, mzxid, .. } =
+            self.state().tree.get(path).ok()?.clone();
+        Some(ZnodeSnapshot { data, session: owner, version, mzxid })
     }
 
     /// Closes the host's connections. The sessions survive.

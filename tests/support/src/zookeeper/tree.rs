@@ -21,7 +21,7 @@ pub(super) struct Znode {
     czxid: i64,
     ctime: i64,
     mtime: i64,
-    version: i32,
+    pub(super) version: i32,
     cversion: i32,
     aversion: i32,
 }

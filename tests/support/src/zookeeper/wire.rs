@@ -35,6 +35,7 @@ pub(super) enum ErrorCode {
     NoChildrenForEphemerals = -108,
     NodeExists = -110,
     NotEmpty = -111,
+    AuthFailed = -115,
 }
 
 /// The change that a notification reports (`Watcher.Event.EventType`).
