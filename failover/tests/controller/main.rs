@@ -1,16 +1,13 @@
-//! Tests of the controller's I/O layer with an in-memory ensemble and fake NameNodes, using real
-//! sockets and processes.
+//! Tests of the controller that need real child processes, name resolution or ports. They use the
+//! released API with an in-memory ensemble. All other tests are in `tests/sim/src/ha/scenarios`.
 
 // A panic in a helper function fails the test that called it.
 #![allow(unreachable_pub, clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod activation;
-mod ensemble;
-mod evidence;
+mod daemon;
 mod fencing;
-mod ledger;
 mod namenode;
-mod stopping;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -22,7 +19,6 @@ use failover::controller::{
 use failover::coordination::LockService;
 use failover::coordination::memory::MemoryEnsemble;
 use failover::engine;
-use failover::engine::{EvidencePolicy, Stop};
 use failover::http::{ControllerStatus, StatusSource};
 use failover::ledger::FailoverRecord;
 use failover::namenode::{CallOptions, HealthMonitor, HealthSettings, NameNode};
@@ -86,11 +82,6 @@ impl World {
         node
     }
 
-    /// Starts the controller of nn1 or nn2, with its RPC server.
-    async fn run(&self, namenode: &str) -> Node {
-        self.run_with(namenode, |_| {}).await
-    }
-
     /// Starts a controller and waits until its elector is in the given state.
     async fn run_until(&self, namenode: &str, elector: &str) -> Node {
         let node = self.run(namenode).await;
@@ -98,23 +89,10 @@ impl World {
         node
     }
 
-    /// Starts a controller with this RPC port, as after a restart of its process.
-    async fn run_at(&self, namenode: &str, port: u16) -> Node {
-        self.start(namenode, port, |_| {}).await
-    }
-
-    async fn run_with(&self, namenode: &str, change: impl FnOnce(&mut EventLoopParts)) -> Node {
-        self.start(namenode, 0, change).await
-    }
-
-    async fn start(
-        &self,
-        namenode: &str,
-        port: u16,
-        change: impl FnOnce(&mut EventLoopParts),
-    ) -> Node {
+    /// Starts the controller of nn1 or nn2, with its RPC server.
+    async fn run(&self, namenode: &str) -> Node {
         let (handle, mailbox) = ControllerHandle::new(NameNodeId::new("ns1", namenode));
-        let rpc = serve(&handle, port).await;
+        let rpc = serve(&handle).await;
         let zkfc_port = rpc.local_addr().port();
         let settings = Arc::new(self.settings(namenode, zkfc_port));
         let own = settings.active_node(zkfc_port);
@@ -122,7 +100,7 @@ impl World {
         options.connect_timeout = Duration::from_secs(1);
         let (monitor, health) = monitor(&settings, &options);
         let session = self.ensemble.open().await.unwrap();
-        let mut parts = EventLoopParts {
+        let parts = EventLoopParts {
             settings: engine_settings(&settings, own.clone()),
             lock: Arc::new(self.ensemble.clone()),
             session_timeout: session.timeout(),
@@ -133,7 +111,6 @@ impl World {
             paused: None,
             session_tries: None,
         };
-        change(&mut parts);
         let monitor = tokio::spawn(monitor.run());
         let running = tokio::spawn(EventLoop::new(parts, mailbox).run(|| {}));
         let rpc = tokio::spawn(rpc.serve(std::future::pending()));
@@ -180,39 +157,18 @@ impl Node {
 
     /// Waits for this controller's first recorded failover.
     async fn failover(&self) -> FailoverRecord {
-        self.failover_that(|_| true).await
-    }
-
-    /// Waits for this controller's first recorded failover that meets the condition.
-    async fn failover_that(&self, is: impl Fn(&FailoverRecord) -> bool) -> FailoverRecord {
         let session = self.ensemble.open().await.unwrap();
         soon(async {
             loop {
                 let history = session.ledger().history().await.unwrap();
                 let mut own = history.into_iter().rev().filter(|record| record.to == self.own.id);
-                match own.find(|record| is(record)) {
+                match own.next() {
                     Some(record) => return record,
                     None => tokio::time::sleep(Duration::from_millis(5)).await,
                 }
             }
         })
         .await
-    }
-
-    /// Returns the method that fenced the old active NameNode in this controller's last failover.
-    fn fenced_by(&self) -> Option<String> {
-        self.status().failovers.first()?.fenced_by.clone()
-    }
-
-    /// Closes the controller's RPC port.
-    async fn close_rpc_port(&self) {
-        self.rpc.abort();
-        until("its port is closed", || self.rpc.is_finished()).await;
-    }
-
-    async fn stop(mut self) -> ControllerExit {
-        self.handle.stop(Stop::HandOver);
-        self.ended().await
     }
 
     async fn ended(&mut self) -> ControllerExit {
@@ -237,11 +193,11 @@ fn node(namenode: &str, address: SocketAddr, zkfc_port: i32) -> ActiveNode {
     }
 }
 
-async fn serve(handle: &ControllerHandle, port: u16) -> Server {
+async fn serve(handle: &ControllerHandle) -> Server {
     let conf = Configuration::empty(Environment::empty());
     let admins = Admins::from_conf(&conf, "hdfs", Arc::new(NoGroups)).unwrap();
     let protocol = ZkfcProtocol::new(Arc::new(handle.clone()), Arc::new(admins));
-    let loopback = SocketAddr::from(([127, 0, 0, 1], port));
+    let loopback = SocketAddr::from(([127, 0, 0, 1], 0));
     let options = server_options(&conf, None).unwrap();
     Server::bind(loopback, options, vec![Arc::new(protocol)]).await.unwrap()
 }
@@ -260,8 +216,6 @@ fn engine_settings(settings: &ControllerSettings, own: ActiveNode) -> engine::Se
     let peers = settings.peers.iter().map(|peer| peer.id.clone()).collect();
     let mut engine = engine::Settings::new(own, peers);
     engine.graceful_fence_timeout = settings.transitions.graceful_fence_timeout;
-    let evidence = settings.evidence.as_ref();
-    engine.evidence = evidence.map(|on| EvidencePolicy { silent_for: on.silent_for });
     engine
 }
 

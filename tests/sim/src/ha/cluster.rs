@@ -141,6 +141,16 @@ impl<'a> Cluster<'a> {
         }
     }
 
+    #[cfg(test)]
+    pub(super) fn namenode(&self, role: Role) -> Option<ProcessId> {
+        self.host(role).namenode.alive()
+    }
+
+    #[cfg(test)]
+    pub(super) fn kill_sshd(&self, role: Role) {
+        self.host(role).sshd.kill();
+    }
+
     pub(super) fn kill_namenode(&self, role: Role) {
         self.host(role).namenode.kill();
     }

@@ -14,6 +14,8 @@ mod log;
 mod record;
 mod reference;
 mod run;
+#[cfg(test)]
+mod scenarios;
 mod shrink;
 mod topology;
 

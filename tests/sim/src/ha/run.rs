@@ -53,16 +53,25 @@ impl RunPlan {
 
 /// Executes a plan on this thread. The same plan always produces the same record.
 pub fn run(plan: &RunPlan) -> Record {
+    run_simulation(plan.order, simulate(plan))
+}
+
+/// Boots a kernel with this seed for the order of tasks, and runs `main` to completion.
+pub(super) fn run_simulation(order: u64, main: impl Future<Output = ()>) -> Record {
+    let main = async {
+        kernel::boot(Seed::new(order, 20));
+        main.await;
+    };
     process::watch();
     let mut builder = Builder::new_current_thread();
     builder.enable_time().start_paused(true);
     // `select!` and `watch` channels make random choices. `scripts/sim` sets this flag.
     #[cfg(tokio_unstable)]
-    builder.rng_seed(tokio::runtime::RngSeed::from_bytes(&plan.order.to_le_bytes()));
+    builder.rng_seed(tokio::runtime::RngSeed::from_bytes(&order.to_le_bytes()));
     let runtime = builder.build().expect("a runtime without I/O needs no resources");
     let tasks = LocalSet::new();
     // The panic hook records the panics of all tasks, including this one.
-    let _ = catch_unwind(AssertUnwindSafe(|| tasks.block_on(&runtime, simulate(plan))));
+    let _ = catch_unwind(AssertUnwindSafe(|| tasks.block_on(&runtime, main)));
     let mut record = record::with(std::mem::take);
     record.violations.extend(process::take().map(|panic| Violation::new("nothing panics", panic)));
     let context = runtime.enter();
@@ -74,7 +83,6 @@ pub fn run(plan: &RunPlan) -> Record {
 }
 
 async fn simulate(plan: &RunPlan) {
-    kernel::boot(Seed::new(plan.order, 20));
     let schedule = &plan.schedule;
     let mut cluster = set_up(plan).await;
     let start = Instant::now();

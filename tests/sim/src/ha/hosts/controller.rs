@@ -80,7 +80,7 @@ pub(in crate::ha) fn signal(controller: ProcessId, signal: Exit) {
     }
 }
 
-struct Host;
+pub(in crate::ha) struct Host;
 
 impl SimulatedHost for Host {
     fn address(&self) -> IpAddr {

@@ -106,6 +106,8 @@ pub(in crate::ha) struct NameNode {
     /// The monitor of Hadoop's `NameNode` object.
     monitor: tokio::sync::Mutex<()>,
     edit_log: tokio::sync::Mutex<Option<EditLog>>,
+    #[cfg(test)]
+    pub(in crate::ha) script: super::script::Script,
 }
 
 /// Starts a NameNode. A warm NameNode is a ready standby at once.
@@ -115,6 +117,8 @@ pub(in crate::ha) fn start(role: Role, is_warm: bool) -> ProcessId {
         state: Mutex::default(),
         monitor: Default::default(),
         edit_log: Default::default(),
+        #[cfg(test)]
+        script: Default::default(),
     });
     let process =
         kernel::start(namenode_host(role), namenode_id(role), Arc::clone(&namenode).run(is_warm));
@@ -192,6 +196,10 @@ impl NameNode {
     }
 
     async fn respond(self: Arc<Self>, method: &str) -> Result<Bytes, CallError> {
+        #[cfg(test)]
+        if let Some(response) = self.script.intercept(method).await {
+            return response;
+        }
         let throw = |class, text: &str| Err(RpcException::new(class, text).into());
         let conditions = self.state().conditions;
         if conditions.is_overloaded {
@@ -230,7 +238,7 @@ impl NameNode {
         }
     }
 
-    async fn promote(self: Arc<Self>) {
+    pub(in crate::ha) async fn promote(self: Arc<Self>) {
         let _monitor = self.monitor.lock().await;
         if self.state().is_active {
             return;
@@ -256,7 +264,7 @@ impl NameNode {
         record::event(Event::Promoted(self.role));
     }
 
-    async fn demote(self: Arc<Self>) {
+    pub(in crate::ha) async fn demote(self: Arc<Self>) {
         let _monitor = self.monitor.lock().await;
         if !self.state().is_active {
             return;
@@ -290,7 +298,7 @@ async fn or_abort<T>(result: Result<T, QuorumError>) -> T {
     pending().await
 }
 
-fn version() -> VersionResponseProto {
+pub(super) fn version() -> VersionResponseProto {
     let storage = namespace().storage;
     let storage_info = StorageInfoProto {
         layout_version: storage.layout_version.0 as u32,

@@ -1,0 +1,272 @@
+//! Tests of fencing by evidence. The controller queries fake JournalNodes, whose epochs the
+//! NameNodes do not change.
+
+use std::net::SocketAddr;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
+
+use bytes::Bytes;
+use failover::ledger::Outcome;
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use hadoop_ipc::call::class_name;
+use hadoop_ipc::server::{
+    Call, CallError, Protocol, ProtocolDescriptor, RpcException, Server, ServerOptions,
+};
+use hadoop_proto::qjournal::{
+    GetJournalStateResponseProto, NewEpochRequestProto, NewEpochResponseProto,
+};
+use hadoop_proto::{Message, decode};
+
+use super::*;
+use crate::ha::topology::{any_address, quorum_host};
+use crate::hosts::namespace;
+
+/// The epoch that every JournalNode has promised to the old active.
+const OLD_EPOCH: u64 = 7;
+const FAKE_JOURNAL_PORT: u16 = 18485;
+
+/// An old active NameNode that cannot be fenced, and the JournalNodes that store its edits.
+struct LostActive {
+    world: World,
+    journal: Vec<FakeJournalNode>,
+}
+
+impl LostActive {
+    /// Returns a world in which nn2 has an address that never responds.
+    fn silent(world: World) -> Self {
+        world.partition(NN2, SCENARIO_TIMEOUT);
+        Self::of(world)
+    }
+
+    /// Returns a world in which nn2 is dead, but its host is up.
+    async fn on_a_living_host(world: World) -> Self {
+        let world = world.with_active_nn2().await;
+        world.nn2.kill();
+        Self::of(world)
+    }
+
+    fn of(world: World) -> Self {
+        let journal: Vec<_> =
+            (0..3).map(|index| FakeJournalNode::start(index, OLD_EPOCH)).collect();
+        let nodes: Vec<_> = journal.iter().map(|node| node.address.to_string()).collect();
+        let uri = format!("qjournal://{}/journal1", nodes.join(";"));
+        world.leave_breadcrumb_of_nn2();
+        let world = world.set("dfs.namenode.shared.edits.dir", uri);
+        Self { world, journal }
+    }
+
+    fn with_policy(mut self) -> Self {
+        self.world = self.world.set("dfs.ha.zkfc.rs.fencing.evidence.silence", "10s");
+        self
+    }
+
+    fn epochs(&self) -> Vec<u64> {
+        self.journal.iter().map(FakeJournalNode::epoch).collect()
+    }
+
+    /// Waits until the reason for the stuck fencing contains `expected`. nn1 must not be active.
+    async fn stays_stuck(&self, node: &ControllerProcess, expected: &str) -> String {
+        let reason = || node.status().stuck_fencing.map(|stuck| stuck.reason).unwrap_or_default();
+        until(expected, || reason().contains(expected)).await;
+        assert!(!self.world.nn1.is_active());
+        assert!(
+            self.world
+                .nn1
+                .transitions()
+                .iter()
+                .all(|transitions| transitions != "transitionToActive")
+        );
+        reason()
+    }
+}
+
+#[test]
+fn fc_042_silent_host_counts_as_fenced_once_its_epoch_is_superseded() {
+    scenario(async |world| {
+        let lost = LostActive::silent(world).with_policy();
+        lost.journal[0].kill();
+        let node = lost.world.run_until(NN1, "ACTIVE").await;
+        assert_eq!(lost.epochs()[1..], [OLD_EPOCH + 1; 2]);
+        let by = node.fenced_by().unwrap();
+        assert!(by.starts_with("evidence: the NameNode's host has been unreachable for"), "{by}");
+        assert!(by.ends_with("promised epoch 8 (previously 7)"), "{by}");
+        let written = node.failover_that(|record| record.outcome == Outcome::Activated).await;
+        let fencing = written.fencing.unwrap();
+        assert!(fencing.contains("sshfence") && fencing.contains("; evidence: "), "{fencing}");
+    });
+}
+
+#[test]
+fn host_that_refuses_connections_is_not_silent_and_keeps_its_epoch() {
+    scenario(async |world| {
+        let lost = LostActive::on_a_living_host(world).await.with_policy();
+        let node = lost.world.run(NN1).await;
+        let reason = lost.stays_stuck(&node, "no evidence yet that the NameNode is down").await;
+        assert!(reason.contains("responded: connection refused"), "{reason}");
+        assert_eq!(lost.epochs(), [OLD_EPOCH; 3]);
+    });
+}
+
+#[test]
+fn without_the_policy_silence_counts_for_nothing() {
+    scenario(async |world| {
+        let lost = LostActive::silent(world);
+        let node = lost.world.run(NN1).await;
+        let reason = lost.stays_stuck(&node, "sshfence").await;
+        assert!(!reason.contains("evidence"), "{reason}");
+        assert_eq!(lost.epochs(), [OLD_EPOCH; 3]);
+    });
+}
+
+#[test]
+fn silence_without_a_majority_of_journalnodes_is_not_enough() {
+    scenario(async |world| {
+        let lost = LostActive::silent(world).with_policy();
+        // The JournalNodes stay reachable, because the survey would otherwise prevent fencing.
+        lost.journal[0].fail_calls();
+        lost.journal[1].fail_calls();
+        let node = lost.world.run(NN1).await;
+        lost.stays_stuck(
+            &node,
+            "getJournalState succeeded on 1 of 3 JournalNodes, but a quorum requires 2",
+        )
+        .await;
+        assert_eq!(lost.epochs()[2], OLD_EPOCH);
+    });
+}
+
+#[test]
+fn a_lost_race_for_the_epoch_is_run_again() {
+    scenario(async |world| {
+        let lost = LostActive::silent(world).with_policy();
+        lost.journal.iter().for_each(|node| node.expect_rival(20));
+        let node = lost.world.run_until(NN1, "ACTIVE").await;
+        let by = node.fenced_by().unwrap();
+        assert!(by.ends_with("promised epoch 21 (previously 20)"), "{by}");
+    });
+}
+
+#[test]
+fn a_method_that_works_comes_before_evidence() {
+    scenario(async |world| {
+        let world = world.with_sshd().set("dfs.ha.fencing.ssh.connect-timeout", 60_000);
+        let lost = LostActive::on_a_living_host(world).await.with_policy();
+        // The silence is long enough for evidence, but ends while `sshfence` is still connecting.
+        lost.world.partition(NN2, Duration::from_secs(25));
+        let node = lost.world.run_until(NN1, "ACTIVE").await;
+        assert_eq!(node.fenced_by().as_deref(), Some("sshfence"));
+        assert_eq!(lost.epochs(), [OLD_EPOCH; 3]);
+    });
+}
+
+#[test]
+fn controller_that_may_have_lost_the_lock_does_not_raise_the_epoch() {
+    scenario(async |world| {
+        // `sshfence` fails after the lease has expired, but before the session does.
+        let world = world.set("dfs.ha.fencing.ssh.connect-timeout", 11_000);
+        let lost = LostActive::silent(world).with_policy();
+        let node = lost.world.run(NN1).await;
+        until("nn1 holds the lock", || lost.world.lock().is_some()).await;
+        sleep(Duration::from_secs(3)).await;
+        lost.world.ensemble.set_quorum(false);
+        lost.stays_stuck(&node, "ZooKeeper has not confirmed the session recently enough").await;
+        assert_eq!(lost.epochs(), [OLD_EPOCH; 3]);
+    });
+}
+
+static DESCRIPTOR: ProtocolDescriptor = ProtocolDescriptor {
+    name: "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtocol",
+    version: 1,
+    pb_class: "org.apache.hadoop.hdfs.qjournal.protocolPB.QJournalProtocolPB",
+    method_hashes: &[],
+};
+
+struct Journal {
+    /// The last promised epoch, and an epoch that a competing writer obtains before the next
+    /// `newEpoch`.
+    epochs: Mutex<(u64, Option<u64>)>,
+    is_failing: AtomicBool,
+}
+
+/// A fake JournalNode that only promises epochs, and the server that runs it.
+struct FakeJournalNode {
+    address: SocketAddr,
+    journal: Arc<Journal>,
+    process: kernel::ProcessId,
+}
+
+impl FakeJournalNode {
+    fn start(index: usize, epoch: u64) -> Self {
+        let journal =
+            Arc::new(Journal { epochs: Mutex::new((epoch, None)), is_failing: false.into() });
+        let protocols: Vec<Arc<dyn Protocol>> = vec![journal.clone()];
+        let process = kernel::start(quorum_host(index), "fake JournalNode".to_owned(), async {
+            let server =
+                Server::bind(any_address(FAKE_JOURNAL_PORT), ServerOptions::default(), protocols);
+            server.await.unwrap().serve(std::future::pending()).await;
+        });
+        Self { address: (quorum_host(index), FAKE_JOURNAL_PORT).into(), journal, process }
+    }
+
+    fn epoch(&self) -> u64 {
+        self.journal.epochs.lock().unwrap().0
+    }
+
+    /// Makes a competing writer obtain `epoch` just before the next `newEpoch` call.
+    fn expect_rival(&self, epoch: u64) {
+        self.journal.epochs.lock().unwrap().1 = Some(epoch);
+    }
+
+    /// Makes the JournalNode respond to every call with an exception.
+    fn fail_calls(&self) {
+        self.journal.is_failing.store(true, Ordering::Relaxed);
+    }
+
+    fn kill(&self) {
+        kernel::kill(self.process);
+    }
+}
+
+impl Journal {
+    fn new_epoch(&self, request: &NewEpochRequestProto) -> Result<Bytes, CallError> {
+        let mut journal = self.epochs.lock().unwrap();
+        if let Some(rival) = journal.1.take() {
+            journal.0 = rival;
+        }
+        assert_eq!(request.ns_info.storage_info.cluster_id, namespace().storage.cluster_id);
+        assert_eq!(request.jid.identifier, "journal1");
+        if request.epoch <= journal.0 {
+            let text = format!("Proposed epoch {} <= last promise {}", request.epoch, journal.0);
+            return Err(RpcException::new(class_name::IO, text).into());
+        }
+        journal.0 = request.epoch;
+        Ok(NewEpochResponseProto { last_segment_tx_id: None }.encode_to_vec().into())
+    }
+}
+
+impl Protocol for Journal {
+    fn descriptor(&self) -> &ProtocolDescriptor {
+        &DESCRIPTOR
+    }
+
+    fn call(self: Arc<Self>, call: Call) -> BoxFuture<'static, Result<Bytes, CallError>> {
+        async move {
+            if self.is_failing.load(Ordering::Relaxed) {
+                return Err(RpcException::new(class_name::IO, "the disk has failed").into());
+            }
+            match call.method.as_str() {
+                "getJournalState" => Ok(GetJournalStateResponseProto {
+                    last_promised_epoch: self.epochs.lock().unwrap().0,
+                    http_port: 0,
+                    from_url: None,
+                }
+                .encode_to_vec()
+                .into()),
+                "newEpoch" => self.new_epoch(&decode(call.request).unwrap()),
+                other => panic!("{other} is not asked for"),
+            }
+        }
+        .boxed()
+    }
+}

@@ -1,0 +1,178 @@
+//! Tests of fencing an old active NameNode.
+
+use failover::ledger::Outcome;
+use failover::types::{ActiveNode, NameNodeId};
+
+use super::*;
+use crate::ha::hosts::namenode;
+
+/// The default timeout of `transitionToStandby` during graceful fencing.
+const GRACEFUL_TIMEOUT: Duration = Duration::from_secs(5);
+
+#[test]
+fn fc_091_a_node_that_steps_down_is_not_fenced_by_force() {
+    scenario(async |world| {
+        let world = world.with_active_nn2().await.with_sshd();
+        world.leave_breadcrumb_of_nn2();
+        world.run_until(NN1, "ACTIVE").await;
+        assert_eq!(world.nn2.transitions(), ["transitionToStandby"]);
+        assert!(world.nn2.is_alive());
+        assert!(world.nn1.is_active() && !world.nn2.is_active());
+    });
+}
+
+#[test]
+fn a_node_that_reports_standby_is_left_alone() {
+    scenario(async |world| {
+        world.leave_breadcrumb_of_nn2();
+        let node = world.run_until(NN1, "ACTIVE").await;
+        assert!(world.nn2.transitions().is_empty());
+        assert_eq!(node.fenced_by().as_deref(), Some("being standby"));
+    });
+}
+
+#[test]
+fn hung_namenode_is_fenced_by_force_after_the_graceful_timeout() {
+    scenario(async |world| {
+        let world = world.with_active_nn2().await.with_sshd();
+        world.leave_breadcrumb_of_nn2();
+        world.nn2.set_behaviour(Behaviour::Hung);
+        let node = world.run(NN1).await;
+        let timeline = node.failover().await;
+        assert_eq!(timeline.outcome, Outcome::Activated);
+        let fence_ms = u128::from(timeline.phases.fence_ms.unwrap());
+        let limit_ms = GRACEFUL_TIMEOUT.as_millis();
+        assert!((limit_ms..limit_ms * 2).contains(&fence_ms), "{timeline:?}");
+    });
+}
+
+#[test]
+fn a_slow_namenode_is_asked_to_stand_by_and_not_forced() {
+    scenario(async |world| {
+        let world = world.with_active_nn2().await.with_sshd();
+        world.leave_breadcrumb_of_nn2();
+        world.nn2.set_behaviour(Behaviour::Slow);
+        world.run_until(NN1, "ACTIVE").await;
+        assert_eq!(world.nn2.transitions(), ["transitionToStandby"]);
+        assert!(world.nn2.is_alive());
+    });
+}
+
+/// The NameNode may be in a GC pause that ends during the graceful step. Hadoop's ZKFC would not
+/// kill the NameNode in that case.
+#[test]
+fn a_silent_namenode_on_a_running_host_gets_the_whole_graceful_step() {
+    scenario(async |world| {
+        let world = world.with_active_nn2().await.with_sshd();
+        world.run_until(NN2, "ACTIVE").await;
+        let node = world.run(NN1).await;
+        world.nn2.set_behaviour(Behaviour::Hung);
+        let fencing = node.failover().await.fencing.unwrap();
+        assert!(fencing.contains("no response within 5s"), "{fencing}");
+    });
+}
+
+#[test]
+fn fc_042_breadcrumb_is_kept_if_fencing_fails() {
+    scenario(async |world| {
+        let world = world.with_active_nn2().await;
+        let nn2 = world.leave_breadcrumb_of_nn2();
+        world.nn2.kill();
+        let node = world.run(NN1).await;
+        let timeline = node.failover().await;
+        assert!(matches!(timeline.outcome, Outcome::Failed(_)));
+        assert_eq!(world.breadcrumb().unwrap().data, nn2.encode());
+        assert!(
+            world.nn1.transitions().iter().all(|transitions| transitions != "transitionToActive")
+        );
+        let stuck = node.status().stuck_fencing.unwrap();
+        assert_eq!(stuck.target, nn2);
+        assert!(stuck.reason.contains("sshfence"), "{}", stuck.reason);
+    });
+}
+
+#[test]
+fn fencing_is_no_longer_reported_as_stuck_when_the_old_controller_returns() {
+    scenario(async |world| {
+        let world = world.with_active_nn2().await;
+        world.leave_breadcrumb_of_nn2();
+        world.nn2.set_behaviour(Behaviour::FailsDemotion);
+        let node = world.run(NN1).await;
+        until("stuck", || node.status().stuck_fencing.is_some()).await;
+        world.run_until(NN2, "ACTIVE").await;
+        until("not stuck", || node.status().stuck_fencing.is_none()).await;
+        assert_eq!(node.status().elector, "STANDBY");
+    });
+}
+
+#[test]
+fn operator_can_confirm_fencing_that_fails() {
+    scenario(async |world| {
+        let world = world.with_active_nn2().await;
+        let nn2 = world.leave_breadcrumb_of_nn2();
+        world.nn2.kill();
+        let node = world.run(NN1).await;
+        until("stuck", || node.status().stuck_fencing.is_some()).await;
+        let wrong = node.handle.confirm_fenced(node.own.id.clone(), "ann".to_owned()).await;
+        assert!(wrong.unwrap_err().to_string().contains("nn2"));
+        node.handle.confirm_fenced(nn2.id, "ann".to_owned()).await.unwrap();
+        node.is("ACTIVE").await;
+    });
+}
+
+#[test]
+fn a_starting_node_is_not_killed() {
+    scenario(async |world| {
+        let world = world.with_sshd();
+        world.leave_breadcrumb_of_nn2();
+        world.nn2.set_behaviour(Behaviour::Starting);
+        let node = world.run(NN1).await;
+        let timeline = node.failover().await;
+        assert!(matches!(&timeline.outcome, Outcome::Failed(why) if why.contains("starting")));
+        world.nn2.set_behaviour(Behaviour::Normal);
+        node.is("ACTIVE").await;
+        assert!(world.nn2.is_alive());
+        // The outage includes the failed attempt, and it began before the controller started.
+        let done = node.failover_that(|record| record.outcome.is_activated()).await;
+        assert!(done.phases.total_ms + 10 >= done.at_ms - timeline.at_ms, "{done:?}");
+        assert!(
+            done.why.contains("failed attempt") && done.why.contains("begun earlier"),
+            "{done:?}"
+        );
+    });
+}
+
+/// This happens if `dfs.namenode.servicerpc-address` is added while nn2 is active.
+#[test]
+fn a_node_that_became_active_at_an_older_port_is_fenced_there() {
+    scenario(async |world| {
+        let key = "dfs.namenode.servicerpc-address.ns1.nn2";
+        let world = world.with_active_nn2().await;
+        world.leave_breadcrumb_of_nn2();
+        let world = world.set(key, format!("{}:1", namenode_host(NN2)));
+        world.run_until(NN1, "ACTIVE").await;
+        assert_eq!(world.nn2.transitions(), ["transitionToStandby"]);
+    });
+}
+
+#[test]
+fn a_namenode_that_is_not_configured_steps_down_unless_it_is_of_another_cluster() {
+    scenario(async |world| {
+        let world = world.with_sshd();
+        let nn9 = NameNodeProcess::new(namenode::start(Role::Third, true));
+        nn9.promote().await;
+        nn9.set_behaviour(Behaviour::InAnotherCluster);
+        let (id, hostname) =
+            (NameNodeId::new("ns1", "nn9"), namenode_host(Role::Third).to_string());
+        world.set_breadcrumb(&ActiveNode { id, hostname, ..world.leave_breadcrumb_of_nn2() });
+        let node = world.run(NN1).await;
+        let outcome = node.failover().await.outcome;
+        assert!(matches!(&outcome, Outcome::Failed(why) if why.contains("(cluster ID CID-2)")));
+        assert!(nn9.transitions().is_empty() && !world.nn1.is_active());
+
+        nn9.set_behaviour(Behaviour::Normal);
+        node.is("ACTIVE").await;
+        assert_eq!(nn9.transitions(), ["transitionToStandby"]);
+        assert!(nn9.is_alive());
+    });
+}
