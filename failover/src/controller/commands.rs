@@ -256,6 +256,8 @@ impl Executor {
         no: CallId,
         call: impl Future<Output = (Answer, Option<String>)> + Send + 'static,
     ) {
+        // The future of a fencing attempt is large, and each wrapper would copy it on the stack.
+        let call = Box::pin(call);
         self.spawn_input(no, async move {
             let (answer, tried) = call.await;
             Input::Answered(no, answer, tried)
