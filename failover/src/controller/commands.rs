@@ -163,6 +163,9 @@ impl Executor {
             let result = match namenodes.activate(session).await {
                 Ok(()) => Ok(()),
                 Err(PromotionError::Failed(why)) => Err(why),
+                Err(PromotionError::NotSent(why)) => {
+                    return Input::Engine(EngineInput::PromotionNotSent(no, why));
+                }
                 Err(PromotionError::TimedOut(why)) => {
                     return Input::Engine(EngineInput::PromotionTimedOut(no, why));
                 }

@@ -139,6 +139,7 @@ impl EventLoop {
             Input::Engine(input) => {
                 if let EngineInput::Surveyed(call, _)
                 | EngineInput::PromotionTimedOut(call, _)
+                | EngineInput::PromotionNotSent(call, _)
                 | EngineInput::ActiveUnknown(call) = &input
                 {
                     self.executor.calls.remove(call);

@@ -38,7 +38,9 @@ pub struct NameNodes {
 
 /// The reason why the local NameNode was not promoted.
 pub(super) enum PromotionError {
-    /// The NameNode refused, or the call was not sent or was interrupted.
+    /// A check just before the call failed, so the NameNode's state is unchanged.
+    NotSent(String),
+    /// The NameNode refused, or the call was interrupted.
     Failed(String),
     /// The NameNode did not respond in time, and may still be in the transition.
     TimedOut(String),
@@ -159,13 +161,16 @@ impl NameNodes {
         session: Option<Arc<dyn LockSession>>,
         limit: Duration,
     ) -> Result<(), PromotionError> {
-        if self.own.get_service_status(limit).await?.state != ServiceState::Active {
-            self.check_journal_quorum().await.map_err(PromotionError::Failed)?;
+        let status = self.own.get_service_status(limit).await;
+        if status.map_err(|fault| PromotionError::NotSent(fault.to_string()))?.state
+            != ServiceState::Active
+        {
+            self.check_journal_quorum().await.map_err(PromotionError::NotSent)?;
         }
         if session.is_none_or(|session| session.lease_left().is_zero()) {
             let why = "the transition was not started, because ZooKeeper has not confirmed the \
                        session recently enough";
-            return Err(PromotionError::Failed(why.to_owned()));
+            return Err(PromotionError::NotSent(why.to_owned()));
         }
         Ok(self.own.transition_to_active(limit).await?)
     }

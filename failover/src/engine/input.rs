@@ -20,6 +20,8 @@ pub(crate) enum EngineInput {
     HealthCheckTimedOut { since: Time },
     /// `transitionToActive` got no response in time, and may still be running.
     PromotionTimedOut(CallId, String),
+    /// `transitionToActive` was not sent, because a check just before the call failed.
+    PromotionNotSent(CallId, String),
     /// The result of a survey.
     Surveyed(CallId, Survey),
     /// Another node holds the lock, and its NameNode reported being active at the time `at`.

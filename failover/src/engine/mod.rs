@@ -17,9 +17,10 @@
 //! The `transitionToActive` call itself carries no lease. The call goes to the same host, so it is
 //! assumed to arrive within the margin. If another node wins the election later, it fences this
 //! NameNode after the call has arrived. If the response arrives after the lease has expired, the
-//! NameNode is transitioned to standby immediately. The owner of the lock is also checked after
-//! every promotion. One case remains: the whole host stalls for longer than the session timeout
-//! between the decision and the call. Only the JournalNodes' epochs protect against that case.
+//! NameNode is transitioned to standby immediately, unless ZooKeeper has merely become unreachable
+//! and the process has not stalled. The owner of the lock is also checked after every promotion. One
+//! case remains: the whole host stalls for longer than the session timeout between the decision and
+//! the call. Only the JournalNodes' epochs protect against that case.
 //!
 //! A missing breadcrumb means that no NameNode was active, or that ZooKeeper has lost its data. In
 //! that case the other NameNodes are queried first. If one of them reports that it is active, the

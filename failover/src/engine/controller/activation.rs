@@ -27,6 +27,8 @@ pub(super) struct Activation {
     was_last_active: bool,
     /// Whether the NameNode was already active when the activation began.
     was_active: bool,
+    /// Whether this process has stalled since the activation began.
+    pub(super) has_stalled: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -94,6 +96,7 @@ impl Controller {
             written: false,
             was_last_active: false,
             was_active: self.is_still_active(),
+            has_stalled: false,
         }));
     }
 
@@ -233,7 +236,9 @@ impl Controller {
     fn promoted(&mut self, activation: &Activation, result: Result<(), String>) {
         self.namenode.responsive_from = self.out.now;
         match result {
-            Ok(()) if self.holds_lease(activation) => self.activated(activation),
+            Ok(()) if self.holds_lease(activation) || self.is_only_disconnected(activation) => {
+                self.activated(activation)
+            }
             Ok(()) => {
                 self.out.explain(Reason::LostWhileActivating);
                 self.attempt_ended(Err("the lock was lost during the transition".to_owned()));
@@ -266,6 +271,20 @@ impl Controller {
         if mutant::is("demote-after-a-timeout") {
             self.demote();
         }
+    }
+
+    /// Keeps the lock and tries again if the NameNode has been active throughout. A busy NameNode or a
+    /// silent ZooKeeper is no reason to demote that NameNode.
+    pub(super) fn promotion_not_sent(&mut self, call: CallId, why: String) {
+        let is_reclaiming = |task: &mut Task| matches!(task, Task::Activate(one) if one.waits_for(call) && one.was_active && one.was_last_active);
+        if mutant::is("demote-if-a-reactivation-fails")
+            || self.work.task.take_if(is_reclaiming).is_none()
+        {
+            return self.answered(call, Answer::Transition(Err(why)));
+        }
+        self.out.explain(Reason::ActivationFailed(why));
+        self.elector.state = ElectorState::Neutral;
+        self.out.set_timer(Timer::RetryLock, self.out.now.after(BackOff::FIRST));
     }
 
     fn promotion_failed(&mut self, activation: &Activation, why: String) {
@@ -315,6 +334,15 @@ impl Controller {
         }
         self.elector.open_no() == Some(activation.session)
             && self.elector.open().is_some_and(|open| open.holds_lease(self.out.now))
+    }
+
+    /// Whether nothing but a lost connection casts doubt on the lock. Without a stall, the promotion
+    /// began while the lease was valid, so a later lock holder fences the NameNode as usual.
+    fn is_only_disconnected(&self, activation: &Activation) -> bool {
+        self.elector.open_no() == Some(activation.session)
+            && self.elector.open().is_some_and(|open| !open.connected)
+            && !activation.has_stalled
+            && !mutant::is("undo-a-promotion-without-zookeeper")
     }
 
     fn abort_for_expired_lease(&mut self) {

@@ -485,6 +485,9 @@ impl Controller {
             return;
         }
         self.out.explain(Reason::Stalled { gap });
+        if let Some(Task::Activate(activation)) = &mut self.work.task {
+            activation.has_stalled = true;
+        }
         if self.elector.state != ElectorState::Init {
             self.elector.state = ElectorState::Neutral;
         }

@@ -125,6 +125,7 @@ impl Controller {
             EngineInput::SuspensionEnded => self.suspension_ended(),
             EngineInput::HealthCheckTimedOut { since } => self.health_check_timed_out(since),
             EngineInput::PromotionTimedOut(call, why) => self.promotion_timed_out(call, why),
+            EngineInput::PromotionNotSent(call, why) => self.promotion_not_sent(call, why),
             EngineInput::Surveyed(call, survey) => self.surveyed(call, survey),
             EngineInput::LockHolderActive { at } => self.lock_holder_active(at),
             EngineInput::ActiveUnknown(call) => self.active_unknown(call),
