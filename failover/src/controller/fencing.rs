@@ -139,6 +139,39 @@ impl Fencing {
         }
     }
 
+    /// Runs the fencing methods after the graceful step has failed with `fault`. If that step did not reach
+    /// the NameNode, it is repeated as soon as possible, and SSH kills the NameNode only afterwards.
+    async fn run_methods(
+        &self,
+        old: &OldActive,
+        peer: &Peer,
+        (fencer, target): (&Fencer, &FenceTarget),
+        (open_login, fresh_login): (Option<PreparedLogin>, AbortOnDropHandle<PreparedLogin>),
+        fault: &Fault,
+    ) -> FenceReport {
+        let is_host_silent = is_host_silent(fault);
+        let was_unreachable = is_host_silent || fault.kind == FaultKind::Refused;
+        let is_graceful_first = was_unreachable && !mutant::is("kill-a-namenode-that-is-back");
+        // A command in an existing login would be delivered as soon as a partition heals.
+        let open_login = open_login.filter(|_| !(is_host_silent && is_graceful_first));
+        let fresh_login = async {
+            let mut login = tokio::select! {
+                login = fresh_login => login.unwrap_or_default(),
+                Some(login) = log_in_when_back(fencer, target, old), if is_host_silent => login,
+            };
+            if is_graceful_first && login.is_open() {
+                self.await_graceful_retry(old).await;
+            }
+            login
+        };
+        // The future is large, and a debug build would copy it on the stack several times.
+        let methods = Box::pin(fencer.fence_with(open_login, Box::pin(fresh_login), target));
+        tokio::select! {
+            report = methods => report,
+            report = self.retry_when_reachable(old, peer), if was_unreachable => report,
+        }
+    }
+
     /// Repeats the graceful step when a partition heals. Otherwise the pending SSH login would
     /// succeed and kill a NameNode that could have stepped down.
     async fn retry_when_reachable(&self, old: &OldActive, peer: &Peer) -> FenceReport {
@@ -175,6 +208,10 @@ impl Fencing {
         }
         Err(fault)
     }
+}
+
+fn is_host_silent(fault: &Fault) -> bool {
+    matches!(fault.kind, FaultKind::ConnectTimedOut | FaultKind::Unreachable)
 }
 
 fn describe(outcome: &FenceOutcome) -> String {
@@ -246,27 +283,11 @@ impl ForcedFencing {
             Err(died) => return (FenceOutcome::Failed(died.to_string()), String::new()),
         };
         let Ready { fencer, target, open_login, fresh_login, evidence } = ready;
-        let is_host_silent =
-            matches!(fault.kind, FaultKind::ConnectTimedOut | FaultKind::Unreachable);
-        let was_unreachable = is_host_silent || fault.kind == FaultKind::Refused;
-        let is_graceful_first = was_unreachable && !mutant::is("kill-a-namenode-that-is-back");
-        // A command in an existing login would be delivered as soon as a partition heals.
-        let open_login = open_login.filter(|_| !(is_host_silent && is_graceful_first));
-        let fresh_login = async {
-            let mut login = fresh_login.await.unwrap_or_default();
-            if is_graceful_first && login.is_open() {
-                fencing.await_graceful_retry(old).await;
-            }
-            login
-        };
+        let is_host_silent = is_host_silent(fault);
         let (node, peer, delay) = (&target.node, self.peer.as_ref(), fencing.delay);
         let expiry = LeaseExpiry { namenodes, session, node, peer, delay, is_host_silent };
-        let methods = async {
-            tokio::select! {
-                report = fencer.fence_with(open_login, fresh_login, &target) => report,
-                report = fencing.retry_when_reachable(old, peer), if was_unreachable => report,
-            }
-        };
+        let methods =
+            fencing.run_methods(old, peer, (&fencer, &target), (open_login, fresh_login), fault);
         let Some(report) = expiry.fence_or_await_lease(methods).await else {
             self.peer.stop_watching_host();
             let text =
@@ -288,6 +309,22 @@ impl ForcedFencing {
         }
         (outcome, text)
     }
+}
+
+/// Logs in as soon as a silent host responds again. A login that began earlier may wait for many
+/// seconds until TCP repeats its connection attempt.
+async fn log_in_when_back(
+    fencer: &Fencer,
+    target: &FenceTarget,
+    old: &OldActive,
+) -> Option<PreparedLogin> {
+    while PortState::of(&old.namenode.service_address, RECONNECT_TIMEOUT).await == PortState::Silent
+        || mutant::is("wait-for-the-first-login")
+    {
+        sleep(RECONNECT_INTERVAL).await;
+    }
+    let mut login = fencer.begin(target).await;
+    login.is_open().then_some(login)
 }
 
 /// Derives the fencing outcome from the collected evidence, after all methods have failed.
