@@ -114,7 +114,7 @@ impl Controller {
         self.out.cancel_timer(Timer::Rejoin);
         self.reset();
         match after {
-            AfterRelease::Stop => self.exit_after_hand_over(),
+            AfterRelease::Stop => self.exit_after_release(),
             AfterRelease::Cede { request, period_ms } => {
                 // The period has already been checked to be positive.
                 let period = Duration::from_millis(u64::from(period_ms.unsigned_abs()));

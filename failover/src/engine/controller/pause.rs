@@ -29,6 +29,7 @@ impl Controller {
     /// NameNode still takes its lock back, because a standby could otherwise win when the pause ends.
     pub(super) fn is_held_by_pause(&self) -> bool {
         let reclaims = self.namenode.reported == Some(ServiceState::Active)
+            && self.is_still_active()
             && self.namenode.health == Health::Healthy
             && !self.lifecycle.has_failed_to_reclaim
             && !mutant::is("leave-the-lock-during-a-pause");

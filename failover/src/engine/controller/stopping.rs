@@ -59,6 +59,13 @@ impl Controller {
             self.exit_without_hand_over();
         } else if self.lifecycle.succession.request.is_none() {
             self.request_step_down(AfterRelease::Stop);
+        } else {
+            // A graceful failover may have asked this node to cede during the survey.
+            let is_cede = |event: &Event| matches!(event, Event::CedeActive { period_ms: 1.., .. });
+            let index = self.work.deferred.iter().position(is_cede);
+            if let Some(cede) = index.and_then(|index| self.work.deferred.remove(index)) {
+                self.take(cede);
+            }
         }
     }
 
@@ -99,7 +106,8 @@ impl Controller {
         self.hand_over(AfterRelease::Stop);
     }
 
-    pub(super) fn exit_after_hand_over(&mut self) {
+    /// Exits after the lock has been released, and tells a waiting successor that the lock is free.
+    pub(super) fn exit_after_release(&mut self) {
         if let Some(request) = self.lifecycle.succession.cede.take() {
             self.out.reply(request, Ok(()));
         }
@@ -123,7 +131,9 @@ impl Controller {
         let keeps_lock = may_be_active && !mutant::is("release-the-lock-without-a-step-down");
         if !keeps_lock && self.lifecycle.stopping != Some(Stop::Detach) {
             self.quit(LeaveReason::Stopping);
-        } else if let Some(session) = self.elector.session.take() {
+            return self.exit_after_release();
+        }
+        if let Some(session) = self.elector.session.take() {
             self.out.explain(Reason::Detached);
             self.out.emit(Command::DetachSession(session.no));
         }

@@ -36,7 +36,7 @@ impl Controller {
     /// The survey precedes the lock request, because the old active's controller demotes its
     /// NameNode as soon as it sees another holder.
     pub(super) fn request_lock(&mut self) {
-        if self.namenode.reported == Some(ServiceState::Active) {
+        if self.namenode.reported == Some(ServiceState::Active) && self.is_still_active() {
             return self.create_lock();
         }
         let elector = &mut self.elector;
