@@ -1,5 +1,5 @@
 # `make verify` only checks the sources. `make fix` modifies them.
-.PHONY: verify format lint dependencies advisories workflows documentation crates parts packages models simulator seeds fix test fuzz model sim mutants footprint benches rocksdb
+.PHONY: verify format lint dependencies advisories workflows documentation crates parts packages models seeds fix test fuzz model sim mutants footprint benches rocksdb
 
 # Links against the cached RocksDB library, if there is one. See `make rocksdb`.
 CARGO = . scripts/env; cargo
@@ -42,13 +42,11 @@ parts:
 packages:
 	scripts/package/test
 
-# The larger quorum and election models, and the simulation with many seeds.
+# The larger quorum and election models, and the tests of both simulations.
 models:
 	$(CARGO) test $(CRATES) --lib --quiet -- --ignored model_tests::larger
-simulator:
-	$(CARGO) test --package simulation --test seeds --quiet --no-run
 seeds:
-	$(CARGO) test --package simulation --test seeds --quiet
+	scripts/sim test
 
 fix:
 	cargo fmt --all
@@ -70,12 +68,11 @@ model:
 mutants:
 	scripts/mutants
 
-# Runs the simulation: `make sim SEEDS=10000`, or `make sim SEED=7` for a single seed with its trace.
+# Runs the journal simulation: `make sim SEEDS=10000`, or `make sim SEED=7` for a single seed with its trace.
 SEEDS ?= 1000
 FIRST ?= 0
 sim:
-	$(CARGO) run --package simulation --bin sim -- \
-	  $(if $(SEED),--seed $(SEED),--seeds $(SEEDS) --first $(FIRST))
+	scripts/sim journal $(if $(SEED),--seed $(SEED),--seeds $(SEEDS) --first $(FIRST))
 
 # Compares memory use and startup time with Hadoop's JournalNode, in a single run.
 footprint:

@@ -72,6 +72,15 @@ fn change_during_pause(schedule: &Schedule, record: &Record) -> Option<String> {
         let Some(paused_at) = earlier(Event::Paused).last() else { return false };
         let is_planned =
             earlier(Event::FailoverRequested).count() > earlier(Event::FailoverReturned).count();
+        let is_stop = |fault| {
+            matches!(fault, Fault::ControllerDown(_, Shutdown::Stop) | Fault::HostShutdown(_))
+        };
+        // SIGTERM just before the pause has requested a failover, which may still be running.
+        let was_stopped = schedule.faults.iter().any(|TimedFault(fault, span)| {
+            is_stop(*fault)
+                && (span.start..span.start + Duration::from_secs(1)).contains(&paused_at)
+        });
+        let is_planned = is_planned || was_stopped && *at < paused_at + FAILOVER_TIMEOUT;
         // A failover that was running at the start of the pause, or a planned failover whose command
         // has returned, ends when the cluster settles.
         let since = earlier(Event::FailoverReturned).last().unwrap_or_default().max(paused_at);
@@ -110,7 +119,15 @@ fn is_routine(fault: Fault) -> bool {
 fn needless_change(schedule: &Schedule, record: &Record) -> Option<String> {
     let is_change = |event: Event| is_intervention(event) || matches!(event, Event::Suspended(_));
     let (at, event) = record.events.iter().find(|(_, event)| is_change(*event))?;
-    let has_reason = Period::new(schedule, Duration::ZERO..*at).any(|fault| !is_routine(fault));
+    let mut reasons =
+        schedule.faults.iter().filter(|timed| timed.1.start <= *at && !is_routine(timed.0));
+    let has_reason = match (reasons.next(), reasons.next()) {
+        // One short burst of load is routine too.
+        (Some(TimedFault(Fault::NameNodeBusy(_), span)), None) => {
+            span.end - span.start > Duration::from_millis(500)
+        }
+        (first, _) => first.is_some(),
+    };
     (!has_reason).then(|| format!("{event:?} at {at:?}"))
 }
 

@@ -94,6 +94,11 @@ impl Position {
                 _ => {}
             }
         }
+        // A controller that holds the lock and is still fencing is about to promote its NameNode.
+        if failover_began.is_none() {
+            active =
+                record.sample_before(at).and_then(|sample| sample.lock_holder).unwrap_or(active);
+        }
         let is_down = |role: &Role| {
             record
                 .sample_before(at)

@@ -1,0 +1,88 @@
+//! Runs the cluster simulation for a fixed list of seeds, and for the schedules that have shown a bug.
+//! `scripts/mutants` puts each of those bugs back, and checks that its schedule fails.
+
+use std::process::Command;
+
+fn simulate(arguments: &[&str]) -> String {
+    let output = Command::new(env!("CARGO_BIN_EXE_cluster_sim")).args(arguments).output().unwrap();
+    let text = String::from_utf8(output.stdout).unwrap();
+    assert!(output.status.success(), "{text}{}", String::from_utf8_lossy(&output.stderr));
+    text
+}
+
+#[test]
+fn two_hundred_seeds_show_no_harm() {
+    assert!(simulate(&["--seeds", "200", "--max-failures", "1"]).contains("200 seeds, 0 failed"));
+}
+
+#[test]
+fn a_seed_always_produces_the_same_trace() {
+    let mut previous = String::new();
+    for seed in (0..20).map(|seed| seed.to_string()) {
+        let trace = simulate(&["--seed", &seed]);
+        assert_eq!(trace, simulate(&["--seed", &seed]), "seed {seed}");
+        assert_ne!(trace, previous, "different seeds produced the same trace");
+        previous = trace;
+    }
+}
+
+/// Defines a test for each schedule, which runs the schedule under several orders of tasks.
+macro_rules! schedules {
+    ($($name:ident: $schedule:literal,)*) => {$(
+        #[test]
+        fn $name() {
+            simulate(&["--seeds=16", "--max-failures=1", "--no-shrink", "--schedule", $schedule]);
+        }
+    )*};
+}
+
+schedules! {
+    resume_shortly_after_a_reload:
+        "idle; Paused 0..5; ControllerDown(Active, Reload) 3..3.5",
+    reload_while_a_response_is_lost:
+        "idle; ControllerDown(Active, Reload) 0..0.5; ResponseLost(Active) 0.213..3; \
+         Reconnection(Active) 0.512..1",
+    resume_after_the_old_lock_has_expired:
+        "idle; Paused 0..20; ControllerDown(Active, Reload) 1..1.5; ResponseLost(Active) 19..21",
+    standby_starts_during_a_pause:
+        "idle; NameNodeDown(Standby) 0..18; Paused 3..30; ControllerDown(Active, Crash) 6..25",
+    sigterm_during_a_gc_pause:
+        "idle; GcPause(Active) 0..10; ControllerDown(Active, Stop) 1..20",
+    active_host_returns_after_the_standby_host:
+        "idle; Partitioned(Standby, All, Dropped) 0..15; Partitioned(Active, All, Dropped) 0..21",
+    active_host_shuts_down_in_order:
+        "idle; HostShutdown(Active) 0..40",
+    notification_about_the_lock_is_lost:
+        "idle; NotificationLost(Standby) 0..10; ActiveKilled 2..3",
+    request_and_check_of_the_lock_race:
+        "idle; Paused 0..15; ControllerDown(Active, Reload) 1..1.5; ControllerDown(Standby, Stop) \
+         1..17",
+    sigterm_during_a_pause:
+        "idle; Paused 0..20; ControllerDown(Active, Stop) 2..10",
+    sigterm_next_to_a_hung_controller:
+        "idle; ControllerFrozen(Standby) 0..30; ControllerDown(Active, Stop) 1..30",
+    both_controllers_stop_together:
+        "busy; ControllerDown(Active, Stop) 0..30; ControllerDown(Standby, Stop) 0.017..30",
+    response_to_the_breadcrumb_write_is_lost:
+        "busy; Reconnection(Active) 0..0.5; ResponseLost(Active) 0..1",
+    gc_pause_of_a_minute:
+        "idle; GcPause(Active) 0..59",
+    active_namenode_is_busy_for_a_moment:
+        "idle; NameNodeBusy(Active) 0..0.2",
+    both_namenodes_are_suspended:
+        "busy; NameNodeFrozen(Active) 0..20; NameNodeFrozen(Standby) 4..62",
+    session_expires_during_a_pause:
+        "idle; Paused 0..10; ControllerDown(Standby, Reload) 1..1.5; SessionExpired(Standby) 4..5",
+    partition_heals_during_fencing:
+        "busy; ControllerDown(Active, Crash) 0..20; Partitioned(Active, All, Dropped) 3..13.5",
+    partition_heals_between_two_connection_attempts:
+        "busy; ControllerDown(Active, Reload) 0..0.5; Partitioned(Active, All, Dropped) \
+         0.02..27.484; ControllerDown(Standby, Reload) 0.017..1",
+    controller_finds_the_lease_of_an_earlier_promotion:
+        "idle; HadoopController(Active) 0..10; FailoverTo(Active) 8..8.5; NameNodeFrozen(Active) \
+         10.3..13",
+    zookeeper_fails_during_a_reactivation:
+        "idle; GcPause(Active) 0..15; Reconnection(Active) 1..2; ZooKeeperDown(Killed) 4..40",
+    zookeeper_fails_during_a_slow_transition:
+        "idle; transitions of 20 s; FailoverTo(Standby) 0..1; ZooKeeperDown(Killed) 5..50",
+}
