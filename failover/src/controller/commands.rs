@@ -85,7 +85,7 @@ impl Executor {
                 self.request(no, seq, Answer::LockData, async |session| session.read_lock().await);
             }
             Call::ReadBreadcrumb(session) => {
-                self.read_breadcrumb(no, session, status.stuck.is_some())
+                self.read_breadcrumb(no, session, status.stuck.is_some());
             }
             Call::WriteBreadcrumb { session, data, expected } => {
                 self.request(no, session, Answer::BreadcrumbWritten, async move |session| {

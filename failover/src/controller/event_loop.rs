@@ -218,7 +218,7 @@ impl EventLoop {
             match note {
                 Note::NoJournalQuorum(_) => self.outage.note_missing_quorum(),
                 Note::UnreportedLockChange => {
-                    self.latest.change(|snapshot| snapshot.unreported_lock_changes += 1)
+                    self.latest.change(|snapshot| snapshot.unreported_lock_changes += 1);
                 }
                 _ => {}
             }

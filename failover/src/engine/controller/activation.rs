@@ -135,7 +135,7 @@ impl Controller {
                     && !(self.names_this_node(breadcrumb)
                         && self.namenode.reported == Some(ServiceState::Active)) =>
             {
-                self.give_up_reclaiming()
+                self.give_up_reclaiming();
             }
             Ok(None) => self.no_breadcrumb(activation),
             Ok(Some(breadcrumb)) => self.fence_previous_active(activation, breadcrumb.clone()),
@@ -237,7 +237,7 @@ impl Controller {
         self.namenode.responsive_from = self.out.now;
         match result {
             Ok(()) if self.holds_lease(activation) || self.is_only_disconnected(activation) => {
-                self.activated(activation)
+                self.activated(activation);
             }
             Ok(()) => {
                 self.out.explain(Reason::LostWhileActivating);

@@ -83,7 +83,7 @@ impl Controller {
     fn ask_next_candidate(&mut self) {
         match self.lifecycle.succession.candidates.pop() {
             Some(standby) => {
-                self.lifecycle.succession.request = Some(self.out.request_takeover(standby.id))
+                self.lifecycle.succession.request = Some(self.out.request_takeover(standby.id));
             }
             None => self.exit_without_hand_over(),
         }
