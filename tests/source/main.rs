@@ -4,6 +4,7 @@
 mod configuration;
 mod documents;
 mod imports;
+mod simulated;
 
 use std::collections::BTreeMap;
 use std::fs;
