@@ -24,6 +24,7 @@ fn outage(zookeeper_until: u64, journalnodes_until: u64) -> Schedule {
 }
 
 #[test]
+#[ignore = "the simulation runs these schedules in CI"]
 fn both_namenodes_survive_when_zookeeper_returns_before_the_journalnodes() {
     on_testbed("zookeeper_first", &Site::new(), |testbed| {
         ensure_logged(&run_unharmed(testbed, &outage(20, 23))?, SUSPENDED, true)?;
@@ -43,6 +44,7 @@ fn both_namenodes_survive_when_zookeeper_returns_before_the_journalnodes() {
 }
 
 #[test]
+#[ignore = "the simulation runs these schedules in CI"]
 fn a_suspended_namenode_survives_a_restart_of_its_controller() {
     on_testbed("restart", &Site::new(), |testbed| {
         let restarts =

@@ -9,6 +9,7 @@ use test_support::fault::Shutdown;
 use super::fixture::{SUSPENDED, ensure_logged, idle, on_testbed, run_unharmed};
 
 #[test]
+#[ignore = "the simulation runs these schedules in CI"]
 fn a_namenode_at_a_safepoint_is_not_killed() {
     on_testbed("safepoint", &Site::new(), |testbed| {
         let outcome = run_unharmed(testbed, &idle(&[GcPause(Active).during(0..20)]))?;

@@ -26,6 +26,49 @@ fn a_seed_always_produces_the_same_trace() {
     }
 }
 
+/// Checks that no NameNode is lost, whatever Hadoop's ZKFC would do. Each event must occur in the
+/// trace as often as given.
+fn assert_survived(schedule: &str, events: &[(&str, usize)]) {
+    for seed in (0..8).map(|seed| seed.to_string()) {
+        let trace = simulate(&["--seed", &seed, "--schedule", schedule]);
+        for (event, count) in events.iter().chain(&[("** Lost", 0)]) {
+            assert_eq!(trace.matches(event).count(), *count, "{event}, seed {seed}: {trace}");
+        }
+    }
+}
+
+#[test]
+fn both_namenodes_survive_when_zookeeper_returns_before_the_journalnodes() {
+    assert_survived(
+        "ZooKeeperDown(Frozen) 0..20; JournalNodesDown(Frozen) 0..23",
+        &[("** Suspended", 1)],
+    );
+    let outage = "ZooKeeperDown(Killed) 0..20; JournalNodesDown(Killed) 0..50";
+    assert_survived(
+        &format!("{outage}; ControllerDown(Active, Stop) 30..48"),
+        &[("not taking over", 1)],
+    );
+}
+
+#[test]
+fn a_suspended_namenode_survives_a_restart_of_its_controller() {
+    let outage = "ZooKeeperDown(Frozen) 0..17; JournalNodesDown(Frozen) 0..17";
+    for (shutdown, end) in [("Reload", 14), ("Crash", 14), ("Stop", 30)] {
+        assert_survived(
+            &format!("{outage}; ControllerDown(Active, {shutdown}) 13..{end}"),
+            &[("** Suspended", 1)],
+        );
+    }
+}
+
+#[test]
+fn a_namenode_at_a_safepoint_is_not_killed() {
+    let failovers = |count| [("** Promoted(Standby)", count), ("** Suspended", 0)];
+    assert_survived("GcPause(Active) 0..20", &failovers(0));
+    assert_survived("FailoverTo(Standby) 0..1; GcPause(Active) 1..12", &failovers(1));
+    assert_survived("ControllerDown(Active, Crash) 0..20; GcPause(Active) 0..12", &failovers(1));
+}
+
 /// Defines a test for each schedule, which runs the schedule under several orders of tasks.
 macro_rules! schedules {
     ($($name:ident: $schedule:literal,)*) => {$(

@@ -149,12 +149,22 @@ pub struct Verdict {
 /// Compares the outcome with `zkfc-rs` and `journalnode` to the outcome with Hadoop's daemons.
 pub fn judge(schedule: &Schedule, hadoop: &Outcome, ours: &Outcome) -> Verdict {
     let mut verdict = Verdict::default();
-    let is_partition = |TimedFault(fault, _): &TimedFault| {
-        matches!(
-            fault,
-            Fault::Partitioned(Role::Active, Peers::All, _)
-                | Fault::Partitioned(_, Peers::NameNodeHosts, _)
-        )
+    // A standby that was itself partitioned must first give the active's host time to return.
+    let standby_partitions = schedule.faults.iter().filter(|timed| {
+        matches!(timed.0, Fault::Partitioned(Role::Standby, Peers::All | Peers::ZooKeeper, _))
+    });
+    let waits_until = standby_partitions
+        .map(|timed| {
+            timed.1.end + Duration::from_secs(if schedule.has_short_sessions { 5 } else { 10 })
+        })
+        .max();
+    let is_partition = |TimedFault(fault, span): &TimedFault| {
+        Some(span.end) > waits_until
+            && matches!(
+                fault,
+                Fault::Partitioned(Role::Active, Peers::All, _)
+                    | Fault::Partitioned(_, Peers::NameNodeHosts, _)
+            )
     };
     let has_self_fenced = schedule.faults.iter().any(is_partition)
         && ours.controller_logs.contains("waiting for the lease of");
