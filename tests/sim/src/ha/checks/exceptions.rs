@@ -1,5 +1,5 @@
 //! The differences from Hadoop's ZKFC that are accepted on purpose. Each has a row in
-//! `docs/testing.md`, and is only as wide as its reason.
+//! `docs/simulation.md`, and is only as wide as its reason.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
