@@ -55,7 +55,7 @@ fn a_request_to_rejoin_is_no_agreement_to_take_over() {
 fn a_timeout_after_a_confirmed_step_down_releases_the_lock() {
     let mut sim = awaiting_successor();
     sim.on(cede(10_000)).transitioned(Ok(()));
-    sim.fires(Timer::Stop, SECOND * 4).does(["close 0", "exit 0"]);
+    sim.fires(Timer::Stop, SECOND * 4).does(["close 0", "reply", "exit 0"]);
 }
 
 #[test]
@@ -69,7 +69,7 @@ fn a_paused_or_disconnected_controller_does_not_hand_over() {
 fn the_lock_is_released_if_the_namenode_fails_during_the_shutdown() {
     let mut sim = awaiting_successor();
     sim.on(cede(10_000)).on(Event::Health(Health::NotResponding));
-    sim.transitioned(Err("refused")).does(["close 0", "exit 0"]);
+    sim.transitioned(Err("refused")).does(["close 0", "reply", "exit 0"]);
 }
 
 #[test]
