@@ -148,12 +148,7 @@ impl Executor {
     pub(super) fn request_takeover(&mut self, no: CallId, standby: NameNodeId) {
         let namenodes = Arc::clone(&self.namenodes);
         self.spawn_input(no, async move {
-            // If the standby takes over from this controller, the engine has exited before the response.
-            let why = namenodes.ask_to_take_over(&standby).await.err();
-            Input::Engine(EngineInput::TakeoverRefused(
-                no,
-                why.unwrap_or_else(|| format!("{standby} is already active")),
-            ))
+            Input::Engine(namenodes.ask_to_take_over(no, &standby).await)
         });
     }
 

@@ -10,7 +10,7 @@ use super::outage::Activity;
 use super::peer::Peer;
 use super::survey::{QuorumCheck, survey};
 use crate::coordination::LockSession;
-use crate::engine::{Answer, Fault, Observed, Survey, SurveyPurpose};
+use crate::engine::{Answer, CallId, EngineInput, Fault, Observed, Survey, SurveyPurpose};
 use crate::namenode::{
     self, CallOptions, NameNode, ThreadDump, longest_transition, rpc_target, transition_deadline,
 };
@@ -215,14 +215,18 @@ impl NameNodes {
         }
     }
 
-    /// Asks another controller to make its NameNode active.
-    pub(super) async fn ask_to_take_over(&self, peer: &NameNodeId) -> Result<(), String> {
-        let options = self.options.clone().without_retries();
-        let controller = PeerController::new(self.controller_address(peer, None)?, &options);
-        controller
-            .graceful_failover(self.settings.transitions.new_active_timeout)
-            .await
-            .map_err(|fault| fault.to_string())
+    /// Asks another controller to make its NameNode active, and returns the engine's input for the
+    /// response. If that controller takes over from this one, the engine exits before the response.
+    pub(super) async fn ask_to_take_over(&self, call: CallId, peer: &NameNodeId) -> EngineInput {
+        let controller = match self.controller_address(peer, None) {
+            Ok(address) => PeerController::new(address, &self.options.clone().without_retries()),
+            Err(why) => return EngineInput::TakeoverRefused(call, why),
+        };
+        match controller.graceful_failover(self.settings.transitions.new_active_timeout).await {
+            Ok(()) => EngineInput::TakeoverRefused(call, format!("{peer} is already active")),
+            Err(fault) if fault.is_relayed_network_error() => EngineInput::TakeoverObstructed(call),
+            Err(fault) => EngineInput::TakeoverRefused(call, fault.to_string()),
+        }
     }
 
     /// Asks another controller to leave the election, or to rejoin it.
