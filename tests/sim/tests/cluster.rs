@@ -69,6 +69,15 @@ fn a_namenode_at_a_safepoint_is_not_killed() {
     assert_survived("ControllerDown(Active, Crash) 0..20; GcPause(Active) 0..12", &failovers(1));
 }
 
+#[test]
+fn partition_heals_during_fencing() {
+    let partition = "Partitioned(Active, All, Dropped) 3..18";
+    assert_survived(
+        &format!("ControllerDown(Active, Crash) 0..30; {partition}; GcPause(Active) 17..21"),
+        &[("** Demoted(Active)", 1)],
+    );
+}
+
 /// Defines a test for each schedule, which runs the schedule under several orders of tasks.
 macro_rules! schedules {
     ($($name:ident: $schedule:literal,)*) => {$(
@@ -111,13 +120,11 @@ schedules! {
     gc_pause_of_a_minute:
         "idle; GcPause(Active) 0..59",
     active_namenode_is_busy_for_a_moment:
-        "idle; NameNodeBusy(Active) 0..0.2",
+        "idle; NameNodeBusy(Active) 0..0.2; SlowNetwork(Standby) 0..5",
     both_namenodes_are_suspended:
-        "busy; NameNodeFrozen(Active) 0..20; NameNodeFrozen(Standby) 4..62",
+        "busy; NameNodeFrozen(Active) 0..40; NameNodeFrozen(Standby) 4..62",
     session_expires_during_a_pause:
         "idle; Paused 0..10; ControllerDown(Standby, Reload) 1..1.5; SessionExpired(Standby) 4..5",
-    partition_heals_during_fencing:
-        "busy; ControllerDown(Active, Crash) 0..20; Partitioned(Active, All, Dropped) 3..13.5",
     partition_heals_between_two_connection_attempts:
         "busy; ControllerDown(Active, Reload) 0..0.5; Partitioned(Active, All, Dropped) \
          0.02..27.484; ControllerDown(Standby, Reload) 0.017..1",

@@ -17,7 +17,8 @@ type HostEvent = fn(Role) -> Event;
 
 /// The beginnings of the log messages that the checks need. If a message is reworded and this table
 /// is not, a bug in `scripts/mutants` escapes.
-const LOGGED_EVENTS: [(&str, HostEvent); 5] = [
+const LOGGED_EVENTS: [(&str, HostEvent); 6] = [
+    ("waiting for the lease of", Event::EpochRaised),
     ("ZooKeeper did not report", Event::UnreportedLockChange),
     ("acquired the lock", Event::LockCreated),
     ("this node holds the lock", Event::LockConfirmed),

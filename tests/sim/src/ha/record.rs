@@ -21,6 +21,8 @@ thread_local! {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Loss {
     KilledOverSsh,
+    /// The NameNode opened its port after fencing had found the port closed, and before the kill.
+    KilledAtStartup,
     KilledByOwnController,
     /// The JournalNodes rejected the NameNode's epoch.
     Superseded,
@@ -60,6 +62,8 @@ pub(super) enum Event {
     /// A controller found the lock free.
     LockFree(Role),
     SessionOpened(Role),
+    /// A controller has raised the epoch, and waits for the old active NameNode's lease to expire.
+    EpochRaised(Role),
 }
 
 /// The state of a NameNode, as a client would find it.

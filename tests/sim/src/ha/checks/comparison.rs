@@ -5,20 +5,24 @@
 
 use std::time::Duration;
 
+use test_support::fault::{Fault, Setting};
 use test_support::schedule::Schedule;
 
 use super::exceptions::{self, Exceptions};
 use super::variants;
 use crate::Violation;
-use crate::ha::record::{Event, Record, SAMPLE_INTERVAL};
+use crate::ha::record::{Event, Record, SAMPLE_INTERVAL, Service};
 use crate::ha::run::{RunPlan, run};
 use crate::ha::topology::Daemons;
 
 /// The number of task orders under which the reference must avoid the harm.
 const REFERENCE_ORDERS: u64 = 40;
 
-/// Downtime is much longer if it exceeds the reference's by more than one default session timeout.
-const DOWNTIME_TOLERANCE: Duration = Duration::from_secs(10);
+/// Returns by how much downtime may exceed the reference's: one session timeout, and at least 10 s.
+fn downtime_tolerance(schedule: &Schedule) -> Duration {
+    let is_long = |fault| matches!(fault, Fault::Reconfigured(_, Setting::LongSession));
+    Duration::from_secs(if schedule.faults.iter().any(|timed| is_long(timed.0)) { 20 } else { 10 })
+}
 
 /// The harm that a cluster has suffered during a period.
 #[derive(Clone, Copy, Debug, Default)]
@@ -50,7 +54,11 @@ impl Harm {
                 harm.has_lost_active_role = true;
             }
         }
-        for sample in record.samples.iter().filter(|sample| period.contains(&sample.at)) {
+        // Once all NameNodes are gone for good, the downtime depends only on when the run ends.
+        let last_alive =
+            record.samples.iter().rposition(|sample| sample.services != [Service::Down; 3]);
+        let samples = &record.samples[..last_alive.map_or(0, |index| index + 1)];
+        for sample in samples.iter().filter(|sample| period.contains(&sample.at)) {
             if !sample.is_available()
                 && counts(&|schedule| exceptions::for_downtime(schedule, record, sample))
             {
@@ -77,7 +85,7 @@ impl Harm {
     }
 
     /// Returns the property that is violated if the reference has suffered at most `reference`.
-    fn excess_over(self, reference: Self) -> Option<&'static str> {
+    fn excess_over(self, reference: Self, schedule: &Schedule) -> Option<&'static str> {
         if self.lost_namenodes > reference.lost_namenodes {
             Some("no NameNode is lost that Hadoop's ZKFC keeps")
         } else if self.lost_namenodes < reference.lost_namenodes {
@@ -85,7 +93,7 @@ impl Harm {
             None
         } else if self.has_lost_active_role && !reference.has_lost_active_role {
             Some("no NameNode is demoted that Hadoop's ZKFC keeps active")
-        } else if self.downtime > reference.downtime + DOWNTIME_TOLERANCE {
+        } else if self.downtime > reference.downtime + downtime_tolerance(schedule) {
             Some("HDFS is not down much longer than with Hadoop's ZKFC")
         } else {
             None
@@ -111,22 +119,38 @@ pub(super) fn check(
         );
         let reference = run(&plan);
         worst = worst.worst(Harm::of(&reference, always.clone(), None));
-        for variant in variants::from_diverged_positions(&plan, shipped, &reference) {
-            if harm.excess_over(worst).is_some() {
-                let before = Harm::of(&reference, Duration::ZERO..variant.diverged_at, None);
-                worst = worst.worst(before.plus(Harm::of(
-                    &run(&variant.plan),
-                    variant.counts_from..Duration::MAX,
-                    None,
-                )));
+        let variants = variants::from_diverged_positions(&plan, shipped, &reference);
+        // For each variant, the worst harm of this round up to the time at which the variant begins.
+        let mut before: Vec<_> = variants
+            .iter()
+            .map(|variant| Harm::of(&reference, Duration::ZERO..variant.diverged_at, None))
+            .collect();
+        for (index, variant) in variants.iter().enumerate() {
+            if harm.excess_over(worst, schedule).is_none() {
+                break;
+            }
+            let (record, earlier) = (run(&variant.plan), before[index]);
+            let until = |end: Duration| {
+                let end =
+                    variant.counts_from.saturating_add(end.saturating_sub(variant.diverged_at));
+                earlier.plus(Harm::of(&record, variant.counts_from..end, None))
+            };
+            worst = worst.worst(until(Duration::MAX));
+            for (later, before) in variants.iter().zip(&mut before) {
+                if later.diverged_at > variant.diverged_at {
+                    *before = before.worst(until(later.diverged_at));
+                }
             }
         }
-        if harm.excess_over(worst).is_none() {
-            if Harm::of(shipped, always, None).excess_over(worst).is_some() {
+        if harm.excess_over(worst, schedule).is_none() {
+            if Harm::of(shipped, always, None).excess_over(worst, schedule).is_some() {
                 used.append(&mut applicable);
             }
             return None;
         }
     }
-    Some(Violation::new(harm.excess_over(worst)?, format!("{harm:?}, but at most {worst:?}")))
+    Some(Violation::new(
+        harm.excess_over(worst, schedule)?,
+        format!("{harm:?}, but at most {worst:?}"),
+    ))
 }

@@ -18,6 +18,7 @@ const EXPIRED_LEASE: &str = "a NameNode without a lease serves no reads";
 const UNENFORCED_LEASE: &str = "nothing can enforce the lease";
 const STOPPED_PROCESS: &str = "a stopped process counts as hung";
 const REQUESTED_FAILOVER: &str = "a requested failover takes place";
+const STARTUP_RACE: &str = "sshfence races with a starting NameNode";
 const PAUSE: &str = "a pause prevents failovers";
 
 /// Returns the exception that allows a superseded NameNode to serve reads.
@@ -44,11 +45,16 @@ pub(super) fn for_event(
     if matches!(event, Event::Demoting(_)) && is_requested(schedule, record, role, at) {
         return Some(REQUESTED_FAILOVER);
     }
-    let was_stopped = schedule.faults.iter().any(|timed| {
-        timed.0 == Fault::NameNodeFrozen(role)
-            && timed.1.start + Duration::from_secs(7) <= timed.1.end.min(at)
-            && at < timed.1.end + Duration::from_secs(10)
-    });
+    if event == Event::Lost(role, Loss::KilledAtStartup) {
+        return Some(STARTUP_RACE);
+    }
+    let is_stopped = |seconds_ago: u64| {
+        at.checked_sub(Duration::from_secs(seconds_ago)).is_some_and(|time| {
+            schedule.faults_at(time).any(|fault| fault == Fault::NameNodeFrozen(role))
+        })
+    };
+    // The process was stopped for seven seconds, until at most ten seconds ago.
+    let was_stopped = (0..=10).any(|ended| (ended..ended + 7).all(is_stopped));
     if was_stopped {
         return Some(STOPPED_PROCESS);
     }
@@ -69,15 +75,14 @@ fn is_requested(schedule: &Schedule, record: &Record, role: Role, at: Duration) 
         || Period::before(schedule, at, 4).any(|fault| stops.contains(&fault))
 }
 
-/// Whether another controller held the lock and could not reach the NameNode's host, although that
-/// controller had been connected to ZooKeeper for a whole session timeout.
+/// Whether another controller relied on the NameNode's lease because it could not reach the host,
+/// although that controller had been connected to ZooKeeper for a whole session timeout.
 fn looked_powered_off(schedule: &Schedule, record: &Record, role: Role, until: Duration) -> bool {
     let timeout = crate::ha::topology::session_timeout(schedule).as_secs();
-    record.samples.iter().filter(|sample| sample.at <= until).any(|sample| {
-        sample.lock_holder.is_some_and(|holder| {
-            Period::before(schedule, sample.at, 0).separates(role, holder)
-                && !Period::before(schedule, sample.at, timeout).lacks_zookeeper(holder)
-        })
+    record.events.iter().filter(|(at, _)| *at <= until).any(|(at, event)| {
+        let Event::EpochRaised(holder) = *event else { return false };
+        Period::before(schedule, *at, 1).separates(role, holder)
+            && !Period::before(schedule, *at, timeout).lacks_zookeeper(holder)
     })
 }
 

@@ -26,6 +26,7 @@ pub(super) fn check(
             change_during_pause(schedule, record),
         ),
         ("routine operations leave the active NameNode alone", needless_change(schedule, record)),
+        ("stopping controllers causes no outage", outage_after_stops(schedule, record)),
         ("a standby replaces a lost NameNode in time", missed_failover(schedule, record)),
         ("ZooKeeper's responses reach the engine in order", reordered_responses(record)),
         ("a controller in the election watches the lock", lost_watch(schedule, record)),
@@ -131,6 +132,19 @@ fn needless_change(schedule: &Schedule, record: &Record) -> Option<String> {
     (!has_reason).then(|| format!("{event:?} at {at:?}"))
 }
 
+/// Finds an outage of two seconds in a schedule that only stops and reloads controllers.
+fn outage_after_stops(schedule: &Schedule, record: &Record) -> Option<String> {
+    let is_stop = |timed: &TimedFault| {
+        matches!(timed.0, Fault::ControllerDown(_, Shutdown::Stop | Shutdown::Reload))
+    };
+    let outage = record
+        .samples
+        .windows(20)
+        .find(|window| window.iter().all(|sample| !sample.is_available()))?;
+    (schedule.transition_seconds == 0 && schedule.faults.iter().all(is_stop))
+        .then(|| format!("HDFS is down at {:?}", outage[0].at))
+}
+
 /// Checks the failover after the loss of the first active NameNode or its host. Hadoop's ZKFC does
 /// not replace a lost host, so the comparison cannot find this kind of bug.
 fn missed_failover(schedule: &Schedule, record: &Record) -> Option<String> {
@@ -205,10 +219,13 @@ fn lost_watch(schedule: &Schedule, record: &Record) -> Option<String> {
             return None;
         }
         let may_stall = |fault| match fault {
-            ControllerDown(other, _)
-            | SessionExpired(other)
-            | Reconnection(other)
-            | ResponseLost(other) => other == role && Period::before(schedule, at, 6).has(fault),
+            // The session of the previous process still looks like a member of the election.
+            ControllerDown(other, _) => {
+                other == role && Period::before(schedule, at, 14).has(fault)
+            }
+            SessionExpired(other) | Reconnection(other) | ResponseLost(other) => {
+                other == role && Period::before(schedule, at, 6).has(fault)
+            }
             FailoverTo(_) | SlowNetwork(_) => false,
             _ => true,
         };

@@ -13,7 +13,8 @@ use crate::ha::record::{Event, Record, Service};
 use crate::ha::run::RunPlan;
 use crate::seed::Seed;
 
-/// A transition that begins within this time after a fault was decided before the fault.
+/// A transition that begins within this time after a fault was decided before the fault, unless the
+/// fault itself can start a failover.
 const DECISION_DELAY: Duration = Duration::from_millis(30);
 
 /// The time that a variant allows for reaching its position.
@@ -52,9 +53,14 @@ pub(super) fn from_diverged_positions(
     reference: &Record,
 ) -> Vec<Variant> {
     let variant = |at| {
-        let position = Position::of(shipped, at);
-        let is_diverged =
-            position.failover_began.is_some() || position != Position::of(reference, at);
+        let is_trigger = |timed: &TimedFault| {
+            can_start_failover(timed.0) && (at..at + DECISION_DELAY).contains(&timed.1.start)
+        };
+        let decided_until =
+            if plan.schedule.faults.iter().any(is_trigger) { at } else { at + DECISION_DELAY };
+        let position = Position::of(shipped, at, decided_until);
+        let is_diverged = position.failover_began.is_some()
+            || position != Position::of(reference, at, decided_until);
         is_diverged.then(|| position.variant(plan, at))
     };
     plan.schedule
@@ -77,11 +83,9 @@ struct Position {
 }
 
 impl Position {
-    fn of(record: &Record, at: Duration) -> Self {
+    fn of(record: &Record, at: Duration, decided_until: Duration) -> Self {
         let (mut active, mut previous, mut failover_began) = (Role::Active, Role::Active, None);
-        for (time, event) in
-            record.events.iter().take_while(|(time, _)| *time < at + DECISION_DELAY)
-        {
+        for (time, event) in record.events.iter().take_while(|(time, _)| *time < decided_until) {
             match *event {
                 Event::Demoting(_) if at < *time + Duration::from_secs(5) => {
                     (active, failover_began) = (other_than(previous), Some(*time))
@@ -148,4 +152,17 @@ fn other_than(role: Role) -> Role {
 /// Whether a fault has its whole effect at its beginning.
 fn is_momentary(fault: Fault) -> bool {
     matches!(fault, Fault::FailoverTo(_) | Fault::SessionExpired(_) | Fault::Reconnection(_))
+}
+
+fn can_start_failover(fault: Fault) -> bool {
+    use Fault::*;
+    matches!(
+        fault,
+        ControllerDown(_, Shutdown::Stop)
+            | HostShutdown(_)
+            | HadoopController(_)
+            | FailoverTo(_)
+            | SessionExpired(_)
+            | Reconnection(_)
+    )
 }

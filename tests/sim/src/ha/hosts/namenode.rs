@@ -39,6 +39,8 @@ const JVM_START_DURATION: Duration = Duration::from_secs(2);
 const STARTING_DURATION: Duration = Duration::from_secs(1);
 /// `dfs.namenode.safemode.extension`.
 const SAFE_MODE_EXTENSION: Duration = Duration::from_secs(30);
+/// The longest time that the model of SSH needs for a login and a kill.
+const SSH_KILL_DURATION: Duration = Duration::from_millis(500);
 const WRITE_INTERVAL: Duration = Duration::from_secs(1);
 
 static PROTOCOLS: [ProtocolDescriptor; 2] = [
@@ -71,7 +73,12 @@ pub(in crate::ha) fn in_process(process: ProcessId) -> Option<Arc<NameNode>> {
 pub(super) fn lose(process: ProcessId, loss: Loss) {
     if let Some(namenode) = in_process(process) {
         if !namenode.state().conditions.is_terminating {
-            record::event(Event::Lost(namenode.role, loss));
+            let is_race =
+                loss == Loss::KilledOverSsh && !namenode.has_listened_for(SSH_KILL_DURATION);
+            record::event(Event::Lost(
+                namenode.role,
+                if is_race { Loss::KilledAtStartup } else { loss },
+            ));
         }
         kernel::kill(process);
     }

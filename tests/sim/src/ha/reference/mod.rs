@@ -147,6 +147,11 @@ impl ControllerCalls for Controller {
     }
 
     fn graceful_failover(&self, _: Requester) -> BoxFuture<'_, Result<(), CallFailure>> {
-        Box::pin(async { self.fail_over().await.map_err(CallFailure::ServiceFailed) })
+        // A `ConnectException` from another controller is passed on to the caller.
+        let failure = |why: String| match why.contains("connection refused") {
+            true => CallFailure::PeerRefused(why),
+            false => CallFailure::ServiceFailed(why),
+        };
+        Box::pin(async move { self.fail_over().await.map_err(failure) })
     }
 }
