@@ -24,6 +24,7 @@ use tracing::{error, info, warn};
 
 use crate::controller::{
     ControllerExit, ControllerHandle, EventLoop, EventLoopParts, NameNodes, Peers,
+    keep_lock_of_silent_namenode,
 };
 use crate::coordination::{LockService, LockSession};
 use crate::engine;
@@ -169,12 +170,16 @@ impl Daemon {
             None
         });
         let own = settings.active_node(rpc.local_addr().port());
+        let lock_data = own.encode().into();
         let journal = self_fencing(&settings.conf, &settings.local.id.nameservice)?;
         let keeper = journal.map(|journal| {
             LeaseKeeper::new(Arc::clone(&settings), own, journal, &options, enforcer.clone())
         });
         if let Some(keeper) = &keeper {
             keeper.recover(session.as_ref()).await;
+        }
+        if let Err(error) = keep_lock_of_silent_namenode(&session, &namenodes, lock_data).await {
+            warn!("cannot take over the lock from the previous process: {error}");
         }
         let parts = EventLoopParts {
             settings: engine_settings(&settings, rpc.local_addr().port()),

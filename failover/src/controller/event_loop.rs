@@ -276,7 +276,9 @@ impl EventLoop {
         if matches!(reason, Reason::Activating) {
             self.latest.change(|snapshot| snapshot.breadcrumb_written = Some(Instant::now()));
         }
-        if matches!(reason, Reason::Activated { .. })
+        // The lock is marked before the transition, which may outlast this process, and again afterwards
+        // in case the first request was lost.
+        if matches!(reason, Reason::Activating | Reason::Activated { .. })
             && let Some(session) = self.executor.sessions.current()
         {
             task::spawn(sessions::mark(session, self.own.encode().into()));

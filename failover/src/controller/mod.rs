@@ -27,5 +27,6 @@ pub use handle::{ControllerHandle, Mailbox};
 pub use namenodes::NameNodes;
 pub(crate) use namenodes::Peers;
 pub use recorder::Timeline;
+pub(crate) use sessions::keep_lock_of_silent_namenode;
 
 pub use crate::compat::controller::{Ended, Parts};

@@ -23,6 +23,9 @@ use crate::types::{NameNodeId, ServiceState, locked};
 /// configured timeout is unlimited.
 const MAX_STATE_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// How long a starting controller waits for its NameNode before it secures the lock.
+const SILENCE_TIMEOUT: Duration = Duration::from_millis(500);
+
 /// The clients for the NameNodes of the nameservice and for their controllers.
 pub struct NameNodes {
     pub(super) settings: Arc<ControllerSettings>,
@@ -189,6 +192,14 @@ impl NameNodes {
         }
         let limit = self.settings.transitions.graceful_fence_timeout;
         Some(self.own.get_service_status(limit).await.ok()?.state)
+    }
+
+    /// Whether the local NameNode accepts a call without responding, although self-fencing has not
+    /// suspended it.
+    pub(super) async fn is_own_silent(&self) -> bool {
+        let is_timeout = |fault: namenode::Fault| fault.kind == namenode::FaultKind::TimedOut;
+        self.enforcer.suspension().is_none()
+            && self.own.get_service_status(SILENCE_TIMEOUT).await.is_err_and(is_timeout)
     }
 
     /// Whether the local NameNode is active. Self-fencing suspends only active NameNodes.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use hadoop_common::internal::task;
+use hadoop_common::mutant;
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
@@ -225,6 +226,32 @@ impl LockTakeover {
             Err(error) => Err(error),
         }
     }
+}
+
+/// Takes over the previous process's lock at startup, if the NameNode accepts connections but does not
+/// respond. The engine requests the lock only after a health check has passed, so the lock would expire
+/// during a GC pause or a slow transition, and the NameNode would be killed. The health monitor still
+/// releases the lock if the NameNode stays silent. The transaction is safe for the reasons given at
+/// [`LockTakeover`], which do not depend on the NameNode's state.
+pub(crate) async fn keep_lock_of_silent_namenode(
+    session: &Arc<dyn LockSession>,
+    namenodes: &NameNodes,
+    data: Bytes,
+) -> Result<(), LockError> {
+    if session.read_lock().await?.as_ref() != Some(&data)
+        || !namenodes.is_own_silent().await
+        || mutant::is("let-the-lock-expire-after-a-reload")
+    {
+        return Ok(());
+    }
+    let Some(breadcrumb) = session.read_breadcrumb().await?.filter(|found| found.data == data)
+    else {
+        return Ok(());
+    };
+    session.take_over(data.clone(), breadcrumb.version).await?;
+    info!("took over the lock from the previous process; waiting for the NameNode to respond");
+    task::spawn(mark(Arc::clone(session), data));
+    Ok(())
 }
 
 /// Marks the lock, so that the next process can take it over. Without the mark, a restart of the

@@ -78,6 +78,24 @@ fn partition_heals_during_fencing() {
     );
 }
 
+#[test]
+fn both_namenodes_are_suspended() {
+    assert_survived("NameNodeFrozen(Active) 0..40; NameNodeFrozen(Standby) 4..62", &[]);
+}
+
+#[test]
+fn reload_while_the_namenode_is_silent() {
+    assert_survived(
+        "GcPause(Active) 0..25; ControllerDown(Active, Reload) 3..3.5",
+        &[("** Demoting", 0)],
+    );
+    let failover = "transitions of 40 s; FailoverTo(Standby) 0..1";
+    assert_survived(
+        &format!("{failover}; ControllerDown(Standby, Reload) 3..3.5"),
+        &[("** Demoting", 1)],
+    );
+}
+
 /// Defines a test for each schedule, which runs the schedule under several orders of tasks.
 macro_rules! schedules {
     ($($name:ident: $schedule:literal,)*) => {$(
@@ -121,8 +139,6 @@ schedules! {
         "idle; GcPause(Active) 0..59",
     active_namenode_is_busy_for_a_moment:
         "idle; NameNodeBusy(Active) 0..0.2; SlowNetwork(Standby) 0..5",
-    both_namenodes_are_suspended:
-        "busy; NameNodeFrozen(Active) 0..40; NameNodeFrozen(Standby) 4..62",
     session_expires_during_a_pause:
         "idle; Paused 0..10; ControllerDown(Standby, Reload) 1..1.5; SessionExpired(Standby) 4..5",
     partition_heals_between_two_connection_attempts:

@@ -11,6 +11,7 @@ use crate::engine::{
     CallId, Command, ElectorState, Event, LeaveReason, Note, Reason, Refusal, RequestId, Standby,
     Stop, Timer,
 };
+use crate::types::Health;
 
 /// The state of the search for a controller that takes over the active role.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -137,7 +138,9 @@ impl Controller {
     /// resumes it.
     pub(super) fn exit_without_hand_over(&mut self) {
         self.apply_deferred_health();
-        let may_be_active = self.elector.want && !self.namenode.has_stepped_down;
+        // Before the first health report, the session may hold the lock of the previous process.
+        let may_hold_lock = self.elector.want || self.namenode.health == Health::Initializing;
+        let may_be_active = may_hold_lock && !self.namenode.has_stepped_down;
         let keeps_lock = may_be_active && !mutant::is("release-the-lock-without-a-step-down");
         if !keeps_lock && self.lifecycle.stopping != Some(Stop::Detach) {
             self.quit(LeaveReason::Stopping);

@@ -21,7 +21,7 @@ thread_local! {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Loss {
     KilledOverSsh,
-    /// The NameNode opened its port after fencing had found the port closed, and before the kill.
+    /// SSH killed a NameNode that was still starting, or not listening yet, at the graceful step.
     KilledAtStartup,
     KilledByOwnController,
     /// The JournalNodes rejected the NameNode's epoch.

@@ -73,8 +73,8 @@ pub(in crate::ha) fn in_process(process: ProcessId) -> Option<Arc<NameNode>> {
 pub(super) fn lose(process: ProcessId, loss: Loss) {
     if let Some(namenode) = in_process(process) {
         if !namenode.state().conditions.is_terminating {
-            let is_race =
-                loss == Loss::KilledOverSsh && !namenode.has_listened_for(SSH_KILL_DURATION);
+            let is_race = loss == Loss::KilledOverSsh
+                && !namenode.has_listened_for(STARTING_DURATION + SSH_KILL_DURATION);
             record::event(Event::Lost(
                 namenode.role,
                 if is_race { Loss::KilledAtStartup } else { loss },
