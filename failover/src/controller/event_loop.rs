@@ -54,6 +54,7 @@ pub struct EventLoop {
     /// Whether a health check has timed out since the last health report, and the engine has
     /// counted that as a failure.
     has_timed_out: bool,
+    is_stopping: bool,
     ended: Option<ControllerExit>,
 }
 
@@ -95,6 +96,7 @@ impl EventLoop {
             session_tries: parts.session_tries,
             failed_sessions: 0,
             has_timed_out: false,
+            is_stopping: false,
             own,
             ended: None,
         }
@@ -283,7 +285,9 @@ impl EventLoop {
         {
             task::spawn(sessions::mark(session, self.own.encode().into()));
         }
-        if matches!(reason, Reason::Stopping { hand_over: true }) {
+        self.is_stopping |= matches!(reason, Reason::Stopping { .. });
+        // The outage begins only if the NameNode really steps down.
+        if self.is_stopping && matches!(reason, Reason::Demoting) {
             let why = format!("the controller of {} was stopped", self.own.id.namenode);
             self.note_failure(Some((why, Duration::ZERO)));
         }

@@ -96,6 +96,13 @@ fn reload_while_the_namenode_is_silent() {
     );
 }
 
+#[test]
+fn a_stop_is_recorded_as_the_cause_of_an_outage_only_after_a_step_down() {
+    let cause = |count| [("the controller of nn1 was stopped", count)];
+    assert_survived("ControllerDown(Active, Stop) 0..5", &cause(1));
+    assert_survived("NameNodeDown(Standby) 0..20; ControllerDown(Active, Stop) 5..10", &cause(0));
+}
+
 /// Defines a test for each schedule, which runs the schedule under several orders of tasks.
 macro_rules! schedules {
     ($($name:ident: $schedule:literal,)*) => {$(
