@@ -330,7 +330,11 @@ impl fmt::Display for Reason {
                 f.write_str("not joining the election until the NameNode reports its state")
             }
             Self::Leaving { why, fence: true } => {
-                write!(f, "leaving the election: {why}; the next active node will fence this node")
+                write!(
+                    f,
+                    "leaving the election: {why}; the next active node will fence this \
+                     node if it was the last active node"
+                )
             }
             Self::Leaving { why, fence: false } => {
                 write!(f, "leaving the election: {why}; this node does not need to be fenced")
@@ -492,6 +496,9 @@ impl fmt::Display for Reason {
                 "the NameNode is still {reported} but should be {expected}; another program has \
                  changed its state"
             ),
+            Self::CedeAsked { caller, period_ms: ..=0 } => {
+                write!(f, "{caller} allowed this node to rejoin the election")
+            }
             Self::CedeAsked { caller, period_ms } => {
                 write!(f, "{caller} asked this node to leave the election for {period_ms} ms")
             }
@@ -519,7 +526,7 @@ impl fmt::Display for Reason {
             Self::Paused { caller } => {
                 write!(
                     f,
-                    "paused by {caller}: this node will neither join nor leave the election until \
+                    "paused by {caller}: this node will not start an automatic failover until \
                      it is resumed"
                 )
             }

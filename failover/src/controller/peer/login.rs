@@ -92,7 +92,7 @@ impl PeerLogin {
         }
         info!(
             peer = %peer.id,
-            "the NameNode is not responding; logging in to its host in case it has to be fenced"
+            "another NameNode is not responding; logging in to its host in case it has to be fenced"
         );
         let (conf, peer) = (conf.clone(), peer.clone());
         // As with an open login, the remote shell does not run a kill command that arrives late.

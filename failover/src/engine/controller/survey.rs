@@ -142,7 +142,7 @@ impl Controller {
                 "the NameNode is not responding, so it could not confirm a step-down".to_owned()
             }
             _ if survey.standbys.is_empty() => {
-                "there is no standby NameNode with a running controller".to_owned()
+                "no standby NameNode responds and has a running controller".to_owned()
             }
             _ => return self.find_successor(survey.standbys),
         };
