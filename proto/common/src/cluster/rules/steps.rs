@@ -19,6 +19,8 @@ const LOW_BYTES: u64 = 1 << 30;
 /// The latency at which a sync is reported as slow. The writer times out after 20 s.
 const SLOW_MICROS: u64 = 1_000_000;
 
+const RESUME_COMMAND: &str = "zkfc-rs resume";
+
 pub(super) fn step(
     text: impl Into<String>,
     command: impl Into<String>,
@@ -40,6 +42,10 @@ pub(super) fn stated_reason(reason: &str) -> &str {
 pub(super) fn repairs(situation: &Situation<'_>, active: &NameNodeInfo) -> Vec<Step> {
     let mut steps = servers(situation, Some(active));
     steps.extend(situation.ns.namenodes.iter().filter_map(|node| namenode(situation, node)));
+    // Resuming before the active NameNode's controller is running again would cause a failover.
+    steps.sort_by_key(|step| {
+        step.command.as_ref().is_some_and(|command| command.starts_with(RESUME_COMMAND))
+    });
     steps
 }
 
@@ -239,7 +245,7 @@ fn election(situation: &Situation<'_>) -> Vec<Step> {
         let (by, at) = (brief(&pause.by), utc(pause.at_ms));
         let text =
             format!("{by} paused automatic failover at {at}{why}. To resume automatic failover:");
-        step(text, format!("zkfc-rs resume{}", situation.option("--nameservice ")), None)
+        step(text, format!("{RESUME_COMMAND}{}", situation.option("--nameservice ")), None)
     });
     format.into_iter().chain(pause).collect()
 }

@@ -162,6 +162,14 @@ fn the_active_namenode_may_have_problems_of_its_own() {
 }
 
 #[test]
+fn stopped_controllers_are_started_before_a_pause_is_ended() {
+    let paused = include_str!("../testdata/paused.json");
+    let steps = changed(paused, |state| namenode(state, 0).controller_listens = Some(false)).steps;
+    assert!(steps.len() > 1);
+    assert_eq!(steps.last().unwrap().command.as_deref(), Some("zkfc-rs resume"));
+}
+
+#[test]
 fn during_a_pause_a_free_lock_threatens_no_failover() {
     let paused = include_str!("../testdata/paused.json");
     let free = changed(paused, |state| election(state).lock = None);
