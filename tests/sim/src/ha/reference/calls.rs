@@ -1,6 +1,5 @@
 //! The calls that Hadoop's ZKFC makes to other servers, with its timeouts and retries.
 
-use std::io;
 use std::time::Duration;
 
 use failover::namenode::{CallOptions, FaultKind, NameNode};
@@ -56,7 +55,7 @@ pub(super) async fn fetch_thread_dump(host: &str) {
     let fetch = async {
         let mut stream = connect(host, NAMENODE_HTTP_PORT).await?;
         stream.write_all(b"GET /stacks HTTP/1.1\r\n\r\n").await?;
-        io::Result::Ok(stream.read_u8().await?)
+        stream.read_u8().await
     };
     let _ = timeout(THREAD_DUMP_TIMEOUT, fetch).await;
 }
