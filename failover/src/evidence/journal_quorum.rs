@@ -77,10 +77,19 @@ impl JournalQuorum {
     pub(crate) async fn check_reachable(self, limit: Duration) -> Result<(), String> {
         let this = self.moved().await.ok().flatten().unwrap_or(self);
         let request = this.state_request();
-        let call = async |node: &BoundedClient| {
+        let call_once = async |node: &BoundedClient| {
             // Connecting has its own short timeout, so that a healed partition is noticed soon.
             node.connect().await?;
             node.call::<_, GetJournalStateResponseProto>(limit, "getJournalState", &request).await
+        };
+        // A node that closes the connection may have denied access or crashed. A second call shows which.
+        let call = async |node: &BoundedClient| match call_once(node).await {
+            Err(Fault { kind: FaultKind::Broken(_), .. })
+                if !mutant::is("count-a-crashed-journalnode") =>
+            {
+                call_once(node).await
+            }
+            result => result,
         };
         let mut calls: FuturesUnordered<_> = this.clients.iter().map(call).collect();
         let (total, mut reachable, mut faults) = (this.clients.len(), 0, Vec::new());

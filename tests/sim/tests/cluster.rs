@@ -103,6 +103,14 @@ fn a_stop_is_recorded_as_the_cause_of_an_outage_only_after_a_step_down() {
     assert_survived("NameNodeDown(Standby) 0..20; ControllerDown(Active, Stop) 5..10", &cause(0));
 }
 
+#[test]
+fn journalnodes_crash_during_the_survey() {
+    assert_survived(
+        "JournalNodesDown(Frozen) 0..6; ActiveKilled 1..2; JournalNodesDown(Killed) 5..25",
+        &[],
+    );
+}
+
 /// Defines a test for each schedule, which runs the schedule under several orders of tasks.
 macro_rules! schedules {
     ($($name:ident: $schedule:literal,)*) => {$(
