@@ -8,7 +8,8 @@ use test_support::fault::{Fault, Role, Shutdown};
 use test_support::schedule::Schedule;
 
 use super::reachability::Period;
-use crate::ha::record::{Event, Loss, Record, Sample, Service};
+use crate::ha::record::{Event, Loss, Record, SAMPLE_INTERVAL, Sample, Service};
+use crate::ha::topology::session_timeout;
 
 /// The names of the exceptions that a run needed.
 pub(super) type Exceptions = BTreeSet<&'static str>;
@@ -76,14 +77,24 @@ fn is_requested(schedule: &Schedule, record: &Record, role: Role, at: Duration) 
 }
 
 /// Whether another controller relied on the NameNode's lease because it could not reach the host,
-/// although that controller had been connected to ZooKeeper for a whole session timeout.
+/// although that controller had not just been partitioned itself.
 fn looked_powered_off(schedule: &Schedule, record: &Record, role: Role, until: Duration) -> bool {
-    let timeout = crate::ha::topology::session_timeout(schedule).as_secs();
     record.events.iter().filter(|(at, _)| *at <= until).any(|(at, event)| {
         let Event::EpochRaised(holder) = *event else { return false };
         Period::before(schedule, *at, 1).separates(role, holder)
-            && !Period::before(schedule, *at, timeout).lacks_zookeeper(holder)
+            && !was_partitioned(schedule, holder, *at)
     })
+}
+
+/// Whether a host lacked ZooKeeper for two thirds of a session timeout, until less than one session
+/// timeout ago. A shorter gap is no more than a move to another server.
+fn was_partitioned(schedule: &Schedule, role: Role, at: Duration) -> bool {
+    let timeout = (session_timeout(schedule).as_millis() / SAMPLE_INTERVAL.as_millis()) as u32;
+    let lacks_zookeeper = |samples_ago: u32| {
+        at.checked_sub(SAMPLE_INTERVAL * samples_ago)
+            .is_some_and(|time| Period::before(schedule, time, 0).lacks_zookeeper(role))
+    };
+    (0..timeout).any(|ended| (ended..=ended + timeout * 2 / 3 + 1).all(lacks_zookeeper))
 }
 
 /// Returns the exception that allows HDFS to be unavailable at the time of a sample.
