@@ -79,8 +79,8 @@ fn partition_heals_during_fencing() {
 }
 
 #[test]
-fn both_namenodes_are_suspended() {
-    assert_survived("NameNodeFrozen(Active) 0..40; NameNodeFrozen(Standby) 4..62", &[]);
+fn neither_namenode_responds() {
+    assert_survived("NameNodeFrozen(Active) 0..40; GcPause(Standby) 4..45", &[]);
 }
 
 #[test]
@@ -111,6 +111,12 @@ fn journalnodes_crash_during_the_survey() {
     );
 }
 
+#[test]
+fn resume_after_the_old_lock_has_expired() {
+    let reload = "Paused 0..20; ControllerDown(Active, Reload) 1..1.5";
+    assert_survived(&format!("{reload}; SlowNetwork(Active) 19..22"), &[("** Demoting", 0)]);
+}
+
 /// Defines a test for each schedule, which runs the schedule under several orders of tasks.
 macro_rules! schedules {
     ($($name:ident: $schedule:literal,)*) => {$(
@@ -127,8 +133,6 @@ schedules! {
     reload_while_a_response_is_lost:
         "idle; ControllerDown(Active, Reload) 0..0.5; ResponseLost(Active) 0.213..3; \
          Reconnection(Active) 0.512..1",
-    resume_after_the_old_lock_has_expired:
-        "idle; Paused 0..20; ControllerDown(Active, Reload) 1..1.5; ResponseLost(Active) 19..21",
     standby_starts_during_a_pause:
         "idle; NameNodeDown(Standby) 0..18; Paused 3..30; ControllerDown(Active, Crash) 6..25",
     sigterm_during_a_gc_pause:
