@@ -33,8 +33,8 @@ fn controllers_are_upgraded_and_downgraded_without_a_failover() {
             reload(testbed, role, binary)?;
             ensure!(testbed.hosts.settled()? == Some(active), "{role:?} with {}", binary.display());
         }
-        // The current standby relies on a lease record of the release, which logs the old wording.
-        testbed.hosts.await_logged(active, "the NameNode is guarded")?;
+        // The current standby relies on a lease record of the release.
+        testbed.hosts.await_logged(active, "self-fencing is enabled")?;
         let outcome =
             testbed.run(&idle(&[Partitioned(Active, Peers::All, Dropped).during(0..20)]))?;
         ensure!(outcome.stale_reads == 0 && outcome.failovers == 1, "{outcome}");
