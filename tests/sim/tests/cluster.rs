@@ -89,7 +89,7 @@ fn reload_while_the_namenode_is_silent() {
         "GcPause(Active) 0..25; ControllerDown(Active, Reload) 3..3.5",
         &[("** Demoting", 0)],
     );
-    let failover = "transitions of 40 s; FailoverTo(Standby) 0..1";
+    let failover = "transitions of 70 s; FailoverTo(Standby) 0..1";
     assert_survived(
         &format!("{failover}; ControllerDown(Standby, Reload) 3..3.5"),
         &[("** Demoting", 1)],

@@ -14,7 +14,7 @@ use hadoop_common::conf::{ConfError, Configuration, HostPort};
 use hadoop_common::mutant;
 use hadoop_ipc::client::{ClientError, HowClosed};
 use hadoop_ipc::net::TcpStream;
-use safepoint::recovers_after_timeout;
+use safepoint::{completes_transition, recovers_after_timeout};
 use stopped_process::await_stopped_process;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
@@ -237,8 +237,11 @@ impl HealthMonitor {
     async fn pass_on_timeout(&mut self, fault: &Fault) {
         let (since, stopped) = *locked(&self.last_call);
         let check = TimedOutCheck { since, why: fault.to_string(), stopped };
-        let recovery =
-            recovers_after_timeout(&self.namenode, self.process.as_ref(), &self.web_servers);
+        let (namenode, process) = (&self.namenode, self.process.as_ref());
+        let recovery = async {
+            recovers_after_timeout(namenode, process, &self.web_servers).await
+                || self.watch.is_initializing() && completes_transition(namenode, process).await
+        };
         if mutant::is("skip-the-wait-for-a-paused-jvm") || !recovery.await {
             self.on_timeout.iter().for_each(|listener| listener(check.clone()));
         }

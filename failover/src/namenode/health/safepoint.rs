@@ -1,4 +1,4 @@
-//! The additional time that a NameNode gets if its whole JVM is paused.
+//! The additional time that a NameNode gets after a health check has timed out.
 //!
 //! After a health check has timed out, Hadoop's ZKFC fetches a thread dump before it releases the
 //! lock. A JVM at a safepoint cannot respond, so a GC pause may outlast the health check's timeout by
@@ -8,10 +8,31 @@ use std::time::Duration;
 
 use hadoop_common::conf::HostPort;
 
-use crate::namenode::{NameNode, NameNodeProcess, ThreadDump, ThreadDumpError};
+use crate::namenode::{
+    NameNode, NameNodeProcess, ThreadDump, ThreadDumpError, longest_transition, transition_deadline,
+};
 
 /// The timeout of the health check that follows the wait.
 const LAST_CHECK_TIMEOUT: Duration = Duration::from_millis(250);
+
+/// The time by which the default timeout of a transition exceeds that of a health check.
+const TRANSITION_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// Waits for as long as the NameNode appears to work on a transition, and returns whether it then passes
+/// a health check. A new controller cannot know whether the previous process has begun a transition.
+pub(super) async fn completes_transition(namenode: &NameNode, process: Option<&HostPort>) -> bool {
+    let Some(address) = process else { return false };
+    let is_running =
+        NameNodeProcess::find(address).await.is_ok_and(|process| !process.is_stopped());
+    if !is_running {
+        return false;
+    }
+    tokio::select! {
+        biased;
+        health = namenode.monitor_health(longest_transition(TRANSITION_TIMEOUT)) => health.is_ok(),
+        _ = transition_deadline(address, TRANSITION_TIMEOUT) => false,
+    }
+}
 
 /// Waits until the NameNode's web server reacts in any way or the request times out, and returns
 /// whether the NameNode then passes a health check. That check also passes if the timeout was caused

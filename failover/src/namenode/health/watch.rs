@@ -85,6 +85,11 @@ impl HealthWatch {
         WatchStep { settled: Some(HealthConclusion { health, changed, why }), then }
     }
 
+    /// Whether no check has reached a conclusion yet.
+    pub(super) fn is_initializing(&self) -> bool {
+        self.health == Health::Initializing
+    }
+
     /// Whether the NameNode was responding until now.
     fn was_up(&self) -> bool {
         matches!(self.health, Health::Healthy | Health::Unhealthy)
