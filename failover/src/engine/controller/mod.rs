@@ -307,23 +307,25 @@ impl Outbox {
         self.output.step.commands.push(command);
     }
 
-    fn call(&mut self, call: Call) -> CallId {
+    fn allocate_call_id(&mut self) -> CallId {
         self.last_call += 1;
-        let no = CallId(self.last_call);
+        CallId(self.last_call)
+    }
+
+    fn call(&mut self, call: Call) -> CallId {
+        let no = self.allocate_call_id();
         self.emit(Command::Call(no, call));
         no
     }
 
     fn survey(&mut self, purpose: SurveyPurpose) -> CallId {
-        self.last_call += 1;
-        let no = CallId(self.last_call);
+        let no = self.allocate_call_id();
         self.output.surveys.push((no, purpose));
         no
     }
 
     fn request_takeover(&mut self, standby: NameNodeId) -> CallId {
-        self.last_call += 1;
-        let no = CallId(self.last_call);
+        let no = self.allocate_call_id();
         self.output.takeover_request = Some((no, standby));
         no
     }
