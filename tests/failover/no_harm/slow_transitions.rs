@@ -135,13 +135,13 @@ fn a_standby_in_safe_mode_only_wins_if_no_other_standby_is_ready() {
         for (active, ready) in [(0, 2), (2, 0), (0, 2)] {
             cluster.controllers[active].terminate()?;
             cluster.await_active(ready)?;
+            let old_log_length = cluster.controllers[active].logged()?.len();
             cluster.controllers[active].start()?;
             cluster.ensure_owned_by(ready)?;
             cluster.await_state(active, "standby")?;
             wait_until("the controller to rejoin", Duration::from_secs(30), || {
                 let log = cluster.controllers[active].logged()?;
-                Ok((log.rfind("another node holds the lock") > log.rfind("configured for"))
-                    .then_some(()))
+                Ok(log[old_log_length..].contains("another node holds the lock").then_some(()))
             })?;
         }
         ensure!(cluster.controllers[0].run(&["failover", "nn1"])?.success());

@@ -2,7 +2,7 @@
 //!
 //! Hadoop's ZKFC simply exits, and its lock stays until the session expires. This controller releases
 //! the lock earlier only if its NameNode has confirmed that it is standby. It demotes an active
-//! NameNode only if a standby's controller has agreed to take over.
+//! NameNode only if a ready standby's controller has agreed to take over.
 
 use hadoop_common::mutant;
 
@@ -70,13 +70,16 @@ impl Controller {
         }
     }
 
-    /// Asks the controllers of these standbys in turn to take over, beginning with the ready ones.
+    /// Asks the controllers of the ready standbys in turn to take over.
+    ///
+    /// A standby in safe mode is never asked, because it would reject writes. Until the lock expires,
+    /// the local NameNode keeps serving, and the controller of a ready standby has time to start.
     pub(super) fn find_successor(&mut self, mut standbys: Vec<Standby>) {
         if mutant::is("step-down-without-a-successor") {
             return self.hand_over(AfterRelease::Stop);
         }
+        standbys.retain(|standby| standby.is_ready);
         standbys.reverse();
-        standbys.sort_by_key(|standby| standby.is_ready);
         self.lifecycle.succession.candidates = standbys;
         self.ask_next_candidate();
     }

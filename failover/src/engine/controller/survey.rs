@@ -144,6 +144,11 @@ impl Controller {
             _ if survey.standbys.is_empty() => {
                 "no standby NameNode responds and has a running controller".to_owned()
             }
+            _ if !survey.standbys.iter().any(|standby| standby.is_ready) => {
+                "no standby NameNode with a reachable controller reports that it is ready to become \
+                 active"
+                    .to_owned()
+            }
             _ => return self.find_successor(survey.standbys),
         };
         self.out.note(Note::NotSteppingDown(obstacle.clone()));

@@ -17,14 +17,14 @@ fn refusal(sim: &Sim) -> EngineInput {
 }
 
 #[test]
-fn ready_standbys_are_asked_first_and_the_lock_stays_if_all_refuse() {
+fn only_ready_standbys_are_asked_and_the_lock_stays_if_all_refuse() {
     let standby = |name, is_ready| Standby { id: node(name).id, is_ready };
-    let standbys = vec![standby("nn2", false), standby("nn3", true)];
+    let standbys = vec![standby("nn2", false), standby("nn3", true), standby("nn4", true)];
     let mut sim = Sim::active().with_manual_surveys();
     sim.on(SIGTERM).surveyed(Survey { standbys, ..Survey::healthy(node("nn2").id) });
     sim.does(["ask ns1/nn3 to take over"]);
     let first = refusal(&sim);
-    sim.handle(first.clone()).does(["ask ns1/nn2 to take over"]).logs("not healthy");
+    sim.handle(first.clone()).does(["ask ns1/nn4 to take over"]).logs("not healthy");
     sim.handle(first).does([]);
     sim.handle(refusal(&sim)).does(["detach 0", "exit 0"]);
 }

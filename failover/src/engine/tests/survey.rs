@@ -81,6 +81,7 @@ fn a_stopping_controller_hands_over_only_if_another_namenode_can_take_over() {
         (Survey { is_paused: Observed::Known(true), ..healthy() }, &["detach 0", "exit 0"]),
         (Survey { is_ready: Observed::Unknown, ..healthy() }, &["detach 0", "exit 0"]),
         (survey(true, true, None), &["detach 0", "exit 0"]),
+        (survey(true, true, Some(false)), &["detach 0", "exit 0"]),
         (survey(false, true, Some(true)), &["detach 0", "exit 0"]),
         (Survey { is_paused: Observed::Unknown, ..healthy() }, &["detach 0", "exit 0"]),
     ] {
