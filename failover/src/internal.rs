@@ -4,6 +4,7 @@
 use hadoop_common::conf::{Configuration, Environment, GenericOptions};
 
 use crate::cli::{Arguments, run_with, watch_lease};
+use crate::fence::PreparedLogin;
 use crate::self_fencing::watchdog;
 use crate::settings::StartFailure;
 use crate::tools::doctor::clients;
@@ -24,6 +25,11 @@ pub async fn run(
 /// if the version cannot be parsed.
 pub fn recommended_client_settings(version: &str) -> Option<Vec<(&'static str, String)>> {
     clients::recommended_settings(version)
+}
+
+/// Waits for a response through an SSH login. Returns false if the connection is closed.
+pub async fn ping_login(login: &mut PreparedLogin) -> bool {
+    login.ping().await
 }
 
 /// Whether a controller has started this process as its lease watchdog.

@@ -56,6 +56,9 @@ pub trait SimulatedLogin: std::fmt::Debug + Send + Sync {
     /// Whether the connection appears to be open.
     fn is_open(&self) -> bool;
 
+    /// Waits until the target responds or the connection closes.
+    fn ping(&self) -> BoxFuture<'_, ()>;
+
     /// Kills the process that listens on a port, and confirms that the port is free.
     fn kill(self: Box<Self>, port: u16) -> BoxFuture<'static, Result<String, String>>;
 }

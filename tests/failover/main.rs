@@ -33,6 +33,7 @@ mod process {
 mod lost_active {
     pub(crate) mod faults;
     mod javas_fencing;
+    mod open_login;
     mod user_hosts;
 }
 

@@ -34,6 +34,9 @@ const RECONNECT_INTERVAL: Duration = Duration::from_millis(200);
 /// The timeout of each of these connection attempts.
 const RECONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 
+/// The timeout for a silent host to respond through an existing SSH login.
+const LOGIN_PING_TIMEOUT: Duration = Duration::from_secs(1);
+
 /// Fences one old active NameNode (`ZKFailoverController.doFence`).
 ///
 /// Nothing is fenced if a majority of JournalNodes is unreachable, because the promotion would
@@ -152,9 +155,7 @@ impl Fencing {
         let is_host_silent = is_host_silent(fault);
         let was_unreachable = is_host_silent || fault.kind == FaultKind::Refused;
         let is_graceful_first = was_unreachable && !mutant::is("kill-a-namenode-that-is-back");
-        // A command in an existing login would be delivered as soon as a partition heals.
-        let open_login = open_login.filter(|_| !(is_host_silent && is_graceful_first));
-        let fresh_login = async {
+        let fresh_login = Box::pin(async {
             let mut login = tokio::select! {
                 login = fresh_login => login.unwrap_or_default(),
                 Some(login) = log_in_when_back(fencer, target, old), if is_host_silent => login,
@@ -163,13 +164,37 @@ impl Fencing {
                 self.await_graceful_retry(old).await;
             }
             login
-        };
+        });
         // The future is large, and a debug build would copy it on the stack several times.
-        let methods = Box::pin(fencer.fence_with(open_login, Box::pin(fresh_login), target));
+        let methods = Box::pin(async {
+            let open_login = match open_login {
+                Some(login) if is_host_silent && is_graceful_first => {
+                    self.verify_login(login, old).await
+                }
+                login => login,
+            };
+            Box::pin(fencer.fence_with(open_login, fresh_login, target)).await
+        });
         tokio::select! {
             report = methods => report,
             report = self.retry_when_reachable(old, peer), if was_unreachable => report,
         }
+    }
+
+    /// Returns an existing login to a silent host, if the host still responds through that login. This
+    /// happens behind a firewall that allows only established connections. A kill command in a login
+    /// that does not respond would be delivered as soon as a partition heals.
+    async fn verify_login(
+        &self,
+        mut login: PreparedLogin,
+        old: &OldActive,
+    ) -> Option<PreparedLogin> {
+        if timeout(LOGIN_PING_TIMEOUT, login.ping()).await != Ok(true) {
+            return None;
+        }
+        // The response may also mean that a partition has just healed.
+        self.await_graceful_retry(old).await;
+        Some(login)
     }
 
     /// Repeats the graceful step when a partition heals. Otherwise the pending SSH login would

@@ -231,6 +231,14 @@ impl PreparedLogin {
         self.login.as_mut().is_some_and(Login::is_open)
     }
 
+    /// Waits, without a timeout, for a response from the target. Returns false if the connection is
+    /// closed. No command runs on the target.
+    pub(crate) async fn ping(&mut self) -> bool {
+        let Some(login) = &mut self.login else { return false };
+        login.ping().await;
+        login.is_open()
+    }
+
     /// Whether the login failed because the host is unreachable.
     pub fn is_unreachable(&self) -> bool {
         self.login.as_ref().is_some_and(Login::is_unreachable)

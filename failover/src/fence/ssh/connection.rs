@@ -96,6 +96,19 @@ impl Connection {
         }
     }
 
+    /// Waits until the target responds or the connection closes.
+    ///
+    /// The request names a subsystem that does not exist, so sshd starts neither a slow login shell
+    /// nor a forced command, which might kill the NameNode.
+    pub(super) async fn ping(&self) {
+        let mut request = self.session.subsystem("zkfc-rs-ping");
+        request.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+        // A refusal is a response too.
+        if let Ok(channel) = request.spawn().await {
+            let _ = channel.wait().await;
+        }
+    }
+
     /// Whether ssh is still running. ssh exits if the target stops responding to keep-alive
     /// messages.
     pub(super) fn is_open(&mut self) -> bool {

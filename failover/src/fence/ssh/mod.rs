@@ -247,6 +247,15 @@ impl Login {
         }
     }
 
+    /// Waits until the target responds or the connection closes.
+    pub(super) async fn ping(&self) {
+        match &self.0 {
+            Ok(Channel::Ssh(connection)) => connection.ping().await,
+            Ok(Channel::Simulated(login)) => login.ping().await,
+            Err(_) => {}
+        }
+    }
+
     /// Whether the login failed because the host is unreachable.
     pub(super) fn is_unreachable(&self) -> bool {
         let is_unreachable = |why: &String| UNREACHABLE.iter().any(|text| why.contains(text));

@@ -1,20 +1,22 @@
 //! A model of sshd and of the SSH client, as far as `sshfence` uses them. A request names the port
 //! whose owner is to be killed, or port 0 for a keep-alive message.
 
+use std::cell::Cell;
 use std::io;
 use std::time::Duration;
 
 use failover::internal::SimulatedLogin;
 use futures_util::future::BoxFuture;
 use hadoop_common::internal::task;
+use hadoop_common::internal::task::simulated::Scheduled;
 use hadoop_ipc::net::{TcpStream, connect, listen};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::sync::oneshot;
+use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
 use super::namenode;
-use crate::ha::kernel;
+use crate::ha::kernel::{self, ProcessId};
 use crate::ha::record::Loss;
 use crate::ha::topology::{SSH_PORT, any_address};
 
@@ -24,6 +26,12 @@ const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(5);
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
 /// The remote shell ignores a command that takes longer than this to arrive.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(5);
+
+thread_local! {
+    /// The process through which the next login connects. If a partition spares the host of that
+    /// process, the partition acts like a firewall that allows only this established connection.
+    pub(in crate::ha) static NEXT_LOGIN_RELAY: Cell<Option<ProcessId>> = const { Cell::new(None) };
+}
 
 pub(in crate::ha) async fn run_sshd() {
     let listener = listen(any_address(SSH_PORT), 1, true).expect("the SSH port is free");
@@ -60,25 +68,35 @@ pub(in crate::ha) async fn log_in(
     limit: Duration,
 ) -> Result<Box<dyn SimulatedLogin>, String> {
     let handshake = async {
-        let mut stream = connect(&host, SSH_PORT).await?;
+        let mut stream = match NEXT_LOGIN_RELAY.take() {
+            None => connect(&host, SSH_PORT).await?,
+            relay => Scheduled::new(relay, connect(&host, SSH_PORT)).await?,
+        };
         request(&mut stream, KEEP_ALIVE).await.map(|()| stream)
     };
     let stream = timeout(limit, handshake).await.unwrap_or_else(|elapsed| Err(elapsed.into()));
     let stream = stream.map_err(|error| format!("cannot log in to {host}: {error}"))?;
     let (command, commanded) = oneshot::channel();
+    let (pings, pinged) = mpsc::unbounded_channel();
     Ok(Box::new(Login {
+        pings,
         command: Some(command),
-        client: task::spawn(run_client(stream, commanded)),
+        client: task::spawn(run_client(stream, commanded, pinged)),
     }))
 }
 
 async fn run_client(
     mut stream: TcpStream,
     mut commanded: oneshot::Receiver<u16>,
+    mut pinged: mpsc::UnboundedReceiver<oneshot::Sender<()>>,
 ) -> io::Result<()> {
     loop {
         tokio::select! {
             port = &mut commanded => return request(&mut stream, port.map_err(io::Error::other)?).await,
+            Some(response) = pinged.recv() => {
+                request(&mut stream, KEEP_ALIVE).await?;
+                let _ = response.send(());
+            }
             _ = stream.read_u8() => return Err(io::ErrorKind::ConnectionAborted.into()),
             () = sleep(KEEP_ALIVE_INTERVAL) => request(&mut stream, KEEP_ALIVE).await?,
         }
@@ -87,6 +105,7 @@ async fn run_client(
 
 #[derive(Debug)]
 struct Login {
+    pings: mpsc::UnboundedSender<oneshot::Sender<()>>,
     command: Option<oneshot::Sender<u16>>,
     client: JoinHandle<io::Result<()>>,
 }
@@ -94,6 +113,15 @@ struct Login {
 impl SimulatedLogin for Login {
     fn is_open(&self) -> bool {
         !self.client.is_finished()
+    }
+
+    fn ping(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {
+            let (response, responded) = oneshot::channel();
+            // Both channels close when the client exits.
+            let _ = self.pings.send(response);
+            let _ = responded.await;
+        })
     }
 
     fn kill(mut self: Box<Self>, port: u16) -> BoxFuture<'static, Result<String, String>> {

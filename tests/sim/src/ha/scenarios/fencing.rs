@@ -5,6 +5,7 @@ use failover::types::{ActiveNode, NameNodeId};
 
 use super::*;
 use crate::ha::hosts::namenode;
+use crate::ha::hosts::ssh::NEXT_LOGIN_RELAY;
 
 /// The default timeout of `transitionToStandby` during graceful fencing.
 const GRACEFUL_TIMEOUT: Duration = Duration::from_secs(5);
@@ -174,5 +175,20 @@ fn a_namenode_that_is_not_configured_steps_down_unless_it_is_of_another_cluster(
         node.is("ACTIVE").await;
         assert_eq!(nn9.transitions(), ["transitionToStandby"]);
         assert!(nn9.is_alive());
+    });
+}
+
+#[test]
+fn the_open_login_fences_through_a_firewall_that_drops_new_connections() {
+    scenario(async |world| {
+        let world = world.with_sshd().set("dfs.ha.zkfc.rs.self-fencing", false);
+        world.run_until(NN2, "ACTIVE").await;
+        NEXT_LOGIN_RELAY.set(Some(kernel::current()));
+        let node = world.run_until(NN1, "STANDBY").await;
+        until("nn1's controller logs in", || NEXT_LOGIN_RELAY.get().is_none()).await;
+        world.partition(NN2, SCENARIO_TIMEOUT);
+        assert_eq!(node.failover().await.outcome, Outcome::Activated);
+        assert_eq!(node.fenced_by().as_deref(), Some("sshfence"));
+        assert!(!world.nn2.is_alive());
     });
 }
