@@ -153,5 +153,7 @@ async fn as_standby(peer: &Peer) -> Option<Standby> {
     );
     let status = status.ok().filter(|status| status.state == ServiceState::Standby)?;
     let is_ready = status.not_ready_reason.is_none();
-    (controller == PortState::Open).then(|| Standby { id: peer.namenode().id.clone(), is_ready })
+    // A controller with `dfs.ha.zkfc.port` set to 0 cannot be probed, but may take a free lock.
+    matches!(controller, PortState::Open | PortState::Unknown)
+        .then(|| Standby { id: peer.namenode().id.clone(), is_ready })
 }

@@ -84,8 +84,8 @@ pub(crate) struct Survey {
     pub(crate) is_paused: Observed<bool>,
     /// Whether the local NameNode is ready to become active. It is not ready in safe mode.
     pub(crate) is_ready: Observed<bool>,
-    /// The other NameNodes that are standby and have a running controller. Before a takeover, they
-    /// are queried only if the local NameNode is not ready.
+    /// The other NameNodes that are standby, and whose controller accepts connections or has no known
+    /// address. Before a takeover, they are queried only if the local NameNode is not ready.
     pub(crate) standbys: Vec<Standby>,
 }
 

@@ -56,3 +56,8 @@ async fn until(what: &str, mut holds: impl FnMut() -> bool) {
         sleep(POLL_INTERVAL).await;
     }
 }
+
+/// Whether any controller has logged this text.
+fn is_logged(text: &str) -> bool {
+    super::record::with(|record| record.trace.iter().any(|line| line.contains(text)))
+}

@@ -51,6 +51,23 @@ fn a_stop_hands_over_without_fencing() {
 }
 
 #[test]
+fn a_standby_with_an_unknown_controller_port_takes_over_when_the_lock_expires() {
+    scenario(async |world| {
+        let key = "dfs.ha.zkfc.port.ns1.nn2";
+        let world = world.set(key, 0);
+        let first = world.run_until(NN1, "ACTIVE").await;
+        // The simulated kernel does not assign ports to listeners.
+        let world = world.set(key, 8018);
+        let second = world.run_until(NN2, "STANDBY").await;
+        first.stop(Exit::Terminated).await;
+        assert!(is_logged("the controller port for ns1/nn2 is unknown"));
+        assert!(world.nn1.is_active());
+        second.is("ACTIVE").await;
+        assert!(world.nn1.is_alive() && !world.nn1.is_active());
+    });
+}
+
+#[test]
 fn a_stop_of_a_standby_touches_nothing() {
     scenario(async |world| {
         world.run_until(NN1, "ACTIVE").await;
