@@ -191,8 +191,14 @@ impl LockTakeover {
         if created != Err(LockError::NodeExists) {
             return created;
         }
-        match self.take_over().await {
-            Ok(true) => Ok(()),
+        match take_over_if(self.session.as_ref(), self.data, self.namenodes.is_own_active()).await {
+            Ok(true) => {
+                info!(
+                    "took over the lock from the previous process or session; the NameNode stays \
+                     active"
+                );
+                Ok(())
+            }
             Ok(false) => Err(LockError::NodeExists),
             // This session may hold the lock. The owner is checked before the NameNode changes
             // state.
@@ -203,28 +209,27 @@ impl LockTakeover {
             }
         }
     }
+}
 
-    async fn take_over(&self) -> Result<bool, LockError> {
-        let lock = self.session.read_lock().await?;
-        let breadcrumb = self.session.read_breadcrumb().await?;
-        let Some(breadcrumb) = breadcrumb.filter(|found| found.data == self.data) else {
-            return Ok(false);
-        };
-        if lock.as_ref() != Some(&self.data) || !self.namenodes.is_own_active().await {
-            return Ok(false);
-        }
-        let data = self.data.clone();
-        match self.session.take_over(data, breadcrumb.version).await {
-            Ok(()) => {
-                info!(
-                    "took over the lock from the previous process or session; the NameNode stays \
-                     active"
-                );
-                Ok(true)
-            }
-            Err(LockError::BadVersion | LockError::NoNode) => Ok(false),
-            Err(error) => Err(error),
-        }
+/// Moves a marked lock to this session, if the lock and the breadcrumb contain `data` and `condition`
+/// holds. Returns whether the lock has moved.
+async fn take_over_if(
+    session: &dyn LockSession,
+    data: Bytes,
+    condition: impl Future<Output = bool>,
+) -> Result<bool, LockError> {
+    if session.read_lock().await?.as_ref() != Some(&data) {
+        return Ok(false);
+    }
+    let breadcrumb = session.read_breadcrumb().await?.filter(|found| found.data == data);
+    let Some(breadcrumb) = breadcrumb else { return Ok(false) };
+    if !condition.await {
+        return Ok(false);
+    }
+    match session.take_over(data, breadcrumb.version).await {
+        Ok(()) => Ok(true),
+        Err(LockError::BadVersion | LockError::NoNode) => Ok(false),
+        Err(error) => Err(error),
     }
 }
 
@@ -233,24 +238,19 @@ impl LockTakeover {
 /// during a GC pause or a slow transition, and the NameNode would be killed. The health monitor still
 /// releases the lock if the NameNode stays silent. The transaction is safe for the reasons given at
 /// [`LockTakeover`], which do not depend on the NameNode's state.
+///
+/// The new lock stays unmarked until the NameNode responds and is reactivated. Otherwise a controller
+/// that always crashes before its health check times out would hold the lock of a hung NameNode forever.
 pub(crate) async fn keep_lock_of_silent_namenode(
     session: &Arc<dyn LockSession>,
     namenodes: &NameNodes,
     data: Bytes,
 ) -> Result<(), LockError> {
-    if session.read_lock().await?.as_ref() != Some(&data)
-        || !namenodes.is_own_silent().await
-        || mutant::is("let-the-lock-expire-after-a-reload")
+    if !mutant::is("let-the-lock-expire-after-a-reload")
+        && take_over_if(session.as_ref(), data, namenodes.is_own_silent()).await?
     {
-        return Ok(());
+        info!("took over the lock from the previous process; waiting for the NameNode to respond");
     }
-    let Some(breadcrumb) = session.read_breadcrumb().await?.filter(|found| found.data == data)
-    else {
-        return Ok(());
-    };
-    session.take_over(data.clone(), breadcrumb.version).await?;
-    info!("took over the lock from the previous process; waiting for the NameNode to respond");
-    task::spawn(mark(Arc::clone(session), data));
     Ok(())
 }
 

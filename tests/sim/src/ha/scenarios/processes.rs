@@ -32,6 +32,10 @@ impl NameNodeProcess {
         *self.namenode.script.behaviour.lock().unwrap() = behaviour;
     }
 
+    pub(super) fn set_gc_pause(&self, is_paused: bool) {
+        kernel::set_frozen(self.process, kernel::Freeze::Safepoint, is_paused);
+    }
+
     /// Returns the transitions that controllers have requested.
     pub(super) fn transitions(&self) -> Vec<String> {
         self.namenode.script.transitions.lock().unwrap().clone()

@@ -12,6 +12,8 @@ use crate::ha::topology::LOCK_ZNODE;
 const STOP_TIMEOUT: Duration = Duration::from_millis(3500);
 /// The time after which Hadoop's scripts kill a daemon that is stopping.
 const KILL_TIMEOUT: Duration = Duration::from_secs(5);
+/// The lifetime of a controller in a crash loop.
+const CRASH_INTERVAL: Duration = Duration::from_secs(3);
 
 /// Starts the controllers of the active nn1 and of the standby nn2.
 async fn start_both(world: &World) -> (ControllerProcess, ControllerProcess) {
@@ -118,6 +120,42 @@ fn the_next_process_takes_the_lock_over_and_the_namenode_stays_active() {
         );
         assert_eq!(world.nn2.transitions(), ["transitionToStandby"]);
         second.is("STANDBY").await;
+    });
+}
+
+#[test]
+fn a_crash_looping_controller_loses_the_lock_of_a_hung_namenode() {
+    scenario(async |world| {
+        let world = world.with_sshd();
+        left_behind(&world).await;
+        world.nn1.set_behaviour(Behaviour::Hung);
+        let begun = Instant::now();
+        while !world.nn2.is_active() {
+            assert!(begun.elapsed() < WAIT_TIMEOUT, "the hung NameNode was not replaced");
+            let controller = world.run(NN1).await;
+            sleep(CRASH_INTERVAL).await;
+            controller.kill();
+        }
+    });
+}
+
+#[test]
+fn the_lock_survives_one_reload_in_every_gc_pause() {
+    scenario(async |world| {
+        let (mut controller, _) = start_both(&world).await;
+        for _ in 0..2 {
+            let old = world.lock().unwrap().session;
+            world.nn1.set_gc_pause(true);
+            controller.stop(Exit::Replaced).await;
+            controller = world.run(NN1).await;
+            assert_ne!(world.lock().unwrap().session, old);
+            world.nn1.set_gc_pause(false);
+            controller.is("ACTIVE").await;
+            until("the lock is marked", || world.is_lock_marked()).await;
+        }
+        assert!(
+            world.nn1.transitions().iter().all(|transition| transition == "transitionToActive")
+        );
     });
 }
 
