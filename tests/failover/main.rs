@@ -18,6 +18,7 @@ mod coordination {
     mod lock;
     mod outage;
     mod tls;
+    mod unreadable_pause;
     mod zookeeper_loss;
 }
 

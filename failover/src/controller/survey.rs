@@ -10,6 +10,7 @@ use hadoop_common::conf::{Configuration, GenericOptions, QuorumJournalUri};
 use hadoop_common::internal::task;
 use hadoop_common::journal_nodes::SharedJournal;
 use tokio::time::{Instant, timeout};
+use tracing::warn;
 
 use super::peer::{Peer, PortState};
 use crate::coordination::LockSession;
@@ -140,7 +141,13 @@ async fn read_pause(purpose: SurveyPurpose, session: Option<&dyn LockSession>) -
     match timeout(limit, ledger.paused()).await {
         Ok(Ok(pause)) => Observed::Known(pause.is_some()),
         // A znode that this controller may not read must not block failovers forever.
-        Ok(Err(problem)) if !problem.is_lost_contact() => Observed::Known(false),
+        Ok(Err(problem)) if !problem.is_lost_contact() => {
+            warn!(
+                "cannot determine whether automatic failover is paused: {problem}; ignoring a \
+                 possible pause. Check that the znode's ACL allows this controller to read it"
+            );
+            Observed::Known(false)
+        }
         Ok(Err(_)) | Err(_) => Observed::Unknown,
     }
 }
