@@ -56,6 +56,8 @@ pub(crate) struct LeaseKeeper {
     own: ActiveNode,
     namenode: NameNode,
     journal: Mutex<Arc<JournalQuorum>>,
+    /// The process that was last granted a lease, and the time of its promotion.
+    last_grant: Mutex<Option<(NameNodeProcess, Option<Instant>)>>,
     pub(super) enforcer: LeaseEnforcer,
 }
 
@@ -86,6 +88,7 @@ impl LeaseKeeper {
         Self {
             namenode: NameNode::new(own.id.clone(), target, &options),
             journal: Mutex::new(Arc::new(journal)),
+            last_grant: Mutex::default(),
             settings,
             own,
             enforcer,
@@ -209,7 +212,12 @@ impl LeaseKeeper {
                 false => Ok(()),
             };
         }
-        let process = self.suspendable_process().await.map_err(Obstacle::Unenforceable)?;
+        let process = match self.suspendable_process().await {
+            Ok(process) => process,
+            // The host may be shutting down, and then the standby needs the existing record.
+            Err(_) if self.has_leased_process_exited(election) => return Ok(()),
+            Err(why) => return Err(Obstacle::Unenforceable(why)),
+        };
         let journal = self.current_journal().await;
         let epochs = journal.promised_epochs(CALL_TIMEOUT, |_| false).await;
         if !is_majority(&epochs) {
@@ -220,6 +228,7 @@ impl LeaseKeeper {
             return Ok(());
         }
         *locked(&self.journal) = Arc::clone(&journal);
+        *locked(&self.last_grant) = Some((process, election.promoted_at));
         let terms = LeaseTerms {
             renewal_interval_ms: RENEWAL_INTERVAL.as_millis() as u64,
             process: process.identity(),
@@ -230,6 +239,13 @@ impl LeaseKeeper {
             debug!("cannot renew the lease record: {problem}");
         }
         Ok(())
+    }
+
+    /// Whether the process that had the lease for the current promotion has exited.
+    fn has_leased_process_exited(&self, election: &ElectionState) -> bool {
+        locked(&self.last_grant).is_some_and(|(process, promoted_at)| {
+            promoted_at == election.promoted_at && !process.is_running()
+        })
     }
 
     /// Ends the lease if no other controller can rely on it any more, and returns whether the lease

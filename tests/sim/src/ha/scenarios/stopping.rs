@@ -106,6 +106,25 @@ fn hung_namenode_delays_shutdown_only_until_the_stop_timeout() {
     });
 }
 
+/// The exit times cover one renewal interval, so that a renewal follows some exits immediately.
+#[test]
+fn the_lease_record_stays_if_the_namenode_exits_during_a_stop() {
+    for exit_ms in (100..=2100).step_by(100) {
+        scenario(async |world| {
+            let has_record =
+                || world.ensemble.znode("/hadoop-ha/ns1/zkfc-rs/self-fencing").is_some();
+            let (first, _) = start_both(&world).await;
+            until("nn1 has a lease", has_record).await;
+            world.nn1.set_behaviour(Behaviour::HangsInDemotion);
+            tokio::join!(first.stop(Exit::Terminated), async {
+                sleep(Duration::from_millis(exit_ms)).await;
+                world.nn1.kill();
+            });
+            assert!(has_record(), "the NameNode exited after {exit_ms} ms");
+        });
+    }
+}
+
 #[test]
 fn the_next_process_takes_the_lock_over_and_the_namenode_stays_active() {
     scenario(async |world| {
