@@ -18,7 +18,7 @@ const FIRST_EDIT_TIMEOUT: Duration = Duration::from_secs(5);
 pub(super) struct CatchUpSignals {
     pub(super) roll_wanted: Notify,
     pub(super) sync_wanted: Arc<Notify>,
-    is_rejoin_awaiting_roll: AtomicBool,
+    pub(super) is_rejoin_awaiting_roll: AtomicBool,
 }
 
 impl Journal {

@@ -7,6 +7,7 @@ mod catch_up;
 mod edits;
 mod events;
 mod external_changes;
+mod generation;
 mod hand_over;
 pub(crate) mod history_event;
 mod status;
@@ -15,8 +16,8 @@ mod writer;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::time::{Duration, Instant, SystemTime};
 
@@ -45,6 +46,7 @@ use crate::types::{JournalId, SegmentFile, TxId};
 
 pub use crate::storage::disk::Blocking;
 pub use edits::{Hints, HintsCell};
+pub(crate) use generation::Generation;
 pub use hand_over::{ExportError, ExportedJournal, FrozenJournal};
 pub(crate) use status::JournalSummary;
 pub use status::{JournalStatus, Progress, RejoinProgress};
@@ -62,6 +64,8 @@ pub struct Journal {
     disk: Arc<dyn Disk>,
     files: JournalFiles,
     state: RwLock<State>,
+    /// The number of the current [`Generation`].
+    generation: AtomicU64,
     /// The last known change times of `current/` and `paxos/`.
     known_changes: std::sync::Mutex<[Option<SystemTime>; 2]>,
     owner: Mutex<Owner>,
@@ -142,6 +146,7 @@ impl Journal {
             files: JournalFiles::new(Arc::clone(&disk), directory.clone()),
             disk,
             state: RwLock::new(State::new(directory, Contents::default(), 0, None)),
+            generation: AtomicU64::new(0),
             known_changes: std::sync::Mutex::default(),
             owner: Mutex::new(Owner::Unread),
             waiting: Waiting::default(),
@@ -305,6 +310,7 @@ impl Journal {
         drop(running);
         let cache = cache_bytes.map(EditsCache::new);
         self.state_mut().replace_with(State::new(directory, contents, reserve_bytes, cache));
+        self.note_directory_replaced();
         *owner = Owner::Serving(Box::new(storage));
         let loaded = self.act(owner, None, engine::load).await;
         if loaded.is_err() {
@@ -415,6 +421,9 @@ impl Journal {
         self.record_history(effect, by);
         self.note_step(effect);
         self.state_mut().commit(effect, outcome);
+        if effect.replaces_directory() {
+            self.note_directory_replaced();
+        }
         self.publish_progress();
     }
 

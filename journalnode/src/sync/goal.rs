@@ -97,15 +97,17 @@ pub fn agreed(nodes: usize, reports: &[PeerReport]) -> Result<Agreement, RejoinB
     Ok(Agreement { namespace, promised, committed_txid, newest_start, segments })
 }
 
-/// Returns the largest group of peers with the same namespace. Layout versions are not compared,
-/// because they differ during an upgrade.
+/// Whether two nodes have the same namespace. Layout versions are not compared, because they differ
+/// during an upgrade.
+pub(super) fn is_same_namespace(a: &StorageInfo, b: &StorageInfo) -> bool {
+    (a.namespace_id, &a.cluster_id, a.c_time) == (b.namespace_id, &b.cluster_id, b.c_time)
+}
+
+/// Returns the largest group of peers with the same namespace.
 fn largest_group(reports: &[PeerReport]) -> Vec<&PeerReport> {
-    let same = |a: &StorageInfo, b: &StorageInfo| {
-        (a.namespace_id, &a.cluster_id, a.c_time) == (b.namespace_id, &b.cluster_id, b.c_time)
-    };
     let formatted = |peer: &&PeerReport| peer.namespace.namespace_id != 0;
     let group = |one: &PeerReport| -> Vec<&PeerReport> {
-        let agreeing = |peer: &&PeerReport| same(&peer.namespace, &one.namespace);
+        let agreeing = |peer: &&PeerReport| is_same_namespace(&peer.namespace, &one.namespace);
         reports.iter().filter(formatted).filter(agreeing).collect()
     };
     reports.iter().map(group).max_by_key(Vec::len).unwrap_or_default()

@@ -6,26 +6,47 @@ use futures_util::future::join_all;
 use hadoop_common::internal::counted;
 use hadoop_ipc::client::{ClientError, Identity, Target};
 use regex::Regex;
+use tokio::time::Instant;
 use tracing::{info, warn};
 
+use super::goal::is_same_namespace;
 use super::{Agreement, Goal, Peer, PeerReport, Peers, RejoinBlocked, agreed};
 use crate::engine;
 use crate::engine::Rejoin;
 use crate::fetch::{Credentials, SegmentFetcher};
-use crate::journal::Journal;
+use crate::journal::{Generation, Journal};
 use crate::types::{JournalId, LayoutVersion, SegmentFile, StorageInfo, TxId};
 
 /// An unformatted node that is rejoining the quorum. The node stays unformatted until the last
 /// step, so it rejects every writer in the meantime. After a restart, the rejoin starts over.
-#[derive(Default)]
 pub(super) struct Rejoining {
-    goal: Option<Goal>,
+    /// The generation in which the journal was found unformatted. In a later generation, the node
+    /// may have acknowledged edits that the goal does not cover.
+    pub(super) generation: Generation,
+    /// The time at which the journal was found unformatted. A node can lose its directory while it
+    /// is running, and a writer may still count its earlier responses toward a quorum.
+    pub(super) started: Instant,
+    /// The goal, and the namespace to which the goal and the fetched segments belong.
+    goal: Option<(Goal, StorageInfo)>,
     fetched: BTreeSet<SegmentFile>,
     /// The last message logged, used to suppress duplicates.
     last_message: String,
 }
 
 impl Rejoining {
+    /// Starts a rejoin, and clears the progress that an earlier rejoin has reported.
+    pub(super) fn start(journal: &Journal, generation: Generation) -> Self {
+        journal.clear_rejoin_status();
+        journal.metrics().back_filled(0, 0);
+        Self {
+            generation,
+            started: Instant::now(),
+            goal: None,
+            fetched: BTreeSet::new(),
+            last_message: String::new(),
+        }
+    }
+
     pub(super) fn settling(&mut self, journal: &Journal, settle: Duration) {
         self.log_once(
             journal,
@@ -47,7 +68,7 @@ impl Rejoining {
             Ok(agreement) => agreement,
             Err(blocked) => return self.wait(journal, &blocked),
         };
-        let goal = self.goal.get_or_insert_with(|| Goal::of(&agreement)).clone();
+        let goal = self.fix_goal(&agreement);
         if !self.fetch(peers, journal, &agreement, &reports).await {
             return;
         }
@@ -55,6 +76,20 @@ impl Rejoining {
             Ok(rejoin) => self.rejoin(journal, &rejoin).await,
             Err(blocked) => self.wait(journal, &blocked),
         }
+    }
+
+    /// Sets the goal unless it is already set for the peers' namespace, and returns the goal.
+    fn fix_goal(&mut self, agreement: &Agreement) -> Goal {
+        if let Some((goal, namespace)) = &self.goal
+            && is_same_namespace(namespace, &agreement.namespace)
+        {
+            return goal.clone();
+        }
+        // Segments of different namespaces can have the same name.
+        self.fetched.clear();
+        let goal = Goal::of(agreement);
+        self.goal = Some((goal.clone(), agreement.namespace.clone()));
+        goal
     }
 
     /// Fetches the segments that this node lacks, each from any peer that has it.
@@ -92,7 +127,8 @@ impl Rejoining {
     }
 
     async fn rejoin(&mut self, journal: &Arc<Journal>, rejoin: &Rejoin) {
-        if let Err(failure) = journal.change(|state, _| engine::rejoin(state, rejoin)).await {
+        let rejoined = journal.change_in(self.generation, |state| engine::rejoin(state, rejoin));
+        if let Err(failure) = rejoined.await {
             // An operator may have emptied edits.sync, so all segments must be fetched again.
             self.fetched.clear();
             return self.log_once(journal, format!("cannot rejoin the quorum: {failure}"));
@@ -102,7 +138,6 @@ impl Rejoining {
         if let Err(error) = journal.files().remove_sync_dir() {
             warn!(journal = %journal.id(), "cannot remove edits.sync: {error}");
         }
-        *self = Self::default();
         journal.note_rejoined();
     }
 

@@ -10,7 +10,7 @@ use hadoop_common::conf::Configuration;
 use hadoop_common::internal::counted;
 use hadoop_common::internal::task;
 use hadoop_ipc::client::Identity;
-use tokio::time::{Instant, timeout};
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{error, info, warn};
@@ -22,7 +22,7 @@ use super::{Peer, Peers, QuorumMembers};
 use crate::engine;
 use crate::engine::{Failure, ManifestEntry, Refusal};
 use crate::fetch::{Credentials, SegmentFetcher};
-use crate::journal::Journal;
+use crate::journal::{Generation, Journal};
 use crate::types::{JournalId, SegmentFile, StorageInfo, TxId};
 
 /// The maximum interval between two rejoin attempts of an unformatted node. No writer can use the
@@ -39,16 +39,17 @@ impl Syncer<'_> {
     /// Runs until the journal is unloaded or its peers change.
     async fn run(self, members: &Membership) {
         let mut next = 0;
-        let mut rejoining = Rejoining::default();
-        // The time at which the journal was found unformatted. A node can lose its directory while
-        // it is running, and a writer may still count its earlier responses toward a quorum.
-        let mut blank_since = None;
+        let mut rejoining: Option<Rejoining> = None;
         let mut is_woken = false;
         loop {
             let Some(journal) = members.journal.upgrade() else { return };
+            // The journal may have been formatted and emptied again since the previous round.
+            let generation = journal.generation();
+            rejoining.take_if(|rejoining| rejoining.generation != generation);
             if !journal.status().is_formatted() && self.options.rejoin {
-                let since = *blank_since.get_or_insert_with(Instant::now);
-                if since.elapsed() >= self.options.settle {
+                let rejoining =
+                    rejoining.get_or_insert_with(|| Rejoining::start(&journal, generation));
+                if rejoining.started.elapsed() >= self.options.settle {
                     rejoining.attempt(self.peers, &journal).await;
                 } else {
                     rejoining.settling(&journal, self.options.settle);
@@ -56,7 +57,6 @@ impl Syncer<'_> {
             }
             let formatted = journal.status().is_formatted();
             if formatted {
-                blank_since = None;
                 // Create `edits.sync` in every round, because a rejoin or a `/tmp` cleaner may have
                 // removed it.
                 if create_sync_dir(&journal) {
@@ -87,6 +87,7 @@ impl Syncer<'_> {
     /// Runs one round with one peer (`JournalNodeSyncer.syncWithJournalAtIndex`).
     async fn sync_with(&self, journal: &Arc<Journal>, index: usize) {
         let Some(peer) = self.peers.all.get(index) else { return };
+        let generation = journal.generation();
         let ours = journal.read(|state, facts| engine::manifest(state, facts, FIRST, false)).await;
         let ours = match ours {
             Ok(manifest) => manifest.logs,
@@ -102,7 +103,7 @@ impl Syncer<'_> {
         peer.note(None);
         let (Some(url), Some(info)) = (from_url, journal.status().info) else { return };
         for segment in missing(&ours, &theirs.logs) {
-            if !self.take(journal, peer, &url, &info, segment).await {
+            if !self.take(journal, generation, peer, &url, &info, segment).await {
                 return;
             }
         }
@@ -114,6 +115,7 @@ impl Syncer<'_> {
     async fn take(
         &self,
         journal: &Arc<Journal>,
+        generation: Generation,
         peer: &Peer,
         from_url: &str,
         info: &StorageInfo,
@@ -138,7 +140,10 @@ impl Syncer<'_> {
             error!(journal = %id, "cannot fetch missing segment {segment}: {error}");
             return false;
         }
-        match journal.change(|state, _| engine::install_synced(state, first, last)).await {
+        match journal
+            .change_in(generation, |state| engine::install_synced(state, first, last))
+            .await
+        {
             Ok(()) => {
                 journal.metrics().edit_log_synced();
                 true

@@ -7,4 +7,5 @@ mod after_rejoin;
 mod hadoop_2;
 mod member;
 mod segments;
+mod stale_state;
 mod wiped_node;
