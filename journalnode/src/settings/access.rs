@@ -20,6 +20,8 @@ use crate::http::{
 /// the NameNode's user.
 const SEGMENTS: &str = "/getJournal";
 
+const SECRET_FILE: &str = "hadoop.http.authentication.signature.secret.file";
+
 /// Returns the access rules of the web server. `login` is this node's Kerberos login on a secure
 /// cluster.
 pub fn access(conf: &Configuration, login: Option<&Login>) -> Result<Access, SettingsError> {
@@ -42,6 +44,15 @@ pub fn access(conf: &Configuration, login: Option<&Login>) -> Result<Access, Set
     };
     let guarded = if keys.is_some() { guarded } else { &[] };
     let mut filter = Filter::new(options, keys).guarding(guarded);
+    if !filter.has_secret() {
+        return Err(SettingsError::Value {
+            key: SECRET_FILE,
+            value: conf.raw(SECRET_FILE).unwrap_or_default().to_owned(),
+            reason: "cannot sign authentication cookies, because this file provides no secret and \
+                     the system provides no random numbers; write a secret to the file, or allow \
+                     the getrandom system call",
+        });
+    }
     if let Some(login) = login.filter(|_| !guarded.is_empty()) {
         filter =
             filter.knowing(Arc::new(KnownCallers::new(Arc::new(login.clone()), users.clone())));

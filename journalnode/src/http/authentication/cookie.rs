@@ -8,6 +8,7 @@ use axum::http::header::COOKIE;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hadoop_common::tools::time::now_ms;
+use ring::error::Unspecified;
 use ring::hmac::{HMAC_SHA256, Key, sign, verify};
 use ring::rand::SystemRandom;
 use tracing::{info, warn};
@@ -136,10 +137,18 @@ pub(super) struct Signer(Key);
 
 impl Signer {
     /// Creates a signer with the secret from `signature.secret.file`, or with a random secret.
-    pub(super) fn new(file: Option<&Path>) -> Self {
+    /// Fails if a random secret is needed and the system provides no random numbers.
+    pub(super) fn new(file: Option<&Path>) -> Result<Self, Unspecified> {
+        Self::with_fallback(file, || Ok(ring::rand::generate(&SystemRandom::new())?.expose()))
+    }
+
+    fn with_fallback(
+        file: Option<&Path>,
+        random_secret: fn() -> Result<[u8; 32], Unspecified>,
+    ) -> Result<Self, Unspecified> {
         match file.map(|path| (path, fs::read(path))) {
             Some((_, Ok(secret))) if !secret.is_empty() => {
-                return Self(Key::new(HMAC_SHA256, &decode_like_java(&secret)));
+                return Ok(Self(Key::new(HMAC_SHA256, &decode_like_java(&secret))));
             }
             Some((path, Ok(_))) => {
                 warn!(
@@ -155,11 +164,7 @@ impl Signer {
             ),
             None => {}
         }
-        // If the system provides no randomness, the secret is all zeros. TLS and Kerberos also fail
-        // on such a system.
-        let secret = ring::rand::generate::<[u8; 32]>(&SystemRandom::new());
-        let secret = secret.map(ring::rand::Random::expose).unwrap_or_default();
-        Self(Key::new(HMAC_SHA256, &secret))
+        Ok(Self(Key::new(HMAC_SHA256, &random_secret()?)))
     }
 
     pub(super) fn sign(&self, text: &str) -> String {
@@ -264,7 +269,7 @@ mod tests {
     fn nodes_with_the_same_secret_produce_the_same_signature() {
         let file = NamedTempFile::new().unwrap();
         fs::write(&file, "secret\n").unwrap();
-        let (ours, other) = (Signer::new(Some(file.path())), Signer::new(None));
+        let (ours, other) = (Signer::new(Some(file.path())).unwrap(), Signer::new(None).unwrap());
         let text = ours.verified(SIGNED_BY_JAVA).unwrap();
         assert_eq!(text, "u=hdfs&p=hdfs&t=simple&e=1795397753847");
         assert_eq!(ours.sign(text), SIGNED_BY_JAVA);
@@ -276,6 +281,16 @@ mod tests {
         ] {
             assert_eq!(ours.verified(&forged), None, "{forged}");
         }
+    }
+
+    #[test]
+    fn without_random_numbers_a_signer_requires_a_secret_file() {
+        let file = NamedTempFile::new().unwrap();
+        let create = |file| Signer::with_fallback(file, || Err(Unspecified));
+        assert!(create(None).is_err());
+        assert!(create(Some(file.path())).is_err());
+        fs::write(&file, "secret\n").unwrap();
+        assert!(create(Some(file.path())).unwrap().verified(SIGNED_BY_JAVA).is_some());
     }
 
     #[test]

@@ -26,7 +26,7 @@ const PSEUDO: &str = "PseudoAuth";
 #[derive(Debug)]
 pub struct Filter {
     options: FilterOptions,
-    signer: Signer,
+    signer: Option<Signer>,
     negotiator: Option<Arc<dyn Negotiator>>,
     /// Paths that require Kerberos even if a user name is enough for other paths.
     guarded: Vec<&'static str>,
@@ -55,9 +55,17 @@ struct Denial {
 
 impl Filter {
     /// Creates a filter with these rules. `negotiator` verifies Kerberos tokens.
+    ///
+    /// If there is no secret file and the system provides no random numbers, the filter neither
+    /// issues nor accepts cookies.
     pub fn new(options: FilterOptions, negotiator: Option<Arc<dyn Negotiator>>) -> Self {
-        let signer = Signer::new(options.secret_file.as_deref());
+        let signer = Signer::new(options.secret_file.as_deref()).ok();
         Self { options, signer, negotiator, guarded: Vec::new(), known: None }
+    }
+
+    /// Whether the filter has a secret with which to sign cookies.
+    pub(crate) fn has_secret(&self) -> bool {
+        self.signer.is_some()
     }
 
     /// Requires Kerberos for these paths, whatever the configured type.
@@ -112,7 +120,8 @@ impl Filter {
         if shown.is_empty() {
             return Err("Unauthorized access");
         }
-        let text = self.signer.verified(shown).ok_or("Invalid signature")?;
+        let text = self.signer.as_ref().and_then(|signer| signer.verified(shown));
+        let text = text.ok_or("Invalid signature")?;
         let token = AuthToken::parse(text).ok_or("Invalid authentication token")?;
         if token.clone().caller(name(kind)).is_none() {
             return Err("Invalid AuthenticationToken type");
@@ -188,7 +197,7 @@ impl Filter {
     }
 
     fn set_cookie(&self, token: &AuthToken, request: &Parts) -> Option<(HeaderName, HeaderValue)> {
-        let signed = self.signer.sign(&token.text());
+        let signed = self.signer.as_ref()?.sign(&token.text());
         let value = self.options.cookie.header(&signed, token.expires(), is_https(request));
         Some((SET_COOKIE, value.parse().ok()?))
     }
