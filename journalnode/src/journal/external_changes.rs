@@ -13,8 +13,8 @@ use crate::engine::{self, Decision, Effect, Failure, Format};
 use crate::types::{Epoch, SegmentFile};
 
 /// Detects changes that an operator or another program makes in the directory of a running journal.
-/// Hadoop's JournalNode reads the files for most requests. This implementation rereads them only if
-/// the directory's timestamp has changed.
+/// Hadoop's JournalNode reads the files for most requests. This implementation rereads them for a
+/// request only if the directory's timestamp has changed.
 impl Journal {
     /// Whether `current/` or `paxos/` changed since this journal last read it.
     ///
@@ -58,15 +58,13 @@ impl Journal {
 
     fn note_changes(&self, changes: [Option<SystemTime>; 2]) {
         *self.known_changes.lock().unwrap_or_else(PoisonError::into_inner) = changes;
+        self.directory_watch.request_check();
     }
 
     /// Recreates files that another program deleted, provided that the directory was not changed in
-    /// any other way. A failure is logged and returned, and the next request tries again.
+    /// any other way. A failure is logged and returned.
     pub(super) fn restore_deleted(&self, owner: &mut Owner) -> Result<(), Failure> {
         let Owner::Serving(storage) = owner else { return Ok(()) };
-        if !self.was_changed() {
-            return Ok(());
-        }
         let (newest, committed) = {
             let state = self.state();
             (state.segments.iter().next_back().copied(), state.committed_txid)
@@ -84,7 +82,6 @@ impl Journal {
                 Ok(())
             }
             Err(error) => {
-                self.note_changes([None; 2]);
                 if let Some(unreported) =
                     self.waiting.not_restored.report(std::time::Instant::now())
                 {
@@ -104,8 +101,16 @@ impl Journal {
             return Ok(());
         }
         let changes = self.files.changes();
-        self.restore_deleted(owner)?;
+        // After a failure, the next request tries again.
+        self.restore_deleted(owner).inspect_err(|_| self.note_changes([None; 2]))?;
+        let reread = self.reread(owner).await;
+        // Readers trust the state as soon as the timestamps match, so the timestamps come last.
         self.note_changes(changes);
+        reread
+    }
+
+    /// Updates the state from the directory, regardless of the directory's timestamp.
+    pub(super) async fn reread(&self, owner: &mut Owner) -> Result<(), Failure> {
         let running = self.waiting.in_flight.begin("reading the journal directory");
         let found = self.options.blocking.run(|| self.files.contents());
         drop(running);
@@ -200,6 +205,7 @@ impl Journal {
         let Owner::Serving(storage) = owner else { return false };
         let _running = self.waiting.in_flight.begin("deleting a purged segment");
         let was_up_to_date = !self.was_changed();
+        let _change = was_up_to_date.then(|| self.directory_watch.begin_own_change());
         let is_listed = |file: SegmentFile| self.state().segments.contains(&file);
         let is_unfinished = self.options.blocking.run(|| {
             let mut turn = (0..FILES_PER_ROUND).take_while(|_| Instant::now() < until);

@@ -4,6 +4,7 @@
 
 mod backup;
 mod catch_up;
+mod directory_watch;
 mod edits;
 mod events;
 mod external_changes;
@@ -23,6 +24,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use backup::BackupReports;
 use catch_up::CatchUpSignals;
+use directory_watch::DirectoryWatch;
 use edits::Positions;
 use hadoop_common::mutant;
 use tokio::sync::{Mutex, MutexGuard, watch};
@@ -68,6 +70,7 @@ pub struct Journal {
     generation: AtomicU64,
     /// The last known change times of `current/` and `paxos/`.
     known_changes: std::sync::Mutex<[Option<SystemTime>; 2]>,
+    directory_watch: DirectoryWatch,
     owner: Mutex<Owner>,
     waiting: Waiting,
     writer_watch: std::sync::Mutex<WriterWatch>,
@@ -148,6 +151,7 @@ impl Journal {
             state: RwLock::new(State::new(directory, Contents::default(), 0, None)),
             generation: AtomicU64::new(0),
             known_changes: std::sync::Mutex::default(),
+            directory_watch: DirectoryWatch::default(),
             owner: Mutex::new(Owner::Unread),
             waiting: Waiting::default(),
             writer_watch: std::sync::Mutex::new(WriterWatch::new(Instant::now())),
@@ -321,15 +325,14 @@ impl Journal {
         loaded
     }
 
-    /// Handles a read-only request without waiting for the owner lock. External changes are picked
-    /// up first, unless the lock is held, because the lock holder's unfinished change would be
-    /// mistaken for an external change.
+    /// Handles a read-only request. The request waits for the owner lock only to pick up an
+    /// external change, and does not wait for a roll or a download.
     pub async fn read<R>(
         &self,
         decide: impl Fn(&State, &Facts) -> Decision<R>,
     ) -> Result<R, Failure> {
         if self.was_changed()
-            && let Ok(mut owner) = self.owner.try_lock()
+            && let Some(mut owner) = self.lock_for_reader().await
         {
             self.reread_if_changed(&mut owner).await?;
         }
@@ -388,6 +391,7 @@ impl Journal {
         let Owner::Serving(storage) = owner else { return Err(closed().into()) };
         let _panic = OutOfServiceOnPanic(self);
         let was_up_to_date = effects.iter().any(Effect::changes_names) && !self.was_changed();
+        let _change = was_up_to_date.then(|| self.directory_watch.begin_own_change());
         let done = self.options.blocking.run(|| {
             for effect in effects {
                 let _running = self.waiting.in_flight.begin(effect.name());
@@ -500,6 +504,7 @@ impl Journal {
         let (files, blocking) = (&self.files, self.options.blocking);
         let read = match query {
             Query::Fetch(fetch) => {
+                let _change = self.directory_watch.begin_own_change();
                 let fetched = self.fetcher.fetch(files, fetch, blocking).await;
                 return fetched.map(|()| Answer::Fetched).map_err(|error| Fault::from(&error));
             }

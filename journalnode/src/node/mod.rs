@@ -267,6 +267,7 @@ impl JournalNode {
     }
 
     fn touched(&self, journal: Arc<Journal>, nameservice: Option<&str>) -> Arc<Journal> {
+        journal.watch_directory();
         if let Some(syncers) = &self.syncers {
             syncers.touched(&journal, nameservice);
         }

@@ -78,6 +78,10 @@ pub(super) fn purge(
 }
 
 impl Purged {
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Deletes the oldest purged segment, unless `is_listed` reports that a new file now has its
     /// name. Returns false if there are no purged segments left.
     pub(super) fn delete_next(

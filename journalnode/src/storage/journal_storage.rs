@@ -201,6 +201,11 @@ impl JournalStorage {
         self.purged.delete_next(self.disk.as_ref(), &self.layout, is_listed)
     }
 
+    /// Whether a purge has left segments that are still to be deleted.
+    pub(crate) fn has_purged_segments(&self) -> bool {
+        !self.purged.is_empty()
+    }
+
     /// Makes one effect durable.
     pub fn apply(&mut self, effect: &Effect) -> Result<Outcome, StorageError> {
         if effect.changes_names() {

@@ -1,6 +1,7 @@
 //! An operator changes the directory of a running journal.
 
 mod deleted_files;
+mod races;
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;

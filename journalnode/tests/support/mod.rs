@@ -3,6 +3,7 @@
 
 mod authority;
 pub mod directories;
+pub mod hooked_disk;
 mod node;
 pub mod quorum;
 mod raw_connection;
