@@ -17,6 +17,7 @@ mod edits;
 mod external_changes;
 mod golden;
 mod http;
+mod hung_disk;
 mod long_log;
 mod quorum;
 mod scan_table;

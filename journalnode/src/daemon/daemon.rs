@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use axum::http::uri::Scheme;
+use futures_util::future::join_all;
 use hadoop_common::conf::Configuration;
 use hadoop_common::conf::nameservices::{internal_nameservices, shared_edits_dir};
 use hadoop_common::security::{CachedGroups, GroupMapping, SystemGroups};
@@ -18,7 +19,7 @@ use tokio::time::timeout;
 use tracing::{error, info, warn};
 
 use super::bind::{bind_inspect, bind_rpc, bind_web};
-use super::end::{HandOverTrigger, ShutdownCause, SoleOwner, second_signal, until};
+use super::end::{HandOverTrigger, ShutdownCause, SoleOwner, second_signal, unless_hung, until};
 use super::handover::{HandOverState, Predecessor, Program, Sockets};
 use super::{Exit, HandOverRequests, StartError, handover};
 use crate::fetch::SegmentFetcher;
@@ -217,18 +218,18 @@ impl Daemon {
         self.node.stop_fetching();
         self.scrubber.stop();
         let _ = stopping.send(true);
-        let node = &self.node;
         let wind_up = async {
             if let ShutdownCause::Replaced(_) = end {
                 self.syncers.stop().await;
             }
-            for ended in [rpc.await, http.await, scrub.await, inspect.await] {
+            let tasks = join_all([rpc, http, scrub, inspect]);
+            for ended in unless_hung("the work in progress", tasks).await.unwrap_or_default() {
                 if let Err(panic) = ended {
                     error!("a background task failed: {panic}");
                 }
             }
             if let ShutdownCause::Stopped(_) = end {
-                node.close().await;
+                unless_hung("closing the journals", self.node.close()).await;
             }
         };
         end.while_stopping(wind_up, stop).await;

@@ -1,12 +1,14 @@
 use std::io;
 use std::pin::Pin;
+use std::time::Duration;
 
 use hadoop_common::supervisor::Supervisor;
 use rustix::process::Signal as ProcessSignal;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
-use tracing::{error, info};
+use tracing::{error, info, warn};
 
 use super::handover::{HandOverState, Program, Successor};
 
@@ -213,6 +215,19 @@ impl HandOverRequests {
             std::future::pending::<()>().await;
         }
     }
+}
+
+/// The timeout for a step of the shutdown that depends on a disk.
+const DISK_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Waits for a step of the shutdown, and returns `None` after a timeout. Exiting in the middle of a
+/// disk operation is as safe as a crash.
+pub(super) async fn unless_hung<T>(step: &str, work: impl Future<Output = T>) -> Option<T> {
+    let done = timeout(DISK_TIMEOUT, work).await.ok();
+    if done.is_none() {
+        warn!("{step} did not finish in {DISK_TIMEOUT:?}; a disk may be slow or hung");
+    }
+    done
 }
 
 pub(super) async fn until(mut stopped: watch::Receiver<bool>) {

@@ -2,6 +2,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::State;
@@ -10,7 +11,7 @@ use axum::response::IntoResponse;
 use hadoop_common::internal::without_error_codes;
 use rustix::fs::{Access, access};
 use serde::Serialize;
-use tokio::task::spawn_blocking;
+use tokio::time::timeout;
 
 use super::page::{TEXT, page};
 use super::site::Shared;
@@ -174,6 +175,9 @@ fn written_before(directory: &Path) -> Vec<String> {
     names
 }
 
+/// The timeout for each step of `/ready` that reads the disks.
+const DISK_TIMEOUT: Duration = Duration::from_secs(3);
+
 const JSON: &str = "application/json;charset=utf-8";
 
 /// Serves `/live`, which succeeds whenever the process responds.
@@ -184,27 +188,13 @@ pub(super) async fn live() -> Response<Body> {
 /// Serves `/ready`: 200 if every journal is in sync with its writer, is known to be idle, or is
 /// waiting to be formatted, and otherwise 503 with the reasons.
 pub(super) async fn ready(State(shared): State<Arc<Shared>>) -> Response<Body> {
-    for journal in shared.site.node.loaded() {
-        journal.detect_changes().await;
-    }
-    let missing = match &shared.restarts {
-        Some(restarts) => restarts.missing_journals().await,
-        None => Vec::new(),
-    };
-    let reading = spawn_blocking(move || {
-        let statuses: Vec<JournalStatus> =
-            shared.site.node.loaded().iter().map(|journal| journal.status()).collect();
-        let mut readiness = Readiness::new(&statuses);
-        readiness.failed(shared.site.node.failed());
-        readiness.add_missing(missing);
-        let relation = shared.site.node.relation_of_unloaded();
-        for directory in shared.site.node.directories().used() {
-            readiness.check_directory(&directory);
-            readiness.add_unloaded(&directory, relation);
-        }
-        readiness.finish()
+    let readiness = check(&shared).await.unwrap_or_else(|| {
+        let reason = format!(
+            "the journals could not be read in {DISK_TIMEOUT:?}; a journal is still being loaded, \
+             or a disk is slow or hung"
+        );
+        Readiness { reasons: vec![reason], ..Readiness::default() }
     });
-    let readiness = reading.await.unwrap_or_default();
     // Serializing strings and lists cannot fail.
     let page = page(JSON, serde_json::to_string(&readiness).unwrap_or_default());
     let status =
@@ -212,10 +202,55 @@ pub(super) async fn ready(State(shared): State<Arc<Shared>>) -> Response<Body> {
     (status, page).into_response()
 }
 
+/// Determines the readiness. Returns `None` if a disk does not respond in time.
+async fn check(shared: &Shared) -> Option<Readiness> {
+    let node = Arc::clone(&shared.site.node);
+    let refresh = async move {
+        node.await_loading().await;
+        for journal in node.loaded() {
+            journal.detect_changes().await;
+        }
+    };
+    read_disks(shared, refresh).await?;
+    let missing = match &shared.restarts {
+        Some(restarts) => restarts.missing_journals().await,
+        None => Vec::new(),
+    };
+    let node = Arc::clone(&shared.site.node);
+    let reading = async move {
+        let statuses: Vec<JournalStatus> =
+            node.loaded().iter().map(|journal| journal.status()).collect();
+        let mut readiness = Readiness::new(&statuses);
+        readiness.failed(node.failed());
+        readiness.add_missing(missing);
+        let relation = node.relation_of_unloaded();
+        for directory in node.directories().used() {
+            readiness.check_directory(&directory);
+            readiness.add_unloaded(&directory, relation);
+        }
+        readiness.finish()
+    };
+    read_disks(shared, reading).await
+}
+
+/// Runs `work` on another thread, and returns `None` after a timeout.
+async fn read_disks<T: Send + 'static>(
+    shared: &Shared,
+    work: impl Future<Output = T> + Send + 'static,
+) -> Option<T> {
+    let reading = async {
+        let guard = Arc::clone(&shared.readiness_check).lock_owned().await;
+        let guarded = async move {
+            let _guard = guard;
+            work.await
+        };
+        shared.site.node.blocking().offload(guarded).await
+    };
+    timeout(DISK_TIMEOUT, reading).await.ok()
+}
+
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
     use crate::types::{Epoch, LayoutVersion, StorageInfo, TxId};
 

@@ -102,6 +102,7 @@ impl HttpServer {
             options: options.clone(),
             address: first.address(),
             transfers: Arc::new(Semaphore::new(MAX_TRANSFERS)),
+            readiness_check: Arc::default(),
             activity: Arc::default(),
             rpc_rate: RequestRate::new(std::time::Instant::now()),
             overview,

@@ -53,6 +53,8 @@ pub(super) struct Shared {
     pub(super) address: SocketAddr,
     /// Limits the number of concurrent segment transfers.
     pub(super) transfers: Arc<Semaphore>,
+    /// Held while `/ready` reads the disks, so that probes of a hung disk occupy only one thread.
+    pub(super) readiness_check: Arc<tokio::sync::Mutex<()>>,
     pub(super) activity: Arc<Activity>,
     pub(super) rpc_rate: RequestRate,
     pub(super) overview: Option<Arc<OverviewRelay>>,

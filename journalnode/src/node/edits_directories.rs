@@ -70,10 +70,10 @@ impl EditsDirectories {
     pub fn base(&self, nameservice: Option<&str>) -> Result<&Path, DirectoryError> {
         let own = nameservice.and_then(|name| self.by_nameservice.get(name));
         let base = own.unwrap_or(&self.default);
-        let mut used = self.used.lock().unwrap_or_else(PoisonError::into_inner);
-        if !used.contains_key(base) {
+        // The check runs without the lock, so that a hung disk does not block other directories.
+        if !self.used().contains(base) {
             check(base)?;
-            used.insert(base.clone(), DiskTurns::default());
+            self.turns(base);
         }
         Ok(base)
     }

@@ -9,6 +9,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
+use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 use tokio::sync::OnceCell;
@@ -37,7 +38,7 @@ const EVICTION_THRESHOLD: usize = 64;
 /// All journals of this process.
 #[derive(Debug)]
 pub struct JournalNode {
-    directories: EditsDirectories,
+    directories: Arc<EditsDirectories>,
     disk: Arc<dyn Disk>,
     fetcher: Arc<SegmentFetcher>,
     options: JournalOptions,
@@ -67,6 +68,8 @@ pub(crate) enum ShutdownPhase {
 #[derive(Debug, Default)]
 struct JournalSlot {
     journal: OnceCell<Arc<Journal>>,
+    /// Held until an attempt to load the journal has finished, even if its caller is cancelled.
+    loading: Arc<tokio::sync::Mutex<()>>,
     /// The reason why the last attempt to load the journal failed.
     failure: Mutex<Option<String>>,
 }
@@ -100,7 +103,7 @@ impl JournalNode {
         options: JournalOptions,
     ) -> Self {
         Self {
-            directories,
+            directories: Arc::new(directories),
             disk,
             fetcher,
             options,
@@ -139,7 +142,8 @@ impl JournalNode {
     }
 
     /// Returns the journal with this name, loading it on the first request
-    /// (`JournalNode.getOrCreateJournal`). If loading fails, the next request tries again.
+    /// (`JournalNode.getOrCreateJournal`). If loading fails, the next request tries again. A hung
+    /// disk does not block the other futures of the calling task.
     pub async fn journal(
         &self,
         name: &str,
@@ -148,10 +152,7 @@ impl JournalNode {
         let id = JournalId::new(name)?;
         let journal = match self.loaded_journal(&id) {
             Some(journal) => journal,
-            None => {
-                let base = self.directories.base(nameservice)?.to_owned();
-                self.load(id, base).await?
-            }
+            None => self.load(id, None, nameservice).await?,
         };
         Ok(self.touched(journal, nameservice))
     }
@@ -163,11 +164,10 @@ impl JournalNode {
         if let Some(journal) = self.loaded_journal(&id) {
             return Ok(journal);
         }
-        let base = match self.directories.existing(&id) {
-            Some(base) => base.to_owned(),
-            None => self.directories.base(None)?.to_owned(),
-        };
-        let journal = self.load(id, base).await?;
+        let (directories, wanted) = (Arc::clone(&self.directories), id.clone());
+        let search = async move { directories.existing(&wanted).map(PathBuf::from) };
+        let base = self.blocking().offload(search).await;
+        let journal = self.load(id, base, None).await?;
         Ok(self.touched(journal, None))
     }
 
@@ -218,18 +218,34 @@ impl JournalNode {
         self.fetcher.stop();
     }
 
-    /// Stops the syncers, then closes each journal once its current change has finished.
+    /// Stops the syncers, then closes each journal once its current change has finished. No journal
+    /// waits for another journal.
     pub async fn close(&self) {
         if let Some(syncers) = &self.syncers {
             syncers.stop().await;
         }
-        for journal in self.loaded() {
-            if self.syncers.as_ref().is_some_and(|syncers| syncers.is_running(&journal))
-                && let Err(error) = journal.files().remove_sync_dir()
-            {
+        let slots: Vec<_> = self.slots().values().cloned().collect();
+        join_all(slots.iter().map(|slot| self.close_slot(slot))).await;
+    }
+
+    async fn close_slot(&self, slot: &JournalSlot) {
+        drop(slot.loading.lock().await);
+        let Some(journal) = slot.journal.get().cloned() else { return };
+        let has_syncer = self.syncers.as_ref().is_some_and(|syncers| syncers.is_running(&journal));
+        let close = async move {
+            if has_syncer && let Err(error) = journal.files().remove_sync_dir() {
                 warn!(journal = %journal.id(), "cannot remove edits.sync: {error}");
             }
             journal.close().await;
+        };
+        self.blocking().offload(close).await;
+    }
+
+    /// Waits until the journals that are being loaded now have been loaded or have failed.
+    pub(crate) async fn await_loading(&self) {
+        let slots: Vec<_> = self.slots().values().cloned().collect();
+        for slot in slots {
+            drop(slot.loading.lock().await);
         }
     }
 
@@ -243,7 +259,7 @@ impl JournalNode {
         let (disk, fetcher) = (Arc::clone(&self.disk), Arc::clone(&self.fetcher));
         let hints = Arc::clone(&self.hints);
         let journal = Journal::resume(passed, disk, fetcher, &self.options, hints)?;
-        self.share_disk(&journal);
+        share_disk(&self.directories, &journal);
         let journal = OnceCell::new_with(Some(Arc::new(journal)));
         let slot = JournalSlot { journal, ..JournalSlot::default() };
         self.slots().insert(id, Arc::new(slot));
@@ -282,42 +298,45 @@ impl JournalNode {
         self.slots().get(id)?.journal.get().cloned()
     }
 
-    async fn load(&self, id: JournalId, base: PathBuf) -> Result<Arc<Journal>, NodeError> {
+    /// Loads a journal from `base`, or else from the edits directory of `nameservice`.
+    async fn load(
+        &self,
+        id: JournalId,
+        base: Option<PathBuf>,
+        nameservice: Option<&str>,
+    ) -> Result<Arc<Journal>, NodeError> {
+        let slot = self.slot(&id)?;
+        let loading = Arc::clone(&slot.loading).lock_owned().await;
+        if let Some(journal) = slot.journal.get() {
+            return Ok(Arc::clone(journal));
+        }
         if self.left.load(Relaxed) {
             return Err(NodeError::Left);
         }
-        let slot = self.slot(&id)?;
-        let journal = slot.journal.get_or_try_init(|| self.load_from(id, base, &slot)).await?;
-        Ok(Arc::clone(journal))
-    }
-
-    async fn load_from(
-        &self,
-        id: JournalId,
-        base: PathBuf,
-        slot: &JournalSlot,
-    ) -> Result<Arc<Journal>, Failure> {
-        let directory = base.join(id.as_str());
-        // A writer retries every second, so log only the first attempt.
-        if slot.failure().is_none() {
-            info!(journal = %id, "loading journal from {}", directory.display());
-        }
         let (disk, fetcher) = (Arc::clone(&self.disk), Arc::clone(&self.fetcher));
-        let hints = Arc::clone(&self.hints);
-        let loaded =
-            Journal::load(id.clone(), directory, disk, fetcher, &self.options, hints).await;
-        slot.note(&id, loaded.as_ref().err());
-        let journal = loaded?;
-        self.share_disk(&journal);
-        journal.served_since(self.started);
-        Ok(Arc::new(journal))
-    }
-
-    /// Makes a journal share write permits with the other journals in its edits directory.
-    fn share_disk(&self, journal: &Journal) {
-        if let Some(base) = journal.files().root().parent() {
-            journal.share_disk(self.directories.turns(base));
-        }
+        let (directories, hints) = (Arc::clone(&self.directories), Arc::clone(&self.hints));
+        let (options, started) = (self.options.clone(), self.started);
+        let nameservice = nameservice.map(str::to_owned);
+        let load = async move {
+            let _loading = loading;
+            let directory = match base {
+                Some(base) => base.join(id.as_str()),
+                None => directories.base(nameservice.as_deref())?.join(id.as_str()),
+            };
+            // A writer retries every second, so log only the first attempt.
+            if slot.failure().is_none() {
+                info!(journal = %id, "loading journal from {}", directory.display());
+            }
+            let loaded = Journal::load(id.clone(), directory, disk, fetcher, &options, hints).await;
+            slot.note(&id, loaded.as_ref().err());
+            let journal = Arc::new(loaded?);
+            share_disk(&directories, &journal);
+            journal.served_since(started);
+            // The slot is still empty, because `loading` excludes other attempts.
+            let _ = slot.journal.set(Arc::clone(&journal));
+            Ok(journal)
+        };
+        self.blocking().offload(load).await
     }
 
     /// Returns the slot of a journal, which is shared by all callers that wait for it to load.
@@ -362,6 +381,13 @@ impl JournalSlot {
             None => info!(journal = %id, "the journal was loaded after an earlier failure"),
         }
         *last = failure;
+    }
+}
+
+/// Makes a journal share write permits with the other journals in its edits directory.
+fn share_disk(directories: &EditsDirectories, journal: &Journal) {
+    if let Some(base) = journal.files().root().parent() {
+        journal.share_disk(directories.turns(base));
     }
 }
 

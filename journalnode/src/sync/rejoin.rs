@@ -101,7 +101,7 @@ impl Rejoining {
         reports: &[PeerReport],
     ) -> bool {
         let id = journal.id();
-        if let Err(error) = journal.files().create_sync_dir() {
+        if let Err(error) = journal.blocking().run(|| journal.files().create_sync_dir()) {
             self.log_once(journal, format!("cannot create edits.sync: {error}"));
             return false;
         }
@@ -135,7 +135,7 @@ impl Rejoining {
         }
         rejoin.segments.iter().for_each(|_| journal.metrics().edit_log_synced());
         // The segments are in current/ now.
-        if let Err(error) = journal.files().remove_sync_dir() {
+        if let Err(error) = journal.blocking().run(|| journal.files().remove_sync_dir()) {
             warn!(journal = %journal.id(), "cannot remove edits.sync: {error}");
         }
         journal.note_rejoined();

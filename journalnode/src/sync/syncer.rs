@@ -29,6 +29,9 @@ use crate::types::{JournalId, SegmentFile, StorageInfo, TxId};
 /// node until it has rejoined.
 const MAX_REJOIN_INTERVAL: Duration = Duration::from_secs(10);
 
+/// The timeout for stopping the syncers. Only a disk call can delay a syncer that is stopping.
+const STOP_TIMEOUT: Duration = Duration::from_secs(2);
+
 /// Keeps one journal in sync with its peers.
 struct Syncer<'a> {
     peers: &'a Peers,
@@ -163,7 +166,7 @@ impl Syncer<'_> {
 const FIRST: TxId = TxId(0);
 
 fn create_sync_dir(journal: &Journal) -> bool {
-    let created = journal.files().create_sync_dir();
+    let created = journal.blocking().run(|| journal.files().create_sync_dir());
     if let Err(error) = &created {
         error!(journal = %journal.id(), "cannot create edits.sync: {error}; missing segments will \
             not be fetched");
@@ -307,12 +310,15 @@ impl Syncers {
         }
     }
 
-    /// Stops all syncers, and aborts running transfers.
+    /// Stops all syncers, and aborts running transfers. A syncer whose disk hangs may still be
+    /// running when this function returns.
     pub async fn stop(&self) {
         self.fetcher.stop();
         self.stopping.cancel();
         self.tasks.close();
-        self.tasks.wait().await;
+        if timeout(STOP_TIMEOUT, self.tasks.wait()).await.is_err() {
+            warn!("a syncer did not stop in {STOP_TIMEOUT:?}; its disk may be slow or hung");
+        }
     }
 }
 

@@ -144,6 +144,9 @@ impl Candidate {
             })?;
         connections.retain(|(_, protection)| self.takes_protected || protection.is_none());
         let halted = began.elapsed();
+        // A journal that is being loaded already holds its directory lock.
+        let loaded = timeout(DRAIN_TIMEOUT, offer.node.await_loading()).await;
+        loaded.map_err(|_| HandOverError::Busy(DRAIN_TIMEOUT))?;
         let journals = offer.node.loaded();
         let all_frozen = timeout(DRAIN_TIMEOUT, freeze(&journals)).await;
         let mut frozen = all_frozen.map_err(|_| HandOverError::Busy(DRAIN_TIMEOUT))?;

@@ -16,6 +16,7 @@ use std::time::SystemTime;
 
 use hadoop_common::internal::without_error_codes;
 use thiserror::Error;
+use tokio::runtime::Handle;
 use tokio::task::{JoinError, spawn_blocking};
 
 pub use system::RealDisk;
@@ -278,6 +279,26 @@ impl Blocking {
         match self {
             Self::InPlace => spawn_blocking(work).await,
             Self::Inline => Ok(work()),
+        }
+    }
+
+    /// Runs a future that makes blocking calls on the blocking thread pool, or directly in `Inline`
+    /// mode. Unlike [`run`](Self::run), this does not block the other futures of the calling task.
+    /// On the thread pool, `work` continues even if the caller is cancelled.
+    pub(crate) async fn offload<T: Send + 'static>(
+        self,
+        work: impl Future<Output = T> + Send + 'static,
+    ) -> T {
+        let work = Box::pin(work);
+        if self == Self::Inline {
+            return work.await;
+        }
+        let done = spawn_blocking(move || Handle::current().block_on(work)).await;
+        match done.map_err(JoinError::try_into_panic) {
+            Ok(output) => output,
+            Err(Ok(panic)) => std::panic::resume_unwind(panic),
+            // The runtime is shutting down, and is about to drop the calling task.
+            Err(Err(_)) => std::future::pending().await,
         }
     }
 }
