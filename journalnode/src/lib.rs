@@ -74,6 +74,9 @@ pub(crate) mod restart;
 pub mod rpc;
 pub mod scrub;
 pub mod settings;
+#[cfg(feature = "testing")]
+#[doc(hidden)]
+pub mod simulation;
 pub mod slow_disk;
 pub mod storage;
 pub mod sync;

@@ -24,7 +24,7 @@ const ORDER: [(&str, &str); 5] = [
     (
         "journalnode/src",
         "types editlog throttle engine wire storage tls fetch metrics journal index sync node restart logging \
-         overview http scrub quorum inspect rpc settings slow_disk archive daemon tools compat",
+         overview http scrub quorum inspect rpc settings slow_disk archive daemon tools simulation compat",
     ),
     (
         "failover/src",

@@ -13,7 +13,7 @@ mod model_tests;
 mod node_client;
 mod options;
 mod reader;
-mod writer;
+pub(crate) mod writer;
 
 pub use admin::QuorumAdmin;
 pub use engine::{NodeFailure, NodeVote, Phase, QuorumError, QuorumLost, Vote, WriterStatus};

@@ -31,6 +31,34 @@ pub struct QuorumWriter {
     orders: mpsc::Sender<Ordered>,
     status: watch::Receiver<WriterStatus>,
     driver: AbortHandle,
+    #[cfg(feature = "testing")]
+    clients: Vec<Arc<NodeClient>>,
+}
+
+/// Lets a model of a NameNode use a writer's state and connections while an operation is running.
+#[cfg(feature = "testing")]
+#[derive(Clone)]
+pub struct WriterHandle {
+    status: watch::Receiver<WriterStatus>,
+    clients: Vec<Arc<NodeClient>>,
+}
+
+#[cfg(feature = "testing")]
+impl WriterHandle {
+    /// Creates a handle.
+    pub fn of(writer: &QuorumWriter) -> Self {
+        Self { status: writer.status.clone(), clients: writer.clients.clone() }
+    }
+
+    /// Returns the current state of the writer and of each node.
+    pub fn status(&self) -> WriterStatus {
+        self.status.borrow().clone()
+    }
+
+    /// Lists the segments of one node, and returns whether the call succeeded.
+    pub async fn list_segments(self, node: usize, since: TxId) -> bool {
+        self.clients[node].manifest(since, true).await.is_ok()
+    }
 }
 
 impl QuorumWriter {
@@ -48,7 +76,13 @@ impl QuorumWriter {
         let (driver, status) =
             Driver::new(journal.to_string(), &clients, limit, options.timeouts, received);
         let driver = task::spawn(driver.run()).abort_handle();
-        let writer = Self { orders, status, driver };
+        let writer = Self {
+            orders,
+            status,
+            driver,
+            #[cfg(feature = "testing")]
+            clients,
+        };
         writer.order(Order::Open).await?;
         Ok(writer)
     }

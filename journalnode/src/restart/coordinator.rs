@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use hadoop_cluster::internal::ClusterAccess;
 use hadoop_common::conf::Configuration;
-use tokio::task::spawn_blocking;
+use hadoop_common::internal::task::spawn_blocking;
 use tokio::time::sleep;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::warn;

@@ -7,6 +7,8 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use hadoop_common::internal::task;
+use rand::Rng;
 use tokio::time::{sleep, timeout};
 use tracing::{error, info, warn};
 
@@ -88,7 +90,7 @@ async fn leave_when_safe(node: &JournalNode, journals: &mut [GuardedJournal<'_>]
         }
         // A NameNode may become active during the pause.
         journals.iter_mut().for_each(|journal| journal.has_no_writer = false);
-        sleep(Duration::from_millis(rand::random_range(PAUSE_MS))).await;
+        sleep(Duration::from_millis(task::rng().random_range(PAUSE_MS))).await;
     }
 }
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use hadoop_common::internal::task::spawn_blocking;
 use hadoop_common::overview::JournalReport;
 use hadoop_ipc::server::{Call, CallError, Protocol, ProtocolDescriptor, decode_request};
 use hadoop_proto::JsonProto;
@@ -12,7 +13,6 @@ use hadoop_proto::qjournal::{
     GetEditLogManifestRequestProto, GetEditLogManifestResponseProto, GetJournalStateRequestProto,
     GetStorageInfoRequestProto,
 };
-use tokio::task::spawn_blocking;
 
 use super::{encode, find, read};
 use crate::http::HttpListener;

@@ -145,16 +145,39 @@ pub enum Fault {
     /// All services on the host get SIGTERM together, and the power goes off 3 s later. The host
     /// boots afterwards.
     HostShutdown(Role),
+    /// An event that only the simulation of JournalNode restarts supports.
+    Journal(JournalEvent),
+}
+
+/// An event around the restart of a JournalNode. The numbers are indexes of JournalNodes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum JournalEvent {
+    /// A client writes once.
+    Write,
+    /// A standby makes the active NameNode roll its edit log.
+    Roll,
+    /// The NameNodes reject half of all calls, as they do with `ipc.PORT.backoff.enable`.
+    Backoff,
+    /// An operator runs `journalnode ok-to-stop` for this node.
+    OkToStop(usize),
+    /// Packets between this node and the other JournalNodes are dropped.
+    PeersUnreachable(usize),
+    /// Packets between this node and the NameNodes' RPC port are dropped.
+    NameNodesUnreachable(usize),
 }
 
 impl Fault {
     /// Returns every possible fault of a cluster whose NameNode hosts have these roles.
     pub fn all(roles: &[Role]) -> Vec<Self> {
+        use JournalEvent::*;
         let mut faults = vec![Self::ActiveKilled, Self::Paused];
         for outage in [Outage::Killed, Outage::Frozen] {
             faults.extend([Self::ZooKeeperDown(outage), Self::JournalNodesDown(outage)]);
         }
+        faults.extend([Write, Roll, Backoff].map(Self::Journal));
         for index in 0..3 {
+            let events = [OkToStop, PeersUnreachable, NameNodesUnreachable];
+            faults.extend(events.map(|event| Self::Journal(event(index))));
             faults.extend([Self::ZooKeeperServerDown(index), Self::JournalNodeFrozen(index)]);
             let shutdowns = [Shutdown::Stop, Shutdown::Crash];
             faults.extend(shutdowns.map(|shutdown| Self::JournalNodeDown(index, shutdown)));

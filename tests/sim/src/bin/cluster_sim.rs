@@ -9,7 +9,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use clap::Parser;
-use simulation::ha::{Daemons, RunPlan, capture_logs, generate, judge, run, shrink};
+use simulation::ha::{
+    Daemons, Record, RunPlan, Verdict, capture_logs, generate, judge, restarts, run, shrink,
+};
 use test_support::schedule::Schedule;
 
 /// Simulates an HA cluster with zkfc-rs, and compares it with a model of Hadoop's ZKFC.
@@ -34,17 +36,41 @@ struct Arguments {
     /// Runs only this seed, and prints its trace.
     #[arg(long)]
     seed: Option<u64>,
-    /// With --seed, prints the trace of the model of Hadoop's ZKFC instead.
+    /// With --seed, prints the trace of the reference instead.
     #[arg(long, requires = "seed")]
     reference: bool,
     /// Runs this schedule. The seeds then determine only the order of tasks.
     #[arg(long)]
     schedule: Option<Schedule>,
+    /// Simulates restarts of JournalNodes in a cluster without controllers instead, and compares
+    /// them with JournalNodes that restart as Hadoop's do.
+    #[arg(long)]
+    restarts: bool,
 }
 
+/// The daemon that is being tested.
+struct Subject {
+    command: &'static str,
+    generate: fn(u64) -> Schedule,
+    run: fn(&RunPlan) -> Record,
+    judge: fn(&Schedule, u64) -> Verdict,
+}
+
+const CONTROLLER: Subject = Subject { command: "cluster", generate, run, judge };
+const RESTARTS: Subject = Subject {
+    command: "restarts",
+    generate: restarts::generate,
+    run: restarts::run,
+    judge: restarts::judge,
+};
+
 impl Arguments {
+    fn subject(&self) -> Subject {
+        if self.restarts { RESTARTS } else { CONTROLLER }
+    }
+
     fn schedule_of(&self, seed: u64) -> Schedule {
-        self.schedule.clone().unwrap_or_else(|| generate(seed))
+        self.schedule.clone().unwrap_or_else(|| (self.subject().generate)(seed))
     }
 }
 
@@ -72,6 +98,7 @@ fn main() -> ExitCode {
 
 fn trace(arguments: &Arguments, seed: u64) -> bool {
     let schedule = arguments.schedule_of(seed);
+    let Subject { run, judge, .. } = arguments.subject();
     let daemons = if arguments.reference { Daemons::Reference } else { Daemons::Shipped };
     println!("{schedule}\n{}", run(&RunPlan::new(&schedule, daemons, seed)).trace.join("\n"));
     let violation = judge(&schedule, seed).violation;
@@ -103,6 +130,7 @@ fn explore(arguments: &Arguments) -> bool {
 
 fn check(arguments: &Arguments, seed: u64, totals: &Mutex<Totals>) {
     let schedule = arguments.schedule_of(seed);
+    let Subject { command, judge, .. } = arguments.subject();
     let verdict = judge(&schedule, seed);
     {
         let mut totals = totals.lock().unwrap();
@@ -112,7 +140,12 @@ fn check(arguments: &Arguments, seed: u64, totals: &Mutex<Totals>) {
         verdict.exceptions.iter().for_each(|name| *totals.exceptions.entry(name).or_default() += 1);
     }
     let Some(violation) = verdict.violation else { return };
-    let (schedule, violation) =
-        if arguments.no_shrink { (schedule, violation) } else { shrink(schedule, seed, violation) };
-    println!("violated: {violation}\n  scripts/sim cluster --seed {seed} --schedule '{schedule}'");
+    let (schedule, violation) = if arguments.no_shrink {
+        (schedule, violation)
+    } else {
+        shrink(judge, schedule, seed, violation)
+    };
+    println!(
+        "violated: {violation}\n  scripts/sim {command} --seed {seed} --schedule '{schedule}'"
+    );
 }

@@ -33,18 +33,18 @@ const RESTART_DELAY: Duration = Duration::from_millis(500);
 
 /// A supervised service.
 #[derive(Clone, Copy, Default)]
-struct Unit {
+pub(super) struct Unit {
     process: Option<ProcessId>,
     last_seen_alive: Option<Instant>,
 }
 
 impl Unit {
-    fn alive(&self) -> Option<ProcessId> {
+    pub(super) fn alive(&self) -> Option<ProcessId> {
         self.process.filter(|process| kernel::is_alive(*process))
     }
 
     /// Starts the service if it is wanted and has been down for the restart delay.
-    fn supervise(&mut self, is_wanted: bool, start: impl FnOnce() -> ProcessId) {
+    pub(super) fn supervise(&mut self, is_wanted: bool, start: impl FnOnce() -> ProcessId) {
         let is_due = self.last_seen_alive.is_none_or(|at| at.elapsed() >= RESTART_DELAY);
         if self.alive().is_none() && is_wanted && is_due {
             self.process = Some(start());
@@ -54,11 +54,11 @@ impl Unit {
         }
     }
 
-    fn kill(&self) {
+    pub(super) fn kill(&self) {
         self.alive().into_iter().for_each(kernel::kill);
     }
 
-    fn set_frozen(&self, freeze: Freeze, is_frozen: bool) {
+    pub(super) fn set_frozen(&self, freeze: Freeze, is_frozen: bool) {
         self.alive().into_iter().for_each(|process| kernel::set_frozen(process, freeze, is_frozen));
     }
 }
@@ -312,6 +312,7 @@ impl<'a> Cluster<'a> {
                 is_unhealthy: self.has(Fault::NameNodeUnhealthy(role)),
                 is_in_safe_mode: self.has(Fault::SafeMode(role)),
                 is_terminating: !is_up,
+                rejects_half_of_calls: false,
             });
         }
         self.namenode_hosts[role as usize] = host;

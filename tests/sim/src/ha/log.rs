@@ -13,6 +13,8 @@ use tracing_subscriber::util::SubscriberInitExt;
 use super::record::{self, Event};
 use super::{kernel, topology};
 
+const TARGETS: &str = "failover=info,journalnode::restart=info";
+
 type HostEvent = fn(Role) -> Event;
 
 /// The beginnings of the log messages that the checks need. If a message is reworded and this table
@@ -26,11 +28,11 @@ const LOGGED_EVENTS: [(&str, HostEvent); 6] = [
     ("opened ZooKeeper session", Event::SessionOpened),
 ];
 
-/// Starts copying the controllers' logs, and any further logs that `RUST_LOG` selects.
+/// Starts copying the logs of the controllers and of restarts, and any further logs that `RUST_LOG` selects.
 pub fn capture_logs() {
     let targets = match std::env::var("RUST_LOG") {
-        Ok(more) => format!("failover=info,{more}"),
-        Err(_) => "failover=info".to_owned(),
+        Ok(more) => format!("{TARGETS},{more}"),
+        Err(_) => TARGETS.to_owned(),
     };
     let targets: Targets = targets.parse().expect("RUST_LOG must be a list of TARGET=LEVEL");
     // The subscriber is global, so only the first call installs it.

@@ -13,6 +13,7 @@ mod kernel;
 mod log;
 mod record;
 mod reference;
+pub mod restarts;
 mod run;
 #[cfg(test)]
 mod scenarios;

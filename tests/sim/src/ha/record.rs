@@ -64,6 +64,16 @@ pub(super) enum Event {
     SessionOpened(Role),
     /// A controller has raised the epoch, and waits for the old active NameNode's lease to expire.
     EpochRaised(Role),
+    /// The active NameNode began to roll its edit log.
+    Rolling {
+        is_for_journalnode: bool,
+    },
+    Rolled,
+    /// `journalnode ok-to-stop` said yes, after running for this long.
+    StopAllowed {
+        node: usize,
+        took: Duration,
+    },
 }
 
 /// The state of a NameNode, as a client would find it.
@@ -116,6 +126,9 @@ pub struct Record {
     pub(super) start: Option<Instant>,
     pub(super) events: Vec<(Duration, Event)>,
     pub(super) samples: Vec<Sample>,
+    /// For each sample interval of a restart simulation, the JournalNodes that would accept the
+    /// writer's next batch if it reached them. Without a writer, all nodes count.
+    pub(super) usable_nodes: Vec<[bool; 3]>,
     /// The violations that were noticed during the run.
     pub(super) violations: Vec<Violation>,
     /// The faults, the events and the daemons' logs, line by line.

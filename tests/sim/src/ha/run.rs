@@ -30,7 +30,7 @@ const RECOVERY_TIMEOUT: Duration = Duration::from_secs(120);
 #[derive(Clone, Debug)]
 pub struct RunPlan {
     pub(super) schedule: Schedule,
-    daemons: Daemons,
+    pub(super) daemons: Daemons,
     /// The seed for the order of tasks, the latencies and the phases of all timers.
     pub(super) order: u64,
     pub(super) first_active: Role,
@@ -139,13 +139,13 @@ async fn set_up(plan: &RunPlan) -> Cluster<'_> {
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Action {
+pub(super) enum Action {
     Begin(Fault),
     PowerOff(Role),
     End(Fault),
 }
 
-fn actions(schedule: &Schedule) -> VecDeque<(Duration, Action)> {
+pub(super) fn actions(schedule: &Schedule) -> VecDeque<(Duration, Action)> {
     let mut actions = Vec::new();
     for TimedFault(fault, span) in &schedule.faults {
         actions.push((span.start, Action::Begin(*fault)));

@@ -3,12 +3,13 @@
 use test_support::fault::Fault;
 use test_support::schedule::Schedule;
 
-use super::checks::judge;
+use super::checks::Verdict;
 use crate::Violation;
 
 /// Returns a schedule that violates the same property with the same order of tasks, and from which
 /// no single fault or condition can be removed.
 pub fn shrink(
+    judge: fn(&Schedule, u64) -> Verdict,
     mut schedule: Schedule,
     order: u64,
     mut violation: Violation,

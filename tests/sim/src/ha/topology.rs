@@ -22,12 +22,12 @@ pub(super) const NAMENODE_HTTP_PORT: u16 = 9870;
 /// The user that runs all daemons and tools.
 pub(super) const USER: &str = "hdfs";
 
-/// The implementation of the controllers.
+/// The implementation of the daemons that a simulation compares.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Daemons {
-    /// `zkfc-rs`.
+    /// `zkfc-rs` or `journalnode`, with default settings.
     Shipped,
-    /// The model of Hadoop's ZKFC.
+    /// The model of Hadoop's ZKFC, or JournalNodes that restart as Hadoop's do.
     Reference,
 }
 

@@ -6,7 +6,9 @@ use std::rc::Rc;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, SystemTime};
 
+use futures_util::FutureExt;
 use hadoop_common::conf::{Configuration, Environment};
+use hadoop_common::internal::task;
 use hadoop_common::security::NoGroups;
 use hadoop_ipc::client::Identity;
 use hadoop_ipc::server::{Protocol, Server, ServerOptions};
@@ -16,9 +18,11 @@ use journalnode::inspect::InspectState;
 use journalnode::journal::{Blocking, JournalOptions, JournalStatus};
 use journalnode::node::{EditsDirectories, JournalNode};
 use journalnode::rpc::{HttpAddress, InterQJournalProtocol, QJournalProtocol};
+use journalnode::simulation::coordinate_restarts;
 use journalnode::storage::StorageOptions;
 use journalnode::storage::disk::faulty::FaultyDisk;
 use journalnode::sync::{SyncOptions, Syncers};
+use tokio::sync::oneshot;
 
 use super::clients::{HTTP_PORT, JOURNAL, NODES, RPC_PORT};
 use super::{Clock, Host, wall_clock};
@@ -66,25 +70,37 @@ impl Node {
 
     /// The simulated process: all parts of a JournalNode that serve writers, readers and peers.
     pub(crate) async fn serve(self: Rc<Self>) -> turmoil::Result {
-        self.serve_with(sync_options(), self.clock.follow()).await
+        let (rpc, http, site) = self.bind(sync_options()).await?;
+        tokio::join!(rpc.serve(pending()), http.serve(site, pending()), self.clock.follow());
+        Ok(())
     }
 
     /// Like [`Self::serve`], for a simulation in which waiting costs no real time.
     pub(crate) async fn serve_with_default_timeouts(self: Rc<Self>) -> turmoil::Result {
-        let (interval, settle) = (Duration::from_secs(120), Duration::from_secs(120));
-        let transfer_timeout = Duration::from_secs(60);
-        self.serve_with(
-            SyncOptions { interval, settle, transfer_timeout, ..sync_options() },
-            pending(),
-        )
-        .await
+        let (rpc, http, site) = self.bind(default_sync_options()).await?;
+        tokio::join!(rpc.serve(pending()), http.serve(site, pending()));
+        Ok(())
     }
 
-    async fn serve_with(
-        &self,
-        sync: SyncOptions,
-        clock: impl Future<Output = ()>,
+    /// Serves with default timeouts and the daemon's restart logic, and shuts down after `signal`.
+    pub(crate) async fn serve_until(
+        self: Rc<Self>,
+        conf: Configuration,
+        signal: impl Future<Output = ()>,
     ) -> turmoil::Result {
+        let (rpc, http, site) = self.bind(default_sync_options()).await?;
+        let own = (Arc::clone(&site.node), (Host::Node(self.index).address(), RPC_PORT).into());
+        let (stop, stopped) = oneshot::channel::<()>();
+        let rpc = task::spawn(rpc.serve(stopped.map(drop)));
+        task::spawn(http.serve(site, pending()));
+        let stop_servers = async {
+            drop(stop);
+            let _ = rpc.await;
+        };
+        Ok(coordinate_restarts(&conf, own, signal, stop_servers).await?)
+    }
+
+    async fn bind(&self, sync: SyncOptions) -> turmoil::Result<(Server, HttpServer, Arc<Site>)> {
         let transfer_timeout = sync.transfer_timeout;
         self.starts.set(self.starts.get() + 1);
         let syncers = Arc::new(Syncers::new(peers(), sync, Identity::Claimed(None)));
@@ -100,8 +116,7 @@ impl Node {
         let rpc = Server::bind(any(RPC_PORT), ServerOptions::default(), protocols).await?;
         syncers.serve_at(SocketAddr::from((Host::Node(self.index).address(), RPC_PORT)));
         let site = Arc::new(site(node, &rpc));
-        tokio::join!(rpc.serve(pending()), http.serve(site, pending()), clock);
-        Ok(())
+        Ok((rpc, http, site))
     }
 
     fn journal_node(&self, transfer_timeout: Duration) -> JournalNode {
@@ -132,6 +147,11 @@ fn peers() -> Configuration {
     let uri = format!("qjournal://{}/{JOURNAL}", nodes.join(";"));
     conf.set("dfs.namenode.shared.edits.dir", &uri, "simulation");
     conf
+}
+
+fn default_sync_options() -> SyncOptions {
+    let (interval, settle) = (Duration::from_secs(120), Duration::from_secs(120));
+    SyncOptions { interval, settle, transfer_timeout: Duration::from_secs(60), ..sync_options() }
 }
 
 fn sync_options() -> SyncOptions {

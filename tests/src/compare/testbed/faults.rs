@@ -87,6 +87,7 @@ impl Testbed {
                     | NotificationLost(_)
                     | NameNodeBusy(_)
                     | NameNodeUnhealthy(_)
+                    | Fault::Journal(_)
             );
             ensure!(!is_simulated, "cannot replay {fault:?}: {REASON}");
         }

@@ -1,6 +1,7 @@
 //! The edit log of an active NameNode, written to the real JournalNodes with Hadoop's timeouts.
 
 use journalnode::quorum::{QuorumError, QuorumOptions, QuorumReader, QuorumWriter};
+use journalnode::simulation::WriterHandle;
 use journalnode::types::TxId;
 
 use crate::history::empty_transaction;
@@ -29,6 +30,10 @@ impl EditLog {
             }
         };
         Ok(Self { writer, segment: next, next })
+    }
+
+    pub(super) fn handle(&self) -> WriterHandle {
+        WriterHandle::of(&self.writer)
     }
 
     pub(super) fn next_txid(&self) -> TxId {

@@ -1,6 +1,8 @@
 //! A model of Hadoop's NameNode. As in Hadoop, all HA calls wait while a transition runs, and the
 //! process aborts if a call to a majority of JournalNodes fails.
 
+mod client_calls;
+
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::future::pending;
@@ -20,6 +22,7 @@ use hadoop_proto::Message;
 use hadoop_proto::common::{GetServiceStatusResponseProto, HaServiceStateProto};
 use hadoop_proto::hdfs::{NamespaceInfoProto, StorageInfoProto, VersionResponseProto};
 use journalnode::quorum::QuorumError;
+use journalnode::simulation::WriterHandle;
 use journalnode::types::TxId;
 use test_support::fault::Role;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -43,7 +46,8 @@ const SAFE_MODE_EXTENSION: Duration = Duration::from_secs(30);
 const SSH_KILL_DURATION: Duration = Duration::from_millis(500);
 const WRITE_INTERVAL: Duration = Duration::from_secs(1);
 
-static PROTOCOLS: [ProtocolDescriptor; 2] = [
+static PROTOCOLS: [ProtocolDescriptor; 3] = [
+    protocol("org.apache.hadoop.hdfs.protocol.ClientProtocol"),
     protocol("org.apache.hadoop.ha.HAServiceProtocol"),
     protocol("org.apache.hadoop.hdfs.server.protocol.NamenodeProtocol"),
 ];
@@ -90,6 +94,7 @@ pub(in crate::ha) struct Conditions {
     pub(in crate::ha) has_writing_client: bool,
     pub(in crate::ha) transition_duration: Duration,
     pub(in crate::ha) is_overloaded: bool,
+    pub(in crate::ha) rejects_half_of_calls: bool,
     pub(in crate::ha) is_unhealthy: bool,
     pub(in crate::ha) is_in_safe_mode: bool,
     /// Whether the process has received SIGTERM.
@@ -105,6 +110,7 @@ struct State {
     is_in_transition: bool,
     writing_since: Option<Instant>,
     cpu_time: Duration,
+    writer: Option<WriterHandle>,
 }
 
 pub(in crate::ha) struct NameNode {
@@ -187,14 +193,21 @@ impl NameNode {
         loop {
             sleep(WRITE_INTERVAL).await;
             let has_writing_client = self.state().conditions.has_writing_client;
-            if has_writing_client && !self.is_in_safe_mode() {
+            if has_writing_client {
                 self.write().await;
             }
         }
     }
 
+    /// Returns the writer of an active NameNode.
+    pub(in crate::ha) fn writer(&self) -> Option<WriterHandle> {
+        self.state().writer.clone()
+    }
+
     async fn write(&self) {
-        if let Some(log) = self.edit_log.lock().await.as_mut() {
+        if !self.is_in_safe_mode()
+            && let Some(log) = self.edit_log.lock().await.as_mut()
+        {
             self.state().writing_since = Some(Instant::now());
             or_abort(log.write().await).await;
             ACKNOWLEDGED_END.set(ACKNOWLEDGED_END.get().max(log.next_txid()));
@@ -202,14 +215,17 @@ impl NameNode {
         }
     }
 
-    async fn respond(self: Arc<Self>, method: &str) -> Result<Bytes, CallError> {
+    async fn respond(self: Arc<Self>, call: Call) -> Result<Bytes, CallError> {
+        let method = call.method.as_str();
         #[cfg(test)]
         if let Some(response) = self.script.intercept(method).await {
             return response;
         }
         let throw = |class, text: &str| Err(RpcException::new(class, text).into());
         let conditions = self.state().conditions;
-        if conditions.is_overloaded {
+        if conditions.is_overloaded
+            || conditions.rejects_half_of_calls && kernel::choose(|seed| seed.percent(50))
+        {
             return throw(class_name::RETRIABLE, "Server too busy");
         } else if !self.has_listened_for(STARTING_DURATION) {
             return throw(class_name::RETRIABLE, "NameNode still not started");
@@ -227,7 +243,9 @@ impl NameNode {
             // A transition continues even if its caller disconnects.
             "transitionToActive" => drop(task::spawn(self.promote()).await),
             "transitionToStandby" => drop(task::spawn(self.demote()).await),
-            _ => panic!("the simulated NameNode has no method {method}"),
+            _ => {
+                return task::spawn(self.respond_to_client(call)).await.expect("the call completes");
+            }
         }
         Ok(Bytes::new())
     }
@@ -266,6 +284,7 @@ impl NameNode {
         }
         sleep(kernel::choose(|seed| seed.millis(0, 300))).await;
         or_abort(log.start_segment().await).await;
+        self.state().writer = Some(log.handle());
         *self.edit_log.lock().await = Some(log);
         self.end_transition(true);
         record::event(Event::Promoted(self.role));
@@ -282,6 +301,7 @@ impl NameNode {
         if let Some(mut log) = self.edit_log.lock().await.take() {
             or_abort(log.end_segment().await).await;
         }
+        self.state().writer = None;
         self.end_transition(false);
         record::event(Event::Demoted(self.role));
     }
@@ -335,6 +355,6 @@ impl Protocol for Endpoint {
     }
 
     fn call(self: Arc<Self>, call: Call) -> BoxFuture<'static, Result<Bytes, CallError>> {
-        Box::pin(async move { Arc::clone(&self.0).respond(&call.method).await })
+        Box::pin(async move { Arc::clone(&self.0).respond(call).await })
     }
 }

@@ -12,7 +12,7 @@ mod socket;
 mod state;
 mod tcp;
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::task::{Context, Poll};
 use std::time::{Duration, SystemTime};
 
@@ -103,6 +103,17 @@ pub(super) fn is_frozen_by(process: ProcessId, freeze: Freeze) -> bool {
 pub(super) fn port_owner(port: u16) -> Option<ProcessId> {
     let address = (current_host(), port).into();
     with(|kernel| kernel.tcp.port_owner(address))
+}
+
+/// Makes a process behave like Hadoop's RPC client, which does not read from an idle connection. If
+/// the server has exited, the client finds out only when its next call fails.
+pub(super) fn ignore_idle_connections(process: ProcessId) {
+    with(|kernel| kernel.processes[process.0].ignores_idle_connections = true);
+}
+
+/// Whether a client still has a connection that the server has closed.
+pub(super) fn has_stale_connection(client: ProcessId, server: SocketAddr) -> bool {
+    with(|kernel| kernel.tcp.has_stale_connection(client, server))
 }
 
 /// Keeps a resource open until the current process exits, like a file descriptor.

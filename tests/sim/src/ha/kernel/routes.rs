@@ -4,12 +4,14 @@
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use test_support::fault::{Fault, Packets, Peers};
+use test_support::fault::{Fault, JournalEvent, Packets, Peers};
 use test_support::schedule::TimedFault;
 use tokio::time::Instant;
 
-use crate::ha::topology::{ZOOKEEPER_PORT, namenode_host, operator_host, quorum_host, role_of};
-use crate::hosts::{HTTP_PORT, RPC_PORT};
+use crate::ha::topology::{
+    NAMENODE_PORT, ZOOKEEPER_PORT, namenode_host, operator_host, quorum_host, role_of,
+};
+use crate::hosts::{HTTP_PORT, NODES, RPC_PORT};
 
 /// The time from the start of an orderly shutdown until the power goes off.
 pub(in crate::ha) const SHUTDOWN_DURATION: Duration = Duration::from_secs(3);
@@ -55,6 +57,7 @@ fn fate_under(fault: Fault, age: Duration, from: SocketAddr, to: SocketAddr) -> 
             }
         }
         Fault::SlowNetwork(role) if involves(role) => Fate::Delayed,
+        Fault::Journal(event) if drops(event, from, to) || drops(event, to, from) => Fate::Dropped,
         Fault::Partitioned(role, peers, packets) => {
             let is_outbound = is_between(namenode_host(role), peers, from.ip(), to);
             let is_inbound = is_between(namenode_host(role), peers, to.ip(), from);
@@ -67,6 +70,18 @@ fn fate_under(fault: Fault, age: Duration, from: SocketAddr, to: SocketAddr) -> 
             }
         }
         _ => Fate::Delivered,
+    }
+}
+
+fn drops(event: JournalEvent, near: SocketAddr, far: SocketAddr) -> bool {
+    match event {
+        JournalEvent::PeersUnreachable(index) => {
+            near.ip() == quorum_host(index) && (0..NODES).any(|peer| far.ip() == quorum_host(peer))
+        }
+        JournalEvent::NameNodesUnreachable(index) => {
+            near.ip() == quorum_host(index) && far.port() == NAMENODE_PORT
+        }
+        _ => false,
     }
 }
 

@@ -118,10 +118,18 @@ impl AsyncRead for ReadHalf {
                 self.arrival.as_mut().reset(*arrival);
                 ready!(self.arrival.as_mut().poll(cx));
             }
+            let is_ignored = kernel.processes[endpoint.process.0].ignores_idle_connections
+                && self.id.is_multiple_of(2)
+                && !endpoint.awaits_response;
             match segment {
+                Segment::Fin | Segment::Reset if is_ignored => {
+                    endpoint.reader = Some(cx.waker().clone());
+                    return Poll::Pending;
+                }
                 Segment::Fin => {}
                 Segment::Reset => return Poll::Ready(Err(ErrorKind::ConnectionReset.into())),
                 Segment::Data(data) => {
+                    endpoint.awaits_response = false;
                     buffer.put_slice(&data.split_to(data.len().min(buffer.remaining())));
                     if data.is_empty() {
                         endpoint.inbox.pop_front();

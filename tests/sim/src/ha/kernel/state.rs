@@ -40,6 +40,7 @@ pub(super) struct Process {
     pub(super) host: IpAddr,
     pub(super) name: String,
     pub(super) is_alive: bool,
+    pub(super) ignores_idle_connections: bool,
     /// For each kind of freeze, whether it is in effect.
     pub(super) freezes: [bool; 2],
     /// The tasks that became ready while the process was not running.
@@ -53,6 +54,7 @@ impl Process {
             host,
             name,
             is_alive: true,
+            ignores_idle_connections: false,
             freezes: [false; 2],
             waiting: Vec::new(),
             resources: Vec::new(),

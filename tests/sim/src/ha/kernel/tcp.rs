@@ -26,13 +26,15 @@ pub(super) enum Segment {
 }
 
 pub(super) struct Endpoint {
-    process: ProcessId,
+    pub(super) process: ProcessId,
     pub(super) address: SocketAddr,
     /// The segments for this endpoint, with their arrival times.
     pub(super) inbox: VecDeque<(Instant, Segment)>,
     pub(super) reader: Option<Waker>,
     pub(super) open_halves: u8,
     can_send: bool,
+    /// Whether this end has sent data since it last received data.
+    pub(super) awaits_response: bool,
 }
 
 pub(super) struct Port {
@@ -74,6 +76,13 @@ impl Tcp {
         self.ports.get(&address).map(|port| port.owner)
     }
 
+    pub(super) fn has_stale_connection(&self, client: ProcessId, server: SocketAddr) -> bool {
+        self.endpoints.chunks(2).any(|ends| {
+            let is_open = ends[0].process == client && ends[0].open_halves > 0;
+            is_open && ends[1].address == server && ends[1].open_halves == 0
+        })
+    }
+
     pub(super) fn ephemeral_address(&self, host: IpAddr) -> SocketAddr {
         (host, 32_768 + (self.endpoints.len() / 2 % 28_000) as u16).into()
     }
@@ -111,6 +120,7 @@ impl Tcp {
                 reader: None,
                 open_halves: 2,
                 can_send: true,
+                awaits_response: false,
             }
         }));
         port.backlog.push_back(id ^ 1);
@@ -123,6 +133,11 @@ impl Tcp {
             return;
         }
         let is_data = matches!(segment, Segment::Data(_));
+        let endpoint = &mut self.endpoints[id];
+        endpoint.awaits_response = true;
+        if !endpoint.inbox.is_empty() {
+            endpoint.reader.take().into_iter().for_each(Waker::wake);
+        }
         let (fate, arrival) = self.transmit(id, Instant::now());
         self.endpoints[id].can_send = is_data && fate == Fate::Delivered;
         if fate == Fate::Rejected {

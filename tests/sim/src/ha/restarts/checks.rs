@@ -1,0 +1,106 @@
+//! Decides whether a schedule has shown a bug in the restart logic.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use test_support::fault::{Fault, JournalEvent, Peers, Role, Shutdown};
+use test_support::schedule::{Schedule, TimedFault};
+
+use super::cluster::run;
+use crate::Violation;
+use crate::ha::record::{Event, Record, SAMPLE_INTERVAL};
+use crate::ha::{Daemons, RunPlan, Verdict};
+
+/// The number of task orders under which the reference must avoid an abort.
+const REFERENCE_ORDERS: u64 = 12;
+
+/// The time for which a call from the writer counts as evidence that the writer reaches a node.
+const EVIDENCE_TTL: Duration = Duration::from_millis(1200);
+
+const FAULT_DURING_ROLL: &str = "a fault begins during a requested roll";
+
+/// Runs a schedule with the shipped settings and with the reference, and checks all properties.
+pub fn judge(schedule: &Schedule, order: u64) -> Verdict {
+    let record = run(&RunPlan::new(schedule, Daemons::Shipped, order));
+    let mut exceptions = BTreeSet::new();
+    let harm = first_abort(&record).and_then(|at| {
+        let survives = |round: u64| {
+            first_abort(&run(&RunPlan::new(schedule, Daemons::Reference, order ^ (round << 48))))
+                .is_none()
+        };
+        let property = if schedule.faults.iter().all(is_routine) {
+            "restarts alone never abort a NameNode"
+        } else if !(0..REFERENCE_ORDERS).all(survives) {
+            return None;
+        } else if has_fault_during_roll(schedule, &record, at) {
+            exceptions.insert(FAULT_DURING_ROLL);
+            return None;
+        } else {
+            "no NameNode aborts that Hadoop's JournalNodes keep"
+        };
+        Some(Violation::new(property, format!("a NameNode aborted at {at:?}")))
+    });
+    let violation =
+        record.violations.first().cloned().or(harm).or_else(|| wrong_yes(schedule, &record));
+    Verdict { violation, exceptions, simulated: SAMPLE_INTERVAL * record.usable_nodes.len() as u32 }
+}
+
+fn first_abort(record: &Record) -> Option<Duration> {
+    record.times(|event| matches!(event, Event::Lost(..))).next()
+}
+
+/// Whether the promise that nodes can be restarted in any order covers a fault.
+fn is_routine(TimedFault(fault, span): &TimedFault) -> bool {
+    use JournalEvent::{Backoff, OkToStop, Roll, Write};
+    match fault {
+        Fault::SafeMode(_) | Fault::Journal(Write | Roll | Backoff | OkToStop(_)) => true,
+        Fault::JournalNodeDown(_, Shutdown::Stop) | Fault::GcPause(_) | Fault::NameNodeBusy(_) => {
+            span.end - span.start <= Duration::from_secs(3)
+        }
+        _ => false,
+    }
+}
+
+/// Whether a JournalNode failed or became unreachable after a node had decided to request a roll,
+/// and before that roll was complete. No check can foresee such a fault.
+fn has_fault_during_roll(schedule: &Schedule, record: &Record, aborted_at: Duration) -> bool {
+    let rolls = record.times(|event| event == Event::Rolling { is_for_journalnode: true });
+    rolls.into_iter().any(|begun| {
+        let ended = record.times(|event| event == Event::Rolled).find(|at| *at >= begun);
+        let roll = begun.saturating_sub(EVIDENCE_TTL)
+            ..=ended.unwrap_or(aborted_at.min(begun + EVIDENCE_TTL));
+        schedule.faults.iter().any(|TimedFault(fault, span)| {
+            use Fault::{JournalNodeDown, JournalNodeFrozen, Partitioned};
+            matches!(
+                fault,
+                Partitioned(..) | JournalNodeFrozen(_) | JournalNodeDown(_, Shutdown::Crash)
+            ) && roll.contains(&span.start)
+        })
+    })
+}
+
+/// Finds a yes from `ok-to-stop` although another node was unusable for as long as the command ran.
+fn wrong_yes(schedule: &Schedule, record: &Record) -> Option<Violation> {
+    let sample = |at: Duration| (at.as_millis() / SAMPLE_INTERVAL.as_millis()) as usize;
+    let is_role_change = |event| matches!(event, Event::Lost(..) | Event::Demoted(_));
+    record.events.iter().find_map(|(at, event)| {
+        let Event::StopAllowed { node, took } = *event else { return None };
+        let begun = at.saturating_sub(took);
+        let samples = record.usable_nodes.get(sample(begun)..=sample(*at) + 1)?;
+        let has_first_writer = record.times(is_role_change).all(|changed| changed > *at);
+        let is_partitioned = |other| {
+            schedule.faults.iter().any(|TimedFault(fault, span)| {
+                let Fault::Partitioned(Role::Active, peers, _) = fault else { return false };
+                [Peers::JournalNodes, Peers::QuorumHost(other)].contains(peers)
+                    && span.start + EVIDENCE_TTL < begun
+                    && *at < span.end
+            })
+        };
+        let other = (0..3).filter(|other| *other != node).find(|other| {
+            samples.iter().all(|usable| !usable[*other])
+                || has_first_writer && is_partitioned(*other)
+        })?;
+        let detail = format!("yes for node {node} at {at:?}, although node {other} was unusable");
+        Some(Violation::new("ok-to-stop never says yes wrongly", detail))
+    })
+}

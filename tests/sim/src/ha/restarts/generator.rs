@@ -1,0 +1,80 @@
+//! Derives a schedule from a seed: some restarts, and a few kinds of faults around them.
+
+use std::time::Duration;
+
+use test_support::fault::JournalEvent::*;
+use test_support::fault::{Fault, Packets, Peers, Role, Shutdown};
+use test_support::schedule::{Schedule, TimedFault};
+
+use crate::seed::Seed;
+
+/// Produces a fault of one kind, for the given JournalNode if the kind needs one.
+type Kind = fn(&mut Seed, usize) -> Fault;
+
+/// The kinds of faults, each with its weight.
+const KINDS: [(usize, Kind); 12] = [
+    (4, |_, _| Fault::SafeMode(Role::Active)),
+    (3, |_, _| Fault::Journal(Backoff)),
+    (1, |_, _| Fault::NameNodeBusy(Role::Active)),
+    (2, |_, _| Fault::GcPause(Role::Active)),
+    (1, |_, _| Fault::SlowNetwork(Role::Active)),
+    (5, partition),
+    (1, |_, node| Fault::Journal(PeersUnreachable(node))),
+    (1, |_, node| Fault::Journal(NameNodesUnreachable(node))),
+    (1, |_, node| Fault::JournalNodeFrozen(node)),
+    (4, |_, _| Fault::Journal(Write)),
+    (2, |_, _| Fault::Journal(Roll)),
+    (1, |_, _| Fault::FailoverTo(Role::Standby)),
+];
+
+/// The time of the first restart. Other faults may begin earlier.
+const FIRST_RESTART: Duration = Duration::from_secs(5);
+
+/// Returns the schedule of a seed.
+pub fn generate(seed: u64) -> Schedule {
+    let seed = &mut Seed::new(seed, 22);
+    let mut faults = restarts(seed);
+    let kinds: Vec<Kind> = KINDS.iter().flat_map(|(weight, kind)| vec![*kind; *weight]).collect();
+    let mut enabled: Vec<_> =
+        (0..seed.pick(&[0, 1, 1, 2, 2, 3, 4])).map(|_| seed.pick(&kinds)).collect();
+    enabled.extend(vec![(|_, node| Fault::Journal(OkToStop(node))) as Kind; seed.index(4)]);
+    for kind in enabled {
+        let (node, other) = (seed.index(3), faults[seed.index(faults.len())].1.clone());
+        let (fault, anchor, gap) =
+            (kind(seed, node), seed.pick(&[other.start, other.end]), gap(seed));
+        let is_command =
+            matches!(fault, Fault::Journal(Write | Roll | OkToStop(_)) | Fault::FailoverTo(_));
+        let is_later = seed.percent(if is_command { 75 } else { 30 });
+        let start = if is_later { anchor + gap } else { anchor.saturating_sub(gap) };
+        let longest_ms = if is_command { 101 } else { seed.pick(&[3000, 20_000, 60_000, 60_000]) };
+        faults.push(TimedFault(fault, start..start + seed.millis(100, longest_ms)));
+    }
+    faults.sort_by_key(|timed| timed.1.start);
+    Schedule { is_busy: seed.percent(35), faults, ..Schedule::default() }
+}
+
+/// Restarts nodes in turn or at once.
+fn restarts(seed: &mut Seed) -> Vec<TimedFault> {
+    let (crash_percent, first) = (seed.pick(&[0, 0, 30, 100]), seed.index(3));
+    let (mut faults, mut start) = (Vec::new(), FIRST_RESTART);
+    for turn in 0..seed.pick(&[1, 1, 2, 3, 3, 5]) {
+        let shutdown = if seed.percent(crash_percent) { Shutdown::Crash } else { Shutdown::Stop };
+        let longest_ms = seed.pick(&[600, 600, 600, 3000, 30_000]);
+        let end = start + seed.millis(500, longest_ms);
+        faults.push(TimedFault(Fault::JournalNodeDown((first + turn) % 3, shutdown), start..end));
+        start = seed.pick(&[start, end, end]) + gap(seed);
+    }
+    faults
+}
+
+fn gap(seed: &mut Seed) -> Duration {
+    let longest_ms = seed.pick(&[10, 500, 3000, 14_000]);
+    seed.millis(0, longest_ms)
+}
+
+fn partition(seed: &mut Seed, node: usize) -> Fault {
+    use Packets::*;
+    let peers = if seed.percent(15) { Peers::JournalNodes } else { Peers::QuorumHost(node) };
+    let packets = seed.pick(&[Dropped, Dropped, InboundDropped, OutboundDropped, Rejected]);
+    Fault::Partitioned(Role::Active, peers, packets)
+}
