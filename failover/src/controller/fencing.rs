@@ -242,7 +242,7 @@ fn is_host_silent(fault: &Fault) -> bool {
 fn describe(outcome: &FenceOutcome) -> String {
     match outcome {
         FenceOutcome::Harmless(state) => format!("the NameNode is already {state}"),
-        FenceOutcome::StillStarting => "the NameNode is still starting".to_owned(),
+        FenceOutcome::StillStarting => "the NameNode is still starting or too busy".to_owned(),
         FenceOutcome::Mismatched(why) => why.clone(),
         _ => "the NameNode has transitioned to standby".to_owned(),
     }

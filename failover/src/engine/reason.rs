@@ -423,7 +423,7 @@ impl fmt::Display for Reason {
             }
             Self::StillStarting { node, patience } => write!(
                 f,
-                "{node} is still starting and cannot be active; the fencing methods will not run \
+                "{node} is still starting or too busy; the fencing methods will not run \
                  for another {}",
                 ms(*patience)
             ),

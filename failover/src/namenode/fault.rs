@@ -31,7 +31,7 @@ pub enum FaultKind {
     /// `AuthorizationException`).
     #[display("access denied")]
     AccessDenied,
-    /// The server is still starting (`RetriableException`).
+    /// The server is still starting, or its call queue is full (`RetriableException`).
     #[display("not started yet")]
     NotStartedYet,
     /// The NameNode rejects the call because it is standby (`StandbyException`).

@@ -31,7 +31,8 @@ impl Observation {
     pub(in crate::controller) fn of_fault(fault: &Fault) -> Self {
         match fault.kind {
             FaultKind::Refused => Self::Refused,
-            FaultKind::NotStartedYet => Self::Inactive,
+            // A NameNode whose call queue is full throws the same exception, and may be active.
+            FaultKind::NotStartedYet if !fault.message.contains("too busy") => Self::Inactive,
             _ if fault.is_silence() => Self::Silent,
             _ => Self::Inconclusive,
         }

@@ -459,7 +459,7 @@ impl Controller {
             FenceOutcome::StillStarting => {
                 let patience =
                     self.fencing.note_starting(self.out.now, self.settings.start_patience);
-                let why = format!("{node} is still starting");
+                let why = format!("{node} is still starting or too busy");
                 self.out.explain(Reason::StillStarting { node, patience });
                 self.give_up(why, BackOff::FIRST);
             }
