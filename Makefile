@@ -42,7 +42,7 @@ parts:
 packages:
 	scripts/package/test
 
-# The larger quorum and election models, and the tests of both simulations.
+# The larger quorum and election models, and the tests of the simulations.
 models:
 	$(CARGO) test $(CRATES) --lib --quiet -- --ignored model_tests::larger
 seeds:

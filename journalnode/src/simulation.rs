@@ -10,7 +10,7 @@ use hadoop_common::conf::{Configuration, HostPort};
 
 use crate::fetch::Credentials;
 use crate::node::JournalNode;
-use crate::restart::{ConfiguredJournal, NameNodes, QuorumProbe, RestartCoordinator};
+use crate::restart::{ConfiguredJournal, NameNodes, QuorumProbe, RestartCoordinator, StopCheck};
 use crate::settings::{node_access, restart_options, user_access};
 
 pub use crate::quorum::writer::WriterHandle;
@@ -26,21 +26,20 @@ pub async fn coordinate_restarts(
     let own = (Arc::clone(&node), address);
     let restarts = RestartCoordinator::new(conf, own, (&access, user), restart_options(conf)?);
     tokio::select! {
-        _ = async { tokio::join!(restarts.request_rolls(false), pending::<()>()) } => {}
+        _ = async { tokio::join!(restarts.keep_in_sync(false), pending::<()>()) } => {}
         () = signal => {}
     }
     restarts.await_safe_shutdown(pending()).await;
     node.stop_fetching();
     stop_servers.await;
-    node.close().await;
+    restarts.close_journals().await;
     Ok(())
 }
 
 /// Returns the verdict of `journalnode ok-to-stop` for the first journal.
 pub async fn is_ok_to_stop(conf: &Configuration, node: HostPort) -> Result<bool> {
     let (journal, access) = (ConfiguredJournal::all(conf)?.remove(0), user_access(conf)?);
-    let writer =
-        NameNodes::new(journal.namenodes.clone(), access.to_namenodes.clone()).writer().await;
-    let quorum = QuorumProbe::new(conf, journal, &access).poll().await;
-    Ok(quorum.remaining_without(&node, &writer) >= quorum.majority())
+    let namenodes = NameNodes::new(journal.namenodes.clone(), access.to_namenodes.clone());
+    let probe = QuorumProbe::new(conf, journal, &access);
+    Ok(StopCheck { probe, namenodes, node: node.to_string() }.judge().await.is_ok())
 }

@@ -118,6 +118,13 @@ pub struct TxIdResponse {
     pub txid: u64,
 }
 
+/// The request of `getEditsFromTxid`.
+#[derive(Clone, Copy, PartialEq, Eq, Message)]
+pub struct TxIdRequest {
+    #[prost(uint64, required, tag = "1")]
+    pub txid: u64,
+}
+
 macro_rules! without_required_fields {
     ($($message:ident),*) => {$(
         impl Required for $message {

@@ -20,7 +20,10 @@ const ORDER: [(&str, &str); 5] = [
         "proto/ipc/src",
         "class_name exception frame call sasl kerberos net client server compat internal",
     ),
-    ("proto/cluster/src", "web poll_error journal namenode file_system poll compat internal"),
+    (
+        "proto/cluster/src",
+        "web refusal poll_error journal namenode file_system poll compat internal",
+    ),
     (
         "journalnode/src",
         "types editlog throttle engine wire storage tls fetch metrics journal index sync node restart logging \

@@ -110,7 +110,7 @@ impl Cluster {
                 Err(error) => Err(format!("{}: {}", namenode.name, reason(&error))),
             }
         });
-        first_success(calls, "no NameNode is active").await
+        first_success(calls, "no active NameNode was found").await
     }
 
     /// Fetches the namespace information from the first NameNode that responds.

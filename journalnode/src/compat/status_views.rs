@@ -205,7 +205,7 @@ impl NodeState {
                 Self::Behind { txns: txns.try_into().unwrap_or(i64::MAX) }
             }
             (Ok(SyncState::InSync | SyncState::Lagging), _) => Self::Ok,
-            (Ok(SyncState::Excluded), _) => Self::OutOfStep,
+            (Ok(SyncState::Excluded | SyncState::Resuming), _) => Self::OutOfStep,
             (Ok(SyncState::OutOfService), _) => Self::OutOfService,
             (Ok(SyncState::NotFormatted), _) => Self::NotFormatted,
             (Err(_), _) => Self::Unreachable,

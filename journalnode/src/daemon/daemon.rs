@@ -45,7 +45,8 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(3);
 const INDEX_CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The maximum time to wait for this node to catch up before reporting readiness to the supervisor.
-const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
+/// The node may first have to wait 11 s for an idle NameNode to close its connections.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// A JournalNode that is bound to its ports and ready to serve.
 pub struct Daemon {
@@ -229,7 +230,7 @@ impl Daemon {
                 }
             }
             if let ShutdownCause::Stopped(_) = end {
-                unless_hung("closing the journals", self.node.close()).await;
+                unless_hung("closing the journals", self.restarts.close_journals()).await;
             }
         };
         end.while_stopping(wind_up, stop).await;
@@ -291,7 +292,7 @@ async fn await_end(
     let supervisor = Supervisor::of_process();
     let rolls = async {
         alone.reached().await;
-        restarts.request_rolls(is_hand_over).await;
+        restarts.keep_in_sync(is_hand_over).await;
     };
     // Wait to catch up before reporting readiness. `systemctl restart` returns as soon as readiness
     // is reported, and the next host to be restarted may be running Hadoop's JournalNode.

@@ -85,11 +85,13 @@ impl Readiness {
         }
     }
 
-    /// Adds journals that exist on the peers but are missing on this node, each with the reason to
-    /// report.
+    /// Adds journals that exist on the peers but are missing or incomplete on this node, each with
+    /// the reason to report.
     fn add_missing(&mut self, journals: Vec<(String, String)>) {
         for (id, reason) in journals {
-            self.waiting.retain(|waiting| *waiting != id);
+            for list in [&mut self.waiting, &mut self.journals, &mut self.in_step, &mut self.idle] {
+                list.retain(|listed| *listed != id);
+            }
             self.reasons.push(reason);
         }
     }
@@ -213,7 +215,11 @@ async fn check(shared: &Shared) -> Option<Readiness> {
     };
     read_disks(shared, refresh).await?;
     let missing = match &shared.restarts {
-        Some(restarts) => restarts.missing_journals().await,
+        Some(restarts) => {
+            let (missing, lagging) =
+                tokio::join!(restarts.missing_journals(), restarts.lagging_journals());
+            [missing, lagging].concat()
+        }
         None => Vec::new(),
     };
     let node = Arc::clone(&shared.site.node);

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use tokio::sync::Notify;
-use tokio::time::timeout;
+use tokio::time::{timeout, timeout_at};
 
 use super::Journal;
 
@@ -24,7 +24,27 @@ pub(super) struct CatchUpSignals {
 impl Journal {
     /// Whether a segment is open and nothing indicates that the writer has excluded this node.
     pub(crate) fn accepts_edits(&self) -> bool {
+        self.has_usable_segment() && !self.contact.is_resuming()
+    }
+
+    /// Whether this node has resumed its segment, and does not know yet whether the writer has
+    /// noticed the restart.
+    pub(crate) fn is_resuming(&self) -> bool {
+        self.has_usable_segment() && self.contact.is_resuming()
+    }
+
+    fn has_usable_segment(&self) -> bool {
         self.state().open.is_some() && !self.out_of_step.load(Relaxed)
+    }
+
+    /// Whether another edit arrives within `gap` after the last edit, which proves that a writer
+    /// exists and uses this node.
+    pub(crate) async fn receives_edits_within(&self, gap: Duration) -> bool {
+        let Some(last_edit) = self.contact.last_edit() else { return false };
+        let mut progress = self.progress();
+        let before = progress.borrow().highest_written;
+        let advanced = progress.wait_for(|progress| progress.highest_written > before);
+        timeout_at(last_edit + gap, advanced).await.is_ok()
     }
 
     /// Whether a writer may need this node for its quorum. Unlike

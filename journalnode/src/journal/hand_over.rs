@@ -21,7 +21,7 @@ use crate::types::JournalId;
 #[derive(Debug)]
 pub struct FrozenJournal<'a> {
     journal: &'a Journal,
-    owner: MutexGuard<'a, Owner>,
+    pub(super) owner: MutexGuard<'a, Owner>,
     passed: bool,
 }
 
@@ -81,6 +81,7 @@ impl Journal {
         journal.out_of_step.store(passed.out_of_step, Relaxed);
         journal.writer_watch().resume(passed.left_whole, Instant::now());
         journal.note_change();
+        journal.contact.record_call();
         journal.publish_progress();
         Ok(journal)
     }
@@ -101,6 +102,25 @@ impl FrozenJournal<'_> {
     /// if there is nothing to hand over: the directory was not read or does not exist, or the
     /// journal is out of service.
     pub fn pass(&mut self) -> Result<Option<ExportedJournal>, ExportError> {
+        let Some((memory, segment)) = self.settle()? else { return Ok(None) };
+        let Owner::Serving(storage) = &*self.owner else { return Ok(None) };
+        let Some(lock) = storage.share_lock()? else { return Ok(None) };
+        self.passed = true;
+        Ok(Some(ExportedJournal {
+            id: self.journal.id.clone(),
+            directory: self.journal.files.root().to_owned(),
+            segment,
+            memory,
+            out_of_step: self.journal.out_of_step.load(Relaxed),
+            left_whole: self.journal.writer_watch().left_whole(),
+            lock,
+        }))
+    }
+
+    /// Syncs unsynced edits, and returns the in-memory state and the open segment.
+    pub(super) fn settle(
+        &mut self,
+    ) -> Result<Option<(ResumeState, Option<ExportedSegment>)>, ExportError> {
         // The successor compares the directory with the state, so recreate deleted files first. Any
         // failure has been logged.
         let _ = self.journal.restore_deleted(&mut self.owner);
@@ -117,17 +137,8 @@ impl FrozenJournal<'_> {
         if memory.open.is_some() != place.is_some() {
             return Err(Mismatch("the open segment").into());
         }
-        let Some(lock) = storage.share_lock()? else { return Ok(None) };
-        self.passed = true;
-        Ok(Some(ExportedJournal {
-            id: self.journal.id.clone(),
-            directory: self.journal.files.root().to_owned(),
-            segment: memory.open.zip(place).map(passed_segment),
-            memory,
-            out_of_step: self.journal.out_of_step.load(Relaxed),
-            left_whole: self.journal.writer_watch().left_whole(),
-            lock,
-        }))
+        let segment = memory.open.zip(place).map(passed_segment);
+        Ok(Some((memory, segment)))
     }
 
     /// Releases a journal that another process has taken over, without touching any file. A journal
@@ -138,14 +149,14 @@ impl FrozenJournal<'_> {
             if self.passed {
                 storage.leave();
             } else {
-                storage.close();
+                self.journal.options.blocking.run(|| storage.close());
             }
         }
     }
 
     fn failed(&self, failure: StorageError) -> ExportError {
         let reason = failure.to_string();
-        error!(journal = %self.journal.id, "cannot sync the journal to disk before the hand-over: \
+        error!(journal = %self.journal.id, "cannot sync the journal to disk for the next process: \
             {reason}");
         self.journal.isolate_failure(&reason, &failure);
         self.journal.publish_progress();

@@ -4,6 +4,7 @@
 
 mod backup;
 mod catch_up;
+mod clean_shutdown;
 mod directory_watch;
 mod edits;
 mod events;
@@ -11,9 +12,11 @@ mod external_changes;
 mod generation;
 mod hand_over;
 pub(crate) mod history_event;
+mod saved_state;
 mod status;
 mod waiting;
 mod writer;
+mod writer_contact;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -31,6 +34,7 @@ use tokio::sync::{Mutex, MutexGuard, watch};
 use tracing::error;
 use waiting::Waiting;
 use writer::WriterWatch;
+use writer_contact::WriterContact;
 
 use crate::engine;
 use crate::engine::cache::EditsCache;
@@ -50,6 +54,7 @@ pub use crate::storage::disk::Blocking;
 pub use edits::{Hints, HintsCell};
 pub(crate) use generation::Generation;
 pub use hand_over::{ExportError, ExportedJournal, FrozenJournal};
+pub(crate) use saved_state::SavedState;
 pub(crate) use status::JournalSummary;
 pub use status::{JournalStatus, Progress, RejoinProgress};
 pub(crate) use waiting::DiskTurns;
@@ -76,6 +81,7 @@ pub struct Journal {
     writer_watch: std::sync::Mutex<WriterWatch>,
     /// Whether the writer has excluded this node.
     out_of_step: AtomicBool,
+    pub(crate) contact: WriterContact,
     catch_up: CatchUpSignals,
     backup: BackupReports,
     metrics: JournalMetrics,
@@ -131,7 +137,12 @@ impl Journal {
         hints: Arc<HintsCell>,
     ) -> Result<Self, Failure> {
         let journal = Self::unread(id, directory, disk, fetcher, options, hints);
+        let note = options.blocking.run(|| journal.files.clean_shutdown_note());
         journal.change(|_, _| Decision::nothing()).await?;
+        if let Some(note) = note {
+            journal.resume_segment(&mut *journal.turn().await, note);
+            journal.publish_progress();
+        }
         Ok(journal)
     }
 
@@ -156,6 +167,7 @@ impl Journal {
             waiting: Waiting::default(),
             writer_watch: std::sync::Mutex::new(WriterWatch::new(Instant::now())),
             out_of_step: AtomicBool::new(false),
+            contact: WriterContact::default(),
             catch_up: CatchUpSignals::default(),
             backup: BackupReports::default(),
             metrics: JournalMetrics::default(),

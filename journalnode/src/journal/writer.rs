@@ -128,6 +128,7 @@ impl Journal {
         if epoch < self.state().last_promised_epoch {
             return TrackedRequest(None);
         }
+        self.contact.record_call();
         let gap = self.writer_watch().record_request(by, epoch, Instant::now(), SystemTime::now());
         if let Some(gap) = gap {
             self.metrics.times().gaps.record(gap);
@@ -151,7 +152,10 @@ impl Journal {
     pub fn writer_relation(&self) -> WriterRelation {
         let (had_writer, segment_open) = {
             let state = self.state();
-            (state.last_promised_epoch > Epoch(0), state.open.is_some())
+            (
+                state.last_promised_epoch > Epoch(0),
+                state.open.is_some() && !self.contact.is_resuming(),
+            )
         };
         let left_out = self.out_of_step.load(Relaxed);
         let watch = self.writer_watch();
@@ -296,6 +300,7 @@ impl Journal {
     }
 
     pub(super) fn note_step(&self, effect: &Effect) {
+        self.contact.record_effect(effect);
         let has_previous_segment = {
             let mut watch = self.writer_watch();
             let left_whole = watch.left_whole();

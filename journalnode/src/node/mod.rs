@@ -7,10 +7,10 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
-use serde::{Deserialize, Serialize};
+use hadoop_common::internal::cluster::ShutdownPhase;
 use thiserror::Error;
 use tokio::sync::OnceCell;
 use tracing::{error, info, warn};
@@ -50,18 +50,8 @@ pub struct JournalNode {
     /// Set when another process has taken over. No further journals are loaded.
     left: AtomicBool,
     shutdown_phase: Mutex<ShutdownPhase>,
-}
-
-/// The shutdown phase of this process, as reported to its peers.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum ShutdownPhase {
-    #[default]
-    Serving,
-    /// The process has received a signal to stop. It will poll its peers again before it exits.
-    Waiting,
-    /// The process may exit at any moment.
-    Leaving,
+    /// The number by which this process recognizes its own report.
+    pub(crate) instance: u32,
 }
 
 /// The slot for a journal, which is filled when the journal is loaded.
@@ -114,6 +104,7 @@ impl JournalNode {
             started: Instant::now(),
             left: AtomicBool::new(false),
             shutdown_phase: Mutex::default(),
+            instance: rand::random(),
         }
     }
 
@@ -221,14 +212,20 @@ impl JournalNode {
     /// Stops the syncers, then closes each journal once its current change has finished. No journal
     /// waits for another journal.
     pub async fn close(&self) {
+        self.close_with(None).await;
+    }
+
+    /// Like [`close`](Self::close). If the writer's idle timeout is given, the next process may
+    /// resume the in-progress segments.
+    pub(crate) async fn close_with(&self, writer_max_idle: Option<Duration>) {
         if let Some(syncers) = &self.syncers {
             syncers.stop().await;
         }
         let slots: Vec<_> = self.slots().values().cloned().collect();
-        join_all(slots.iter().map(|slot| self.close_slot(slot))).await;
+        join_all(slots.iter().map(|slot| self.close_slot(slot, writer_max_idle))).await;
     }
 
-    async fn close_slot(&self, slot: &JournalSlot) {
+    async fn close_slot(&self, slot: &JournalSlot, writer_max_idle: Option<Duration>) {
         drop(slot.loading.lock().await);
         let Some(journal) = slot.journal.get().cloned() else { return };
         let has_syncer = self.syncers.as_ref().is_some_and(|syncers| syncers.is_running(&journal));
@@ -236,7 +233,10 @@ impl JournalNode {
             if has_syncer && let Err(error) = journal.files().remove_sync_dir() {
                 warn!(journal = %journal.id(), "cannot remove edits.sync: {error}");
             }
-            journal.close().await;
+            match writer_max_idle {
+                Some(max_idle) => journal.close_resumably(max_idle).await,
+                None => journal.close().await,
+            }
         };
         self.blocking().offload(close).await;
     }

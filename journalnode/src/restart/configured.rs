@@ -1,11 +1,22 @@
 //! The journals configured in Hadoop's site files, such as `hdfs-site.xml`, and their NameNodes.
 
+use std::time::Duration;
+
+use hadoop_cluster::internal::{ClusterAccess, JournalPoller};
 use hadoop_common::conf::nameservices::{
-    SharedEditsError, internal_nameservices, namenode_rpc_addresses, shared_journal,
+    NAMENODE_RPC_PORT, NameNodeAddress, SharedEditsError, internal_nameservices,
+    namenode_rpc_addresses, shared_journal, suffixed_key,
 };
 use hadoop_common::conf::{Configuration, HostPort, QuorumJournalUri};
 use hadoop_common::internal::own_journal;
 use hadoop_common::journal_nodes::SharedJournal;
+
+/// Returns the time after which the writer has closed an unused connection, with a margin of one
+/// second. The NameNodes are assumed to have the same setting as this host.
+pub(crate) fn writer_max_idle(conf: &Configuration) -> Duration {
+    let millis = conf.int_or("ipc.client.connection.maxidletime", 10_000).unwrap_or(10_000);
+    Duration::from_millis(millis.try_into().unwrap_or(0)) + Duration::from_secs(1)
+}
 
 /// A journal of the cluster.
 #[derive(Clone, Debug)]
@@ -13,7 +24,32 @@ pub(crate) struct ConfiguredJournal {
     pub(crate) nameservice: Option<String>,
     pub(crate) address: SharedJournal,
     /// The NameNodes that write to the journal. Empty if the configuration does not identify them.
-    pub(crate) namenodes: Vec<HostPort>,
+    pub(crate) namenodes: Vec<RpcAddresses>,
+}
+
+/// The RPC addresses of a NameNode. Both serve the calls that a restart needs.
+#[derive(Clone, Debug)]
+pub(crate) struct RpcAddresses {
+    pub(super) client: HostPort,
+    /// `dfs.namenode.servicerpc-address`, whose call queue clients cannot fill.
+    pub(super) service: Option<HostPort>,
+}
+
+impl RpcAddresses {
+    fn new(
+        conf: &Configuration,
+        NameNodeAddress { nameservice, namenode, address }: NameNodeAddress,
+    ) -> Self {
+        let key = suffixed_key(
+            "dfs.namenode.servicerpc-address",
+            nameservice.as_deref(),
+            namenode.as_deref(),
+        );
+        Self {
+            client: address,
+            service: conf.optional_address(&key, NAMENODE_RPC_PORT).ok().flatten(),
+        }
+    }
 }
 
 impl ConfiguredJournal {
@@ -65,8 +101,22 @@ impl ConfiguredJournal {
         Self {
             nameservice: owner.or(users.first()).cloned().flatten(),
             address: SharedJournal::new(conf, uri),
-            namenodes: namenodes.map(|namenode| namenode.address).collect(),
+            namenodes: namenodes.map(|namenode| RpcAddresses::new(conf, namenode)).collect(),
         }
+    }
+
+    pub(super) fn poller(
+        &self,
+        conf: &Configuration,
+        access: &ClusterAccess,
+        timeout: Duration,
+    ) -> JournalPoller {
+        JournalPoller::for_restarts(
+            conf,
+            (self.address.clone(), self.nameservice.as_deref()),
+            access,
+            timeout,
+        )
     }
 
     pub(crate) fn id(&self) -> &str {
@@ -88,7 +138,7 @@ mod tests {
         ];
         let all = ConfiguredJournal::all(&conf_of(&[&federation, more].concat())).unwrap();
         let describe = |journal: &ConfiguredJournal| {
-            let hosts = journal.namenodes.iter().map(|namenode| namenode.host.as_str());
+            let hosts = journal.namenodes.iter().map(|namenode| namenode.client.host.as_str());
             format!("{}:{}", journal.id(), hosts.collect::<String>())
         };
         all.iter().map(describe).collect()

@@ -8,14 +8,16 @@ use futures_util::future::join_all;
 use hadoop_cluster::internal::ClusterAccess;
 use hadoop_common::conf::Configuration;
 use hadoop_common::internal::task::spawn_blocking;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::warn;
 
 use super::configured::ConfiguredJournal;
+use super::lag_check::LagCheck;
 use super::missing_journal::MissingJournal;
 use super::namenodes::NameNodes;
 use super::probe::QuorumProbe;
+use super::resumption;
 use super::roll_requester::RollRequester;
 use super::shutdown_guard::{GuardedJournal, await_safe_shutdown};
 use crate::journal::Journal;
@@ -27,11 +29,18 @@ use crate::types::JournalId;
 /// to host.
 const LOAD_POLL_INTERVAL: Duration = Duration::from_secs(5);
 
+/// The timeout for searching the edits directories, one of which may be on a disk that hangs.
+const DISK_TIMEOUT: Duration = Duration::from_millis(500);
+
 /// The settings for safe restarts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct RestartOptions {
     /// `dfs.journalnode.restart.request-roll`.
     pub(crate) requests_rolls: bool,
+    /// `dfs.journalnode.restart.resume-segment`.
+    pub(crate) resumes_segments: bool,
+    /// The time after which the writer has closed an unused connection.
+    pub(crate) writer_max_idle: Duration,
     /// `dfs.journalnode.restart.shutdown-wait`. Zero disables the wait.
     pub(crate) shutdown_wait: Duration,
 }
@@ -53,6 +62,7 @@ struct CoordinatedJournal {
     probe: QuorumProbe,
     namenodes: NameNodes,
     missing: MissingJournal,
+    lag: LagCheck,
     /// Cancelled once this journal no longer delays the daemon's startup notification.
     caught_up: CancellationToken,
 }
@@ -68,6 +78,7 @@ impl RestartCoordinator {
     ) -> Self {
         let coordinated = |journal: ConfiguredJournal| CoordinatedJournal {
             namenodes: NameNodes::new(journal.namenodes.clone(), access.to_namenodes.clone()),
+            lag: LagCheck::new(conf, &journal, access),
             probe: QuorumProbe::new(conf, journal, access),
             missing: MissingJournal::default(),
             caught_up: CancellationToken::new(),
@@ -88,14 +99,15 @@ impl RestartCoordinator {
         self.options.requests_rolls.then(|| RollRequester::new(probe, namenodes, &self.user))
     }
 
-    /// Requests a roll whenever the writer excludes this node. After a hand-over the node is still
-    /// in sync, so the process start alone does not trigger a roll.
-    pub(crate) async fn request_rolls(&self, is_hand_over: bool) {
+    /// Confirms the resumed segments, and requests a roll whenever the writer excludes this node.
+    /// After a hand-over the node is still in sync, so the process start alone triggers no roll.
+    pub(crate) async fn keep_in_sync(&self, is_hand_over: bool) {
         let follow = async |journal: &CoordinatedJournal| {
-            let caught_up = journal.caught_up.clone().drop_guard();
-            let Some(mut requester) = self.requester(journal) else { return };
-            let mut caught_up = Some(caught_up);
+            let mut caught_up = Some(journal.caught_up.clone().drop_guard());
             let local = self.load(&journal.probe, &mut caught_up).await;
+            resumption::settle(&journal.probe, &journal.namenodes, &local, self.node.instance)
+                .await;
+            let Some(mut requester) = self.requester(journal) else { return };
             if !is_hand_over {
                 requester.catch_up_after_start(&local).await;
             }
@@ -115,7 +127,7 @@ impl RestartCoordinator {
     /// client request has loaded the journal.
     async fn load(&self, probe: &QuorumProbe, caught_up: &mut Option<DropGuard>) -> Arc<Journal> {
         let ConfiguredJournal { nameservice, .. } = &probe.journal;
-        if (self.has_version_file(probe).await || self.is_listed(probe).await)
+        if (self.has_version_file(probe).await == Some(true) || self.is_listed(probe).await)
             && let Ok(journal) = self.node.journal(probe.journal.id(), nameservice.as_deref()).await
         {
             return journal;
@@ -129,14 +141,15 @@ impl RestartCoordinator {
         }
     }
 
-    async fn has_version_file(&self, probe: &QuorumProbe) -> bool {
-        let Ok(id) = JournalId::new(probe.journal.id()) else { return false };
+    /// Whether the journal is formatted on this node; `None` if the disk does not respond.
+    async fn has_version_file(&self, probe: &QuorumProbe) -> Option<bool> {
+        let Ok(id) = JournalId::new(probe.journal.id()) else { return Some(false) };
         let node = Arc::clone(&self.node);
         let look = move || {
             let base = node.directories().existing(&id);
             base.is_some_and(|base| base.join(id.as_str()).join("current/VERSION").is_file())
         };
-        spawn_blocking(look).await.unwrap_or(false)
+        timeout(DISK_TIMEOUT, spawn_blocking(look)).await.ok()?.ok()
     }
 
     /// Whether the journal's `qjournal://` URI lists this node.
@@ -157,6 +170,23 @@ impl RestartCoordinator {
             .await;
     }
 
+    /// Closes the journals after the servers have stopped.
+    pub(crate) async fn close_journals(&self) {
+        let RestartOptions { resumes_segments, writer_max_idle, .. } = self.options;
+        self.node.close_with(resumes_segments.then_some(writer_max_idle)).await;
+    }
+
+    /// Returns the journals that look ready on this node, but that `journalnode status` would not
+    /// count as in sync, each with an explanation.
+    pub(crate) async fn lagging_journals(&self) -> Vec<(String, String)> {
+        let check = async |journal: &CoordinatedJournal| {
+            let local = self.node.loaded_by_name(journal.probe.journal.id())?;
+            let reason = journal.lag.check(&local, &journal.namenodes, self.node.instance).await?;
+            Some((local.id().to_string(), reason))
+        };
+        join_all(self.journals.iter().map(check)).await.into_iter().flatten().collect()
+    }
+
     /// Returns the journals that this node should host but has lost, each with an explanation.
     pub(crate) async fn missing_journals(&self) -> Vec<(String, String)> {
         let check = async |journal: &CoordinatedJournal| {
@@ -164,7 +194,8 @@ impl RestartCoordinator {
             let is_missing = match self.node.loaded_by_name(id) {
                 Some(loaded) => !loaded.status().is_formatted(),
                 None => {
-                    !self.has_version_file(&journal.probe).await && self.is_expected(journal).await
+                    self.has_version_file(&journal.probe).await == Some(false)
+                        && self.is_expected(journal).await
                 }
             };
             let reason =

@@ -23,6 +23,7 @@ impl MissingJournal {
             addresses.iter().map(|address| probe.poll_one(address)).collect();
         let (mut doubt, mut are_all_empty) = (None, true);
         while let Some(member) = polls.next().await {
+            let Some(member) = member else { continue };
             match member.state {
                 MemberState::NotFormatted => continue,
                 MemberState::Unreachable(_) => {}

@@ -2,11 +2,11 @@
 //! signals, polls, exits, starts and rolls. A node polls its peers one at a time, so its view may
 //! be outdated.
 
+use hadoop_common::internal::cluster::ShutdownPhase;
 use stateright::{Checker, Model, Property};
 
 use super::quorum::tests::quorum;
 use super::quorum::{MemberState, QuorumState};
-use crate::node::ShutdownPhase;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Process {

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use hadoop_cluster::internal::{
-    CLIENT_PROTOCOL, HA_PROTOCOL, is_access_denied, is_not_active, roll_edits,
+    CLIENT_PROTOCOL, FileSystemClient, HA_PROTOCOL, is_access_denied, is_busy, is_not_active,
+    retry_while_busy, roll_edits,
 };
 use hadoop_cluster::reason;
 use hadoop_common::conf::HostPort;
@@ -14,17 +15,22 @@ use hadoop_proto::Message;
 use hadoop_proto::common::{
     GetServiceStatusRequestProto, GetServiceStatusResponseProto, HaServiceStateProto,
 };
-use hadoop_proto::internal::EmptyProto;
+use hadoop_proto::internal::{EmptyProto, TxIdRequest};
 
+use super::configured::RpcAddresses;
 use super::quorum::WriterState;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 const CALL_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// Longer than a NameNode waits for its JournalNodes, so that repeated reads never occupy more than
+/// one of its handlers.
+const READ_TIMEOUT: Duration = Duration::from_secs(60);
+
 /// The NameNodes of one journal.
 #[derive(Clone, Debug)]
 pub(crate) struct NameNodes {
-    addresses: Vec<HostPort>,
+    addresses: Vec<RpcAddresses>,
     identity: Identity,
 }
 
@@ -42,8 +48,10 @@ pub(crate) enum RollError {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Role {
     Active,
-    /// The NameNode is stopped, starting, standby or observer.
+    /// The NameNode is starting, standby or observer.
     NotActive,
+    /// The host refuses the connection.
+    Stopped,
     /// The NameNode accepts connections, but does not report its role.
     Unresponsive,
     Unreachable,
@@ -60,20 +68,34 @@ struct DatanodeReportRequest {
 const DECOMMISSIONING: i32 = 4;
 
 impl NameNodes {
-    pub(crate) fn new(addresses: Vec<HostPort>, identity: Identity) -> Self {
+    pub(crate) fn new(addresses: Vec<RpcAddresses>, identity: Identity) -> Self {
         Self { addresses, identity }
     }
 
     /// Polls all NameNodes for their roles.
     pub(crate) async fn writer(&self) -> WriterState {
-        let roles = join_all(self.addresses.iter().map(|address| self.role(address))).await;
-        writer_among(&self.addresses, &roles)
+        let polled =
+            join_all(self.addresses.iter().map(|addresses| self.find_role(addresses))).await;
+        let (addresses, roles): (Vec<_>, Vec<_>) = polled.into_iter().unzip();
+        writer_among(&addresses, &roles)
+    }
+
+    /// Returns a NameNode's role, and the address to use for further calls. The service address is
+    /// preferred, but a firewall may reserve it for DataNodes.
+    async fn find_role(&self, RpcAddresses { client, service }: &RpcAddresses) -> (HostPort, Role) {
+        if let Some(service) = service
+            && let role @ (Role::Active | Role::NotActive) = self.role(service).await
+        {
+            return (service.clone(), role);
+        }
+        (client.clone(), self.role(client).await)
     }
 
     async fn role(&self, address: &HostPort) -> Role {
         let client = self.client(HA_PROTOCOL, address);
         let status: Result<GetServiceStatusResponseProto, _> =
-            client.call("getServiceStatus", &GetServiceStatusRequestProto {}).await;
+            retry_while_busy(|| client.call("getServiceStatus", &GetServiceStatusRequestProto {}))
+                .await;
         let error = match status {
             Ok(status) if status.state == HaServiceStateProto::Active as i32 => {
                 return Role::Active;
@@ -81,15 +103,35 @@ impl NameNodes {
             Ok(_) => return Role::NotActive,
             Err(error) => error,
         };
-        if !matches!(error, ClientError::Remote(_)) {
+        if !matches!(error, ClientError::Remote(_)) || is_busy(&error) {
             return role_after(&error);
         }
         // In Hadoop 2, only superusers may query the HA status, and a NameNode without HA has no
-        // such status. Any user may call `getServerDefaults`, and a standby refuses the call.
-        let client = self.client(CLIENT_PROTOCOL, address);
-        match client.call("getServerDefaults", &EmptyProto {}).await {
-            Ok(EmptyProto {}) => Role::Active,
+        // such status.
+        match self.file_system(address).is_active().await {
+            Ok(true) => Role::Active,
+            Ok(false) => Role::NotActive,
             Err(error) => role_after(&error),
+        }
+    }
+
+    /// Whether the writer is known to be in safe mode, in which it refuses to roll.
+    pub(super) async fn is_in_safe_mode(&self, writer: &WriterState) -> bool {
+        let WriterState::Active(active) = writer else { return false };
+        self.file_system(active).is_in_safe_mode().await.unwrap_or(false)
+    }
+
+    /// Makes the NameNode read an edit, as an inotify client does. The NameNode calls every
+    /// JournalNode on the connection that it uses for writing, and waits for a majority. If those
+    /// calls fail, the NameNode neither excludes a node nor aborts.
+    pub(super) async fn read_edit(&self, active: &HostPort, txid: u64) -> Result<(), RollError> {
+        let (client, request) = (self.client(CLIENT_PROTOCOL, active), TxIdRequest { txid });
+        match retry_while_busy(|| client.call_within(READ_TIMEOUT, "getEditsFromTxid", &request))
+            .await
+        {
+            Ok(EmptyProto {}) => Ok(()),
+            Err(error) if is_access_denied(&error) => Err(RollError::Denied(reason(&error))),
+            Err(error) => Err(RollError::Unavailable(reason(&error))),
         }
     }
 
@@ -101,11 +143,16 @@ impl NameNodes {
     /// Checks whether this process is allowed to request a roll, by making a read-only call that
     /// requires superuser privileges.
     pub(crate) async fn check_roll_permission(&self, active: &HostPort) -> Result<(), RollError> {
-        let (client, kind) = (self.client(CLIENT_PROTOCOL, active), DECOMMISSIONING);
-        match client.call("getDatanodeReport", &DatanodeReportRequest { kind }).await {
+        let (client, request) =
+            (self.client(CLIENT_PROTOCOL, active), DatanodeReportRequest { kind: DECOMMISSIONING });
+        match retry_while_busy(|| client.call("getDatanodeReport", &request)).await {
             Ok(EmptyProto {}) => Ok(()),
             Err(error) => Err(roll_error(&error)),
         }
+    }
+
+    fn file_system(&self, address: &HostPort) -> FileSystemClient {
+        FileSystemClient::new(address, self.identity.clone(), CALL_TIMEOUT)
     }
 
     fn client(&self, protocol: &str, address: &HostPort) -> Client {
@@ -125,7 +172,7 @@ fn target(address: &HostPort) -> Target {
 fn role_after(error: &ClientError) -> Role {
     match error {
         ClientError::Connect { source, .. } if source.kind() == ErrorKind::ConnectionRefused => {
-            Role::NotActive
+            Role::Stopped
         }
         ClientError::Connect { .. } => Role::Unreachable,
         _ if is_not_active(error) => Role::NotActive,
@@ -136,11 +183,13 @@ fn role_after(error: &ClientError) -> Role {
 fn roll_error(error: &ClientError) -> RollError {
     let why = reason(error);
     match error {
-        ClientError::Remote(remote) if remote.exception.simple_name() == "SafeModeException" => {
+        ClientError::Remote(remote)
+            if ["SafeModeException", "RetriableException", "StandbyException"]
+                .contains(&remote.exception.simple_name()) =>
+        {
             RollError::Unavailable(why)
         }
         ClientError::Connect { .. } => RollError::Unavailable(why),
-        _ if is_not_active(error) => RollError::Unavailable(why),
         _ if is_access_denied(error) => RollError::Denied(why),
         _ => RollError::Failed(why),
     }
@@ -159,9 +208,12 @@ fn writer_among(addresses: &[HostPort], roles: &[Role]) -> WriterState {
 
 #[cfg(test)]
 mod tests {
-    use super::super::quorum::tests::address;
     use super::Role::{Active, NotActive, Unreachable, Unresponsive};
     use super::*;
+
+    fn address(index: usize) -> HostPort {
+        HostPort { host: format!("nn{index}"), port: 8020 }
+    }
 
     #[test]
     fn a_roll_has_a_target_only_if_exactly_one_namenode_is_active() {

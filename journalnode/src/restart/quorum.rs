@@ -1,28 +1,58 @@
 //! Decides from the JournalNodes' responses whether a roll or a shutdown is safe. It does no I/O.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
+use std::time::Duration;
+
 use hadoop_common::conf::HostPort;
+use hadoop_common::internal::cluster::{JournalNodeInfo, PollErrorKind, ShutdownPhase, SyncState};
 use hadoop_common::mutant;
 
-use crate::node::ShutdownPhase;
-
-/// The response of one JournalNode.
+/// The part of a JournalNode's state that matters for a restart.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Member {
-    pub(crate) address: HostPort,
+    pub(crate) address: String,
     pub(crate) state: MemberState,
     /// The shutdown phase; `None` for Hadoop's JournalNode and for earlier releases, which neither
     /// announce a shutdown nor request rolls.
     pub(crate) shutdown: Option<ShutdownPhase>,
-    pub(crate) position: LogPosition,
+    pub(super) last_txid: u64,
+    /// The time since the writer's last call, if the node reports it.
+    pub(super) writer_silence: Option<Duration>,
+    pub(super) instance: Option<u32>,
 }
 
-/// A JournalNode's position in the edit log. Values that the node did not report are 0.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct LogPosition {
-    pub(crate) promised_epoch: u64,
-    pub(crate) last_txid: u64,
-    pub(crate) committed_txid: u64,
+impl From<&JournalNodeInfo> for Member {
+    fn from(node: &JournalNodeInfo) -> Self {
+        let state = match &node.state {
+            // Earlier releases do not report whether an idle journal has an open segment.
+            Ok(SyncState::InSync) if node.has_open_segment() => MemberState::InSync,
+            Ok(SyncState::InSync | SyncState::Excluded) => MemberState::Excluded,
+            Ok(SyncState::Lagging) => MemberState::Lagging,
+            Ok(SyncState::Resuming) => MemberState::Resuming,
+            Ok(SyncState::NotFormatted) => MemberState::NotFormatted,
+            Ok(SyncState::OutOfService) => MemberState::OutOfService(
+                node.reason.as_deref().unwrap_or("see its log").to_owned(),
+            ),
+            Err(error)
+                if matches!(
+                    error.kind,
+                    PollErrorKind::Refused | PollErrorKind::Silent | PollErrorKind::Disconnected
+                ) =>
+            {
+                MemberState::Unreachable(error.to_string())
+            }
+            Err(error) => MemberState::Unknown(error.to_string()),
+        };
+        let silent_ms = node.restart.and_then(|restart| restart.writer_silent_ms);
+        Self {
+            address: node.address.to_string(),
+            state,
+            shutdown: node.restart.map(|restart| restart.shutdown),
+            last_txid: node.last_txid.unwrap_or(0),
+            writer_silence: silent_ms.map(|ms| Duration::from_millis(ms.into())),
+            instance: node.restart.and_then(|restart| restart.instance),
+        }
+    }
 }
 
 /// The state of a JournalNode. The `Display` text is meant to follow the node's address in a
@@ -37,6 +67,10 @@ pub(crate) enum MemberState {
     /// The writer has excluded the node, or will exclude it at the next write.
     #[display("is excluded by the writer until the next segment starts")]
     Excluded,
+    #[display("has restarted, and is waiting for the writer to reconnect")]
+    Resuming,
+    #[display("has every edit, but the active NameNode does not reach it")]
+    NotReachedByWriter,
     #[display("is not formatted")]
     NotFormatted,
     #[display("is out of service: {_0}")]
@@ -95,18 +129,17 @@ impl Member {
     /// Without an active NameNode, no node is in sync, so it is enough that the node has the
     /// journal.
     pub(crate) fn is_dependable(&self, writer: &WriterState) -> bool {
-        let is_usable = self.is_in_sync() || (*writer == WriterState::None && self.needs_roll());
+        let is_usable = self.is_in_sync() || (*writer == WriterState::None && self.has_journal());
         is_usable && !self.is_stopping()
     }
 
-    /// Marks the node as lagging if it has not reached `newest`.
-    pub(super) fn compared_with(self, newest: LogPosition) -> Self {
-        let LogPosition { promised_epoch, last_txid, .. } = self.position;
-        let is_lagging = promised_epoch < newest.promised_epoch || last_txid < newest.last_txid;
-        if self.is_in_sync() && is_lagging {
-            return Self { state: MemberState::Lagging, ..self };
-        }
-        self
+    fn has_journal(&self) -> bool {
+        self.is_in_sync() || self.needs_roll() || self.state == MemberState::Resuming
+    }
+
+    /// Whether the node is in sync, but reports that the writer has not called it within `period`.
+    pub(super) fn lacks_call_within(&self, period: Duration) -> bool {
+        self.is_in_sync() && self.writer_silence.is_some_and(|silence| silence > period)
     }
 
     /// Describes the node in one sentence, without a full stop.
@@ -118,25 +151,9 @@ impl Member {
     }
 }
 
-impl LogPosition {
-    /// Returns the log position that a node must reach to be in sync with `members`.
-    ///
-    /// Only the open segments of the newest writer count: a node that missed a recovery may hold
-    /// edits with higher transaction IDs that were never committed.
-    pub(super) fn newest(members: &[Member]) -> Self {
-        let open = || members.iter().filter(|one| one.is_in_sync()).map(|one| one.position);
-        let promised_epoch = open().map(|one| one.promised_epoch).max().unwrap_or(0);
-        let written = open().filter(|one| one.promised_epoch == promised_epoch);
-        let committed = members.iter().map(|one| one.position.committed_txid).max().unwrap_or(0);
-        let last_txid = written.map(|one| one.last_txid).fold(committed, u64::max);
-        Self { promised_epoch, last_txid, committed_txid: committed }
-    }
-}
-
 impl WriterState {
-    /// Whether a shutdown has to wait for the quorum. A NameNode that is in a GC pause or in a
-    /// transition does not report its role, and may write at any moment.
-    pub(super) fn delays_shutdown(&self) -> bool {
+    /// Whether a NameNode is running that is active or does not report its role.
+    pub(crate) fn is_running(&self) -> bool {
         matches!(self, Self::Active(_) | Self::Uncertain)
     }
 }
@@ -158,14 +175,58 @@ impl QuorumState {
         self.has_lasting_majority() || mutant::is("roll-without-a-quorum")
     }
 
-    /// Whether any node needs a roll to get back in sync but cannot request the roll itself.
+    /// Whether any node needs a roll, and cannot request it or may not know that it needs it.
     pub(super) fn has_node_that_needs_help(&self) -> bool {
-        self.members.iter().any(|member| member.needs_roll() && member.shutdown.is_none())
+        let needs_help = |member: &Member| {
+            member.state == MemberState::Lagging || member.needs_roll() && member.shutdown.is_none()
+        };
+        self.members.iter().any(needs_help)
+    }
+
+    /// Whether a majority has the journal. Every acknowledged edit is then on one of those nodes.
+    pub(super) fn shows_whole_log(&self) -> bool {
+        self.members.iter().filter(|member| member.has_journal()).count() >= self.majority()
+    }
+
+    /// Whether any `majority + 1` responsive nodes include a majority that is in sync.
+    pub(super) fn has_at_most_one_straggler(&self) -> bool {
+        let responsive = self
+            .members
+            .iter()
+            .filter(|member| !matches!(member.state, MemberState::Unreachable(_)));
+        responsive.filter(|member| !member.is_staying()).count() <= 1
+    }
+
+    /// Returns the last transaction of the nodes that are in sync.
+    pub(super) fn last_txid(&self) -> u64 {
+        self.in_sync().map(|member| member.last_txid).max().unwrap_or(0)
+    }
+
+    /// Whether the writer has delivered a new edit to every node that is still in sync.
+    pub(super) fn has_grown_since(&self, earlier: &Self) -> bool {
+        self.last_txid() > earlier.last_txid()
+    }
+
+    /// Returns the time for which the writer is known to have been silent.
+    pub(super) fn writer_silence(&self) -> Duration {
+        self.in_sync().filter_map(|member| member.writer_silence).min().unwrap_or_default()
+    }
+
+    /// Stops counting the nodes that report no call from the writer within `period`.
+    pub(super) fn discount_unreached(mut self, period: Duration) -> Self {
+        for member in self.members.iter_mut().filter(|member| member.lacks_call_within(period)) {
+            member.state = MemberState::NotReachedByWriter;
+        }
+        self
+    }
+
+    fn in_sync(&self) -> impl Iterator<Item = &Member> {
+        self.members.iter().filter(|member| member.is_in_sync())
     }
 
     /// Returns the number of nodes that still count toward the quorum if `stopped` is shut down.
-    pub(crate) fn remaining_without(&self, stopped: &HostPort, writer: &WriterState) -> usize {
-        let others = self.members.iter().filter(|member| member.address != *stopped);
+    pub(crate) fn remaining_without(&self, stopped: &str, writer: &WriterState) -> usize {
+        let others = self.members.iter().filter(|member| member.address != stopped);
         others.filter(|member| member.is_dependable(writer)).count()
     }
 
@@ -182,56 +243,43 @@ impl QuorumState {
 
 #[cfg(test)]
 pub(super) mod tests {
+    use hadoop_common::internal::cluster::Standing;
+
     use super::MemberState::{Excluded, InSync, Lagging, NotFormatted, Unreachable};
     use super::*;
 
-    pub(in crate::restart) fn address(index: usize) -> HostPort {
-        HostPort { host: format!("jn{index}"), port: 8485 }
-    }
-
     pub(in crate::restart) fn quorum(states: impl IntoIterator<Item = MemberState>) -> QuorumState {
         let member = |(index, state)| Member {
-            address: address(index),
+            address: format!("jn{index}"),
             state,
             shutdown: Some(ShutdownPhase::Serving),
-            position: LogPosition::default(),
+            last_txid: 0,
+            writer_silence: None,
+            instance: None,
         };
         let members: Vec<_> = states.into_iter().enumerate().map(member).collect();
         QuorumState { size: members.len(), members }
     }
 
-    /// Compares nodes, each given as a tuple of state, epoch, last transaction and committed
-    /// transaction.
-    fn compared(nodes: [(MemberState, u64, u64, u64); 3]) -> Vec<MemberState> {
-        let mut members = quorum(nodes.clone().map(|node| node.0)).members;
-        for (member, (_, promised_epoch, last_txid, committed_txid)) in
-            members.iter_mut().zip(nodes)
-        {
-            member.position = LogPosition { promised_epoch, last_txid, committed_txid };
-        }
-        let newest = LogPosition::newest(&members);
-        members.into_iter().map(|member| member.compared_with(newest).state).collect()
+    #[test]
+    fn an_idle_node_of_an_earlier_release_is_not_relied_on() {
+        let state = |standing, accepts_edits| {
+            let (state, standing) = (Ok(SyncState::InSync), Some(standing));
+            Member::from(&JournalNodeInfo { state, standing, accepts_edits, ..Default::default() })
+                .state
+        };
+        assert_eq!(state(Standing::InSync, None), InSync);
+        assert_eq!(state(Standing::Idle, None), Excluded);
+        assert_eq!(state(Standing::Idle, Some(true)), InSync);
     }
 
     #[test]
-    fn a_node_that_lacks_only_the_last_edit_is_lagging() {
-        let nodes = [(InSync, 1, 29, 28), (InSync, 1, 29, 28), (InSync, 1, 28, 27)];
-        assert_eq!(compared(nodes), [InSync, InSync, Lagging]);
-    }
-
-    #[test]
-    fn uncommitted_edits_of_an_old_writer_do_not_make_the_others_lag() {
-        let current = (InSync, 2, 105, 104);
-        let restarted = [current.clone(), current.clone(), (Excluded, 1, 200, 100)];
-        assert_eq!(compared(restarted), [InSync, InSync, Excluded]);
-        let partitioned = [current.clone(), current, (InSync, 1, 200, 100)];
-        assert_eq!(compared(partitioned), [InSync, InSync, Lagging]);
-    }
-
-    #[test]
-    fn a_committed_edit_counts_even_if_no_open_segment_has_it() {
-        let nodes = [(InSync, 1, 20, 19), (InSync, 1, 20, 19), (Excluded, 1, 30, 29)];
-        assert_eq!(compared(nodes), [Lagging, Lagging, Excluded]);
+    fn a_second_excluded_node_could_answer_a_read_in_place_of_a_partitioned_node() {
+        assert!(!quorum([Excluded, Excluded, InSync, InSync, InSync]).has_at_most_one_straggler());
+        assert!(
+            quorum([Excluded, Unreachable(String::new()), InSync, InSync, InSync])
+                .has_at_most_one_straggler()
+        );
     }
 
     #[test]
@@ -252,10 +300,12 @@ pub(super) mod tests {
     fn an_operator_can_count_on_excluded_nodes_only_if_certainly_no_namenode_is_active() {
         let mut state =
             quorum([InSync, InSync, Excluded, NotFormatted, Unreachable(String::new())]);
-        let remaining = |state: &QuorumState, writer| state.remaining_without(&address(0), &writer);
-        for writer in
-            [WriterState::Active(address(9)), WriterState::Uncertain, WriterState::NoneReachable]
-        {
+        let remaining = |state: &QuorumState, writer| state.remaining_without("jn0", &writer);
+        for writer in [
+            WriterState::Active(HostPort { host: "nn1".to_owned(), port: 8020 }),
+            WriterState::Uncertain,
+            WriterState::NoneReachable,
+        ] {
             assert_eq!(remaining(&state, writer), 1);
         }
         assert_eq!(remaining(&state, WriterState::None), 2);

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hadoop_common::conf::HostPort;
 use hadoop_common::internal::task::spawn_blocking;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tracing::{debug, info, warn};
@@ -11,6 +12,7 @@ use super::namenodes::{NameNodes, RollError};
 use super::probe::QuorumProbe;
 use super::quorum::{QuorumState, WriterState};
 use super::schedule::{RollCheck, RollSchedule};
+use super::writer_reach;
 use crate::journal::Journal;
 
 /// How long to wait for the new segment after a roll. A NameNode tries to connect to a stopped
@@ -73,9 +75,15 @@ impl<'a> RollRequester<'a> {
 
     /// Requests a roll on behalf of a peer that cannot request a roll itself. One roll is enough,
     /// although Hadoop's metrics may show the peer as excluded for another ten seconds.
-    pub(super) async fn help_peer(&mut self, writer: &WriterState, quorum: &QuorumState) {
+    pub(super) async fn help_peer(
+        &mut self,
+        journal: &Journal,
+        writer: &WriterState,
+        quorum: &QuorumState,
+    ) {
         if !self.has_helped {
-            self.has_helped = self.request(writer, quorum).await == RollCheck::Requested;
+            self.has_helped =
+                self.request(journal, writer, quorum, || true).await == RollCheck::Requested;
         }
     }
 
@@ -98,22 +106,43 @@ impl<'a> RollRequester<'a> {
                 exactly one active NameNode");
             return RollCheck::Postponed;
         }
-        // The peers are polled last, so that their state is as fresh as possible.
         let quorum = self.probe.poll().await;
-        if journal.accepts_edits() {
-            return RollCheck::NotNeeded;
-        }
-        self.request(&writer, &quorum).await
+        self.request(journal, &writer, &quorum, || !journal.accepts_edits()).await
     }
 
-    async fn request(&mut self, writer: &WriterState, quorum: &QuorumState) -> RollCheck {
+    async fn request(
+        &mut self,
+        journal: &Journal,
+        writer: &WriterState,
+        quorum: &QuorumState,
+        is_needed: impl Fn() -> bool,
+    ) -> RollCheck {
         let WriterState::Active(namenode) = writer else { return RollCheck::Postponed };
-        if !quorum.allows_roll() {
-            let missing = quorum.describe_missing();
-            return self.postpone(format!("the NameNode would abort without a quorum: {missing}"));
-        }
+        let verified = if !quorum.allows_roll() || !is_needed() {
+            Ok(quorum.clone())
+        } else if self.namenodes.is_in_safe_mode(writer).await {
+            Err(RollError::Unavailable("it is in safe mode".to_owned()))
+        } else {
+            // The peers are polled last, so that their state is as fresh as possible.
+            let quorum = self.probe.confirm(quorum).await;
+            writer_reach::verify(self.probe, (self.namenodes, namenode), journal, &quorum).await
+        };
+        let result = match verified {
+            _ if !is_needed() => return RollCheck::NotNeeded,
+            Ok(quorum) if quorum.allows_roll() => self.namenodes.roll(namenode).await,
+            Ok(quorum) => {
+                let missing = quorum.describe_missing();
+                return self
+                    .postpone(format!("the NameNode would abort without a quorum: {missing}"));
+            }
+            Err(error) => Err(error),
+        };
+        self.report(namenode, result)
+    }
+
+    fn report(&mut self, namenode: &HostPort, result: Result<(), RollError>) -> RollCheck {
         let (journal, user) = (self.probe.journal.id(), self.user);
-        match self.namenodes.roll(namenode).await {
+        match result {
             Ok(()) => {
                 info!(%journal, "NameNode {namenode} rolled the edit log at this node's request");
             }

@@ -7,6 +7,7 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use hadoop_common::internal::cluster::ShutdownPhase;
 use hadoop_common::internal::task;
 use rand::Rng;
 use tokio::time::{sleep, timeout};
@@ -14,13 +15,17 @@ use tracing::{error, info, warn};
 
 use super::namenodes::NameNodes;
 use super::probe::QuorumProbe;
-use super::quorum::QuorumState;
+use super::quorum::{Member, QuorumState, WriterState};
 use super::roll_requester::RollRequester;
-use crate::node::{JournalNode, ShutdownPhase};
+use crate::node::JournalNode;
 
 /// The range of the pause between two attempts to exit, in milliseconds. The pause is random, so
 /// that nodes that are stopping together do not keep blocking each other.
 const PAUSE_MS: std::ops::Range<u64> = 50..500;
+
+/// The time without edits after which the NameNodes are believed if they all appear to be stopped or
+/// standby. A firewall refuses connections too, and the site files may omit a NameNode.
+pub(super) const NO_WRITER_GAP: Duration = Duration::from_secs(3);
 
 /// One journal that the shutdown may have to wait for.
 pub(super) struct GuardedJournal<'a> {
@@ -78,7 +83,8 @@ async fn leave_when_safe(node: &JournalNode, journals: &mut [GuardedJournal<'_>]
         }
         node.set_shutdown_phase(ShutdownPhase::Waiting);
         let updates = journals.iter_mut().zip(allowed);
-        join_all(updates.map(|(journal, is_allowed)| journal.record_attempt(is_allowed))).await;
+        join_all(updates.map(|(journal, is_allowed)| journal.record_attempt(node, is_allowed)))
+            .await;
         let Some(obstacle) = journals.iter().find_map(|journal| journal.obstacle.as_ref()) else {
             continue;
         };
@@ -126,19 +132,26 @@ impl<'a> GuardedJournal<'a> {
 
     /// Runs after an attempt to exit. If this journal blocked the exit, checks whether it has a
     /// writer, and requests a roll for any peers that need it.
-    async fn record_attempt(&mut self, is_allowed: bool) {
+    async fn record_attempt(&mut self, node: &JournalNode, is_allowed: bool) {
         self.obstacle = None;
         let Some(quorum) = self.quorum.as_ref().filter(|_| !is_allowed) else { return };
         let (journal, missing) = (self.probe.journal.id(), quorum.describe_missing());
-        self.obstacle =
-            Some(format!("journal {journal} needs this node for its quorum: {missing}"));
+        let Some(local) = node.loaded_by_name(journal) else { return };
+        let obstacle = self
+            .obstacle
+            .insert(format!("journal {journal} needs this node for its quorum: {missing}"));
+        // A NameNode that is busy, paused or unreachable from this host may write at any moment.
         let writer = self.namenodes.writer().await;
-        if !writer.delays_shutdown() {
+        if writer == WriterState::None && !local.receives_edits_within(NO_WRITER_GAP).await {
             (self.has_no_writer, self.obstacle) = (true, None);
+        } else if quorum.members.iter().any(Member::needs_roll)
+            && self.namenodes.is_in_safe_mode(&writer).await
+        {
+            obstacle.push_str("; no segment can start while the active NameNode is in safe mode");
         } else if let Some(requester) = &mut self.requester
             && quorum.has_node_that_needs_help()
         {
-            requester.help_peer(&writer, &self.probe.confirm(quorum).await).await;
+            requester.help_peer(&local, &writer, quorum).await;
         }
     }
 }

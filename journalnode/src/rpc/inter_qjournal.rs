@@ -4,6 +4,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use hadoop_common::internal::cluster::{FullJournalReport, RestartReport};
 use hadoop_common::internal::task::spawn_blocking;
 use hadoop_common::overview::JournalReport;
 use hadoop_ipc::server::{Call, CallError, Protocol, ProtocolDescriptor, decode_request};
@@ -18,7 +19,6 @@ use super::{encode, find, read};
 use crate::http::HttpListener;
 use crate::node::JournalNode;
 use crate::overview::report;
-use crate::restart::RestartReport;
 use crate::types::TxId;
 use crate::{engine, wire};
 
@@ -115,7 +115,20 @@ pub(super) async fn journal_report(
     let reported = Arc::clone(&journal);
     let mut report = spawn_blocking(move || report(&reported)).await.unwrap_or_default();
     report.node.web_address = Some(http.url.as_str().into());
-    Ok(JsonProto { json: RestartReport::of(node, &journal).added_to(&report) })
+    let restart = Some(RestartReport {
+        accepts_edits: journal.accepts_edits(),
+        is_resuming: journal.is_resuming(),
+        writer_silent_ms: Some(
+            journal.contact.silence().as_millis().try_into().unwrap_or(u32::MAX),
+        ),
+        instance: Some(node.instance),
+        // The phase is read last, because a node that decided to exit while it was excluded must not
+        // appear to be in sync and serving.
+        shutdown: node.shutdown_phase(),
+    });
+    Ok(JsonProto {
+        json: serde_json::to_string(&FullJournalReport { report, restart }).unwrap_or_default(),
+    })
 }
 
 /// The address at which this node serves segments, as reported to peers. Peers use its scheme and

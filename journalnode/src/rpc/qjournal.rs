@@ -64,12 +64,20 @@ impl Protocol for QJournalProtocol {
     }
 
     fn call(self: Arc<Self>, call: Call) -> BoxFuture<'static, Result<Bytes, CallError>> {
+        self.call_from(Bytes::new(), call)
+    }
+
+    fn call_from(
+        self: Arc<Self>,
+        client: Bytes,
+        call: Call,
+    ) -> BoxFuture<'static, Result<Bytes, CallError>> {
         if let (Some(known_callers), Some(principal)) = (&self.known_callers, &call.caller.user)
             && call.method == "getEditLogManifest"
         {
             known_callers.remember(call.caller.address.ip(), principal);
         }
-        async move { self.dispatch(&call.method, call.caller.address, call.request).await }.boxed()
+        async move { self.dispatch(&call.method, (call.caller.address, &client), call.request).await }.boxed()
     }
 }
 
@@ -89,11 +97,11 @@ impl QJournalProtocol {
     async fn dispatch(
         &self,
         method: &str,
-        by: SocketAddr,
+        (by, client): (SocketAddr, &[u8]),
         request: Bytes,
     ) -> Result<Bytes, CallError> {
         match method {
-            "journal" => encode(self.journal(by, decode_request(request)?).await),
+            "journal" => encode(self.journal(by, client, decode_request(request)?).await),
             "heartbeat" => encode(self.heartbeat(by, decode_request(request)?).await),
             "startLogSegment" => encode(self.start_log_segment(by, decode_request(request)?).await),
             "finalizeLogSegment" => {
@@ -103,10 +111,10 @@ impl QJournalProtocol {
             "newEpoch" => encode(self.new_epoch(by, decode_request(request)?).await),
             "prepareRecovery" => encode(self.prepare_recovery(by, decode_request(request)?).await),
             "acceptRecovery" => encode(self.accept_recovery(by, decode_request(request)?).await),
-            "getEditLogManifest" => {
-                encode(manifest(&self.node, &self.http, decode_request(request)?).await)
+            "getEditLogManifest" => encode(self.manifest(client, decode_request(request)?).await),
+            "getJournaledEdits" => {
+                encode(self.get_journaled_edits(client, decode_request(request)?).await)
             }
-            "getJournaledEdits" => encode(self.get_journaled_edits(decode_request(request)?).await),
             JournalReport::METHOD => {
                 encode(journal_report(&self.node, &self.http, decode_request(request)?).await)
             }
@@ -129,6 +137,7 @@ impl QJournalProtocol {
     async fn journal(
         &self,
         by: SocketAddr,
+        client: &[u8],
         request: JournalRequestProto,
     ) -> Result<JournalResponseProto, CallError> {
         let batch = engine::Journal {
@@ -138,7 +147,10 @@ impl QJournalProtocol {
             count: request.num_txns,
             records: request.records,
         };
-        self.write(by, &request.req_info, |state, _| engine::journal(state, &batch)).await?;
+        let journal = self.find_for_writer(&request.req_info).await?;
+        let _asked = journal.track_request(by, batch.info.epoch);
+        change(&journal, by, |state, _| engine::journal(state, &batch)).await?;
+        journal.contact.record_batch(client);
         Ok(JournalResponseProto {})
     }
 
@@ -262,12 +274,26 @@ impl QJournalProtocol {
         Ok(AcceptRecoveryResponseProto {})
     }
 
+    async fn manifest(
+        &self,
+        client: &[u8],
+        request: GetEditLogManifestRequestProto,
+    ) -> Result<GetEditLogManifestResponseProto, CallError> {
+        if request.in_progress_ok == Some(true) {
+            let journal = self.find(&request.jid, request.name_service_id.as_deref()).await?;
+            journal.contact.admit_read(client, request.since_tx_id).await;
+        }
+        manifest(&self.node, &self.http, request).await
+    }
+
     async fn get_journaled_edits(
         &self,
+        client: &[u8],
         request: GetJournaledEditsRequestProto,
     ) -> Result<GetJournaledEditsResponseProto, CallError> {
         let journal = self.find(&request.jid, request.name_service_id.as_deref()).await?;
         let since = wire::txid(request.since_tx_id);
+        journal.contact.admit_read(client, request.since_tx_id).await;
         let edits = journal.edits_from(since, request.max_txns).await;
         let edits = edits.map_err(|error| exception(journal.id(), &error))?;
         let edit_log = (edits.count > 0).then_some(edits.edit_log);

@@ -8,7 +8,7 @@ use hadoop_common::conf::{ConfError, Configuration, TimeUnit};
 
 use super::{SettingsError, bandwidth, keys};
 use crate::index::IndexOptions;
-use crate::restart::RestartOptions;
+use crate::restart::{RestartOptions, writer_max_idle};
 use crate::scrub::ScrubOptions;
 use crate::sync::SyncOptions;
 
@@ -112,6 +112,8 @@ const DEFAULT_SHUTDOWN_WAIT: Duration = Duration::from_secs(20);
 
 pub(crate) fn restart_options(conf: &Configuration) -> Result<RestartOptions, ConfError> {
     Ok(RestartOptions {
+        resumes_segments: conf.boolean_or(keys::RESUME_SEGMENT, true)?,
+        writer_max_idle: writer_max_idle(conf),
         requests_rolls: conf.boolean_or(keys::REQUEST_ROLL, true)?,
         shutdown_wait: conf.duration_or(
             keys::SHUTDOWN_WAIT,

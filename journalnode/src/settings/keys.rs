@@ -95,3 +95,5 @@ pub(super) const DEFAULT_RESERVE_BYTES: i64 = 64 << 20;
 pub(crate) const REQUEST_ROLL: &str = "dfs.journalnode.restart.request-roll";
 /// Not in Hadoop: the maximum time that a shutdown waits for the quorum; 0 for no wait.
 pub(super) const SHUTDOWN_WAIT: &str = "dfs.journalnode.restart.shutdown-wait";
+/// Not in Hadoop: whether a clean shutdown lets the next process resume the in-progress segment.
+pub(super) const RESUME_SEGMENT: &str = "dfs.journalnode.restart.resume-segment";

@@ -1,5 +1,6 @@
 //! The writer of a journal directory, locked by `in_use.lock` (`StorageDirectory.lock`).
 
+mod clean_shutdown;
 mod deleted_files;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -71,6 +72,7 @@ impl JournalStorage {
         let mut segments = BTreeSet::new();
         if upgrade::is_usable(disk.as_ref(), &layout)? {
             held = Some(lock(disk.as_ref(), &layout)?);
+            clean_shutdown::remove(disk.as_ref(), &layout)?;
             let is_formatted = upgrade::recover(disk.as_ref(), &layout)?;
             segments = layout::segments(disk.as_ref(), &layout)?;
             if is_formatted {

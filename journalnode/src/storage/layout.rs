@@ -84,6 +84,11 @@ impl Layout {
         self.root.join("backup-report.json")
     }
 
+    /// Returns the file that lets the next process resume the in-progress segment.
+    pub(super) fn clean_shutdown(&self) -> PathBuf {
+        self.root.join("clean-shutdown.json")
+    }
+
     pub(super) fn synced(&self, file: SegmentFile) -> PathBuf {
         self.edits_sync().join(file.to_string())
     }

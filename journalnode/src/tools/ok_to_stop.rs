@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use super::{block_on, failed, load_conf};
-use crate::restart::{ConfiguredJournal, NameNodes, QuorumProbe, QuorumState, WriterState};
+use crate::restart::{ConfiguredJournal, NameNodes, QuorumProbe, StopCheck, StopVerdict};
 use crate::settings::{RPC_ADDRESS, user_access};
 use crate::sync::is_local;
 
@@ -26,6 +26,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 ///
 /// For every journal that the node stores, a majority of all JournalNodes must remain in sync
 /// without that node. If no NameNode is active, that majority only has to be running and formatted.
+/// If no edits are being written and no NameNode's role can be determined, the answer is no.
 /// This check also works with Hadoop's JournalNodes.
 ///
 /// Exit status: 0 if the node can be stopped, 1 if it cannot, 2 if the node or the configuration is
@@ -52,21 +53,6 @@ pub(super) struct OkToStopArgs {
     generic: Vec<String>,
 }
 
-/// A journal that the node stores.
-struct KeptJournal {
-    probe: QuorumProbe,
-    namenodes: NameNodes,
-    /// The node's address, as it appears in the journal's list of nodes.
-    node: HostPort,
-}
-
-/// The result for one journal.
-struct JournalVerdict<'a> {
-    journal: &'a KeptJournal,
-    quorum: QuorumState,
-    writer: WriterState,
-}
-
 pub(super) fn run(options: &OkToStopArgs) -> ToolExit {
     block_on(check(options)).unwrap_or_else(failed)
 }
@@ -77,21 +63,21 @@ async fn check(options: &OkToStopArgs) -> anyhow::Result<ToolExit> {
     let deadline = Instant::now() + Duration::from_secs(options.timeout.into());
     let mut has_announced_wait = options.json;
     loop {
-        let verdicts = join_all(journals.iter().map(KeptJournal::judge)).await;
-        let is_ok = verdicts.iter().all(JournalVerdict::is_ok);
+        let verdicts = join_all(journals.iter().map(StopCheck::judge)).await;
+        let is_ok = verdicts.iter().all(StopVerdict::is_ok);
         if is_ok || !options.wait || Instant::now() >= deadline {
             let exit = if is_ok { ToolExit::Clean } else { ToolExit::Found };
             return Ok(ToolExit::of("journalnode", print(&verdicts, options.json).map(|()| exit)));
         }
         if !std::mem::replace(&mut has_announced_wait, true) {
-            let text: String = verdicts.iter().map(JournalVerdict::to_text).collect();
+            let text: String = verdicts.iter().map(StopVerdict::to_text).collect();
             eprintln!("{text}Waiting for up to {} s.", options.timeout);
         }
         sleep(POLL_INTERVAL).await;
     }
 }
 
-async fn journals_of(conf: &Configuration, node: Option<&str>) -> anyhow::Result<Vec<KeptJournal>> {
+async fn journals_of(conf: &Configuration, node: Option<&str>) -> anyhow::Result<Vec<StopCheck>> {
     let (access, mut kept, mut listed) = (user_access(conf)?, Vec::new(), Vec::new());
     let wanted = WantedNode::new(conf, node).await?;
     for journal in ConfiguredJournal::all(conf)? {
@@ -100,7 +86,7 @@ async fn journals_of(conf: &Configuration, node: Option<&str>) -> anyhow::Result
         let addresses = probe.addresses().await;
         listed.extend(addresses.iter().map(HostPort::to_string));
         if let Some(node) = wanted.find_in(&addresses).await? {
-            kept.push(KeptJournal { probe, namenodes, node });
+            kept.push(StopCheck { probe, namenodes, node: node.to_string() });
         }
     }
     ensure!(
@@ -167,34 +153,9 @@ async fn addresses_of(host: &str) -> Vec<IpAddr> {
     addresses.into_iter().map(|address| address.ip()).collect()
 }
 
-impl KeptJournal {
-    async fn judge(&self) -> JournalVerdict<'_> {
-        let writer = self.namenodes.writer().await;
-        JournalVerdict { journal: self, quorum: self.probe.poll().await, writer }
-    }
-}
-
-impl JournalVerdict<'_> {
-    fn remaining(&self) -> usize {
-        self.quorum.remaining_without(&self.journal.node, &self.writer)
-    }
-
-    fn is_ok(&self) -> bool {
-        self.remaining() >= self.quorum.majority()
-    }
-
-    /// Describes the other nodes that do not count towards the majority.
-    fn problems(&self) -> Vec<String> {
-        let others =
-            self.quorum.members.iter().filter(|member| member.address != self.journal.node);
-        others
-            .filter(|member| !member.is_dependable(&self.writer))
-            .map(|member| member.describe())
-            .collect()
-    }
-
+impl StopVerdict<'_> {
     fn to_text(&self) -> String {
-        let (node, journal) = (&self.journal.node, self.journal.probe.journal.id());
+        let (node, journal) = (&self.check.node, self.check.probe.journal.id());
         let verdict = if self.is_ok() { "can be stopped" } else { "must NOT be stopped" };
         let (remaining, size, needed) =
             (self.remaining(), self.quorum.size, self.quorum.majority());
@@ -203,27 +164,33 @@ impl JournalVerdict<'_> {
              needs {needed}."
         ));
         text.extend(self.problems().iter().map(|problem| line(format_args!("  {problem}"))));
+        text.extend(self.untested.iter().map(|why| {
+            line(format_args!(
+                "  Not checked: whether the idle NameNode reaches the other nodes, because {why}."
+            ))
+        }));
         text
     }
 
     fn to_json(&self) -> Value {
         json!({
-            "nameservice": self.journal.probe.journal.nameservice,
-            "journal": self.journal.probe.journal.id(),
-            "node": self.journal.node.to_string(),
+            "nameservice": self.check.probe.journal.nameservice,
+            "journal": self.check.probe.journal.id(),
+            "node": self.check.node,
             "ok_to_stop": self.is_ok(),
             "remaining": self.remaining(),
             "needed": self.quorum.majority(),
             "problems": self.problems(),
+            "not_checked": self.untested,
         })
     }
 }
 
-fn print(verdicts: &[JournalVerdict<'_>], as_json: bool) -> io::Result<()> {
+fn print(verdicts: &[StopVerdict<'_>], as_json: bool) -> io::Result<()> {
     let mut out = io::stdout().lock();
     if as_json {
-        let journals: Vec<_> = verdicts.iter().map(JournalVerdict::to_json).collect();
-        let is_ok = verdicts.iter().all(JournalVerdict::is_ok);
+        let journals: Vec<_> = verdicts.iter().map(StopVerdict::to_json).collect();
+        let is_ok = verdicts.iter().all(StopVerdict::is_ok);
         writeln!(out, "{}", json!({ "ok_to_stop": is_ok, "journals": journals }))?;
     } else {
         verdicts.iter().try_for_each(|verdict| write!(out, "{}", verdict.to_text()))?;

@@ -1,6 +1,7 @@
 //! Injects a power cut or a disk failure at every operation of every effect, and checks that all
 //! acknowledged data survives (JN-148).
 
+mod clean_shutdown;
 mod model;
 mod run;
 mod script;

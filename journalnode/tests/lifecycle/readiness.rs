@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -205,4 +205,46 @@ fn a_node_that_is_wiped_while_it_runs_is_not_ready() {
     fs::remove_dir_all(configs[1].current("j")).unwrap();
     let (is_ready, text) = page(&node, "/ready");
     assert!(!is_ready && text.contains("journal j is not formatted on this node"), "{text}");
+}
+
+#[test]
+fn status_ok_to_stop_and_ready_agree_on_a_node_that_missed_a_recovery() {
+    // No other test uses these hosts, so their ports stay free.
+    let free =
+        |host| TcpListener::bind(format!("127.78.0.{host}:0")).unwrap().local_addr().unwrap();
+    let addresses = [1, 2, 3].map(|host| free(host).to_string());
+    let uri = format!("qjournal://{}/j", addresses.join(";"));
+    let configs = addresses.each_ref().map(|address| {
+        ConfigDir::new(&[
+            ("dfs.journalnode.rpc-address", address),
+            ("dfs.namenode.shared.edits.dir", &uri),
+        ])
+    });
+    let nodes = configs.each_ref().map(|config| Node::start(config.command()));
+    let mut writers = nodes.each_ref().map(|node| RawConnection::open(node.rpc));
+    let info = |epoch, serial| requests::info("j", epoch, serial);
+    for writer in &mut writers {
+        writer.call("format", &requests::format("j", false)).ok::<()>();
+        writer.call("startLogSegment", &requests::start_segment(info(1, 0), 1)).ok::<()>();
+        writer.call("journal", &requests::journal(info(1, 1), 1, 1, 10)).ok::<()>();
+    }
+    writers[2].call("journal", &requests::journal(info(1, 2), 1, 11, 1)).ok::<()>();
+    for writer in &mut writers[..2] {
+        writer.call("newEpoch", &requests::new_epoch("j", 2)).ok::<NewEpochResponseProto>();
+        writer.call("finalizeLogSegment", &requests::finalize(info(2, 0), 1, 10)).ok::<()>();
+        writer.call("startLogSegment", &requests::start_segment(info(2, 1), 11)).ok::<()>();
+        writer.call("journal", &requests::journal(info(2, 2), 11, 11, 1)).ok::<()>();
+    }
+    for (tool, text) in [("status", "2 of 3 in sync"), ("ok-to-stop", "would keep 1 of 3")] {
+        let output =
+            bare_command().arg(tool).arg("--config").arg(configs[0].path()).output().unwrap();
+        let printed = String::from_utf8_lossy(&output.stdout);
+        assert!(output.status.code() == Some(1) && printed.contains(text), "{output:?}");
+    }
+    assert_ready(&nodes[0], "in_step");
+    // On a busy machine, the comparison with the peers may time out.
+    let deadline = Instant::now() + WAIT_TIMEOUT;
+    while let (true, text) = page(&nodes[2], "/ready") {
+        assert!(Instant::now() < deadline, "{text}");
+    }
 }

@@ -1,15 +1,22 @@
 //! The HDFS client calls that backups and restores need.
 
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use hadoop_common::conf::HostPort;
-use hadoop_ipc::call::class_name::{RETRIABLE, STANDBY};
+use hadoop_ipc::call::class_name::SERVICE_FAILED;
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
+use hadoop_proto::common::{GetServiceStatusResponseProto, HaServiceStateProto};
 use hadoop_proto::internal::{
     BoolResponse, DeleteRequest, EmptyProto, FileInfoResponse, FileStatus, ListingRequest,
     ListingResponse, PathRequest, SafeModeRequest, ServerDefaultsResponse, SnapshotRequest,
     SnapshottableListingResponse,
 };
+use hadoop_proto::{Message, Required};
+
+use crate::is_unknown_method;
+use crate::refusal::{is_not_active, retry_while_busy};
 
 /// The protocol of HDFS clients.
 pub const CLIENT_PROTOCOL: &str = "org.apache.hadoop.hdfs.protocol.ClientProtocol";
@@ -25,15 +32,11 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const SAFEMODE_LEAVE: i32 = 1;
 const SAFEMODE_GET: i32 = 3;
 
-/// Whether a NameNode has refused a call because it is standby or is starting.
-pub fn is_not_active(error: &ClientError) -> bool {
-    let ClientError::Remote(remote) = error else { return false };
-    [STANDBY, RETRIABLE].contains(&&*remote.exception.class)
-}
-
 /// A client of one NameNode.
 pub struct FileSystemClient {
     client: Client,
+    /// Whether the NameNode cannot be an observer. Hadoop logs each failed attempt to find out.
+    lacks_observer_state: AtomicBool,
 }
 
 /// A file, directory or snapshot in a listing.
@@ -62,22 +65,47 @@ impl FileSystemClient {
             call_timeout,
             ..ClientOptions::new(CLIENT_PROTOCOL, 1, identity)
         };
-        Self { client: Client::new(Target::new(&address.host, address.port), options) }
+        Self {
+            client: Client::new(Target::new(&address.host, address.port), options),
+            lacks_observer_state: AtomicBool::new(false),
+        }
     }
 
     /// Whether the NameNode is active. Every user may make this call.
     pub async fn is_active(&self) -> Result<bool, ClientError> {
-        match self.trash_interval().await {
-            Ok(_) => Ok(true),
-            Err(error) if is_not_active(&error) => Ok(false),
-            Err(error) => Err(error),
+        if let Err(error) = self.trash_interval().await {
+            // The NameNode may be restarting with another release.
+            self.lacks_observer_state.store(false, Relaxed);
+            return if is_not_active(&error) { Ok(false) } else { Err(error) };
         }
+        if self.lacks_observer_state.load(Relaxed) {
+            return Ok(true);
+        }
+        // An observer serves reads too. The method came with observers, and fails without HA.
+        match self.call("getHAServiceState", &EmptyProto {}).await {
+            Ok(GetServiceStatusResponseProto { state, .. }) => {
+                return Ok(state == HaServiceStateProto::Active as i32);
+            }
+            Err(ClientError::Remote(remote)) if remote.exception.class == SERVICE_FAILED => {}
+            Err(error) if is_unknown_method(&error) => {}
+            Err(error) => return Err(error),
+        }
+        self.lacks_observer_state.store(true, Relaxed);
+        Ok(true)
+    }
+
+    async fn call<R: Required>(
+        &self,
+        method: &str,
+        request: &impl Message,
+    ) -> Result<R, ClientError> {
+        retry_while_busy(|| self.client.call(method, request)).await
     }
 
     /// Returns the NameNode's `fs.trash.interval`.
     pub async fn trash_interval(&self) -> Result<Duration, ClientError> {
         let response: ServerDefaultsResponse =
-            self.client.call("getServerDefaults", &EmptyProto {}).await?;
+            self.call("getServerDefaults", &EmptyProto {}).await?;
         let minutes = response.defaults.unwrap_or_default().trash_interval_minutes;
         Ok(Duration::from_secs(minutes.saturating_mul(60)))
     }
@@ -85,7 +113,7 @@ impl FileSystemClient {
     /// Whether a file or directory exists.
     pub async fn exists(&self, path: &str) -> Result<bool, ClientError> {
         let request = PathRequest { path: path.to_owned() };
-        let response: FileInfoResponse = self.client.call("getFileInfo", &request).await?;
+        let response: FileInfoResponse = self.call("getFileInfo", &request).await?;
         Ok(response.status.is_some())
     }
 
@@ -99,7 +127,7 @@ impl FileSystemClient {
         };
         let mut found = Vec::new();
         loop {
-            let response: ListingResponse = self.client.call("getListing", &request).await?;
+            let response: ListingResponse = self.call("getListing", &request).await?;
             let page = response.listing.unwrap_or_default();
             let has_prefix = |entry: &FileStatus| entry.name.starts_with(prefix.as_bytes());
             let last = page.entries.last().filter(|last| has_prefix(last));
@@ -120,7 +148,7 @@ impl FileSystemClient {
     /// Deletes a file.
     pub async fn delete_file(&self, path: &str) -> Result<(), ClientError> {
         let request = DeleteRequest { path: path.to_owned(), recursive: false };
-        self.client.call::<_, BoolResponse>("delete", &request).await.map(drop)
+        self.call::<BoolResponse>("delete", &request).await.map(drop)
     }
 
     /// Returns the snapshots of a directory; `None` if the directory is not snapshottable.
@@ -144,7 +172,7 @@ impl FileSystemClient {
     /// superuser.
     pub async fn count_snapshots(&self) -> Result<u64, ClientError> {
         let response: SnapshottableListingResponse =
-            self.client.call("getSnapshottableDirListing", &EmptyProto {}).await?;
+            self.call("getSnapshottableDirListing", &EmptyProto {}).await?;
         let directories = response.listing.unwrap_or_default().directories;
         Ok(directories.iter().map(|directory| u64::from(directory.snapshot_number)).sum())
     }
@@ -152,19 +180,19 @@ impl FileSystemClient {
     /// Makes a directory snapshottable.
     pub async fn allow_snapshots(&self, root: &str) -> Result<(), ClientError> {
         let request = PathRequest { path: root.to_owned() };
-        self.client.call::<_, EmptyProto>("allowSnapshot", &request).await.map(drop)
+        self.call::<EmptyProto>("allowSnapshot", &request).await.map(drop)
     }
 
     /// Creates a snapshot.
     pub async fn create_snapshot(&self, root: &str, name: &str) -> Result<(), ClientError> {
         let request = SnapshotRequest { root: root.to_owned(), name: name.to_owned() };
-        self.client.call::<_, EmptyProto>("createSnapshot", &request).await.map(drop)
+        self.call::<EmptyProto>("createSnapshot", &request).await.map(drop)
     }
 
     /// Deletes a snapshot.
     pub async fn delete_snapshot(&self, root: &str, name: &str) -> Result<(), ClientError> {
         let request = SnapshotRequest { root: root.to_owned(), name: name.to_owned() };
-        self.client.call::<_, EmptyProto>("deleteSnapshot", &request).await.map(drop)
+        self.call::<EmptyProto>("deleteSnapshot", &request).await.map(drop)
     }
 
     /// Whether the NameNode is in safe mode. A standby NameNode also serves this call.
@@ -178,8 +206,7 @@ impl FileSystemClient {
     }
 
     async fn set_safe_mode(&self, action: i32) -> Result<bool, ClientError> {
-        let response: BoolResponse =
-            self.client.call("setSafeMode", &SafeModeRequest { action }).await?;
+        let response: BoolResponse = self.call("setSafeMode", &SafeModeRequest { action }).await?;
         Ok(response.result)
     }
 }

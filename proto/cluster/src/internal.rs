@@ -6,18 +6,17 @@ use std::time::Duration;
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
 use hadoop_proto::internal::EmptyProto;
 
-use crate::journal::{JournalBeans, JournalNodeClient};
+use crate::journal::JournalNodeClient;
 use crate::namenode::{NameNodeFigures, NameNodePages};
 
-pub use crate::file_system::{
-    CLIENT_PROTOCOL, DirectoryEntry, FileSystemClient, HOLD_FILE_PREFIX, is_not_active,
-};
+pub use crate::file_system::{CLIENT_PROTOCOL, DirectoryEntry, FileSystemClient, HOLD_FILE_PREFIX};
 pub use crate::poll::{
     ClusterAccess, ControllerPoller, DenialCache, HA_PROTOCOL, HadoopDaemonCache, JournalPoller,
     NameNodeAddresses, NameservicePoller, PolledJournal, Reader, ServiceProbe, judge_cluster,
     needs_another_poll,
 };
 pub use crate::poll_error::is_access_denied;
+pub use crate::refusal::{is_busy, is_not_active, retry_while_busy};
 
 /// The timeout for a roll, which waits for the namespace lock and for the JournalNodes.
 const ROLL_TIMEOUT: Duration = Duration::from_secs(30);
@@ -27,19 +26,9 @@ const ROLL_TIMEOUT: Duration = Duration::from_secs(30);
 /// roll.
 pub async fn roll_edits(namenode: Target, identity: Identity) -> Result<(), ClientError> {
     let client = Client::new(namenode, ClientOptions::new(CLIENT_PROTOCOL, 1, identity));
-    let EmptyProto {} = client.call_within(ROLL_TIMEOUT, "rollEdits", &EmptyProto {}).await?;
+    let EmptyProto {} =
+        retry_while_busy(|| client.call_within(ROLL_TIMEOUT, "rollEdits", &EmptyProto {})).await?;
     Ok(())
-}
-
-/// Returns a JournalNode's report as JSON; `None` for Hadoop's JournalNode.
-pub async fn journal_report_json(node: &JournalNodeClient) -> Result<Option<String>, ClientError> {
-    node.report_json().await
-}
-
-/// Whether the metrics of a Hadoop JournalNode indicate that it has an open segment from the latest
-/// writer.
-pub fn has_open_segment(beans: &JournalBeans) -> bool {
-    beans.has_open_segment()
 }
 
 /// Makes a JournalNode save a copy of its journal, and returns the directory of the copy; `None`

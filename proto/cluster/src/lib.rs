@@ -10,6 +10,7 @@ pub mod journal;
 pub mod namenode;
 mod poll;
 mod poll_error;
+mod refusal;
 pub mod web;
 
 use std::time::Duration;

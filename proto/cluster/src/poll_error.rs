@@ -38,6 +38,7 @@ pub(crate) fn of_call(error: &ClientError) -> PollError {
         ClientError::Timeout { .. } => PollErrorKind::Silent,
         // The first call that times out closes the connection, which fails the other calls on it.
         ClientError::Closed(closed) if closed.how == HowClosed::Here => PollErrorKind::Silent,
+        ClientError::Closed(_) => PollErrorKind::Disconnected,
         ClientError::Kerberos(_) => PollErrorKind::NotLoggedIn,
         _ => PollErrorKind::Failed,
     };
@@ -48,7 +49,7 @@ pub(crate) fn of_call(error: &ClientError) -> PollError {
 pub(crate) fn kind_of_connect(error: &io::Error) -> PollErrorKind {
     match error.kind() {
         ErrorKind::ConnectionRefused => PollErrorKind::Refused,
-        ErrorKind::NotFound => PollErrorKind::Failed,
+        ErrorKind::NotFound => PollErrorKind::Disconnected,
         _ => PollErrorKind::Silent,
     }
 }

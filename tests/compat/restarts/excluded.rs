@@ -39,12 +39,13 @@ fn hand_over_without_a_roll(cluster: &mut Cluster) -> Result<()> {
 fn wait_for_safe_mode(cluster: &mut Cluster) -> Result<()> {
     let active = cluster.active()?.uri();
     cluster.client()?.dfsadmin(&["-fs", &active, "-safemode", "enter"])?;
-    cluster.journalnodes[0].terminate()?;
+    cluster.journalnodes[0].kill()?;
     cluster.journalnodes[0].start()?;
     await_logged(
         &mut cluster.journalnodes[0],
-        "cannot roll the edit log at the moment: SafeModeException",
+        "cannot roll the edit log at the moment: it is in safe mode",
     )?;
+    ensure_tool(&cluster.journalnodes[1], &["ok-to-stop"], 1, "is in safe mode")?;
     cluster.client()?.dfsadmin(&["-fs", &active, "-safemode", "leave"])?;
     await_in_sync(&cluster.journalnodes[0], WAIT_TIMEOUT).map(drop)
 }

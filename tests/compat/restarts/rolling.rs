@@ -15,7 +15,8 @@ use super::fixture::{
     start_load, times_logged,
 };
 
-const HADOOP_2_7: Release = Release { hadoop: Version(2, 7, 7), zookeeper: Version(3, 4, 13) };
+pub(super) const HADOOP_2_7: Release =
+    Release { hadoop: Version(2, 7, 7), zookeeper: Version(3, 4, 13) };
 const ROUNDS: usize = 5;
 
 #[test]
@@ -114,19 +115,23 @@ fn restart_in_turn(cluster: &mut Cluster) -> Result<()> {
 fn restart_all_at_once(cluster: &mut Cluster) -> Result<()> {
     let load = start_load(cluster, "at-once")?;
     for _ in 0..ROUNDS {
-        cluster.journalnodes.iter_mut().try_for_each(|node| node.daemon()?.signal(Signal::TERM))?;
-        let mut stopping: Vec<_> = cluster.journalnodes.iter_mut().collect();
-        wait_until("every node to be restarted", WAIT_TIMEOUT, || {
-            for index in (0..stopping.len()).rev() {
-                if stopping[index].daemon()?.exited()?.is_some() {
-                    stopping.remove(index).spawn()?;
-                }
-            }
-            Ok(stopping.is_empty().then_some(()))
-        })?;
-        await_all_in_sync(cluster)?;
+        restart_together(cluster)?;
     }
     conclude(cluster, &load, "all at once")
+}
+
+pub(super) fn restart_together(cluster: &mut Cluster) -> Result<()> {
+    cluster.journalnodes.iter_mut().try_for_each(|node| node.daemon()?.signal(Signal::TERM))?;
+    let mut stopping: Vec<_> = cluster.journalnodes.iter_mut().collect();
+    wait_until("every node to be restarted", WAIT_TIMEOUT, || {
+        for index in (0..stopping.len()).rev() {
+            if stopping[index].daemon()?.exited()?.is_some() {
+                stopping.remove(index).spawn()?;
+            }
+        }
+        Ok(stopping.is_empty().then_some(()))
+    })?;
+    await_all_in_sync(cluster)
 }
 
 fn await_all_in_sync(cluster: &Cluster) -> Result<()> {

@@ -171,3 +171,58 @@ schedules! {
     zookeeper_fails_during_a_slow_transition:
         "idle; transitions of 20 s; FailoverTo(Standby) 0..1; ZooKeeperDown(Killed) 5..50",
 }
+
+mod restarts {
+    use super::simulate;
+
+    /// Checks a schedule under several orders of tasks.
+    fn check(schedule: &str) {
+        simulate(&["--restarts", "--seeds", "12", "--no-shrink", "--schedule", schedule]);
+    }
+
+    #[test]
+    fn two_hundred_seeds_show_no_abort() {
+        assert!(simulate(&["--restarts", "--max-failures", "1"]).contains("200 seeds, 0 failed"));
+    }
+
+    #[test]
+    fn a_seed_of_restarts_always_produces_the_same_trace() {
+        for seed in (0..20).map(|seed| seed.to_string()) {
+            let trace = || simulate(&["--restarts", "--seed", &seed]);
+            assert_eq!(trace(), trace(), "seed {seed}");
+        }
+    }
+
+    #[test]
+    fn idle_writer_does_not_reach_a_peer() {
+        for shutdown in ["Stop", "Crash"] {
+            check(&format!(
+                "Journal(Write) 0..1; Partitioned(Active, QuorumHost(1), Dropped) 1..60; \
+                 JournalNodeDown(2, {shutdown}) 2..3; Journal(Write) 61..62"
+            ));
+        }
+    }
+
+    #[test]
+    fn ok_to_stop_beside_a_partitioned_node() {
+        check(
+            "Partitioned(Active, QuorumHost(1), InboundDropped) 0..40; Journal(OkToStop(2)) 3..4",
+        );
+    }
+
+    #[test]
+    fn all_nodes_restart_beside_a_busy_namenode() {
+        let all = "JournalNodeDown(0, Stop) 1..3; JournalNodeDown(1, Stop) 1..3; JournalNodeDown(2, Stop) 1..3";
+        check(&format!("busy; Journal(Backoff) 0..30; {all}"));
+        check(
+            "NameNodeBusy(Active) 0..30; JournalNodeDown(0, Crash) 1..2; Journal(OkToStop(1)) 5..6",
+        );
+    }
+
+    #[test]
+    fn nodes_restart_in_a_short_safe_mode() {
+        check(
+            "busy; SafeMode(Active) 0..7; JournalNodeDown(0, Stop) 1..2; JournalNodeDown(1, Stop) 1..2",
+        );
+    }
+}

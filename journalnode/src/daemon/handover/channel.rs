@@ -17,10 +17,8 @@ use rustix::net::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::engine::{OpenSegment, ResumeState};
-use crate::journal::ExportedJournal;
-use crate::storage::ExportedSegment;
-use crate::types::{BadJournalId, Epoch, JournalId, LayoutVersion, StorageInfo, TxId};
+use crate::journal::{ExportedJournal, SavedState};
+use crate::types::{BadJournalId, JournalId};
 
 /// The maximum size of a message, in bytes.
 const MAX_MESSAGE_BYTES: usize = 4 * 1024 * 1024;
@@ -220,34 +218,10 @@ struct WireCaller {
 pub(super) struct WireJournal {
     id: String,
     directory: PathBuf,
-    info: Option<WireInfo>,
-    last_promised_epoch: i64,
-    last_writer_epoch: i64,
-    committed_txid: Option<i64>,
-    ipc_serial: i64,
-    last_opened: Option<i64>,
-    highest_written: i64,
-    open: Option<WireSegment>,
+    #[serde(flatten)]
+    state: SavedState,
     out_of_step: bool,
     left_whole: bool,
-}
-
-#[derive(Debug, Serialize, Deserialize)]
-struct WireInfo {
-    layout_version: i32,
-    namespace_id: i32,
-    cluster_id: String,
-    c_time: i64,
-}
-
-#[derive(Debug, Serialize, Deserialize)]
-struct WireSegment {
-    first: i64,
-    layout_version: i32,
-    last: Option<i64>,
-    offset: u64,
-    len: u64,
-    last_batch: u64,
 }
 
 impl WireConnection {
@@ -298,31 +272,14 @@ impl WireJournal {
         Self {
             id: id.as_str().to_owned(),
             directory: directory.clone(),
-            info: memory.info.as_ref().map(WireInfo::new),
-            last_promised_epoch: memory.last_promised_epoch.0,
-            last_writer_epoch: memory.last_writer_epoch.0,
-            committed_txid: memory.committed_txid.map(|txid| txid.0),
-            ipc_serial: memory.ipc_serial,
-            last_opened: memory.last_opened.map(|txid| txid.0),
-            highest_written: memory.highest_written.0,
-            open: segment.as_ref().map(WireSegment::new),
+            state: SavedState::new(memory, segment.as_ref()),
             out_of_step: *out_of_step,
             left_whole: *left_whole,
         }
     }
 
     pub(super) fn passed(self, lock: OwnedFd) -> Result<ExportedJournal, BadJournalId> {
-        let segment = self.open.map(WireSegment::segment);
-        let memory = ResumeState {
-            info: self.info.map(WireInfo::info),
-            last_promised_epoch: Epoch(self.last_promised_epoch),
-            last_writer_epoch: Epoch(self.last_writer_epoch),
-            committed_txid: self.committed_txid.map(TxId),
-            ipc_serial: self.ipc_serial,
-            open: segment.map(open_segment),
-            last_opened: self.last_opened.map(TxId),
-            highest_written: TxId(self.highest_written),
-        };
+        let (memory, segment) = self.state.restore();
         Ok(ExportedJournal {
             id: JournalId::new(&self.id)?,
             directory: self.directory,
@@ -333,56 +290,6 @@ impl WireJournal {
             lock,
         })
     }
-}
-
-impl WireInfo {
-    fn new(info: &StorageInfo) -> Self {
-        Self {
-            layout_version: info.layout_version.0,
-            namespace_id: info.namespace_id,
-            cluster_id: info.cluster_id.clone(),
-            c_time: info.c_time,
-        }
-    }
-
-    fn info(self) -> StorageInfo {
-        StorageInfo {
-            layout_version: LayoutVersion(self.layout_version),
-            namespace_id: self.namespace_id,
-            cluster_id: self.cluster_id,
-            c_time: self.c_time,
-        }
-    }
-}
-
-impl WireSegment {
-    fn new(segment: &ExportedSegment) -> Self {
-        Self {
-            first: segment.first.0,
-            layout_version: segment.layout_version.0,
-            last: segment.last.map(|txid| txid.0),
-            offset: segment.offset,
-            len: segment.len,
-            last_batch: segment.last_batch,
-        }
-    }
-
-    fn segment(self) -> ExportedSegment {
-        ExportedSegment {
-            first: TxId(self.first),
-            layout_version: LayoutVersion(self.layout_version),
-            last: self.last.map(TxId),
-            offset: self.offset,
-            len: self.len,
-            last_batch: self.last_batch,
-        }
-    }
-}
-
-/// Converts the in-progress segment. Only synced data is handed over.
-fn open_segment(segment: ExportedSegment) -> OpenSegment {
-    let ExportedSegment { first, layout_version, last, .. } = segment;
-    OpenSegment { first, layout_version, last, last_synced: last }
 }
 
 #[cfg(test)]

@@ -9,7 +9,8 @@
 //! idle or after any durable effect of any request, and then restarts. The crash is either a kill,
 //! which preserves all written data, or a power loss, which preserves only synced data. After each
 //! crash, and whenever no request is pending, a new writer that reaches any two of the nodes must
-//! complete its recovery.
+//! complete its recovery. Instead of crashing, a node may shut down cleanly and resume its segment,
+//! with or without failing the writer's next request.
 //!
 //! The model does not cover connections, time, file contents, or the steps within one effect. The
 //! storage crash tests cover file contents and the steps within an effect. The amount written and
@@ -83,6 +84,11 @@ impl Model for Quorum {
         if self.0.writers > 1 && self.0.losses + self.0.holds > 0 {
             let name = "a node fetches what it missed";
             properties.push(Property::sometimes(name, |_, w: &World| w.has_fetched()));
+        }
+        if self.0.crashes > 0 {
+            properties.push(Property::sometimes("a node resumes its segment", |_, w: &World| {
+                w.has_resumed()
+            }));
         }
         properties
     }

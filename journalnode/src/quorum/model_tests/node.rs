@@ -15,6 +15,8 @@ pub(super) enum Crash {
     Kill,
     /// All unsynced data is lost.
     PowerCut,
+    /// The node shuts down cleanly, and the next process resumes the open segment.
+    CleanShutdown,
 }
 
 /// A callback that returns the segment content that a peer would serve for a fetch.
@@ -29,12 +31,14 @@ pub(super) struct Node {
     pub(super) state: State,
     /// Whether the node has ever fetched a segment from a peer.
     pub(super) has_fetched: bool,
+    /// Whether this process has resumed a segment.
+    pub(super) has_resumed: bool,
 }
 
 impl Node {
     pub(super) fn new(name: &'static str, directory: Directory) -> Self {
         let state = State::new(PathBuf::from("/jn"), directory.contents(), 0, None);
-        let mut node = Self { name, directory, state, has_fetched: false };
+        let mut node = Self { name, directory, state, has_fetched: false, has_resumed: false };
         let (effects, _) = node.decide(engine::load, &|_| None);
         node.perform(&effects);
         node
@@ -42,8 +46,10 @@ impl Node {
 
     /// Crashes and restarts the node.
     pub(super) fn restart(&mut self, crash: Crash) {
+        self.state.note_settled();
+        let memory = self.state.memory().filter(|_| crash == Crash::CleanShutdown);
         match crash {
-            Crash::Kill => self.directory.kill(),
+            Crash::Kill | Crash::CleanShutdown => self.directory.kill(),
             Crash::PowerCut => {
                 self.directory.crash();
                 // `committed-txid` is never synced, so any older value may reappear. The oldest
@@ -53,6 +59,13 @@ impl Node {
         }
         let restarted = Self::new(self.name, self.directory.clone());
         *self = Self { has_fetched: self.has_fetched, ..restarted };
+        if let Some(memory) = memory
+            && let Some(open) = memory.open
+            && self.state.resume(&memory).is_ok()
+        {
+            self.directory.reopen(open.first);
+            self.has_resumed = true;
+        }
     }
 
     /// Returns the content of a segment that this node would serve.

@@ -88,10 +88,15 @@ impl World {
         actions.extend((0..self.strays.len()).map(Action::Stray));
         if self.bounds.crashes > 0 {
             for n in 0..3 {
+                actions.push(Action::Crash(n, Crash::CleanShutdown));
                 actions.push(Action::Crash(n, Crash::Kill));
                 actions.push(Action::Crash(n, Crash::PowerCut));
             }
         }
+    }
+
+    pub(super) fn has_resumed(&self) -> bool {
+        self.nodes.iter().any(|node| node.has_resumed)
     }
 
     /// Returns the writer that started last.
@@ -151,6 +156,7 @@ impl World {
             actions.push(Action::FailFetch(s, n));
         }
         if crashes > 0 {
+            actions.push(Action::CrashBehind(s, n, 0, Crash::CleanShutdown));
             for behind in 0..=durable {
                 actions.push(Action::CrashBehind(s, n, behind, Crash::Kill));
                 actions.push(Action::CrashBehind(s, n, behind, Crash::PowerCut));

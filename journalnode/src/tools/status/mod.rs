@@ -10,16 +10,14 @@ use std::time::Duration;
 use clap::Args;
 use futures_util::future::join_all;
 use hadoop_cluster::internal::{JournalPoller, Reader};
-use hadoop_common::conf::Configuration;
 use hadoop_common::internal::cluster::Sources;
-use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_common::tools::terminal::{OutputStyle, can_erase};
 use hadoop_common::tools::{ToolExit, report};
 use print::{QuorumStatus, exit};
 use tokio::time::sleep;
 
 use super::{block_on, load_conf};
-use crate::restart::{ClusterAccess, ConfiguredJournal, NameNodes, WriterState};
+use crate::restart::{ClusterAccess, ConfiguredJournal, NameNodes};
 use crate::settings::user_access;
 
 pub(crate) use quorums::missing_journals;
@@ -63,16 +61,16 @@ async fn query(options: &StatusArgs) -> anyhow::Result<ToolExit> {
     let options = options.clone().with_trailing()?;
     let conf = load_conf(&options.generic, "status")?;
     let access = user_access(&conf)?;
-    let quorums = quorums(&conf)?;
-    if quorums.is_empty() {
+    let journals = ConfiguredJournal::all(&conf)?;
+    if journals.is_empty() {
         anyhow::bail!(
             "dfs.namenode.shared.edits.dir is not set, so the JournalNodes are unknown; specify \
              the configuration directory with --config"
         );
     }
     missing_journals(&conf).iter().for_each(|warning| report("journalnode", warning));
-    let pollers: Vec<_> =
-        quorums.into_iter().map(|quorum| QuorumPoller::new(&conf, quorum, &access)).collect();
+    let pollers = journals.into_iter().map(|journal| QuorumPoller::new(journal, &access));
+    let pollers = pollers.collect::<anyhow::Result<Vec<_>>>()?;
     Ok(ToolExit::of("journalnode", options.repeat(&pollers).await))
 }
 
@@ -83,31 +81,25 @@ struct QuorumPoller {
 }
 
 impl QuorumPoller {
-    fn new(conf: &Configuration, quorum: Quorum, access: &ClusterAccess) -> Self {
-        let mut configured = ConfiguredJournal::all(conf).unwrap_or_default().into_iter();
-        let (address, namenodes) =
-            match configured.find(|one| one.nameservice == quorum.nameservice) {
-                Some(journal) => (journal.address, journal.namenodes),
-                None => (SharedJournal::new(conf, quorum.uri.clone()), Vec::new()),
-            };
-        Self {
+    fn new(journal: ConfiguredJournal, access: &ClusterAccess) -> anyhow::Result<Self> {
+        Ok(Self {
+            quorum: Quorum::of(&journal)?,
             journal: JournalPoller::new(
-                address,
-                quorum.nameservice.as_deref(),
+                journal.address,
+                journal.nameservice.as_deref(),
                 access,
                 Reader::Tool,
             ),
-            namenodes: NameNodes::new(namenodes, access.to_namenodes.clone()),
-            quorum,
-        }
+            namenodes: NameNodes::new(journal.namenodes, access.to_namenodes.clone()),
+        })
     }
 
     /// Polls the quorum. On an idle cluster, the NameNodes' HA states are the only way to determine
     /// whether a node without an in-progress segment has been excluded by the writer.
     async fn poll(&self) -> QuorumStatus {
         let polled = self.journal.poll(&Sources::default()).await;
-        let has_active_namenode = polled.has_node_without_segment()
-            && matches!(self.namenodes.writer().await, WriterState::Active(_));
+        let has_active_namenode =
+            polled.depends_on_writer() && self.namenodes.writer().await.is_running();
         let journal = polled.compare(has_active_namenode);
         QuorumStatus { quorum: self.quorum.clone(), journal }
     }

@@ -105,6 +105,7 @@ fn headline(status: &QuorumStatus, style: OutputStyle) -> String {
 fn state_name(node: &JournalNodeInfo) -> &'static str {
     match node.state {
         Ok(SyncState::InSync) => "ok",
+        Ok(SyncState::Resuming) => "out-of-step",
         Ok(SyncState::Excluded) if node.lag_txns <= Some(0) => "out-of-step",
         Ok(SyncState::Lagging | SyncState::Excluded) => "behind",
         Ok(SyncState::OutOfService) => "out-of-service",
@@ -117,7 +118,7 @@ fn row(node: &JournalNodeInfo) -> [Cell; 13] {
     let state = match node.state {
         _ if denial(node).is_some() => "not checked".into(),
         Ok(SyncState::InSync) => Cell::state(state_name(node), Tone::Good),
-        Ok(SyncState::Lagging | SyncState::Excluded) => {
+        Ok(SyncState::Lagging | SyncState::Excluded | SyncState::Resuming) => {
             Cell::state(state_name(node), Tone::Warning)
         }
         _ => Cell::state(state_name(node), Tone::Bad),
@@ -202,6 +203,11 @@ fn fault(status: &QuorumStatus, node: &JournalNodeInfo) -> Option<String> {
     let reason = node.reason.as_ref().filter(|_| !node.is(SyncState::NotFormatted))?;
     if !node.is(SyncState::Excluded) {
         return Some(reason.to_string());
+    }
+    if !status.has_quorum() {
+        return Some(format!(
+            "{reason}; without a quorum, do not roll the edit log or leave safe mode"
+        ));
     }
     if node.implementation == Some(Implementation::Rust) && node.accepts_edits.is_some() {
         return Some(format!(

@@ -1,9 +1,10 @@
 //! The journals configured in the site files.
 
-use hadoop_common::conf::nameservices::{SharedEditsError, internal_nameservices, shared_journal};
+use hadoop_common::conf::nameservices::{SharedEditsError, internal_nameservices};
 use hadoop_common::conf::{Configuration, QuorumJournalUri};
 use hadoop_common::internal::own_journal;
-use hadoop_common::journal_nodes::SharedJournal;
+
+use crate::restart::ConfiguredJournal;
 
 /// The JournalNodes of one journal.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -17,24 +18,13 @@ pub struct Quorum {
 
 /// Returns all configured quorums, in the order of the nameservices. May perform DNS lookups.
 pub fn quorums(conf: &Configuration) -> Result<Vec<Quorum>, SharedEditsError> {
-    let mut nameservices: Vec<_> = internal_nameservices(conf)?.into_iter().map(Some).collect();
-    if nameservices.is_empty() {
-        nameservices.push(None);
+    ConfiguredJournal::all(conf)?.iter().map(Quorum::of).collect()
+}
+
+impl Quorum {
+    pub(super) fn of(journal: &ConfiguredJournal) -> Result<Self, SharedEditsError> {
+        Ok(Self { nameservice: journal.nameservice.clone(), uri: journal.address.resolve()? })
     }
-    let mut found: Vec<Quorum> = Vec::new();
-    for nameservice in nameservices {
-        let Some(written) = shared_journal(conf, nameservice.as_deref())? else { continue };
-        let uri = SharedJournal::new(conf, written).resolve()?;
-        // A configuration key without a nameservice suffix applies to several nameservices, but
-        // only one of them writes to the journal.
-        let is_own = nameservice.as_deref().is_some_and(|name| own_journal(conf, name).is_ok());
-        match found.iter_mut().find(|quorum| quorum.uri == uri) {
-            Some(known) if is_own => known.nameservice = nameservice,
-            Some(_) => {}
-            None => found.push(Quorum { nameservice, uri }),
-        }
-    }
-    Ok(found)
 }
 
 /// Returns a warning for each nameservice whose journal cannot be found in the site files. A tool

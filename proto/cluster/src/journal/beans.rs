@@ -63,7 +63,7 @@ impl JournalBeans {
     /// Whether the node has an in-progress segment open. Every segment begins with an edit, so no
     /// segment is open if the node has written no batch since startup. Promising an epoch to a new
     /// writer closes the old writer's segment.
-    pub(crate) fn has_open_segment(&self) -> bool {
+    fn has_open_segment(&self) -> bool {
         self.positive("BatchesWritten").is_some()
             && self.number("LastWriterEpoch") == self.number("LastPromisedEpoch")
     }

@@ -41,6 +41,7 @@ pub struct JournalNodeClient {
     writers: Client,
     /// The additional clients that are used if the caller is a JournalNode.
     peers: Option<PeerClients>,
+    rpc_timeout: Duration,
 }
 
 struct PeerClients {
@@ -80,7 +81,7 @@ impl JournalNodeClient {
             }
         };
         let journal = JournalIdProto { identifier: journal.to_owned() };
-        Self { target, journal, nameservice, writers, peers }
+        Self { target, journal, nameservice, writers, peers, rpc_timeout }
     }
 
     /// Returns the address of the JournalNode.
@@ -153,6 +154,15 @@ impl JournalNodeClient {
         since: u64,
         in_progress_ok: bool,
     ) -> Result<GetEditLogManifestResponseProto, ClientError> {
+        self.manifest_within(self.rpc_timeout, since, in_progress_ok).await
+    }
+
+    pub(crate) async fn manifest_within(
+        &self,
+        timeout: Duration,
+        since: u64,
+        in_progress_ok: bool,
+    ) -> Result<GetEditLogManifestResponseProto, ClientError> {
         let request = GetEditLogManifestRequestProto {
             jid: self.journal.clone(),
             since_tx_id: since,
@@ -160,12 +170,12 @@ impl JournalNodeClient {
             name_service_id: self.nameservice.clone(),
         };
         if let Some(PeerClients { inter, .. }) = &self.peers {
-            match inter.call("getEditLogManifestFromJournal", &request).await {
+            match inter.call_within(timeout, "getEditLogManifestFromJournal", &request).await {
                 Err(error) if is_hadoop_2_error(&error) => {}
                 answer => return answer,
             }
         }
-        self.call("getEditLogManifest", &request).await
+        self.call_within(timeout, "getEditLogManifest", &request).await
     }
 
     /// Returns the journal's storage information; `None` for Hadoop 3.4 or older, which does not
@@ -230,9 +240,18 @@ impl JournalNodeClient {
         method: &str,
         request: &impl Message,
     ) -> Result<Answer, ClientError> {
-        match (self.writers.call(method, request).await, &self.peers) {
+        self.call_within(self.rpc_timeout, method, request).await
+    }
+
+    async fn call_within<Answer: Required>(
+        &self,
+        timeout: Duration,
+        method: &str,
+        request: &impl Message,
+    ) -> Result<Answer, ClientError> {
+        match (self.writers.call_within(timeout, method, request).await, &self.peers) {
             (Err(error), Some(PeerClients { hadoop_2, .. })) if is_hadoop_2_error(&error) => {
-                hadoop_2.call(method, request).await.map_err(explained)
+                hadoop_2.call_within(timeout, method, request).await.map_err(explained)
             }
             (answer, _) => answer,
         }

@@ -4,7 +4,10 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use hadoop_common::internal::cluster::{ExpectedTxids, JournalInfo, JournalNodeInfo, Sources};
+use hadoop_common::conf::{Configuration, HostPort};
+use hadoop_common::internal::cluster::{
+    ExpectedTxids, JournalInfo, JournalNodeInfo, LogEnd, Sources,
+};
 use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_common::tools::time::now_ms;
 use hadoop_ipc::client::{Identity, Target};
@@ -19,6 +22,10 @@ use crate::web::HttpClient;
 /// or a new segment within this time.
 const RECHECK_DELAY: Duration = Duration::from_millis(400);
 
+/// The delays for [`Reader::Restart`], which cannot afford to always wait for the full delay.
+const SHORT_RECHECK_DELAYS: [Duration; 3] =
+    [Duration::from_millis(10), Duration::from_millis(50), Duration::from_millis(250)];
+
 /// The clients for the JournalNodes of a journal.
 pub struct JournalPoller {
     journal: SharedJournal,
@@ -27,25 +34,29 @@ pub struct JournalPoller {
     http: Arc<HttpClient>,
     reader: Reader,
     timeout: Duration,
+    /// The scheme and port of the web server of a node that does not report them.
+    default_web_server: Option<(&'static str, u16)>,
     nodes: Mutex<Arc<Vec<JournalNodePoller>>>,
 }
 
 /// The responses of the JournalNodes, before they are compared.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct PolledJournal {
     nodes: Vec<JournalNodeInfo>,
     committed_txid: Option<u64>,
+    newest: LogEnd,
 }
 
 impl PolledJournal {
-    /// Whether the result of [`Self::compare`] may depend on the NameNodes' roles.
-    pub fn has_node_without_segment(&self) -> bool {
-        self.nodes.iter().any(|node| node.accepts_edits == Some(false))
+    /// Whether the result of [`Self::compare`] depends on the NameNodes' roles.
+    pub fn depends_on_writer(&self) -> bool {
+        self.clone().compare(true).in_sync() != self.clone().compare(false).in_sync()
     }
 
     /// Compares the nodes with each other.
     pub fn compare(self, has_active_namenode: bool) -> JournalInfo {
-        JournalInfo::compare(self.nodes, self.committed_txid, has_active_namenode, now_ms())
+        let expected = (self.committed_txid, self.newest);
+        JournalInfo::compare_with(self.nodes, expected, has_active_namenode, now_ms())
     }
 }
 
@@ -58,6 +69,23 @@ impl JournalPoller {
         reader: Reader,
     ) -> Self {
         Self::with_timeout(journal, nameservice, access, reader, reader.timeout())
+    }
+
+    /// Creates the clients for [`Reader::Restart`].
+    pub fn for_restarts(
+        conf: &Configuration,
+        (journal, nameservice): (SharedJournal, Option<&str>),
+        access: &ClusterAccess,
+        timeout: Duration,
+    ) -> Self {
+        let policy = conf.trimmed("dfs.http.policy").ok().flatten();
+        let (scheme, key, port) = match policy.as_deref() {
+            Some("HTTPS_ONLY") => ("https", "dfs.journalnode.https-address", 8481),
+            _ => ("http", "dfs.journalnode.http-address", 8480),
+        };
+        let port = conf.socket_address(key, port).map_or(port, |address| address.port);
+        let poller = Self::with_timeout(journal, nameservice, access, Reader::Restart, timeout);
+        Self { default_web_server: Some((scheme, port)), ..poller }
     }
 
     pub(crate) fn with_timeout(
@@ -75,6 +103,7 @@ impl JournalPoller {
             http: Arc::new(HttpClient::new(page_timeout, &access.credentials)),
             reader,
             timeout,
+            default_web_server: None,
             nodes: Mutex::default(),
         }
     }
@@ -87,26 +116,20 @@ impl JournalPoller {
 
     /// Polls all JournalNodes at the level of detail that `reader` requires.
     pub(super) async fn poll_for(&self, reader: Reader, sources: &Sources) -> PolledJournal {
-        let (first, second) = match reader {
-            Reader::Page => (Detail::Summary, Detail::CurrentTxid),
-            Reader::Tool => (Detail::Everything, Detail::Everything),
-        };
+        poll_nodes(&self.pollers().await.iter().collect::<Vec<_>>(), reader, sources).await
+    }
+
+    /// Polls only the nodes with these addresses, so that the other nodes cannot delay the result.
+    pub async fn poll_only(&self, addresses: &[String]) -> PolledJournal {
         let pollers = self.pollers().await;
-        let mut nodes = join_all(pollers.iter().map(|poller| poller.poll(first, sources))).await;
-        let expected = ExpectedTxids::of(&nodes);
-        let is_doubtful = |node: &JournalNodeInfo| {
-            let lags = node.last_txid.is_some() && node.last_txid < expected.highest();
-            node.is_available() && (lags || node.accepts_edits == Some(false))
-        };
-        if nodes.iter().any(is_doubtful) {
-            sleep(RECHECK_DELAY).await;
-            let doubtful = pollers.iter().zip(&mut nodes).filter(|(_, node)| is_doubtful(node));
-            join_all(
-                doubtful.map(async |(poller, node)| *node = poller.poll(second, sources).await),
-            )
-            .await;
-        }
-        PolledJournal { committed_txid: expected.committed(&nodes).filter(|txid| *txid > 0), nodes }
+        let wanted =
+            pollers.iter().filter(|poller| addresses.contains(&poller.address.to_string()));
+        poll_nodes(&wanted.collect::<Vec<_>>(), self.reader, &Sources::default()).await
+    }
+
+    /// Returns the addresses of all nodes.
+    pub async fn addresses(&self) -> Vec<HostPort> {
+        self.pollers().await.iter().map(|poller| poller.address.clone()).collect()
     }
 
     /// Returns the clients for the JournalNodes. The clients are recreated only if a DNS name that
@@ -125,10 +148,55 @@ impl JournalPoller {
                     self.caller.clone(),
                     self.timeout,
                 );
-                JournalNodePoller::new(address, client, Arc::clone(&self.http), self.timeout)
+                let web_server = self.default_web_server.map(|(scheme, port)| {
+                    format!("{scheme}://{}", HostPort { host: address.host.clone(), port })
+                });
+                JournalNodePoller::new(
+                    address,
+                    client,
+                    (Arc::clone(&self.http), web_server),
+                    self.timeout,
+                )
             });
             *known = Arc::new(pollers.collect());
         }
         Arc::clone(&known)
+    }
+}
+
+async fn poll_nodes(
+    pollers: &[&JournalNodePoller],
+    reader: Reader,
+    sources: &Sources,
+) -> PolledJournal {
+    let (first, again, delays): (_, _, &[_]) = match reader {
+        Reader::Page => (Detail::Summary, Detail::CurrentTxid, &[RECHECK_DELAY]),
+        Reader::Tool => (Detail::Everything, Detail::Everything, &[RECHECK_DELAY]),
+        Reader::Restart => (Detail::ExactTxid, Detail::ExactTxid, &SHORT_RECHECK_DELAYS),
+    };
+    let mut nodes = join_all(pollers.iter().map(|poller| poller.poll(first, sources))).await;
+    let (expected, newest) = (ExpectedTxids::of(&nodes), LogEnd::of(&nodes));
+    let is_doubtful = |node: &JournalNodeInfo| {
+        let lags = node.last_txid.is_some() && node.last_txid < expected.highest();
+        node.is_available()
+            && match node.accepts_edits {
+                // A node that has just restarted is expected to have no segment.
+                Some(false) => reader != Reader::Restart,
+                _ => lags || !newest.is_reached_by(node),
+            }
+    };
+    let rechecks = pollers.iter().zip(&mut nodes).map(|(poller, node)| async {
+        for delay in delays {
+            if is_doubtful(node) {
+                sleep(*delay).await;
+                *node = poller.poll(again, sources).await;
+            }
+        }
+    });
+    join_all(rechecks).await;
+    PolledJournal {
+        committed_txid: expected.committed(&nodes).filter(|txid| *txid > 0),
+        newest,
+        nodes,
     }
 }

@@ -6,23 +6,26 @@ use std::time::{Duration, Instant};
 
 use hadoop_common::conf::HostPort;
 use hadoop_common::internal::cluster::{
-    Implementation, JournalNodeInfo, PollError, PollErrorKind, Polled, Sources, SyncState,
-    record_poll,
+    FullJournalReport, Implementation, JournalNodeInfo, PollError, PollErrorKind, Polled, Sources,
+    SyncState, record_poll,
 };
 use hadoop_common::overview::JournalReport;
 use hadoop_common::tools::time::now_ms;
 use hadoop_ipc::client::ClientError;
 use hadoop_proto::qjournal::GetEditLogManifestResponseProto;
-use serde_json::Value;
 
 use super::denial::DenialCache;
 use super::{HadoopDaemonCache, locked};
-use crate::journal::JournalNodeClient;
-use crate::poll_error::of_call;
+use crate::journal::{JournalBeans, JournalNodeClient};
+use crate::poll_error::{is_access_denied, of_call};
 use crate::web::HttpClient;
 
 /// Slightly longer than the ten-second lifetime of Hadoop's metrics cache.
 const METRICS_TTL: Duration = Duration::from_secs(13);
+
+/// The timeout for a manifest that a decision depends on. Hadoop's JournalNode reads its whole
+/// in-progress segment before it responds.
+const MANIFEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Advice on repairing a VERSION file that an upgrade has damaged. Hadoop's JournalNode gives none.
 const NO_CLUSTER_ID: &str = "To restore the cluster ID from a NameNode's VERSION file, run \
@@ -34,6 +37,8 @@ const NO_CLUSTER_ID: &str = "To restore the cluster ID from a NameNode's VERSION
 pub(super) enum Detail {
     Summary,
     CurrentTxid,
+    /// Never relies on a cached transaction ID.
+    ExactTxid,
     Everything,
 }
 
@@ -41,6 +46,8 @@ pub(super) struct JournalNodePoller {
     pub(super) address: HostPort,
     client: JournalNodeClient,
     http: Arc<HttpClient>,
+    /// The URL from which the node's state is read if the RPC server denies access.
+    fallback_web_server: Option<String>,
     timeout: Duration,
     hadoop: HadoopDaemonCache,
     call_denials: DenialCache,
@@ -61,13 +68,14 @@ impl JournalNodePoller {
     pub(super) fn new(
         address: HostPort,
         client: JournalNodeClient,
-        http: Arc<HttpClient>,
+        (http, fallback_web_server): (Arc<HttpClient>, Option<String>),
         timeout: Duration,
     ) -> Self {
         Self {
             address,
             client,
             http,
+            fallback_web_server,
             timeout,
             hadoop: HadoopDaemonCache::default(),
             call_denials: DenialCache::default(),
@@ -92,6 +100,7 @@ impl JournalNodePoller {
                 let outdated = JournalNodeInfo {
                     committed_txid: None,
                     accepts_edits: None,
+                    restart: None,
                     ..last.unwrap_or_default()
                 };
                 JournalNodeInfo {
@@ -108,9 +117,16 @@ impl JournalNodePoller {
 
     async fn read(&self, detail: Detail, sources: &Sources) -> Polled<JournalNodeInfo> {
         if detail != Detail::Everything {
-            return match self.report(sources).await? {
-                Some(node) => Ok(node),
-                None => self.read_like_hadoop(detail, sources).await,
+            let reported = match self.report(sources).await {
+                Ok(Some(node)) => Ok(node),
+                Ok(None) => self.read_like_hadoop(detail, sources).await,
+                Err(error) => Err(error),
+            };
+            return match (reported, &self.fallback_web_server) {
+                (Err(error), Some(web)) if error.is_restriction() => {
+                    self.read_unauthorized(web).await
+                }
+                (reported, _) => reported,
             };
         }
         let node = self.read_like_hadoop(detail, sources).await?;
@@ -136,15 +152,15 @@ impl JournalNodePoller {
             self.hadoop.remember(self.client.target(), self.timeout).await;
             return Ok(None);
         };
-        let json: Value = serde_json::from_str(&json).unwrap_or_default();
-        let accepts_edits = json["restart"]["accepts_edits"].as_bool();
-        let report: JournalReport = serde_json::from_value(json).unwrap_or_default();
+        let FullJournalReport::<JournalReport> { report, restart } =
+            serde_json::from_str(&json).unwrap_or_default();
+        let accepts_edits = restart.map(|restart| restart.accepts_edits);
         if report.at_ms > 0 {
             sources.note_clock(&self.address.to_string(), report.at_ms, sent_ms);
         }
         let web_address = report.node.web_address.as_deref();
         let web_address = web_address.map(|own| self.client.web_address(Some(own), 0).into());
-        Ok(Some(JournalNodeInfo { accepts_edits, web_address, ..report.into() }))
+        Ok(Some(JournalNodeInfo { accepts_edits, restart, web_address, ..report.into() }))
     }
 
     /// Polls the node using only the calls that Hadoop's JournalNode supports. One failed call does
@@ -163,14 +179,7 @@ impl JournalNodePoller {
             .as_ref()
             .ok()
             .map(|state| self.client.web_address(state.from_url.as_deref(), state.http_port));
-        let beans = match &web_address {
-            Some(web) => self.page_denials.call(self.client.poll_beans(&self.http, web)).await,
-            None => Err(PollError::new(
-                PollErrorKind::Failed,
-                "the JournalNode did not report its HTTP address",
-            )),
-        };
-        record_poll(sources, format!("web server of JournalNode {}", self.address), &beans);
+        let beans = self.beans(web_address.as_deref(), sources).await;
         let mut node = beans.as_ref().map_or(hadoop, |beans| beans.to_info());
         node.state = node.state.or(Ok(SyncState::InSync));
         node.promised_epoch = state.as_ref().ok().map(|state| state.last_promised_epoch);
@@ -180,6 +189,10 @@ impl JournalNodePoller {
         node.is_txid_cached = self.is_advancing(node.last_txid)
             && detail == Detail::CurrentTxid
             && node.accepts_edits == Some(true);
+        if detail == Detail::ExactTxid {
+            beans?;
+            return self.with_exact_txid(node).await;
+        }
         if beans.is_err() || detail != Detail::Summary && !node.is_txid_cached {
             // Limits the list to recent segments, because there may be many old ones.
             let earlier = locked(&self.history).last.as_ref().and_then(|(last, _)| last.last_txid);
@@ -194,6 +207,45 @@ impl JournalNodePoller {
         let details = node.details.get_or_insert_default();
         (details.refusals, details.beans_error) =
             (refusals, beans.err().map(|error| error.message));
+        Ok(node)
+    }
+
+    async fn beans(&self, web_address: Option<&str>, sources: &Sources) -> Polled<JournalBeans> {
+        let beans = match web_address {
+            Some(web) => self.page_denials.call(self.client.poll_beans(&self.http, web)).await,
+            None => Err(PollError::new(
+                PollErrorKind::Failed,
+                "the JournalNode did not report its HTTP address",
+            )),
+        };
+        record_poll(sources, format!("web server of JournalNode {}", self.address), &beans);
+        beans
+    }
+
+    /// Polls a node whose service-level authorization reserves the usual calls for NameNodes.
+    async fn read_unauthorized(&self, web: &str) -> Polled<JournalNodeInfo> {
+        let beans = self.client.poll_beans(&self.http, web).await?;
+        let node = JournalNodeInfo {
+            promised_epoch: beans.number("LastPromisedEpoch"),
+            ..beans.to_info()
+        };
+        match node.promised_epoch {
+            Some(_) => self.with_exact_txid(node).await,
+            None => Ok(JournalNodeInfo { state: Ok(SyncState::NotFormatted), ..node }),
+        }
+    }
+
+    /// Corrects the metrics that Hadoop's JournalNode has cached. A node that has not written since
+    /// it started has no open segment, and may be unable to list its segments.
+    async fn with_exact_txid(&self, mut node: JournalNodeInfo) -> Polled<JournalNodeInfo> {
+        if let (Some(Implementation::Hadoop), Some(cached)) = (node.implementation, node.last_txid)
+        {
+            match self.client.manifest_within(MANIFEST_TIMEOUT, cached + 1, true).await {
+                Ok(manifest) => add_manifest(&mut node, &manifest),
+                Err(error) if is_access_denied(&error) => {}
+                Err(error) => return Err(advised(&error)),
+            }
+        }
         Ok(node)
     }
 
@@ -248,8 +300,39 @@ fn advised(error: &ClientError) -> PollError {
 mod tests {
     use hadoop_ipc::call::RpcException;
     use hadoop_ipc::client::RemoteException;
+    use hadoop_proto::hdfs::RemoteEditLogProto;
 
     use super::*;
+
+    fn hadoop(batches: i64, promised: i64, writer: i64) -> JournalNodeInfo {
+        let page = serde_json::json!({"beans": [{"name": "Hadoop:service=JournalNode,name=Journal-j",
+            "BatchesWritten": batches, "LastPromisedEpoch": promised, "LastWriterEpoch": writer}]});
+        JournalBeans::in_page(page.to_string().as_bytes(), "j").unwrap().to_info()
+    }
+
+    #[test]
+    fn hadoops_journalnode_has_no_open_segment_after_a_restart_or_a_new_epoch() {
+        let nodes = [hadoop(5, 2, 2), hadoop(0, 2, 2), hadoop(5, 3, 2)];
+        assert_eq!(nodes.map(|node| node.has_open_segment()), [true, false, false]);
+    }
+
+    #[test]
+    fn the_manifest_corrects_metrics_that_hadoop_has_cached() {
+        let listed = |start_tx_id, end_tx_id, is_in_progress| {
+            let mut node = JournalNodeInfo { last_txid: Some(28), ..hadoop(0, 2, 2) };
+            let mut response = GetEditLogManifestResponseProto::default();
+            response.manifest.logs = vec![RemoteEditLogProto {
+                start_tx_id,
+                end_tx_id,
+                is_in_progress: Some(is_in_progress),
+            }];
+            add_manifest(&mut node, &response);
+            (node.has_open_segment(), node.last_txid)
+        };
+        assert_eq!(listed(31, 35, true), (true, Some(35)));
+        assert_eq!(listed(20, 30, false), (false, Some(30)));
+        assert_eq!(listed(31, 28, true), (false, Some(28)));
+    }
 
     #[test]
     fn a_hadoop_node_without_a_cluster_id_is_shown_with_the_remedy() {

@@ -42,13 +42,16 @@ pub enum Reader {
     /// A command-line tool. It uses longer timeouts, reads every detail, and makes the controllers
     /// run fencing tests.
     Tool,
+    /// A decision about restarting a JournalNode. It needs exact transaction IDs within a fraction
+    /// of a second, and reads them from the web server if the RPC server denies access.
+    Restart,
 }
 
 impl Reader {
     /// Returns the timeout for one call.
     pub fn timeout(self) -> Duration {
         Duration::from_secs(match self {
-            Self::Page => 2,
+            Self::Page | Self::Restart => 2,
             Self::Tool => 5,
         })
     }

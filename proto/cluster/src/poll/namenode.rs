@@ -25,6 +25,7 @@ use crate::file_system::FileSystemClient;
 use crate::namenode::{NameNodeIdentity, NameNodePages};
 use crate::poll_error::of_call;
 use crate::reason;
+use crate::refusal::retry_while_busy;
 
 const ZKFC_PORT: i32 = 8019;
 
@@ -188,7 +189,10 @@ impl NameNodePoller {
     /// lifeline address.
     async fn status(&self) -> Polled<Status> {
         let call = async |client: &Client| {
-            let response = client.call("getServiceStatus", &GetServiceStatusRequestProto {}).await;
+            let response = retry_while_busy(|| {
+                client.call("getServiceStatus", &GetServiceStatusRequestProto {})
+            })
+            .await;
             response.map(status).map_err(|error| of_call(&error))
         };
         let both = async {
@@ -202,7 +206,9 @@ impl NameNodePoller {
     async fn health(&self) -> Polled<Health> {
         let client = self.lifeline.as_ref().unwrap_or(&self.service);
         let call = async {
-            match client.call("monitorHealth", &MonitorHealthRequestProto {}).await {
+            match retry_while_busy(|| client.call("monitorHealth", &MonitorHealthRequestProto {}))
+                .await
+            {
                 Ok(MonitorHealthResponseProto {}) => Ok(Health::Healthy),
                 Err(error) if has_failed_check(&error) => {
                     Ok(Health::Unhealthy(reason(&error).into()))

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::hours::Hours;
 use super::namenode::Implementation;
 use super::poll_error::{PollError, Polled};
+use super::restart::RestartReport;
 use super::text::Text;
 
 /// The idle time after which a Hadoop JournalNode is assumed to have no writer. Even an idle
@@ -54,6 +55,8 @@ pub struct JournalNodeInfo {
     pub standing: Option<Standing>,
     /// Whether the node has a segment open and would accept the next batch.
     pub accepts_edits: Option<bool>,
+    /// The restart section of the node's report.
+    pub restart: Option<RestartReport>,
     /// Whether the node is `journalnode` or Hadoop's JournalNode.
     pub implementation: Option<Implementation>,
     /// The node's last transaction.
@@ -99,6 +102,9 @@ pub enum SyncState {
     Lagging,
     /// The writer has excluded the node, and sends it no edits until the next segment starts.
     Excluded,
+    /// The node has missed nothing during a restart, but the writer's next call may still go to the
+    /// previous process and fail.
+    Resuming,
     /// The node's disk has failed or is full.
     OutOfService,
     /// The node does not have the journal.
@@ -193,6 +199,7 @@ impl Default for JournalNodeInfo {
             reason: None,
             standing: None,
             accepts_edits: None,
+            restart: None,
             implementation: None,
             last_txid: None,
             is_txid_cached: false,
@@ -221,12 +228,26 @@ impl JournalNodeInfo {
 
     /// Whether a new writer could use the node.
     pub fn is_available(&self) -> bool {
-        matches!(self.state, Ok(SyncState::InSync | SyncState::Lagging | SyncState::Excluded))
+        matches!(
+            self.state,
+            Ok(SyncState::InSync | SyncState::Lagging | SyncState::Excluded | SyncState::Resuming)
+        )
     }
 
     /// Returns a "disk full" message if the node has no room for another segment.
     pub fn full_disk(&self) -> Option<String> {
         full_disk(self.free_bytes, self.reserve_bytes)
+    }
+
+    /// Whether the node has reopened its segment after a restart, but is not dependable yet.
+    pub fn is_resuming(&self) -> bool {
+        self.restart.is_some_and(|restart| restart.is_resuming)
+    }
+
+    /// Whether the node is known to have a segment open.
+    pub fn has_open_segment(&self) -> bool {
+        let accepts_edits = self.accepts_edits.unwrap_or(self.standing == Some(Standing::InSync));
+        self.state.is_ok() && (accepts_edits || self.is_resuming())
     }
 
     /// Whether the node's own state indicates that a NameNode is writing to it.
@@ -239,7 +260,7 @@ impl JournalNodeInfo {
         }
     }
 
-    fn compare(&mut self, committed_txid: u64, has_writer: bool) {
+    fn compare(&mut self, committed_txid: u64, newest: LogEnd, has_writer: bool) {
         if !self.is(SyncState::InSync) {
             return;
         }
@@ -255,9 +276,20 @@ impl JournalNodeInfo {
             // A full disk takes precedence, because rolling the edit log would not bring the node
             // back.
             (Some(full), _) => (SyncState::OutOfService, full.into()),
+            (_, None | Some(0))
+                if is_excluded && self.is_resuming() && newest.is_reached_by(self) =>
+            {
+                (
+                    SyncState::Resuming,
+                    "this node has restarted, and is waiting for the writer to reconnect".into(),
+                )
+            }
             _ if is_excluded => (SyncState::Excluded, "the writer has excluded this node".into()),
             (_, Some(1..)) => {
                 (SyncState::Lagging, "this node is missing committed transactions".into())
+            }
+            _ if !newest.is_reached_by(self) => {
+                (SyncState::Lagging, "this node lacks the latest writer's last edits".into())
             }
             _ => return,
         };
@@ -270,11 +302,24 @@ impl JournalInfo {
     /// they responded. On an idle cluster, `has_active_namenode` is the only evidence that a writer
     /// exists.
     pub fn compare(
-        mut nodes: Vec<JournalNodeInfo>,
+        nodes: Vec<JournalNodeInfo>,
         committed_txid: Option<u64>,
         has_active_namenode: bool,
         now_ms: u64,
     ) -> Self {
+        let newest = LogEnd::of(&nodes);
+        Self::compare_with(nodes, (committed_txid, newest), has_active_namenode, now_ms)
+    }
+
+    /// Like [`Self::compare`], for nodes that were polled again after `newest` had been determined.
+    pub fn compare_with(
+        mut nodes: Vec<JournalNodeInfo>,
+        (committed_txid, newest): (Option<u64>, LogEnd),
+        has_active_namenode: bool,
+        now_ms: u64,
+    ) -> Self {
+        // A writer that has crashed may have sent its last batch to only one node.
+        let newest = LogEnd { txid: newest.txid.filter(|_| has_active_namenode), ..newest };
         let responsive = || nodes.iter().filter(|node| node.state.is_ok());
         let has_writer = has_active_namenode || responsive().any(|node| node.has_writer(now_ms));
         let archives = nodes.iter().filter_map(|node| node.archive.as_ref());
@@ -283,7 +328,7 @@ impl JournalInfo {
             nodes.iter().map(|node| (&node.address, node.hours.as_ref())).collect();
         let hours = Hours::merge(&samples);
         for node in &mut nodes {
-            node.compare(committed_txid.unwrap_or(0), has_writer);
+            node.compare(committed_txid.unwrap_or(0), newest, has_writer);
         }
         let needed = (!nodes.is_empty()).then_some(nodes.len() as u64 / 2 + 1);
         Self { needed, committed_txid, nodes, configuration_error: None, archive, hours }
@@ -292,6 +337,12 @@ impl JournalInfo {
     /// Returns the number of nodes that are in sync.
     pub fn in_sync(&self) -> usize {
         self.nodes.iter().filter(|node| node.is(SyncState::InSync)).count()
+    }
+
+    /// Whether so many nodes are excluded that the current writer can never write again.
+    pub fn has_lost_writer_quorum(&self) -> bool {
+        let excluded = self.nodes.iter().filter(|node| node.is(SyncState::Excluded)).count();
+        excluded > 0 && excluded * 2 >= self.nodes.len()
     }
 
     /// Returns the highest transaction that is currently stored on a majority of the nodes.
@@ -312,6 +363,31 @@ fn majority_txid(nodes: &[JournalNodeInfo]) -> Option<u64> {
     let mut last_txids: Vec<_> = nodes.iter().map(current).collect();
     last_txids.sort_unstable_by(|one, other| other.cmp(one));
     last_txids.get(last_txids.len() / 2).copied().flatten()
+}
+
+/// The end of the latest writer's in-progress segment.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct LogEnd {
+    epoch: Option<u64>,
+    txid: Option<u64>,
+}
+
+impl LogEnd {
+    /// Finds the end of the log. Only the open segments of the latest writer count, because a node
+    /// that missed a recovery may hold higher transactions that were never committed.
+    pub fn of(nodes: &[JournalNodeInfo]) -> Self {
+        let open = || nodes.iter().filter(|node| node.has_open_segment());
+        let epoch = open().filter_map(|node| node.promised_epoch).max();
+        let current = open().filter(|node| node.promised_epoch == epoch);
+        Self { epoch, txid: current.filter_map(|node| node.last_txid).max() }
+    }
+
+    /// Whether a node has the latest writer's last edit. Values that are unknown are not compared.
+    pub fn is_reached_by(self, node: &JournalNodeInfo) -> bool {
+        let is_behind = |own: Option<u64>, newest| own.is_some() && own < newest;
+        !is_behind(node.promised_epoch, self.epoch)
+            && !is_behind(node.last_txid.filter(|_| !node.is_txid_cached), self.txid)
+    }
 }
 
 /// The transactions that every JournalNode of a journal should have, as of one poll.
@@ -352,6 +428,7 @@ impl ExpectedTxids {
 
 #[cfg(test)]
 mod tests {
+    use super::SyncState::{Excluded, InSync, Lagging};
     use super::*;
 
     fn nodes(last_txids: [u64; 3]) -> [JournalNodeInfo; 3] {
@@ -372,6 +449,50 @@ mod tests {
         assert_eq!(expected.committed(&nodes([29, 29, 29])), Some(28));
         let in_flight = nodes([29, 28, 28]);
         assert_eq!(ExpectedTxids::of(&in_flight).committed(&in_flight), Some(28));
+    }
+
+    /// Compares nodes, each given as: has an open segment, epoch, last and committed transaction.
+    fn compared(
+        positions: [(bool, u64, u64, u64); 3],
+        has_active_namenode: bool,
+    ) -> Vec<SyncState> {
+        let nodes = positions.map(|(is_open, epoch, last, committed)| JournalNodeInfo {
+            state: Ok(InSync),
+            accepts_edits: Some(is_open),
+            promised_epoch: Some(epoch),
+            last_txid: Some(last),
+            committed_txid: Some(committed),
+            ..JournalNodeInfo::default()
+        });
+        let committed = ExpectedTxids::of(&nodes).committed(&nodes);
+        let journal = JournalInfo::compare(nodes.into(), committed, has_active_namenode, 0);
+        journal.nodes.into_iter().map(|node| node.state.unwrap()).collect()
+    }
+
+    #[test]
+    fn a_node_that_missed_a_recovery_lags_whatever_its_last_transaction() {
+        let current = (true, 2, 11, 10);
+        for (last, has_active_namenode) in [(11, false), (11, true), (200, true)] {
+            let nodes = [current, current, (true, 1, last, 10)];
+            assert_eq!(compared(nodes, has_active_namenode), [InSync, InSync, Lagging]);
+        }
+        assert_eq!(
+            compared([current, current, (false, 1, 200, 10)], true),
+            [InSync, InSync, Excluded]
+        );
+    }
+
+    #[test]
+    fn an_edit_on_one_node_is_expected_everywhere_only_while_a_namenode_is_active() {
+        let nodes = [(true, 1, 29, 28), (true, 1, 28, 27), (true, 1, 28, 27)];
+        assert_eq!(compared(nodes, true), [InSync, Lagging, Lagging]);
+        assert_eq!(compared(nodes, false), [InSync; 3]);
+    }
+
+    #[test]
+    fn a_committed_edit_counts_even_if_no_open_segment_has_it() {
+        let nodes = [(true, 1, 20, 19), (true, 1, 20, 19), (false, 1, 30, 29)];
+        assert_eq!(compared(nodes, true), [Lagging, Lagging, Excluded]);
     }
 
     #[test]

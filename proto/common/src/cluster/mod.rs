@@ -15,6 +15,7 @@ mod namenode;
 mod nameservice;
 mod poll_error;
 mod reports;
+mod restart;
 mod rules;
 mod sources;
 mod suspension;
@@ -28,7 +29,7 @@ pub use election::{
 pub use hours::{Hours, JournalNodeHours};
 pub use journal::{
     Archive, ExpectedTxids, IndexProgress, JournalInfo, JournalNodeDetails, JournalNodeInfo,
-    Standing, SyncState, full_disk,
+    LogEnd, Standing, SyncState, full_disk,
 };
 pub use namenode::{
     Condition, ControllerInfo, Health, Implementation, NameNodeInfo, NameNodeProgress,
@@ -38,6 +39,7 @@ pub use nameservice::{ClusterInfo, ForeignKind, ForeignNameservice, NameserviceI
 pub(crate) use poll_error::is_restricted;
 pub use poll_error::{PollError, PollErrorKind, Polled};
 pub use reports::{ArchiveReport, ControllerReport, FullControllerReport};
+pub use restart::{FullJournalReport, RestartReport, ShutdownPhase};
 pub use sources::{SilentSource, Sources, record_poll};
 pub use suspension::Suspension;
 pub use text::{Text, without_code};

@@ -25,7 +25,9 @@ pub enum PollErrorKind {
     Refused,
     /// The server sent nothing before the timeout, or its host is unreachable.
     Silent,
-    /// The server responded with an error, or the connection broke.
+    /// The server's name does not resolve, or the connection broke.
+    Disconnected,
+    /// The server responded with an error.
     Failed,
     /// The server does not implement the protocol, for example because it is a Router.
     UnknownProtocol,

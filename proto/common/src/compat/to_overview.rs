@@ -152,7 +152,7 @@ impl From<&JournalNodeInfo> for JournalNode {
             Ok(SyncState::InSync) => Some(JournalNodeState::Ok),
             Ok(SyncState::Lagging) => Some(JournalNodeState::Behind),
             Ok(SyncState::Excluded) if node.lag_txns > Some(0) => Some(JournalNodeState::Behind),
-            Ok(SyncState::Excluded) => Some(JournalNodeState::OutOfStep),
+            Ok(SyncState::Excluded | SyncState::Resuming) => Some(JournalNodeState::OutOfStep),
             Ok(SyncState::OutOfService) => Some(JournalNodeState::OutOfService),
             Ok(SyncState::NotFormatted) => Some(JournalNodeState::NotFormatted),
             Err(_) => error_text(&node.state).map(|_| JournalNodeState::Unreachable),

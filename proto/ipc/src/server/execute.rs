@@ -77,7 +77,8 @@ impl Executor {
         let _in_flight = Gauge::enter(&self.metrics.calls_in_flight);
         self.metrics.call_queue_length.fetch_sub(1, Relaxed);
         let begun = Instant::now();
-        let Outcome { counted_as, result } = self.handle(call.body, &call.caller).await;
+        let Outcome { counted_as, result } =
+            self.handle(call.body, &call.caller, call.to.client_id.clone()).await;
         let handled = Instant::now();
         drop(permits.handling);
 
@@ -127,14 +128,14 @@ impl Executor {
         self.metrics.finish_call(counted_as, *succeeded, times);
     }
 
-    async fn handle(&self, body: Bytes, caller: &Arc<Caller>) -> Outcome {
+    async fn handle(&self, body: Bytes, caller: &Arc<Caller>, client_id: Bytes) -> Outcome {
         let (protocol, call) = match self.router.route(body, caller.clone()) {
             Ok(routed) => routed,
             Err(failure) => return Outcome::failed(failure),
         };
         let method = call.method.clone();
         // Call the handler inside the future, so that a panic before its first await is caught too.
-        let handler = async move { protocol.call(call).await };
+        let handler = async move { protocol.call_from(client_id, call).await };
         match AssertUnwindSafe(handler).catch_unwind().await {
             Ok(Ok(body)) => Outcome { counted_as: method, result: Ok(body) },
             Ok(Err(error)) => Outcome::failed(call_failure(error, &method, caller)),

@@ -189,6 +189,16 @@ pub trait Protocol: Send + Sync + 'static {
     /// The calls of one connection run concurrently, and each reply is sent when its call finishes.
     /// A call keeps running if its connection is lost.
     fn call(self: Arc<Self>, call: Call) -> BoxFuture<'static, Result<Bytes, CallError>>;
+
+    /// Like [`call`](Self::call), for a protocol that must recognize a client across connections.
+    /// A client chooses its ID at random, and sends it with every call.
+    fn call_from(
+        self: Arc<Self>,
+        _client_id: Bytes,
+        call: Call,
+    ) -> BoxFuture<'static, Result<Bytes, CallError>> {
+        self.call(call)
+    }
 }
 
 /// One call of a method.

@@ -133,7 +133,11 @@ fn journal(situation: &Situation<'_>, findings: &mut Findings) {
     let Margin { spare, silent, total, .. } = situation.journal;
     let journal = &situation.ns.journal;
     // A lagging node makes the result uncertain, because the writer may still be sending to it.
-    let is_certain = silent == 0 && !journal.nodes.iter().any(|node| node.is(SyncState::Lagging));
+    let is_certain = silent == 0
+        && !journal
+            .nodes
+            .iter()
+            .any(|node| node.is(SyncState::Lagging) || node.is(SyncState::Resuming));
     let is_unchecked = journal.configuration_error.is_some()
         || journal.nodes.iter().any(|node| is_restricted(&node.state));
     match spare {

@@ -6,6 +6,7 @@ use super::names::{brief, host, list};
 use super::steps::{leave_safe_mode, step};
 use super::{Opinion, Situation};
 use crate::cluster::namenode::{NameNodeInfo, NameNodeState, SafeMode, Stall, StallSign};
+use crate::cluster::poll_error::is_restricted;
 use crate::cluster::verdict::{Level, Step};
 use crate::tools::time::span;
 
@@ -17,6 +18,20 @@ pub(super) fn overrule(
 ) -> Opinion {
     if situation.ns.has_unfinished_restore {
         return unfinished_restore(situation, active, usual);
+    }
+    let is_checked = !situation.ns.journal.nodes.iter().any(|node| is_restricted(&node.state));
+    let lacks_quorum = is_checked && situation.journal.working < situation.journal.needed;
+    if active.known_safe_mode().is_some() && lacks_quorum {
+        return Opinion {
+            level: Some(Level::Trouble),
+            headline: format!("{} is active, but in safe mode.", brief(&active.id)),
+            sentence: format!(
+                "Do not leave safe mode, because the first write could abort the NameNode: {}.",
+                situation.quorum()
+            ),
+            since_ms: situation.ns.down_since_ms,
+            ..usual
+        };
     }
     // A NameNode also stalls if it loses its JournalNode quorum, but the assessment in `usual`
     // already covers a lost quorum.

@@ -103,8 +103,8 @@ fn journalnodes(situation: &Situation<'_>, active: Option<&NameNodeInfo>) -> Vec
     let names = distinct(nodes.iter().map(|node| &node.address));
     let mut steps: Vec<_> =
         nodes.iter().zip(&names).filter_map(|(node, name)| journalnode(node, name)).collect();
-    if active.is_some() {
-        steps.extend(excluded(situation, &names));
+    if let Some(active) = active {
+        steps.extend(excluded(situation, active, &names));
         steps.extend(nodes.iter().zip(&names).filter_map(|(node, name)| lagging(node, name)));
     }
     steps.extend(nodes.iter().zip(&names).flat_map(|(node, name)| disk(node, name)));
@@ -112,7 +112,19 @@ fn journalnodes(situation: &Situation<'_>, active: Option<&NameNodeInfo>) -> Vec
 }
 
 /// Returns the steps for the JournalNodes that the writer has excluded.
-fn excluded(situation: &Situation<'_>, names: &[String]) -> Vec<Step> {
+fn excluded(situation: &Situation<'_>, active: &NameNodeInfo, names: &[String]) -> Vec<Step> {
+    let journal = &situation.ns.journal;
+    if journal.has_lost_writer_quorum() {
+        let text = format!(
+            "Too many JournalNodes are excluded, so the next write, edit log roll or graceful \
+             failover will abort {}. Only a new active NameNode can use those nodes again. If \
+             nothing has changed after 30 seconds, make sure that a majority of the JournalNodes is \
+             running, and restart this NameNode:",
+            brief(&active.id)
+        );
+        let command = "hdfs --daemon stop namenode && hdfs --daemon start namenode";
+        return vec![step(text, command, Some(host(&active.address)))];
+    }
     let nodes = situation.ns.journal.nodes.iter().zip(names);
     // A `journalnode` that reports `accepts_edits` is recent enough to request an edit log roll
     // automatically.
@@ -128,7 +140,9 @@ fn excluded(situation: &Situation<'_>, names: &[String]) -> Vec<Step> {
         step(text, "journalctl -u journalnode", Some(host(&node.address)))
     });
     let others: Vec<_> = others.into_iter().map(|(_, name)| name.clone()).collect();
-    let roll = (!others.is_empty()).then(|| {
+    // A roll without a quorum would abort the NameNode.
+    let has_quorum = journal.in_sync() > journal.nodes.len() / 2;
+    let roll = (!others.is_empty() && has_quorum).then(|| {
         let text = format!(
             "The active NameNode has excluded {} from writes until the next segment. To start a \
              new segment now, roll the edit log as the HDFS superuser:",
@@ -163,6 +177,13 @@ fn journalnode(node: &JournalNodeInfo, name: &str) -> Option<Step> {
                 at,
             ))
         }
+        Ok(SyncState::Resuming) => Some(step(
+            format!(
+                "{name} has just restarted, and has missed no edits. Check again in 10 seconds:"
+            ),
+            "journalnode status",
+            None,
+        )),
         Ok(SyncState::OutOfService) if node.full_disk().is_some() => {
             Some(free_up_space(node, name))
         }

@@ -244,3 +244,22 @@ fn a_namenode_that_is_stopped_or_ahead_of_the_restored_one_must_join() {
     assert!(must_join(failed(Refused), None) && must_join(standby(), Some(101)));
     assert!(!must_join(standby(), Some(100)) && !must_join(standby(), None));
 }
+
+#[test]
+fn nothing_that_writes_an_edit_is_advised_without_a_quorum() {
+    let states =
+        [Ok(SyncState::Excluded), Ok(SyncState::Resuming), Ok(SyncState::Lagging), failed(Silent)];
+    for first in &states {
+        for second in &states {
+            let NameserviceInfo { verdict, journal, .. } = judged(|ns| {
+                ns.namenodes[0].safe_mode = Ok(Some(SafeMode::from_explanation(MANUAL)));
+                (ns.journal.nodes[0].state, ns.journal.nodes[1].state) =
+                    (first.clone(), second.clone());
+            });
+            let commands = commands(&verdict).join("; ");
+            assert!(verdict.sentence.starts_with("Do not leave safe mode"), "{verdict:?}");
+            assert!(!commands.contains("dfsadmin"), "{commands}");
+            assert_eq!(commands.contains("stop namenode"), journal.has_lost_writer_quorum());
+        }
+    }
+}

@@ -244,7 +244,9 @@ impl NameNode {
             "transitionToActive" => drop(task::spawn(self.promote()).await),
             "transitionToStandby" => drop(task::spawn(self.demote()).await),
             _ => {
-                return task::spawn(self.respond_to_client(call)).await.expect("the call completes");
+                return task::spawn(self.respond_to_client(call))
+                    .await
+                    .expect("the call completes");
             }
         }
         Ok(Bytes::new())
@@ -284,6 +286,7 @@ impl NameNode {
         }
         sleep(kernel::choose(|seed| seed.millis(0, 300))).await;
         or_abort(log.start_segment().await).await;
+        ACKNOWLEDGED_END.set(ACKNOWLEDGED_END.get().max(log.next_txid()));
         self.state().writer = Some(log.handle());
         *self.edit_log.lock().await = Some(log);
         self.end_transition(true);

@@ -23,6 +23,9 @@ const SYN_ATTEMPTS: u32 = 7;
 /// The time after which Linux gives up resolving a neighbour's MAC address.
 const ARP_TIMEOUT: Duration = Duration::from_secs(3);
 
+/// `ipc.client.connection.maxidletime`.
+const MAX_IDLE: Duration = Duration::from_secs(10);
+
 pub(super) struct SimulatedNetwork;
 
 impl Network for SimulatedNetwork {
@@ -110,6 +113,15 @@ impl AsyncRead for ReadHalf {
     ) -> Poll<io::Result<()>> {
         with(|kernel| {
             let endpoint = &mut kernel.tcp.endpoints[self.id];
+            if let Some(idle_since) = endpoint.idle_since
+                && kernel.processes[endpoint.process.0].ignores_idle_connections
+                && self.id.is_multiple_of(2)
+                && !matches!(endpoint.inbox.front(), Some((_, Segment::Data(_))))
+            {
+                endpoint.reader = Some(cx.waker().clone());
+                self.arrival.as_mut().reset(idle_since + MAX_IDLE);
+                return self.arrival.as_mut().poll(cx).map(Ok);
+            }
             let Some((arrival, segment)) = endpoint.inbox.front_mut() else {
                 endpoint.reader = Some(cx.waker().clone());
                 return Poll::Pending;
@@ -118,18 +130,11 @@ impl AsyncRead for ReadHalf {
                 self.arrival.as_mut().reset(*arrival);
                 ready!(self.arrival.as_mut().poll(cx));
             }
-            let is_ignored = kernel.processes[endpoint.process.0].ignores_idle_connections
-                && self.id.is_multiple_of(2)
-                && !endpoint.awaits_response;
             match segment {
-                Segment::Fin | Segment::Reset if is_ignored => {
-                    endpoint.reader = Some(cx.waker().clone());
-                    return Poll::Pending;
-                }
                 Segment::Fin => {}
                 Segment::Reset => return Poll::Ready(Err(ErrorKind::ConnectionReset.into())),
                 Segment::Data(data) => {
-                    endpoint.awaits_response = false;
+                    endpoint.idle_since = Some(Instant::now());
                     buffer.put_slice(&data.split_to(data.len().min(buffer.remaining())));
                     if data.is_empty() {
                         endpoint.inbox.pop_front();

@@ -33,8 +33,8 @@ pub(super) struct Endpoint {
     pub(super) reader: Option<Waker>,
     pub(super) open_halves: u8,
     can_send: bool,
-    /// Whether this end has sent data since it last received data.
-    pub(super) awaits_response: bool,
+    /// The time at which this end last received data, unless it has sent data since.
+    pub(super) idle_since: Option<Instant>,
 }
 
 pub(super) struct Port {
@@ -120,7 +120,7 @@ impl Tcp {
                 reader: None,
                 open_halves: 2,
                 can_send: true,
-                awaits_response: false,
+                idle_since: None,
             }
         }));
         port.backlog.push_back(id ^ 1);
@@ -134,8 +134,8 @@ impl Tcp {
         }
         let is_data = matches!(segment, Segment::Data(_));
         let endpoint = &mut self.endpoints[id];
-        endpoint.awaits_response = true;
-        if !endpoint.inbox.is_empty() {
+        endpoint.idle_since = None;
+        if matches!(endpoint.inbox.front(), Some((_, Segment::Fin | Segment::Reset))) {
             endpoint.reader.take().into_iter().for_each(Waker::wake);
         }
         let (fate, arrival) = self.transmit(id, Instant::now());

@@ -17,6 +17,9 @@ const REFERENCE_ORDERS: u64 = 12;
 /// The time for which a call from the writer counts as evidence that the writer reaches a node.
 const EVIDENCE_TTL: Duration = Duration::from_millis(1200);
 
+/// The longest time that the last poll of `ok-to-stop` takes.
+const POLL_DURATION: Duration = Duration::from_millis(2500);
+
 const FAULT_DURING_ROLL: &str = "a fault begins during a requested roll";
 
 /// Runs a schedule with the shipped settings and with the reference, and checks all properties.
@@ -79,13 +82,13 @@ fn has_fault_during_roll(schedule: &Schedule, record: &Record, aborted_at: Durat
     })
 }
 
-/// Finds a yes from `ok-to-stop` although another node was unusable for as long as the command ran.
+/// Finds a yes from `ok-to-stop` although another node was unusable throughout its last poll.
 fn wrong_yes(schedule: &Schedule, record: &Record) -> Option<Violation> {
     let sample = |at: Duration| (at.as_millis() / SAMPLE_INTERVAL.as_millis()) as usize;
     let is_role_change = |event| matches!(event, Event::Lost(..) | Event::Demoted(_));
     record.events.iter().find_map(|(at, event)| {
         let Event::StopAllowed { node, took } = *event else { return None };
-        let begun = at.saturating_sub(took);
+        let begun = at.saturating_sub(took.min(POLL_DURATION));
         let samples = record.usable_nodes.get(sample(begun)..=sample(*at) + 1)?;
         let has_first_writer = record.times(is_role_change).all(|changed| changed > *at);
         let is_partitioned = |other| {

@@ -54,6 +54,7 @@ struct Cluster<'a> {
     conf: Configuration,
     namenodes: [ProcessId; 2],
     hosts: Vec<JournalHost>,
+    tools: Vec<ProcessId>,
 }
 
 /// Executes a plan on this thread. The same plan always produces the same record.
@@ -83,7 +84,7 @@ impl<'a> Cluster<'a> {
         };
         let namenodes = ROLES.map(|role| namenode::start(role, true));
         namenodes.into_iter().for_each(kernel::ignore_idle_connections);
-        Self { plan, conf, namenodes, hosts: (0..NODES).map(host).collect() }
+        Self { plan, conf, namenodes, hosts: (0..NODES).map(host).collect(), tools: Vec::new() }
     }
 
     async fn set_up(&mut self) {
@@ -114,6 +115,12 @@ impl<'a> Cluster<'a> {
             }
             sleep_until(start + now).await;
             self.supervise(&schedule.faults_at(now).collect::<Vec<_>>());
+            // A node that has missed a write during a partition finds out at the next write.
+            if (now..now + SAMPLE_INTERVAL).contains(&(schedule.end() + RECOVERY_TIMEOUT / 2))
+                && schedule.faults.iter().any(|timed| matches!(timed.0, Fault::Partitioned(..)))
+            {
+                call_namenodes("mkdirs");
+            }
             let usable = [0, 1, 2].map(|index| self.is_usable(index));
             record::with(|record| record.usable_nodes.push(usable));
             if now.checked_sub(schedule.end()).is_some_and(|quiet| self.has_settled(quiet, usable))
@@ -131,6 +138,7 @@ impl<'a> Cluster<'a> {
         }
         let can_recover = self.plan.daemons == Daemons::Shipped && count > NODES / 2;
         self.hosts.iter().all(|host| host.signal.is_some() && host.unit.alive().is_some())
+            && !self.tools.iter().any(|tool| kernel::is_alive(*tool))
             && (count == NODES || !can_recover && quiet_for >= ABORT_DELAY)
     }
 
@@ -160,7 +168,7 @@ impl<'a> Cluster<'a> {
             Fault::Journal(JournalEvent::OkToStop(node))
                 if self.plan.daemons == Daemons::Shipped =>
             {
-                run_ok_to_stop(self.conf.clone(), node);
+                self.tools.push(run_ok_to_stop(self.conf.clone(), node));
             }
             _ => {}
         }
@@ -198,14 +206,14 @@ impl<'a> Cluster<'a> {
     }
 }
 
-fn run_ok_to_stop(conf: Configuration, node: usize) {
+fn run_ok_to_stop(conf: Configuration, node: usize) -> ProcessId {
     kernel::start(operator_host(), "ok-to-stop".to_owned(), async move {
         let address = HostPort { host: quorum_host(node).to_string(), port: RPC_PORT };
         let begun = Instant::now();
         if is_ok_to_stop(&conf, address).await.expect("the site files are valid") {
             record::event(Event::StopAllowed { node, took: begun.elapsed() });
         }
-    });
+    })
 }
 
 fn fail_over_to(role: Role) {

@@ -10,7 +10,7 @@ use hadoop_common::internal::task;
 use hadoop_ipc::call::class_name;
 use hadoop_ipc::server::{Call, CallError, RpcException};
 use hadoop_proto::Message;
-use hadoop_proto::internal::{BoolResponse, TxIdResponse};
+use hadoop_proto::internal::{BoolResponse, TxIdRequest};
 use journalnode::simulation::WriterHandle;
 use journalnode::types::TxId;
 use tokio::time::timeout;
@@ -36,9 +36,9 @@ impl NameNode {
             "setSafeMode" => {
                 return Ok(BoolResponse { result: self.is_in_safe_mode() }.encode_to_vec().into());
             }
-            "getServerDefaults" => {}
+            "getServerDefaults" | "getDatanodeReport" => {}
             "getEditsFromTxid" => {
-                let request = TxIdResponse::decode(call.request).expect("the request is one ID");
+                let request = TxIdRequest::decode(call.request).expect("the request is one ID");
                 let since = TxId(request.txid.cast_signed());
                 // Hadoop falls back on its local edits if the JournalNodes do not respond.
                 if since < ACKNOWLEDGED_END.get() {

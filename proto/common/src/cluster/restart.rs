@@ -1,0 +1,43 @@
+//! The part of a JournalNode's report that safe restarts depend on.
+
+use serde::{Deserialize, Serialize};
+
+/// The shutdown phase of a JournalNode, as reported to its peers.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ShutdownPhase {
+    /// The process has received no signal to stop.
+    #[default]
+    Serving,
+    /// The process has received a signal to stop. It will poll its peers again before it exits.
+    Waiting,
+    /// The process may exit at any moment.
+    Leaving,
+}
+
+/// The restart section of a report. Earlier releases send only the first two fields.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RestartReport {
+    /// Whether a segment is open and the writer's next batch is expected to succeed.
+    pub accepts_edits: bool,
+    /// The shutdown phase of the process.
+    pub shutdown: ShutdownPhase,
+    /// Whether the node has reopened its segment after a restart, and does not know yet whether the
+    /// writer has noticed the restart.
+    pub is_resuming: bool,
+    /// The time since the writer's last call of any kind, in milliseconds.
+    pub writer_silent_ms: Option<u32>,
+    /// A random number by which a process recognizes its own report, even behind NAT.
+    pub instance: Option<u32>,
+}
+
+/// The wire format of a JournalNode's report: the released report, and the restart section.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct FullJournalReport<R> {
+    /// The fields that every release sends.
+    #[serde(flatten)]
+    pub report: R,
+    /// The restart section; `None` if the node's release does not coordinate restarts.
+    pub restart: Option<RestartReport>,
+}
