@@ -27,6 +27,8 @@ mod faults {
 mod restarts {
     mod excluded;
     mod fixture;
+    mod hindered;
+    mod relay;
     mod rolling;
 }
 
