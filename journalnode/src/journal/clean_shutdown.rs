@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use tracing::{info, warn};
 
-use super::saved_state::SavedState;
+use super::hand_over::saved_state::SavedState;
 use super::writer_contact::WriterConnection;
 use super::{ExportError, Journal, Owner};
 
@@ -44,7 +44,7 @@ impl Journal {
         else {
             return;
         };
-        let accept = || self.state_mut().resume(&memory).map_err(ExportError::from);
+        let accept = || self.state_mut().resume_after_restart(&memory).map_err(ExportError::from);
         match self.options.blocking.run(|| storage.reopen_segment(&segment, accept)) {
             Ok(()) => {
                 self.contact.resume(note.connection);

@@ -1,3 +1,5 @@
+pub(super) mod saved_state;
+
 use std::io;
 use std::os::fd::OwnedFd;
 use std::path::PathBuf;

@@ -231,9 +231,12 @@ fn status_ok_to_stop_and_ready_agree_on_a_node_that_missed_a_recovery() {
     writers[2].call("journal", &requests::journal(info(1, 2), 1, 11, 1)).ok::<()>();
     for writer in &mut writers[..2] {
         writer.call("newEpoch", &requests::new_epoch("j", 2)).ok::<NewEpochResponseProto>();
-        writer.call("finalizeLogSegment", &requests::finalize(info(2, 0), 1, 10)).ok::<()>();
-        writer.call("startLogSegment", &requests::start_segment(info(2, 1), 11)).ok::<()>();
-        writer.call("journal", &requests::journal(info(2, 2), 11, 11, 1)).ok::<()>();
+        writer
+            .call("acceptRecovery", &requests::accept(info(2, 0), (1, 10), "http://127.0.0.1:1/"))
+            .ok::<()>();
+        writer.call("finalizeLogSegment", &requests::finalize(info(2, 1), 1, 10)).ok::<()>();
+        writer.call("startLogSegment", &requests::start_segment(info(2, 2), 11)).ok::<()>();
+        writer.call("journal", &requests::journal(info(2, 3), 11, 11, 1)).ok::<()>();
     }
     for (tool, text) in [("status", "2 of 3 in sync"), ("ok-to-stop", "would keep 1 of 3")] {
         let output =

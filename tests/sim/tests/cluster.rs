@@ -177,7 +177,9 @@ mod restarts {
 
     /// Checks a schedule under several orders of tasks.
     fn check(schedule: &str) {
-        simulate(&["--restarts", "--seeds", "12", "--no-shrink", "--schedule", schedule]);
+        let text =
+            simulate(&["--restarts", "--seeds", "12", "--no-shrink", "--schedule", schedule]);
+        assert!(!text.contains("accepted difference"), "{text}");
     }
 
     #[test]

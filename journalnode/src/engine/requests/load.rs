@@ -81,6 +81,12 @@ impl State {
         Ok(())
     }
 
+    /// Like [`resume`](Self::resume), after a clean shutdown. As in Hadoop, serial numbers start
+    /// afresh, because no connection outlives the process.
+    pub(crate) fn resume_after_restart(&mut self, memory: &ResumeState) -> Result<(), Mismatch> {
+        self.resume(&ResumeState { ipc_serial: Self::NO_SERIAL, ..memory.clone() })
+    }
+
     fn agrees_with(&self, memory: &ResumeState) -> Result<(), Mismatch> {
         let agree =
             |what: &'static str, same: bool| if same { Ok(()) } else { Err(Mismatch(what)) };

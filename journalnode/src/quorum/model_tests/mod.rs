@@ -138,6 +138,10 @@ mod larger {
     #[test]
     #[ignore = "half a minute: `scripts/test all`"]
     fn invariants_hold_when_a_node_crashes_after_any_effect() {
+        check(
+            "one crash, one late",
+            Bounds { writers: 1, crashes: 1, late: 1, workload: ONE_TRANSACTION, ..BASE },
+        );
         check("one crash", Bounds { crashes: 1, workload: ONE_TRANSACTION, ..BASE });
     }
 }

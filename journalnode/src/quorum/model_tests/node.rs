@@ -61,7 +61,7 @@ impl Node {
         *self = Self { has_fetched: self.has_fetched, ..restarted };
         if let Some(memory) = memory
             && let Some(open) = memory.open
-            && self.state.resume(&memory).is_ok()
+            && self.state.resume_after_restart(&memory).is_ok()
         {
             self.directory.reopen(open.first);
             self.has_resumed = true;

@@ -46,7 +46,9 @@ pub(super) fn remove(disk: &dyn Disk, layout: &Layout) -> Result<(), DiskError> 
 impl JournalFiles {
     /// Returns the previous process's note, if it is still valid. Opening the storage removes it.
     pub(crate) fn clean_shutdown_note<T: DeserializeOwned>(&self) -> Option<T> {
-        let file = self.disk.open(&self.layout.clean_shutdown(), OpenMode::Read).ok()?;
+        let path = self.layout.clean_shutdown();
+        self.disk.kind(&path).ok()??;
+        let file = self.disk.open(&path, OpenMode::Read).ok()?;
         let sealed: Sealed<T> =
             serde_json::from_slice(&file.read_to_limit(MAX_FILE_BYTES).ok()?).ok()?;
         let now = change_times(self.disk.as_ref(), &self.layout, TxId(sealed.segment));

@@ -360,7 +360,7 @@ j, journal j: 0 of 2 in sync, 2 needed: NO QUORUM; committed 40
   node2:8485  unreachable  -      -       -        -          -          -    -         -      -      -                  -
   n1:8485: the disk has been stalled for 3s
   n1:8485: the index is 33% built, 2 min 5 s left
-  n1:8485: the writer has excluded this node; remedy: hdfs dfsadmin -fs hdfs://j -rollEdits
+  n1:8485: the writer has excluded this node; without a quorum, do not roll the edit log or leave safe mode
   node2:8485: cannot connect: refused
 ";
         assert_eq!(render(&view, OutputStyle::default()), expected);

@@ -69,6 +69,8 @@ pub(super) enum Event {
         is_for_journalnode: bool,
     },
     Rolled,
+    /// The active NameNode called all JournalNodes to read an edit.
+    Reading,
     /// `journalnode ok-to-stop` said yes, after running for this long.
     StopAllowed {
         node: usize,

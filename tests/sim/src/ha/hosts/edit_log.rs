@@ -1,9 +1,12 @@
 //! The edit log of an active NameNode, written to the real JournalNodes with Hadoop's timeouts.
 
+use std::time::Duration;
+
 use journalnode::quorum::{QuorumError, QuorumOptions, QuorumReader, QuorumWriter};
 use journalnode::simulation::WriterHandle;
 use journalnode::types::TxId;
 
+use crate::ha::kernel;
 use crate::history::empty_transaction;
 use crate::hosts::{journal, namespace, targets};
 
@@ -16,8 +19,12 @@ pub(super) struct EditLog {
 impl EditLog {
     /// Obtains a new epoch, and recovers the segment of the previous writer.
     pub(super) async fn recover() -> Result<Self, QuorumError> {
-        let (journal, options) =
+        let (journal, mut options) =
             (journal().expect("the journal ID is valid"), QuorumOptions::default());
+        if kernel::ignores_idle_connections(kernel::current()) {
+            // The client checks at this interval for an idle connection, which Hadoop closes on time.
+            options.client.ping_interval = Duration::from_millis(500);
+        }
         let writer =
             QuorumWriter::open(&journal, &targets(), &namespace(), options.clone()).await?;
         let next = match writer.next_txid() {

@@ -111,6 +111,10 @@ pub(super) fn ignore_idle_connections(process: ProcessId) {
     with(|kernel| kernel.processes[process.0].ignores_idle_connections = true);
 }
 
+pub(super) fn ignores_idle_connections(process: ProcessId) -> bool {
+    with(|kernel| kernel.processes[process.0].ignores_idle_connections)
+}
+
 /// Whether a client still has a connection that the server has closed.
 pub(super) fn has_stale_connection(client: ProcessId, server: SocketAddr) -> bool {
     with(|kernel| kernel.tcp.has_stale_connection(client, server))

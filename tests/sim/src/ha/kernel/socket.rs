@@ -23,9 +23,6 @@ const SYN_ATTEMPTS: u32 = 7;
 /// The time after which Linux gives up resolving a neighbour's MAC address.
 const ARP_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// `ipc.client.connection.maxidletime`.
-const MAX_IDLE: Duration = Duration::from_secs(10);
-
 pub(super) struct SimulatedNetwork;
 
 impl Network for SimulatedNetwork {
@@ -113,14 +110,13 @@ impl AsyncRead for ReadHalf {
     ) -> Poll<io::Result<()>> {
         with(|kernel| {
             let endpoint = &mut kernel.tcp.endpoints[self.id];
-            if let Some(idle_since) = endpoint.idle_since
+            if endpoint.is_idle
                 && kernel.processes[endpoint.process.0].ignores_idle_connections
                 && self.id.is_multiple_of(2)
                 && !matches!(endpoint.inbox.front(), Some((_, Segment::Data(_))))
             {
                 endpoint.reader = Some(cx.waker().clone());
-                self.arrival.as_mut().reset(idle_since + MAX_IDLE);
-                return self.arrival.as_mut().poll(cx).map(Ok);
+                return Poll::Pending;
             }
             let Some((arrival, segment)) = endpoint.inbox.front_mut() else {
                 endpoint.reader = Some(cx.waker().clone());
@@ -134,7 +130,7 @@ impl AsyncRead for ReadHalf {
                 Segment::Fin => {}
                 Segment::Reset => return Poll::Ready(Err(ErrorKind::ConnectionReset.into())),
                 Segment::Data(data) => {
-                    endpoint.idle_since = Some(Instant::now());
+                    endpoint.is_idle = true;
                     buffer.put_slice(&data.split_to(data.len().min(buffer.remaining())));
                     if data.is_empty() {
                         endpoint.inbox.pop_front();

@@ -33,8 +33,8 @@ pub(super) struct Endpoint {
     pub(super) reader: Option<Waker>,
     pub(super) open_halves: u8,
     can_send: bool,
-    /// The time at which this end last received data, unless it has sent data since.
-    pub(super) idle_since: Option<Instant>,
+    /// Whether this end has received data, and has sent nothing since.
+    pub(super) is_idle: bool,
 }
 
 pub(super) struct Port {
@@ -120,7 +120,7 @@ impl Tcp {
                 reader: None,
                 open_halves: 2,
                 can_send: true,
-                idle_since: None,
+                is_idle: false,
             }
         }));
         port.backlog.push_back(id ^ 1);
@@ -134,7 +134,7 @@ impl Tcp {
         }
         let is_data = matches!(segment, Segment::Data(_));
         let endpoint = &mut self.endpoints[id];
-        endpoint.idle_since = None;
+        endpoint.is_idle = false;
         if matches!(endpoint.inbox.front(), Some((_, Segment::Fin | Segment::Reset))) {
             endpoint.reader.take().into_iter().for_each(Waker::wake);
         }

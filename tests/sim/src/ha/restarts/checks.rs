@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use test_support::fault::{Fault, JournalEvent, Peers, Role, Shutdown};
+use test_support::fault::{Fault, JournalEvent, Packets, Peers, Role, Shutdown};
 use test_support::schedule::{Schedule, TimedFault};
 
 use super::cluster::run;
@@ -17,9 +17,14 @@ const REFERENCE_ORDERS: u64 = 12;
 /// The time for which a call from the writer counts as evidence that the writer reaches a node.
 const EVIDENCE_TTL: Duration = Duration::from_millis(1200);
 
+/// The time for which the writer keeps an unused connection.
+const MAX_IDLE: Duration = Duration::from_secs(11);
+
 /// The longest time that the last poll of `ok-to-stop` takes.
 const POLL_DURATION: Duration = Duration::from_millis(2500);
 
+const LOST_RESPONSE: &str = "a node's responses are lost on an open connection";
+const DELAYED_RECONNECTION: &str = "a read changes when TCP recovers from a partition";
 const FAULT_DURING_ROLL: &str = "a fault begins during a requested roll";
 
 /// Runs a schedule with the shipped settings and with the reference, and checks all properties.
@@ -38,13 +43,20 @@ pub fn judge(schedule: &Schedule, order: u64) -> Verdict {
         } else if has_fault_during_roll(schedule, &record, at) {
             exceptions.insert(FAULT_DURING_ROLL);
             return None;
+        } else if has_read_near_partition(schedule, &record) {
+            exceptions.insert(DELAYED_RECONNECTION);
+            return None;
         } else {
             "no NameNode aborts that Hadoop's JournalNodes keep"
         };
         Some(Violation::new(property, format!("a NameNode aborted at {at:?}")))
     });
-    let violation =
-        record.violations.first().cloned().or(harm).or_else(|| wrong_yes(schedule, &record));
+    let violation = record
+        .violations
+        .first()
+        .cloned()
+        .or(harm)
+        .or_else(|| wrong_yes(schedule, &record, &mut exceptions));
     Verdict { violation, exceptions, simulated: SAMPLE_INTERVAL * record.usable_nodes.len() as u32 }
 }
 
@@ -82,8 +94,43 @@ fn has_fault_during_roll(schedule: &Schedule, record: &Record, aborted_at: Durat
     })
 }
 
+/// Whether a read had opened connections when a partition began, or a clean restart caused a read on
+/// connections that were open. A write then waits for retransmissions instead of connecting anew.
+fn has_read_near_partition(schedule: &Schedule, record: &Record) -> bool {
+    let has_stop = schedule
+        .faults
+        .iter()
+        .any(|timed| matches!(timed.0, Fault::JournalNodeDown(_, Shutdown::Stop)));
+    schedule.faults.iter().any(|TimedFault(fault, span)| {
+        let end = if has_stop { span.end.min(span.start + MAX_IDLE) } else { span.start };
+        let open = span.start.saturating_sub(MAX_IDLE)..=end;
+        matches!(fault, Fault::Partitioned(..))
+            && record.times(|event| event == Event::Reading).any(|at| open.contains(&at))
+    })
+}
+
+/// Whether a node received a call from the writer, other than the read of `ok-to-stop`, while only
+/// its responses were dropped. That call keeps the connection open, and the node cannot notice.
+fn has_lost_response(schedule: &Schedule, record: &Record, node: usize, until: Duration) -> bool {
+    schedule.faults.iter().any(|TimedFault(fault, span)| {
+        let Fault::Partitioned(_, peers, Packets::InboundDropped) = fault else { return false };
+        let period = span.start.saturating_sub(SAMPLE_INTERVAL)..until;
+        let reads = record.times(|event| event == Event::Reading).filter(|at| period.contains(at));
+        let is_write = |timed: &TimedFault| {
+            matches!(timed.0, Fault::Journal(JournalEvent::Write | JournalEvent::Roll))
+                && period.contains(&timed.1.start)
+        };
+        [Peers::JournalNodes, Peers::QuorumHost(node)].contains(peers)
+            && (reads.count() > 1 || schedule.is_busy || schedule.faults.iter().any(is_write))
+    })
+}
+
 /// Finds a yes from `ok-to-stop` although another node was unusable throughout its last poll.
-fn wrong_yes(schedule: &Schedule, record: &Record) -> Option<Violation> {
+fn wrong_yes(
+    schedule: &Schedule,
+    record: &Record,
+    exceptions: &mut BTreeSet<&'static str>,
+) -> Option<Violation> {
     let sample = |at: Duration| (at.as_millis() / SAMPLE_INTERVAL.as_millis()) as usize;
     let is_role_change = |event| matches!(event, Event::Lost(..) | Event::Demoted(_));
     record.events.iter().find_map(|(at, event)| {
@@ -103,6 +150,10 @@ fn wrong_yes(schedule: &Schedule, record: &Record) -> Option<Violation> {
             samples.iter().all(|usable| !usable[*other])
                 || has_first_writer && is_partitioned(*other)
         })?;
+        if has_lost_response(schedule, record, other, *at) {
+            exceptions.insert(LOST_RESPONSE);
+            return None;
+        }
         let detail = format!("yes for node {node} at {at:?}, although node {other} was unusable");
         Some(Violation::new("ok-to-stop never says yes wrongly", detail))
     })

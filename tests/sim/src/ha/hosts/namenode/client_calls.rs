@@ -42,6 +42,7 @@ impl NameNode {
                 let since = TxId(request.txid.cast_signed());
                 // Hadoop falls back on its local edits if the JournalNodes do not respond.
                 if since < ACKNOWLEDGED_END.get() {
+                    record::event(Event::Reading);
                     let _ = timeout(LISTING_TIMEOUT, list_segments(writer, since)).await;
                 }
             }
