@@ -108,6 +108,11 @@ fn check_target(
         )),
         (_, _, Err(why)) => refuse(format!("the NameNode's controller is unreachable: {why}")),
         _ => match nameservice.active() {
+            Some(_) if nameservice.journal.has_lost_writer_quorum() => refuse(
+                "the active NameNode has excluded too many JournalNodes, and would abort. See \
+                 `zkfc-rs status`"
+                    .to_owned(),
+            ),
             Some(active) => Ok(Some(NameNodeId::new(&target.nameservice, &*active.id))),
             None => refuse("no other NameNode is active. See `zkfc-rs status`".to_owned()),
         },

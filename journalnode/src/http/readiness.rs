@@ -20,6 +20,10 @@ use crate::storage::disk::RealDisk;
 use crate::storage::{JournalFiles, StorageError};
 use crate::types::JournalId;
 
+/// A roll aborts a NameNode that lacks a quorum, which `ok-to-stop` for this node rules out.
+const ROLL_ADVICE: &str = "The node requests a roll as soon as that is safe, and logs any obstacle. \
+    Run hdfs dfsadmin -rollEdits only if `journalnode ok-to-stop` succeeds on this host";
+
 /// The response body of `/ready`.
 #[derive(Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct Readiness {
@@ -61,16 +65,14 @@ impl Readiness {
             WriterRelation::AwaitingWriter { idle_in } => return self.reasons.push(format!(
                 "journal {id} is waiting for the writer: no segment has been started on this node \
                  since the node started or the writer changed, so the writer may be writing a \
-                 segment without this node. The node requests an edit log roll automatically if it \
-                 has permission; otherwise, run hdfs dfsadmin -rollEdits. The journal will be \
+                 segment without this node. {ROLL_ADVICE}. The journal will be \
                  considered idle if no request arrives in the next {}s",
                 idle_in.as_secs() + 1
             )),
             WriterRelation::OutOfStep => {
                 return self.reasons.push(format!(
                     "journal {id} is out of sync: the writer has excluded this node until the next \
-                     edit log roll. The node requests a roll automatically if it has permission; \
-                     otherwise, run hdfs dfsadmin -rollEdits"
+                     edit log roll. {ROLL_ADVICE}"
                 ));
             }
         }

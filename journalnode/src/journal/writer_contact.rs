@@ -3,6 +3,7 @@
 //! A NameNode uses one connection for writing and for reading, and does not notice that the server
 //! has exited until its next call fails. If that call is a write, the node is excluded.
 
+use std::net::SocketAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -37,11 +38,20 @@ struct Contact {
     client: Option<ClientId>,
     last_call: Option<Instant>,
     last_edit: Option<Instant>,
+    /// The address from which the writer last called, and the time of its first call from there.
+    connection: Option<(SocketAddr, Instant)>,
     /// Whether the open segment was resumed, and the writer may have noticed the restart.
     is_resuming: bool,
     /// The time until which the writer may have a connection to the previous process.
     stale_until: Option<Instant>,
     hold: Option<Hold>,
+}
+
+impl Contact {
+    fn record_connection(&mut self, from: SocketAddr) {
+        self.connection.take_if(|(known, _)| *known != from);
+        self.connection.get_or_insert_with(|| (from, Instant::now()));
+    }
 }
 
 #[derive(Clone, Debug, Default)]
@@ -75,9 +85,10 @@ impl WriterContact {
     }
 
     /// Records the client whose batch has just been written.
-    pub(crate) fn record_batch(&self, client: &[u8]) {
+    pub(crate) fn record_batch(&self, from: SocketAddr, client: &[u8]) {
         let (mut contact, now) = (self.lock(), Some(Instant::now()));
         (contact.client, contact.last_call, contact.last_edit) = (client.try_into().ok(), now, now);
+        contact.record_connection(from);
     }
 
     /// Ends a resumption when the writer has used or closed the segment.
@@ -90,7 +101,7 @@ impl WriterContact {
 
     /// Records a read of the in-progress segment, and waits while such reads are held. If the
     /// writer's ID is unknown, any reader may be the writer.
-    pub(crate) async fn admit_read(&self, client: &[u8], txid: u64) {
+    pub(crate) async fn admit_read(&self, from: SocketAddr, client: &[u8], txid: u64) {
         let hold = {
             let mut contact = self.lock();
             let is_writer = contact.client.map(|writer| writer == client);
@@ -99,6 +110,7 @@ impl WriterContact {
             }
             if is_writer == Some(true) {
                 contact.stale_until = None;
+                contact.record_connection(from);
             }
             contact.hold.as_ref().filter(|hold| hold.txid == txid).cloned()
         };
@@ -113,8 +125,17 @@ impl WriterContact {
         HeldReads { arrived: hold.arrived, _release: hold.released.drop_guard() }
     }
 
-    /// Returns the time since the writer last called this process.
-    pub(crate) fn silence(&self) -> Duration {
+    /// Returns the time since the writer's last call and the age of its connection, provided that
+    /// this process can tell the writer from other readers.
+    pub(crate) fn ages(&self) -> Option<(Duration, Duration)> {
+        let silence = self.silence();
+        let contact = self.lock();
+        contact
+            .client
+            .map(|_| (silence, contact.connection.map_or(Duration::MAX, |(_, at)| at.elapsed())))
+    }
+
+    fn silence(&self) -> Duration {
         self.lock().last_call.map_or(Duration::MAX, |at| at.elapsed())
     }
 

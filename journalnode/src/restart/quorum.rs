@@ -18,6 +18,8 @@ pub(crate) struct Member {
     pub(super) last_txid: u64,
     /// The time since the writer's last call, if the node reports it.
     pub(super) writer_silence: Option<Duration>,
+    /// The age of the writer's latest connection, if the node reports it.
+    pub(super) connection_age: Option<Duration>,
     pub(super) instance: Option<u32>,
 }
 
@@ -43,14 +45,16 @@ impl From<&JournalNodeInfo> for Member {
             }
             Err(error) => MemberState::Unknown(error.to_string()),
         };
-        let silent_ms = node.restart.and_then(|restart| restart.writer_silent_ms);
+        let restart = node.restart.unwrap_or_default();
+        let duration = |ms: u32| Duration::from_millis(ms.into());
         Self {
             address: node.address.to_string(),
             state,
             shutdown: node.restart.map(|restart| restart.shutdown),
             last_txid: node.last_txid.unwrap_or(0),
-            writer_silence: silent_ms.map(|ms| Duration::from_millis(ms.into())),
-            instance: node.restart.and_then(|restart| restart.instance),
+            writer_silence: restart.writer_silent_ms.map(duration),
+            connection_age: restart.writer_connected_ms.map(duration),
+            instance: restart.instance,
         }
     }
 }
@@ -69,7 +73,7 @@ pub(crate) enum MemberState {
     Excluded,
     #[display("has restarted, and is waiting for the writer to reconnect")]
     Resuming,
-    #[display("has every edit, but the active NameNode does not reach it")]
+    #[display("has every edit, but the active NameNode did not reach it in a test")]
     NotReachedByWriter,
     #[display("is not formatted")]
     NotFormatted,
@@ -212,9 +216,11 @@ impl QuorumState {
         self.in_sync().filter_map(|member| member.writer_silence).min().unwrap_or_default()
     }
 
-    /// Stops counting the nodes that report no call from the writer within `period`.
-    pub(super) fn discount_unreached(mut self, period: Duration) -> Self {
-        for member in self.members.iter_mut().filter(|member| member.lacks_call_within(period)) {
+    /// Stops counting the nodes that the writer has not reached in a test.
+    pub(super) fn discount_unreached(mut self, is_unreached: impl Fn(&Member) -> bool) -> Self {
+        for member in
+            self.members.iter_mut().filter(|member| member.is_in_sync() && is_unreached(member))
+        {
             member.state = MemberState::NotReachedByWriter;
         }
         self
@@ -255,6 +261,7 @@ pub(super) mod tests {
             shutdown: Some(ShutdownPhase::Serving),
             last_txid: 0,
             writer_silence: None,
+            connection_age: None,
             instance: None,
         };
         let members: Vec<_> = states.into_iter().enumerate().map(member).collect();

@@ -12,6 +12,13 @@ use super::quorum::{Member, QuorumState, WriterState};
 use super::shutdown_guard::NO_WRITER_GAP;
 use super::writer_reach::{IDLE_GAP, REACH_TIMEOUT};
 
+/// The number of times that the check waits for the writer to close its connections.
+const MAX_WAITS: usize = 3;
+
+/// With in-progress tailing, a NameNode cancels a read's remaining calls once a majority has
+/// responded, so one read may not reach every node.
+const MAX_READS: u32 = 5;
+
 pub(crate) struct StopCheck {
     pub(crate) probe: QuorumProbe,
     pub(crate) namenodes: NameNodes,
@@ -23,6 +30,8 @@ pub(crate) struct StopVerdict<'a> {
     pub(crate) check: &'a StopCheck,
     pub(crate) quorum: QuorumState,
     writer: WriterState,
+    /// The number of successive batches that have reached the nodes during the check.
+    batches: usize,
     /// A reason against stopping the node that concerns the NameNodes.
     obstacle: Option<String>,
     /// The reason why the connections from an idle NameNode to the other nodes cannot be tested.
@@ -34,7 +43,7 @@ impl StopCheck {
         let writer = self.namenodes.writer().await;
         let quorum = self.probe.poll().await;
         let mut verdict =
-            StopVerdict { check: self, quorum, writer, obstacle: None, untested: None };
+            StopVerdict { check: self, quorum, writer, batches: 0, obstacle: None, untested: None };
         if verdict.is_ok() {
             verdict.check_writer().await;
         } else if verdict.others().any(Member::needs_roll)
@@ -52,12 +61,15 @@ impl StopVerdict<'_> {
     /// Looks for evidence that the writer reaches the other nodes, or that there is no writer.
     async fn check_writer(&mut self) {
         let gap = if self.writer == WriterState::None { NO_WRITER_GAP } else { IDLE_GAP };
-        if self.sees_write_within(gap).await {
-            self.writer = WriterState::Uncertain;
-            return;
+        let is_writing = self.sees_writes_within(gap).await;
+        if self.writer == WriterState::None {
+            // A failover may have been running.
+            self.writer = self.check.namenodes.writer().await;
+            self.quorum = self.check.probe.poll().await;
         }
         match self.writer.clone() {
-            WriterState::None => {}
+            _ if is_writing => self.writer = WriterState::Uncertain,
+            WriterState::None if self.batches == 0 => {}
             WriterState::Active(active) => match self.test_connections(&active).await {
                 Ok(()) => {}
                 Err(RollError::Denied(_)) => {
@@ -79,13 +91,22 @@ impl StopVerdict<'_> {
         }
     }
 
-    async fn sees_write_within(&mut self, gap: Duration) -> bool {
-        let later = self.check.probe.await_write(&self.quorum, gap).await;
-        let earlier = std::mem::replace(&mut self.quorum, later);
-        self.quorum.has_grown_since(&earlier)
+    /// Whether a second batch arrives before the writer has been silent for `gap`. The writer sends
+    /// a batch to a node only after it has received that node's response to the previous batch.
+    async fn sees_writes_within(&mut self, gap: Duration) -> bool {
+        while self.batches < 2 {
+            let later = self.check.probe.await_write(&self.quorum, gap).await;
+            let earlier = std::mem::replace(&mut self.quorum, later);
+            if !self.quorum.has_grown_since(&earlier) {
+                return false;
+            }
+            self.batches += 1;
+        }
+        true
     }
 
-    /// Makes an idle writer call the nodes, and discounts each node that receives no call.
+    /// Makes an idle writer connect to the nodes, and discounts each node that gets no new
+    /// connection. A call on an old connection would not show that responses arrive.
     async fn test_connections(&mut self, active: &HostPort) -> Result<(), RollError> {
         let StopCheck { probe, namenodes, node } = self.check;
         let unable =
@@ -99,18 +120,29 @@ impl StopVerdict<'_> {
         }
         namenodes.check_roll_permission(active).await?;
         // See `writer_reach` for the reason to wait until the connections are closed.
-        if self.sees_write_within(probe.writer_max_idle).await || !self.is_ok() {
-            return Ok(());
+        for _ in 0..MAX_WAITS {
+            if self.sees_writes_within(probe.writer_max_idle).await || !self.is_ok() {
+                return Ok(());
+            }
+            // Another command or a restarted node may have caused a read meanwhile.
+            if self.quorum.writer_silence() + IDLE_GAP / 2 >= probe.writer_max_idle {
+                break;
+            }
         }
         let begun = Instant::now();
-        namenodes.read_edit(active, self.quorum.last_txid()).await?;
-        let is_unreached =
-            |member: &Member| member.address != *node && member.lacks_call_within(begun.elapsed());
+        let is_unreached = |member: &Member| {
+            let is_old = member.connection_age.is_some_and(|age| age > begun.elapsed() + IDLE_GAP);
+            member.address != *node && member.is_in_sync() && is_old
+        };
         let are_reached = |quorum: &QuorumState| !quorum.members.iter().any(is_unreached);
-        self.quorum = probe
-            .watch(&self.quorum, REACH_TIMEOUT, are_reached)
-            .await
-            .discount_unreached(begun.elapsed());
+        for _ in 0..MAX_READS {
+            namenodes.read_edit(active, self.quorum.last_txid()).await?;
+            self.quorum = probe.watch(&self.quorum, REACH_TIMEOUT / MAX_READS, are_reached).await;
+            if are_reached(&self.quorum) || begun.elapsed() > REACH_TIMEOUT {
+                break;
+            }
+        }
+        self.quorum = self.quorum.clone().discount_unreached(is_unreached);
         Ok(())
     }
 

@@ -66,7 +66,10 @@ pub(super) async fn verify(
     read.as_mut().await;
     read.take_output().transpose()?;
     match in_time {
-        Ok(_) => Ok(probe.confirm(&quorum).await.discount_unreached(begun.elapsed())),
+        Ok(_) => Ok(probe
+            .confirm(&quorum)
+            .await
+            .discount_unreached(|member| member.lacks_call_within(begun.elapsed()))),
         Err(_) => {
             unavailable("it did not reach this node and a majority of other JournalNodes in a test")
         }

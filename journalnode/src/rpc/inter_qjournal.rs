@@ -1,5 +1,6 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::FutureExt;
@@ -115,12 +116,13 @@ pub(super) async fn journal_report(
     let reported = Arc::clone(&journal);
     let mut report = spawn_blocking(move || report(&reported)).await.unwrap_or_default();
     report.node.web_address = Some(http.url.as_str().into());
+    let (silence, connection_age) = journal.contact.ages().unzip();
+    let millis = |age: Duration| age.as_millis().try_into().unwrap_or(u32::MAX);
     let restart = Some(RestartReport {
         accepts_edits: journal.accepts_edits(),
         is_resuming: journal.is_resuming(),
-        writer_silent_ms: Some(
-            journal.contact.silence().as_millis().try_into().unwrap_or(u32::MAX),
-        ),
+        writer_silent_ms: silence.map(millis),
+        writer_connected_ms: connection_age.map(millis),
         instance: Some(node.instance),
         // The phase is read last, because a node that decided to exit while it was excluded must not
         // appear to be in sync and serving.

@@ -111,9 +111,11 @@ impl QJournalProtocol {
             "newEpoch" => encode(self.new_epoch(by, decode_request(request)?).await),
             "prepareRecovery" => encode(self.prepare_recovery(by, decode_request(request)?).await),
             "acceptRecovery" => encode(self.accept_recovery(by, decode_request(request)?).await),
-            "getEditLogManifest" => encode(self.manifest(client, decode_request(request)?).await),
+            "getEditLogManifest" => {
+                encode(self.manifest(by, client, decode_request(request)?).await)
+            }
             "getJournaledEdits" => {
-                encode(self.get_journaled_edits(client, decode_request(request)?).await)
+                encode(self.get_journaled_edits(by, client, decode_request(request)?).await)
             }
             JournalReport::METHOD => {
                 encode(journal_report(&self.node, &self.http, decode_request(request)?).await)
@@ -150,7 +152,7 @@ impl QJournalProtocol {
         let journal = self.find_for_writer(&request.req_info).await?;
         let _asked = journal.track_request(by, batch.info.epoch);
         change(&journal, by, |state, _| engine::journal(state, &batch)).await?;
-        journal.contact.record_batch(client);
+        journal.contact.record_batch(by, client);
         Ok(JournalResponseProto {})
     }
 
@@ -276,24 +278,26 @@ impl QJournalProtocol {
 
     async fn manifest(
         &self,
+        by: SocketAddr,
         client: &[u8],
         request: GetEditLogManifestRequestProto,
     ) -> Result<GetEditLogManifestResponseProto, CallError> {
         if request.in_progress_ok == Some(true) {
             let journal = self.find(&request.jid, request.name_service_id.as_deref()).await?;
-            journal.contact.admit_read(client, request.since_tx_id).await;
+            journal.contact.admit_read(by, client, request.since_tx_id).await;
         }
         manifest(&self.node, &self.http, request).await
     }
 
     async fn get_journaled_edits(
         &self,
+        by: SocketAddr,
         client: &[u8],
         request: GetJournaledEditsRequestProto,
     ) -> Result<GetJournaledEditsResponseProto, CallError> {
         let journal = self.find(&request.jid, request.name_service_id.as_deref()).await?;
         let since = wire::txid(request.since_tx_id);
-        journal.contact.admit_read(client, request.since_tx_id).await;
+        journal.contact.admit_read(by, client, request.since_tx_id).await;
         let edits = journal.edits_from(since, request.max_txns).await;
         let edits = edits.map_err(|error| exception(journal.id(), &error))?;
         let edit_log = (edits.count > 0).then_some(edits.edit_log);

@@ -159,9 +159,10 @@ impl StopVerdict<'_> {
         let verdict = if self.is_ok() { "can be stopped" } else { "must NOT be stopped" };
         let (remaining, size, needed) =
             (self.remaining(), self.quorum.size, self.quorum.majority());
+        let doubt = if !self.is_ok() && remaining >= needed { " However:" } else { "" };
         let mut text = line(format_args!(
             "{node} {verdict}: journal {journal} would keep {remaining} of {size} JournalNodes and \
-             needs {needed}."
+             needs {needed}.{doubt}"
         ));
         text.extend(self.problems().iter().map(|problem| line(format_args!("  {problem}"))));
         text.extend(self.untested.iter().map(|why| {

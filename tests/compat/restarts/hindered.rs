@@ -91,7 +91,7 @@ fn restart_during_a_partition(cluster: &mut Cluster, relay: &Relay) -> Result<()
     relay.set_cut(true);
     ensure_tool(&cluster.journalnodes[1], &["ok-to-stop"], 0, "can be stopped")?;
     let third = &mut cluster.journalnodes[2];
-    ensure_tool(third, &["ok-to-stop"], 1, "the active NameNode does not reach it")?;
+    ensure_tool(third, &["ok-to-stop"], 1, "the active NameNode did not reach it")?;
     third.terminate()?;
     third.spawn()?;
     await_in_sync(third, WAIT_TIMEOUT)?;

@@ -208,6 +208,10 @@ mod restarts {
     #[test]
     fn ok_to_stop_beside_a_partitioned_node() {
         check(
+            "Journal(Write) 0..1; Partitioned(Active, QuorumHost(1), InboundDropped) 1..60; \
+            Journal(OkToStop(2)) 2..3; Journal(Write) 4..5",
+        );
+        check(
             "Partitioned(Active, QuorumHost(1), InboundDropped) 0..40; Journal(OkToStop(2)) 3..4",
         );
     }

@@ -215,7 +215,11 @@ fn fault(status: &QuorumStatus, node: &JournalNodeInfo) -> Option<String> {
         ));
     }
     let file_system = status.quorum.nameservice.as_ref().map(|id| format!("-fs hdfs://{id} "));
-    Some(format!("{reason}; remedy: hdfs dfsadmin {}-rollEdits", file_system.unwrap_or_default()))
+    Some(format!(
+        "{reason}; remedy: hdfs dfsadmin {}-rollEdits, but only if `journalnode ok-to-stop {}` succeeds",
+        file_system.unwrap_or_default(),
+        node.address
+    ))
 }
 
 /// Formats the time elapsed since `millis`, in the largest suitable unit.

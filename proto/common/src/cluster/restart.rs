@@ -28,6 +28,8 @@ pub struct RestartReport {
     pub is_resuming: bool,
     /// The time since the writer's last call of any kind, in milliseconds.
     pub writer_silent_ms: Option<u32>,
+    /// The time since the writer opened its latest connection, in milliseconds.
+    pub writer_connected_ms: Option<u32>,
     /// A random number by which a process recognizes its own report, even behind NAT.
     pub instance: Option<u32>,
 }

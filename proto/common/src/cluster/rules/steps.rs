@@ -119,13 +119,14 @@ fn excluded(situation: &Situation<'_>, active: &NameNodeInfo, names: &[String]) 
             "Too many JournalNodes are excluded, so the next write, edit log roll or graceful \
              failover will abort {}. Only a new active NameNode can use those nodes again. If \
              nothing has changed after 30 seconds, make sure that a majority of the JournalNodes is \
-             running, and restart this NameNode:",
+             running, and restart this NameNode, which also ends a manual safe mode:",
             brief(&active.id)
         );
         let command = "hdfs --daemon stop namenode && hdfs --daemon start namenode";
         return vec![step(text, command, Some(host(&active.address)))];
     }
-    let nodes = situation.ns.journal.nodes.iter().zip(names);
+    // No segment can start in safe mode, which has its own step.
+    let nodes = journal.nodes.iter().zip(names).filter(|_| active.known_safe_mode().is_none());
     // A `journalnode` that reports `accepts_edits` is recent enough to request an edit log roll
     // automatically.
     let (self_healing, others): (Vec<_>, Vec<_>) =
@@ -144,8 +145,9 @@ fn excluded(situation: &Situation<'_>, active: &NameNodeInfo, names: &[String]) 
     let has_quorum = journal.in_sync() > journal.nodes.len() / 2;
     let roll = (!others.is_empty() && has_quorum).then(|| {
         let text = format!(
-            "The active NameNode has excluded {} from writes until the next segment. To start a \
-             new segment now, roll the edit log as the HDFS superuser:",
+            "The active NameNode has excluded {} from writes until the next segment. If \
+             `journalnode ok-to-stop` succeeds for an excluded node, the other nodes form a quorum. \
+             Then start a new segment as the HDFS superuser:",
             list(&others, "and")
         );
         step(text, situation.dfsadmin("-rollEdits"), None)

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use test_support::fault::{Fault, JournalEvent, Packets, Peers, Role, Shutdown};
+use test_support::fault::{Fault, JournalEvent, Peers, Role, Shutdown};
 use test_support::schedule::{Schedule, TimedFault};
 
 use super::cluster::run;
@@ -23,7 +23,6 @@ const MAX_IDLE: Duration = Duration::from_secs(11);
 /// The longest time that the last poll of `ok-to-stop` takes.
 const POLL_DURATION: Duration = Duration::from_millis(2500);
 
-const LOST_RESPONSE: &str = "a node's responses are lost on an open connection";
 const DELAYED_RECONNECTION: &str = "a read changes when TCP recovers from a partition";
 const FAULT_DURING_ROLL: &str = "a fault begins during a requested roll";
 
@@ -51,12 +50,8 @@ pub fn judge(schedule: &Schedule, order: u64) -> Verdict {
         };
         Some(Violation::new(property, format!("a NameNode aborted at {at:?}")))
     });
-    let violation = record
-        .violations
-        .first()
-        .cloned()
-        .or(harm)
-        .or_else(|| wrong_yes(schedule, &record, &mut exceptions));
+    let violation =
+        record.violations.first().cloned().or(harm).or_else(|| wrong_yes(schedule, &record));
     Verdict { violation, exceptions, simulated: SAMPLE_INTERVAL * record.usable_nodes.len() as u32 }
 }
 
@@ -109,28 +104,8 @@ fn has_read_near_partition(schedule: &Schedule, record: &Record) -> bool {
     })
 }
 
-/// Whether a node received a call from the writer, other than the read of `ok-to-stop`, while only
-/// its responses were dropped. That call keeps the connection open, and the node cannot notice.
-fn has_lost_response(schedule: &Schedule, record: &Record, node: usize, until: Duration) -> bool {
-    schedule.faults.iter().any(|TimedFault(fault, span)| {
-        let Fault::Partitioned(_, peers, Packets::InboundDropped) = fault else { return false };
-        let period = span.start.saturating_sub(SAMPLE_INTERVAL)..until;
-        let reads = record.times(|event| event == Event::Reading).filter(|at| period.contains(at));
-        let is_write = |timed: &TimedFault| {
-            matches!(timed.0, Fault::Journal(JournalEvent::Write | JournalEvent::Roll))
-                && period.contains(&timed.1.start)
-        };
-        [Peers::JournalNodes, Peers::QuorumHost(node)].contains(peers)
-            && (reads.count() > 1 || schedule.is_busy || schedule.faults.iter().any(is_write))
-    })
-}
-
 /// Finds a yes from `ok-to-stop` although another node was unusable throughout its last poll.
-fn wrong_yes(
-    schedule: &Schedule,
-    record: &Record,
-    exceptions: &mut BTreeSet<&'static str>,
-) -> Option<Violation> {
+fn wrong_yes(schedule: &Schedule, record: &Record) -> Option<Violation> {
     let sample = |at: Duration| (at.as_millis() / SAMPLE_INTERVAL.as_millis()) as usize;
     let is_role_change = |event| matches!(event, Event::Lost(..) | Event::Demoted(_));
     record.events.iter().find_map(|(at, event)| {
@@ -150,10 +125,6 @@ fn wrong_yes(
             samples.iter().all(|usable| !usable[*other])
                 || has_first_writer && is_partitioned(*other)
         })?;
-        if has_lost_response(schedule, record, other, *at) {
-            exceptions.insert(LOST_RESPONSE);
-            return None;
-        }
         let detail = format!("yes for node {node} at {at:?}, although node {other} was unusable");
         Some(Violation::new("ok-to-stop never says yes wrongly", detail))
     })
