@@ -1,6 +1,7 @@
 //! `journalnode check`: checks whether a JournalNode can start on this host, and suggests fixes.
 
 mod restarts;
+mod unit;
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -41,8 +42,8 @@ const DNS_TIMEOUT: Duration = Duration::from_secs(5);
 ///
 /// Run this tool as the JournalNode's user, with the JournalNode's options. It reads the
 /// configuration as the daemon does, and checks settings, host names, ports, directories,
-/// certificates, keytabs and the permission to roll the edit log. The tool does not start or modify
-/// anything, and is safe to run while the daemon is running.
+/// the sandbox of the systemd unit, certificates, keytabs and the permission to roll the edit log.
+/// The tool does not start or modify anything, and is safe to run while the daemon is running.
 ///
 /// Exit status: 0 if no check is rated bad, 1 if a check is rated bad, 2 for an invalid option.
 #[derive(Clone, Debug, Args)]
@@ -77,6 +78,13 @@ async fn examine(conf: &Configuration) -> Vec<Finding> {
     let mut findings = checked.findings.clone();
     if let Some(settings) = &checked.settings {
         findings.extend(check_directories(&checked, settings));
+        findings.extend(
+            unit::check(
+                &edits_directories(&checked, settings),
+                settings.index.directory.as_deref(),
+            )
+            .await,
+        );
         findings.extend(ports(&checked, settings));
         findings.extend(check_security(&checked, settings).await);
         findings.extend(peers(conf));
