@@ -53,7 +53,8 @@ impl NameNodeProcess {
             Some(PortOwner::User(user)) => {
                 return Err(format!(
                     "the controller cannot see the NameNode's process, which belongs to {user}; run \
-                     both as the same user and in the same PID namespace"
+                     both in the same PID namespace, and either with the same user and group, or give \
+                     the controller CAP_SYS_PTRACE and CAP_KILL"
                 ));
             }
             None => return Err(format!("no process on this host is listening on {address}")),
@@ -89,7 +90,7 @@ impl NameNodeProcess {
             let error = without_error_codes(&error.to_string());
             format!(
                 "the controller is not allowed to send signals to the NameNode ({error}); run both \
-                 as the same user"
+                 as the same user, or give the controller CAP_KILL"
             )
         })
     }
