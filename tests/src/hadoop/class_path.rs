@@ -45,6 +45,13 @@ impl ClassPath {
         Self::made_for(Purpose::Hadoop(version))
     }
 
+    /// Returns the directory with the jars of a Hadoop version, and installs everything that
+    /// [`Self::of_hadoop`] needs.
+    pub fn hadoop_jars(version: Version) -> Result<PathBuf> {
+        Self::of_hadoop(version)?;
+        Ok(Jars::of_hadoop(version)?.main())
+    }
+
     /// Returns the jars for a ZooKeeper server of that version.
     pub fn of_zookeeper(version: Version) -> Result<&'static Self> {
         let under_test = Release::UNDER_TEST;
