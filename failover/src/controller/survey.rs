@@ -4,11 +4,12 @@
 use std::sync::Mutex;
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::future::{join_all, try_join_all};
 use hadoop_common::conf::nameservices::shared_journal;
 use hadoop_common::conf::{Configuration, GenericOptions, QuorumJournalUri};
 use hadoop_common::internal::task;
 use hadoop_common::journal_nodes::SharedJournal;
+use hadoop_ipc::net::resolve;
 use tokio::time::{Instant, timeout};
 use tracing::warn;
 
@@ -74,6 +75,19 @@ impl QuorumCheck {
         self.check(TAKEOVER_TIMEOUT).await
     }
 
+    /// Checks the quorum and all host names before a planned failover. A NameNode resolves the name
+    /// of every JournalNode in each transition, and aborts if one lookup fails.
+    async fn before_step_down(&self) -> Result<(), String> {
+        let names = async {
+            let Err(why) = check_names(&self.journal.written).await else { return Ok(()) };
+            check_names(&self.journal_in_site_files().await.ok_or(why)?).await
+        };
+        let (quorum, names) =
+            tokio::join!(self.check(STEP_DOWN_TIMEOUT), timeout(STEP_DOWN_TIMEOUT, names));
+        // A slow lookup does not show that a name is missing.
+        quorum.and(names.unwrap_or(Ok(())))
+    }
+
     async fn check(&self, limit: Duration) -> Result<(), String> {
         let check = |journal| {
             JournalQuorum::new(&journal, &self.nameservice, &self.options).check_reachable(limit)
@@ -98,6 +112,11 @@ impl QuorumCheck {
     }
 }
 
+async fn check_names(journal: &QuorumJournalUri) -> Result<(), String> {
+    let lookups = journal.journal_nodes.iter().map(|node| resolve(&node.host, node.port));
+    try_join_all(lookups).await.map(drop).map_err(|error| error.to_string())
+}
+
 /// Surveys the JournalNodes, ZooKeeper and the NameNodes at the same time.
 pub(super) async fn survey(
     purpose: SurveyPurpose,
@@ -110,7 +129,7 @@ pub(super) async fn survey(
         match (quorum, purpose) {
             (None, _) => Ok(()),
             (Some(quorum), SurveyPurpose::Takeover) => quorum.check(TAKEOVER_TIMEOUT).await,
-            (Some(quorum), SurveyPurpose::StepDown) => quorum.check(STEP_DOWN_TIMEOUT).await,
+            (Some(quorum), SurveyPurpose::StepDown) => quorum.before_step_down().await,
         }
     };
     let namenodes = async {

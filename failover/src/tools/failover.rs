@@ -107,14 +107,19 @@ fn check_target(
             why.trim().trim_end_matches('.')
         )),
         (_, _, Err(why)) => refuse(format!("the NameNode's controller is unreachable: {why}")),
-        _ => match nameservice.active() {
-            Some(_) if nameservice.journal.has_lost_writer_quorum() => refuse(
+        _ => match (nameservice.active(), nameservice.journal.unresolved_node()) {
+            (None, _) => refuse("no other NameNode is active. See `zkfc-rs status`".to_owned()),
+            (_, Some(node)) => refuse(format!(
+                "the name of JournalNode {} does not resolve, so both NameNodes would abort. \
+                 Restore the name in DNS or /etc/hosts first",
+                node.address
+            )),
+            _ if nameservice.journal.has_lost_writer_quorum() => refuse(
                 "the active NameNode has excluded too many JournalNodes, and would abort. See \
                  `zkfc-rs status`"
                     .to_owned(),
             ),
-            Some(active) => Ok(Some(NameNodeId::new(&target.nameservice, &*active.id))),
-            None => refuse("no other NameNode is active. See `zkfc-rs status`".to_owned()),
+            (Some(active), None) => Ok(Some(NameNodeId::new(&target.nameservice, &*active.id))),
         },
     }
 }
@@ -204,6 +209,8 @@ fn progress(text: impl std::fmt::Display) {
 
 #[cfg(test)]
 mod tests {
+    use hadoop_common::internal::cluster::{JournalNodeInfo, PollError, PollErrorKind, SyncState};
+
     use super::*;
     use crate::cluster::tests::{healthy, nn1_down};
 
@@ -223,6 +230,16 @@ mod tests {
             info.namenodes[1].controller = down.namenodes[0].controller.clone();
         });
         assert!(unreachable.contains("controller is unreachable"), "{unreachable}");
+        let unresolved = refusal(|info, _| {
+            info.journal.nodes = vec![JournalNodeInfo::default(); 3];
+            info.journal.nodes[2].state = Err(PollError::new(PollErrorKind::Unresolved, ""));
+        });
+        assert!(unresolved.contains("does not resolve"), "{unresolved}");
+        let excluded = refusal(|info, _| {
+            info.journal.nodes =
+                vec![JournalNodeInfo { state: Ok(SyncState::Excluded), ..Default::default() }; 3];
+        });
+        assert!(excluded.contains("excluded too many"), "{excluded}");
         let alone = refusal(|info, down| info.namenodes[0] = down.namenodes[0].clone());
         assert!(alone.contains("no other NameNode is active"), "{alone}");
     }

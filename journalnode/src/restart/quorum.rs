@@ -38,7 +38,10 @@ impl From<&JournalNodeInfo> for Member {
             Err(error)
                 if matches!(
                     error.kind,
-                    PollErrorKind::Refused | PollErrorKind::Silent | PollErrorKind::Disconnected
+                    PollErrorKind::Refused
+                        | PollErrorKind::Silent
+                        | PollErrorKind::Disconnected
+                        | PollErrorKind::Unresolved
                 ) =>
             {
                 MemberState::Unreachable(error.to_string())

@@ -49,7 +49,7 @@ pub(crate) fn of_call(error: &ClientError) -> PollError {
 pub(crate) fn kind_of_connect(error: &io::Error) -> PollErrorKind {
     match error.kind() {
         ErrorKind::ConnectionRefused => PollErrorKind::Refused,
-        ErrorKind::NotFound => PollErrorKind::Disconnected,
+        ErrorKind::NotFound => PollErrorKind::Unresolved,
         _ => PollErrorKind::Silent,
     }
 }

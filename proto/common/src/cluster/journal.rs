@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::hours::Hours;
 use super::namenode::Implementation;
-use super::poll_error::{PollError, Polled};
+use super::poll_error::{PollError, PollErrorKind, Polled, error_kind};
 use super::restart::RestartReport;
 use super::text::Text;
 
@@ -337,6 +337,17 @@ impl JournalInfo {
     /// Returns the number of nodes that are in sync.
     pub fn in_sync(&self) -> usize {
         self.nodes.iter().filter(|node| node.is(SyncState::InSync)).count()
+    }
+
+    /// Returns a node whose host name does not resolve. A NameNode aborts if it starts or changes
+    /// its state while that is so. If no name resolves, the fault is probably on the polling host.
+    pub fn unresolved_node(&self) -> Option<&JournalNodeInfo> {
+        let is_unresolved =
+            |node: &JournalNodeInfo| error_kind(&node.state) == Some(PollErrorKind::Unresolved);
+        self.nodes
+            .iter()
+            .find(|node| is_unresolved(node))
+            .filter(|_| !self.nodes.iter().all(is_unresolved))
     }
 
     /// Whether so many nodes are excluded that the current writer can never write again.

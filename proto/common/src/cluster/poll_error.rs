@@ -25,7 +25,9 @@ pub enum PollErrorKind {
     Refused,
     /// The server sent nothing before the timeout, or its host is unreachable.
     Silent,
-    /// The server's name does not resolve, or the connection broke.
+    /// The server's host name does not resolve.
+    Unresolved,
+    /// The connection broke.
     Disconnected,
     /// The server responded with an error.
     Failed,

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use super::names::{brief, distinct, host, list};
+use super::names::{argument, brief, distinct, host, list};
 use super::{Situation, takeover};
 use crate::cluster::election::FencingTest;
 use crate::cluster::journal::{JournalNodeInfo, SyncState};
 use crate::cluster::namenode::{
     Health, Implementation, NameNodeInfo, NameNodeState, Readiness, SafeMode, SafeModeCause,
 };
+use crate::cluster::poll_error::PollErrorKind;
 use crate::cluster::verdict::Step;
 use crate::cluster::zookeeper::ZooKeeperRole;
 use crate::tools::time::{span, utc};
@@ -168,6 +169,14 @@ fn journalnode(node: &JournalNodeInfo, name: &str) -> Option<Step> {
     let at = Some(host(&node.address));
     let is_java = node.implementation == Some(Implementation::Hadoop);
     match &node.state {
+        Err(error) if error.kind == PollErrorKind::Unresolved => Some(step(
+            format!(
+                "The name of {name} does not resolve. A NameNode that cannot resolve it aborts when \
+                 it starts or fails over. Restore the name in DNS or /etc/hosts, and test it:"
+            ),
+            format!("getent hosts {}", argument(host(&node.address), "HOST")),
+            Some("each NameNode host"),
+        )),
         Err(error) if error.is_fault() => {
             let command = match is_java {
                 true => "hdfs --daemon status journalnode",

@@ -1,7 +1,7 @@
 //! Whether a standby would take over from the active NameNode.
 
 use super::margins::summary;
-use super::names::{brief, list};
+use super::names::{brief, host, list};
 use super::{Situation, margins};
 use crate::cluster::namenode::{Health, NameNodeInfo, NameNodeState, Readiness, SelfFencing};
 use crate::cluster::poll_error::{Polled, is_restricted};
@@ -73,6 +73,10 @@ fn may_stand_by(other: &NameNodeInfo, active: &NameNodeInfo) -> bool {
 fn nameservice_obstacle(situation: &Situation<'_>) -> Option<Obstacle> {
     if situation.zookeeper.spare.is_some_and(|spare| spare < 0) {
         return Some(Obstacle::known("too few ZooKeeper servers are responding"));
+    }
+    if let Some(node) = situation.ns.journal.unresolved_node() {
+        let name = host(&node.address);
+        return Some(Obstacle::known(format!("the name of JournalNode {name} does not resolve")));
     }
     let Some(election) = situation.election() else {
         let is_fault = !is_restricted(&situation.ns.election);

@@ -263,3 +263,11 @@ fn nothing_that_writes_an_edit_is_advised_without_a_quorum() {
         }
     }
 }
+
+#[test]
+fn no_standby_can_take_over_while_the_name_of_a_journalnode_does_not_resolve() {
+    let NameserviceInfo { verdict, .. } =
+        judged(|ns| ns.journal.nodes[2].state = failed(PollErrorKind::Unresolved));
+    assert!(verdict.sentence.contains("no standby will take over: the name of"), "{verdict:?}");
+    assert!(commands(&verdict)[0].starts_with("getent hosts jn3"), "{verdict:?}");
+}

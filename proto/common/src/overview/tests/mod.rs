@@ -59,7 +59,7 @@ nsd1907: WARNING: nn1 is active. If the active NameNode fails, no standby will t
 "
     a_journalnode_that_was_left_out_comes_back_with_a_roll "journalnode-left-out.json" "\
 nsd1907: WARNING: nn1 is active. Losing one more JournalNode would make HDFS unavailable.
-  1. The active NameNode has excluded jn3 from writes until the next segment. To start a new segment now, roll the edit log as the HDFS superuser:
+  1. The active NameNode has excluded jn3 from writes until the next segment. If `journalnode ok-to-stop` succeeds for an excluded node, the other nodes form a quorum. Then start a new segment as the HDFS superuser:
      on any host:  hdfs dfsadmin -rollEdits
 "
     hadoops_daemons_get_a_verdict_on_what_can_be_checked "mixed-with-java.json" "\
