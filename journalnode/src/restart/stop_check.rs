@@ -131,7 +131,9 @@ impl StopVerdict<'_> {
         }
         let begun = Instant::now();
         let is_unreached = |member: &Member| {
-            let is_old = member.connection_age.is_some_and(|age| age > begun.elapsed() + IDLE_GAP);
+            // A read may wait for many seconds, and a connection from its start is then no evidence.
+            let max_age = begun.elapsed().min(REACH_TIMEOUT) + IDLE_GAP;
+            let is_old = member.connection_age.is_some_and(|age| age > max_age);
             member.address != *node && member.is_in_sync() && is_old
         };
         let are_reached = |quorum: &QuorumState| !quorum.members.iter().any(is_unreached);
