@@ -169,14 +169,7 @@ fn journalnode(node: &JournalNodeInfo, name: &str) -> Option<Step> {
     let at = Some(host(&node.address));
     let is_java = node.implementation == Some(Implementation::Hadoop);
     match &node.state {
-        Err(error) if error.kind == PollErrorKind::Unresolved => Some(step(
-            format!(
-                "The name of {name} does not resolve. A NameNode that cannot resolve it aborts when \
-                 it starts or fails over. Restore the name in DNS or /etc/hosts, and test it:"
-            ),
-            format!("getent hosts {}", argument(host(&node.address), "HOST")),
-            Some("each NameNode host"),
-        )),
+        Err(error) if error.kind == PollErrorKind::Unresolved => Some(restore_name(node, name)),
         Err(error) if error.is_fault() => {
             let command = match is_java {
                 true => "hdfs --daemon status journalnode",
@@ -219,6 +212,17 @@ fn journalnode(node: &JournalNodeInfo, name: &str) -> Option<Step> {
         }
         _ => None,
     }
+}
+
+fn restore_name(node: &JournalNodeInfo, name: &str) -> Step {
+    step(
+        format!(
+            "The name of {name} does not resolve. A NameNode that cannot resolve it aborts when \
+                 it starts or fails over. Restore the name in DNS or /etc/hosts, and test it:"
+        ),
+        format!("getent hosts {}", argument(host(&node.address), "HOST")),
+        Some("each NameNode host"),
+    )
 }
 
 /// Returns the step for a JournalNode whose disk has no room for another segment.
