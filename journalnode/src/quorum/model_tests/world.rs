@@ -201,11 +201,11 @@ impl World {
                 self.change(node, |node, served| drop(node.serve(&call, info, served)));
             }
             Action::Crash(n, crash) => {
-                self.bounds.crashes -= 1;
+                self.count_crash(n);
                 self.change(n, |node, _| node.restart(crash));
             }
             Action::CrashBehind(s, n, durable, crash) => {
-                self.bounds.crashes -= 1;
+                self.count_crash(n);
                 if let Some((call, info)) = self.request(s, n) {
                     self.change(n, |node, served| {
                         node.crash_behind(durable, crash, (&call, info), served);
@@ -220,6 +220,13 @@ impl World {
             let broken = (0..=3).find_map(|down| self.broken_by_a_new_writer(down));
             broken.into_iter().for_each(|broken| self.oracle.record_violation(broken));
         }
+    }
+
+    /// A request that is still in transit dies with its connection, and a writer never sends a
+    /// request again. As in Hadoop, this is why serial numbers need not survive a restart.
+    fn count_crash(&mut self, n: usize) {
+        self.bounds.crashes -= 1;
+        self.strays.retain(|stray| stray.node != n);
     }
 
     fn serve(&mut self, s: usize, n: usize) {
