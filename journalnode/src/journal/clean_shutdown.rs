@@ -21,6 +21,7 @@ pub(super) struct ShutdownNote {
 impl Journal {
     /// Like [`close`](Self::close), but lets the next process continue the in-progress segment.
     /// `max_idle` is the time for which the writer keeps an unused connection open.
+    #[doc(hidden)]
     pub async fn close_resumably(&self, max_idle: Duration) {
         let mut frozen = self.freeze().await;
         // Any failure has been logged, and only means that the next process needs a new segment.

@@ -118,7 +118,10 @@ impl<'a> RollRequester<'a> {
         is_needed: impl Fn() -> bool,
     ) -> RollCheck {
         let WriterState::Active(namenode) = writer else { return RollCheck::Postponed };
-        let verified = if !quorum.allows_roll() || !is_needed() {
+        if !is_needed() {
+            return RollCheck::NotNeeded;
+        }
+        let verified = if !quorum.allows_roll() {
             Ok(quorum.clone())
         } else if self.namenodes.is_in_safe_mode(writer).await {
             Err(RollError::Unavailable("it is in safe mode".to_owned()))
