@@ -5,13 +5,13 @@ use std::collections::{BTreeSet, HashMap};
 use anyhow::{Result, anyhow, ensure};
 use hadoop_cluster::internal::{DirectoryEntry, FileSystemClient};
 use hadoop_cluster::reason;
+use hadoop_common::internal::{quote, quote_hdfs_path};
 use hadoop_common::tools::time::utc;
 use hadoop_common::tools::{ToolExit, report};
 use hadoop_ipc::client::ClientError;
 use itertools::Itertools;
 
 use super::console::{say, time_and_age};
-use super::shell::{quote, quote_hdfs_path};
 use crate::archive::{
     Change, Disappearance, PathQuery, Restorer, SearchEvent, SearchResult, is_within,
 };

@@ -8,7 +8,6 @@ mod join;
 mod local_namenode;
 mod point;
 mod shared_journal;
-mod shell;
 mod statement;
 mod time_input;
 
@@ -18,6 +17,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail, ensure};
 use clap::{ArgGroup, Args};
 use hadoop_common::conf::Configuration;
+use hadoop_common::internal::quote;
 use hadoop_common::tools::{ToolExit, report};
 
 use self::console::{say, with_progress};
@@ -25,7 +25,6 @@ use self::deleted::RunningHdfs;
 use self::in_place::InPlaceRestore;
 use self::local_namenode::{LocalNameNode, parse_directories};
 use self::point::RestorePoint;
-use self::shell::quote;
 use super::archive::chosen;
 use super::status::{Quorum, quorums};
 use super::{block_on, failed, load_conf};

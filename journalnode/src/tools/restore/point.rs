@@ -4,12 +4,12 @@ use std::ops::RangeInclusive;
 
 use anyhow::{Result, ensure};
 use clap::Args;
+use hadoop_common::internal::quote;
 use hadoop_common::tools::report;
 use hadoop_common::tools::time::now_ms;
 use itertools::Itertools;
 
 use super::console::say;
-use super::shell::quote;
 use super::statement::describe;
 use super::time_input::GivenTime;
 use crate::archive::{RestorePlan, RestoreRequest, Restorer, Store, Target};

@@ -2,10 +2,10 @@
 //! steps.
 
 use hadoop_common::internal::counted;
+use hadoop_common::internal::quote;
 use hadoop_common::tools::time::{span, utc};
 
 use super::console::{say, size, time_and_age};
-use super::shell::quote;
 use crate::archive::{Loss, RestorePlan, Restorer, RollingUpgrade};
 
 /// The maximum number of undone deletions to list. A longer list would bury the rest of the

@@ -4,6 +4,7 @@
 pub mod finding;
 pub mod listening;
 pub mod names;
+pub(crate) mod shell;
 pub mod site_files;
 pub mod table;
 pub mod terminal;

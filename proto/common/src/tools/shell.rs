@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 /// Quotes text as one bash word. Control characters are escaped, so they never reach the terminal.
-pub(super) fn quote(text: &str) -> String {
+pub fn quote(text: &str) -> String {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "/._-:=,@+".contains(c);
     if !text.is_empty() && text.chars().all(is_plain) {
         return text.to_owned();
@@ -25,7 +25,7 @@ pub(super) fn quote(text: &str) -> String {
 }
 
 /// Quotes a literal HDFS path. `hdfs dfs` treats every path as a glob pattern.
-pub(super) fn quote_hdfs_path(path: &str) -> String {
+pub fn quote_hdfs_path(path: &str) -> String {
     let escaped =
         path.chars().flat_map(|c| r"\*?[]{}".contains(c).then_some('\\').into_iter().chain([c]));
     quote(&escaped.collect::<String>())
