@@ -178,6 +178,26 @@ tests:
               description: If nn2 hangs, the controller at nn01:8029 will take over late or not at all. Run zkfc-rs check-fence on that controller's host.
               manual: docs/monitoring.md#alert-hdfsfencingwouldfail
 
+  - name: one directory cannot be snapshotted, and another nameservice misses snapshots during a failover
+    interval: 1m
+    input_series:
+      - series: zkfc_backup_snapshot_failing{nameservice="ns1", directory="/user"}
+        values: 1x30
+      - series: zkfc_backup_snapshot_failing{nameservice="ns1", directory="/data"}
+        values: 0x30
+      - series: zkfc_backup_snapshot_failing{nameservice="ns2"}
+        values: 1 1 0x28
+    alert_rule_test:
+      - {eval_time: 19m, alertname: HdfsSnapshotsFailing, exp_alerts: []}
+      - eval_time: 21m
+        alertname: HdfsSnapshotsFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, nameservice: ns1}
+            exp_annotations:
+              summary: The archiver cannot take snapshots in ns1
+              description: Files that are deleted from the affected directories may not be recoverable. The archiver's log names the directories.
+              manual: docs/monitoring.md#alert-hdfssnapshotsfailing
+
   # Four scrapes, a minute apart, while three clients wrote; times count from the first. The journal's disk had 512 MiB.
   - name: the standby and the archiver were killed, and the observer read no edits
     interval: 1m

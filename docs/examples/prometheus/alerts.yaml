@@ -90,6 +90,15 @@ groups:
           description: If all NameNodes and JournalNodes are lost, all changes made since the last backup will be lost. Check the archiver's log.
           manual: docs/monitoring.md#alert-hdfsbackupold
 
+      - alert: HdfsSnapshotsFailing
+        expr: max by (nameservice) (max_over_time(zkfc_backup_snapshot_failing[5m])) > 0
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          summary: "The archiver cannot take snapshots in {{ $labels.nameservice }}"
+          description: Files that are deleted from the affected directories may not be recoverable. The archiver's log names the directories.
+          manual: docs/monitoring.md#alert-hdfssnapshotsfailing
+
       - alert: HdfsFencingWouldFail
         expr: zkfc_fencing_test_ok == 0
         for: 15m

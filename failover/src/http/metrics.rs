@@ -1,3 +1,4 @@
+use hadoop_common::internal::cluster::snapshot_failure;
 use hadoop_common::internal::cluster::{
     ClusterInfo, ControllerReport, Margins, NameNodeInfo, NameNodeState, NameserviceInfo, PollError,
 };
@@ -174,6 +175,13 @@ impl Page {
                 let help = "Time at which the backup was last up to date, as Unix time.";
                 let labels = [("nameservice", &*nameservice.name)];
                 self.gauge("backup_timestamp_seconds", help, &labels, archive.at_ms as f64 / 1e3);
+                let help = "1 if the archiver cannot maintain the snapshots of a directory.";
+                self.gauge(
+                    "backup_snapshot_failing",
+                    help,
+                    &labels,
+                    f64::from(snapshot_failure(archive).is_some()),
+                );
             }
             let verdict = &nameservice.verdict;
             let name = &*nameservice.name;
@@ -359,7 +367,11 @@ mod tests {
             };
             (active.checkpoint_ms, active.txns_since_checkpoint) = (Some(7_000), Some(12));
             standby.lag_txns = Some(3);
-            let archive = Archive { at_ms: 9_000, ..Archive::default() };
+            let archive = Archive {
+                at_ms: 9_000,
+                error: Some("cannot keep snapshots of /user".into()),
+                ..Archive::default()
+            };
             overview.nameservices[0].journal.archive = Some(archive);
             Some(Arc::new(overview.judge()))
         }
@@ -387,6 +399,7 @@ mod tests {
             "zkfc_restore_unfinished{nameservice=\"nsd1907\"} 0",
             "zkfc_txns_since_checkpoint{nameservice=\"nsd1907\"} 12",
             "zkfc_backup_timestamp_seconds{nameservice=\"nsd1907\"} 9",
+            "zkfc_backup_snapshot_failing{nameservice=\"nsd1907\"} 1",
             "zkfc_spare_servers{nameservice=\"nsd1907\",kind=\"namenode\"} 0",
             "zkfc_spare_servers{nameservice=\"nsd1907\",kind=\"journalnode\"} 1",
             "zkfc_verdict{nameservice=\"nsd1907\",level=\"warning\",sentence=\"nn1 is active. If the \

@@ -1,5 +1,7 @@
 //! The HDFS client calls that backups and restores need.
 
+mod attributes;
+
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
@@ -10,8 +12,8 @@ use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
 use hadoop_proto::common::{GetServiceStatusResponseProto, HaServiceStateProto};
 use hadoop_proto::internal::{
     BoolResponse, DeleteRequest, EmptyProto, FileInfoResponse, FileStatus, ListingRequest,
-    ListingResponse, PathRequest, SafeModeRequest, ServerDefaultsResponse, SnapshotRequest,
-    SnapshottableListingResponse,
+    ListingResponse, MkdirsRequest, PathRequest, Permission, RenameRequest, SafeModeRequest,
+    ServerDefaultsResponse, SnapshotRequest, SnapshottableListingResponse, TxIdResponse,
 };
 use hadoop_proto::{Message, Required};
 
@@ -34,6 +36,7 @@ const SAFEMODE_GET: i32 = 3;
 
 /// A client of one NameNode.
 pub struct FileSystemClient {
+    address: HostPort,
     client: Client,
     /// Whether the NameNode cannot be an observer. Hadoop logs each failed attempt to find out.
     lacks_observer_state: AtomicBool,
@@ -66,9 +69,15 @@ impl FileSystemClient {
             ..ClientOptions::new(CLIENT_PROTOCOL, 1, identity)
         };
         Self {
+            address: address.clone(),
             client: Client::new(Target::new(&address.host, address.port), options),
             lacks_observer_state: AtomicBool::new(false),
         }
+    }
+
+    /// Returns the NameNode's address.
+    pub fn address(&self) -> &HostPort {
+        &self.address
     }
 
     /// Whether the NameNode is active. Every user may make this call.
@@ -112,14 +121,60 @@ impl FileSystemClient {
 
     /// Whether a file or directory exists.
     pub async fn exists(&self, path: &str) -> Result<bool, ClientError> {
-        let request = PathRequest { path: path.to_owned() };
-        let response: FileInfoResponse = self.call("getFileInfo", &request).await?;
-        Ok(response.status.is_some())
+        Ok(self.status(path).await?.is_some())
+    }
+
+    /// Returns the status of a file or directory, if it exists.
+    pub async fn status(&self, path: &str) -> Result<Option<FileStatus>, ClientError> {
+        match self.call("getFileInfo", &PathRequest { path: path.to_owned() }).await {
+            Ok(FileInfoResponse { status }) => Ok(status),
+            // An ancestor is a file.
+            Err(ClientError::Remote(remote))
+                if remote.exception.message.contains("not a directory") =>
+            {
+                Ok(None)
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Returns the last transaction that the NameNode has written. The caller must be a superuser.
+    pub async fn last_txid(&self) -> Result<u64, ClientError> {
+        let TxIdResponse { txid } = self.call("getCurrentEditLogTxid", &EmptyProto {}).await?;
+        Ok(txid)
+    }
+
+    /// Creates a directory that only its owner can enter, unless the directory exists.
+    pub async fn create_private_directory(&self, path: &str) -> Result<(), ClientError> {
+        let (path, permission) = (path.to_owned(), Permission { bits: 0o700 });
+        self.change("mkdirs", &MkdirsRequest { path, permission, creates_parents: false }).await
+    }
+
+    /// Renames a path. Fails if the target exists.
+    pub async fn rename(&self, from: &str, to: &str) -> Result<(), ClientError> {
+        self.change(
+            "rename2",
+            &RenameRequest { from: from.into(), to: to.into(), overwrites: false },
+        )
+        .await
+    }
+
+    async fn change(&self, method: &str, request: &impl Message) -> Result<(), ClientError> {
+        self.call::<EmptyProto>(method, request).await.map(drop)
     }
 
     /// Returns the entries of a directory whose names start with `prefix` and are longer than
     /// `prefix`. Returns no entries if the directory does not exist.
     pub async fn list(&self, path: &str, prefix: &str) -> Result<Vec<DirectoryEntry>, ClientError> {
+        Ok(self.list_statuses(path, prefix).await?.into_iter().map(DirectoryEntry::from).collect())
+    }
+
+    /// Like [`list`](Self::list), but returns the whole status of each entry.
+    pub async fn list_statuses(
+        &self,
+        path: &str,
+        prefix: &str,
+    ) -> Result<Vec<FileStatus>, ClientError> {
         let mut request = ListingRequest {
             path: path.to_owned(),
             start_after: prefix.into(),
@@ -132,7 +187,7 @@ impl FileSystemClient {
             let has_prefix = |entry: &FileStatus| entry.name.starts_with(prefix.as_bytes());
             let last = page.entries.last().filter(|last| has_prefix(last));
             let next = last.filter(|_| page.remaining_entries > 0).map(|last| last.name.clone());
-            found.extend(page.entries.into_iter().filter(has_prefix).map(DirectoryEntry::from));
+            found.extend(page.entries.into_iter().filter(has_prefix));
             match next {
                 Some(next) => request.start_after = next,
                 None => return Ok(found),
@@ -145,10 +200,10 @@ impl FileSystemClient {
         self.list("/", HOLD_FILE_PREFIX).await
     }
 
-    /// Deletes a file.
+    /// Deletes a file or an empty directory.
     pub async fn delete_file(&self, path: &str) -> Result<(), ClientError> {
         let request = DeleteRequest { path: path.to_owned(), recursive: false };
-        self.call::<BoolResponse>("delete", &request).await.map(drop)
+        self.change("delete", &request).await
     }
 
     /// Returns the snapshots of a directory; `None` if the directory is not snapshottable.
@@ -168,31 +223,35 @@ impl FileSystemClient {
         }
     }
 
-    /// Returns the number of snapshots in the caller's directories, or in all directories for a
-    /// superuser.
-    pub async fn count_snapshots(&self) -> Result<u64, ClientError> {
+    /// Returns the snapshottable directories that the caller owns, or all of them for a superuser.
+    pub async fn snapshottable_directories(&self) -> Result<Vec<String>, ClientError> {
         let response: SnapshottableListingResponse =
             self.call("getSnapshottableDirListing", &EmptyProto {}).await?;
-        let directories = response.listing.unwrap_or_default().directories;
-        Ok(directories.iter().map(|directory| u64::from(directory.snapshot_number)).sum())
+        let directories = response.listing.unwrap_or_default().directories.into_iter();
+        let paths = directories.filter(|one| one.snapshot_quota > 0).map(|one| {
+            let [parent, name] =
+                [&one.parent, &one.status.name].map(|it| String::from_utf8_lossy(it));
+            format!("{}/{name}", parent.trim_end_matches('/'))
+        });
+        Ok(paths.collect())
     }
 
     /// Makes a directory snapshottable.
     pub async fn allow_snapshots(&self, root: &str) -> Result<(), ClientError> {
         let request = PathRequest { path: root.to_owned() };
-        self.call::<EmptyProto>("allowSnapshot", &request).await.map(drop)
+        self.change("allowSnapshot", &request).await
     }
 
     /// Creates a snapshot.
     pub async fn create_snapshot(&self, root: &str, name: &str) -> Result<(), ClientError> {
         let request = SnapshotRequest { root: root.to_owned(), name: name.to_owned() };
-        self.call::<EmptyProto>("createSnapshot", &request).await.map(drop)
+        self.change("createSnapshot", &request).await
     }
 
     /// Deletes a snapshot.
     pub async fn delete_snapshot(&self, root: &str, name: &str) -> Result<(), ClientError> {
         let request = SnapshotRequest { root: root.to_owned(), name: name.to_owned() };
-        self.call::<EmptyProto>("deleteSnapshot", &request).await.map(drop)
+        self.change("deleteSnapshot", &request).await
     }
 
     /// Whether the NameNode is in safe mode. A standby NameNode also serves this call.

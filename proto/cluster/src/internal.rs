@@ -17,6 +17,7 @@ pub use crate::poll::{
 };
 pub use crate::poll_error::is_access_denied;
 pub use crate::refusal::{is_busy, is_not_active, retry_while_busy};
+pub use crate::snapshots::{SNAPSHOT_PREFIX, snapshot_bug_warning};
 
 /// The timeout for a roll, which waits for the namespace lock and for the JournalNodes.
 const ROLL_TIMEOUT: Duration = Duration::from_secs(30);
@@ -43,6 +44,11 @@ pub async fn keep_journal(
 /// Returns a NameNode's safe mode message.
 pub async fn safe_mode_text(pages: &NameNodePages) -> Result<String, String> {
     pages.safe_mode_text().await
+}
+
+/// Returns a NameNode's release of Hadoop, if its web server responds.
+pub async fn software_version(pages: &NameNodePages) -> Option<String> {
+    pages.software_version().await
 }
 
 /// Returns the last transaction that a NameNode has written or applied.

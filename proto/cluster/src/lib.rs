@@ -11,6 +11,7 @@ pub mod namenode;
 mod poll;
 mod poll_error;
 mod refusal;
+mod snapshots;
 pub mod web;
 
 use std::time::Duration;

@@ -70,6 +70,10 @@ impl NameNodePages {
         Some(NameNodeIdentity { cluster_id: cluster_id.map(Into::into), major_version })
     }
 
+    pub(crate) async fn software_version(&self) -> Option<String> {
+        self.text(VERSION).await.ok()?
+    }
+
     async fn poll_figures(&self) -> Polled<NameNodeFigures> {
         let (since, transactions, checkpoint) = tokio::join!(
             self.figure(STATE_SINCE),

@@ -96,7 +96,8 @@ async fn examine(
     findings.extend(fencing::check_evidence(settings));
     findings.extend(clients::check(&context.conf, settings, &credentials).await);
     if let Ok(calls) = calls {
-        findings.extend(deletions::check(&context.conf, overview, calls.identity).await);
+        findings
+            .extend(deletions::check(&context.conf, overview, calls.identity, &credentials).await);
     }
     findings
 }

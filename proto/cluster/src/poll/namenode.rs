@@ -37,7 +37,8 @@ pub struct NameNodeAddresses {
     service: HostPort,
     lifeline: Option<HostPort>,
     controller: HostPort,
-    web_servers: Vec<String>,
+    /// The candidate URLs of the web server.
+    pub web_servers: Vec<String>,
 }
 
 impl NameNodeAddresses {

@@ -29,6 +29,14 @@ pub struct JournalInfo {
     pub hours: Option<Hours>,
 }
 
+/// The start of [`Archive::error`] if the edits are archived, but snapshots are failing.
+pub const SNAPSHOT_FAILURE: &str = "cannot keep snapshots";
+
+/// Returns the directories that the archiver cannot snapshot, with the reasons.
+pub fn snapshot_failure(archive: &Archive) -> Option<&str> {
+    archive.error.as_deref().filter(|error| error.starts_with(SNAPSHOT_FAILURE))
+}
+
 /// The backup of a namespace, as `journalnode archive` reports it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Archive {

@@ -29,7 +29,7 @@ pub use election::{
 pub use hours::{Hours, JournalNodeHours};
 pub use journal::{
     Archive, ExpectedTxids, IndexProgress, JournalInfo, JournalNodeDetails, JournalNodeInfo,
-    LogEnd, Standing, SyncState, full_disk,
+    LogEnd, SNAPSHOT_FAILURE, Standing, SyncState, full_disk, snapshot_failure,
 };
 pub use namenode::{
     Condition, ControllerInfo, Health, Implementation, NameNodeInfo, NameNodeProgress,

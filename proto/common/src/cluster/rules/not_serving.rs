@@ -117,11 +117,12 @@ fn stalled(
 /// NameNode that has not joined the restore cannot load its namespace.
 fn unfinished_restore(situation: &Situation<'_>, active: &NameNodeInfo, usual: Opinion) -> Opinion {
     let restored_txid = active.known_progress().last_txid;
-    let namenodes = situation.ns.namenodes.iter();
-    let mut steps: Vec<_> = namenodes.filter_map(|node| join_step(node, restored_txid)).collect();
+    let (namenodes, journal) = (situation.ns.namenodes.iter(), situation.option("--journal "));
+    let mut steps: Vec<_> =
+        namenodes.filter_map(|node| join_step(node, restored_txid, &journal)).collect();
     let finish = "Verify the restored files, then finish the restore, which allows the DataNodes \
          to delete the blocks that the restore discarded:";
-    steps.push(step(finish, "journalnode restore --finish", None));
+    steps.push(step(finish, format!("journalnode restore --finish{journal}"), None));
     steps.extend(super::steps::servers(situation, Some(active)));
     Opinion {
         level: Some(Level::Trouble),
@@ -135,7 +136,7 @@ fn unfinished_restore(situation: &Situation<'_>, active: &NameNodeInfo, usual: O
     }
 }
 
-fn join_step(namenode: &NameNodeInfo, restored_txid: Option<u64>) -> Option<Step> {
+fn join_step(namenode: &NameNodeInfo, restored_txid: Option<u64>, journal: &str) -> Option<Step> {
     let id = brief(&namenode.id);
     let text = match namenode.known_progress().last_txid.zip(restored_txid) {
         Some((own, restored)) if own > restored => {
@@ -151,7 +152,7 @@ fn join_step(namenode: &NameNodeInfo, restored_txid: Option<u64>) -> Option<Step
         ),
         _ => return None,
     };
-    Some(step(text, "journalnode restore --join", Some(host(&namenode.address))))
+    Some(step(text, format!("journalnode restore --join{journal}"), Some(host(&namenode.address))))
 }
 
 /// Returns the NameNodes that respond and could become active.

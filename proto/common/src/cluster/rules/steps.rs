@@ -5,13 +5,14 @@ use std::time::Duration;
 use super::names::{argument, brief, distinct, host, list};
 use super::{Situation, takeover};
 use crate::cluster::election::FencingTest;
-use crate::cluster::journal::{JournalNodeInfo, SyncState};
+use crate::cluster::journal::{JournalNodeInfo, SyncState, snapshot_failure};
 use crate::cluster::namenode::{
     Health, Implementation, NameNodeInfo, NameNodeState, Readiness, SafeMode, SafeModeCause,
 };
 use crate::cluster::poll_error::PollErrorKind;
 use crate::cluster::verdict::Step;
 use crate::cluster::zookeeper::ZooKeeperRole;
+use crate::tools::shell::quote;
 use crate::tools::time::{span, utc};
 
 /// A disk with less free space than this is reported as almost full.
@@ -83,20 +84,25 @@ fn backup(situation: &Situation<'_>) -> Option<Step> {
     let old_ms = situation.cluster.at_ms.saturating_sub(archive.at_ms);
     if old_ms <= OLD_BACKUP_MS {
         // A snapshot error is the only error that does not stop the archiving of edits.
-        let why = archive.error.as_deref()?.strip_prefix("cannot keep snapshots")?;
+        let why = snapshot_failure(archive)?;
         let text = format!(
-            "The archiver cannot maintain snapshots{}. List the snapshottable directories:",
+            "The archiver {}. List the snapshottable directories:",
             why.trim_end_matches('.')
         );
-        return Some(step(text, "hdfs lsSnapshottableDir", None));
+        return Some(step(
+            text,
+            format!("hdfs lsSnapshottableDir{}", situation.option("-fs hdfs://")),
+            None,
+        ));
     }
     let old = span(Duration::from_millis(old_ms));
-    let why = archive.error.as_deref().unwrap_or("the archiver is not running");
+    let why = archive.error.as_deref().unwrap_or("the archiver has stopped reporting");
     let text = format!(
         "The backup was last up to date {old} ago: {}. To test the archiver, run it once:",
         why.trim_end_matches('.')
     );
-    Some(step(text, format!("journalnode archive --to {} --once", archive.place), None))
+    let (place, journal) = (quote(&archive.place), situation.option("--journal "));
+    Some(step(text, format!("journalnode archive --to {place} --once{journal}"), None))
 }
 
 fn journalnodes(situation: &Situation<'_>, active: Option<&NameNodeInfo>) -> Vec<Step> {
