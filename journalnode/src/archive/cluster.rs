@@ -20,7 +20,7 @@ use hadoop_ipc::kerberos::Login;
 use hadoop_proto::hdfs::{VersionRequestProto, VersionResponseProto};
 use hadoop_proto::internal::{EmptyProto, TxIdResponse};
 
-use super::namespace::Namespace;
+use super::namespace::{Namespace, Owner};
 use crate::fetch::{Credentials, KerberosLogin};
 use crate::settings::{NAMENODE_PRINCIPAL, PRINCIPAL};
 use crate::types::TxId;
@@ -88,6 +88,19 @@ impl Cluster {
             to_namenodes,
             credentials,
         })
+    }
+
+    /// Returns the URI with which Hadoop's commands address the nameservice.
+    pub(crate) fn uri(&self) -> String {
+        match (&self.nameservice, &self.namenodes[..]) {
+            (Some(nameservice), [_, _, ..]) => format!("hdfs://{nameservice}"),
+            _ => format!("hdfs://{}", self.namenodes[0].configured.address),
+        }
+    }
+
+    pub(crate) fn owner(&self) -> Owner {
+        let journal = self.journal.journal_id.clone();
+        Owner { nameservice: self.nameservice.clone().unwrap_or_else(|| journal.clone()), journal }
     }
 
     /// Returns a client for each JournalNode.

@@ -159,11 +159,12 @@ impl PieceWriter {
     }
 
     /// Copies all operations, and returns the last operation. Fails if `check` rejects an
-    /// operation. A failed copy is discarded.
+    /// operation, or if `confirm` fails after the last operation. A failed copy is discarded.
     pub(crate) async fn copy(
         mut self,
         mut ops: OpStream,
         check: impl Fn(&Op) -> Result<()>,
+        confirm: impl Future<Output = Result<()>>,
     ) -> Result<Option<Op>> {
         let copied = async {
             let mut last = None;
@@ -172,7 +173,7 @@ impl PieceWriter {
                 self.add(&op.bytes).await?;
                 last = Some(op);
             }
-            Ok(last)
+            confirm.await.map(|()| last)
         };
         let copied = copied.await;
         match copied {

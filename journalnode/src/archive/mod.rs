@@ -26,6 +26,7 @@ mod cluster;
 mod edits;
 #[cfg(feature = "testing")]
 mod fuzzing;
+mod generation;
 mod namespace;
 mod operation;
 mod reservation;
@@ -37,15 +38,17 @@ mod store;
 mod tests;
 mod timeline;
 
-pub(crate) use archiver::{Archiver, ArchiverOptions, Progress};
+pub(crate) use archiver::{Archiver, ArchiverOptions, JournalSource, Progress};
 pub(crate) use cluster::{Cluster, ClusterNameNode};
 #[cfg(feature = "testing")]
 pub use fuzzing::check_archive_input;
-pub(crate) use namespace::Namespace;
-pub(crate) use operation::{Change, is_within};
+pub(crate) use generation::{Generation, is_epoch_of_restore};
+pub(crate) use namespace::{Namespace, Owner};
+pub(crate) use operation::{Change, is_within, lineage, recovered_path, split_path};
 pub(crate) use restorer::{
     CURRENT, Disappearance, Hold, Loss, NameDirectory, PathQuery, RestorePlan, RestoreRequest,
-    Restorer, RollingUpgrade, SearchEvent, SearchResult, Target, UNFINISHED, ensure_free,
+    Restorer, RollingUpgrade, STAGING_PREFIX, SearchEvent, SearchResult, Target, UNFINISHED,
+    UndoRequest, ensure_free,
 };
-pub(crate) use snapshots::SnapshotPolicy;
+pub(crate) use snapshots::{SnapshotFailures, SnapshotPolicy};
 pub(crate) use store::Store;

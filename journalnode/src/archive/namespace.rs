@@ -5,6 +5,7 @@ use hadoop_common::tools::time::java_date;
 use hadoop_proto::hdfs::NamespaceInfoProto;
 use serde::{Deserialize, Serialize};
 
+use super::generation::Generation;
 use crate::types::{LayoutVersion, StorageInfo};
 
 /// The IDs of a namespace, and the other values that its NameNodes store in the VERSION file.
@@ -21,6 +22,20 @@ pub(crate) struct Namespace {
     /// Whether the fsimage that these values describe is the rollback image of a rolling upgrade.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_rollback_image: bool,
+    /// The nameservice and its journal ID. Archivers before version 0.1.2 record neither.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) owner: Option<Owner>,
+    /// The generation of the timeline. Archivers before version 0.1.2 do not record it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) generation: Option<Generation>,
+}
+
+/// The nameservice to which a namespace belongs.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Owner {
+    /// The nameservice ID, or the journal ID in a cluster without nameservices.
+    pub(crate) nameservice: String,
+    pub(crate) journal: String,
 }
 
 impl Namespace {
@@ -32,7 +47,7 @@ impl Namespace {
             block_pool_id: info.block_pool_id,
             layout_version: info.storage_info.layout_version as i32,
             software_version: info.software_version,
-            is_rollback_image: false,
+            ..Self::default()
         }
     }
 

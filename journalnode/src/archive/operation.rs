@@ -1,5 +1,8 @@
 use std::fmt;
 
+use hadoop_proto::internal::{XAttr, ZoneInfo};
+use prost::Message;
+
 use crate::quorum::engine::Op;
 
 /// The effect of an operation (`FSEditLogOp`) on paths. Only effects that can make files disappear
@@ -23,6 +26,18 @@ pub(crate) enum Change {
 }
 
 impl Change {
+    /// Returns all paths that the change names, the source first.
+    pub(crate) fn paths(&self) -> Vec<&String> {
+        match self {
+            Self::Deleted(path)
+            | Self::SnapshotDeleted(path)
+            | Self::Created(path)
+            | Self::Truncated(path) => vec![path],
+            Self::Renamed(from, to) | Self::Replaced(from, to) => vec![from, to],
+            Self::Merged(paths, target) => paths.iter().chain([target]).collect(),
+        }
+    }
+
     /// Whether the change removed or replaced `path` or one of its ancestors, or created or
     /// truncated the file at `path`.
     pub(crate) fn concerns(&self, path: &str) -> bool {
@@ -52,6 +67,25 @@ impl Change {
 pub(crate) fn is_within(path: &str, other: &str) -> bool {
     let rest = path.strip_prefix(other.trim_end_matches('/'));
     rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+/// Returns the parent and the name of a path. The root directory is the empty string.
+pub(crate) fn split_path(path: &str) -> (&str, &str) {
+    path.rsplit_once('/').unwrap_or_default()
+}
+
+/// Returns the root directory, all other ancestors of `path`, and `path` itself, in that order.
+pub(crate) fn lineage(path: &str) -> impl DoubleEndedIterator<Item = &str> {
+    path.match_indices('/').map(|(end, _)| &path[..end]).chain([path])
+}
+
+/// Returns the path next to `path` at which a file or directory is recovered if `path` is in use.
+pub(crate) fn recovered_path(path: &str, label: impl fmt::Display) -> String {
+    /// The default of `dfs.namenode.fs-limits.max-component-length`.
+    const MAX_NAME_BYTES: usize = 255;
+    let ((parent, name), suffix) = (split_path(path), format!(".recovered-{label}"));
+    let end = name.floor_char_boundary(MAX_NAME_BYTES - suffix.len());
+    format!("{parent}/{}{suffix}", &name[..end])
 }
 
 impl fmt::Display for Change {
@@ -98,8 +132,21 @@ pub(crate) enum Bookkeeping {
     FileClosed(Vec<(i64, u64)>),
     /// The snapshot with this path was created.
     SnapshotCreated(String),
+    /// Snapshots of this directory were allowed or disallowed.
+    SnapshottableSet(String, bool),
+    /// This directory became an encryption zone, or the state of its re-encryption changed.
+    ZoneSet(String, ZoneInfo),
     RollingUpgradeStarted,
     RollingUpgradeFinalized,
+}
+
+/// `XAttrEditLogProto`.
+#[derive(Clone, PartialEq, Message)]
+struct XAttrEdit {
+    #[prost(string, tag = "1")]
+    path: String,
+    #[prost(message, repeated, tag = "2")]
+    xattrs: Vec<XAttr>,
 }
 
 impl Bookkeeping {
@@ -118,6 +165,12 @@ impl Bookkeeping {
                 Self::FileClosed(blocks.collect::<Option<_>>()?)
             }
             CREATE_SNAPSHOT => Self::SnapshotCreated(fields.snapshot_path()?),
+            ALLOW_SNAPSHOT => Self::SnapshottableSet(fields.text()?, true),
+            DISALLOW_SNAPSHOT => Self::SnapshottableSet(fields.text()?, false),
+            SET_XATTR => {
+                let XAttrEdit { path, xattrs } = Message::decode_length_delimited(fields.0).ok()?;
+                Self::ZoneSet(path, xattrs.iter().find_map(XAttr::zone)?)
+            }
             SET_GENSTAMP_V2 => Self::GenerationStampSet(fields.long()?),
             ALLOCATE_BLOCK_ID => Self::BlockAllocated(fields.long()?),
             ROLLING_UPGRADE_START => Self::RollingUpgradeStarted,
@@ -136,10 +189,31 @@ pub(super) const RENAME: u8 = 15;
 pub(super) const END_LOG_SEGMENT: u8 = 23;
 pub(super) const START_LOG_SEGMENT: u8 = 24;
 const CREATE_SNAPSHOT: u8 = 26;
+const ALLOW_SNAPSHOT: u8 = 29;
+const DISALLOW_SNAPSHOT: u8 = 30;
 pub(super) const SET_GENSTAMP_V2: u8 = 31;
 pub(super) const ALLOCATE_BLOCK_ID: u8 = 32;
 const ROLLING_UPGRADE_START: u8 = 41;
 const ROLLING_UPGRADE_FINALIZE: u8 = 42;
+const SET_XATTR: u8 = 43;
+const APPEND: u8 = 47;
+
+/// Returns the path of the file that an operation closed or opened for appending.
+pub(super) fn written_path(op: &Op) -> Option<String> {
+    let mut fields = Fields(body(op)?);
+    match opcode(op) {
+        CLOSE => fields.skip(8)?,
+        APPEND => {}
+        _ => return None,
+    }
+    fields.text()
+}
+
+/// Returns the path of a `chown` that changes nothing. Only a restore writes such an operation.
+pub(super) fn required_path(op: &Op) -> Option<String> {
+    let mut fields = Fields(body(op).filter(|_| opcode(op) == SET_OWNER)?);
+    fields.text().filter(|_| fields.0 == [0; 4])
+}
 
 pub(super) fn opcode(op: &Op) -> u8 {
     op.bytes.first().copied().unwrap_or(u8::MAX)
@@ -156,6 +230,18 @@ impl Meaning {
     /// Decodes an operation in layout version -56 or newer.
     pub(crate) fn of(op: &Op) -> Self {
         body(op).and_then(|body| read(opcode(op), &mut Fields(body))).unwrap_or_default()
+    }
+
+    /// Chooses between `made` and `made_inside`, given the directories before the operation.
+    pub(super) fn resolved(mut self, is_directory: impl FnOnce(&str) -> bool) -> Self {
+        if let (Some(inside), Some(Change::Renamed(_, to))) =
+            (self.made_inside.take(), &mut self.change)
+            && is_directory(to)
+        {
+            to.clone_from(&inside);
+            self.made = Some(inside);
+        }
+        self
     }
 }
 

@@ -81,7 +81,10 @@ pub(super) fn reveals_restore(op: &Op, segment: &RangeInclusive<TxId>) -> bool {
 /// Whether an operation creates a hold file (a file that keeps the NameNode in safe mode). An
 /// in-place restore may write this operation before the reservation segment.
 pub(super) fn is_hold_file(op: &Op) -> bool {
-    let Some(Change::Created(path)) = Meaning::of(op).change else { return false };
+    matches!(Meaning::of(op).change, Some(Change::Created(path)) if is_hold_path(&path))
+}
+
+pub(super) fn is_hold_path(path: &str) -> bool {
     path.strip_prefix('/').is_some_and(|name| name.starts_with(HOLD_FILE_PREFIX))
 }
 

@@ -1,19 +1,25 @@
 //! Maintains rolling HDFS snapshots. Only a snapshot preserves the blocks of a deleted file.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow, bail};
-use hadoop_cluster::internal::{DirectoryEntry, FileSystemClient};
+use anyhow::{Result, anyhow, bail};
+use hadoop_cluster::internal::{DirectoryEntry, FileSystemClient, SNAPSHOT_PREFIX};
 use hadoop_cluster::reason;
 use hadoop_common::internal::compact_utc;
 use hadoop_common::tools::time::{now_ms, parse_utc};
 use hadoop_ipc::client::ClientError;
+use itertools::Itertools;
 use tracing::info;
 
 use super::cluster::Cluster;
+use super::operation::is_within;
 
-/// The name prefix of the archiver's snapshots. Other snapshots are never touched.
-const NAME_PREFIX: &str = "journalnode-";
+/// The maximum number of directories that an error message lists.
+const LISTED_DIRECTORIES: usize = 10;
+
+/// The reason for each directory that has no current snapshot.
+pub(crate) type SnapshotFailures = BTreeMap<String, String>;
 
 /// The snapshots that the operator has requested.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,30 +37,37 @@ impl SnapshotPolicy {
     }
 
     /// Creates the snapshots for the current interval, and deletes expired snapshots.
-    pub(crate) async fn apply(&self, cluster: &Cluster) -> Result<()> {
-        let hdfs = cluster.active().await.context("cannot keep snapshots")?;
-        let (name, mut failures) = (snapshot_name(self.slot_ms(now_ms())), Vec::new());
+    pub(crate) async fn apply(&self, cluster: &Cluster) -> SnapshotFailures {
+        let hdfs = cluster.active().await;
+        let (name, mut failures) = (snapshot_name(self.slot_ms(now_ms())), SnapshotFailures::new());
         for directory in &self.directories {
-            if let Err(error) = self.apply_to(&hdfs, directory, &name).await {
-                failures.push(format!("{directory}: {error}"));
-            }
+            // A snapshot covers the directories below its root, and HDFS forbids nesting.
+            let roots = self.directories.iter().filter(|root| is_within(directory, root));
+            let failure = match &hdfs {
+                Ok(hdfs) => self
+                    .apply_to(hdfs, roots.min().unwrap_or(directory), &name)
+                    .await
+                    .err()
+                    .map(|error| error.to_string()),
+                Err(error) => Some(error.to_string()),
+            };
+            failures.extend(failure.map(|why| (directory.clone(), why)));
         }
-        if !failures.is_empty() {
-            bail!("cannot keep snapshots of {}", failures.join("; "));
-        }
-        Ok(())
+        failures
     }
 
     async fn apply_to(&self, hdfs: &FileSystemClient, directory: &str, name: &str) -> Result<()> {
         let explain = |error: ClientError| anyhow!(reason(&error));
         let list = async || hdfs.snapshots(directory).await.map_err(explain);
         let has = |listed: &[DirectoryEntry]| listed.iter().any(|snapshot| snapshot.name == name);
-        let before = list().await?;
-        if before.is_none() {
+        // `/.snapshot` can be listed even if snapshots of the root are not allowed.
+        let allowed = hdfs.snapshottable_directories().await.map_err(explain)?;
+        if !allowed.iter().any(|root| root == directory) {
+            ensure_not_nested(directory, &allowed)?;
             hdfs.allow_snapshots(directory).await.map_err(explain)?;
             info!("enabled snapshots on {directory}");
         }
-        let created = match has(&before.unwrap_or_default()) {
+        let created = match has(&list().await?.unwrap_or_default()) {
             true => Ok(()),
             false => hdfs.create_snapshot(directory, name).await,
         };
@@ -77,14 +90,29 @@ impl SnapshotPolicy {
     }
 }
 
+fn ensure_not_nested(directory: &str, snapshottable: &[String]) -> Result<()> {
+    const RULE: &str = "HDFS does not allow nested snapshottable directories";
+    if let Some(above) = snapshottable.iter().find(|root| is_within(directory, root)) {
+        bail!("{RULE}, and {above} is snapshottable. Pass that directory to --snapshot instead");
+    }
+    let below = snapshottable.iter().filter(|root| is_within(root, directory));
+    match below.take(LISTED_DIRECTORIES).join(", ").as_str() {
+        "" => Ok(()),
+        below => bail!(
+            "{RULE}, and snapshots are allowed for {below}. Pass the snapshottable directories and \
+             the other subdirectories that you want to protect to --snapshot instead"
+        ),
+    }
+}
+
 /// Returns a name such as `journalnode-20261224T091500Z`.
 fn snapshot_name(at_ms: u64) -> String {
-    format!("{NAME_PREFIX}{}", compact_utc(at_ms))
+    format!("{SNAPSHOT_PREFIX}{}", compact_utc(at_ms))
 }
 
 /// Parses the timestamp in the name of a snapshot that was created by an archiver.
 pub(super) fn time_of(name: &str) -> Option<u64> {
-    let time = name.strip_prefix(NAME_PREFIX)?;
+    let time = name.strip_prefix(SNAPSHOT_PREFIX)?;
     let part = |from: usize, to: usize| time.get(from..to);
     let date = [part(0, 4)?, part(4, 6)?, part(6, 8)?].join("-");
     let clock = [part(9, 11)?, part(11, 13)?, part(13, 15)?].join(":");

@@ -82,6 +82,16 @@ impl Store {
         Ok(Self { location: Arc::new(location), folder, shown })
     }
 
+    /// Opens a simulated bucket.
+    #[cfg(feature = "testing")]
+    pub(crate) fn of_client(client: Arc<dyn ObjectStore>) -> Self {
+        let backend =
+            Backend { client, root: Path::default(), directory: None, sends_checksums: false };
+        let (target, backend) = ("simulated://".to_owned(), Mutex::new(backend));
+        let location = Location { target, backend, downloaded_bytes: AtomicU64::new(0) };
+        Self { location: Arc::new(location), folder: Path::default(), shown: "bucket".to_owned() }
+    }
+
     /// Recreates the client after a failure, so that rotated credentials are picked up. Returns
     /// true if the new client is certain to fix the failure, which is the case if upload checksums
     /// had to be enabled.

@@ -4,17 +4,22 @@ use std::fs;
 use std::path::Path;
 
 use hadoop_common::tools::time::now_ms;
+use hadoop_proto::internal::{Reencryption, XAttr, ZoneInfo};
 use md5::{Digest, Md5};
+use prost::Message;
 
 use super::catalog::{Image, Piece};
 use super::edits::PieceWriter;
 use super::namespace::Namespace;
+use super::operation::{body, opcode};
 use super::reservation;
 use super::restorer::{
-    NameDirectory, PathQuery, RestoreRequest, Restorer, SearchEvent, Target, ensure_free,
+    NameDirectory, PathQuery, RestoreRequest, Restorer, SearchEvent, Target, UndoRequest,
+    ensure_free,
 };
 use super::store::Store;
 use crate::editlog::{encode_header, encode_op, verify};
+use crate::quorum::engine::Op;
 use crate::types::{LayoutVersion, TxId};
 
 const SECOND: i64 = 1000;
@@ -77,9 +82,20 @@ impl Archive {
         writer.finish().await.unwrap();
     }
 
+    /// Returns an archive in which each script is an object that starts at transaction 1.
+    async fn of_scripts(scripts: &[&str]) -> Self {
+        let archive = Self::new().await;
+        archive.add_image(0, b"empty").await;
+        for text in scripts {
+            let fields = |op: &Op| (opcode(op), body(op).unwrap().to_vec());
+            archive.add_ops(1, &script(text).iter().map(fields).collect::<Vec<_>>()).await;
+        }
+        archive
+    }
+
     async fn restorer(&self) -> Restorer {
         let store = Store::open(self.directory.path().to_str().unwrap()).unwrap();
-        Restorer::open(&store, None).await.unwrap()
+        Restorer::open_all(&store).await.unwrap().remove(0)
     }
 
     async fn whole() -> Self {
@@ -104,8 +120,8 @@ struct Restored {
 }
 
 fn request(target: Target, without: Option<TxId>) -> RestoreRequest {
-    let without = without.map(|txid| txid..=txid).into_iter().collect();
-    RestoreRequest { target, without, recover_into: "/".to_owned() }
+    let txids = without.map(|txid| txid..=txid).into_iter().collect();
+    RestoreRequest { target, without: UndoRequest { txids, recover_into: None } }
 }
 
 impl Restorer {
@@ -133,6 +149,45 @@ impl Restorer {
         self.search(&query, is_exhaustive, note).await.unwrap();
         txids
     }
+}
+
+/// Encodes operations such as `mkdir /a; mv /a /b; rm /b` as transactions 1, 2 and so on.
+pub(super) fn script(text: &str) -> Vec<Op> {
+    let encode = |(command, txid): (&str, TxId)| {
+        let words: Vec<_> = command.trim_start_matches('!').split(' ').collect();
+        let text = |word: &&str| [&(word.len() as u16).to_be_bytes(), word.as_bytes()].concat();
+        let (paths, number) =
+            (words[1..].iter().flat_map(text).collect::<Vec<_>>(), [0; 8].as_slice());
+        let (opcode, fields) = match words[0] {
+            "put" => (0, [number, &paths, number, number].concat()),
+            "mv" => (1, [&paths, number].concat()),
+            "rm" => (2, [&paths, number].concat()),
+            "mkdir" => (3, [number, &paths, number].concat()),
+            "require" => (8, [&paths[..], &[0; 4]].concat()),
+            "close" => (9, [number, &paths, number, number].concat()),
+            "replace" => (15, [&paths, number, &[0, 0, 0, 1, 1]].concat()),
+            "start" => (24, paths),
+            "snapshot" => (26, paths),
+            "allow" => (29, paths),
+            "reserve" => (32, number.to_vec()),
+            zone => (43, zone_edit(words[1], zone == "reencrypt")),
+        };
+        Op { txid, bytes: encode_op(opcode, txid, &fields).into() }
+    };
+    text.split("; ").zip((1..).map(TxId)).map(encode).collect()
+}
+
+fn zone_edit(path: &str, is_reencrypting: bool) -> Vec<u8> {
+    let zone = ZoneInfo {
+        key_name: "key".into(),
+        reencryption: is_reencrypting.then(Reencryption::default),
+    };
+    let name = "hdfs.crypto.encryption.zone".into();
+    let xattr = XAttr { namespace: 4, name, value: Some(zone.encode_to_vec()) };
+    let edit =
+        [path.to_owned().encode_to_vec(), vec![0x12], xattr.encode_length_delimited_to_vec()]
+            .concat();
+    [vec![edit.len() as u8], edit].concat()
 }
 
 fn deletion(txid: i64) -> Vec<u8> {
@@ -403,7 +458,7 @@ async fn undone_deletion_is_omitted_or_becomes_a_rename_if_its_path_is_reused() 
     assert!(refused.to_string().contains("does not match any deletion of a file"), "{refused}");
     restorer.restore(target, Some(TxId(37)), directory.path()).await.unwrap();
     let segment = directory.path().join(format!("current/edits_{:019}-{:019}", 37, 38));
-    let renamed = b"\0\x05/d/37\0\x0d/recovered-37";
+    let renamed = b"\0\x05/d/37\0\x12/d/37.recovered-37";
     assert!(fs::read(segment).unwrap().windows(renamed.len()).any(|window| window == renamed));
 }
 
@@ -431,4 +486,42 @@ async fn failed_upload_reports_its_cause_once_and_leaves_no_file() {
     let reason = format!("cannot write: {store}/taken/image: Not a directory (os error 20)");
     assert_eq!([format!("{uploaded:#}"), format!("{put:#}")], [reason.clone(), reason]);
     assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
+}
+
+#[tokio::test]
+async fn a_timeline_with_only_part_of_a_restore_is_reported_as_mixed() {
+    for (scripts, is_mixed) in [
+        (&["mkdir /a; rm /a", "mkdir /a; rm /a; mkdir /b"][..], false),
+        (&["mkdir /a; require /; start; reserve; require /a"], false),
+        (&["mkdir /a; rm /a", "mkdir /a; mkdir /c; mkdir /b"], true),
+        (&["mkdir /a; rm /a; reserve; require /a"], true),
+        (&["mkdir /a; close /restore-in-progress-0"], true),
+        (&["mkdir /a; require /; mkdir /b"], true),
+        (&["mkdir /a; start; mkdir /b"], true),
+    ] {
+        let archive = Archive::of_scripts(scripts).await;
+        let problems = archive.restorer().await.verify().await.unwrap().problems;
+        assert_eq!(problems.len(), usize::from(is_mixed), "{scripts:?}: {problems:?}");
+        assert!(problems.iter().all(|problem| problem.contains("timeline-1000 mixes")));
+    }
+}
+
+#[tokio::test]
+async fn moved_paths_are_followed_to_their_last_location() {
+    let text = "mv /a /t/a; mv /b /t/b; mv /t /u; rm /u/b; mkdir /u/b";
+    let archive = Archive::of_scripts(&[text]).await;
+    let moved = [(TxId(1), "/t/a".to_owned()), (TxId(2), "/t/b".to_owned())];
+    let found = archive.restorer().await.follow(1000, &moved).await.unwrap();
+    assert_eq!(found, [Some("/u/a".to_owned()), None]);
+}
+
+#[tokio::test]
+async fn files_written_between_a_snapshot_and_the_deletion_are_named() {
+    let text = "put /d/a/old; snapshot /d s; put /d/a/tmp; mv /d/a/tmp /d/a/new; close /d/a/log; \
+        put /d/a/gone; rm /d/a/gone; put /d/b; rm /d/a; put /d/a";
+    let archive = Archive::of_scripts(&[text]).await;
+    let (restorer, removals) = (archive.restorer().await, [(TxId(9), "/d/a")]);
+    let since = async |snapshot| restorer.written_since(1000, snapshot, &removals).await.unwrap();
+    assert_eq!(since("/d/.snapshot/s").await.unwrap(), ["/d/a/log", "/d/a/new"]);
+    assert_eq!(since("/d/.snapshot/older").await, None);
 }

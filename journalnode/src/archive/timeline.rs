@@ -1,10 +1,15 @@
+use std::ops::RangeInclusive;
+
 use anyhow::{Context, Result};
 use tracing::info;
 
 use super::catalog::{Catalog, Image, Piece};
+use super::edits::OpStream;
 use super::namespace::Namespace;
 use super::retention::surplus_images;
 use super::store::{Store, is_damage};
+use crate::quorum::engine::Op;
+use crate::types::TxId;
 
 /// A linear history of a namespace in the archive. A restore or a rollback starts a new timeline,
 /// which reuses transaction IDs.
@@ -64,6 +69,41 @@ impl Timeline {
         let name = image.description();
         let description = serde_json::from_slice(&self.store.get(&name).await?);
         description.with_context(|| format!("{}/{name} is damaged", self.store))
+    }
+
+    /// Returns the last archived transaction.
+    pub(crate) fn last_txid(&self) -> TxId {
+        let of_image = self.catalog.images.last().map(|image| image.txid);
+        self.catalog.newest().map(|piece| piece.last).max(of_image).unwrap_or(TxId(0))
+    }
+
+    /// Visits the operations of a range in order. Returns false if any are missing or damaged.
+    pub(crate) async fn scan(
+        &self,
+        txids: RangeInclusive<TxId>,
+        mut visit: impl FnMut(&Op),
+    ) -> Result<bool> {
+        let ((mut next, last), mut is_complete) = (txids.into_inner(), true);
+        for piece in self.catalog.pieces.iter().take_while(|piece| piece.first <= last) {
+            if piece.last < next || next > last || self.catalog.replacement(piece).is_some() {
+                continue;
+            }
+            is_complete &= piece.first <= next;
+            let read = async {
+                let mut ops = OpStream::of_piece(&self.store, piece).await?;
+                ops.skip_to(next).await?;
+                while let Some(op) = ops.next_op().await?.filter(|op| op.txid <= last) {
+                    visit(&op);
+                }
+                anyhow::Ok(())
+            };
+            match read.await {
+                Err(error) if is_damage(&error) => is_complete = false,
+                read => read?,
+            }
+            next = piece.last.next();
+        }
+        Ok(is_complete && next > last)
     }
 
     /// Adds an uploaded fsimage to the timeline by storing its metadata object.

@@ -70,11 +70,23 @@ impl QuorumWriter {
         namespace: &NamespaceInfo,
         options: QuorumOptions,
     ) -> Result<Self, QuorumError> {
+        Self::open_with_jump(journal, nodes, namespace, options, None).await
+    }
+
+    /// Like [`open`](Self::open). See `Writer::epoch_jump` for the meaning of `jump`.
+    pub(crate) async fn open_with_jump(
+        journal: &JournalId,
+        nodes: &[Target],
+        namespace: &NamespaceInfo,
+        options: QuorumOptions,
+        jump: Option<(Epoch, Epoch)>,
+    ) -> Result<Self, QuorumError> {
         let clients = NodeClient::all(nodes, journal, namespace, &options);
         let (orders, received) = mpsc::channel(1);
         let limit = options.queued_edits_limit_bytes;
-        let (driver, status) =
+        let (mut driver, status) =
             Driver::new(journal.to_string(), &clients, limit, options.timeouts, received);
+        driver.writer.epoch_jump = jump;
         let driver = task::spawn(driver.run()).abort_handle();
         let writer = Self {
             orders,

@@ -10,11 +10,14 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
+use hadoop_cluster::internal::snapshot_bug_warning;
 use hadoop_common::conf::{Configuration, TimeUnit};
+use hadoop_common::internal::cluster::SNAPSHOT_FAILURE;
 use hadoop_common::logging::LogFormat;
 use hadoop_common::prometheus::Exposition;
 use hadoop_common::tools::time::{ago, now_ms};
 use hadoop_common::tools::{ToolExit, report};
+use itertools::Itertools;
 use rustix::fs::Mode;
 use rustix::process::umask;
 use tokio::signal::unix::{SignalKind, signal};
@@ -24,7 +27,7 @@ use tracing::{info, warn};
 use super::status::{Quorum, missing_journals, quorums};
 use super::{block_on, failed, load_conf};
 use crate::archive::{
-    Archiver, ArchiverOptions, Cluster, Progress, Restorer, SnapshotPolicy, Store,
+    Archiver, ArchiverOptions, Cluster, Progress, Restorer, SnapshotFailures, SnapshotPolicy, Store,
 };
 use crate::logging::LogLevels;
 
@@ -37,12 +40,12 @@ use crate::logging::LogLevels;
 /// protect them from accidental deletion.
 ///
 /// Exit status: 0 if the service was stopped, or if --once or --verify succeeded; 1 if --verify
-/// found missing or damaged data; 2 on failure.
+/// or --repair found damage that remains; 2 on failure.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Examples:
   journalnode archive --to /mnt/backup/hdfs
-  journalnode archive --to s3://bucket/hdfs --keep 30d --snapshot /data --snapshot /user
+  journalnode archive --to s3://bucket/hdfs --keep 30d --snapshot /data --snapshot /logs
   journalnode archive --to s3://bucket/hdfs --verify")]
 pub struct ArchiveArgs {
     /// The backup location: a directory, or the URL of a folder in a bucket (s3://, gs:// or
@@ -57,7 +60,7 @@ pub struct ArchiveArgs {
     verify: bool,
     /// Like --once, but also check every archived segment that is still on the JournalNodes, and
     /// replace any that are missing or damaged. A continuously running archiver does this
-    /// automatically.
+    /// automatically. Afterwards, verify the archive of the namespace.
     #[arg(long, conflicts_with = "verify")]
     repair: bool,
     /// Delete backups older than this retention period, such as 30d (minimum: 1h). Older fsimages
@@ -78,7 +81,7 @@ pub struct ArchiveArgs {
     /// Prometheus node_exporter.
     #[arg(long, value_name = "FILE", conflicts_with = "verify")]
     metrics_file: Option<PathBuf>,
-    /// The journal ID; required if there are several journals.
+    /// The nameservice or its journal ID; required if there are several journals.
     #[arg(long, value_name = "JOURNAL")]
     journal: Option<String>,
     /// Hadoop's generic options: --config DIR, -conf FILE, -D KEY=VALUE.
@@ -136,7 +139,7 @@ impl ArchiveArgs {
     async fn run(&self) -> Result<ToolExit> {
         let store = Store::open(&self.to)?;
         if self.verify {
-            return verify(&store).await;
+            return verify(&store, None).await;
         }
         let conf = load_conf(&self.generic, "archive")?;
         let keep = self.keep.as_ref().map(|keep| keep_time(&conf, keep)).transpose()?;
@@ -153,7 +156,7 @@ impl ArchiveArgs {
         let nameservice = quorum.nameservice.as_deref();
         let cluster = Cluster::new(&conf, nameservice, &quorum.uri)?;
         let (mut archiver, policy) =
-            (Archiver::new(&cluster, store, options), self.snapshot_policy()?);
+            (Archiver::new(&cluster, store.clone(), options), self.snapshot_policy()?);
         let name = nameservice.unwrap_or(&quorum.uri.journal_id);
         LogLevels::install(LogFormat::of_process("JOURNALNODE_LOG_FORMAT"))?;
         // An archive contains every path in HDFS and the keys that sign tokens, so deny access to
@@ -167,7 +170,12 @@ impl ArchiveArgs {
             };
             let progress = self.pass(&mut archiver, name, &snapshots).await?;
             println!("archived up to transaction {}", progress.last);
-            return taken.map(|()| ToolExit::Clean);
+            taken?;
+            return if self.repair {
+                verify(&store, archiver.folder()).await
+            } else {
+                Ok(ToolExit::Clean)
+            };
         }
         tokio::join!(
             self.keep_copying(&mut archiver, name, &snapshots),
@@ -189,7 +197,11 @@ impl ArchiveArgs {
             "--snapshot-keep and --snapshot-interval would keep more than {MAX_SNAPSHOTS} \
              snapshots per directory; choose a longer interval"
         );
-        let policy = SnapshotPolicy { directories: self.snapshot.clone(), interval, keep };
+        let policy = SnapshotPolicy {
+            directories: self.snapshot.iter().unique().cloned().collect(),
+            interval,
+            keep,
+        };
         Ok(Some(policy).filter(|policy| !policy.directories.is_empty()))
     }
 
@@ -255,12 +267,12 @@ impl ArchiveArgs {
                 limit *= 2;
             }
         };
-        let SnapshotStatus { taken_ms, failure } = snapshots.borrow().clone();
+        let snapshots = snapshots.borrow().clone();
         if !self.is_once() {
-            archiver.announce(begun_ms, &done, failure).await;
+            archiver.announce(begun_ms, &done, snapshots.failure()).await;
         }
         if let (Ok(_), Some(file)) = (&done, &self.metrics_file) {
-            write_metrics(file, nameservice, begun_ms, taken_ms).with_context(|| {
+            write_metrics(file, nameservice, begun_ms, &snapshots).with_context(|| {
                 format!(
                     "the archive is up to date, but the metrics file {} cannot be written",
                     file.display()
@@ -276,7 +288,18 @@ impl ArchiveArgs {
 struct SnapshotStatus {
     /// The start of the last interval in which all snapshots were taken.
     taken_ms: Option<u64>,
-    failure: Option<String>,
+    /// The directories of the last attempt.
+    directories: Vec<String>,
+    failures: SnapshotFailures,
+    is_version_checked: bool,
+}
+
+impl SnapshotStatus {
+    fn failure(&self) -> Option<String> {
+        let reasons =
+            self.failures.iter().map(|(directory, why)| format!("{directory}: {why}")).join("; ");
+        (!reasons.is_empty()).then(|| format!("{SNAPSHOT_FAILURE} of {reasons}"))
+    }
 }
 
 /// Takes snapshots according to `policy`, forever. Returns immediately if there is no policy.
@@ -287,12 +310,11 @@ async fn keep_taking_snapshots(
 ) {
     let Some(policy) = policy else { return };
     loop {
-        let (earlier_failure, slot_ms) =
-            (status.borrow().failure.clone(), policy.slot_ms(now_ms()));
+        let (earlier_failure, slot_ms) = (status.borrow().failure(), policy.slot_ms(now_ms()));
         let taken = take_snapshots(&policy, cluster, status).await;
         let pause =
             policy.interval.saturating_sub(Duration::from_millis(now_ms().saturating_sub(slot_ms)));
-        match &status.borrow().failure {
+        match &status.borrow().failure() {
             Some(failure) if Some(failure) != earlier_failure.as_ref() => {
                 warn!("{failure}; retrying");
             }
@@ -309,13 +331,23 @@ async fn take_snapshots(
     status: &RefCell<SnapshotStatus>,
 ) -> Result<()> {
     let slot_ms = policy.slot_ms(now_ms());
-    let taken = policy.apply(cluster).await;
-    let mut status = status.borrow_mut();
-    status.failure = taken.as_ref().err().map(|error| format!("{error:#}"));
-    if taken.is_ok() {
-        status.taken_ms = Some(slot_ms);
+    let is_version_checked = status.borrow().is_version_checked;
+    if !is_version_checked && let Ok(namespace) = cluster.namespace().await {
+        status.borrow_mut().is_version_checked = true;
+        if let Some(warning) = snapshot_bug_warning(&namespace.software_version) {
+            warn!(
+                "{warning}. Unless your distribution has those fixes, use the trash instead of --snapshot"
+            );
+        }
     }
-    taken
+    let failures = policy.apply(cluster).await;
+    let mut status = status.borrow_mut();
+    (status.directories, status.failures) = (policy.directories.clone(), failures);
+    if let Some(failure) = status.failure() {
+        bail!(failure);
+    }
+    status.taken_ms = Some(slot_ms);
+    Ok(())
 }
 
 fn parse_hdfs_path(text: &str) -> Result<String, &'static str> {
@@ -326,9 +358,11 @@ fn parse_hdfs_path(text: &str) -> Result<String, &'static str> {
     }
 }
 
-async fn verify(store: &Store) -> Result<ToolExit> {
+/// Verifies the whole archive, or only the namespace that was just repaired.
+async fn verify(store: &Store, repaired: Option<&str>) -> Result<ToolExit> {
     let (mut txns, mut exit) = (0, ToolExit::Clean);
-    for namespace in Restorer::open_all(store).await? {
+    let namespaces = Restorer::open_all(store).await?;
+    for namespace in namespaces.iter().filter(|one| repaired.is_none_or(|name| one.name == name)) {
         let found = namespace.verify().await?;
         txns += found.txns;
         for problem in found.problems {
@@ -338,6 +372,11 @@ async fn verify(store: &Store) -> Result<ToolExit> {
     }
     if exit == ToolExit::Clean {
         println!("the edits and all fsimages are intact; transactions verified: {txns}");
+    } else if repaired.is_some() {
+        report(
+            "journalnode",
+            "the repair is incomplete: the JournalNodes cannot replace this data",
+        );
     } else {
         report("journalnode", "use --repair to recopy segments that the JournalNodes still have");
     }
@@ -350,7 +389,7 @@ fn write_metrics(
     file: &Path,
     nameservice: &str,
     at_ms: u64,
-    snapshots_ms: Option<u64>,
+    snapshots: &SnapshotStatus,
 ) -> io::Result<()> {
     let mut metrics = Exposition::default();
     let kind = ("gauge", "Unix time at which the backup was last up to date.");
@@ -360,7 +399,13 @@ fn write_metrics(
         &[("nameservice", nameservice)],
         at_ms as f64 / 1e3,
     );
-    if let Some(at_ms) = snapshots_ms {
+    for directory in &snapshots.directories {
+        let kind = ("gauge", "1 if the archiver cannot maintain the snapshots of a directory.");
+        let labels = [("nameservice", nameservice), ("directory", directory)];
+        let is_failing = snapshots.failures.contains_key(directory);
+        metrics.add(("zkfc_backup_snapshot_failing", ""), kind, &labels, f64::from(is_failing));
+    }
+    if let Some(at_ms) = snapshots.taken_ms {
         let kind = (
             "gauge",
             "Unix time of the last snapshot interval in which every directory \
@@ -393,7 +438,11 @@ fn keep_time(conf: &Configuration, text: &str) -> Result<Duration> {
 /// journal.
 pub(super) fn chosen(quorums: Vec<Quorum>, journal: Option<&str>) -> Result<Quorum> {
     let names: Vec<_> = quorums.iter().map(|quorum| quorum.uri.journal_id.clone()).collect();
-    let is_meant = |quorum: &Quorum| journal.is_none_or(|name| quorum.uri.journal_id == name);
+    let is_meant = |quorum: &Quorum| match journal {
+        Some(name) if names.iter().any(|id| id == name) => quorum.uri.journal_id == name,
+        Some(_) => quorum.nameservice.as_deref() == journal,
+        None => true,
+    };
     let mut meant: Vec<_> = quorums.into_iter().filter(is_meant).collect();
     match (meant.pop(), meant.is_empty()) {
         (Some(only), true) => Ok(only),

@@ -6,6 +6,7 @@ use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use hadoop_common::internal::compact_utc;
 use hadoop_common::tools::time::{now_ms, utc_with_ms};
 use journalnode::editlog::encode_op;
 use journalnode::types::TxId;
@@ -84,6 +85,72 @@ fn an_interrupted_restore_is_completed_and_keeps_what_it_replaces() {
         assert_ended(&run_to_the_end(verify), 0, "");
         assert!(segments(old).contains(&"edits_inprogress_0000000000000000004".to_owned()));
     }
+}
+
+/// Returns a site whose restore has failed before it could format the journal.
+fn interrupted() -> (Site, [PathBuf; 3]) {
+    let mut site = written();
+    site.archive_up_to(5);
+    site.serving = None;
+    let directories = name_directories(&site, 4);
+    // A JournalNode cannot save a copy of the journal if a file has the copy's temporary name.
+    for second in 0..120 {
+        let name =
+            format!("j/before-restore-{}.tmp", compact_utc(now_ms() / 1000 * 1000 + second * 500));
+        fs::write(site.quorum.configs[0].edits().join(name), "").unwrap();
+    }
+    let restore = run_to_the_end(in_place(&site, &directories, &["--yes"]));
+    assert_ended(&restore, 2, "the restore is incomplete");
+    kept(&site.quorum.configs[0].edits().join("j"))
+        .iter()
+        .for_each(|file| fs::remove_file(file).unwrap());
+    (site, directories)
+}
+
+#[test]
+fn a_restore_is_not_resumed_after_later_edits_but_can_be_abandoned() {
+    let (mut site, directories) = interrupted();
+    site.quorum.write(&ALL, 4, 6, 1);
+    let refusal = run_to_the_end(in_place(&site, &directories, &["--yes", "--force"]));
+    assert_ended(&refusal, 2, "Continuing would discard those changes");
+    let printed = refusal.log.split('`').nth(1).unwrap().strip_prefix("journalnode").unwrap();
+    let mut abandon = Command::new("bash");
+    abandon.args(["-c", &format!("\"$0\" {printed}"), env!("CARGO_BIN_EXE_journalnode")]);
+    abandon.env("HADOOP_CONF_DIR", site.config.path());
+    assert_ended(&run_to_the_end(abandon), 0, "has its old directories again");
+    for directory in &directories {
+        assert_eq!(names(directory), ["current"]);
+        assert_eq!(fs::read_to_string(directory.join("current/seen_txid")).unwrap(), "4");
+    }
+    site.archive_up_to(6);
+}
+
+#[test]
+fn a_restore_that_an_earlier_release_started_is_resumed_only_with_force() {
+    let (site, directories) = interrupted();
+    let path = directories[0].join("restore-pending.json");
+    let mut record: serde_json::Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
+    record.as_object_mut().unwrap().remove("baseline").unwrap();
+    fs::write(path, record.to_string()).unwrap();
+    let run = |arguments| run_to_the_end(in_place(&site, &directories, arguments));
+    assert_ended(&run(&["--yes"]), 2, "an earlier release started this restore");
+    assert_ended(&run(&["--force"]), 0, "The namespace has been restored");
+}
+
+#[test]
+fn an_archiver_that_was_suspended_during_a_restore_keeps_the_end_of_the_old_timeline() {
+    let mut site = Site::start();
+    upload(&mut site, &(1, 3, original_ops(1..=3)));
+    let archiver = site.service("archiver");
+    archiver.await_metric("zkfc_backup");
+    let _namenode = site.serving.take();
+    archiver.suspended(|| {
+        upload(&mut site, &(4, LAST, original_ops(4..=LAST)));
+        let restore = in_place(&site, &name_directories(&site, 0), &["--without", "5", "--yes"]);
+        assert_ended(&run_to_the_end(restore), 0, "The namespace has been restored");
+    });
+    archiver.await_logged("no NameNode has become active since the restore");
+    assert_history_is_unchanged(&site);
 }
 
 #[test]

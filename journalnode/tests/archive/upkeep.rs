@@ -7,6 +7,7 @@ use std::time::{Duration, SystemTime};
 
 use axum::http::{HeaderMap, Method, StatusCode, Uri};
 use bytes::Bytes;
+use md5::{Digest, Md5};
 use tokio::net::TcpListener;
 use tokio::runtime::Runtime;
 
@@ -48,6 +49,25 @@ fn a_repair_that_cannot_copy_a_segment_fails() {
     fs::remove_file(&blocked).unwrap();
     fs::create_dir(&blocked).unwrap();
     assert_ended(&site.archive("--repair"), 2, "the repair is incomplete");
+}
+
+#[test]
+fn a_repair_fails_if_an_fsimage_is_not_copied_or_damage_remains() {
+    let mut site = Site::start();
+    (0..3).for_each(|roll| site.quorum.segment(&ALL, 1 + 2 * roll, 2 + 2 * roll));
+    site.archive_up_to(6);
+    *site.namenode.image.lock().unwrap() = Some(4);
+    let md5 = hex::encode(Md5::digest(format!("fsimage_{:019}", 4)));
+    let blocked =
+        site.place().join(format!("CID-test.12345/timeline-1/images/{:020}-{md5}.zst", 4));
+    fs::create_dir(&blocked).unwrap();
+    assert_ended(&site.archive("--repair"), 2, "a newer fsimage was not");
+    fs::remove_dir(blocked).unwrap();
+    (3..20).for_each(|roll| site.quorum.segment(&ALL, 1 + 2 * roll, 2 + 2 * roll));
+    site.archive_up_to(40);
+    fs::write(site.place().join(segment(1, 2)), "rotten").unwrap();
+    site.quorum.purge(3);
+    assert_ended(&site.archive("--repair"), 1, "the JournalNodes cannot replace this data");
 }
 
 #[test]

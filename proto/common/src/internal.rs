@@ -13,7 +13,7 @@ pub use crate::host::dns::is_name_absent;
 pub use crate::logging::without_error_codes;
 pub use crate::plural::counted;
 pub use crate::poll_cache::PollCache;
-pub use crate::tools::shell::{quote, quote_hdfs_path};
+pub use crate::tools::shell::quote;
 
 /// The cluster model.
 pub mod cluster {

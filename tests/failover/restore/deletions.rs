@@ -29,7 +29,7 @@ fn deleted_data_comes_back_from_snapshots_and_the_trash_while_hdfs_runs() {
         site.hosts.client().mkdirs(URI, &format!("/data/{ODD_NAME}"))?;
         let archiver = site.start_archiver("--snapshot /data --snapshot-interval 1h")?;
         await_snapshots(&site, "/data", |names| !names.is_empty())?;
-        site.expect("nn01", "zkfc-rs doctor --json || true", 0, "protected by: snapshots")?;
+        site.expect("nn01", "zkfc-rs doctor --json || true", 0, "covers all of /unprotected")?;
         from_a_snapshot(&site).context("snapshot")?;
         from_the_trash(&site).context("trash")?;
         site.expect("client", &format!("{DELETED} /unprotected"), 0, "THE DATA IS PROBABLY GONE")?;
@@ -71,12 +71,12 @@ fn from_the_trash(site: &Accident) -> Result<()> {
     site.ensure_content("/home/anna/file", 5)
 }
 
-/// Runs the commands that `--deleted` prints.
+/// Runs the command that `--deleted` prints.
 fn follow(site: &Accident, path: &str, text: &str) -> Result<String> {
     let advice = site.expect("client", &format!("{DELETED} {path}"), 0, text)?;
-    for command in advice.lines().filter(|line| line.starts_with("  hdfs ")) {
-        site.expect("client", command, 0, "")?;
-    }
+    let command = advice.lines().find(|line| line.ends_with("--apply")).context("no command")?;
+    site.expect("client", command, 2, "add --yes")?;
+    site.expect("client", &format!("{command} --yes"), 0, "Recovered")?;
     Ok(advice)
 }
 

@@ -1,11 +1,15 @@
 //! Appends a journal's edits to a timeline for as long as the journal has not diverged from the
 //! archived history.
+//!
+//! The epoch reveals a restore (see [`Generation`]). The edits are compared as well, because a
+//! rollback and a restore by an earlier release do not start a generation.
 
 use std::collections::HashSet;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
+use hadoop_common::mutant;
 use hadoop_common::tools::time::now_ms;
 use tracing::warn;
 
@@ -13,6 +17,7 @@ use super::journal_source::{JournalSource, Listing, Segment};
 use super::open_segment::{OpenSegment, Part, Position, Wanted};
 use crate::archive::catalog::Piece;
 use crate::archive::edits::{OpStream, PieceWriter};
+use crate::archive::generation::Generation;
 use crate::archive::namespace::Namespace;
 use crate::archive::operation::{DELETE, Meaning, opcode};
 use crate::archive::reservation::reveals_restore;
@@ -37,6 +42,8 @@ pub(super) struct Follower {
     pub(super) namespace: Namespace,
     /// The journal's `cTime` when the timeline was opened.
     c_time: i64,
+    /// The journal's epoch before the timeline was listed.
+    pub(super) epoch: u64,
     /// The last archived operation.
     last: Option<Op>,
     /// The last operation with a timestamp, as of when the timeline was opened. Operations without
@@ -58,7 +65,7 @@ pub(super) struct Follower {
 
 impl Follower {
     /// Creates a follower by reading the last archived operations of a timeline.
-    pub(super) async fn open(timeline: Timeline, c_time: i64) -> Result<Self> {
+    pub(super) async fn open(timeline: Timeline, c_time: i64, epoch: u64) -> Result<Self> {
         let namespace = timeline.namespace(timeline.newest_image()?).await?;
         let mut pieces: Vec<_> = timeline.catalog.pieces.iter().collect();
         pieces.sort_by_key(|piece| (piece.last, piece.is_finished));
@@ -90,6 +97,7 @@ impl Follower {
             timeline,
             namespace,
             c_time,
+            epoch,
             last,
             dated,
             open_deletions,
@@ -101,6 +109,9 @@ impl Follower {
 
     /// Whether the journal either contains the last archived operations or has already purged them.
     pub(super) async fn is_continued(&self, journal: &JournalSource) -> Result<bool> {
+        if self.namespace.generation.is_some_and(|own| own != Generation::of_epoch(self.epoch)) {
+            return Ok(false);
+        }
         let Some(last) = &self.last else { return Ok(true) };
         let listing = journal.list(self.dated.as_ref().unwrap_or(last).txid, true).await?;
         for op in self.dated.iter().filter(|dated| *dated != last).chain([last]) {
@@ -166,7 +177,9 @@ impl Follower {
             "transaction {} differs from the archived copy",
             op.txid
         );
-        ensure!(!self.is_of_next_timeline(op, segment), "{DIVERGED}: the namespace was restored");
+        let is_restored =
+            self.is_of_next_timeline(op, segment) && !mutant::is("copy-the-edits-of-a-restore");
+        ensure!(!is_restored, "{DIVERGED}: the namespace was restored");
         Ok(())
     }
 
@@ -188,6 +201,7 @@ impl Follower {
     /// how long the JournalNodes took to reach the new edits in the in-progress segment.
     pub(super) async fn copy_edits(&mut self, journal: &JournalSource) -> Result<Duration> {
         self.ensure_in_place().await?;
+        journal.ensure_epoch(self.epoch).await?;
         let is_first_pass = self.segment.is_none();
         let mut next = self.next_finished();
         let listing = journal.list(next.previous(), is_first_pass).await?;
@@ -255,7 +269,8 @@ impl Follower {
         let copied = segment.read_any(async |copy| {
             let ops = journal.open(copy, &self.namespace).await?;
             let writer = PieceWriter::begin(&self.timeline.store, &piece, ops.layout_version());
-            writer.await?.copy(ops, |op| self.ensure_belongs(op, &(segment.first..=last))).await
+            let check = |op: &Op| self.ensure_belongs(op, &(segment.first..=last));
+            writer.await?.copy(ops, check, journal.ensure_epoch(self.epoch)).await
         });
         let end = copied.await?;
         self.add(piece, end);
@@ -293,6 +308,7 @@ impl Follower {
             if let Some((first, last)) = ops.first().zip(ops.last()) {
                 let (first, last) = (first.txid, last.txid);
                 ops.iter().try_for_each(|op| self.ensure_belongs(op, &(segment..=last)))?;
+                journal.ensure_epoch(self.epoch).await?;
                 let piece =
                     Piece { first, last, is_finished: false, bytes: 0, written_ms: now_ms() };
                 let mut writer =

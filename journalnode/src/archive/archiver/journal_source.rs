@@ -7,6 +7,7 @@ use futures_util::stream::FuturesUnordered;
 use hadoop_cluster::internal::HadoopDaemonCache;
 use hadoop_cluster::journal::JournalNodeClient;
 use hadoop_cluster::{is_unknown_method, reason};
+use hadoop_common::mutant;
 use hadoop_common::overview::Archive;
 use hadoop_ipc::client::ClientError;
 use hyper::body::Incoming;
@@ -173,6 +174,22 @@ impl JournalSource {
     pub(crate) async fn c_time(&self) -> Result<i64> {
         let times = self.call_majority(async |node| node.c_time().await).await?;
         Ok(times.into_iter().max().unwrap_or_default())
+    }
+
+    /// Returns the highest epoch that a majority of the JournalNodes knows.
+    pub(crate) async fn epoch(&self) -> Result<u64> {
+        if mutant::is("archive-in-any-epoch") {
+            return Ok(0);
+        }
+        let states = self.call_majority(async |node| node.state().await).await?;
+        Ok(states.iter().map(|state| state.last_promised_epoch).max().unwrap_or_default())
+    }
+
+    /// Fails if the journal has had another writer since `epoch`. Otherwise, no restore has
+    /// replaced anything that was read before this call.
+    pub(crate) async fn ensure_epoch(&self, epoch: u64) -> Result<()> {
+        ensure!(self.epoch().await? == epoch, "the journal has a new writer");
+        Ok(())
     }
 
     /// Fails unless a majority of the JournalNodes serves the segments of `namespace`.

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
-use hadoop_common::internal::without_error_codes;
+use hadoop_common::internal::{task, without_error_codes};
 use hadoop_common::overview::Archive;
 use hadoop_common::tools::time::now_ms;
 use tokio::time::Instant;
@@ -18,15 +18,17 @@ use tokio_util::task::AbortOnDropHandle;
 use tracing::{debug, info, warn};
 
 use self::follower::Follower;
-use self::journal_source::JournalSource;
 use self::namenode_source::NameNodeSource;
 use self::repair::Repair;
 use super::catalog::Image;
 use super::cluster::Cluster;
+use super::generation::{Generation, is_epoch_of_restore};
 use super::namespace::Namespace;
 use super::store::{Store, StoreError};
 use super::timeline::Timeline;
 use crate::types::TxId;
+
+pub(crate) use self::journal_source::JournalSource;
 
 /// The minimum interval between two requests for a newer fsimage.
 const IMAGE_INTERVAL: Duration = Duration::from_secs(600);
@@ -179,11 +181,11 @@ impl Archiver {
         let is_image_ready = self.image.as_ref().is_some_and(ImageUpload::is_finished);
         let (mut follower, reading) = self.copy_edits().await?;
         if is_image_ready {
-            self.finish_image(&mut follower.timeline).await?;
+            self.finish_image(&mut follower).await?;
         }
         self.begin_image(&follower)?;
         if self.options.is_once {
-            self.finish_image(&mut follower.timeline).await?;
+            self.finish_image(&mut follower).await?;
         }
         let follower = self.follower.insert(follower);
         if self.options.checked_segments > 0
@@ -247,23 +249,25 @@ impl Archiver {
              archiver to start a new archive",
             self.archive
         );
-        let c_time = self.journal.c_time().await?;
+        let (epoch, c_time) = (self.journal.epoch().await?, self.journal.c_time().await?);
         let namespace = match self.cluster.namespace().await {
             Ok(namespace) => namespace,
             Err(namenode_error) => {
-                let follower = self.open_without_namenodes(&folders, c_time).await?;
+                let follower = self.open_without_namenodes(&folders, c_time, epoch).await?;
                 return follower
                     .ok_or(namenode_error)
                     .context("the journal does not match any archived timeline");
             }
         };
         self.journal.ensure_serves(&namespace).await?;
+        // Until a NameNode has accepted the restored journal, an fsimage may be of the old history.
+        ensure!(!is_epoch_of_restore(epoch), "no NameNode has become active since the restore");
         let parent = self.archive.folder(self.folder.insert(namespace.folder()));
         let newest = Timeline::newest(&parent).await?;
         // Concurrent archivers choose the same number.
         let number = newest.as_ref().map_or(1, |timeline| timeline.number + 1);
         if let Some(timeline) = newest {
-            let why = match Follower::open(timeline, c_time).await {
+            let why = match Follower::open(timeline, c_time, epoch).await {
                 Ok(old) if !old.namespace.is_same(&namespace) => {
                     "HDFS was upgraded or rolled back".to_owned()
                 }
@@ -280,12 +284,38 @@ impl Archiver {
                 namespace.folder()
             );
         }
-        let mut timeline = Timeline::read(&parent, number).await?;
-        let image = self.namenodes.copy_newest(&timeline.store, &namespace, None).await?;
-        let (image, namespace) = image.context("no NameNode has an fsimage yet")?;
-        timeline.add_image(image, &namespace).await?;
+        let timeline = Timeline::read(&parent, number).await?;
+        Follower::open(self.start(timeline, &namespace, epoch).await?, c_time, epoch).await
+    }
+
+    /// Stores the first fsimage of a timeline.
+    async fn start(
+        &mut self,
+        mut timeline: Timeline,
+        namespace: &Namespace,
+        epoch: u64,
+    ) -> Result<Timeline> {
+        let image = self.namenodes.copy_newest(&timeline.store, namespace, None).await?;
+        self.add_image(&mut timeline, image.context("no NameNode has an fsimage yet")?, epoch)
+            .await?;
         self.image_requested_at = Some(Instant::now());
-        Follower::open(timeline, c_time).await
+        Ok(timeline)
+    }
+
+    async fn add_image(
+        &self,
+        timeline: &mut Timeline,
+        (image, namespace): (Image, Namespace),
+        epoch: u64,
+    ) -> Result<()> {
+        self.journal.ensure_epoch(epoch).await?;
+        let (owner, generation) = (Some(self.cluster.owner()), Some(Generation::of_epoch(epoch)));
+        timeline.add_image(image, &Namespace { owner, generation, ..namespace }).await
+    }
+
+    /// Returns the folder of the namespace that the archiver last found in the cluster.
+    pub(crate) fn folder(&self) -> Option<&str> {
+        self.folder.as_deref()
     }
 
     /// Finds the timeline without calling a NameNode. After an incident the NameNodes may be
@@ -294,6 +324,7 @@ impl Archiver {
         &self,
         folders: &[String],
         c_time: i64,
+        epoch: u64,
     ) -> Result<Option<Follower>> {
         let mut failure = None;
         for folder in folders {
@@ -301,7 +332,7 @@ impl Archiver {
                 let Some(timeline) = Timeline::newest(&self.archive.folder(folder)).await? else {
                     return Ok(None);
                 };
-                let follower = Follower::open(timeline, c_time).await?;
+                let follower = Follower::open(timeline, c_time, epoch).await?;
                 if follower.namespace.storage_info().c_time != c_time {
                     return Ok(None);
                 }
@@ -327,15 +358,21 @@ impl Archiver {
         let (namenodes, known) = (Arc::clone(&self.namenodes), timeline.newest_image()?.txid);
         let (store, namespace) = (timeline.store.clone(), namespace.clone());
         let upload = async move { namenodes.copy_newest(&store, &namespace, Some(known)).await };
-        self.image = Some(AbortOnDropHandle::new(tokio::spawn(upload)));
+        self.image = Some(AbortOnDropHandle::new(task::spawn(upload)));
         Ok(())
     }
 
-    async fn finish_image(&mut self, timeline: &mut Timeline) -> Result<()> {
+    async fn finish_image(&mut self, follower: &mut Follower) -> Result<()> {
         let Some(upload) = self.image.take() else { return Ok(()) };
         match upload.await? {
-            Ok(Some((image, namespace))) => timeline.add_image(image, &namespace).await?,
+            Ok(Some(image)) => {
+                self.add_image(&mut follower.timeline, image, follower.epoch).await?;
+            }
             Ok(None) => {}
+            Err(error) if self.options.is_once && error.is::<StoreError>() => {
+                self.image_requested_at = None;
+                return Err(error.context("the edits were archived, but a newer fsimage was not"));
+            }
             // Edits are archived without the new fsimage, and the next fsimage may come from
             // another NameNode.
             Err(error) => {

@@ -4,11 +4,12 @@
 //! writer then acknowledges the operation. The committed transaction ID is not used: JournalNodes
 //! learn it only with the next batch, and the JournalNodes of Hadoop 2.7 do not report it at all.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::Result;
 use hyper::body::Incoming;
 use hyper::{Response, StatusCode};
+use tokio::time::Instant;
 
 use super::journal_source::{JournalSource, RESPONSE_TIMEOUT, gather};
 use crate::archive::edits::next_part;

@@ -85,7 +85,7 @@ fn stored<'a>(catalog: &'a Catalog, segment: &Segment) -> Option<&'a Piece> {
 }
 
 async fn check(follower: &mut Follower, journal: &JournalSource, segment: &Segment) -> Result<()> {
-    let Follower { timeline, namespace, .. } = follower;
+    let Follower { timeline, namespace, epoch, .. } = follower;
     let oldest = timeline.catalog.images.first().map(|image| image.txid);
     // `--keep` may have deleted the segment since it was queued.
     let Some(last) = segment.last.filter(|last| Some(*last) > oldest) else { return Ok(()) };
@@ -103,7 +103,7 @@ async fn check(follower: &mut Follower, journal: &JournalSource, segment: &Segme
     let copied = segment.read_any(async |copy| {
         let ops = journal.open(copy, namespace).await?;
         let writer = PieceWriter::begin(&timeline.store, &piece, ops.layout_version()).await?;
-        writer.copy(ops, |_| Ok(())).await
+        writer.copy(ops, |_| Ok(()), journal.ensure_epoch(*epoch)).await
     });
     copied.await?;
     warn!("{fault}; copied the segment again from a JournalNode");

@@ -12,7 +12,7 @@ const MIN_COMPRESSED_BLOCK_BYTES: u64 = 3;
 
 /// The maximum message size. The summary and the `NS_INFO` section are normally a few hundred bytes
 /// long.
-const MAX_MESSAGE_BYTES: u64 = 1 << 20;
+pub(super) const MAX_MESSAGE_BYTES: u64 = 1 << 20;
 
 /// Values read from an fsimage. For a compressed fsimage, only the upper bound `max_blocks` is
 /// known.
@@ -25,21 +25,21 @@ pub(in crate::archive) struct ImageFacts {
 }
 
 #[derive(Clone, PartialEq, Message)]
-struct FileSummary {
+pub(super) struct FileSummary {
     #[prost(string, tag = "3")]
-    codec: String,
+    pub(super) codec: String,
     #[prost(message, repeated, tag = "4")]
-    sections: Vec<Section>,
+    pub(super) sections: Vec<Section>,
 }
 
 #[derive(Clone, PartialEq, Message)]
-struct Section {
+pub(super) struct Section {
     #[prost(string, tag = "1")]
-    name: String,
+    pub(super) name: String,
     #[prost(uint64, tag = "2")]
-    length: u64,
+    pub(super) length: u64,
     #[prost(uint64, tag = "3")]
-    offset: u64,
+    pub(super) offset: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Message)]
@@ -57,7 +57,7 @@ struct NameSystemSection {
 impl ImageFacts {
     pub(in crate::archive) fn read(mut image: impl Read + Seek) -> io::Result<Self> {
         let bytes = image.seek(SeekFrom::End(0))?;
-        let Some(info) = name_system(&mut image, bytes) else {
+        let Some(info) = name_system(&mut image) else {
             return Ok(Self { max_blocks: bytes / MIN_COMPRESSED_BLOCK_BYTES, ..Self::default() });
         };
         let ids = [info.generation_stamp, info.last_block_id, info.last_striped_block_id];
@@ -69,11 +69,16 @@ impl ImageFacts {
     }
 }
 
-fn name_system(image: &mut (impl Read + Seek), bytes: u64) -> Option<NameSystemSection> {
-    let end = bytes.checked_sub(4)?;
-    let length = u32::from_be_bytes(read_at(image, end, 4)?.try_into().ok()?).into();
-    let summary = read_at(image, end.checked_sub(length)?, length)?;
-    let summary = FileSummary::decode_length_delimited(&summary[..]).ok()?;
+impl FileSummary {
+    pub(super) fn read(image: &mut (impl Read + Seek)) -> Option<Self> {
+        let end = image.seek(SeekFrom::End(0)).ok()?.checked_sub(4)?;
+        let length = u32::from_be_bytes(read_at(image, end, 4)?.try_into().ok()?).into();
+        Self::decode_length_delimited(&read_at(image, end.checked_sub(length)?, length)?[..]).ok()
+    }
+}
+
+fn name_system(image: &mut (impl Read + Seek)) -> Option<NameSystemSection> {
+    let summary = FileSummary::read(image)?;
     let mut sections = summary.sections.iter().filter(|_| summary.codec.is_empty());
     let section = sections.find(|section| section.name == "NS_INFO")?;
     let content = read_at(image, section.offset, section.length)?;

@@ -4,10 +4,11 @@ use std::collections::HashMap;
 
 use anyhow::Result;
 
-use crate::archive::edits::OpStream;
+use super::lost_data::LostData;
+use super::paths::NameFilter;
+use super::plan::RestorePlan;
 use crate::archive::operation::{Bookkeeping, Change, Meaning};
-use crate::archive::reservation::{is_hold_file, is_reservation};
-use crate::archive::store::is_damage;
+use crate::archive::reservation::{is_hold_file, is_hold_path, is_reservation};
 use crate::archive::timeline::Timeline;
 use crate::quorum::engine::Op;
 use crate::types::TxId;
@@ -25,6 +26,12 @@ pub(crate) struct Loss {
     pub(crate) bytes: u64,
     /// Whether the counts are incomplete because some edits are missing or damaged.
     pub(crate) is_incomplete: bool,
+    /// The paths of the restore point whose blocks the discarded edits released.
+    pub(crate) without_data: Vec<String>,
+    /// The reason why `without_data` lacks the files that were overwritten.
+    pub(crate) unchecked: Option<String>,
+    /// Whether the discarded edits finish an earlier restore, which releases blocks too.
+    pub(crate) finishes_restore: bool,
 }
 
 #[derive(Default)]
@@ -32,38 +39,36 @@ struct Tally {
     loss: Loss,
     /// The lengths of the blocks that were allocated after the restore point.
     blocks: HashMap<i64, u64>,
+    /// The paths that the discarded edits change.
+    changed: Option<NameFilter>,
 }
 
 impl Loss {
-    /// Counts the changes after transaction `after`. If `after` is `None`, counts the changes since
+    /// Counts the changes after the restore point. In a later timeline, counts the changes since
     /// the restore that started the timeline.
-    pub(super) async fn count(timeline: &Timeline, after: Option<TxId>) -> Result<Self> {
+    pub(super) async fn count(timeline: &Timeline, plan: &RestorePlan<'_>) -> Result<Self> {
+        let is_later = timeline.number != plan.timeline.number;
         let oldest = timeline.catalog.images.first().map_or(TxId(0), |image| image.txid);
-        let (mut tally, mut next) = (Tally::default(), after.unwrap_or(oldest).next());
-        for piece in &timeline.catalog.pieces {
-            if piece.last < next || timeline.catalog.replacement(piece).is_some() {
-                continue;
+        let (mut first, last) =
+            (if is_later { oldest } else { plan.last }.next(), timeline.last_txid());
+        let mut tally = Tally::default();
+        let scan = timeline.scan(first..=last, |op| {
+            if is_later && is_reservation(op) {
+                (tally, first) = (Tally::default(), op.txid);
             }
-            tally.loss.is_incomplete |= piece.first > next;
-            let read = async {
-                let mut ops = OpStream::of_piece(&timeline.store, piece).await?;
-                ops.skip_to(next).await?;
-                while let Some(op) = ops.next_op().await? {
-                    if after.is_none() && is_reservation(&op) {
-                        tally = Tally::default();
-                    }
-                    tally.add(&op);
-                }
-                anyhow::Ok(())
-            };
-            match read.await {
-                Err(error) if is_damage(&error) => tally.loss.is_incomplete = true,
-                read => read?,
-            }
-            next = piece.last.next();
-        }
+            tally.add(op);
+        });
+        let is_incomplete = !scan.await?;
         let bytes = tally.blocks.into_values().fold(0, u64::saturating_add);
-        Ok(Self { timeline: timeline.number, bytes, ..tally.loss })
+        let mut loss = Self { timeline: timeline.number, bytes, is_incomplete, ..tally.loss };
+        if let Some(changed) = tally.changed {
+            let index = plan.index(changed).await?;
+            let mut lost = LostData::new(&index);
+            timeline.scan(first..=last, |op| lost.observe(op)).await?;
+            loss.without_data = lost.into_paths();
+            loss.unchecked = index.failure;
+        }
+        Ok(loss)
     }
 }
 
@@ -73,6 +78,11 @@ impl Tally {
         self.loss.transactions += 1;
         if matches!(change, Some(Change::Created(_))) && !is_hold_file(op) {
             self.loss.files += 1;
+        }
+        self.loss.finishes_restore |=
+            matches!(&change, Some(Change::Deleted(path)) if is_hold_path(path));
+        for path in change.iter().flat_map(Change::paths) {
+            self.changed.get_or_insert_default().add(path);
         }
         if let Some(at_ms) = at_ms {
             let (from_ms, until_ms) = self.loss.span_ms.unwrap_or((at_ms, at_ms));

@@ -3,20 +3,23 @@
 
 mod epilogue;
 mod fsimage;
+mod history;
 mod loss;
+mod lost_data;
 mod name_directory;
 mod new_op;
+mod paths;
 mod plan;
 mod point_in_time;
 mod search;
 mod undo;
+mod verification;
 
 use anyhow::{Context, Result, bail, ensure};
 
-use self::name_directory::copy_image;
 use super::catalog::Catalog;
-use super::edits::OpStream;
-use super::namespace::Namespace;
+use super::generation::Generation;
+use super::namespace::{Namespace, Owner};
 use super::store::{Store, is_damage};
 use super::timeline::Timeline;
 use crate::types::TxId;
@@ -27,7 +30,10 @@ pub(super) use self::fsimage::ImageFacts;
 pub(crate) use self::loss::Loss;
 pub(crate) use self::name_directory::{CURRENT, NameDirectory, UNFINISHED, ensure_free};
 pub(crate) use self::plan::{RestorePlan, RestoreRequest, RollingUpgrade};
-pub(crate) use self::search::{Disappearance, PathQuery, SearchEvent, SearchResult};
+pub(crate) use self::search::{
+    Disappearance, PathQuery, STAGING_PREFIX, SearchEvent, SearchResult,
+};
+pub(crate) use self::undo::UndoRequest;
 
 /// The requested restore point.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,13 +50,15 @@ pub(crate) enum Target {
 pub(crate) struct Restorer {
     /// The name of the namespace's folder.
     pub(crate) name: String,
+    /// The nameservice, once the caller has determined it.
+    pub(crate) owner: Option<Owner>,
     /// The timelines, the oldest first.
     timelines: Vec<Timeline>,
     /// The timelines that are newer than the selected timeline.
     later_timelines: Vec<Timeline>,
 }
 
-/// A range of transactions that can be restored, with the times that `--to-time` accepts for it.
+/// A range of transactions that can be restored, with the times of its first and last change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct RestoreWindow {
     pub(crate) timeline: u64,
@@ -58,13 +66,6 @@ pub(crate) struct RestoreWindow {
     pub(crate) times_ms: (u64, u64),
     /// The transactions after the range that cannot be restored because edits are missing.
     pub(crate) gap: Option<(TxId, TxId)>,
-}
-
-/// The result of verifying the whole archive.
-#[derive(Debug, Default)]
-pub(crate) struct Verification {
-    pub(crate) txns: u64,
-    pub(crate) problems: Vec<String>,
 }
 
 impl Restorer {
@@ -79,7 +80,7 @@ impl Restorer {
             // A timeline is empty while its first fsimage is being uploaded.
             timelines.retain(|timeline| timeline.catalog != Catalog::default());
             if !timelines.is_empty() {
-                all.push(Self { name, timelines, later_timelines: Vec::new() });
+                all.push(Self { name, owner: None, timelines, later_timelines: Vec::new() });
             }
         }
         ensure!(
@@ -90,17 +91,42 @@ impl Restorer {
         Ok(all)
     }
 
-    /// Opens one namespace. `name` is required if the archive has several.
-    pub(crate) async fn open(archive: &Store, name: Option<&str>) -> Result<Self> {
-        let mut all = Self::open_all(archive).await?;
-        let names = all.iter().map(|one| one.name.as_str()).collect::<Vec<_>>().join(", ");
-        all.retain(|one| name.is_none_or(|name| one.name == name));
-        all.pop().filter(|_| all.is_empty()).with_context(|| {
-            format!(
-                "--namespace must be one of {names}; use --list to see when each namespace was \
-                 archived"
-            )
-        })
+    pub(crate) fn nameservice(&self) -> &str {
+        self.owner.as_ref().map_or("unknown", |owner| &owner.nameservice)
+    }
+
+    /// Names the namespace and its nameservice in a message.
+    pub(crate) fn title(&self) -> String {
+        format!("namespace {} (nameservice {})", self.name, self.nameservice())
+    }
+
+    /// Returns the newest readable description of the namespace.
+    pub(crate) async fn namespace(&self) -> Result<Option<Namespace>> {
+        for timeline in self.timelines.iter().rev() {
+            for image in timeline.catalog.images.iter().rev() {
+                match timeline.namespace(image).await {
+                    Err(error) if is_damage(&error) => {}
+                    read => return read.map(Some),
+                }
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the highest generation that any timeline records.
+    pub(crate) async fn highest_generation(&self) -> Generation {
+        let mut highest = None;
+        for timeline in self.timelines.iter().chain(&self.later_timelines) {
+            let described = async { timeline.namespace(timeline.newest_image()?).await };
+            highest = highest.max(described.await.ok().and_then(|namespace| namespace.generation));
+        }
+        highest.unwrap_or_default()
+    }
+
+    /// Returns the number and the last transaction of the newest timeline, whichever is selected.
+    pub(crate) fn end(&self) -> (u64, TxId) {
+        let newest = self.timelines.iter().chain(&self.later_timelines).next_back();
+        newest.map_or((0, TxId(0)), |timeline| (timeline.number, timeline.last_txid()))
     }
 
     /// Restricts the restorer to one timeline.
@@ -125,7 +151,7 @@ impl Restorer {
                 windows.push(RestoreWindow {
                     timeline: timeline.number,
                     transactions: (range.image.txid, range.last),
-                    times_ms: (from_ms, range.until_ms.max(from_ms)),
+                    times_ms: (from_ms, point_in_time::latest(timeline, &range).await.max(from_ms)),
                     gap: gaps.iter().copied().find(|(first, _)| *first == range.last.next()),
                 });
             }
@@ -144,40 +170,7 @@ impl Restorer {
     /// Returns the highest transaction that the cluster is known to have reached.
     pub(crate) fn highest_txid(&self) -> TxId {
         let timelines = self.timelines.iter().chain(&self.later_timelines);
-        let ends = timelines.flat_map(|Timeline { catalog, .. }| {
-            [
-                catalog.newest().map(|piece| piece.last),
-                catalog.images.last().map(|image| image.txid),
-            ]
-        });
-        ends.flatten().max().unwrap_or(TxId(0))
-    }
-
-    /// Reads and verifies all fsimages and edits. Returns an error only if the store cannot be
-    /// read.
-    pub(crate) async fn verify(&self) -> Result<Verification> {
-        let mut found = Verification::default();
-        for timeline in &self.timelines {
-            let Timeline { store, catalog, .. } = timeline;
-            found.problems.extend(timeline.newest_image().err().map(|error| error.to_string()));
-            for image in &catalog.images {
-                let read = async {
-                    timeline.namespace(image).await?;
-                    copy_image(store, image, &mut std::io::sink()).await
-                };
-                found.problems.extend(damage(store, &image.description(), read.await).await?);
-            }
-            for piece in catalog.pieces.iter().filter(|piece| catalog.replacement(piece).is_none())
-            {
-                let read = async { OpStream::of_piece(store, piece).await?.check().await };
-                found.problems.extend(damage(store, &piece.name(), read.await).await?);
-            }
-            let ranges = catalog.ranges().into_iter();
-            found.txns +=
-                ranges.map(|range| range.last.0.abs_diff(range.image.txid.0)).sum::<u64>();
-            found.problems.extend(catalog.gaps().into_iter().map(|gap| gap_text(store, gap)));
-        }
-        Ok(found)
+        timelines.map(Timeline::last_txid).max().unwrap_or(TxId(0))
     }
 
     /// Finds the restore point, and checks that all edits up to it are intact.
@@ -188,10 +181,10 @@ impl Restorer {
 
     /// Returns the changes that a restore discards, for each affected timeline.
     pub(crate) async fn losses(&self, plan: &RestorePlan<'_>) -> Result<Vec<Loss>> {
-        let mut losses = vec![Loss::count(plan.timeline, Some(plan.last)).await?];
+        let mut losses = Vec::new();
         for timeline in self.timelines.iter().chain(&self.later_timelines) {
-            if timeline.number > plan.timeline.number {
-                losses.push(Loss::count(timeline, None).await?);
+            if timeline.number >= plan.timeline.number {
+                losses.push(Loss::count(timeline, plan).await?);
             }
         }
         losses.retain(|loss| loss.transactions > 0 || loss.is_incomplete);
@@ -229,16 +222,6 @@ impl Restorer {
             }
             Target::Time(at_ms) => point_in_time::find(&self.timelines, at_ms).await,
         }
-    }
-}
-
-/// Describes the damage to an object, if any. An object that `--keep` has deleted in the meantime
-/// is not reported as damaged.
-async fn damage(store: &Store, name: &str, read: Result<()>) -> Result<Option<String>> {
-    match read {
-        Err(error) if is_damage(&error) => Ok(Some(format!("{error:#}"))),
-        Err(error) if store.has(name).await.unwrap_or(true) => Err(error),
-        _ => Ok(None),
     }
 }
 

@@ -4,6 +4,7 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
+use hadoop_common::internal::quote;
 use md5::{Digest, Md5};
 
 use super::fsimage::ImageFacts;
@@ -28,7 +29,7 @@ const SEGMENT_TXNS: usize = 1_000_000;
 /// Fails if the directory already contains a namespace.
 pub(crate) fn ensure_free(into: &Path) -> Result<()> {
     let current = into.join(CURRENT);
-    let shown = current.display();
+    let shown = quote(&current.to_string_lossy());
     ensure!(
         !current.exists(),
         "{shown} already exists and may still be needed; move it aside first (mv {shown} \
@@ -119,19 +120,10 @@ impl NameDirectory {
         let mut file = self.begin_segment(last)?;
         ops.skip_to(self.last.next()).await?;
         while let Some(op) = ops.next_op().await?.filter(|op| op.txid <= last) {
-            let Ok(index) = undone.binary_search_by_key(&op.txid, |deletion| deletion.txid) else {
-                file.write_all(&op.bytes)?;
-                continue;
-            };
-            let replacement = match &undone[index] {
-                UndoneDeletion { is_renamed: true, restored_path, .. } => {
-                    NewOp::rename_instead_of(&op, restored_path).context(
-                        "cannot undo the deletion because the operation cannot be decoded",
-                    )?
-                }
-                _ => NewOp::nothing(),
-            };
-            file.write_all(&replacement.encode(op.txid))?;
+            match undone.binary_search_by_key(&op.txid, |deletion| deletion.txid) {
+                Ok(index) => file.write_all(&undone[index].replacement(&op)?.bytes)?,
+                Err(_) => file.write_all(&op.bytes)?,
+            }
         }
         self.last = last;
         finish(file)

@@ -1,7 +1,7 @@
 //! Encodes the edit log operations that a restore generates (`FSEditLogOp.writeFields`).
 
 use crate::archive::operation::{
-    ADD, ALLOCATE_BLOCK_ID, CLOSE, RENAME, SET_GENSTAMP_V2, SET_OWNER, START_LOG_SEGMENT, body,
+    ADD, ALLOCATE_BLOCK_ID, CLOSE, RENAME, SET_GENSTAMP_V2, SET_OWNER, body,
 };
 use crate::archive::reservation::ERASURE_CODING;
 use crate::editlog::encode_op;
@@ -27,9 +27,9 @@ pub(super) struct NewFile {
 }
 
 impl NewOp {
-    /// Returns a no-op.
+    /// Returns a no-op that no NameNode writes, so that `--verify` can recognize it.
     pub(super) fn nothing() -> Self {
-        Self::of(START_LOG_SEGMENT)
+        Self::require("/")
     }
 
     pub(super) fn set_generation_stamp(stamp: i64) -> Self {

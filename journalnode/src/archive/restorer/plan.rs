@@ -1,6 +1,5 @@
 //! Plans a restore, and writes the resulting NameNode directory.
 
-use std::ops::RangeInclusive;
 use std::path::Path;
 
 use anyhow::{Context, Result, anyhow};
@@ -10,7 +9,8 @@ use super::Target;
 use super::epilogue::{Epilogue, Hold};
 use super::fsimage::ImageFacts;
 use super::name_directory::NameDirectory;
-use super::undo::{UndoPlanner, UndoneDeletion};
+use super::paths::{NameFilter, PathIndex};
+use super::undo::{UndoRequest, UndoneDeletion};
 use crate::archive::catalog::{Image, Piece};
 use crate::archive::edits::OpStream;
 use crate::archive::namespace::Namespace;
@@ -25,10 +25,7 @@ use crate::types::{LayoutVersion, TxId};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct RestoreRequest {
     pub(crate) target: Target,
-    /// The transactions whose deletions are undone.
-    pub(crate) without: Vec<RangeInclusive<TxId>>,
-    /// The HDFS directory that receives a recovered path if its original location is occupied.
-    pub(crate) recover_into: String,
+    pub(crate) without: UndoRequest,
 }
 
 /// A restore point, and the objects that are needed to restore it.
@@ -36,6 +33,8 @@ pub(crate) struct RestorePlan<'a> {
     pub(super) timeline: &'a Timeline,
     pub(crate) last: TxId,
     pub(crate) undone: Vec<UndoneDeletion>,
+    /// The reason why the renames that replace deletions could not be checked.
+    pub(crate) unchecked: Option<String>,
     /// Problems that do not prevent the restore.
     pub(crate) warnings: Vec<String>,
     route: Route<'a>,
@@ -80,12 +79,18 @@ impl<'a> RestorePlan<'a> {
     ) -> Result<Self> {
         // An fsimage that already includes one of the deletions cannot be used.
         let before =
-            request.without.iter().map(|range| range.start().previous()).fold(last, Ord::min);
-        let mut planner = UndoPlanner::new(&request.without);
-        let observe = |op: &Op, meaning: &Meaning| planner.observe(op.txid, meaning);
-        let route = Route::read(timeline, last, before, observe).await?;
-        let undone = planner.finish(&request.recover_into)?;
-        Ok(Self { timeline, last, undone, warnings: Vec::new(), route })
+            request.without.txids.iter().map(|range| range.start().previous()).fold(last, Ord::min);
+        let route = Route::read(timeline, last, before).await?;
+        let (undone, unchecked) = request.without.plan(timeline, route.image, last).await?;
+        Ok(Self { timeline, last, undone, unchecked, warnings: Vec::new(), route })
+    }
+
+    /// Returns the selected paths that exist at the restore point, before any deletion is undone.
+    pub(super) async fn index(&self, filter: NameFilter) -> Result<PathIndex> {
+        let image = self.route.image;
+        let mut index = PathIndex::load(self.timeline, image, self.last, filter).await?;
+        self.timeline.scan(image.txid.next()..=self.last, |op| drop(index.apply(op))).await?;
+        Ok(index)
     }
 
     pub(crate) fn timeline_number(&self) -> u64 {
@@ -147,7 +152,7 @@ impl<'a> RestorePlan<'a> {
             match written.await {
                 Err(error) if is_damage(&error) && catalog.route_to(self.last, before).is_ok() => {
                     self.warnings.push(format!("{error:#}; using an older fsimage instead"));
-                    self.route = Route::read(self.timeline, self.last, before, |_, _| {}).await?;
+                    self.route = Route::read(self.timeline, self.last, before).await?;
                 }
                 written => return written,
             }
@@ -190,12 +195,7 @@ impl<'a> RestorePlan<'a> {
 impl<'a> Route<'a> {
     /// Selects the newest fsimage that contains no transaction after `before`, and reads the edits
     /// that follow it.
-    async fn read(
-        timeline: &'a Timeline,
-        last: TxId,
-        before: TxId,
-        mut observe: impl FnMut(&Op, &Meaning),
-    ) -> Result<Self> {
+    async fn read(timeline: &'a Timeline, last: TxId, before: TxId) -> Result<Self> {
         let (image, pieces) = timeline.catalog.route_to(last, before)?;
         let (at_ms, highest_id, allocated_blocks, starts_upgrade) = Default::default();
         let mut route = Self {
@@ -212,9 +212,7 @@ impl<'a> Route<'a> {
                 let mut ops = OpStream::of_piece(&timeline.store, piece).await?;
                 ops.skip_to(next).await?;
                 while let Some(op) = ops.next_op().await?.filter(|op| op.txid <= last) {
-                    let meaning = Meaning::of(&op);
-                    route.add(&op, &meaning);
-                    observe(&op, &meaning);
+                    route.add(&op);
                 }
                 anyhow::Ok(())
             };
@@ -230,8 +228,8 @@ impl<'a> Route<'a> {
         Ok(route)
     }
 
-    fn add(&mut self, op: &Op, meaning: &Meaning) {
-        self.at_ms = meaning.at_ms.or(self.at_ms);
+    fn add(&mut self, op: &Op) {
+        self.at_ms = Meaning::of(op).at_ms.or(self.at_ms);
         match Bookkeeping::of(op) {
             Some(Bookkeeping::BlockAllocated(id)) => {
                 self.highest_id = self.highest_id.max(sequence_number(id));

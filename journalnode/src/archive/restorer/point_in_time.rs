@@ -15,6 +15,9 @@ use crate::archive::store::Store;
 use crate::archive::timeline::Timeline;
 use crate::types::TxId;
 
+/// An idle cluster writes no timestamps, and reading all of its segments would be slow.
+const SEARCHED_PIECES: usize = 16;
+
 /// The last transaction in a restorable range that definitely occurred by the requested time.
 struct Candidate {
     last: TxId,
@@ -57,12 +60,25 @@ pub(super) async fn find(timelines: &[Timeline], at_ms: u64) -> Result<(&Timelin
 
 /// Returns the earliest time that can be restored in a range.
 pub(super) async fn earliest(timeline: &Timeline, range: &RestorableRange) -> u64 {
-    // An idle cluster writes no timestamps, and reading all of its segments would be slow.
-    const SEARCHED_PIECES: usize = 16;
     let mut pieces = timeline.catalog.pieces_after(range.image.txid, None);
     pieces.truncate(SEARCHED_PIECES);
     let first = first_time(&timeline.store, &pieces).await.ok().flatten();
     first.map_or(u64::MAX, |(_, at_ms)| at_ms).min(range.image.written_ms)
+}
+
+/// Returns the time of the last change in a range. The time of an upload would claim too much,
+/// because the archiver may have been catching up. It is used only if the cluster was idle.
+pub(super) async fn latest(timeline: &Timeline, range: &RestorableRange) -> u64 {
+    let pieces = timeline.catalog.pieces_after(range.image.txid, None);
+    for piece in pieces.iter().rev().take(SEARCHED_PIECES) {
+        let mut latest = None;
+        let scan = timeline
+            .scan(piece.first..=piece.last, |op| latest = latest.max(Meaning::of(op).at_ms));
+        if let (Ok(_), Some(at_ms)) = (scan.await, latest) {
+            return at_ms;
+        }
+    }
+    range.until_ms
 }
 
 async fn search(

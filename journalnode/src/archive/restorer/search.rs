@@ -13,6 +13,10 @@ use crate::types::TxId;
 /// The maximum time between two deletions in a directory for them to be treated as one accident.
 const ACCIDENT_GAP_MS: u64 = 300_000;
 
+/// The name prefix of the directories in which `--apply` prepares its copies. The operations in
+/// those directories are never an accident.
+pub(crate) const STAGING_PREFIX: &str = ".journalnode-recovery-";
+
 /// The missing path that the operator is searching for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct PathQuery {
@@ -47,6 +51,8 @@ pub(crate) struct SearchResult {
     pub(crate) snapshots: Vec<(TxId, String)>,
     /// Whether the search stopped before it reached the start of the archive.
     pub(crate) has_stopped_early: bool,
+    /// Whether any edits in the range that was searched are missing or damaged.
+    pub(crate) has_gaps: bool,
 }
 
 /// The matches in one segment, in transaction order.
@@ -59,6 +65,9 @@ struct Findings {
 
 impl PathQuery {
     fn matches(&self, change: &Change) -> bool {
+        if change.paths()[0].contains(STAGING_PREFIX) {
+            return false;
+        }
         let is_snapshot = matches!(change, Change::SnapshotDeleted(_));
         let is_content = self.is_content && (!is_snapshot || self.path.contains("/.snapshot"));
         match is_content {
@@ -69,8 +78,12 @@ impl PathQuery {
 
     /// Whether a matching change counts as part of the accident. For `/data/*`, a deletion or
     /// rename counts only if it removed a whole entry. A file creation never counts, because the
-    /// file was more likely created by a job that ran after the accident.
+    /// file was more likely created by a job that ran after the accident. Neither does the rename
+    /// with which `hdfs dfs -put` completes a file.
     fn is_removal(&self, change: &Change) -> bool {
+        if self.is_content && change.paths()[0].ends_with("._COPYING_") {
+            return false;
+        }
         let (Change::Deleted(path) | Change::Renamed(path, _) | Change::Replaced(path, _)) = change
         else {
             return !matches!(change, Change::Created(_));
@@ -103,9 +116,13 @@ impl Restorer {
                 }
                 let mut findings = Findings::default();
                 match findings.read(store, piece, below, query).await {
-                    Err(error) if is_damage(&error) => report(SearchEvent::Skipped(error)),
+                    Err(error) if is_damage(&error) => {
+                        result.has_gaps = true;
+                        report(SearchEvent::Skipped(error));
+                    }
                     read => read?,
                 }
+                result.has_gaps |= below != TxId(i64::MAX) && piece.last.next() < below;
                 below = below.min(piece.first);
                 result.snapshots.extend(findings.snapshots.into_iter().filter(|_| !is_over));
                 for (txid, at_ms, change) in findings.changes.into_iter().rev() {

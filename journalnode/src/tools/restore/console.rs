@@ -15,9 +15,19 @@ use crate::tools::progress_bar::Progress;
 
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 
+#[cfg(feature = "testing")]
+thread_local! {
+    /// Whether the output goes to the trace of a simulation.
+    pub(super) static IS_SIMULATED: std::cell::Cell<bool> = const { std::cell::Cell::new(false) };
+}
+
 /// Prints a line without control characters. Ignores errors, because a closed pipe must not abort a
 /// restore halfway.
 pub(super) fn say(text: impl Display) {
+    #[cfg(feature = "testing")]
+    if IS_SIMULATED.get() {
+        return tracing::info!("{text}");
+    }
     let _ = io::stdout().write_all(line(text).as_bytes());
 }
 
@@ -35,22 +45,31 @@ pub(super) fn size(bytes: u64) -> String {
     }
 }
 
-/// Fails unless the operator confirms, interactively or with `--yes`.
-pub(super) fn confirm(question: &str, has_agreed: bool) -> Result<()> {
-    if has_agreed {
-        return Ok(());
-    }
-    ensure!(
-        io::stdin().is_terminal(),
-        "cannot ask for confirmation because standard input is not a terminal; add --yes to \
+/// The values of `--yes` and `--force`.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Consent {
+    pub(super) has_agreed: bool,
+    pub(super) is_forced: bool,
+}
+
+impl Consent {
+    /// Fails unless the operator confirms, interactively or with `--yes`.
+    pub(super) fn confirm(self, question: &str) -> Result<()> {
+        if self.has_agreed {
+            return Ok(());
+        }
+        ensure!(
+            io::stdin().is_terminal(),
+            "cannot ask for confirmation because standard input is not a terminal; add --yes to \
          proceed without confirmation"
-    );
-    print!("{question} Type yes to continue: ");
-    io::stdout().flush()?;
-    let mut answer = String::new();
-    io::stdin().read_line(&mut answer)?;
-    ensure!(answer.trim().eq_ignore_ascii_case("yes"), "cancelled by the user");
-    Ok(())
+        );
+        print!("{question} Type yes to continue: ");
+        io::stdout().flush()?;
+        let mut answer = String::new();
+        io::stdin().read_line(&mut answer)?;
+        ensure!(answer.trim().eq_ignore_ascii_case("yes"), "cancelled by the user");
+        Ok(())
+    }
 }
 
 /// Runs `work`, and shows a progress bar on a terminal. `bytes` is the approximate size of the

@@ -1,46 +1,266 @@
-//! `journalnode restore --deleted`: finds a deletion, and prints the simplest way to undo it.
+//! `journalnode restore --deleted`: finds a deletion, and undoes it while HDFS keeps running.
 
-use std::collections::{BTreeSet, HashMap};
+mod capacity;
+mod fs_shell;
+mod hdfs;
+mod plan;
+mod report;
+mod sources;
+mod staging;
 
-use anyhow::{Result, anyhow, ensure};
-use hadoop_cluster::internal::{DirectoryEntry, FileSystemClient};
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context, Result, anyhow, ensure};
+use hadoop_cluster::internal::is_access_denied;
 use hadoop_cluster::reason;
-use hadoop_common::internal::{quote, quote_hdfs_path};
-use hadoop_common::tools::time::utc;
+use hadoop_common::internal::{counted, quote};
 use hadoop_common::tools::{ToolExit, report};
 use hadoop_ipc::client::ClientError;
 use itertools::Itertools;
+use tokio::time::{Instant, sleep};
 
-use super::console::{say, time_and_age};
+use self::fs_shell::FsShell;
+use self::hdfs::{RunningHdfs, describe};
+use self::plan::{Action, Step};
+use self::sources::{SourceFinder, affected};
+use self::staging::Staging;
+use super::console::{Consent, say, time_and_age};
+use super::point::RestorePoint;
+use super::site::Site;
 use crate::archive::{
-    Change, Disappearance, PathQuery, Restorer, SearchEvent, SearchResult, is_within,
+    Cluster, Disappearance, PathQuery, Restorer, SearchEvent, SearchResult, Store,
 };
-use crate::types::TxId;
 
-/// The maximum number of transaction IDs to list in a suggested `--without` option. For more
-/// deletions, a range is used to keep the command line short.
-const LISTED_TRANSACTIONS: usize = 200;
+/// How long to wait for a running archiver to copy the latest edits.
+const ARCHIVER_TIMEOUT: Duration = Duration::from_secs(4);
+const ARCHIVER_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Access to the running HDFS cluster, used to search the trash and the snapshots.
-pub(super) struct RunningHdfs {
-    client: FileSystemClient,
-    /// The `hdfs dfs` command line, including the option that selects the nameservice if required.
-    command: String,
-    /// The snapshots of each directory that was checked.
-    snapshots: HashMap<String, Vec<DirectoryEntry>>,
-    /// The directories that the commands printed so far would create.
-    created: BTreeSet<String>,
+/// A search for deleted files, as specified on the command line.
+pub(super) struct Recovery<'a> {
+    pub(super) site: &'a Site,
+    pub(super) store: Store,
+    pub(super) point: &'a RestorePoint,
+    pub(super) path: &'a str,
+    pub(super) hdfs_program: &'a Path,
+    pub(super) is_exhaustive: bool,
+    /// `None` without `--apply`.
+    pub(super) apply: Option<Consent>,
 }
 
-/// A way to recover a path without a restore.
-struct Recovery {
-    source: String,
-    /// The time of the snapshot to copy from; `None` if the path was only moved.
-    snapshot_ms: Option<u64>,
+/// The nameservice that serves the archived namespace.
+struct Connection<'a> {
+    cluster: &'a Cluster,
+    hdfs: RunningHdfs,
+    /// Whether the archive has every transaction from before the start of the command.
+    is_archived: bool,
+}
+
+impl Recovery<'_> {
+    pub(super) async fn run(&self) -> Result<ToolExit> {
+        let query = parse_query(self.path)?;
+        let mut restorer = self.point.open(&self.store, self.site).await?;
+        let connection = self.connect(&mut restorer).await;
+        let found = search(&restorer, &query, self.is_exhaustive).await?;
+        if found.has_gaps {
+            say("Some edits are missing or damaged, so this search is incomplete.");
+        }
+        if found.accident.is_empty() {
+            report::print_no_match(&query, found.has_gaps);
+            if let Err(error) = connection {
+                say(format_args!(
+                    "Not checked: whether the archive is up to date ({}).",
+                    describe(&error)
+                ));
+            }
+            return Ok(ToolExit::Found);
+        }
+        match async { self.recover(&connection?, &restorer, &query, &found).await }.await {
+            Ok(exit) => Ok(exit),
+            Err(error) if self.apply.is_some() => Err(anyhow!(describe(&error))),
+            Err(error) => {
+                say(format_args!(
+                    "The trash and the snapshots were not checked: {}",
+                    describe(&error)
+                ));
+                say(
+                    "The files may still be there. To find out, run this command as an HDFS superuser while",
+                );
+                say("HDFS is running. A path that was only moved needs no restore.");
+                let is_removed = |one: &&Disappearance| affected(&query, &one.change).1.is_none();
+                let removed: Vec<_> = found.accident.iter().rev().filter(is_removed).collect();
+                report::print_restore(&removed, &self.command());
+                Ok(ToolExit::Clean)
+            }
+        }
+    }
+
+    /// Connects to the active NameNode, and lets the archive catch up with it.
+    async fn connect(&self, restorer: &mut Restorer) -> Result<Connection<'_>> {
+        let cluster = self.site.running(&restorer.name).await?;
+        let client = cluster.active().await?;
+        let last = match client.last_txid().await {
+            Err(error) if is_access_denied(&error) => None,
+            last => Some(last?.cast_signed()),
+        };
+        let deadline = Instant::now() + ARCHIVER_TIMEOUT;
+        while last > Some(restorer.end().1.0) && Instant::now() < deadline {
+            sleep(ARCHIVER_POLL_INTERVAL).await;
+            *restorer = self.point.open(&self.store, self.site).await?;
+        }
+        let end = restorer.end().1.0;
+        match last {
+            None => say(
+                "Not checked: whether the archive is up to date (this user is not an HDFS superuser).",
+            ),
+            Some(last) if last > end => {
+                say(format_args!(
+                    "Transactions {} to {last} are not archived, and were not searched. To archive them, run:",
+                    end + 1
+                ));
+                let (place, options) =
+                    (quote(&self.store.to_string()), self.site.options_for(cluster));
+                say(format_args!("  journalnode archive --to {place} --once{options}"));
+            }
+            Some(_) => {}
+        }
+        let hdfs = RunningHdfs { client, is_superuser: last.is_some() };
+        Ok(Connection { cluster, hdfs, is_archived: last.is_some_and(|last| last <= end) })
+    }
+
+    async fn recover(
+        &self,
+        connection: &Connection<'_>,
+        restorer: &Restorer,
+        query: &PathQuery,
+        found: &SearchResult,
+    ) -> Result<ToolExit> {
+        let Connection { cluster, hdfs, is_archived } = connection;
+        let mut finder = SourceFinder::new(&hdfs.client, hdfs.is_superuser, found).await?;
+        let (sources, remaining) = finder.find_all(restorer, query).await?;
+        let mut steps = plan::plan(hdfs, &mut finder, &sources).await?;
+        steps.iter().for_each(report::print_step);
+        steps.retain(|step| step.action != Action::Nothing);
+        let timeline = found.accident[0].timeline;
+        report::print_snapshots(restorer, timeline, &sources).await?;
+        if timeline != restorer.end().0 {
+            say("These operations are in an earlier timeline, so a restore may have undone them.");
+        }
+        if !remaining.is_empty() {
+            let is_certain = *is_archived && !found.has_gaps && timeline == restorer.end().0;
+            report::print_unrecoverable(query, &remaining, is_certain);
+            report::print_restore(&remaining, &self.command());
+        }
+        let dfsadmin = format!("hdfs dfsadmin -fs {}", quote(&cluster.uri()));
+        let has_capacity = capacity::check(hdfs, &steps, &dfsadmin).await?;
+        let Some(consent) = self.apply else {
+            if !steps.is_empty() {
+                say("To recover the files, run the following command as an HDFS superuser:");
+                say(format_args!("  {}", self.apply_command()));
+            }
+            return Ok(ToolExit::Clean);
+        };
+        ensure!(has_capacity, "there is not enough room for the files; nothing was changed");
+        let failures = if steps.is_empty() { 0 } else { self.apply(hdfs, &steps, consent).await? };
+        if !remaining.is_empty() {
+            say(format_args!(
+                "No source was found for {}; see above.",
+                counted(remaining.len(), "path")
+            ));
+        }
+        Ok(if failures == 0 && remaining.is_empty() { ToolExit::Clean } else { ToolExit::Found })
+    }
+
+    /// Performs the steps, and returns the number of steps with problems.
+    async fn apply(&self, hdfs: &RunningHdfs, steps: &[Step], consent: Consent) -> Result<usize> {
+        let mut shell = None;
+        if steps.iter().any(|step| step.staging().is_some()) {
+            ensure!(
+                hdfs.is_superuser,
+                "only an HDFS superuser can copy owners, quotas and encrypted files. Run this \
+                 command as the NameNode's user; nothing was changed"
+            );
+            shell = Some(
+                FsShell::open(self.hdfs_program, self.site.conf()?, hdfs.client.address()).await?,
+            );
+        }
+        consent.confirm(&format!("Recover {}?", counted(steps.len(), "path")))?;
+        let mut failures = 0;
+        for group in
+            steps.chunk_by(|one, next| one.staging().is_some() && one.staging() == next.staging())
+        {
+            let done = match group[0].staging().zip(shell.as_ref()) {
+                Some((directory, shell)) => {
+                    say(format_args!(
+                        "Copying {} through {}",
+                        counted(group.len(), "path"),
+                        quote(&directory)
+                    ));
+                    Staging::new(hdfs, shell, directory, group).run(consent.is_forced).await
+                }
+                None => move_back(hdfs, &group[0]).await,
+            };
+            let done = done.map_err(|error| anyhow!(describe(&error)));
+            failures +=
+                done.context("the recovery is incomplete; run this command again to continue")?;
+        }
+        let compared = if shell.is_some() {
+            " The copies have the content and the attributes of their sources."
+        } else {
+            ""
+        };
+        say(match (failures, consent.is_forced) {
+            (0, _) => format!("Recovered {}.{compared}", counted(steps.len(), "path")),
+            (_, true) => {
+                "The recovery has finished, with the problems that are listed above.".to_owned()
+            }
+            (_, false) => format!(
+                "Not recovered: {failures} of {}. Fix the problems above, and run this command \
+                 again. To accept incomplete copies, add --force.",
+                counted(steps.len(), "path")
+            ),
+        });
+        Ok(failures)
+    }
+
+    /// Returns the command line that selects the archive and the namespace.
+    fn command(&self) -> String {
+        format!("{}{}", self.site.restore_command(&self.store), self.point.namespace_option())
+    }
+
+    fn apply_command(&self) -> String {
+        let program = Some(self.hdfs_program.to_string_lossy()).filter(|program| program != "hdfs");
+        let program =
+            program.map_or_else(String::new, |program| format!(" --hdfs {}", quote(&program)));
+        let (restore, point) = (self.site.restore_command(&self.store), self.point.as_options());
+        format!("{restore}{point}{program} --deleted {} --apply", quote(self.path))
+    }
+}
+
+/// Performs a step that needs no copy. Returns 1 if the NameNode refused it, and otherwise 0.
+async fn move_back(
+    hdfs: &RunningHdfs,
+    Step { path, from, to, action, .. }: &Step,
+) -> Result<usize> {
+    if *action == Action::CreateParent {
+        ensure!(!hdfs.client.exists(to).await?, "{} was created in the meantime", quote(to));
+        hdfs.client.create_private_directory(to).await?;
+        if hdfs.is_superuser {
+            hdfs.client.set_owner(to, &hdfs.status(from).await?).await?;
+        }
+        return Ok(0);
+    }
+    match hdfs.client.rename(from, to).await {
+        Err(error @ ClientError::Remote(_)) => {
+            say(format_args!("{}: {}", quote(path), reason(&error)));
+        }
+        moved => return Ok(moved.map(|()| 0)?),
+    }
+    Ok(1)
 }
 
 /// Parses a path in the forms that `hdfs dfs` accepts.
-pub(super) fn parse_query(text: &str) -> Result<PathQuery> {
+fn parse_query(text: &str) -> Result<PathQuery> {
     let path =
         text.split_once("://").map_or(text, |(_, rest)| rest.trim_start_matches(|c| c != '/'));
     ensure!(
@@ -53,7 +273,7 @@ pub(super) fn parse_query(text: &str) -> Result<PathQuery> {
 }
 
 /// Prints each operation as soon as it is found.
-pub(super) async fn search(
+async fn search(
     restorer: &Restorer,
     query: &PathQuery,
     is_exhaustive: bool,
@@ -74,199 +294,10 @@ pub(super) async fn search(
     Ok(result)
 }
 
-/// Prints the recovery options. `restore` is the command line without the restore point.
-pub(super) async fn advise(
-    query: &PathQuery,
-    found: &SearchResult,
-    mut hdfs: Result<RunningHdfs>,
-    restore: &str,
-) -> ToolExit {
-    if found.accident.is_empty() {
-        let content = quote(&format!("{}/*", query.path));
-        match query.is_content {
-            true => {
-                say(format_args!("No archived operation removed anything that matches {content}."));
-            }
-            false => say(format_args!(
-                "No archived operation removed {}. To see what was deleted inside it, use \
-                 --deleted {content}.",
-                quote(&query.path)
-            )),
-        }
-        return ToolExit::Found;
-    }
-    let mut remaining = Vec::new();
-    for operation in found.accident.iter().rev() {
-        let advised = match &mut hdfs {
-            Ok(hdfs) => hdfs.advise(query, operation, found).await,
-            Err(_) => Ok(advise_without_hdfs(query, operation)),
-        };
-        match advised {
-            Ok(true) => continue,
-            Ok(false) => {}
-            Err(error) => hdfs = Err(anyhow!(reason(&error))),
-        }
-        remaining.push(operation);
-    }
-    if !remaining.is_empty() {
-        advise_restore(&remaining, hdfs.err(), restore);
-    }
-    ToolExit::Clean
-}
-
-/// Returns the affected path that the operator is searching for. If the operation only moved the
-/// path, also returns the new location.
-fn affected(query: &PathQuery, change: &Change) -> (String, Option<String>) {
-    let (from, to) = match change {
-        Change::Deleted(path) => (path, None),
-        Change::Renamed(from, to) => (from, Some(to)),
-        Change::Replaced(from, to) if query.is_content || is_within(&query.path, from) => {
-            (from, Some(to))
-        }
-        _ => return (query.path.clone(), None),
-    };
-    let path = if is_within(&query.path, from) { &query.path } else { from };
-    (path.clone(), to.map(|to| format!("{to}{}", &path[from.len().min(path.len())..])))
-}
-
-/// Prints advice for a moved path without querying HDFS. A moved path needs no restore, even if its
-/// new location cannot be confirmed.
-fn advise_without_hdfs(query: &PathQuery, operation: &Disappearance) -> bool {
-    let (path, Some(moved_to)) = affected(query, &operation.change) else { return false };
-    say(format_args!(
-        "{} was moved, not deleted. If it is still at the new location, move it back:",
-        quote(&path)
-    ));
-    say(format_args!("  hdfs dfs -mv {} {}", quote_hdfs_path(&moved_to), quote_hdfs_path(&path)));
-    true
-}
-
-fn advise_restore(
-    operations: &[&Disappearance],
-    hdfs_failure: Option<anyhow::Error>,
-    restore: &str,
-) {
-    match hdfs_failure {
-        None => {
-            say("The remaining paths are not in the trash or in any snapshot.");
-            say("A restore is the only option.");
-        }
-        Some(error) => say(format_args!("The trash and the snapshots were not checked: {error:#}")),
-    }
-    say("THE DATA IS PROBABLY GONE. DataNodes delete blocks a few seconds after a deletion,");
-    say("unless a snapshot references the blocks or the NameNodes are stopped first.");
-    say("If the blocks are gone, a restore recovers only names and attributes.");
-    say("HDFS is unavailable during a restore. To see what a restore would discard, run:");
-    let (first, last) = (operations[0], operations[operations.len() - 1]);
-    let restore = format!("{restore} --timeline {}", first.timeline);
-    if operations.iter().all(|operation| matches!(operation.change, Change::Deleted(_))) {
-        let without = match operations.len() <= LISTED_TRANSACTIONS {
-            true => operations.iter().map(|operation| operation.txid).join(","),
-            false => format!("{}-{}", first.txid, last.txid),
-        };
-        say(format_args!("  {restore} --without {without} --dry-run    # keeps all later changes"));
-    }
-    say(format_args!(
-        "  {restore} --to-txid {} --dry-run    # discards all later changes",
-        first.txid.previous()
-    ));
-}
-
-impl RunningHdfs {
-    pub(super) fn new(client: FileSystemClient, command: String) -> Self {
-        Self { client, command, snapshots: HashMap::new(), created: BTreeSet::new() }
-    }
-
-    /// Prints the commands that recover a path. Returns false if there are none.
-    async fn advise(
-        &mut self,
-        query: &PathQuery,
-        operation: &Disappearance,
-        found: &SearchResult,
-    ) -> Result<bool, ClientError> {
-        let (path, moved_to) = affected(query, &operation.change);
-        let recovery = match self.find_moved(moved_to).await? {
-            Some(source) => Some(Recovery { source, snapshot_ms: None }),
-            None => self.find_in_snapshots(&path, operation.txid, found).await?,
-        };
-        let Some(Recovery { source, snapshot_ms }) = recovery else { return Ok(false) };
-        let shown = quote(&path);
-        match snapshot_ms.map(utc) {
-            Some(at) => say(format_args!("A snapshot contains {shown} as of {at}. Copy it back:")),
-            None if source.contains("/.Trash/") => {
-                say(format_args!("{shown} is in the trash. Move it back:"));
-            }
-            None => say(format_args!("{shown} was moved, not deleted. Move it back:")),
-        }
-        let parent = path.rsplit_once('/').map_or("", |(parent, _)| parent);
-        if !parent.is_empty()
-            && !self.client.exists(parent).await?
-            && self.created.insert(parent.into())
-        {
-            say(format_args!("  {} -mkdir -p {}", self.command, quote_hdfs_path(parent)));
-        }
-        // If a job has recreated the path, do not overwrite its files.
-        let target = match self.client.exists(&path).await? {
-            true => format!("{path}.recovered-{}", operation.txid),
-            false => path,
-        };
-        let verb = if snapshot_ms.is_some() { "-cp -ptopax" } else { "-mv" };
-        let (source, target) = (quote_hdfs_path(&source), quote_hdfs_path(&target));
-        say(format_args!("  {} {verb} {source} {target}", self.command));
-        Ok(true)
-    }
-
-    /// Finds a moved path. Handles the case in which the trash directory `Current` has since been
-    /// renamed to a timestamped checkpoint.
-    async fn find_moved(&self, moved_to: Option<String>) -> Result<Option<String>, ClientError> {
-        let Some(moved_to) = moved_to else { return Ok(None) };
-        if self.client.exists(&moved_to).await? {
-            return Ok(Some(moved_to));
-        }
-        let Some((home, rest)) = moved_to.split_once("/.Trash/") else { return Ok(None) };
-        let Some((user, rest)) = rest.split_once("Current/") else { return Ok(None) };
-        let trash = format!("{home}/.Trash/{user}");
-        for checkpoint in self.client.list(trash.trim_end_matches('/'), "").await?.iter().rev() {
-            let candidate = format!("{trash}{}/{rest}", checkpoint.name);
-            if self.client.exists(&candidate).await? {
-                return Ok(Some(candidate));
-            }
-        }
-        Ok(None)
-    }
-
-    /// Finds the newest snapshot that predates the deletion and contains the path.
-    async fn find_in_snapshots(
-        &mut self,
-        path: &str,
-        deletion: TxId,
-        found: &SearchResult,
-    ) -> Result<Option<Recovery>, ClientError> {
-        let is_later = |snapshot: &str| {
-            found.snapshots.iter().any(|(txid, later)| *txid > deletion && later == snapshot)
-        };
-        for end in path.match_indices('/').map(|(at, _)| at).chain([path.len()]) {
-            let (root, rest) = path.split_at(end);
-            if !self.snapshots.contains_key(root) {
-                let mut listed = self.client.snapshots(root).await?.unwrap_or_default();
-                listed.sort_by_key(|snapshot| snapshot.modified_ms);
-                self.snapshots.insert(root.to_owned(), listed);
-            }
-            for snapshot in self.snapshots[root].iter().rev() {
-                let directory = format!("{root}/.snapshot/{}", snapshot.name);
-                let source = format!("{directory}{rest}");
-                if !is_later(&directory) && self.client.exists(&source).await? {
-                    return Ok(Some(Recovery { source, snapshot_ms: Some(snapshot.modified_ms) }));
-                }
-            }
-        }
-        Ok(None)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::archive::Change;
 
     #[test]
     fn missing_path_is_found_below_a_moved_directory() {

@@ -6,11 +6,11 @@ use anyhow::{Context, Result, anyhow, ensure};
 use hadoop_cluster::internal::{FileSystemClient, last_txid, roll_edits, safe_mode_text};
 use hadoop_cluster::namenode::NameNodePages;
 use hadoop_cluster::reason;
-use hadoop_common::internal::counted;
+use hadoop_common::internal::{counted, quote};
 use hadoop_ipc::client::ClientError;
 use regex::Regex;
 
-use super::console::{confirm, say};
+use super::console::{Consent, say};
 use crate::archive::{Cluster, ClusterNameNode};
 
 const PAGE_TIMEOUT: Duration = Duration::from_secs(20);
@@ -26,32 +26,33 @@ struct RunningNameNode<'a> {
     is_active: bool,
 }
 
-pub(super) async fn run(cluster: &Cluster, has_agreed: bool, is_forced: bool) -> Result<()> {
-    let (running, mut problems) = poll(cluster).await;
+/// Finishes the restore. `options` select the nameservice in a command for another host.
+pub(super) async fn run(cluster: &Cluster, consent: Consent, options: &str) -> Result<()> {
+    let (running, mut problems) = poll(cluster, options).await;
     let active = running.iter().find(|one| one.is_active).context(
         "no NameNode is active. Start the restored NameNode and its controller. If the controller does \
          not start because ZooKeeper is empty, run `zkfc-rs -formatZK`",
     )?;
     let hold_files = active.client.hold_files().await.map_err(|error| active.failure(&error))?;
     if hold_files.is_empty() {
-        say("No restore is in progress, so there is nothing to finish.");
+        let name = cluster.owner().nameservice;
+        say(format_args!("No restore is in progress in {name}, so there is nothing to finish."));
         return Ok(());
     }
     if active.client.is_in_safe_mode().await.map_err(|error| active.failure(&error))? {
-        problems.extend(check_timelines(&running, active).await?);
+        problems.extend(check_timelines(&running, active, options).await?);
         // Each block of a hold file is one byte long.
         let hold_blocks = hold_files.iter().map(|file| file.bytes).sum();
-        problems.extend(check_blocks(&running, active, hold_blocks).await);
+        problems.extend(check_blocks(&running, active, hold_blocks, &cluster.uri()).await);
         problems.iter().for_each(say);
         ensure!(
-            problems.is_empty() || is_forced,
+            problems.is_empty() || consent.is_forced,
             "the restore was not finished, and no blocks were deleted. To finish despite the \
              problems above, add --force"
         );
-        confirm(
+        consent.confirm(
             "The DataNodes will permanently delete the blocks that are not part of the restored \
              namespace.",
-            has_agreed,
         )?;
     }
     // A standby does not leave safe mode when the active NameNode does.
@@ -77,7 +78,7 @@ pub(super) async fn run(cluster: &Cluster, has_agreed: bool, is_forced: bool) ->
 }
 
 /// Returns the NameNodes that respond, and an error message for each NameNode that does not.
-async fn poll(cluster: &Cluster) -> (Vec<RunningNameNode<'_>>, Vec<String>) {
+async fn poll<'a>(cluster: &'a Cluster, options: &str) -> (Vec<RunningNameNode<'a>>, Vec<String>) {
     let (mut running, mut problems) = (Vec::new(), Vec::new());
     for namenode in &cluster.namenodes {
         let client = namenode.file_system();
@@ -86,7 +87,7 @@ async fn poll(cluster: &Cluster) -> (Vec<RunningNameNode<'_>>, Vec<String>) {
         match client.is_active().await {
             Ok(is_active) => running.push(RunningNameNode { namenode, client, pages, is_active }),
             Err(error) => problems.push(format!(
-                "NameNode {} is not responding ({}). Run `journalnode restore --join` on its host, \
+                "NameNode {} is not responding ({}). Run `journalnode restore --join{options}` on its host, \
                  then start the NameNode.",
                 namenode.name,
                 reason(&error)
@@ -102,6 +103,7 @@ async fn poll(cluster: &Cluster) -> (Vec<RunningNameNode<'_>>, Vec<String>) {
 async fn check_timelines(
     running: &[RunningNameNode<'_>],
     active: &RunningNameNode<'_>,
+    options: &str,
 ) -> Result<Vec<String>> {
     let mut txids = Vec::new();
     for one in running.iter().filter(|one| !one.is_active) {
@@ -114,7 +116,7 @@ async fn check_timelines(
             (Ok(txid), Ok(restored)) => ensure!(
                 txid <= restored,
                 "NameNode {name} is still on the abandoned timeline. Stop the NameNode, run \
-                 `journalnode restore --join` on its host, and start it again"
+                 `journalnode restore --join{options}` on its host, and start it again"
             ),
             (Err(why), _) | (_, Err(why)) => problems.push(format!(
                 "Cannot check whether NameNode {name} has joined the restore: {why}."
@@ -128,17 +130,19 @@ async fn check_blocks(
     running: &[RunningNameNode<'_>],
     active: &RunningNameNode<'_>,
     hold_blocks: u64,
+    uri: &str,
 ) -> Option<String> {
+    let fsck = format!("hdfs fsck {}/", quote(uri));
     let text = safe_mode_text(&active.pages).await.unwrap_or_else(|error| error);
     let Some((missing, total)) = block_counts(&text, hold_blocks) else {
         return Some(format!(
-            "Cannot count the missing blocks ({text}). Check for missing blocks with `hdfs fsck /`."
+            "Cannot count the missing blocks ({text}). Check for missing blocks with `{fsck}`."
         ));
     };
     if missing > 0 {
         return Some(format!(
             "No replica has been reported for {missing} of {}. Wait until all DataNodes have \
-             reported, then run `hdfs fsck /` to list the files that have lost data.",
+             reported, then run `{fsck}` to list the files that have lost data.",
             counted(total, "block")
         ));
     }

@@ -4,84 +4,97 @@
 //! which changes nothing. The second stores a [`PendingRestore`], and then replaces the journal and
 //! the directories. Every step of the second stage can be repeated, and this host's NameNode has no
 //! `current` directory until the journal is complete.
+//!
+//! The task yields between the steps, so that the simulation can interrupt it at each step.
 
-use std::fs::{self, File};
-use std::io::{ErrorKind, Write};
-use std::path::PathBuf;
+mod abandon;
+mod pending;
+
+use std::io::ErrorKind;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
-use hadoop_common::conf::Configuration;
+use hadoop_common::internal::quote;
 use hadoop_common::tools::report;
 use hadoop_common::tools::time::now_ms;
-use serde::{Deserialize, Serialize};
-use tokio::net::TcpStream;
-use tokio::time::timeout;
+use hadoop_ipc::net::connect_within;
+use tokio::task::yield_now;
+use url::Url;
 
-use super::console::{confirm, say, with_progress};
+use self::pending::{Baseline, JournalChange, PendingRestore};
+use super::console::{Consent, say, time_and_age, with_progress};
 use super::local_namenode::{LocalNameNode, move_current_aside};
 use super::point::RestorePoint;
-use super::shared_journal::SharedJournal;
-use super::statement::{NEXT_STEPS, upgrade_advice};
+use super::shared_journal::{NodeState, SharedJournal};
+use super::site::Site;
+use super::statement::{next_steps, upgrade_advice};
 use crate::archive::{
-    Archiver, ArchiverOptions, Cluster, Hold, NameDirectory, Namespace, Restorer, RollingUpgrade,
-    Store, UNFINISHED,
+    Archiver, ArchiverOptions, CURRENT, Cluster, Generation, Hold, NameDirectory, Restorer, Store,
+    UNFINISHED,
 };
+use crate::storage::layout::before_restore;
 use crate::types::TxId;
 
-const PENDING_FILE: &str = "restore-pending.json";
+pub(super) use self::abandon::abandon;
+
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Safety margins for transaction IDs that the old active NameNode may have assigned but that are
-/// not in the archive. `UNCOMMITTED_TXNS` applies if the latest edits were archived, and
-/// `UNARCHIVED_TXNS` applies otherwise.
-const UNCOMMITTED_TXNS: i64 = 1000;
-const UNARCHIVED_TXNS: i64 = 100_000;
+/// The parameters of a restore that only the simulation changes.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Parameters {
+    /// Safety margins for transaction IDs that the old active NameNode may have assigned but that
+    /// are not in the archive. The first applies if the latest edits were archived.
+    pub(super) margins: [i64; 2],
+    /// False imitates a release before version 0.1.2.
+    pub(super) starts_generation: bool,
+}
+
+impl Default for Parameters {
+    fn default() -> Self {
+        Self { margins: [1000, 100_000], starts_generation: true }
+    }
+}
 
 /// An in-place restore, as specified on the command line.
 pub(super) struct InPlaceRestore<'a> {
-    pub(super) conf: &'a Configuration,
-    pub(super) local: LocalNameNode,
+    pub(super) site: &'a Site,
+    pub(super) local: &'a LocalNameNode,
     pub(super) store: Store,
     pub(super) point: &'a RestorePoint,
-    pub(super) has_agreed: bool,
-    pub(super) is_forced: bool,
-}
-
-/// The record of a restore whose new directories have been written. It is kept in a file until the
-/// journal and all directories have been replaced.
-#[derive(Debug, Serialize, Deserialize)]
-struct PendingRestore {
-    /// The command-line options that selected the restore point.
-    options: String,
-    started_ms: u64,
-    statement: Vec<String>,
-    namespace: Namespace,
-    rolling_upgrade: RollingUpgrade,
-    must_restart_datanodes: bool,
-    is_journal_replaced: bool,
+    pub(super) consent: Consent,
+    pub(super) parameters: Parameters,
 }
 
 impl InPlaceRestore<'_> {
     pub(super) async fn run(&self) -> Result<()> {
         let _lock = self.local.lock()?;
-        let journal = SharedJournal::new(self.conf, &self.local.cluster)?;
-        self.ensure_namenodes_stopped().await?;
-        let has_journal = !journal.formatted_nodes().await?.is_empty();
-        let mut pending = match self.read_pending()? {
+        let journal = SharedJournal::new(self.site.conf()?, &self.local.cluster)?;
+        let interrupted = PendingRestore::read(self.local)?;
+        if let Some(pending) = &interrupted {
+            self.ensure_resumable(&journal, pending).await?;
+        }
+        self.ensure_namenodes_stopped().await?.iter().for_each(say);
+        let mut pending = match interrupted {
             Some(pending) => {
-                say("Resuming the interrupted restore with the following plan:");
+                say(format_args!(
+                    "Resuming the restore from {} with the following plan:",
+                    time_and_age(pending.started_ms)
+                ));
                 pending.statement.iter().for_each(say);
                 pending
             }
-            None => self.prepare(has_journal).await?,
+            None => self.prepare(&journal).await?,
         };
-        let replaced = self.replace(&journal, &mut pending).await;
-        replaced.context(
-            "the restore is incomplete; run this command again before you start any NameNode",
-        )?;
+        self.replace(&journal, &mut pending).await.with_context(|| {
+            format!(
+                "the restore is incomplete; before you start any NameNode, run this command again, or run {}",
+                self.abandon_command()
+            )
+        })?;
         say("The namespace has been restored. Next steps:");
-        (1..).zip(NEXT_STEPS).for_each(|(number, step)| say(format_args!("  {number}. {step}")));
+        for (number, step) in (1..).zip(next_steps(&self.site.shared_options())) {
+            say(format_args!("  {number}. {step}"));
+        }
         upgrade_advice(pending.rolling_upgrade).into_iter().for_each(say);
         if pending.must_restart_datanodes {
             say(
@@ -93,22 +106,76 @@ impl InPlaceRestore<'_> {
         Ok(())
     }
 
-    /// Writes the new directories next to the old directories.
-    async fn prepare(&self, has_journal: bool) -> Result<PendingRestore> {
-        let copied = if has_journal { self.copy_last_edits().await? } else { None };
-        let restorer = self.point.open(&self.store).await?;
-        self.ensure_same_namespace(&restorer)?;
-        let (mut plan, statement) = self.point.announce(&restorer).await?;
-        confirm(
-            &format!("Replace the journal and the namespace of {}?", self.local.name),
-            self.has_agreed,
-        )?;
+    async fn ensure_resumable(
+        &self,
+        journal: &SharedJournal,
+        pending: &PendingRestore,
+    ) -> Result<()> {
+        let abandon = self.abandon_command();
+        self.ensure_plan_holds(journal, pending).await?;
+        ensure!(
+            pending.options == self.point.as_options(),
+            "an earlier restore to a different restore point was interrupted. To complete it, run \
+             `{} --in-place{}`. To give it up, run {abandon}",
+            self.site.restore_command(&self.store),
+            pending.options
+        );
+        ensure!(
+            pending.baseline.is_some() || self.consent.is_forced,
+            "an earlier release started this restore, so it is unknown whether a NameNode has been \
+             active since {}. Resuming would discard everything that such a NameNode has written. If \
+             no NameNode has been active, add --force. Otherwise, run {abandon}",
+            time_and_age(pending.started_ms)
+        );
+        let has =
+            |name: &str, position: usize| self.local.directories[position].join(name).exists();
+        ensure!(
+            (0..self.local.directories.len())
+                .all(|at| has(UNFINISHED, at) || pending.is_journal_replaced && has(CURRENT, at)),
+            "the interrupted restore cannot be resumed, because a directory named {UNFINISHED} is missing. Run {abandon}"
+        );
+        Ok(())
+    }
 
-        let margin = if copied.is_some() { UNCOMMITTED_TXNS } else { UNARCHIVED_TXNS };
-        let seen = self.local.read_current("seen_txid").filter_map(|text| text.trim().parse().ok());
-        let highest_txid =
-            TxId(seen.fold(restorer.highest_txid().0, i64::max).saturating_add(margin));
-        let hold = Hold { safe_mode_threshold: self.local.safe_mode_threshold, highest_txid };
+    async fn ensure_plan_holds(
+        &self,
+        journal: &SharedJournal,
+        pending: &PendingRestore,
+    ) -> Result<()> {
+        let Some(baseline) = &pending.baseline else { return Ok(()) };
+        ensure!(
+            baseline.compare(&journal.states().await?) != JournalChange::ByOthers,
+            "the journal has changed since the restore was planned at {}, probably because a \
+             NameNode has been active. Continuing would discard those changes. Run {}",
+            time_and_age(pending.started_ms),
+            self.abandon_command()
+        );
+        Ok(())
+    }
+
+    fn abandon_command(&self) -> String {
+        format!("`journalnode restore --abandon{}`", self.site.options())
+    }
+
+    /// Writes the new directories next to the old directories.
+    async fn prepare(&self, journal: &SharedJournal) -> Result<PendingRestore> {
+        let nodes = journal.states().await?;
+        let has_journal = !journal.formatted_nodes().await?.is_empty();
+        let copied = if has_journal { self.copy_last_edits().await? } else { None };
+        let restorer = self.point.open(&self.store, self.site).await?;
+        self.ensure_same_namespace(&restorer)?;
+        let (mut plan, mut statement) = self.point.announce(&restorer).await?;
+        let is_counted = copied.as_ref() == Some(&restorer.name);
+        if !is_counted {
+            let end = restorer.end().1;
+            statement.push(format!("Anything that the cluster wrote after transaction {end} is not in this archive, and will be discarded too."));
+            statement.last().into_iter().for_each(say);
+        }
+        let (name, nameservice) = (&self.local.name, self.local.cluster.owner().nameservice);
+        self.consent.confirm(&format!(
+            "Replace the journal of {nameservice} and the namespace of {name}?"
+        ))?;
+        let hold = self.hold(&restorer, self.parameters.margins[usize::from(!is_counted)]);
         let first = &self.local.directories[0];
         say(format_args!("Writing {}", first.join(UNFINISHED).display()));
         let written =
@@ -121,68 +188,115 @@ impl InPlaceRestore<'_> {
         }
         // Check again, because the confirmation prompt and the download may have taken a long time.
         self.ensure_namenodes_stopped().await?;
-        if let Some(last) = copied {
-            ensure!(
-                self.archiver().copy().await?.last == last,
-                "a NameNode wrote to the journal while the restore was being prepared. Nothing was \
-                 replaced. Stop all NameNodes and run this command again"
-            );
-        }
         let pending = PendingRestore {
             options: self.point.as_options(),
-            started_ms: now_ms(),
+            started_ms: self.unused_time_ms(),
             statement,
             namespace: written.namespace,
             rolling_upgrade: written.rolling_upgrade,
             must_restart_datanodes: !hold.pads(plan.last),
             is_journal_replaced: false,
+            baseline: Some(self.baseline(journal, nodes, &restorer).await?),
         };
-        self.write_pending(&pending)?;
+        pending.write(self.local)?;
         Ok(pending)
+    }
+
+    fn hold(&self, restorer: &Restorer, margin: i64) -> Hold {
+        let seen = self.local.read_current("seen_txid").filter_map(|text| text.trim().parse().ok());
+        let highest_txid =
+            TxId(seen.fold(restorer.highest_txid().0, i64::max).saturating_add(margin));
+        Hold { safe_mode_threshold: self.local.safe_mode_threshold, highest_txid }
+    }
+
+    /// Returns the current time, or a later time if an earlier restore has used that time as a name.
+    fn unused_time_ms(&self) -> u64 {
+        let mut at_ms = now_ms();
+        while self
+            .local
+            .directories
+            .iter()
+            .any(|directory| before_restore(directory, at_ms).exists())
+        {
+            at_ms += 1000;
+        }
+        at_ms
+    }
+
+    async fn baseline(
+        &self,
+        journal: &SharedJournal,
+        nodes: Vec<NodeState>,
+        restorer: &Restorer,
+    ) -> Result<Baseline> {
+        let (earlier, nodes) = (nodes, journal.states().await?);
+        ensure!(
+            nodes.iter().max() == earlier.iter().max(),
+            "a NameNode wrote to the journal while the restore was being prepared. Nothing was \
+             replaced. Stop all NameNodes and run this command again"
+        );
+        let generation = highest_generation(&nodes).max(restorer.highest_generation().await).next();
+        let (restore, name) = (self.site.restore_command(&self.store), quote(&restorer.name));
+        let way_back = format!(
+            "{restore} --namespace {name} --timeline {} --in-place --force",
+            restorer.end().0
+        );
+        Ok(Baseline { nodes, generation, may_have_formatted: false, way_back })
     }
 
     async fn replace(&self, journal: &SharedJournal, pending: &mut PendingRestore) -> Result<()> {
         let directories = &self.local.directories;
-        let is_written = |directory: &&PathBuf| directory.join(UNFINISHED).exists();
-        if !pending.is_journal_replaced {
-            ensure!(
-                directories.iter().all(|directory| is_written(&directory)),
-                "a directory named {UNFINISHED} is missing; delete {} to start over",
-                self.pending_path().display()
-            );
-            directories.iter().try_for_each(|one| move_current_aside(one, pending.started_ms))?;
-            journal.keep_copies(pending.started_ms).await?;
-            say("Replacing the journal");
-            journal.replace(&directories[0].join(UNFINISHED), &pending.namespace).await?;
-            pending.is_journal_replaced = true;
-            self.write_pending(pending)?;
+        let unfinished: Vec<_> =
+            directories.iter().filter(|one| one.join(UNFINISHED).exists()).collect();
+        for directory in &unfinished {
+            yield_now().await;
+            move_current_aside(directory, pending.started_ms)?;
         }
-        directories.iter().filter(is_written).try_for_each(|one| NameDirectory::activate(one))?;
-        fs::remove_file(self.pending_path())?;
-        Ok(File::open(&self.local.directories[0])?.sync_all()?)
+        if !pending.is_journal_replaced {
+            journal.keep_copies(pending.started_ms).await?;
+            self.ensure_plan_holds(journal, pending).await?;
+            let generation = match &mut pending.baseline {
+                Some(baseline) => {
+                    baseline.may_have_formatted = true;
+                    baseline.generation
+                }
+                None => highest_generation(&journal.states().await?).next(),
+            };
+            pending.write(self.local)?;
+            say("Replacing the journal");
+            let generation = self.parameters.starts_generation.then_some(generation);
+            journal
+                .replace(&directories[0].join(UNFINISHED), &pending.namespace, generation)
+                .await?;
+            pending.is_journal_replaced = true;
+            pending.write(self.local)?;
+        }
+        for directory in unfinished {
+            yield_now().await;
+            NameDirectory::activate(directory)?;
+        }
+        yield_now().await;
+        PendingRestore::remove(self.local)
     }
 
-    /// Copies the latest edits and returns the last archived transaction. Returns `None` if the
-    /// copy failed and the operator chose to continue.
-    async fn copy_last_edits(&self) -> Result<Option<TxId>> {
+    /// Copies the latest edits and returns the name of their namespace. Returns `None` if the copy
+    /// failed and the operator chose to continue.
+    async fn copy_last_edits(&self) -> Result<Option<String>> {
         say("Copying the latest edits from the JournalNodes to the archive");
-        match self.archiver().copy().await {
-            Ok(progress) => Ok(Some(progress.last)),
-            Err(error) if self.is_forced => {
-                report("journalnode", format_args!("the latest edits were not copied: {error:#}"));
+        let options = ArchiverOptions { keep: None, is_once: true, checked_segments: 0 };
+        let mut archiver = Archiver::new(&self.local.cluster, self.store.clone(), options);
+        match archiver.copy().await {
+            Ok(_) => Ok(archiver.folder().map(str::to_owned)),
+            Err(error) if self.consent.is_forced => {
+                say(format_args!("The latest edits were not copied: {error:#}"));
                 Ok(None)
             }
             Err(error) => bail!(
                 "cannot copy the latest edits from the JournalNodes, so the archive may be missing \
-                 some edits: {error:#}. This is expected if the NameNode was reformatted or the \
-                 quorum was lost. To restore without these edits, add --force"
+                 some edits: {error:#}. This is expected if the NameNode was reformatted, the \
+                 quorum was lost, or nothing has been archived since an earlier restore. To restore without these edits, add --force"
             ),
         }
-    }
-
-    fn archiver(&self) -> Archiver {
-        let options = ArchiverOptions { keep: None, is_once: true, checked_segments: 0 };
-        Archiver::new(&self.local.cluster, self.store.clone(), options)
     }
 
     /// Guards against restoring from another nameservice's archive.
@@ -191,69 +305,67 @@ impl InPlaceRestore<'_> {
         let is_same = |version: String| {
             version.lines().any(|line| line.trim() == format!("namespaceID={id}"))
         };
+        let (name, title, own) = (&self.local.name, restorer.title(), self.local.cluster.owner());
+        let matches: Vec<_> = self.local.read_current("VERSION").map(is_same).collect();
+        let has_other_namespace = matches.contains(&false);
+        match &restorer.owner {
+            Some(owner) => ensure!(
+                owner.nameservice == own.nameservice || !has_other_namespace,
+                "{title} does not belong to nameservice {}. If you really want to replace the \
+                 namespace of {name}, move the directories named {CURRENT} aside first",
+                own.nameservice
+            ),
+            None if !matches.contains(&true) => say(format_args!(
+                "Not checked: whether this namespace belongs to nameservice {}. The archive does not record its nameservice.",
+                own.nameservice
+            )),
+            None => {}
+        }
         ensure!(
-            self.point.names_namespace() || self.local.read_current("VERSION").all(is_same),
-            "NameNode {} has a different namespace from the archive. If the NameNode was \
+            self.point.namespace.is_some() || !has_other_namespace,
+            "NameNode {name} has a different namespace from the archive. If the NameNode was \
              reformatted, add --namespace {}",
-            self.local.name,
-            restorer.name
+            quote(&restorer.name)
         );
         Ok(())
     }
 
-    async fn ensure_namenodes_stopped(&self) -> Result<()> {
+    /// Returns a warning for each NameNode whose state is unknown.
+    async fn ensure_namenodes_stopped(&self) -> Result<Vec<String>> {
         self.local.ensure_stopped()?;
         ensure_none_listens(&self.local.cluster).await
     }
+}
 
-    fn pending_path(&self) -> PathBuf {
-        self.local.directories[0].join(PENDING_FILE)
-    }
-
-    fn read_pending(&self) -> Result<Option<PendingRestore>> {
-        let path = self.pending_path();
-        let content = match fs::read(&path) {
-            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-            content => content.with_context(|| format!("cannot read {}", path.display()))?,
-        };
-        let anew = format!("To start a new restore, delete {} and add --force", path.display());
-        let pending: PendingRestore = serde_json::from_slice(&content)
-            .with_context(|| format!("the record of an interrupted restore is damaged. {anew}"))?;
-        ensure!(
-            pending.options == self.point.as_options(),
-            "an earlier restore to a different restore point was interrupted. To complete it, run \
-             `journalnode restore --from {} --in-place{}`. {anew}",
-            self.store,
-            pending.options
-        );
-        Ok(Some(pending))
-    }
-
-    fn write_pending(&self, pending: &PendingRestore) -> Result<()> {
-        let (path, unfinished) = (self.pending_path(), self.pending_path().with_extension("tmp"));
-        let mut file = File::create(&unfinished)?;
-        file.write_all(&serde_json::to_vec_pretty(pending)?)?;
-        file.sync_all()?;
-        fs::rename(unfinished, path)?;
-        Ok(File::open(&self.local.directories[0])?.sync_all()?)
-    }
+fn highest_generation(nodes: &[NodeState]) -> Generation {
+    Generation::of_epoch(nodes.iter().map(|node| node.epoch).max().unwrap_or(0))
 }
 
 /// Fails if any NameNode accepts connections. The web ports are checked too, because a starting
 /// NameNode opens them before its RPC port.
-async fn ensure_none_listens(cluster: &Cluster) -> Result<()> {
+async fn ensure_none_listens(cluster: &Cluster) -> Result<Vec<String>> {
+    let mut warnings = Vec::new();
     for namenode in &cluster.namenodes {
-        let web =
-            namenode.servers.iter().filter_map(|url| Some(url.split_once("://")?.1.to_owned()));
-        for address in web.chain([namenode.configured.address.to_string()]) {
-            if let Ok(Ok(_)) = timeout(CONNECT_TIMEOUT, TcpStream::connect(&address)).await {
-                bail!(
-                    "NameNode {} is running ({address} is accepting connections). Stop all \
-                     NameNodes of the nameservice and their controllers first",
-                    namenode.name
-                );
+        let (name, rpc, mut is_refused) = (&namenode.name, &namenode.configured.address, false);
+        let web = namenode.servers.iter().filter_map(|url| {
+            let url = Url::parse(url).ok()?;
+            Some((
+                url.host_str()?.trim_matches(['[', ']']).to_owned(),
+                url.port_or_known_default()?,
+            ))
+        });
+        for (host, port) in web.chain([(rpc.host.to_string(), rpc.port)]) {
+            match connect_within(CONNECT_TIMEOUT, &host, port).await {
+                Ok(_) => bail!(
+                    "NameNode {name} is running ({host}:{port} is accepting connections). Stop all \
+                     NameNodes of the nameservice and their controllers first"
+                ),
+                Err(error) => is_refused = error.kind() == ErrorKind::ConnectionRefused,
             }
         }
+        warnings.extend((!is_refused).then(|| {
+            format!("Not checked: whether NameNode {name} is stopped. Its host does not respond.")
+        }));
     }
-    Ok(())
+    Ok(warnings)
 }

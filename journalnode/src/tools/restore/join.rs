@@ -12,10 +12,11 @@ use hadoop_common::tools::time::now_ms;
 
 use super::console::say;
 use super::local_namenode::{LocalNameNode, move_current_aside};
+use super::site::Site;
 
 /// Moves the old directories aside, and runs `hdfs namenode -bootstrapStandby`.
 pub(super) async fn run(
-    conf: &Configuration,
+    site: &Site,
     local: &LocalNameNode,
     hdfs: &Path,
     is_forced: bool,
@@ -42,15 +43,16 @@ pub(super) async fn run(
     let restore_ms = now_ms();
     local.directories.iter().try_for_each(|directory| move_current_aside(directory, restore_ms))?;
     say("Running hdfs namenode -bootstrapStandby");
-    bootstrap_standby(conf, hdfs)?;
+    bootstrap_standby(site.conf()?, hdfs)?;
     say(format_args!(
         "{} now has the restored namespace. Start the NameNode and the controller on this host.",
         local.name
     ));
-    say(
+    say(format_args!(
         "Once all NameNodes are running and you have checked your files, run `journalnode restore \
-         --finish`.",
-    );
+         --finish{}`.",
+        site.options()
+    ));
     Ok(())
 }
 

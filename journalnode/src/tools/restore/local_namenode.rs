@@ -30,7 +30,7 @@ pub(super) struct LocalNameNode {
 }
 
 impl LocalNameNode {
-    pub(super) async fn find(conf: &Configuration, clusters: &[Cluster]) -> Result<Self> {
+    pub(super) async fn find(conf: &Configuration, clusters: &[&Cluster]) -> Result<Self> {
         let (id, mut found) = (conf.trimmed("dfs.ha.namenode.id")?, Vec::new());
         for cluster in clusters {
             for namenode in &cluster.namenodes {
@@ -55,7 +55,11 @@ impl LocalNameNode {
         }
     }
 
-    fn of(conf: &Configuration, cluster: &Cluster, namenode: &ClusterNameNode) -> Result<Self> {
+    pub(super) fn of(
+        conf: &Configuration,
+        cluster: &Cluster,
+        namenode: &ClusterNameNode,
+    ) -> Result<Self> {
         // Like a NameNode, copy the NameNode-specific (suffixed) keys to the generic keys, so that
         // `${…}` references resolve as they do in the NameNode.
         let mut conf = conf.clone();

@@ -8,27 +8,25 @@ mod join;
 mod local_namenode;
 mod point;
 mod shared_journal;
+mod site;
 mod statement;
 mod time_input;
 
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, bail};
 use clap::{ArgGroup, Args};
-use hadoop_common::conf::Configuration;
-use hadoop_common::internal::quote;
 use hadoop_common::tools::{ToolExit, report};
 
-use self::console::{say, with_progress};
-use self::deleted::RunningHdfs;
-use self::in_place::InPlaceRestore;
+use self::console::{Consent, say, with_progress};
+use self::deleted::Recovery;
+use self::in_place::{InPlaceRestore, Parameters};
 use self::local_namenode::{LocalNameNode, parse_directories};
 use self::point::RestorePoint;
-use super::archive::chosen;
-use super::status::{Quorum, quorums};
+use self::site::Site;
 use super::{block_on, failed, load_conf};
-use crate::archive::{Cluster, NameDirectory, Restorer, Store, ensure_free};
+use crate::archive::{NameDirectory, Store, ensure_free};
 
 /// Recover deleted files, or the whole namespace, from an archive.
 ///
@@ -37,12 +35,14 @@ use crate::archive::{Cluster, NameDirectory, Restorer, Store, ensure_free};
 /// NameNode host, --join on the other NameNode hosts, and then --finish. docs/restore.md shows both
 /// procedures.
 ///
-/// Exit status: 0 on success, 1 if nothing was found, 2 on failure.
+/// Exit status: 0 on success, 1 if nothing was found or --apply left a path unrecovered, 2 on failure.
+/// --abandon exits with 1 if the NameNode needs a further step before it can start.
 #[derive(Clone, Debug, Args)]
 #[command(group = ArgGroup::new("restores").args(["into", "in_place", "dry_run"]).multiple(true))]
 #[command(after_help = "\
 Examples:
   journalnode restore --from /mnt/backup/hdfs --deleted /user/anna
+  journalnode restore --from /mnt/backup/hdfs --deleted /user/anna --apply
   journalnode restore --from /mnt/backup/hdfs --list
   journalnode restore --from s3://bucket/hdfs --to-time '10 minutes ago' --dry-run
   journalnode restore --from s3://bucket/hdfs --without 5082 --in-place
@@ -51,7 +51,7 @@ Examples:
   journalnode restore --from s3://bucket/hdfs --to-txid 5081 --into /tmp/practice")]
 pub struct RestoreArgs {
     /// The backup location: the value that was passed to `journalnode archive --to`.
-    #[arg(long, value_name = "PLACE", required_unless_present_any = ["join", "finish"])]
+    #[arg(long, value_name = "PLACE", required_unless_present_any = ["join", "finish", "abandon"])]
     from: Option<String>,
     /// List the time ranges that can be restored.
     #[arg(long, group = "task")]
@@ -63,9 +63,15 @@ pub struct RestoreArgs {
     /// Search the whole archive instead of stopping at the latest deletion.
     #[arg(long, requires = "deleted")]
     all: bool,
+    /// Recover the deleted files from the trash or from snapshots, without overwriting anything.
+    #[arg(long, requires = "deleted")]
+    apply: bool,
     /// Replace the journal and the directories of this host's NameNode. The old data is kept.
     #[arg(long, group = "task")]
     in_place: bool,
+    /// Give up an interrupted --in-place restore on this host.
+    #[arg(long, group = "task")]
+    abandon: bool,
     /// Copy the restored namespace to this host's NameNode, after --in-place has run on another
     /// host.
     #[arg(long, group = "task")]
@@ -78,7 +84,7 @@ pub struct RestoreArgs {
     #[arg(long, value_name = "DIRECTORY", group = "task")]
     into: Option<OsString>,
     /// Show the restore point and what a restore would discard, without writing anything.
-    #[arg(long, conflicts_with_all = ["list", "deleted", "join", "finish"])]
+    #[arg(long, conflicts_with_all = ["list", "deleted", "join", "finish", "abandon"])]
     dry_run: bool,
     /// Do not ask for confirmation.
     #[arg(long)]
@@ -86,10 +92,10 @@ pub struct RestoreArgs {
     /// Override a failed check. Applies only to checks whose error message mentions --force.
     #[arg(long)]
     force: bool,
-    /// The journal ID of the nameservice; required if the site files define several.
+    /// The nameservice or its journal ID; required if there are several.
     #[arg(long, value_name = "JOURNAL")]
     journal: Option<String>,
-    /// The path to Hadoop's `hdfs` command, which --join runs.
+    /// The path to Hadoop's `hdfs` command, which --join and --apply run.
     #[arg(long, value_name = "PROGRAM", default_value = "hdfs")]
     hdfs: PathBuf,
     #[command(flatten)]
@@ -106,23 +112,37 @@ pub fn run(options: &RestoreArgs) -> ToolExit {
 
 impl RestoreArgs {
     async fn run(&self) -> Result<ToolExit> {
+        let mut site =
+            Site::new(load_conf(&self.generic, "restore"), self.journal.clone(), &self.generic);
         if self.list {
-            return self.list().await;
+            let namespaces =
+                site.namespaces(&self.store()?, self.point.namespace.as_deref()).await?;
+            return Ok(if statement::list(&namespaces).await {
+                ToolExit::Clean
+            } else {
+                ToolExit::Found
+            });
         } else if let Some(path) = &self.deleted {
-            return self.find_deleted(path).await;
+            site.select_by_uri(path)?;
+            return self.recovery(&site, path)?.run().await;
         } else if self.dry_run {
-            self.point.announce(&self.point.open(&self.store()?).await?).await?;
+            let restorer = self.point.open(&self.store()?, &site).await?;
+            self.point.announce(&restorer).await?;
+            say(format_args!(
+                "The archive ends at transaction {}. Later changes were not counted.",
+                restorer.end().1
+            ));
             say(
                 "Nothing was changed. To restore the cluster, use --in-place instead of --dry-run.",
             );
         } else if let Some(into) = &self.into {
-            self.restore_into(into).await?;
-        } else if self.in_place || self.join {
-            self.replace_local_namespace().await?;
+            self.restore_into(&site, into).await?;
+        } else if self.in_place || self.join || self.abandon {
+            let local = LocalNameNode::find(site.conf()?, &site.clusters()?).await?;
+            site.select(&local.cluster);
+            return self.change_local_namespace(&site, &local).await;
         } else if self.finish {
-            let conf = self.conf()?;
-            let cluster = cluster(&conf, &chosen(quorums(&conf)?, self.journal.as_deref())?)?;
-            finish::run(&cluster, self.yes, self.force).await?;
+            finish::run(site.only_cluster()?, self.consent(), &site.shared_options()).await?;
         } else {
             bail!(
                 "choose an action: --deleted PATH, --list, --dry-run, --in-place or --into \
@@ -132,44 +152,19 @@ impl RestoreArgs {
         Ok(ToolExit::Clean)
     }
 
-    async fn list(&self) -> Result<ToolExit> {
-        let namespaces = match self.point.names_namespace() {
-            true => vec![self.point.open(&self.store()?).await?],
-            false => Restorer::open_all(&self.store()?).await?,
-        };
-        Ok(if statement::list(&namespaces).await { ToolExit::Clean } else { ToolExit::Found })
+    fn recovery<'a>(&'a self, site: &'a Site, path: &'a str) -> Result<Recovery<'a>> {
+        Ok(Recovery {
+            site,
+            store: self.store()?,
+            point: &self.point,
+            path,
+            hdfs_program: &self.hdfs,
+            is_exhaustive: self.all,
+            apply: self.apply.then(|| self.consent()),
+        })
     }
 
-    async fn find_deleted(&self, path: &str) -> Result<ToolExit> {
-        let (query, store) = (deleted::parse_query(path)?, self.store()?);
-        let restorer = self.point.open(&store).await?;
-        let found = deleted::search(&restorer, &query, self.all).await?;
-        let mut restore = format!("journalnode restore --from {}", quote(&store.to_string()));
-        if self.point.names_namespace() {
-            restore += &format!(" --namespace {}", quote(&restorer.name));
-        }
-        Ok(deleted::advise(&query, &found, self.running_hdfs(&restorer.name).await, &restore).await)
-    }
-
-    /// Finds the nameservice whose namespace matches the archive.
-    async fn running_hdfs(&self, namespace: &str) -> Result<RunningHdfs> {
-        let conf = self.conf()?;
-        let clusters = self.clusters(&conf)?;
-        for cluster in &clusters {
-            let is_meant =
-                async || cluster.namespace().await.is_ok_and(|it| it.folder() == namespace);
-            if clusters.len() == 1 || is_meant().await {
-                let uri = cluster.nameservice.as_ref().map(|name| format!("hdfs://{name}"));
-                let default = conf.trimmed("fs.defaultFS")?.unwrap_or_default();
-                let other = uri.filter(|uri| uri != default.trim_end_matches('/'));
-                let option = other.map_or_else(String::new, |uri| format!(" -fs {}", quote(&uri)));
-                return Ok(RunningHdfs::new(cluster.active().await?, format!("hdfs dfs{option}")));
-            }
-        }
-        bail!("no NameNode has namespace {namespace}; select the journal with --journal")
-    }
-
-    async fn restore_into(&self, into: &OsStr) -> Result<()> {
+    async fn restore_into(&self, site: &Site, into: &OsStr) -> Result<()> {
         // The name of an existing directory may contain a comma.
         let is_directory = |value: &str| !value.starts_with("file:") && Path::new(value).is_dir();
         let directories = match into.to_str().filter(|value| !is_directory(value)) {
@@ -178,7 +173,7 @@ impl RestoreArgs {
         };
         directories.iter().try_for_each(|directory| ensure_free(directory))?;
         let store = self.store()?;
-        let restorer = self.point.open(&store).await?;
+        let restorer = self.point.open(&store, site).await?;
         let (mut plan, _) = self.point.announce(&restorer).await?;
         let written =
             with_progress(&store, plan.download_bytes(), plan.write(&directories[0], None)).await?;
@@ -201,43 +196,60 @@ impl RestoreArgs {
         Ok(())
     }
 
-    async fn replace_local_namespace(&self) -> Result<()> {
-        let conf = self.conf()?;
-        let local = LocalNameNode::find(&conf, &self.clusters(&conf)?).await?;
-        if self.join {
-            return join::run(&conf, &local, &self.hdfs, self.force).await;
+    async fn change_local_namespace(&self, site: &Site, local: &LocalNameNode) -> Result<ToolExit> {
+        if self.abandon {
+            return in_place::abandon(site, local).await;
+        } else if self.join {
+            join::run(site, local, &self.hdfs, self.force).await?;
+        } else {
+            self.in_place(site, local, self.store()?).run().await?;
         }
-        let (store, has_agreed, is_forced) = (self.store()?, self.yes, self.force);
-        InPlaceRestore { conf: &conf, local, store, point: &self.point, has_agreed, is_forced }
-            .run()
-            .await
+        Ok(ToolExit::Clean)
+    }
+
+    fn in_place<'a>(
+        &'a self,
+        site: &'a Site,
+        local: &'a LocalNameNode,
+        store: Store,
+    ) -> InPlaceRestore<'a> {
+        InPlaceRestore {
+            site,
+            local,
+            store,
+            point: &self.point,
+            consent: self.consent(),
+            parameters: Parameters::default(),
+        }
+    }
+
+    fn consent(&self) -> Consent {
+        Consent { has_agreed: self.yes, is_forced: self.force }
     }
 
     fn store(&self) -> Result<Store> {
         Store::open(self.from.as_deref().context("specify the backup location with --from")?)
     }
-
-    fn conf(&self) -> Result<Configuration> {
-        load_conf(&self.generic, "restore")
-    }
-
-    /// Returns the nameservice of `--journal`, or else all nameservices.
-    fn clusters(&self, conf: &Configuration) -> Result<Vec<Cluster>> {
-        let mut quorums = quorums(conf)?;
-        if self.journal.is_some() {
-            quorums = vec![chosen(quorums, self.journal.as_deref())?];
-        }
-        ensure!(
-            !quorums.is_empty(),
-            "the site files do not list any JournalNodes; specify the configuration directory with \
-             --config"
-        );
-        quorums.iter().map(|quorum| cluster(conf, quorum)).collect()
-    }
 }
 
-fn cluster(conf: &Configuration, quorum: &Quorum) -> Result<Cluster> {
-    Cluster::new(conf, quorum.nameservice.as_deref(), &quorum.uri)
+/// Runs `--in-place` or `--abandon` in a simulation, on the host of the NameNode with this position.
+#[cfg(feature = "testing")]
+pub(crate) async fn simulate(
+    options: &RestoreArgs,
+    (conf, namenode): (&hadoop_common::conf::Configuration, usize),
+    store: Store,
+    starts_generation: bool,
+) -> Result<ToolExit> {
+    console::IS_SIMULATED.set(true);
+    let site = Site::new(Ok(conf.clone()), None, &[]);
+    let cluster = site.only_cluster()?;
+    let local = LocalNameNode::of(conf, cluster, &cluster.namenodes[namenode])?;
+    if options.abandon {
+        return in_place::abandon(&site, &local).await;
+    }
+    let parameters = Parameters { margins: [10, 100], starts_generation };
+    InPlaceRestore { parameters, ..options.in_place(&site, &local, store) }.run().await?;
+    Ok(ToolExit::Clean)
 }
 
 pub use crate::compat::tools_restore::Options;

@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use anyhow::{Result, ensure};
+use anyhow::{Result, bail, ensure};
 use clap::Args;
 use hadoop_common::internal::quote;
 use hadoop_common::tools::report;
@@ -10,9 +10,10 @@ use hadoop_common::tools::time::now_ms;
 use itertools::Itertools;
 
 use super::console::say;
+use super::site::Site;
 use super::statement::describe;
 use super::time_input::GivenTime;
-use crate::archive::{RestorePlan, RestoreRequest, Restorer, Store, Target};
+use crate::archive::{RestorePlan, RestoreRequest, Restorer, Store, Target, UndoRequest};
 use crate::types::TxId;
 
 #[derive(Clone, Debug, Args)]
@@ -31,12 +32,12 @@ pub(super) struct RestorePoint {
     without: Vec<RangeInclusive<TxId>>,
     /// The HDFS directory in which a deleted path appears as recovered-TXID if the original path is
     /// in use. The directory must have existed at the time of the deletion, in the same encryption
-    /// zone. The default is /.
+    /// zone. By default, the path appears in its own directory as NAME.recovered-TXID.
     #[arg(long, value_name = "PATH", requires = "without")]
     recover_into: Option<String>,
-    /// The namespace, as shown by --list; required if there are several.
+    /// The namespace, as shown by --list; required if the nameservice has had several.
     #[arg(long, value_name = "NAMESPACE")]
-    namespace: Option<String>,
+    pub(super) namespace: Option<String>,
     /// The timeline, as shown by --list. Every restore and upgrade starts a new timeline.
     #[arg(long, value_name = "NUMBER", conflicts_with = "list")]
     timeline: Option<u64>,
@@ -51,13 +52,31 @@ fn parse_range(text: &str) -> Result<RangeInclusive<TxId>, String> {
 }
 
 impl RestorePoint {
-    pub(super) fn names_namespace(&self) -> bool {
-        self.namespace.is_some()
+    pub(super) fn namespace_option(&self) -> String {
+        self.namespace
+            .as_ref()
+            .map_or_else(String::new, |name| format!(" --namespace {}", quote(name)))
     }
 
     /// Reads the catalog of the chosen namespace and timeline.
-    pub(super) async fn open(&self, store: &Store) -> Result<Restorer> {
-        let mut restorer = Restorer::open(store, self.namespace.as_deref()).await?;
+    pub(super) async fn open(&self, store: &Store, site: &Site) -> Result<Restorer> {
+        let all = site.namespaces(store, self.namespace.as_deref()).await?;
+        let [mut restorer] = match <[_; 1]>::try_from(all) {
+            Ok(only) => only,
+            Err(all)
+                if all.iter().all(|one| one.owner.is_some())
+                    && !all.iter().map(|one| &one.owner).all_equal() =>
+            {
+                bail!(
+                    "the archive contains several nameservices; select one with --journal: {}",
+                    all.iter().map(Restorer::nameservice).unique().join(", ")
+                )
+            }
+            Err(all) => bail!(
+                "--namespace must be one of {}; use --list to see when each namespace was archived",
+                all.iter().map(|one| &one.name).join(", ")
+            ),
+        };
         if let Some(number) = self.timeline {
             restorer.choose_timeline(number)?;
         }
@@ -70,7 +89,7 @@ impl RestorePoint {
         restorer: &'a Restorer,
     ) -> Result<(RestorePlan<'a>, Vec<String>)> {
         let plan = restorer.plan(&self.request()?).await?;
-        let statement = describe(&restorer.name, &plan, &restorer.losses(&plan).await?);
+        let statement = describe(restorer, &plan, &restorer.losses(&plan).await?);
         statement.iter().for_each(say);
         Ok((plan, statement))
     }
@@ -102,13 +121,14 @@ impl RestorePoint {
             (None, Some(txid)) => Target::Transaction(TxId(txid)),
             (None, None) => Target::Newest,
         };
-        let recover_into = self.recover_into.clone().unwrap_or_else(|| "/".to_owned());
-        ensure!(
-            recover_into.starts_with('/')
-                && !recover_into.contains("//")
-                && recover_into.len() < 8000,
-            "--recover-into {recover_into}: expected a plain absolute HDFS path, such as /user/anna"
-        );
-        Ok(RestoreRequest { target, without: self.without.clone(), recover_into })
+        if let Some(path) = &self.recover_into {
+            ensure!(
+                path.starts_with('/') && !path.contains("//") && path.len() < 8000,
+                "--recover-into {path}: expected a plain absolute HDFS path, such as /user/anna"
+            );
+        }
+        let without =
+            UndoRequest { txids: self.without.clone(), recover_into: self.recover_into.clone() };
+        Ok(RestoreRequest { target, without })
     }
 }

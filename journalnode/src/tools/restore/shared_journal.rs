@@ -13,15 +13,16 @@ use hadoop_cluster::reason;
 use hadoop_common::conf::Configuration;
 use hadoop_ipc::client::{ClientError, Target};
 use itertools::Itertools;
+use serde::{Deserialize, Serialize};
 
 use super::console::say;
-use crate::archive::{Cluster, Namespace};
+use crate::archive::{Cluster, Generation, Namespace};
 use crate::editlog::{HEADER_BYTES, Header, read_header};
 use crate::quorum::engine::OpDecoder;
 use crate::quorum::{NamespaceInfo, QuorumAdmin, QuorumOptions, QuorumWriter};
 use crate::storage::layout;
 use crate::tools::progress_bar::Progress;
-use crate::types::{JournalId, LayoutVersion, TxId};
+use crate::types::{Epoch, JournalId, LayoutVersion, TxId};
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(60);
 const BATCH_BYTES: usize = 1 << 20;
@@ -31,6 +32,14 @@ pub(super) struct SharedJournal {
     id: JournalId,
     nodes: Vec<JournalNodeClient>,
     options: QuorumOptions,
+}
+
+/// The values that change whenever a writer uses a JournalNode.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct NodeState {
+    pub(super) epoch: u64,
+    /// The first and the last transaction of the newest segment.
+    segment: Option<(u64, u64)>,
 }
 
 /// An edits file to upload.
@@ -73,6 +82,16 @@ impl SharedJournal {
         Ok(formatted)
     }
 
+    /// Returns the state of each JournalNode that has the journal.
+    pub(super) async fn states(&self) -> Result<Vec<NodeState>> {
+        let states = self
+            .formatted_nodes()
+            .await?
+            .into_iter()
+            .map(async |node| state(node).await.map_err(|error| failure(node, &error)));
+        try_join_all(states).await
+    }
+
     /// Instructs each `journalnode` daemon to keep a copy of the journal. Hadoop's JournalNode does
     /// not support keeping a copy.
     pub(super) async fn keep_copies(&self, restore_ms: u64) -> Result<()> {
@@ -91,7 +110,12 @@ impl SharedJournal {
     }
 
     /// Formats the journal, and uploads all segments of a directory to every node.
-    pub(super) async fn replace(&self, directory: &Path, namespace: &Namespace) -> Result<()> {
+    pub(super) async fn replace(
+        &self,
+        directory: &Path,
+        namespace: &Namespace,
+        mut generation: Option<Generation>,
+    ) -> Result<()> {
         let segments = local_segments(directory)?;
         let targets: Vec<Target> = self.nodes.iter().map(|node| node.target().clone()).collect();
         let mut info = NamespaceInfo {
@@ -106,12 +130,20 @@ impl SharedJournal {
         )?;
         let (progress, mut done_bytes) = (Progress::on_terminal(), 0);
         progress.expect(segments.iter().map(|segment| segment.bytes).sum());
+        let mut promised = Epoch(0);
         // A writer uses a single layout version, so segments from before and after an upgrade need
         // separate writers.
         for run in segments.chunk_by(|one, next| one.layout_version == next.layout_version) {
             info.storage.layout_version = run[0].layout_version;
+            let jump = generation.map(|own| (promised, Epoch(own.first_epoch().cast_signed())));
             let mut writer =
-                QuorumWriter::open(&self.id, &targets, &info, self.options.clone()).await?;
+                QuorumWriter::open_with_jump(&self.id, &targets, &info, self.options.clone(), jump)
+                    .await?;
+            (promised, generation) = (writer.epoch(), generation.map(Generation::next));
+            ensure!(
+                jump.is_none_or(|(_, own)| own == promised),
+                "a NameNode has become active during the restore"
+            );
             for segment in run {
                 upload(&mut writer, segment).await?;
                 done_bytes += segment.bytes;
@@ -121,6 +153,20 @@ impl SharedJournal {
         progress.clear();
         try_join_all(self.nodes.iter().map(|node| ensure_has(node, &segments))).await.map(drop)
     }
+}
+
+async fn state(node: &JournalNodeClient) -> Result<NodeState, ClientError> {
+    let newest = async |since: u64, with_open: bool| match node.manifest(since, with_open).await {
+        Ok(listed) => {
+            Ok(listed.manifest.logs.iter().map(|log| (log.start_tx_id, log.end_tx_id)).max())
+        }
+        // A damaged journal cannot be listed, and must not prevent its own replacement.
+        Err(ClientError::Remote(_)) => Ok(None),
+        Err(error) => Err(error),
+    };
+    let finalized = newest(0, false).await?;
+    let segment = newest(finalized.map_or(0, |(_, last)| last + 1), true).await?.or(finalized);
+    Ok(NodeState { epoch: node.state().await?.last_promised_epoch, segment })
 }
 
 fn failure(node: &JournalNodeClient, error: &ClientError) -> anyhow::Error {

@@ -8,9 +8,9 @@ use hadoop_common::tools::time::{span, utc};
 use super::console::{say, size, time_and_age};
 use crate::archive::{Loss, RestorePlan, Restorer, RollingUpgrade};
 
-/// The maximum number of undone deletions to list. A longer list would bury the rest of the
+/// The maximum number of paths in each list. A longer list would bury the rest of the
 /// summary.
-const LISTED_DELETIONS: usize = 20;
+const LISTED_PATHS: usize = 50;
 
 /// Prints the times and transactions that can be restored. Returns whether there are any.
 pub(super) async fn list(namespaces: &[Restorer]) -> bool {
@@ -26,7 +26,12 @@ pub(super) async fn list(namespaces: &[Restorer]) -> bool {
             say(format_args!(
                 "namespace {name}, timeline {timeline}: transactions {first} to {last},"
             ));
-            say(format_args!("  restorable from {} to {}", utc(from_ms), time_and_age(until_ms)));
+            say(format_args!(
+                "  nameservice {}, restorable from {} to {}",
+                restorer.nameservice(),
+                utc(from_ms),
+                time_and_age(until_ms)
+            ));
             if let Some((first, last)) = window.gap {
                 say(format_args!(
                     "  edits are missing: transactions {first} to {last} cannot be restored"
@@ -36,30 +41,75 @@ pub(super) async fn list(namespaces: &[Restorer]) -> bool {
         let (images, bytes) = restorer.size();
         say(format_args!("  archive size for this namespace: {}; fsimages: {images}", size(bytes)));
     }
+    say(
+        "This list does not show damaged objects. To find them, use `journalnode archive --verify`.",
+    );
     listed.iter().any(|(windows, _)| !windows.is_empty())
 }
 
 /// Returns the lines of the summary that is printed before every restore.
-pub(super) fn describe(name: &str, plan: &RestorePlan<'_>, losses: &[Loss]) -> Vec<String> {
+pub(super) fn describe(
+    restorer: &Restorer,
+    plan: &RestorePlan<'_>,
+    losses: &[Loss],
+) -> Vec<String> {
     let (last, timeline) = (plan.last, plan.timeline_number());
     let mut lines = vec![
-        format!("Restore point: transaction {last} in timeline {timeline} of namespace {name}"),
+        format!("Restore point: transaction {last} in timeline {timeline} of {}", restorer.title()),
         format!("  last change: {}", time_and_age(plan.at_ms())),
     ];
-    for undone in plan.undone.iter().take(LISTED_DELETIONS) {
+    for undone in plan.undone.iter().take(LISTED_PATHS) {
         let (path, txid) = (quote(&undone.path), undone.txid);
         lines.push(match undone.restored_path == undone.path {
+            _ if undone.is_implied => format!(
+                "  {path} was deleted later, but contains recovered files, so it will come back as {}",
+                quote(&undone.restored_path)
+            ),
             true => format!("  {path} will be recovered (deleted in transaction {txid})"),
             false => format!("  {path} will be recovered as {}", quote(&undone.restored_path)),
         });
     }
-    if let Some(more) = plan.undone.len().checked_sub(LISTED_DELETIONS).filter(|more| *more > 0) {
+    if let Some(more) = plan.undone.len().checked_sub(LISTED_PATHS).filter(|more| *more > 0) {
         lines.push(format!("  {} will be undone in the same way", counted(more, "more deletion")));
     }
+    if !plan.undone.is_empty() {
+        lines.push("  The recovered files have data only if a snapshot has kept their blocks, or if the NameNodes were stopped in time.".to_owned());
+    }
+    lines.extend(
+        plan.unchecked
+            .iter()
+            .map(|why| format!("  Not checked: whether a NameNode accepts the new names ({why}).")),
+    );
     if losses.is_empty() {
         lines.push("No archived transactions will be discarded.".to_owned());
     }
-    lines.extend(losses.iter().map(describe_loss));
+    for loss in losses {
+        lines.push(describe_loss(loss));
+        lines.extend(describe_lost_data(loss));
+    }
+    lines
+}
+
+fn describe_lost_data(loss: &Loss) -> Vec<String> {
+    let (paths, mut lines) = (&loss.without_data, Vec::new());
+    if !paths.is_empty() {
+        lines.push(format!(
+            "Deleted, overwritten or truncated after the restore point: {}.",
+            counted(paths.len(), "path")
+        ));
+        lines.push("The files at and below these paths come back WITHOUT THEIR DATA, unless a snapshot has kept their blocks:".to_owned());
+        lines.extend(paths.iter().take(LISTED_PATHS).map(|path| format!("  {}", quote(path))));
+        lines.extend(
+            (paths.len() > LISTED_PATHS)
+                .then(|| format!("  and {} more", paths.len() - LISTED_PATHS)),
+        );
+    }
+    if loss.finishes_restore {
+        lines.push("An earlier restore was finished in these transactions. Any file that it discarded comes back WITHOUT ITS DATA.".to_owned());
+    }
+    lines.extend(loss.unchecked.iter().map(|why| {
+        format!("Not checked: which files were overwritten after the restore point ({why}).")
+    }));
     lines
 }
 
@@ -79,13 +129,20 @@ fn describe_loss(loss: &Loss) -> String {
     )
 }
 
-/// The steps that follow `--in-place`. A test checks that docs/restore.md lists the same steps.
-pub(super) const NEXT_STEPS: [&str; 4] = [
-    "Start the NameNode and the controller on this host.",
-    "On each other NameNode host, run `journalnode restore --join`. Then start its NameNode and controller.",
-    "Check your files. The NameNodes stay in safe mode, so no block is deleted.",
-    "Run `journalnode restore --finish`. It ends safe mode on all NameNodes, including the standbys.",
-];
+/// Returns the steps that follow `--in-place`. A test checks that docs/restore.md lists the same
+/// steps.
+pub(super) fn next_steps(options: &str) -> [String; 4] {
+    [
+        "Start the NameNode and the controller on this host.".to_owned(),
+        format!(
+            "On each other NameNode host, run `journalnode restore --join{options}`. Then start its NameNode and controller."
+        ),
+        "Check your files. The NameNodes stay in safe mode, so no block is deleted.".to_owned(),
+        format!(
+            "Run `journalnode restore --finish{options}`. It ends safe mode on all NameNodes, including the standbys."
+        ),
+    ]
+}
 
 /// Returns additional instructions for the operator if the restore point falls within a rolling
 /// upgrade.
@@ -111,8 +168,8 @@ mod tests {
     #[test]
     fn the_manual_has_the_steps_that_the_tool_prints() {
         let manual = include_str!("../../../../docs/restore.md").split_whitespace().join(" ");
-        for step in NEXT_STEPS {
-            assert!(manual.contains(step), "{step}");
+        for step in next_steps("") {
+            assert!(manual.contains(&step), "{step}");
         }
     }
 }

@@ -24,13 +24,6 @@ pub fn quote(text: &str) -> String {
     word + "'"
 }
 
-/// Quotes a literal HDFS path. `hdfs dfs` treats every path as a glob pattern.
-pub fn quote_hdfs_path(path: &str) -> String {
-    let escaped =
-        path.chars().flat_map(|c| r"\*?[]{}".contains(c).then_some('\\').into_iter().chain([c]));
-    quote(&escaped.collect::<String>())
-}
-
 #[cfg(test)]
 mod tests {
     use std::process::Command;
@@ -47,6 +40,5 @@ mod tests {
             let echo = Command::new("bash").arg("-c").arg(format!("printf %s {word}")).output();
             assert_eq!(String::from_utf8(echo.unwrap().stdout).unwrap(), text);
         }
-        assert_eq!(quote_hdfs_path("/a[1]*"), r"'/a\[1\]\*'");
     }
 }

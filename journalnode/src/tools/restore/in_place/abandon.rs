@@ -1,0 +1,115 @@
+//! `journalnode restore --abandon`: gives up an interrupted restore. It never changes the journal.
+
+use std::fs::{self, File};
+
+use anyhow::{Context, Result};
+use hadoop_common::tools::ToolExit;
+use tokio::task::yield_now;
+
+use super::pending::{JournalChange, PendingRestore};
+use crate::archive::{CURRENT, UNFINISHED};
+use crate::storage::layout::before_restore;
+use crate::tools::restore::console::say;
+use crate::tools::restore::local_namenode::LocalNameNode;
+use crate::tools::restore::shared_journal::SharedJournal;
+use crate::tools::restore::site::Site;
+
+/// Returns [`ToolExit::Found`] if this host's NameNode needs another step before it can start.
+pub(in crate::tools::restore) async fn abandon(
+    site: &Site,
+    local: &LocalNameNode,
+) -> Result<ToolExit> {
+    let _lock = local.lock()?;
+    let Some(pending) = PendingRestore::read(local)? else {
+        remove_unfinished(local)?;
+        say(format_args!(
+            "{} has no interrupted restore. To undo a complete restore, restore the earlier timeline.",
+            local.name
+        ));
+        return Ok(ToolExit::Clean);
+    };
+    let change = match &pending.baseline {
+        Some(baseline) if baseline.may_have_formatted => Some(
+            baseline.compare(&SharedJournal::new(site.conf()?, &local.cluster)?.states().await?),
+        ),
+        Some(_) => Some(JournalChange::None),
+        None => None,
+    };
+    remove_unfinished(local)?;
+    if change == Some(JournalChange::None) {
+        move_back(local, pending.started_ms).await?;
+        PendingRestore::remove(local)?;
+        say(format_args!(
+            "The restore is abandoned. It had not changed the journal, and {} has its old directories again.",
+            local.name
+        ));
+        return Ok(ToolExit::Clean);
+    }
+    advise(site, local, &pending, change);
+    PendingRestore::remove(local)?;
+    Ok(ToolExit::Found)
+}
+
+fn advise(
+    site: &Site,
+    local: &LocalNameNode,
+    pending: &PendingRestore,
+    change: Option<JournalChange>,
+) {
+    if change == Some(JournalChange::ByThisRestore) {
+        say(
+            "The restore is abandoned, but it had already formatted the journal. DO NOT START ANY NAMENODE.",
+        );
+    } else {
+        say(
+            "The restore is abandoned. It may have formatted the journal, so a NameNode that has been",
+        );
+        say(
+            "active since may lack older changes, which remain in the archive. Check your files. To keep",
+        );
+        say(format_args!(
+            "the namespace of the NameNode that was last active, start that NameNode. Unless it is {}, then run:",
+            local.name
+        ));
+        say(format_args!("  journalnode restore --join --force{}", site.options()));
+    }
+    match &pending.baseline {
+        Some(baseline) => {
+            say(
+                "To return to the last archived state from before the restore, run the following command",
+            );
+            say("while all NameNodes are stopped. It shows what it would discard:");
+            say(format_args!("  {}", baseline.way_back));
+        }
+        None => say("If no NameNode has been active, start a new restore with --in-place --force."),
+    }
+}
+
+fn remove_unfinished(local: &LocalNameNode) -> Result<()> {
+    for unfinished in local.directories.iter().map(|directory| directory.join(UNFINISHED)) {
+        // A partly deleted directory must not be mistaken for a complete directory.
+        let doomed = unfinished.with_extension("abandoned");
+        let remove = || if doomed.exists() { fs::remove_dir_all(&doomed) } else { Ok(()) };
+        let rename =
+            |()| if unfinished.exists() { fs::rename(&unfinished, &doomed) } else { Ok(()) };
+        remove()
+            .and_then(rename)
+            .and_then(|()| remove())
+            .with_context(|| format!("cannot delete {}", unfinished.display()))?;
+    }
+    Ok(())
+}
+
+async fn move_back(local: &LocalNameNode, started_ms: u64) -> Result<()> {
+    for directory in &local.directories {
+        let (aside, current) = (before_restore(directory, started_ms), directory.join(CURRENT));
+        if aside.exists() && !current.exists() {
+            let moved =
+                fs::rename(&aside, &current).and_then(|()| File::open(directory)?.sync_all());
+            moved.with_context(|| format!("cannot move {} back", aside.display()))?;
+            say(format_args!("Moved {} to {}", aside.display(), current.display()));
+        }
+        yield_now().await;
+    }
+    Ok(())
+}
