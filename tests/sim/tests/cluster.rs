@@ -232,3 +232,10 @@ mod restarts {
         );
     }
 }
+
+#[test]
+fn archivers_and_interrupted_restores_keep_the_histories_apart() {
+    let summary = simulate(&["--archive", "--seeds", "50", "--max-failures", "1"]);
+    assert!(summary.contains("50 seeds, 0 failed"));
+    assert_eq!(simulate(&["--archive", "--seed", "1"]), simulate(&["--archive", "--seed", "1"]));
+}

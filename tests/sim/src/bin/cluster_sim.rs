@@ -10,7 +10,8 @@ use std::time::{Duration, Instant};
 
 use clap::Parser;
 use simulation::ha::{
-    Daemons, Record, RunPlan, Verdict, capture_logs, generate, judge, restarts, run, shrink,
+    Daemons, Record, RunPlan, Verdict, archive, capture_logs, generate, judge, restarts, run,
+    shrink,
 };
 use test_support::schedule::Schedule;
 
@@ -46,6 +47,9 @@ struct Arguments {
     /// them with JournalNodes that restart as Hadoop's do.
     #[arg(long)]
     restarts: bool,
+    /// Simulates archivers and interrupted restores instead.
+    #[arg(long, conflicts_with_all = ["restarts", "schedule", "reference"])]
+    archive: bool,
 }
 
 /// The daemon that is being tested.
@@ -64,9 +68,20 @@ const RESTARTS: Subject = Subject {
     judge: restarts::judge,
 };
 
+const ARCHIVE: Subject = Subject {
+    command: "archive",
+    generate: |_| Schedule::default(),
+    run: archive::run,
+    judge: archive::judge,
+};
+
 impl Arguments {
     fn subject(&self) -> Subject {
-        if self.restarts { RESTARTS } else { CONTROLLER }
+        match (self.restarts, self.archive) {
+            (true, _) => RESTARTS,
+            (_, true) => ARCHIVE,
+            _ => CONTROLLER,
+        }
     }
 
     fn schedule_of(&self, seed: u64) -> Schedule {
@@ -140,6 +155,9 @@ fn check(arguments: &Arguments, seed: u64, totals: &Mutex<Totals>) {
         verdict.exceptions.iter().for_each(|name| *totals.exceptions.entry(name).or_default() += 1);
     }
     let Some(violation) = verdict.violation else { return };
+    if arguments.archive {
+        return println!("violated: {violation}\n  scripts/sim {command} --seed {seed}");
+    }
     let (schedule, violation) = if arguments.no_shrink {
         (schedule, violation)
     } else {

@@ -13,7 +13,8 @@ use tracing_subscriber::util::SubscriberInitExt;
 use super::record::{self, Event};
 use super::{kernel, topology};
 
-const TARGETS: &str = "failover=info,journalnode::restart=info";
+const TARGETS: &str = "failover=info,journalnode::restart=info,journalnode::archive=info,\
+    journalnode::tools=info,journalnode::simulation=info";
 
 type HostEvent = fn(Role) -> Event;
 
@@ -28,7 +29,7 @@ const LOGGED_EVENTS: [(&str, HostEvent); 6] = [
     ("opened ZooKeeper session", Event::SessionOpened),
 ];
 
-/// Starts copying the logs of the controllers and of restarts, and any further logs that `RUST_LOG` selects.
+/// Starts copying the logs of the simulated components, and any logs that `RUST_LOG` selects.
 pub fn capture_logs() {
     let targets = match std::env::var("RUST_LOG") {
         Ok(more) => format!("{TARGETS},{more}"),

@@ -5,6 +5,7 @@
 //! and at least once with a model of Hadoop's ZKFC. The seed fails if the run with `zkfc-rs`
 //! violates a property, or suffers harm that the model avoids.
 
+pub mod archive;
 mod checks;
 mod cluster;
 mod generator;

@@ -126,6 +126,8 @@ impl Sample {
 pub struct Record {
     /// The start of the schedule, or `None` while the cluster is being set up.
     pub(super) start: Option<Instant>,
+    /// The duration of a run that takes no samples.
+    pub(super) uptime: Duration,
     pub(super) events: Vec<(Duration, Event)>,
     pub(super) samples: Vec<Sample>,
     /// For each sample interval of a restart simulation, the JournalNodes that would accept the
@@ -140,7 +142,7 @@ pub struct Record {
 impl Record {
     /// Returns the simulated time that the run took.
     pub fn duration(&self) -> Duration {
-        self.samples.last().map_or(Duration::ZERO, |sample| sample.at)
+        self.samples.last().map_or(self.uptime, |sample| sample.at)
     }
 
     /// Returns the last sample before this time.

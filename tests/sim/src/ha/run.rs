@@ -61,6 +61,7 @@ pub(super) fn run_simulation(order: u64, main: impl Future<Output = ()>) -> Reco
     let main = async {
         kernel::boot(Seed::new(order, 20));
         main.await;
+        record::with(|record| record.uptime = kernel::uptime());
     };
     process::watch();
     let mut builder = Builder::new_current_thread();
