@@ -32,6 +32,12 @@ mod restarts {
     mod rolling;
 }
 
+/// The recovery of deleted files by an ordinary user, in a cluster with two nameservices.
+mod recovery {
+    mod federation;
+    mod random_tree;
+}
+
 /// Tools, clients and scanners beside a NameNode that writes.
 mod readers {
     mod inspect;

@@ -435,7 +435,7 @@ impl Cluster {
 
 /// Returns the properties of a secure cluster on this machine. All of its hosts are called
 /// localhost.
-pub(crate) fn secure_site(kdc: &Kdc) -> Result<Site> {
+pub fn secure_site(kdc: &Kdc) -> Result<Site> {
     let namenode = kdc.keytab("nn", &["nn/localhost"])?;
     let journalnode = kdc.keytab("jn", &["jn/localhost", "HTTP/localhost"])?;
     let principal = |service: &str| format!("{service}/_HOST@{REALM}");

@@ -73,7 +73,7 @@ public final class Driver {
 
   public static void main(String[] args) throws Exception {
     InputStream commands = System.in;
-    PrintStream answers = System.out;
+    PrintStream answers = new PrintStream(System.out, true, "UTF-8");
     // Initialize logging before the standard streams are replaced, so that it keeps the original
     // stream.
     new HdfsConfiguration();
@@ -162,6 +162,9 @@ public final class Driver {
       case "history-shift": histories.get(args[0]).nextShift(); return "";
       case "history-stop": histories.get(args[0]).stop(); return "";
       case "list": return list(args);
+      case "tree-build": return new RandomTree(at(args[0]))
+          .build(args[1], Long.parseLong(args[2]), Integer.parseInt(args[3]), args.length > 4 ? args[4] : null);
+      case "tree-describe": return new RandomTree(at(args[0])).describe(args[1], conf);
       case "connect": new Socket(args[0], Integer.parseInt(args[1])).close(); return "";
       case "segment": return SegmentReader.read(args[0]);
       case "scan-folder": return SegmentScan.folder(args[0]);

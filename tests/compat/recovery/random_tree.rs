@@ -1,0 +1,360 @@
+//! Deletes random parts of a random tree, follows the tool's advice, and compares the contents, the
+//! attributes and the readers of every path. `RECOVERY_SEED` selects the tree and the accidents.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
+
+use anyhow::{Context, Result, ensure};
+use hadoop_common::internal::quote;
+use rand::seq::IndexedRandom;
+use rand::{Rng, SeedableRng};
+use rand_chacha::ChaCha8Rng;
+use regex::Regex;
+use system_tests::hadoop::{Release, Site, Version};
+use system_tests::kerberos::{Kdc, REALM};
+use system_tests::process::{WorkDir, wait_until};
+
+use super::federation::{Federation, URI, WAIT_TIMEOUT};
+
+const RESTORE: &str = r#"journalnode restore --from "$PLACE""#;
+const ARCHIVE: &str = r#"journalnode archive --to "$PLACE""#;
+
+/// The description of each path.
+type Tree = BTreeMap<String, String>;
+
+struct Scenario {
+    cluster: Federation,
+    random: ChaCha8Rng,
+}
+
+#[test]
+fn deleted_trees_come_back_as_they_were() {
+    WorkDir::run("recovery", |root| run(root, Site::new()));
+}
+
+#[test]
+#[ignore = "on the release checklist"]
+fn with_hadoop_2_7() {
+    let mut site = Site::new();
+    site.with_release(Release { hadoop: Version(2, 7, 7), zookeeper: Version(3, 4, 13) });
+    WorkDir::run("recovery.2.7", |root| run(root, site));
+}
+
+#[test]
+#[ignore = "on the release checklist"]
+fn with_kerberos() {
+    WorkDir::run("recovery.kerberos", |root| {
+        let kdc = Kdc::start(root)?;
+        let mut site = system_tests::cluster::secure_site(&kdc)?;
+        // The DataNodes share a JVM, and therefore a login.
+        site.set("dfs.datanode.kerberos.principal", format!("dn/localhost@{REALM}"))
+            .set("dfs.datanode.keytab.file", kdc.keytab("dn", &["dn/localhost"])?.display())
+            .set("ignore.secure.ports.for.testing", true);
+        run(root, site)
+    });
+}
+
+fn run(root: &Path, site: Site) -> Result<()> {
+    let seed = std::env::var("RECOVERY_SEED").map_or(Ok(1), |seed| seed.parse())?;
+    let mut scenario = Scenario {
+        cluster: Federation::start(root, site)?,
+        random: ChaCha8Rng::seed_from_u64(seed),
+    };
+    scenario.build()?;
+    scenario.delete_everything().context("rm /data/*")?;
+    scenario.delete_random_parts().context("random parts")?;
+    scenario.undo_in_a_zone().context("--without")
+}
+
+impl Scenario {
+    fn build(&mut self) -> Result<()> {
+        for (root, rest) in
+            [("/data", &["3"][..]), ("/user/hive/db", &["2"]), ("/vault", &["2", "key"])]
+        {
+            let seed = self.random.random::<u32>().to_string();
+            self.cluster.client.call(&[&["tree-build", URI, root, &seed], rest].concat())?;
+        }
+        let cluster = &mut self.cluster;
+        cluster
+            .dfs(&(0..100).fold("-touchz".to_owned(), |line, number| {
+                format!("{line} /data/part-{number}")
+            }))?;
+        cluster.dfs("-setfacl -m default:user:bob:rwx /data")?;
+        cluster.client.dfsadmin(&["-fs", URI, "-allowSnapshot", "/user/hive/db"])?;
+        cluster.client.dfsadmin(&["-fs", URI, "-setQuota", "150", "/data"])?;
+        cluster.expect(
+            "client",
+            &format!("{ARCHIVE} --once --journal ns1 --snapshot /"),
+            0,
+            "enabled snapshots on /",
+        )?;
+        let once = format!("{ARCHIVE} --once --journal ns2 --metrics-file backup.prom");
+        cluster.expect(
+            "client",
+            &format!("{once} --snapshot /user --snapshot /data"),
+            2,
+            "allowed for /user/hive/db",
+        )?;
+        cluster.expect(
+            "client",
+            "grep -F 'directory=\"/user\"} 1' backup.prom && cat backup.prom",
+            0,
+            "directory=\"/data\"} 0",
+        )?;
+        cluster.expect(
+            "client",
+            &format!("{once} --snapshot /user/hive/db --snapshot /vault"),
+            0,
+            "",
+        )?;
+        cluster.spawn("archiver", "client", &format!("{ARCHIVE} --journal ns2"))
+    }
+
+    /// Recovers all entries of a directory with one command, which is killed halfway and repeated.
+    fn delete_everything(&mut self) -> Result<()> {
+        let mut before = self.describe("/data")?;
+        let directory =
+            self.choose(&before, |path, facts| depth(path) == 2 && !facts.contains("content="))?;
+        self.cluster.client.mkdirs(URI, &format!("{directory}/too-late"))?;
+        self.cluster.dfs("-rm -r -skipTrash /data/*")?;
+        self.cluster.expect(
+            "client",
+            &format!("{RESTORE} --deleted '/data/*'"),
+            2,
+            "select one with --journal",
+        )?;
+        let early = format!("{RESTORE} --journal ns2 --deleted '/data/*' --apply --yes");
+        let refusal = self.cluster.expect(
+            "client",
+            &early,
+            2,
+            "not enough room for the files; nothing was changed",
+        )?;
+        ensure!(
+            refusal
+                .split_once("CANNOT BE RECOVERED")
+                .is_some_and(|(_, rest)| rest.contains("/too-late"))
+        );
+        let apply = self.prepare_recovery("/data/*")?;
+        self.cluster.spawn("apply", "client", &apply)?;
+        wait_until("a partial copy", WAIT_TIMEOUT, || {
+            Ok(self.cluster.dfs("-ls -R /data")?.contains("\n-rw").then_some(()))
+        })?;
+        self.cluster.kill("apply")?;
+        let jvms = self.cluster.root.join("jvms.log");
+        fs::remove_file(&jvms)?;
+        self.cluster.expect("client", &apply, 0, "Recovered 103 paths")?;
+        ensure!(fs::read_to_string(jvms)?.lines().count() <= 7, "too many JVMs");
+        ensure!(
+            !self
+                .cluster
+                .expect("client", &apply, 0, "already been recovered")?
+                .contains("Copying")
+        );
+        let mut after = self.describe("/data")?;
+        // The quota of the directory was raised.
+        before.remove("/data");
+        after.remove("/data");
+        ensure_equal(&before, &after)
+    }
+
+    fn delete_random_parts(&mut self) -> Result<()> {
+        let mut all = self.describe("/user/hive/db")?;
+        all.extend(self.describe("/vault")?);
+        // The accidents do not overlap, and the last directory is left for the restore.
+        for (root, number) in [("/user/hive/db", "d0"), ("/user/hive/db", "d1"), ("/vault", "d0")] {
+            let top = self.choose(&all, |path, _| {
+                is_within(path, root) && depth(path) == depth(root) + 1 && path.ends_with(number)
+            })?;
+            let inner = self.choose(&all, |path, _| is_within(path, &top))?;
+            let deleted = if self.random.random() { top } else { inner };
+            let inner = self.choose(&all, |path, _| is_within(path, &deleted))?;
+            let wanted = if self.random.random() { deleted.clone() } else { inner };
+            let uses_trash =
+                !all[&deleted].contains("zone=inside") && self.random.random_ratio(1, 3);
+            let removal =
+                if uses_trash { "-D fs.trash.interval=60 -rm -r" } else { "-rm -r -skipTrash" };
+            self.cluster.dfs(&format!("{removal} {}", glob(&deleted)))?;
+            let job = if self.random.random() { Some(self.run_job(&deleted)?) } else { None };
+            let apply = self.prepare_recovery(&wanted)?;
+            self.cluster.expect("client", &apply, 0, "Recovered")?;
+            self.cluster.expect("client", &apply, 0, "already been recovered")?;
+            let is_expected = |path: &str| is_within(path, &wanted) || is_within(&wanted, path);
+            self.compare(
+                &select(&all, |path| is_within(path, &deleted) && is_expected(path)),
+                &deleted,
+                job.as_ref(),
+            )?;
+        }
+        Ok(())
+    }
+
+    /// Undoes a deletion in an encryption zone after a job has recreated the path.
+    fn undo_in_a_zone(&mut self) -> Result<()> {
+        let all = self.describe("/vault")?;
+        let deleted = self.choose(&all, |path, _| depth(path) == 2 && path.ends_with("d1"))?;
+        self.cluster.kill("archiver")?;
+        // From this checkpoint on, only the fsimage knows about the zone.
+        let active = self.cluster.expect(
+            "client",
+            "grep -Po 'rpc-address.ns2.nn1.*<value>\\K[^<]*' client/hdfs-site.xml",
+            0,
+            "",
+        )?;
+        for step in ["-safemode enter", "-saveNamespace", "-safemode leave"] {
+            self.cluster.client.dfsadmin(
+                &format!("-fs hdfs://{} {step}", active.trim()).split(' ').collect::<Vec<_>>(),
+            )?;
+        }
+        self.cluster.dfs(&format!("-rm -r -skipTrash {}", glob(&deleted)))?;
+        let job = self.run_job(&deleted)?;
+        self.cluster.dfs("-touchz /data/part-7")?;
+        let search = format!("{RESTORE} --journal ns2 --deleted {}", quote(&deleted));
+        let advice = self.cluster.expect("client", &search, 1, "are not archived")?;
+        self.cluster.expect(
+            "client",
+            command_with(&advice, "--once")?,
+            0,
+            "archived the fsimage",
+        )?;
+        ["ns1.nn1", "ns2.nn1"].into_iter().try_for_each(|host| self.cluster.kill(host))?;
+        let advice = self.cluster.expect("client", &search, 0, "were not checked")?;
+        let loss = self.cluster.expect(
+            "client",
+            command_with(&advice, "--to-txid")?,
+            0,
+            "restore point: 2 paths",
+        )?;
+        ensure!(
+            loss.contains("  /data/part-7\n") && loss.contains(&format!("  {}\n", quote(&deleted)))
+        );
+        let namespace = loss
+            .split(' ')
+            .skip_while(|word| *word != "namespace")
+            .nth(1)
+            .context("no namespace")?;
+        let wrong =
+            format!("{RESTORE} --journal ns1 --namespace {namespace} --in-place --yes --force");
+        self.cluster.expect("ns1.nn1", &wrong, 2, "does not belong to nameservice ns1")?;
+        let restore =
+            |options| anyhow::Ok(command_with(&advice, "--without")?.replace("--dry-run", options));
+        self.cluster.expect(
+            "ns2.nn1",
+            &restore("--in-place --yes --recover-into /")?,
+            2,
+            "not in the same encryption zone",
+        )?;
+        let steps = self.cluster.expect(
+            "ns2.nn1",
+            &restore("--in-place --yes")?,
+            0,
+            "has been restored",
+        )?;
+        self.finish_restore(&steps)?;
+        self.compare(&select(&all, |path| is_within(path, &deleted)), &deleted, Some(&job))
+    }
+
+    fn finish_restore(&mut self, steps: &str) -> Result<()> {
+        let step = |option: &str| {
+            steps.split('`').find(|part| part.contains(option)).context("no such step")
+        };
+        self.cluster.spawn("ns2.nn1", "ns2.nn1", "hdfs namenode")?;
+        self.cluster.activate("ns2")?;
+        self.cluster.expect("ns2.nn2", step("--join")?, 0, "has the restored namespace")?;
+        self.cluster.spawn("ns2.nn2", "ns2.nn2", "hdfs namenode")?;
+        let finish = format!("{} --yes || {{ sleep 1; false; }}", step("--finish")?);
+        wait_until("the end of the restore", WAIT_TIMEOUT, || {
+            self.cluster.expect("client", &finish, 0, "is finished").map(Some)
+        })?;
+        self.cluster
+            .expect(
+                "client",
+                &format!("{ARCHIVE} --journal ns2 --repair"),
+                0,
+                "starting timeline 2",
+            )
+            .map(drop)
+    }
+
+    /// Recreates a path as a directory that everybody can read, and returns its description.
+    fn run_job(&self, path: &str) -> Result<Tree> {
+        self.cluster.client.mkdirs(URI, &format!("{path}/of-the-job"))?;
+        self.cluster.dfs(&format!("-chown job {}", glob(path)))?;
+        self.describe(path)
+    }
+
+    /// Runs the commands that `--deleted` prints as preconditions, and returns the final command.
+    fn prepare_recovery(&self, path: &str) -> Result<String> {
+        let advice = self.cluster.expect(
+            "client",
+            &format!("{RESTORE} --deleted {}", quote(&format!("{URI}{path}"))),
+            0,
+            "",
+        )?;
+        for command in advice.lines().filter(|line| line.starts_with("  hdfs ")) {
+            self.cluster.expect("client", &format!("LC_ALL=C.UTF-8 {command}"), 0, "")?;
+        }
+        Ok(format!("{} --yes", command_with(&advice, "--apply")?))
+    }
+
+    /// Checks that a deleted path is back, next to the unchanged files of a job if there was one.
+    fn compare(&self, expected: &Tree, deleted: &str, job: Option<&Tree>) -> Result<()> {
+        let found = self.describe(deleted.rsplit_once('/').context("no parent")?.0)?;
+        ensure!(
+            !found.keys().any(|path| path.contains(".journalnode-")),
+            "a staging directory is left"
+        );
+        ensure_equal(job.unwrap_or(expected), &select(&found, |path| is_within(path, deleted)))?;
+        let suffix = Regex::new(r"\.recovered-\d+")?;
+        let beside = select(&found, |path| path.starts_with(&format!("{deleted}.recovered-")));
+        let beside =
+            beside.into_iter().map(|(path, facts)| (suffix.replace(&path, "").into_owned(), facts));
+        ensure_equal(job.map_or(&Tree::new(), |_| expected), &beside.collect())
+    }
+
+    fn describe(&self, root: &str) -> Result<Tree> {
+        let lines = self.cluster.client.call(&["tree-describe", URI, root])?;
+        Ok(lines
+            .lines()
+            .filter_map(|line| line.split_once('\t'))
+            .map(|(path, facts)| (path.into(), facts.into()))
+            .collect())
+    }
+
+    fn choose(&mut self, tree: &Tree, is_candidate: impl Fn(&str, &str) -> bool) -> Result<String> {
+        let candidates: Vec<_> =
+            tree.iter().filter(|(path, facts)| is_candidate(path, facts)).collect();
+        Ok(candidates.choose(&mut self.random).context("no candidate")?.0.clone())
+    }
+}
+
+fn ensure_equal(expected: &Tree, found: &Tree) -> Result<()> {
+    for path in expected.keys().chain(found.keys()) {
+        let (expected, found) = (expected.get(path), found.get(path));
+        ensure!(expected == found, "{path}\n  expected: {expected:?}\n     found: {found:?}");
+    }
+    Ok(())
+}
+
+fn command_with<'a>(advice: &'a str, option: &str) -> Result<&'a str> {
+    let found =
+        advice.lines().find(|line| line.starts_with("  journalnode ") && line.contains(option));
+    found.with_context(|| format!("the advice has no command with {option}"))
+}
+
+fn select(tree: &Tree, is_selected: impl Fn(&str) -> bool) -> Tree {
+    tree.clone().into_iter().filter(|(path, _)| is_selected(path)).collect()
+}
+
+fn is_within(path: &str, directory: &str) -> bool {
+    Path::new(path).starts_with(directory)
+}
+
+fn depth(path: &str) -> usize {
+    path.matches('/').count()
+}
+
+fn glob(path: &str) -> String {
+    path.chars().flat_map(|c| "*[]{}".contains(c).then_some('\\').into_iter().chain([c])).collect()
+}
