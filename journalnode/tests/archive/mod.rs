@@ -1,5 +1,6 @@
 //! Tests of `journalnode archive` under failures.
 
+mod released;
 mod restores;
 mod site;
 mod upkeep;
