@@ -71,7 +71,7 @@ impl FileSystemClient {
         match self.call("getXAttrs", &request(path)).await {
             Ok(XAttrsResponse { xattrs }) => Ok(xattrs),
             Err(ClientError::Remote(remote))
-                if remote.exception.message.contains("dfs.namenode.xattrs.enabled") =>
+                if remote.exception.message.contains("XAttrs has been disabled") =>
             {
                 Ok(Vec::new())
             }
