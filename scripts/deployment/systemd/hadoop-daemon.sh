@@ -1,0 +1,34 @@
+#!/usr/bin/env bash
+# Imitates Hadoop's sbin/hadoop-daemon.sh on the test hosts. As in Hadoop, `start` returns before the port is open.
+#   hadoop-daemon.sh [--config DIR] start|stop DAEMON
+home="$(dirname "$(dirname "$(realpath "$0")")")"
+export HADOOP_CONF_DIR="${HADOOP_CONF_DIR:-$home/etc/hadoop}"
+if [ "$1" = --config ]; then HADOOP_CONF_DIR="$2"; shift 2; fi
+# These are Hadoop 2's variable names, on which hdfs-commands.sh relies.
+startStop="$1" command="$2"
+shift 2
+# shellcheck source=/dev/null
+. "$HADOOP_CONF_DIR/hadoop-env.sh"
+export HADOOP_IDENT_STRING="${HADOOP_IDENT_STRING:-$USER}" HADOOP_LOG_DIR="${HADOOP_LOG_DIR:-$home/logs}"
+export HADOOP_ROOT_LOGGER=INFO,console
+pid_file="${HADOOP_PID_DIR:-/tmp}/hadoop-$HADOOP_IDENT_STRING-$command.pid"
+log="$HADOOP_LOG_DIR/hadoop-$HADOOP_IDENT_STRING-$command-$HOSTNAME.log"
+pid="$(cat "$pid_file" 2>/dev/null)"
+
+case "$startStop" in
+  start)
+    if kill -0 "$pid" 2>/dev/null; then echo "$command running as process $pid. Stop it first."; exit 1; fi
+    echo "starting $command, logging to $log"
+    cd "$home" || exit
+    nohup "$home/bin/hdfs" --config "$HADOOP_CONF_DIR" "$command" "$@" >>"$log" 2>&1 </dev/null &
+    echo $! >"$pid_file" ;;
+  stop)
+    if kill "$pid" 2>/dev/null; then
+      echo "stopping $command"
+      timeout "${HADOOP_STOP_TIMEOUT:-5}" tail --pid "$pid" -s 0.1 -f /dev/null || kill -9 "$pid"
+    else
+      echo "no $command to stop"
+    fi
+    rm -f "$pid_file" ;;
+  *) echo "usage: hadoop-daemon.sh [--config DIR] start|stop DAEMON" >&2; exit 1 ;;
+esac
