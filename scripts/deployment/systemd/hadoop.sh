@@ -69,6 +69,8 @@ hdfs_settings() {
 }
 
 write_configuration() {
+  # The web servers require these directories on the class path, and the jars from Maven do not contain them.
+  mkdir -p "$1"/webapps/{hdfs,journal,datanode,static}
   hdfs_settings | to_site_file >"$1/hdfs-site.xml"
   printf '%s\n' "fs.defaultFS hdfs://nsd1907" "hadoop.tmp.dir $data_dir" "ha.zookeeper.quorum node3:2181" |
     to_site_file >"$1/core-site.xml"
