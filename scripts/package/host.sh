@@ -1,6 +1,17 @@
 # Installation and removal hooks of the package @PACKAGE@. All package formats call these functions.
 # The hooks never start, restart or enable a service.
 set -e
+package=@PACKAGE@
+units="$package"
+[ "$package" != journalnode ] || units="$units hdfs-archive"
+
+# A unit that is starting, stopping or waiting to be restarted still needs its files.
+is_running() {
+  case "$(systemctl is-active "$1")" in
+    active | reloading | activating | deactivating) return 0 ;;
+    *) return 1 ;;
+  esac
+}
 
 installed() {
   if ! getent passwd hdfs >/dev/null; then
@@ -9,21 +20,30 @@ installed() {
   fi
   [ -d /run/systemd/system ] || return 0
   systemctl daemon-reload
-  if systemctl is-active --quiet @PACKAGE@; then
+  if is_running @PACKAGE@; then
     echo "The previously installed version of @PACKAGE@ is still running. @NEXT@"
   else
     echo "@PACKAGE@ is installed but not running. Review /etc/default/@PACKAGE@, and then run: systemctl enable --now @PACKAGE@"
+  fi
+  if [ "$package" = journalnode ] && is_running hdfs-archive; then
+    echo "The previously installed version of hdfs-archive is still running. To switch, run: systemctl restart hdfs-archive"
+  fi
+  hardened=/etc/systemd/system/zkfc-rs.service.d/hardened.conf
+  if [ "$package" = zkfc-rs ] && grep -qsx CapabilityBoundingSet=CAP_DAC_READ_SEARCH "$hardened"; then
+    echo "$hardened is outdated, and prevents self-fencing with User=root. Replace it with /usr/share/doc/zkfc-rs/hardened.conf."
   fi
 }
 
 # Removing the package must not stop the daemon, because the cluster may depend on it.
 removing() {
   [ -d /run/systemd/system ] || return 0
-  if systemctl is-active --quiet @PACKAGE@; then
-    echo "Cannot remove @PACKAGE@ while it is running. Stop it first: systemctl stop @PACKAGE@" >&2
-    exit 1
-  fi
-  systemctl --no-reload disable @PACKAGE@ >/dev/null 2>&1 || true
+  for unit in $units; do
+    if is_running "$unit"; then
+      echo "Cannot remove @PACKAGE@ while $unit is running. Stop it first: systemctl stop $unit" >&2
+      exit 1
+    fi
+  done
+  for unit in $units; do systemctl --no-reload disable "$unit" >/dev/null 2>&1 || true; done
 }
 
 # The user hdfs and all of its files are kept.
