@@ -12,8 +12,11 @@ remove_cgroup() {
   [ -d "$1" ] || return 0
   echo 1 >"$1/cgroup.kill"
   wait_until "the processes in $1 have exited" is_empty "$1"
-  find "$1" -depth -type d -delete
+  wait_until "$1 can be removed" delete_directories "$1"
 }
+
+# A failing `up` may be removing the same directories.
+delete_directories() { find "$1" -depth -type d -delete || [ ! -d "$1" ]; }
 
 # spawn_in CGROUP LOG COMMAND... starts a command that outlives this script.
 spawn_in() (
