@@ -82,7 +82,9 @@ test_controller_reload() {
 test_hardened_root() {
   local host="$standby"
   must "$host" install -D -m 644 /usr/share/doc/zkfc-rs/hardened.conf -t /etc/systemd/system/zkfc-rs.service.d
-  add_drop_in "$host" zkfc-rs user User=root
+  # In this cluster, root is not an HDFS superuser.
+  add_drop_in "$host" zkfc-rs user User=root \
+    'Environment=HADOOP_USER_NAME=hdfs "ZKFC_RS_OPTS=-D dfs.cluster.administrators=hdfs"'
   must "$host" systemctl restart zkfc-rs
   fail_over
   wait_for_self_fencing
