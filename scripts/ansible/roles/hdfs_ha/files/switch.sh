@@ -1,0 +1,110 @@
+# shellcheck shell=bash
+# Switches DAEMON between the two implementations. Every step can be repeated. The file DAEMON.switching exists from
+# before the first change until the daemon is known to work, so that the next run can finish an interrupted switch.
+
+# Hadoop caches its metrics for 10 s, so the effect of a roll is not visible earlier.
+ROLL_INTERVAL=20
+STOP_TIMEOUT=30
+# A start script can return before the JVM exists.
+LAUNCH_TIMEOUT=20
+
+is_stopped() { [ -z "$(pid_of "$1")" ]; }
+is_started() { ! is_stopped "$1"; }
+has_finished_starting() { is_stopped "$1" || is_listening "$1"; }
+
+stop_hadoop() {
+  if [ -n "$HADOOP_UNIT" ]; then
+    systemctl disable "$HADOOP_UNIT"
+    systemctl stop "$HADOOP_UNIT"
+    # The JVM's exit status after SIGTERM can leave the unit in the state "failed".
+    systemctl reset-failed "$HADOOP_UNIT" 2>/dev/null || true
+  fi
+  # Hadoop's stop script sends the same signals, but relies on a PID file in /tmp that has often been deleted.
+  local signal
+  for signal in TERM KILL; do
+    # shellcheck disable=SC2046
+    kill -$signal $(pid_of hadoop) 2>/dev/null || true
+    if wait_until $STOP_TIMEOUT is_stopped hadoop; then return; fi
+  done
+  fail "Hadoop's $HADOOP_NAME (process $(pid_of hadoop)) did not exit after SIGKILL. Check the host's disks."
+}
+
+run_start_script() {
+  local command=("$HADOOP_DIR/sbin/hadoop-daemon.sh" --config "$CONF_DIR") log="$STATE/$DAEMON.start.log"
+  [ -x "${command[0]}" ] || command=("$HADOOP_DIR/bin/hdfs" --config "$CONF_DIR" --daemon)
+  # The daemon must not inherit Ansible's pipes, or the task would never return.
+  as_daemon_user "${HADOOP_ENV[@]}" "${command[@]}" start "$HADOOP_NAME" >"$log" 2>&1 ||
+    fail "${command[0]} could not start $HADOOP_NAME: $(cat "$log")"
+}
+
+start_hadoop() {
+  if [ "$WAS_ENABLED" = true ]; then systemctl enable "$HADOOP_UNIT"; fi
+  if is_stopped hadoop; then
+    # The unit of an init script stays active after its daemon has exited, so "start" would do nothing.
+    if [ -n "$HADOOP_UNIT" ]; then systemctl restart "$HADOOP_UNIT"; else run_start_script; fi
+  fi
+  if ! { wait_until $LAUNCH_TIMEOUT is_started hadoop && wait_until "$TIMEOUT" has_finished_starting hadoop && is_listening hadoop; }; then
+    fail "Hadoop's $HADOOP_NAME did not open its ports. Read its log."
+  fi
+}
+
+stop_rust() {
+  systemctl disable "$DAEMON"
+  systemctl stop "$DAEMON"
+  systemctl reset-failed "$DAEMON" 2>/dev/null || true
+}
+
+start_rust() {
+  systemctl enable "$DAEMON"
+  if ! { timeout "$TIMEOUT" systemctl start "$DAEMON" && wait_until "$TIMEOUT" has_finished_starting rust && is_listening rust; }; then
+    fail_with_log "$DAEMON did not start."
+  fi
+}
+
+# step_switch IMPLEMENTATION: the caller must have established that the other implementation can be stopped.
+step_switch() {
+  if [ ! -e "$STATE/$DAEMON.switching" ]; then
+    save_record
+    dd if=/dev/null of="$STATE/$DAEMON.switching" conv=fsync status=none
+  fi
+  if [ "$1" = rust ]; then
+    stop_hadoop
+    start_rust
+  else
+    stop_rust
+    start_hadoop
+  fi
+}
+
+are_journals_in_sync() { admin_tool journalnode status >/dev/null 2>&1; }
+
+# A failed roll is not fatal, because the standby NameNode also requests a roll every 2 minutes.
+roll_edit_logs() {
+  local nameservice hdfs="$HADOOP_DIR/bin/hdfs"
+  [ -x "$hdfs" ] || hdfs=hdfs
+  for nameservice in $(report_of admin_tool journalnode status --json | grep -o '"nameservice":"[^"]*"' | cut -d'"' -f4); do
+    # A roll aborts the NameNode unless the other nodes form a quorum.
+    step_ok_to_stop
+    as_daemon_user "${HADOOP_ENV[@]}" "HADOOP_USER_NAME=${SUPERUSER:-$RUN_USER}" timeout "$TIMEOUT" \
+      "$hdfs" dfsadmin -fs "hdfs://$nameservice" -rollEdits || echo "Cannot roll the edit log of $nameservice." >&2
+  done
+}
+
+step_await_sync() {
+  local deadline=$((SECONDS + TIMEOUT))
+  # journalnode requests the roll itself, unless it lacks the permission.
+  [ "$RUNNING" != hadoop ] || roll_edit_logs
+  until wait_until $ROLL_INTERVAL are_journals_in_sync; do
+    [ $SECONDS -lt $deadline ] || fail "The JournalNodes are not in sync after $TIMEOUT s: $(admin_tool journalnode status 2>&1)"
+    is_started "$RUNNING" || fail "The JournalNode exited before it was in sync. Read its log."
+    roll_edit_logs
+  done
+}
+
+# step_finish_switch IMPLEMENTATION
+step_finish_switch() {
+  [ "$RUNNING" = "$1" ] || fail "The $HADOOP_NAME daemon exited after it had started. Read its log."
+  rm -f "$STATE/$DAEMON.switching"
+}
+
+step_running() { echo "$RUNNING"; }

@@ -1,0 +1,13 @@
+---
+- name: Check and prepare the host
+  ansible.builtin.include_tasks: preflight.yml
+  when: hdfs_ha_phase == 'preflight'
+
+- name: Change the daemon
+  ansible.builtin.include_tasks: change.yml
+  vars:
+    hdfs_ha_daemon: "{{ 'journalnode' if hdfs_ha_phase == 'journalnodes' else 'zkfc-rs' }}"
+  when:
+    - hdfs_ha_phase != 'preflight'
+    - hdfs_ha_daemon in hdfs_ha_remaining
+    - not ansible_check_mode

@@ -1,0 +1,17 @@
+---
+- name: Switch to {{ hdfs_ha_titles[hdfs_ha_daemon][hdfs_ha_implementation] }}
+  ansible.builtin.command: "{{ hdfs_ha_run }} switch {{ hdfs_ha_daemon }} {{ hdfs_ha_implementation }}"
+  changed_when: true
+
+- name: Wait until the JournalNodes are in sync
+  ansible.builtin.command: "{{ hdfs_ha_run }} await_sync journalnode"
+  when: hdfs_ha_daemon == 'journalnode'
+  changed_when: false
+
+- name: Require a healthy cluster with the new controller
+  ansible.builtin.include_tasks: health.yml
+  when: hdfs_ha_daemon == 'zkfc-rs' and hdfs_ha_phase != 'preflight' and hdfs_ha_implementation == hdfs_ha_target
+
+- name: Record that the switch is complete
+  ansible.builtin.command: "{{ hdfs_ha_run }} finish_switch {{ hdfs_ha_daemon }} {{ hdfs_ha_implementation }}"
+  changed_when: true
