@@ -4,7 +4,7 @@
 - name: Fail over to the standby with the lowest lag
   ansible.builtin.command: "{{ hdfs_ha_run }} failover zkfc-rs {{ hdfs_ha_election[0].successor | quote }}"
   register: hdfs_ha_failover
-  until: hdfs_ha_failover.rc == 0 or 'not currently healthy' not in hdfs_ha_failover.stderr
+  until: hdfs_ha_failover.rc == 0 or hdfs_ha_failover.stderr is not search('not (currently )?healthy')
   retries: 5
   delay: 2
   changed_when: true
