@@ -137,12 +137,12 @@ save_record() {
 
 # Prints the reasons why the role cannot switch between the two implementations of DAEMON, one per line.
 obstacles() {
-  [ $RUNNING != none ] || return 0
+  [ "$RUNNING" != none ] || return 0
   [ -n "$CONF_DIR" ] || echo "Cannot find the site files of process $PID. Start the daemon with HADOOP_CONF_DIR set."
   if [ -z "$HADOOP_UNIT" ] && [ ! -x "$HADOOP_DIR/sbin/hadoop-daemon.sh" ] && [ ! -x "$HADOOP_DIR/bin/hdfs" ]; then
     echo "Cannot find a unit or a script that starts Hadoop's $HADOOP_NAME. Set hdfs_ha_hadoop_home."
   fi
-  [ $RUNNING = hadoop ] || return 0
+  [ "$RUNNING" = hadoop ] || return 0
   local manual="Follow the manual steps in docs/swap.md." parent dependents
   [ "$(pid_of hadoop)" = "$PID" ] || echo "Several $HADOOP_NAME processes are running. $manual"
   parent="$(awk '$1 == "PPid:" { print $2 }' "/proc/$PID/status")"
