@@ -183,6 +183,8 @@ describe_daemon() {
 }
 
 step_discover() {
+  # An interrupted run may have left partly unpacked tools.
+  rm -rf "$STAGING"
   [ -d /run/systemd/system ] || fail "This host does not run systemd. Follow the manual steps in docs/swap.md."
   command -v ss >/dev/null || fail "The command ss is missing. Install iproute or iproute2."
   local namenode user="" unit="" format=rpm

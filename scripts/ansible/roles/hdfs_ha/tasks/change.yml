@@ -20,7 +20,8 @@
       changed_when: false
 
     - name: Upgrade or replace the daemon
-      ansible.builtin.include_tasks: "{{ 'upgrade.yml' if hdfs_ha_action == 'upgrade' else 'switch.yml' }}"
+      ansible.builtin.include_tasks:
+        file: "{{ 'upgrade.yml' if hdfs_ha_action == 'upgrade' else 'switch.yml' }}"
       vars:
         hdfs_ha_wanted: "{{ hdfs_ha_target }}"
 

@@ -45,7 +45,7 @@
   ansible.builtin.debug:
     msg: >-
       {{ 'Upgrade ' ~ item if hdfs_ha_action == 'upgrade' else
-         'Replace ' ~ hdfs_ha_titles[item][hdfs_ha_origin] ~ ' with ' ~ hdfs_ha_titles[item][hdfs_ha_target] }}
+      'Replace ' ~ hdfs_ha_titles[item][hdfs_ha_origin] ~ ' with ' ~ hdfs_ha_titles[item][hdfs_ha_target] }}
       (user: {{ hdfs_ha_host.daemons[item].user or 'none' }},
       site files: {{ hdfs_ha_host.daemons[item].conf_dir or 'none' }},
       Hadoop's unit: {{ hdfs_ha_host.daemons[item].hadoop_unit or 'none' }})

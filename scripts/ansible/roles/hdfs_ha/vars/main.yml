@@ -20,6 +20,9 @@ hdfs_ha_package_patterns:
 # These variables interpret the latest health check.
 hdfs_ha_status: "{{ hdfs_ha_health.stdout | from_json }}"
 hdfs_ha_health_problems: "{{ lookup('ansible.builtin.template', 'health_problems.j2') | default('', true) | trim }}"
+hdfs_ha_inventory_problems: "{{ lookup('ansible.builtin.template', 'inventory_problems.j2') | default('', true) | trim }}"
+# The last attempt does not fail the query, so that a later task prints the reasons instead of the whole JSON report.
+hdfs_ha_is_last_attempt: "{{ hdfs_ha_health.attempts > hdfs_ha_health_retries | int }}"
 hdfs_ha_election: "{{ lookup('ansible.builtin.template', 'election.j2') | from_yaml }}"
 
 # This variable interprets the command results in hdfs_ha_reports.
