@@ -5,6 +5,12 @@
   vars:
     hdfs_ha_files: "{{ hdfs_ha_plan.packages | dict2items }}"
 
+- name: Forget a failed upgrade whose package is now installed again
+  ansible.builtin.command: "{{ hdfs_ha_run }} finish_upgrade {{ item }}"
+  loop: "{{ hdfs_ha_plan.packages | list }}"
+  when: hdfs_ha_host.daemons[item].is_upgrading
+  changed_when: true
+
 - name: Write the drop-ins
   ansible.builtin.template:
     src: 50-migration.conf
