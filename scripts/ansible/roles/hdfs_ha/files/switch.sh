@@ -14,7 +14,7 @@ has_finished_starting() { is_stopped "$1" || is_listening "$1"; }
 
 stop_hadoop() {
   if [ -n "$HADOOP_UNIT" ]; then
-    systemctl disable "$HADOOP_UNIT"
+    systemctl --quiet disable "$HADOOP_UNIT"
     systemctl stop "$HADOOP_UNIT"
     # The JVM's exit status after SIGTERM can leave the unit in the state "failed".
     systemctl reset-failed "$HADOOP_UNIT" 2>/dev/null || true
@@ -38,7 +38,7 @@ run_start_script() {
 }
 
 start_hadoop() {
-  if [ "$WAS_ENABLED" = true ]; then systemctl enable "$HADOOP_UNIT"; fi
+  if [ "$WAS_ENABLED" = true ]; then systemctl --quiet enable "$HADOOP_UNIT"; fi
   if is_stopped hadoop; then
     # The unit of an init script stays active after its daemon has exited, so "start" would do nothing.
     if [ -n "$HADOOP_UNIT" ]; then systemctl restart "$HADOOP_UNIT"; else run_start_script; fi
@@ -49,13 +49,13 @@ start_hadoop() {
 }
 
 stop_rust() {
-  systemctl disable "$DAEMON"
+  systemctl --quiet disable "$DAEMON"
   systemctl stop "$DAEMON"
   systemctl reset-failed "$DAEMON" 2>/dev/null || true
 }
 
 start_rust() {
-  systemctl enable "$DAEMON"
+  systemctl --quiet enable "$DAEMON"
   if ! { timeout "$TIMEOUT" systemctl start "$DAEMON" && wait_until "$TIMEOUT" has_finished_starting rust && is_listening rust; }; then
     fail_with_log "$DAEMON did not start."
   fi
