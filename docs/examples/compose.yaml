@@ -7,6 +7,8 @@ x-conf: &conf "./conf:/etc/hadoop/conf:ro"
 x-journalnode: &journalnode
   image: journalnode:0.1.2
   restart: unless-stopped
+  # A JournalNode delays its shutdown for up to 20 s to preserve the quorum, and for 10 s more if its disk hangs.
+  stop_grace_period: 40s
 
 x-hadoop: &hadoop
   image: apache/hadoop:3.4.1
@@ -37,6 +39,7 @@ services:
     entrypoint: [chown, hadoop, /volumes/0, /volumes/1, /volumes/2]
     volumes: ["namenode-0:/volumes/0", "namenode-1:/volumes/1", "datanode:/volumes/2"]
 
+  # The aliases keep site files working that list the JournalNodes as journalnode-N.journalnode.
   journalnode-0:
     <<: *journalnode
     volumes: [*conf, "journalnode-0:/var/hadoop"]
@@ -51,39 +54,49 @@ services:
     networks: {default: {aliases: [journalnode-2.journalnode]}}
 
   # host-0 and host-1 own the NameNodes' network addresses, so an address stays reachable when its NameNode is killed.
+  # To suspend a hung or partitioned NameNode (self-fencing), a controller needs the same user, the same group and the
+  # same PID namespace as its NameNode.
   host-0:
     <<: *hadoop
     entrypoint: [sleep, infinity]
+    init: true
     ports: ["127.0.0.1:9870:9870"]
     networks: {default: {aliases: [namenode-0.namenode]}}
   namenode-0:
     <<: *hadoop
+    user: "1000:1000"
     command: [bash, /etc/hadoop/conf/namenode.sh]
     environment: {HADOOP_CONF_DIR: /etc/hadoop/conf, NAMENODE: namenode-0}
     volumes: [*conf, "tools:/mnt/tools:ro", "namenode-0:/var/hadoop"]
     network_mode: service:host-0
+    pid: service:host-0
   zkfc-0:
     <<: *controller
     command: [-D, dfs.ha.namenode.id=namenode-0]
     volumes: [*conf]
     network_mode: service:host-0
+    pid: service:host-0
 
   host-1:
     <<: *hadoop
     entrypoint: [sleep, infinity]
+    init: true
     ports: ["127.0.0.1:9871:9870"]
     networks: {default: {aliases: [namenode-1.namenode]}}
   namenode-1:
     <<: *hadoop
+    user: "1000:1000"
     command: [bash, /etc/hadoop/conf/namenode.sh]
     environment: {HADOOP_CONF_DIR: /etc/hadoop/conf, NAMENODE: namenode-1}
     volumes: [*conf, "tools:/mnt/tools:ro", "namenode-1:/var/hadoop"]
     network_mode: service:host-1
+    pid: service:host-1
   zkfc-1:
     <<: *controller
     command: [-D, dfs.ha.namenode.id=namenode-1]
     volumes: [*conf]
     network_mode: service:host-1
+    pid: service:host-1
 
   datanode:
     <<: *hadoop

@@ -1,12 +1,52 @@
 # JournalNodes, and NameNode pods that each include a controller. You also need DataNodes, and a ZooKeeper ensemble
 # under the name `zookeeper`. See docs/containers.md for how to apply this file.
+
+# Each JournalNode has its own ClusterIP Service, so that a Pending pod keeps its DNS name and a replaced pod keeps its
+# address. A JournalNode is not ready until the NameNode writes to it, so the Services must also route to pods that are
+# not ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: journalnode-0
+  labels: {component: journalnode-address}
+spec:
+  publishNotReadyAddresses: true
+  selector: {statefulset.kubernetes.io/pod-name: journalnode-0}
+  ports:
+    - {name: rpc, port: 8485}
+    - {name: http, port: 8480}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: journalnode-1
+  labels: {component: journalnode-address}
+spec:
+  publishNotReadyAddresses: true
+  selector: {statefulset.kubernetes.io/pod-name: journalnode-1}
+  ports:
+    - {name: rpc, port: 8485}
+    - {name: http, port: 8480}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: journalnode-2
+  labels: {component: journalnode-address}
+spec:
+  publishNotReadyAddresses: true
+  selector: {statefulset.kubernetes.io/pod-name: journalnode-2}
+  ports:
+    - {name: rpc, port: 8485}
+    - {name: http, port: 8480}
+---
+# The headless Service of the StatefulSet gives each running pod a DNS name of its own.
 apiVersion: v1
 kind: Service
 metadata:
   name: journalnode
 spec:
   clusterIP: None
-  # A JournalNode is not ready until the NameNode writes to it, so DNS must also list pods that are not ready.
   publishNotReadyAddresses: true
   selector: {app: journalnode}
   ports:
@@ -45,6 +85,8 @@ spec:
               labelSelector:
                 matchLabels: {app: journalnode}
       securityContext: {runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000, fsGroupChangePolicy: OnRootMismatch}
+      # A JournalNode delays its shutdown for up to 20 s to preserve the quorum, and for 10 s more if its disk hangs.
+      terminationGracePeriodSeconds: 40
       containers:
         - name: journalnode
           image: journalnode:0.1.2
@@ -103,6 +145,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: namenode
+  labels: {component: namenode}
 spec:
   serviceName: namenode
   replicas: 2
@@ -119,8 +162,14 @@ spec:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels: {app: namenode}
-      securityContext: {runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000, fsGroupChangePolicy: OnRootMismatch}
-      # The controller needs a shared PID namespace to suspend a hung or partitioned NameNode (self-fencing).
+      # To suspend a hung or partitioned NameNode (self-fencing), the controller needs the same user, the same group and
+      # the same PID namespace as the NameNode. Without runAsGroup, each container takes its group from its own image.
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
       shareProcessNamespace: true
       initContainers:
         # Copies zkfc-rs to a shared volume, so that the NameNode container can run `zkfc-rs bootstrap`.

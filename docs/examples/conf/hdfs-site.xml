@@ -29,7 +29,7 @@
   </property>
   <property>
     <name>dfs.namenode.shared.edits.dir</name>
-    <value>qjournal://journalnode-0.journalnode:8485;journalnode-1.journalnode:8485;journalnode-2.journalnode:8485/ns1</value>
+    <value>qjournal://journalnode-0:8485;journalnode-1:8485;journalnode-2:8485/ns1</value>
   </property>
   <property>
     <name>dfs.journalnode.edits.dir</name>
