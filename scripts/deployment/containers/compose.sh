@@ -1,0 +1,70 @@
+# shellcheck shell=bash
+# The scenario for docs/examples/compose.yaml. Docker Compose runs the containers through podman's Docker API.
+docker() { on_node 1 docker --host unix:///run/podman/podman.sock "$@"; }
+compose() { docker compose --progress quiet --project-directory /shared/examples "$@"; }
+
+zkfc_rs() { docker exec hdfs-ha-zkfc-0-1 zkfc-rs "$@"; }
+journalnode() { docker exec hdfs-ha-journalnode-0-1 journalnode "$@"; }
+in_writer() { docker exec writer "$@"; }
+writer_log() { docker logs writer 2>&1; }
+namenode_processes() { docker inspect --format '{{.State.Pid}} {{.State.StartedAt}}' hdfs-ha-namenode-{0,1}-1; }
+save_container_logs() {
+  compose logs --timestamps &>"$WORK/logs/compose.log"
+  writer_log >"$WORK/logs/writer.log"
+}
+
+start_podman() {
+  local image
+  step "starting podman"
+  boot_node 1
+  # The node's cgroup has no pids controller.
+  write_on_node 1 /etc/containers/containers.conf <<END
+[containers]
+pids_limit = 0
+log_driver = "k8s-file"
+END
+  # Without an upstream server, podman's DNS server does not wait for one when a name is unknown.
+  write_on_node 1 /etc/resolv.conf </dev/null
+  on_node 1 systemctl start podman.socket
+  for image in "$WORK"/shared/images/*; do docker load --input "${image#"$WORK"}" >/dev/null; done
+}
+
+kill_active_namenode() {
+  local standby
+  step "killing the active NameNode"
+  standby="$(standby_namenode)"
+  compose kill "$(active_namenode)"
+  await_writes
+  [ "$(active_namenode)" = "$standby" ] || fail "$standby did not become active"
+  compose up --detach
+  remember_namenodes
+  await_namenodes
+  assert_healthy
+}
+
+test_compose() {
+  start_podman
+  step "first start"
+  cp -r docs/examples "$WORK/shared"
+  compose up --detach
+  await_namenodes
+  await_self_fencing
+  compose run --detach --no-deps --name writer datanode hdfs Writer >/dev/null
+  remember_namenodes
+  assert_healthy
+  step "storing a file on the DataNode"
+  compose exec -T datanode hdfs dfs -put /etc/hadoop/conf/core-site.xml /file
+  step "restarting all JournalNodes at once"
+  compose restart journalnode-{0,1,2}
+  assert_healthy
+  step "replacing a JournalNode container"
+  compose up --detach --force-recreate journalnode-1
+  assert_healthy
+  step "zkfc-rs failover"
+  fail_over
+  assert_healthy
+  kill_active_namenode
+  verify_writes
+  docker rm --force writer >/dev/null
+  compose down --volumes
+}

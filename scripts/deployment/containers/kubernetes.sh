@@ -1,0 +1,161 @@
+# shellcheck shell=bash
+# The scenarios for docs/examples/kubernetes.yaml.
+. scripts/deployment/containers/kubernetes-cluster.sh
+MANIFEST=docs/examples/kubernetes.yaml
+# Version 0.1.1, the last release whose example reaches the JournalNodes at their pod addresses.
+POD_ADDRESS_RELEASE=8e7b478c4243
+# A replaced pod must be in sync well before the next pod's shutdown wait of 20 s expires.
+REPLACEMENT_TIMEOUT=15
+
+zkfc_rs() { kubectl exec namenode-0 --container zkfc -- zkfc-rs "$@"; }
+journalnode() { kubectl exec journalnode-0 -- journalnode "$@"; }
+in_writer() { kubectl exec writer -- "$@"; }
+writer_log() { kubectl logs writer; }
+namenode_containers() {
+  kubectl get pods --selector app=namenode --output json |
+    jq '[.items[].status.containerStatuses[] | select(.name == "namenode")]'
+}
+namenode_processes() { namenode_containers | jq --compact-output 'map({containerID, state})'; }
+example_image() { grep -m1 -oP "image: \K$1:\S+" docs/examples/compose.yaml; }
+await_rollout() { kubectl rollout status "statefulset/$1" --timeout 400s >/dev/null; }
+pod_field() { kubectl get pod "$1" --output "jsonpath={$2}"; }
+
+start_writer() {
+  kubectl create --filename - >/dev/null <<END
+apiVersion: v1
+kind: Pod
+metadata: {name: writer}
+spec:
+  nodeName: node1
+  restartPolicy: Never
+  containers:
+    - name: writer
+      image: $(example_image apache/hadoop)
+      command: [hdfs, Writer]
+      env: [{name: HADOOP_CONF_DIR, value: /etc/hadoop/conf}]
+      volumeMounts: [{name: conf, mountPath: /etc/hadoop/conf}]
+  volumes: [{name: conf, configMap: {name: hadoop-conf}}]
+END
+  kubectl wait --for condition=Ready pod/writer --timeout 120s >/dev/null
+}
+
+# deploy EXAMPLES_DIRECTORY. The only pod on node3 is journalnode-2.
+deploy() {
+  local index
+  step "first start"
+  for index in 0 1 2; do create_volume $((index + 1)) "edits-journalnode-$index"; done
+  for index in 0 1; do create_volume $((index + 1)) "image-namenode-$index"; done
+  kubectl run zookeeper --image "$(example_image zookeeper)" --overrides '{"spec": {"nodeName": "node1"}}' >/dev/null
+  kubectl expose pod zookeeper --port 2181 >/dev/null
+  kubectl create configmap hadoop-conf --from-file "$1/conf" >/dev/null
+  kubectl apply --filename "$1/kubernetes.yaml" >/dev/null
+  await_rollout namenode
+  await_namenodes
+  start_writer
+  remember_namenodes
+  assert_healthy
+}
+
+replace_one_journalnode() {
+  local old_address start
+  step "replacing a JournalNode pod"
+  old_address="$(pod_field journalnode-1 .status.podIP)"
+  start=$SECONDS
+  kubectl delete pod journalnode-1 >/dev/null
+  await_in_sync 3
+  echo "in sync $((SECONDS - start)) s after kubectl delete"
+  [ $((SECONDS - start)) -le $REPLACEMENT_TIMEOUT ] || fail "the replacement took more than $REPLACEMENT_TIMEOUT s"
+  [ "$(pod_field journalnode-1 .status.podIP)" != "$old_address" ] || fail "the pod's address did not change"
+  assert_healthy
+}
+
+delete_all_journalnodes() {
+  step "deleting all JournalNode pods at once"
+  kubectl delete pods journalnode-{0,1,2} >/dev/null
+  assert_healthy
+}
+
+roll_out_journalnodes() {
+  step "rollout of the JournalNodes"
+  kubectl rollout restart statefulset/journalnode >/dev/null
+  await_rollout journalnode
+  assert_healthy
+}
+
+await_new_namenodes() {
+  await_rollout namenode
+  await_namenodes
+  await_self_fencing
+  [ "$(namenode_containers | jq 'map(.restartCount) | add')" = 0 ] || fail "a new NameNode has exited"
+  remember_namenodes
+  assert_healthy
+}
+
+roll_out_namenodes() {
+  step "rollout of the NameNodes"
+  kubectl rollout restart statefulset/namenode >/dev/null
+  await_new_namenodes
+}
+
+has_no_dns_record() {
+  local status=0
+  kubectl exec namenode-0 --container zkfc -- getent hosts "$1" || status=$?
+  [ "$status" -eq 2 ]
+}
+
+drain_and_fail_over() {
+  step "kubectl drain, then zkfc-rs failover"
+  kubectl drain node3 --timeout 120s >/dev/null
+  await 60 "a Pending pod" kubectl wait --for jsonpath=.status.phase=Pending pod/journalnode-2
+  # A cached record would hide a dependency on the pod's own name.
+  await 90 "the pod's DNS record to expire" has_no_dns_record journalnode-2.journalnode
+  fail_over
+  assert_healthy 2
+}
+
+rejoin_with_empty_volume() {
+  step "the drained pod returns with an empty volume"
+  on_node 3 find /volumes/edits-journalnode-2 -mindepth 1 -delete
+  kubectl uncordon node3 >/dev/null
+  await 60 "an unformatted JournalNode" status_matches journalnode '.quorums[0].nodes[2].state == "not-formatted"'
+  # The rejoin takes 2 minutes. If the pod were ready during that time, a rollout would break the quorum.
+  if kubectl wait --for condition=Ready pod/journalnode-2 --timeout 60s &>/dev/null; then
+    fail "journalnode-2 is ready before it has rejoined the quorum"
+  fi
+  kubectl wait --for condition=Ready pod/journalnode-2 --timeout 240s >/dev/null
+  assert_healthy
+}
+
+test_kubernetes() {
+  start_kubernetes
+  deploy docs/examples
+  await_self_fencing
+  replace_one_journalnode
+  delete_all_journalnodes
+  roll_out_journalnodes
+  drain_and_fail_over
+  rejoin_with_empty_volume
+  roll_out_namenodes
+  verify_writes
+}
+
+# Follows the procedure in docs/containers.md. The old manifest runs with the current images.
+test_kubernetes_upgrade() {
+  git archive "$POD_ADDRESS_RELEASE" docs/examples | tar --extract --directory "$WORK"
+  sed -i -e "s/image: journalnode:.*/image: $(example_image journalnode)/" \
+    -e "s/image: zkfc-rs:.*/image: $(example_image zkfc-rs)/" "$WORK/$MANIFEST"
+  start_kubernetes
+  deploy "$WORK/docs/examples"
+  step "moving the NameNodes to the JournalNodes' Services"
+  kubectl apply --filename $MANIFEST --selector component=journalnode-address
+  kubectl create configmap hadoop-conf --from-file docs/examples/conf --dry-run=client --output yaml |
+    kubectl replace --filename -
+  kubectl apply --filename $MANIFEST --selector component=namenode
+  await_new_namenodes
+  step "moving the JournalNodes to their Services"
+  kubectl apply --filename $MANIFEST >/dev/null
+  await_rollout journalnode
+  assert_healthy
+  drain_and_fail_over
+  verify_writes
+}
