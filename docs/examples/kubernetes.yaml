@@ -85,11 +85,13 @@ spec:
               labelSelector:
                 matchLabels: {app: journalnode}
       securityContext: {runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000, fsGroupChangePolicy: OnRootMismatch}
-      # A JournalNode delays its shutdown for up to 20 s to preserve the quorum, and for 10 s more if its disk hangs.
-      terminationGracePeriodSeconds: 40
+      # A JournalNode delays its shutdown for up to 60 s to preserve the quorum, and for 10 s more if its disk hangs.
+      terminationGracePeriodSeconds: 80
       containers:
         - name: journalnode
           image: journalnode:0.1.2
+          # If all pods are deleted at once, the last pod must wait until two pods have been replaced in turn.
+          args: [-D, dfs.journalnode.restart.shutdown-wait=60s]
           ports:
             - {name: rpc, containerPort: 8485}
             - {name: http, containerPort: 8480}

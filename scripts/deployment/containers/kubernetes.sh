@@ -4,7 +4,7 @@
 MANIFEST=docs/examples/kubernetes.yaml
 # Version 0.1.1, the last release whose example reaches the JournalNodes at their pod addresses.
 POD_ADDRESS_RELEASE=8e7b478c4243
-# A replaced pod must be in sync well before the next pod's shutdown wait of 20 s expires.
+# A replaced pod must be in sync well within the default shutdown wait of 20 s.
 REPLACEMENT_TIMEOUT=15
 
 zkfc_rs() { kubectl exec namenode-0 --container zkfc -- zkfc-rs "$@"; }
