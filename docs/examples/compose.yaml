@@ -6,9 +6,11 @@ x-conf: &conf "./conf:/etc/hadoop/conf:ro"
 
 x-journalnode: &journalnode
   image: journalnode:0.1.2
+  # If all JournalNodes are restarted at once, the last node must wait until two nodes have restarted in turn.
+  command: [-D, dfs.journalnode.restart.shutdown-wait=60s]
   restart: unless-stopped
-  # A JournalNode delays its shutdown for up to 20 s to preserve the quorum, and for 10 s more if its disk hangs.
-  stop_grace_period: 40s
+  # A JournalNode delays its shutdown for up to 60 s to preserve the quorum, and for 10 s more if its disk hangs.
+  stop_grace_period: 80s
 
 x-hadoop: &hadoop
   image: apache/hadoop:3.4.1
@@ -39,19 +41,20 @@ services:
     entrypoint: [chown, hadoop, /volumes/0, /volumes/1, /volumes/2]
     volumes: ["namenode-0:/volumes/0", "namenode-1:/volumes/1", "datanode:/volumes/2"]
 
+  # The addresses are fixed, because a restarted container can get a new address, and the JVM caches the old one for 30 s.
   # The aliases keep site files working that list the JournalNodes as journalnode-N.journalnode.
   journalnode-0:
     <<: *journalnode
     volumes: [*conf, "journalnode-0:/var/hadoop"]
-    networks: {default: {aliases: [journalnode-0.journalnode]}}
+    networks: {default: {ipv4_address: 172.28.55.10, aliases: [journalnode-0.journalnode]}}
   journalnode-1:
     <<: *journalnode
     volumes: [*conf, "journalnode-1:/var/hadoop"]
-    networks: {default: {aliases: [journalnode-1.journalnode]}}
+    networks: {default: {ipv4_address: 172.28.55.11, aliases: [journalnode-1.journalnode]}}
   journalnode-2:
     <<: *journalnode
     volumes: [*conf, "journalnode-2:/var/hadoop"]
-    networks: {default: {aliases: [journalnode-2.journalnode]}}
+    networks: {default: {ipv4_address: 172.28.55.12, aliases: [journalnode-2.journalnode]}}
 
   # host-0 and host-1 own the NameNodes' network addresses, so an address stays reachable when its NameNode is killed.
   # To suspend a hung or partitioned NameNode (self-fencing), a controller needs the same user, the same group and the
@@ -103,6 +106,11 @@ services:
     command: [hdfs, datanode]
     environment: {HADOOP_CONF_DIR: /etc/hadoop/conf}
     volumes: [*conf, "datanode:/var/hadoop"]
+
+networks:
+  default:
+    ipam:
+      config: [{subnet: 172.28.55.0/24, ip_range: 172.28.55.128/25}]
 
 volumes:
   tools:

@@ -55,7 +55,7 @@ test_compose() {
   step "storing a file on the DataNode"
   compose exec -T datanode hdfs dfs -put /etc/hadoop/conf/core-site.xml /file
   step "restarting all JournalNodes at once"
-  compose restart journalnode-{0,1,2}
+  compose restart --timeout 80 journalnode-{0,1,2}
   assert_healthy
   step "replacing a JournalNode container"
   compose up --detach --force-recreate journalnode-1
