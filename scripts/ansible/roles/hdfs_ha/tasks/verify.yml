@@ -37,6 +37,8 @@
         hdfs_ha_refusal: "{{ hdfs_ha_health_problems or hdfs_ha_inventory_problems or hdfs_ha_check_problems }}"
       vars:
         hdfs_ha_reports: "{{ hdfs_ha_checks.results }}"
+        # An installed unit may still lack its drop-in. A migration checks the sandbox after it has written that file.
+        hdfs_ha_deferred_parts: "{{ ['systemd'] if hdfs_ha_action == 'migrate' else [] }}"
 
     - name: Delete the packages, unless they are installed next
       ansible.builtin.file:
