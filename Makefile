@@ -1,5 +1,5 @@
 # `make verify` only checks the sources. `make fix` modifies them.
-.PHONY: verify format lint dependencies advisories workflows documentation crates parts packages models seeds fix test fuzz model sim mutants footprint benches rocksdb
+.PHONY: verify format lint dependencies advisories workflows playbooks documentation crates parts packages models seeds fix test fuzz model sim mutants footprint benches rocksdb
 
 # Links against the cached RocksDB library, if there is one. See `make rocksdb`.
 CARGO = . scripts/env; cargo
@@ -27,6 +27,11 @@ advisories:
 
 workflows:
 	actionlint="$$(scripts/tool actionlint)" && "$$actionlint"
+
+# Lints the Ansible collection, and checks that it can be installed and has the version in Cargo.toml.
+playbooks:
+	lint="$$(scripts/tool ansible-lint)" && cd scripts/ansible && LC_ALL=C.UTF-8 PATH="$${lint%/*}:$$PATH" "$$lint" -q </dev/null
+	scripts/deployment/test-ansible galaxy
 
 documentation:
 	export RUSTDOCFLAGS="-D warnings"; $(CARGO) doc --workspace --no-deps --quiet
