@@ -6,6 +6,8 @@ MANIFEST=docs/examples/kubernetes.yaml
 POD_ADDRESS_RELEASE=8e7b478c4243
 # A replaced pod must be in sync well within the default shutdown wait of 20 s.
 REPLACEMENT_TIMEOUT=15
+# A slower write has waited for fencing or for a DNS cache, which no planned operation should require.
+WRITE_TIMEOUT=25
 
 zkfc_rs() { kubectl exec namenode-0 --container zkfc -- zkfc-rs "$@"; }
 journalnode() { kubectl exec journalnode-0 -- journalnode "$@"; }
@@ -137,6 +139,7 @@ test_kubernetes() {
   rejoin_with_empty_volume
   roll_out_namenodes
   verify_writes
+  [ "$(writer_verdict | grep -oP '\d+(?= ms)')" -le $((WRITE_TIMEOUT * 1000)) ] || fail "a write took more than $WRITE_TIMEOUT s"
 }
 
 # Follows the procedure in docs/containers.md. The old manifest runs with the current images.
