@@ -10,6 +10,7 @@ use hadoop_common::internal::task;
 use hadoop_ipc::call::class_name;
 use hadoop_ipc::server::{Call, CallError, RpcException};
 use hadoop_proto::Message;
+use hadoop_proto::common::{GetServiceStatusResponseProto, HaServiceStateProto};
 use hadoop_proto::internal::{BoolResponse, TxIdRequest};
 use journalnode::simulation::WriterHandle;
 use journalnode::types::TxId;
@@ -35,6 +36,12 @@ impl NameNode {
         match call.method.as_str() {
             "setSafeMode" => {
                 return Ok(BoolResponse { result: self.is_in_safe_mode() }.encode_to_vec().into());
+            }
+            "getHAServiceState" => {
+                let state = HaServiceStateProto::Active.into();
+                return Ok(GetServiceStatusResponseProto { state, ..Default::default() }
+                    .encode_to_vec()
+                    .into());
             }
             "getServerDefaults" | "getDatanodeReport" => {}
             "getEditsFromTxid" => {
