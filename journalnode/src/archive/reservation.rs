@@ -8,7 +8,8 @@ use std::ops::RangeInclusive;
 use hadoop_cluster::internal::HOLD_FILE_PREFIX;
 
 use super::operation::{
-    ALLOCATE_BLOCK_ID, Change, END_LOG_SEGMENT, Meaning, SET_GENSTAMP_V2, START_LOG_SEGMENT,
+    ALLOCATE_BLOCK_ID, Change, END_LOG_SEGMENT, Meaning, RENAME, SET_GENSTAMP_V2,
+    START_LOG_SEGMENT, opcode, required_path,
 };
 use crate::editlog::{encode_header, encode_op};
 use crate::quorum::engine::Op;
@@ -75,6 +76,18 @@ pub(super) fn reveals_restore(op: &Op, segment: &RangeInclusive<TxId>) -> bool {
         0 => is_hold_file(op) || reserved_id(op, SET_GENSTAMP_V2).is_some(),
         1 => is_reservation(op) && segment.end().0 - first < *TXNS.end(),
         _ => false,
+    }
+}
+
+/// Whether a restore has put `op` in the place of a deletion. `first` starts the segment.
+pub(super) fn replaces_deletion(op: &Op, first: TxId) -> bool {
+    match opcode(op) {
+        // Earlier releases use this operation.
+        START_LOG_SEGMENT => op.txid > first,
+        RENAME => {
+            Meaning::of(op).made.is_some_and(|to| to.ends_with(&format!("recovered-{}", op.txid)))
+        }
+        _ => required_path(op).as_deref() == Some("/"),
     }
 }
 

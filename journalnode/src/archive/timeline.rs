@@ -57,6 +57,13 @@ impl Timeline {
         Ok(!Self::read(&self.parent, self.number + 1).await?.catalog.images.is_empty())
     }
 
+    /// Whether any archiver has stored another operation under the transaction ID of `op`.
+    pub(crate) async fn contradicts(&self, op: &Op) -> Result<bool> {
+        let (current, mut differs) = (Self::read(&self.parent, self.number).await?, false);
+        current.scan(op.txid..=op.txid, |archived| differs |= archived != op).await?;
+        Ok(differs)
+    }
+
     pub(crate) fn newest_image(&self) -> Result<&Image> {
         self.catalog
             .images

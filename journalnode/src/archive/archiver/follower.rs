@@ -6,6 +6,7 @@
 
 use std::collections::HashSet;
 use std::ops::RangeInclusive;
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
@@ -20,7 +21,7 @@ use crate::archive::edits::{OpStream, PieceWriter};
 use crate::archive::generation::Generation;
 use crate::archive::namespace::Namespace;
 use crate::archive::operation::{DELETE, Meaning, opcode};
-use crate::archive::reservation::reveals_restore;
+use crate::archive::reservation::{replaces_deletion, reveals_restore};
 use crate::archive::timeline::Timeline;
 use crate::quorum::engine::Op;
 use crate::types::TxId;
@@ -269,14 +270,31 @@ impl Follower {
         let copied = segment.read_any(async |copy| {
             let ops = journal.open(copy, &self.namespace).await?;
             let writer = PieceWriter::begin(&self.timeline.store, &piece, ops.layout_version());
-            let check = |op: &Op| self.ensure_belongs(op, &(segment.first..=last));
-            writer.await?.copy(ops, check, journal.ensure_epoch(self.epoch)).await
+            let replacement = OnceLock::new();
+            let check = |op: &Op| {
+                if replaces_deletion(op, segment.first) {
+                    replacement.get_or_init(|| op.clone());
+                }
+                self.ensure_belongs(op, &(segment.first..=last))
+            };
+            let confirm = async { self.confirm(journal, replacement.get()).await };
+            writer.await?.copy(ops, check, confirm).await
         });
         let end = copied.await?;
         self.add(piece, end);
         (self.segment, self.position) = (Some(last.next()), None);
         self.open_deletions.retain(|txid| *txid > last);
         Ok(())
+    }
+
+    /// Makes the last check before edits are stored. `replacement` is the first of them that a
+    /// restore has put in the place of a deletion. This follower may never have seen the deletion,
+    /// if it lags behind the archiver that stored it.
+    async fn confirm(&self, journal: &JournalSource, replacement: Option<&Op>) -> Result<()> {
+        if let Some(op) = replacement {
+            ensure!(!self.timeline.contradicts(op).await?, "{DIVERGED}: a deletion was undone");
+        }
+        journal.ensure_epoch(self.epoch).await
     }
 
     fn agrees_with_archive(&self, op: &Op) -> bool {
@@ -308,7 +326,7 @@ impl Follower {
             if let Some((first, last)) = ops.first().zip(ops.last()) {
                 let (first, last) = (first.txid, last.txid);
                 ops.iter().try_for_each(|op| self.ensure_belongs(op, &(segment..=last)))?;
-                journal.ensure_epoch(self.epoch).await?;
+                self.confirm(journal, ops.iter().find(|op| replaces_deletion(op, segment))).await?;
                 let piece =
                     Piece { first, last, is_finished: false, bytes: 0, written_ms: now_ms() };
                 let mut writer =

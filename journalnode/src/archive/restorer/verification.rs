@@ -9,10 +9,9 @@ use crate::archive::catalog::Piece;
 use crate::archive::edits::OpStream;
 use crate::archive::generation::Generation;
 use crate::archive::operation::{
-    CLOSE, Change, DELETE, END_LOG_SEGMENT, Meaning, RENAME, START_LOG_SEGMENT, opcode,
-    required_path, written_path,
+    CLOSE, DELETE, END_LOG_SEGMENT, START_LOG_SEGMENT, opcode, required_path, written_path,
 };
-use crate::archive::reservation::{is_hold_file, is_hold_path, is_reservation};
+use crate::archive::reservation::{is_hold_file, is_hold_path, is_reservation, replaces_deletion};
 use crate::archive::store::{Store, is_damage};
 use crate::archive::timeline::Timeline;
 use crate::quorum::engine::Op;
@@ -152,10 +151,8 @@ impl RestoreTraces {
         let previous = self.previous.replace((op.txid, opcode(op)));
         self.has_gap |= previous.is_some_and(|(txid, _)| txid.next() < op.txid);
         let required = required_path(op);
-        // Earlier releases replace a deletion with the operation that starts a segment.
         let is_start = opcode(op) == START_LOG_SEGMENT;
-        if required.as_deref() == Some("/") || is_start && op.txid > piece.first || is_recovery(op)
-        {
+        if replaces_deletion(op, piece.first) {
             self.unconfirmed_undo.get_or_insert(op.txid);
             self.may_undo = true;
         } else if is_reservation(op) {
@@ -174,12 +171,6 @@ impl RestoreTraces {
             self.orphan.get_or_insert(op.txid);
         }
     }
-}
-
-/// Whether `op` is a rename that replaced a deletion. Its target contains its own transaction ID.
-fn is_recovery(op: &Op) -> bool {
-    opcode(op) == RENAME
-        && matches!(Meaning::of(op).change, Some(Change::Renamed(_, to)) if to.ends_with(&format!("recovered-{}", op.txid)))
 }
 
 fn mixture_text(store: &Store, txid: TxId) -> String {

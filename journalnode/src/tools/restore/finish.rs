@@ -60,7 +60,9 @@ pub(super) async fn run(cluster: &Cluster, consent: Consent, options: &str) -> R
         let has_left = one.client.leave_safe_mode().await.map_err(|error| one.failure(&error))?;
         ensure!(
             has_left,
-            "NameNode {} refused to leave safe mode; see its log for the reason",
+            "NameNode {} refused to leave safe mode; see its log. A NameNode refuses if DataNodes have \
+             blocks that are newer than its namespace. Do not use -forceExit, which deletes those \
+             blocks, if the archive has a newer state to restore",
             one.namenode.name
         );
         say(format_args!("{} has left safe mode.", one.namenode.name));

@@ -26,7 +26,14 @@ pub(in crate::tools::restore) async fn abandon(
             "{} has no interrupted restore. To undo a complete restore, restore the earlier timeline.",
             local.name
         ));
-        return Ok(ToolExit::Clean);
+        if local.directories.iter().any(|directory| directory.join(CURRENT).exists()) {
+            return Ok(ToolExit::Clean);
+        }
+        say(
+            "It has no namespace, so it cannot start. If another NameNode is active, use --join. Otherwise,",
+        );
+        say("restore the archive with --in-place --force.");
+        return Ok(ToolExit::Found);
     };
     let change = match &pending.baseline {
         Some(baseline) if baseline.may_have_formatted => Some(
@@ -56,23 +63,13 @@ fn advise(
     pending: &PendingRestore,
     change: Option<JournalChange>,
 ) {
-    if change == Some(JournalChange::ByThisRestore) {
-        say(
-            "The restore is abandoned, but it had already formatted the journal. DO NOT START ANY NAMENODE.",
-        );
-    } else {
-        say(
-            "The restore is abandoned. It may have formatted the journal, so a NameNode that has been",
-        );
-        say(
-            "active since may lack older changes, which remain in the archive. Check your files. To keep",
-        );
-        say(format_args!(
-            "the namespace of the NameNode that was last active, start that NameNode. Unless it is {}, then run:",
-            local.name
-        ));
-        say(format_args!("  journalnode restore --join --force{}", site.options()));
-    }
+    let is_only_change = change == Some(JournalChange::ByThisRestore);
+    say(match is_only_change {
+        true => {
+            "The restore is abandoned, but it had already formatted the journal. DO NOT START ANY NAMENODE."
+        }
+        false => "The restore is abandoned. It may have formatted the journal.",
+    });
     match &pending.baseline {
         Some(baseline) => {
             say(
@@ -82,6 +79,22 @@ fn advise(
             say(format_args!("  {}", baseline.way_back));
         }
         None => say("If no NameNode has been active, start a new restore with --in-place --force."),
+    }
+    if !is_only_change {
+        say(
+            "A NameNode that has been active since then may lack older changes. If you keep its namespace,",
+        );
+        say(
+            "THE DATA OF THE MISSING FILES IS DELETED, and new blocks can collide with their replicas. To",
+        );
+        say(
+            "keep it anyway, start that NameNode. If it does not start, you need the restore above.",
+        );
+        say(format_args!(
+            "If it starts and is not {}, run the following command on this host:",
+            local.name
+        ));
+        say(format_args!("  journalnode restore --join --force{}", site.options()));
     }
 }
 

@@ -1,6 +1,6 @@
 //! Compares the objects in a bucket with what the NameNodes have really applied.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use journalnode::quorum::engine::Op;
@@ -40,6 +40,12 @@ impl Timeline {
     pub(super) fn edits(&self) -> impl Iterator<Item = &Op> {
         let start = self.images.iter().map(Vec::len).min().unwrap_or(0);
         self.edits.iter().filter(move |op| op.txid.0 > start as i64)
+    }
+
+    pub(super) fn has_gap(&self) -> bool {
+        let start = self.images.iter().map(Vec::len).min().unwrap_or(0);
+        let txids: BTreeSet<_> = self.edits().map(|op| op.txid.0 as usize).collect();
+        txids.last().is_some_and(|last| last - start > txids.len())
     }
 
     /// Returns the first transaction that differs from a NameNode's history.

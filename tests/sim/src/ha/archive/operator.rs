@@ -68,7 +68,9 @@ pub(super) async fn operate(schedule: &Schedule, root: &Path) {
         pause(8000).await;
         let host = kernel::choose(|seed| seed.index(2));
         let survivor = operator.restore_on(host).await;
-        if !operator.start_namenode(survivor).await {
+        if !operator.running.is_some_and(kernel::is_alive)
+            && !operator.start_namenode(survivor).await
+        {
             return record::violation(
                 "a NameNode starts after the tool's advice",
                 format!("nn{}", survivor + 1),
@@ -79,12 +81,16 @@ pub(super) async fn operate(schedule: &Schedule, root: &Path) {
             operator.await_archived(&operator.buckets[0]).await;
         }
     }
-    for bucket in &operator.buckets {
+    for (index, bucket) in operator.buckets.iter().enumerate() {
         bucket.failure_percent.store(0, Relaxed);
         operator.await_archived(bucket).await;
         check_histories(bucket, &operator.namenodes);
+        // A restore can format the journal before the second bucket has all edits.
+        let has_gap = index > 0 && Timeline::read_all(bucket).values().any(Timeline::has_gap);
         for problem in verify_archive(Arc::clone(bucket) as _).await.expect("the bucket responds") {
-            record::violation("--verify accepts an intact archive", problem);
+            if !(has_gap && problem.starts_with("edits are missing")) {
+                record::violation("--verify accepts an intact archive", problem);
+            }
         }
     }
 }
@@ -121,6 +127,9 @@ impl Operator<'_> {
         let mut is_journal_intact = true;
         for attempt in 0.. {
             assert!(attempt < 20, "the restore never completes");
+            if attempt == 10 {
+                self.buckets[0].failure_percent.store(0, Relaxed);
+            }
             let is_interrupted =
                 attempt < MAX_INTERRUPTIONS && !self.is_earlier_release && percent(70);
             match self
@@ -130,8 +139,13 @@ impl Operator<'_> {
                 Some(Ok(_)) => break,
                 _ if !record.exists() => point = self.choose_point(),
                 _ if percent(40) && self.start_namenode(1 - host).await => {
-                    self.repeat_stale_restore(host, &point).await;
-                    return 1 - host;
+                    // After a format, the tool advises a restore if the other NameNode does not start.
+                    if self.repeat_stale_restore(host, &point).await == ToolExit::Clean
+                        || self.start_namenode(1 - host).await
+                    {
+                        return 1 - host;
+                    }
+                    (point, is_journal_intact) = (String::new(), false);
                 }
                 _ if percent(60) => {}
                 _ => match self.abandon(host).await {
@@ -151,7 +165,7 @@ impl Operator<'_> {
     }
 
     /// Repeats the command of an interrupted restore after the other NameNode has written edits.
-    async fn repeat_stale_restore(&mut self, host: usize, point: &str) {
+    async fn repeat_stale_restore(&mut self, host: usize, point: &str) -> ToolExit {
         pause(5000).await;
         self.stop_namenode();
         let result =
@@ -159,7 +173,7 @@ impl Operator<'_> {
         if !matches!(&result, Some(Err(why)) if why.starts_with("the journal has changed")) {
             record::violation("a resumed restore discards no later edit", format!("{result:?}"));
         }
-        self.abandon(host).await;
+        self.abandon(host).await
     }
 
     async fn abandon(&self, host: usize) -> ToolExit {
