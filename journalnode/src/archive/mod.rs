@@ -44,11 +44,11 @@ pub(crate) use cluster::{Cluster, ClusterNameNode};
 pub use fuzzing::check_archive_input;
 pub(crate) use generation::{Generation, is_epoch_of_restore};
 pub(crate) use namespace::{Namespace, Owner};
-pub(crate) use operation::{Change, is_within, lineage, recovered_path, split_path};
+pub(crate) use operation::{AccessChange, Change, is_within, lineage, recovered_path, split_path};
 pub(crate) use restorer::{
     CURRENT, Disappearance, Hold, Loss, NameDirectory, PathQuery, RestorePlan, RestoreRequest,
-    Restorer, RollingUpgrade, STAGING_PREFIX, SearchEvent, SearchResult, Target, UNFINISHED,
-    UndoRequest, ensure_free,
+    Restorer, RollingUpgrade, STAGING_PREFIX, SearchEvent, SearchResult, SinceSnapshot, Target,
+    UNFINISHED, UndoRequest, ensure_free,
 };
 pub(crate) use snapshots::{SnapshotFailures, SnapshotPolicy};
 pub(crate) use store::Store;

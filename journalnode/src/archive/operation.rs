@@ -1,6 +1,6 @@
 use std::fmt;
 
-use hadoop_proto::internal::{XAttr, ZoneInfo};
+use hadoop_proto::internal::{AclEntry, XAttr, ZoneInfo};
 use prost::Message;
 
 use crate::quorum::engine::Op;
@@ -180,9 +180,47 @@ impl Bookkeeping {
     }
 }
 
+/// The effect of `chmod`, `chown` or `setfacl`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum AccessChange {
+    Mode(u32),
+    /// The user and the group. An empty name means no change.
+    Owner(String, String),
+    /// The complete ACL, including the entries that the mode represents; empty if it was removed.
+    Acl(Vec<AclEntry>),
+}
+
+/// `AclEditLogProto`.
+#[derive(Clone, PartialEq, Message)]
+struct AclEdit {
+    #[prost(string, tag = "1")]
+    path: String,
+    #[prost(message, repeated, tag = "2")]
+    entries: Vec<AclEntry>,
+}
+
+impl AccessChange {
+    /// Returns the path and the change.
+    pub(super) fn of(op: &Op) -> Option<(String, Self)> {
+        let mut fields = Fields(body(op)?);
+        Some(match opcode(op) {
+            SET_PERMISSIONS => {
+                (fields.text()?, Self::Mode(u16::from_be_bytes(fields.take()?).into()))
+            }
+            SET_OWNER => (fields.text()?, Self::Owner(fields.text()?, fields.text()?)),
+            SET_ACL => {
+                let AclEdit { path, entries } = Message::decode_length_delimited(fields.0).ok()?;
+                (path, Self::Acl(entries))
+            }
+            _ => return None,
+        })
+    }
+}
+
 /// `FSEditLogOpCodes`.
 pub(super) const ADD: u8 = 0;
 pub(super) const DELETE: u8 = 2;
+const SET_PERMISSIONS: u8 = 7;
 pub(super) const SET_OWNER: u8 = 8;
 pub(super) const CLOSE: u8 = 9;
 pub(super) const RENAME: u8 = 15;
@@ -193,6 +231,7 @@ const ALLOW_SNAPSHOT: u8 = 29;
 const DISALLOW_SNAPSHOT: u8 = 30;
 pub(super) const SET_GENSTAMP_V2: u8 = 31;
 pub(super) const ALLOCATE_BLOCK_ID: u8 = 32;
+const SET_ACL: u8 = 40;
 const ROLLING_UPGRADE_START: u8 = 41;
 const ROLLING_UPGRADE_FINALIZE: u8 = 42;
 const SET_XATTR: u8 = 43;

@@ -1,5 +1,6 @@
 //! Tests the archive operations on a directory that has the layout of a real archive.
 
+use std::collections::HashSet;
 use std::fs;
 use std::path::Path;
 
@@ -141,7 +142,8 @@ impl Restorer {
 
     /// Returns the transactions that a search reports, with 0 for a damaged segment.
     async fn reported(&self, path: &str, is_content: bool, is_exhaustive: bool) -> Vec<i64> {
-        let (query, mut txids) = (PathQuery { path: path.to_owned(), is_content }, Vec::new());
+        let (query, mut txids) =
+            (PathQuery { path: path.to_owned(), is_content, txids: Vec::new() }, Vec::new());
         let note = |event: SearchEvent<'_>| match event {
             SearchEvent::Found(found) => txids.push(found.txid.0),
             SearchEvent::Skipped(_) => txids.push(0),
@@ -520,8 +522,28 @@ async fn files_written_between_a_snapshot_and_the_deletion_are_named() {
     let text = "put /d/a/old; snapshot /d s; put /d/a/tmp; mv /d/a/tmp /d/a/new; close /d/a/log; \
         put /d/a/gone; rm /d/a/gone; put /d/b; rm /d/a; put /d/a";
     let archive = Archive::of_scripts(&[text]).await;
-    let (restorer, removals) = (archive.restorer().await, [(TxId(9), "/d/a")]);
-    let since = async |snapshot| restorer.written_since(1000, snapshot, &removals).await.unwrap();
-    assert_eq!(since("/d/.snapshot/s").await.unwrap(), ["/d/a/log", "/d/a/new"]);
-    assert_eq!(since("/d/.snapshot/older").await, None);
+    let (restorer, removals) = (archive.restorer().await, [(TxId(9), "/d/a".to_owned())]);
+    let since = async |snapshot| {
+        restorer.since_snapshot(1000, snapshot, &removals, &HashSet::new()).await.unwrap()
+    };
+    assert_eq!(since("/d/.snapshot/s").await.unwrap().written[&TxId(9)], ["/d/a/log", "/d/a/new"]);
+    assert!(since("/d/.snapshot/older").await.is_none());
+}
+
+#[tokio::test]
+async fn renames_after_a_snapshot_lead_to_the_earlier_names() {
+    let text =
+        "snapshot /d s; mv /d/cur /d/prev; mv /d/next /d/cur; mv /d/x /d/cur/t/y; rm /d/cur/t";
+    let archive = Archive::of_scripts(&[text]).await;
+    let (restorer, removals) = (archive.restorer().await, [(TxId(5), "/d/cur/t".to_owned())]);
+    let since = restorer
+        .since_snapshot(1000, "/d/.snapshot/s", &removals, &HashSet::new())
+        .await
+        .unwrap()
+        .unwrap();
+    let expected = [("cur", "next"), ("cur/t", "next/t"), ("cur/t/y", "x")];
+    let expected =
+        expected.map(|(last, first)| (format!("/d/{last}"), format!("/d/.snapshot/s/{first}")));
+    assert_eq!(since.renamed[&TxId(5)], expected.into());
+    assert!(since.written[&TxId(5)].is_empty());
 }

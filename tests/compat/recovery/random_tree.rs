@@ -64,6 +64,7 @@ fn run(root: &Path, site: Site) -> Result<()> {
     scenario.build()?;
     scenario.delete_everything().context("rm /data/*")?;
     scenario.delete_random_parts().context("random parts")?;
+    scenario.change_after_the_snapshot().context("changes after the snapshot")?;
     scenario.undo_in_a_zone().context("--without")
 }
 
@@ -188,6 +189,62 @@ impl Scenario {
             )?;
         }
         Ok(())
+    }
+
+    /// Renames a directory and changes its permissions after the snapshot. After the accident, a job
+    /// deletes the same path again and moves another path.
+    fn change_after_the_snapshot(&mut self) -> Result<()> {
+        const CHANGES: [&str; 8] = [
+            "-chmod 700",
+            "-chmod 1750",
+            "-chown carol",
+            "-chgrp bobs",
+            "-setfacl -b",
+            "-setfacl -k",
+            "-setfacl -x user:bob",
+            "-setfacl -m user:anna:r-x",
+        ];
+        let seed = self.random.random::<u32>().to_string();
+        self.cluster.client.call(&["tree-build", URI, "/work/next", &seed, "2"])?;
+        self.cluster.dfs("-mkdir /work/live /work/input")?;
+        self.cluster.client.dfsadmin(&["-fs", URI, "-allowSnapshot", "/work"])?;
+        for step in [
+            "-createSnapshot /work",
+            "-mv /work/live /work/old",
+            "-mv /work/next /work/live",
+            "-chown job /work/live",
+        ] {
+            self.cluster.dfs(step)?;
+        }
+        let tree = self.describe("/work/live")?;
+        for change in CHANGES.iter().cycle().take(48) {
+            let path = self.choose(&tree, |_, _| true)?;
+            self.cluster.dfs(&format!("{change} {}", glob(&path)))?;
+        }
+        let (before, remove) = (self.describe("/work/live")?, "-rm -r -skipTrash /work/live");
+        for step in [remove, "-mkdir /work/live", remove, "-mv /work/input /done"] {
+            self.cluster.dfs(step)?;
+        }
+        let search = format!("{RESTORE} --journal ns2 --deleted");
+        let found = self.cluster.expect(
+            "client",
+            &format!("{search} '/work/*'"),
+            0,
+            "was moved to /done, and stays there",
+        )?;
+        let accident = found.lines().rfind(|line| line.ends_with("/work/live was deleted"));
+        let txid =
+            accident.and_then(|line| line.split([' ', ',']).nth(4)).context("no deletion")?;
+        let advice = self.cluster.expect(
+            "client",
+            &format!("{search} /work/live --only {txid}"),
+            0,
+            "were renamed later",
+        )?;
+        let apply = format!("{} --yes", command_with(&advice, "--apply")?);
+        self.cluster.expect("client", &apply, 0, "Recovered 1 path")?;
+        self.cluster.expect("client", &apply, 0, "already been recovered")?;
+        ensure_equal(&before, &self.describe("/work/live")?)
     }
 
     /// Undoes a deletion in an encryption zone after a job has recreated the path.

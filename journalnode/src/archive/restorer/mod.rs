@@ -27,6 +27,7 @@ use crate::types::TxId;
 pub(crate) use self::epilogue::Hold;
 #[cfg(feature = "testing")]
 pub(super) use self::fsimage::ImageFacts;
+pub(crate) use self::history::SinceSnapshot;
 pub(crate) use self::loss::Loss;
 pub(crate) use self::name_directory::{CURRENT, NameDirectory, UNFINISHED, ensure_free};
 pub(crate) use self::plan::{RestorePlan, RestoreRequest, RollingUpgrade};

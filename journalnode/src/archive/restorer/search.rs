@@ -1,5 +1,7 @@
 //! Searches the archive, newest first, for the operations that made a path disappear.
 
+use std::ops::RangeInclusive;
+
 use anyhow::Result;
 
 use super::Restorer;
@@ -24,6 +26,8 @@ pub(crate) struct PathQuery {
     pub(crate) path: String,
     /// Whether the query refers to the entries of the directory, as in `/data/*`.
     pub(crate) is_content: bool,
+    /// The transactions of the accident; empty to search for the latest accident.
+    pub(crate) txids: Vec<RangeInclusive<TxId>>,
 }
 
 /// An operation that made a path disappear.
@@ -64,8 +68,10 @@ struct Findings {
 }
 
 impl PathQuery {
-    fn matches(&self, change: &Change) -> bool {
-        if change.paths()[0].contains(STAGING_PREFIX) {
+    fn matches(&self, txid: TxId, change: &Change) -> bool {
+        let is_selected =
+            self.txids.is_empty() || self.txids.iter().any(|range| range.contains(&txid));
+        if !is_selected || change.paths()[0].contains(STAGING_PREFIX) {
             return false;
         }
         let is_snapshot = matches!(change, Change::SnapshotDeleted(_));
@@ -126,7 +132,7 @@ impl Restorer {
                 below = below.min(piece.first);
                 result.snapshots.extend(findings.snapshots.into_iter().filter(|_| !is_over));
                 for (txid, at_ms, change) in findings.changes.into_iter().rev() {
-                    is_over |= result.ends_before(query, at_ms);
+                    is_over |= result.ends_before(query, txid, at_ms);
                     if is_over && !is_exhaustive {
                         return Ok(SearchResult { has_stopped_early: true, ..result });
                     }
@@ -137,7 +143,7 @@ impl Restorer {
                         result.accident.push(found);
                     }
                 }
-                is_over |= result.ends_before(query, findings.first_ms);
+                is_over |= result.ends_before(query, below.previous(), findings.first_ms);
             }
         }
         if result.accident.is_empty() {
@@ -148,9 +154,12 @@ impl Restorer {
 }
 
 impl SearchResult {
-    /// Whether operations at or before `at_ms` are too old to be part of the accident found so far.
-    fn ends_before(&self, query: &PathQuery, at_ms: Option<u64>) -> bool {
+    /// Whether operations at or before this one are too old to be part of the accident found so far.
+    fn ends_before(&self, query: &PathQuery, txid: TxId, at_ms: Option<u64>) -> bool {
         let Some(oldest) = self.accident.last() else { return false };
+        if !query.txids.is_empty() {
+            return query.txids.iter().all(|range| txid < *range.start());
+        }
         let gap_ms = oldest.at_ms.zip(at_ms).map(|(oldest, at_ms)| oldest.saturating_sub(at_ms));
         !query.is_content || gap_ms.is_some_and(|gap_ms| gap_ms > ACCIDENT_GAP_MS)
     }
@@ -168,7 +177,7 @@ impl Findings {
         while let Some(op) = ops.next_op().await?.filter(|op| op.txid < below) {
             let Meaning { at_ms, change, .. } = Meaning::of(&op);
             self.first_ms = self.first_ms.or(at_ms);
-            if let Some(change) = change.filter(|change| query.matches(change)) {
+            if let Some(change) = change.filter(|change| query.matches(op.txid, change)) {
                 self.changes.push((op.txid, at_ms, change));
             }
             if at_ms.is_none()

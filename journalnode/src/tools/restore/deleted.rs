@@ -1,5 +1,6 @@
 //! `journalnode restore --deleted`: finds a deletion, and undoes it while HDFS keeps running.
 
+mod access;
 mod capacity;
 mod fs_shell;
 mod hdfs;
@@ -8,6 +9,8 @@ mod report;
 mod sources;
 mod staging;
 
+use std::cell::RefCell;
+use std::ops::RangeInclusive;
 use std::path::Path;
 use std::time::Duration;
 
@@ -26,11 +29,12 @@ use self::plan::{Action, Step};
 use self::sources::{SourceFinder, affected};
 use self::staging::Staging;
 use super::console::{Consent, say, time_and_age};
-use super::point::RestorePoint;
+use super::point::{RestorePoint, format_ranges};
 use super::site::Site;
 use crate::archive::{
     Cluster, Disappearance, PathQuery, Restorer, SearchEvent, SearchResult, Store,
 };
+use crate::types::TxId;
 
 /// How long to wait for a running archiver to copy the latest edits.
 const ARCHIVER_TIMEOUT: Duration = Duration::from_secs(4);
@@ -44,6 +48,7 @@ pub(super) struct Recovery<'a> {
     pub(super) path: &'a str,
     pub(super) hdfs_program: &'a Path,
     pub(super) is_exhaustive: bool,
+    pub(super) only: &'a [RangeInclusive<TxId>],
     /// `None` without `--apply`.
     pub(super) apply: Option<Consent>,
 }
@@ -58,7 +63,7 @@ struct Connection<'a> {
 
 impl Recovery<'_> {
     pub(super) async fn run(&self) -> Result<ToolExit> {
-        let query = parse_query(self.path)?;
+        let query = PathQuery { txids: self.only.to_vec(), ..parse_query(self.path)? };
         let mut restorer = self.point.open(&self.store, self.site).await?;
         let connection = self.connect(&mut restorer).await;
         let found = search(&restorer, &query, self.is_exhaustive).await?;
@@ -124,7 +129,8 @@ impl Recovery<'_> {
             }
             Some(_) => {}
         }
-        let hdfs = RunningHdfs { client, is_superuser: last.is_some() };
+        let hdfs =
+            RunningHdfs { client, is_superuser: last.is_some(), later_access: RefCell::default() };
         Ok(Connection { cluster, hdfs, is_archived: last.is_some_and(|last| last <= end) })
     }
 
@@ -136,13 +142,19 @@ impl Recovery<'_> {
         found: &SearchResult,
     ) -> Result<ToolExit> {
         let Connection { cluster, hdfs, is_archived } = connection;
-        let mut finder = SourceFinder::new(&hdfs.client, hdfs.is_superuser, found).await?;
-        let (sources, remaining) = finder.find_all(restorer, query).await?;
+        let mut finder = SourceFinder::new(hdfs, restorer, query, found).await?;
+        let (mut sources, remaining) = finder.find_all().await?;
+        // Next to deletions, a move is more likely the work of a job than part of the accident.
+        if self.only.is_empty() && sources.iter().any(|source| !source.is_plain_move()) {
+            sources
+                .extract_if(.., |source| source.is_plain_move())
+                .for_each(|source| report::print_kept_move(&source));
+        }
         let mut steps = plan::plan(hdfs, &mut finder, &sources).await?;
         steps.iter().for_each(report::print_step);
         steps.retain(|step| step.action != Action::Nothing);
         let timeline = found.accident[0].timeline;
-        report::print_snapshots(restorer, timeline, &sources).await?;
+        report::print_snapshots(&finder, &sources);
         if timeline != restorer.end().0 {
             say("These operations are in an earlier timeline, so a restore may have undone them.");
         }
@@ -233,7 +245,12 @@ impl Recovery<'_> {
         let program =
             program.map_or_else(String::new, |program| format!(" --hdfs {}", quote(&program)));
         let (restore, point) = (self.site.restore_command(&self.store), self.point.as_options());
-        format!("{restore}{point}{program} --deleted {} --apply", quote(self.path))
+        let only = if self.only.is_empty() {
+            String::new()
+        } else {
+            format!(" --only {}", format_ranges(self.only))
+        };
+        format!("{restore}{point}{program} --deleted {}{only} --apply", quote(self.path))
     }
 }
 
@@ -269,7 +286,11 @@ fn parse_query(text: &str) -> Result<PathQuery> {
     );
     let mut names: Vec<_> = path.split('/').filter(|name| !["", "."].contains(name)).collect();
     let is_content = names.pop_if(|name| *name == "*").is_some();
-    Ok(PathQuery { path: names.iter().map(|name| format!("/{name}")).join(""), is_content })
+    Ok(PathQuery {
+        path: names.iter().map(|name| format!("/{name}")).join(""),
+        is_content,
+        txids: Vec::new(),
+    })
 }
 
 /// Prints each operation as soon as it is found.

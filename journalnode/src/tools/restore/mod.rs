@@ -13,6 +13,7 @@ mod statement;
 mod time_input;
 
 use std::ffi::{OsStr, OsString};
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
@@ -27,6 +28,7 @@ use self::point::RestorePoint;
 use self::site::Site;
 use super::{block_on, failed, load_conf};
 use crate::archive::{NameDirectory, Store, ensure_free};
+use crate::types::TxId;
 
 /// Recover deleted files, or the whole namespace, from an archive.
 ///
@@ -63,6 +65,10 @@ pub struct RestoreArgs {
     /// Search the whole archive instead of stopping at the latest deletion.
     #[arg(long, requires = "deleted")]
     all: bool,
+    /// Consider only these transactions instead of the latest deletion. Accepts a transaction ID
+    /// (5082), a list (5082,5085) or a range (5082-5090).
+    #[arg(long, value_name = "TXIDS", requires = "deleted", value_delimiter = ',', value_parser = point::parse_range)]
+    only: Vec<RangeInclusive<TxId>>,
     /// Recover the deleted files from the trash or from snapshots, without overwriting anything.
     #[arg(long, requires = "deleted")]
     apply: bool,
@@ -160,6 +166,7 @@ impl RestoreArgs {
             path,
             hdfs_program: &self.hdfs,
             is_exhaustive: self.all,
+            only: &self.only,
             apply: self.apply.then(|| self.consent()),
         })
     }

@@ -43,7 +43,11 @@ pub(super) struct RestorePoint {
     timeline: Option<u64>,
 }
 
-fn parse_range(text: &str) -> Result<RangeInclusive<TxId>, String> {
+pub(super) fn format_ranges(ranges: &[RangeInclusive<TxId>]) -> String {
+    ranges.iter().map(|range| [range.start(), range.end()].iter().dedup().join("-")).join(",")
+}
+
+pub(super) fn parse_range(text: &str) -> Result<RangeInclusive<TxId>, String> {
     let (first, last) = text.split_once('-').unwrap_or((text, text));
     match (first.trim().parse(), last.trim().parse()) {
         (Ok(first @ 1..), Ok(last)) if first <= last => Ok(TxId(first)..=TxId(last)),
@@ -96,9 +100,7 @@ impl RestorePoint {
 
     /// Formats the options as command-line text, each preceded by a space.
     pub(super) fn as_options(&self) -> String {
-        let range =
-            |range: &RangeInclusive<TxId>| [range.start(), range.end()].iter().dedup().join("-");
-        let without = self.without.iter().map(range).join(",");
+        let without = format_ranges(&self.without);
         let options = [
             ("namespace", self.namespace.clone()),
             ("timeline", self.timeline.map(|number| number.to_string())),

@@ -1,11 +1,17 @@
 //! Reads trees and attributes from the running HDFS, and copies attributes.
 
+use std::cell::RefCell;
+use std::collections::HashMap;
+
 use anyhow::{Context, Result};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use hadoop_cluster::internal::FileSystemClient;
 use hadoop_cluster::reason;
 use hadoop_ipc::client::ClientError;
 use hadoop_proto::internal::{AclEntry, FileStatus, QuotaUsage, XAttr};
+
+use super::access::Access;
+use crate::archive::AccessChange;
 
 /// Below this prefix, HDFS exposes the ciphertext and the keys of encrypted files.
 pub(super) const RAW: &str = "/.reserved/raw";
@@ -17,6 +23,8 @@ const CONCURRENT_CALLS: usize = 8;
 pub(super) struct RunningHdfs {
     pub(super) client: FileSystemClient,
     pub(super) is_superuser: bool,
+    /// For paths in snapshots, the changes between the snapshot and the deletion.
+    pub(super) later_access: RefCell<HashMap<String, Vec<AccessChange>>>,
 }
 
 /// A file or directory in a tree.
@@ -111,8 +119,7 @@ impl RunningHdfs {
     pub(super) async fn protects_like(&self, path: &str, model: &str) -> Result<bool> {
         let (one, other) = (self.status(path).await?, self.status(model).await?);
         let has_same_access = one.inode_id == other.inode_id
-            || (&one.owner, &one.group, one.mode()) == (&other.owner, &other.group, other.mode())
-                && self.acl(path, &one).await? == self.acl(model, &other).await?;
+            || self.access(path, &one).await? == self.access(model, &other).await?;
         Ok(has_same_access && self.zone_key(path).await? == self.zone_key(model).await?)
     }
 
@@ -143,13 +150,22 @@ impl RunningHdfs {
         Ok(differences().await?.into_iter().map(describe).collect())
     }
 
-    async fn acl(&self, path: &str, status: &FileStatus) -> Result<Vec<AclEntry>, ClientError> {
-        if status.has_acl() { self.client.acl(path).await } else { Ok(Vec::new()) }
+    async fn access(&self, path: &str, status: &FileStatus) -> Result<Access> {
+        let acl = if status.has_acl() { self.client.acl(path).await? } else { Vec::new() };
+        let mut access = Access::new(status, acl);
+        self.later_access
+            .borrow()
+            .get(path)
+            .into_iter()
+            .flatten()
+            .for_each(|change| access.apply(change));
+        Ok(access)
     }
 
-    async fn attributes(&self, path: &str, status: FileStatus) -> Result<Attributes> {
-        let (acl, xattrs) =
-            (self.acl(path, &status).await?, self.client.xattrs(&format!("{RAW}{path}")).await?);
+    async fn attributes(&self, path: &str, mut status: FileStatus) -> Result<Attributes> {
+        let Access { owner, group, mode, acl } = self.access(path, &status).await?;
+        (status.owner, status.group, status.permission.bits) = (owner, group, mode);
+        let xattrs = self.client.xattrs(&format!("{RAW}{path}")).await?;
         let mut quotas = None;
         if status.is_directory() {
             let mut usage = self.client.content_summary(path).await?;

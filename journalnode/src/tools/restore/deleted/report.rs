@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::Result;
 use hadoop_common::internal::{counted, quote};
 use hadoop_common::tools::time::utc;
 use itertools::Itertools;
 
 use super::plan::{Action, Step};
-use super::sources::{Source, affected};
-use crate::archive::{Change, Disappearance, PathQuery, Restorer};
+use super::sources::{Source, SourceFinder, affected};
+use crate::archive::{Change, Disappearance, PathQuery, is_within};
 use crate::tools::restore::console::{say, size};
 
 /// The maximum number of transaction IDs to list in a suggested `--without` option. For more
@@ -50,45 +49,65 @@ pub(super) fn print_step(step: &Step) {
     });
 }
 
-/// Prints the snapshots in use, and the later writes that they lack.
-pub(super) async fn print_snapshots(
-    restorer: &Restorer,
-    timeline: u64,
-    sources: &[Source],
-) -> Result<()> {
-    let mut removals = BTreeMap::<_, Vec<_>>::new();
-    for Source { snapshot, txid, path, .. } in sources {
-        snapshot.iter().for_each(|snapshot| {
-            removals.entry(snapshot).or_default().push((*txid, path.as_str()));
-        });
+pub(super) fn print_kept_move(Source { path, location, txid, .. }: &Source) {
+    say(format_args!(
+        "{} was moved to {}, and stays there. To move it back, add --only {txid}.",
+        quote(path),
+        quote(location)
+    ));
+}
+
+/// Prints the snapshots in use, and the later changes that they lack.
+pub(super) fn print_snapshots(finder: &SourceFinder<'_>, sources: &[Source]) {
+    let mut by_snapshot = BTreeMap::<_, Vec<_>>::new();
+    for (snapshot, source) in sources.iter().filter_map(|one| Some((one.snapshot.as_ref()?, one))) {
+        by_snapshot.entry(snapshot).or_default().push(source);
     }
-    for (snapshot, removals) in removals {
-        let name = format!(
-            "The snapshot {} dates from {}.",
+    for (snapshot, sources) in by_snapshot {
+        say(format_args!(
+            "The snapshot {} dates from {}. Files that were open at that time may be truncated.",
             quote(&snapshot.directory),
             utc(snapshot.created_ms)
+        ));
+        let Some(since) = finder.changes_since(snapshot) else {
+            say(
+                "Not checked: which files were written, renamed or given other permissions after that time.",
+            );
+            continue;
+        };
+        let written = sources.iter().flat_map(|source| &since.written[&source.txid]);
+        print_list(
+            "These paths were written later, so their last version CANNOT BE RECOVERED from it:",
+            written.map(|path| quote(path)),
         );
-        match restorer.written_since(timeline, &snapshot.directory, &removals).await? {
-            None => {
-                say(format_args!("{name} Not checked: which files were written after that time."));
-            }
-            Some(paths) if paths.is_empty() => {
-                say(format_args!("{name} It has the last version of every closed file."));
-            }
-            Some(paths) => {
-                say(format_args!(
-                    "{name} These paths were written later, so their last version CANNOT BE RECOVERED from it:"
-                ));
-                paths.iter().for_each(|path| say(format_args!("  {}", quote(path))));
-            }
-        }
+        let renamed = sources.iter().flat_map(|source| {
+            since.renamed[&source.txid].iter().filter(|(path, _)| is_within(path, &source.path))
+        });
+        print_list(
+            "These paths were renamed later. A recovered directory has the entries that it has in the snapshot:",
+            renamed
+                .sorted()
+                .map(|(path, location)| format!("{} is {}", quote(path), quote(location))),
+        );
     }
-    Ok(())
+}
+
+fn print_list(heading: &str, lines: impl Iterator<Item = String>) {
+    for (position, line) in lines.enumerate() {
+        if position == 0 {
+            say(heading);
+        }
+        say(format_args!("  {line}"));
+    }
 }
 
 pub(super) fn print_no_match(query: &PathQuery, has_gaps: bool) {
     let content = quote(&format!("{}/*", query.path));
-    let subject = if has_gaps { "No readable operation" } else { "No archived operation" };
+    let subject = match (has_gaps, query.txids.is_empty()) {
+        (true, _) => "No readable operation",
+        (false, true) => "No archived operation",
+        (false, false) => "None of these transactions",
+    };
     say(match query.is_content {
         true => format!("{subject} removed anything that matches {content}."),
         false => format!(
@@ -106,15 +125,22 @@ pub(super) fn print_unrecoverable(
     operations: &[&Disappearance],
     is_certain: bool,
 ) {
-    say("These paths are not in the trash, and no snapshot has them under these names:");
+    say("What these transactions removed was found neither in the trash nor in a snapshot:");
     for operation in operations {
-        say(format_args!("  {}", quote(&affected(query, &operation.change).0)));
+        say(format_args!("  {}: {}", operation.txid, quote(&affected(query, &operation.change).0)));
     }
     let was_deleted = |operation: &&Disappearance| {
         matches!(operation.change, Change::Deleted(_) | Change::Renamed(..))
     };
     if is_certain && operations.iter().all(was_deleted) {
-        say("THE DATA IS PROBABLY GONE, unless a snapshot has the files under earlier names.");
+        say(
+            "THE DATA IS PROBABLY GONE, unless the files came from another directory that has snapshots.",
+        );
+    }
+    if query.txids.is_empty() {
+        say(
+            "If the accident was an earlier deletion, list it with --all, and select it with --only TXID.",
+        );
     }
 }
 

@@ -3,10 +3,12 @@
 use std::collections::{HashMap, HashSet};
 
 use anyhow::Result;
-use hadoop_cluster::internal::{DirectoryEntry, FileSystemClient};
+use hadoop_cluster::internal::DirectoryEntry;
 
+use super::hdfs::{RunningHdfs, for_all};
 use crate::archive::{
-    Change, Disappearance, PathQuery, Restorer, SearchResult, is_within, lineage, split_path,
+    Change, Disappearance, PathQuery, Restorer, SearchResult, SinceSnapshot, is_within, lineage,
+    split_path,
 };
 use crate::types::TxId;
 
@@ -23,6 +25,16 @@ pub(super) struct Source {
     base: String,
 }
 
+impl Source {
+    /// Whether the path was moved to somewhere other than the trash, and is still there.
+    pub(super) fn is_plain_move(&self) -> bool {
+        self.snapshot.is_none()
+            && self.location != self.path
+            && !self.location.contains("/.Trash/")
+            && !self.location.contains(".recovered-")
+    }
+}
+
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Snapshot {
     pub(super) directory: String,
@@ -30,7 +42,11 @@ pub(super) struct Snapshot {
 }
 
 pub(super) struct SourceFinder<'a> {
-    client: &'a FileSystemClient,
+    hdfs: &'a RunningHdfs,
+    restorer: &'a Restorer,
+    query: &'a PathQuery,
+    /// The changes after each snapshot that was examined; `None` if the archive cannot tell.
+    changes: HashMap<String, Option<SinceSnapshot>>,
     found: &'a SearchResult,
     /// The snapshots of each directory that was checked, the oldest first.
     snapshots: HashMap<String, Vec<DirectoryEntry>>,
@@ -57,31 +73,31 @@ pub(super) fn affected(query: &PathQuery, change: &Change) -> (String, Option<St
 
 impl<'a> SourceFinder<'a> {
     pub(super) async fn new(
-        client: &'a FileSystemClient,
-        is_superuser: bool,
+        hdfs: &'a RunningHdfs,
+        restorer: &'a Restorer,
+        query: &'a PathQuery,
         found: &'a SearchResult,
     ) -> Result<Self> {
-        let listed = client.snapshottable_directories().await?;
+        let listed = hdfs.client.snapshottable_directories().await?;
         let roots = listed.iter().map(|root| root.trim_end_matches('/').to_owned());
         Ok(Self {
-            client,
+            hdfs,
+            restorer,
+            query,
+            changes: HashMap::new(),
             found,
             snapshots: HashMap::new(),
-            snapshottable: is_superuser.then(|| roots.collect()),
+            snapshottable: hdfs.is_superuser.then(|| roots.collect()),
         })
     }
 
     /// Returns the sources, and the operations for which there is none, both in transaction order.
-    pub(super) async fn find_all(
-        &mut self,
-        restorer: &Restorer,
-        query: &PathQuery,
-    ) -> Result<(Vec<Source>, Vec<&'a Disappearance>)> {
-        let (accident, mut moves) = (&self.found.accident, Vec::new());
+    pub(super) async fn find_all(&mut self) -> Result<(Vec<Source>, Vec<&'a Disappearance>)> {
+        let (query, accident, mut moves) = (self.query, &self.found.accident, Vec::new());
         for Disappearance { txid, change, .. } in accident.iter().rev() {
             moves.extend(affected(query, &self.resolve(change).await?).1.map(|to| (*txid, to)));
         }
-        let locations = restorer.follow(accident[0].timeline, &moves).await?;
+        let locations = self.restorer.follow(accident[0].timeline, &moves).await?;
         let mut moves = moves.into_iter().zip(locations).peekable();
         let (mut sources, mut remaining) = (Vec::new(), Vec::new());
         for operation @ Disappearance { txid, change, .. } in accident.iter().rev() {
@@ -123,7 +139,7 @@ impl<'a> SourceFinder<'a> {
             && !to.contains("/.Trash/")
             && split_path(from).1 != split_path(to).1
             && let inside = format!("{}/{}", to.trim_end_matches('/'), split_path(from).1)
-            && self.client.exists(&inside).await?
+            && self.hdfs.client.exists(&inside).await?
         {
             return Ok(Change::Renamed(from.clone(), inside));
         }
@@ -134,15 +150,16 @@ impl<'a> SourceFinder<'a> {
     /// the last archived transaction.
     async fn find_moved(&self, moved_to: Option<String>) -> Result<Option<String>> {
         let Some(moved_to) = moved_to else { return Ok(None) };
-        if self.client.exists(&moved_to).await? {
+        if self.hdfs.client.exists(&moved_to).await? {
             return Ok(Some(moved_to));
         }
         let Some((home, rest)) = moved_to.split_once("/.Trash/") else { return Ok(None) };
         let Some((user, rest)) = rest.split_once("Current/") else { return Ok(None) };
         let trash = format!("{home}/.Trash/{user}");
-        for checkpoint in self.client.list(trash.trim_end_matches('/'), "").await?.iter().rev() {
+        for checkpoint in self.hdfs.client.list(trash.trim_end_matches('/'), "").await?.iter().rev()
+        {
             let candidate = format!("{trash}{}/{rest}", checkpoint.name);
-            if self.client.exists(&candidate).await? {
+            if self.hdfs.client.exists(&candidate).await? {
                 return Ok(Some(candidate));
             }
         }
@@ -151,33 +168,87 @@ impl<'a> SourceFinder<'a> {
 
     /// Finds the newest snapshot that predates a transaction and contains the path.
     async fn find_in_snapshots(&mut self, path: &str, txid: TxId) -> Result<Option<Source>> {
-        let is_later = |snapshot: &str| {
-            self.found.snapshots.iter().any(|(created, later)| *created > txid && later == snapshot)
-        };
         for root in lineage(path) {
-            if self.snapshottable.as_ref().is_some_and(|all| !all.contains(root)) {
-                continue;
-            }
-            if !self.snapshots.contains_key(root) {
-                let mut listed = self.client.snapshots(root).await?.unwrap_or_default();
-                listed.sort_by_key(|snapshot| snapshot.modified_ms);
-                self.snapshots.insert(root.to_owned(), listed);
-            }
-            for snapshot in self.snapshots[root].iter().rev() {
-                let directory = format!("{root}/.snapshot/{}", snapshot.name);
-                let location = format!("{directory}{}", &path[root.len()..]);
-                if !is_later(&directory) && self.client.exists(&location).await? {
-                    let snapshot = Some(Snapshot { directory, created_ms: snapshot.modified_ms });
-                    return Ok(Some(Source {
-                        path: path.into(),
-                        txid,
-                        location,
-                        snapshot,
-                        base: root.into(),
-                    }));
+            for (age, snapshot) in self.snapshots_before(root, txid).await?.into_iter().enumerate()
+            {
+                let same_name = format!("{}{}", snapshot.directory, &path[root.len()..]);
+                // A path that was renamed is in the newest snapshot, or in none.
+                if age > 0 && !self.hdfs.client.exists(&same_name).await? {
+                    continue;
+                }
+                self.read_changes(&snapshot.directory).await?;
+                let renamed = self
+                    .changes_since(&snapshot)
+                    .and_then(|since| since.renamed.get(&txid)?.get(path));
+                let (location, base) =
+                    renamed.map_or((same_name, root), |location| (location.clone(), path));
+                if self.hdfs.client.exists(&location).await? {
+                    let (path, base, snapshot) = (path.into(), base.into(), Some(snapshot));
+                    return Ok(Some(Source { path, txid, location, snapshot, base }));
                 }
             }
         }
         Ok(None)
+    }
+
+    /// Returns the snapshots of a directory that predate a transaction, the newest first.
+    async fn snapshots_before(&mut self, root: &str, txid: TxId) -> Result<Vec<Snapshot>> {
+        if self.snapshottable.as_ref().is_some_and(|all| !all.contains(root)) {
+            return Ok(Vec::new());
+        }
+        if !self.snapshots.contains_key(root) {
+            let mut listed = self.hdfs.client.snapshots(root).await?.unwrap_or_default();
+            listed.sort_by_key(|snapshot| snapshot.modified_ms);
+            self.snapshots.insert(root.to_owned(), listed);
+        }
+        let is_earlier = |one: &Snapshot| {
+            !self
+                .found
+                .snapshots
+                .iter()
+                .any(|(created, later)| *created > txid && *later == one.directory)
+        };
+        let all = self.snapshots[root].iter().rev().map(|entry| Snapshot {
+            directory: format!("{root}/.snapshot/{}", entry.name),
+            created_ms: entry.modified_ms,
+        });
+        Ok(all.filter(is_earlier).collect())
+    }
+
+    pub(super) fn changes_since(&self, snapshot: &Snapshot) -> Option<&SinceSnapshot> {
+        self.changes.get(&snapshot.directory)?.as_ref()
+    }
+
+    async fn read_changes(&mut self, snapshot: &str) -> Result<()> {
+        if self.changes.contains_key(snapshot) {
+            return Ok(());
+        }
+        let (hdfs, accident, mut directories) = (self.hdfs, &self.found.accident, HashSet::new());
+        let removals: Vec<_> = accident
+            .iter()
+            .rev()
+            .map(|one| (one.txid, affected(self.query, &one.change).0))
+            .collect();
+        let changes = loop {
+            let read = self.restorer.since_snapshot(
+                accident[0].timeline,
+                snapshot,
+                &removals,
+                &directories,
+            );
+            let Some(mut changes) = read.await? else { break None };
+            let in_use = async |location: String| {
+                Ok(hdfs.client.exists(&location).await?.then_some(location))
+            };
+            let known = directories.len();
+            directories
+                .extend(for_all(changes.assumed_free.drain(), in_use).await?.into_iter().flatten());
+            if directories.len() == known {
+                hdfs.later_access.borrow_mut().extend(changes.access.drain());
+                break Some(changes);
+            }
+        };
+        self.changes.insert(snapshot.to_owned(), changes);
+        Ok(())
     }
 }
