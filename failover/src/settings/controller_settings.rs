@@ -178,7 +178,7 @@ impl ControllerSettings {
     /// Returns a startup warning about credentials that Hadoop's ZKFC may find but `zkfc-rs` does
     /// not.
     pub fn warning(&self) -> Option<String> {
-        self.unread_provider().or_else(|| self.missing_login())
+        self.missing_credentials().or_else(|| self.missing_login())
     }
 
     /// Returns a note about an unset key whose default was different in Hadoop 2.7.
@@ -209,11 +209,21 @@ impl ControllerSettings {
         })
     }
 
-    fn unread_provider(&self) -> Option<String> {
+    fn missing_credentials(&self) -> Option<String> {
         if !self.zookeeper.auth.is_empty() {
             return None;
         }
-        let problem = self.conf.password(keys::AUTH).err()?;
+        let problem = match self.conf.password(keys::AUTH) {
+            Err(problem) => problem,
+            Ok(value) => {
+                return Some(format!(
+                    "{}: the file {} is empty, so no credentials are sent to ZooKeeper; write a line \
+                     such as digest:USER:PASSWORD into the file",
+                    keys::AUTH,
+                    value?.strip_prefix('@')?.trim()
+                ));
+            }
+        };
         Some(format!(
             "{problem}; if that provider holds the ZooKeeper credentials, put them in a file that \
              only this user can read, and set {} to @FILE",

@@ -50,12 +50,12 @@ impl Reader<'_> {
 
     fn take(&mut self) -> Option<char> {
         let next = self.rest.next()?;
-        self.line += usize::from(next == '\n');
+        self.line += usize::from(next == '\n' || next == '\r' && self.rest.peek() != Some(&'\n'));
         Some(next)
     }
 
     fn skip_line(&mut self) {
-        while self.rest.next_if(|next| *next != '\n').is_some() {}
+        while self.rest.next_if(|next| !matches!(next, '\n' | '\r')).is_some() {}
     }
 
     fn skip_comment(&mut self) {
@@ -277,6 +277,13 @@ mod tests {
       principal="nn/nn01.example@EXAMPLE" ;
     };
     Two { a.B required; c.D optional; };"#;
+
+    #[test]
+    fn every_kind_of_line_ending_ends_a_comment() {
+        for ending in ["\r", "\r\n"] {
+            assert!(find(&FILE.replace('\n', ending), "Client").unwrap().is_on("useKeyTab"));
+        }
+    }
 
     #[test]
     fn a_section_is_found_among_others_and_comments() {

@@ -465,3 +465,11 @@ fn a_login_configuration_gives_the_controllers_identity_to_zookeeper() {
     let lonely = settings(&[("ha.zookeeper.acl", "sasl:nn:rwcda")]).warning();
     assert!(lonely.unwrap().contains(key));
 }
+
+#[test]
+fn an_empty_credentials_file_is_reported() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let path = file.path().display();
+    let warning = settings(&[("ha.zookeeper.auth", &format!("@{path}"))]).warning().unwrap();
+    assert!(warning.contains(&format!("the file {path} is empty")), "{warning}");
+}
