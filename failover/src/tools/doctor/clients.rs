@@ -21,6 +21,7 @@ const RPC_TIMEOUT_KEY: &str = "ipc.client.rpc-timeout.ms";
 const PING_KEY: &str = "ipc.client.ping";
 const PING_INTERVAL_KEY: &str = "ipc.ping.interval";
 const CONNECT_TIMEOUT_KEY: &str = "ipc.client.connect.timeout";
+const BASE_SLEEP_KEY: &str = "dfs.client.failover.sleep.base.millis";
 const MAX_SLEEP_KEY: &str = "dfs.client.failover.sleep.max.millis";
 const MAX_ATTEMPTS_KEY: &str = "dfs.client.failover.max.attempts";
 
@@ -28,6 +29,7 @@ const MAX_ATTEMPTS_KEY: &str = "dfs.client.failover.max.attempts";
 /// the standby takes 15 s, and would make every client resend its calls after a GC pause.
 const RECOMMENDED_CALL_TIMEOUT_MS: u64 = 20_000;
 const RECOMMENDED_CONNECT_TIMEOUT_MS: u64 = 2_000;
+const RECOMMENDED_BASE_SLEEP_MS: u64 = 100;
 const RECOMMENDED_MAX_SLEEP_MS: u64 = 1_000;
 /// The recommended number of failover attempts. With the recommended sleep time, a client keeps
 /// retrying for longer than a large NameNode takes to become active.
@@ -78,6 +80,7 @@ impl ClientGeneration {
         };
         settings.extend([
             (CONNECT_TIMEOUT_KEY, RECOMMENDED_CONNECT_TIMEOUT_MS.to_string()),
+            (BASE_SLEEP_KEY, RECOMMENDED_BASE_SLEEP_MS.to_string()),
             (MAX_SLEEP_KEY, RECOMMENDED_MAX_SLEEP_MS.to_string()),
             (MAX_ATTEMPTS_KEY, RECOMMENDED_MAX_ATTEMPTS.to_string()),
         ]);
@@ -100,6 +103,7 @@ struct ClientTimeouts {
     sends_pings: bool,
     ping_interval_ms: u64,
     connect_timeout_ms: u64,
+    base_sleep_ms: u64,
     max_sleep_ms: u64,
     max_attempts: u64,
 }
@@ -114,6 +118,7 @@ impl ClientTimeouts {
             sends_pings: conf.boolean_or(PING_KEY, true)?,
             ping_interval_ms: read(PING_INTERVAL_KEY, 60_000)?,
             connect_timeout_ms: read(CONNECT_TIMEOUT_KEY, 20_000)?,
+            base_sleep_ms: read(BASE_SLEEP_KEY, 500)?,
             max_sleep_ms: read(MAX_SLEEP_KEY, 15_000)?,
             max_attempts: read(MAX_ATTEMPTS_KEY, 15)?,
         })
@@ -169,6 +174,10 @@ impl ClientTimeouts {
             text += &format!("; a client stops retrying after about {period}");
         } else if self.max_sleep_ms > RECOMMENDED_MAX_SLEEP_MS {
             text += &format!("; retries are up to {} apart", seconds(self.max_sleep_ms));
+        } else if self.base_sleep_ms > RECOMMENDED_BASE_SLEEP_MS {
+            text += &format!(
+                "; {BASE_SLEEP_KEY}={RECOMMENDED_BASE_SLEEP_MS} would shorten the wait after a crash"
+            );
         }
         text
     }
