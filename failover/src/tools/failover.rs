@@ -25,9 +25,38 @@ use crate::types::NameNodeId;
 const MAX_LAG_TXNS: u64 = 5000;
 
 /// The interval between edit log rolls. By default, a standby reads only finalized segments.
-const ROLL_INTERVAL: Duration = Duration::from_secs(5);
+const ROLL_INTERVAL: Duration = Duration::from_secs(2);
 
 const LAG_POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+/// The number of polls without progress after which a standby has finished reading the edit log.
+const IDLE_POLLS: u32 = 3;
+
+/// A standby that lacks the segments of fewer rolls than this is keeping up.
+const RECENT_ROLLS: usize = 2;
+
+/// Chooses the moment of a failover. By default, a standby reads the edit log once a minute. On a
+/// busy cluster its lag is never small, and is lowest right after such a pass.
+#[derive(Default)]
+struct CatchUp {
+    /// The active NameNode's last transaction before each roll.
+    rolls: Vec<u64>,
+    standby_txid: u64,
+    idle_polls: u32,
+}
+
+impl CatchUp {
+    /// Records a poll, and returns whether waiting longer would gain nothing.
+    fn observe(&mut self, active_txid: u64, standby_txid: u64) -> bool {
+        self.idle_polls = if standby_txid == self.standby_txid { self.idle_polls + 1 } else { 0 };
+        self.standby_txid = standby_txid;
+        let unread = self.rolls.iter().filter(|rolled| **rolled > standby_txid).count();
+        // A pass that began before the first roll leaves a whole roll period unread.
+        let has_read_a_roll = unread < self.rolls.len();
+        active_txid.saturating_sub(standby_txid) < MAX_LAG_TXNS
+            || has_read_a_roll && (self.idle_polls >= IDLE_POLLS || unread < RECENT_ROLLS)
+    }
+}
 
 /// Make a standby NameNode active, with the shortest possible pause for writers.
 ///
@@ -167,11 +196,13 @@ async fn warm_up(
         NameNodePages::new(one.web_servers().collect(), TOOL_REQUEST_TIMEOUT, &credentials)
     });
     let (name, begun, mut rolled) = (&target.id.namenode, Instant::now(), None::<Instant>);
+    let mut catch_up = CatchUp::default();
     loop {
-        let lag = lag_of(&pages)
+        let (active_txid, standby_txid) = txids_of(&pages)
             .await
             .map_err(|why| format!("cannot determine the lag of {name}: {why}"))?;
-        if lag < MAX_LAG_TXNS {
+        let lag = active_txid.saturating_sub(standby_txid);
+        if catch_up.observe(active_txid, standby_txid) {
             progress(format_args!("{name} has caught up (transaction lag: {lag})"));
             return Ok(());
         }
@@ -183,6 +214,7 @@ async fn warm_up(
         }
         if rolled.is_none_or(|at| at.elapsed() >= ROLL_INTERVAL) {
             progress(format_args!("{name} lags by {lag} transactions; rolling the edit log"));
+            catch_up.rolls.push(active_txid);
             rolled = Some(Instant::now());
             let address = rpc_target(&active.service_address);
             let failed = |error: ClientError| {
@@ -194,12 +226,10 @@ async fn warm_up(
     }
 }
 
-async fn lag_of([active, target]: &[NameNodePages; 2]) -> Result<u64, String> {
+async fn txids_of([active, target]: &[NameNodePages; 2]) -> Result<(u64, u64), String> {
     let (active, target) = tokio::try_join!(active.figures(), target.figures())?;
-    let lag = last_txid(&active)
-        .zip(last_txid(&target))
-        .map(|(active, target)| active.saturating_sub(target));
-    lag.ok_or_else(|| "one of the NameNodes did not report its last transaction ID".to_owned())
+    let txids = last_txid(&active).zip(last_txid(&target));
+    txids.ok_or_else(|| "one of the NameNodes did not report its last transaction ID".to_owned())
 }
 
 /// Prints progress to standard error, so that standard output contains only the result.
@@ -213,6 +243,17 @@ mod tests {
 
     use super::*;
     use crate::cluster::tests::{healthy, nn1_down};
+
+    #[test]
+    fn a_busy_standby_is_ready_after_its_first_pass_that_includes_a_roll() {
+        let first_ready = |standby: &[u64]| {
+            let mut catch_up = CatchUp { rolls: vec![100, 200, 300, 400], ..CatchUp::default() };
+            standby.iter().position(|txid| catch_up.observe(1_000_000, *txid))
+        };
+        assert_eq!(first_ready(&[10, 50, 50, 50, 50, 50]), None);
+        assert_eq!(first_ready(&[50, 100, 200, 200, 200, 200]), Some(5));
+        assert_eq!(first_ready(&[50, 100, 200, 300]), Some(3));
+    }
 
     #[test]
     fn only_a_ready_standby_with_a_controller_is_a_target() {

@@ -2,7 +2,7 @@
 //! only with `scripts/scenario failover slow_transitions -- --include-ignored --nocapture`.
 
 use std::fs;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use rustix::process::Signal;
@@ -10,7 +10,7 @@ use system_tests::compare::Testbed;
 use system_tests::ha::{HaCluster, UserProcess};
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::Site;
-use system_tests::process::{WorkDir, wait_until};
+use system_tests::process::{Launcher, WorkDir, wait_until};
 use test_support::fault::Fault;
 use test_support::fault::Fault::{ActiveKilled, FailoverTo};
 use test_support::fault::Role::{Active, Standby};
@@ -112,6 +112,50 @@ fn a_planned_failover_lets_a_lagging_standby_catch_up_first() {
         ensure_unharmed(&schedule, &warm)?;
         ensure!(warm.failovers == 1 && output.is_some_and(|text| text.contains("nn1 is active")));
         Ok(())
+    });
+}
+
+/// Compares both commands at three moments of the two-minute roll period.
+#[test]
+#[ignore = "a benchmark of ten minutes"]
+fn planned_failovers_at_8000_edits_a_second() {
+    WorkDir::run("failover.busy_standby", |root| {
+        let mut cluster = HaCluster::builder(root, &[Rust; 2])
+            .with_default_timeouts()
+            .set("dfs.namenode.plugins", "LargeClusterPlugin")
+            .set("test.edits-per-second", 8000)
+            // The client's back-off would hide the length of the pause.
+            .set("dfs.client.failover.sleep.max.millis", 50)
+            .set("dfs.client.failover.max.attempts", 10_000)
+            .build()?;
+        cluster.bring_up()?;
+        let load = cluster.start_load("busy")?;
+        for moment in [25, 65, 105] {
+            for command in ["hdfs haadmin -failover", "zkfc-rs failover"] {
+                std::thread::sleep(Duration::from_secs(moment));
+                let (earlier, begun) = (load.acked_at_ms()?.len(), Instant::now());
+                match command {
+                    "zkfc-rs failover" => {
+                        let mut tool =
+                            Rust.command(&Launcher::default(), &cluster.controllers[0].conf_dir())?;
+                        ensure!(tool.args(["failover", "nn1"]).output()?.status.success())
+                    }
+                    _ => cluster.client()?.fail_over("nn1", "nn2")?,
+                }
+                let took = begun.elapsed();
+                load.await_more(30)?;
+                let pause = load.acked_at_ms()?[earlier - 1..]
+                    .windows(2)
+                    .map(|pair| pair[1].abs_diff(pair[0]))
+                    .max();
+                println!(
+                    "{command} after {moment} s: took {took:.1?}, writes paused for {} ms",
+                    pause.unwrap_or(0)
+                );
+            }
+        }
+        load.stop_without_failures()?;
+        load.ensure_all_there(&cluster.uri())
     });
 }
 

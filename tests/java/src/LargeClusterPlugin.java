@@ -5,6 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.Paths;
 
+import org.apache.hadoop.hdfs.HdfsConfiguration;
 import org.apache.hadoop.hdfs.server.namenode.FSEditLog;
 import org.apache.hadoop.hdfs.server.namenode.NameNode;
 import org.apache.hadoop.util.ServicePlugin;
@@ -18,6 +19,8 @@ import org.apache.log4j.spi.LoggingEvent;
  *
  * transition-seconds: every transition to active takes this long, and uses a quarter of a core meanwhile.
  * edits-to-log: the NameNode logs this many edits, and then deletes the file.
+ *
+ * While the NameNode is active, it also logs as many edits as the property test.edits-per-second says.
  */
 public final class LargeClusterPlugin extends AppenderSkeleton implements ServicePlugin {
   private static final Path TRANSITION_SECONDS = Paths.get("/var/hadoop/transition-seconds");
@@ -59,7 +62,12 @@ public final class LargeClusterPlugin extends AppenderSkeleton implements Servic
     try {
       Method logSetOwner = FSEditLog.class.getDeclaredMethod("logSetOwner", String.class, String.class, String.class);
       logSetOwner.setAccessible(true);
+      int rate = new HdfsConfiguration().getInt("test.edits-per-second", 0);
       while (true) {
+        long next = System.currentTimeMillis() + 500;
+        if (rate > 0) {
+          logIfActive(namenode, logSetOwner, rate / 2);
+        }
         long edits = numberIn(EDITS_TO_LOG);
         for (long logged = 1; logged <= edits; logged++) {
           FSEditLog log = namenode.getFSImage().getEditLog();
@@ -71,10 +79,25 @@ public final class LargeClusterPlugin extends AppenderSkeleton implements Servic
         if (edits > 0) {
           Files.delete(EDITS_TO_LOG);
         }
-        Thread.sleep(500);
+        Thread.sleep(Math.max(0, next - System.currentTimeMillis()));
       }
     } catch (IOException | InterruptedException | ReflectiveOperationException failure) {
       throw new IllegalStateException(failure);
+    }
+  }
+
+  private static void logIfActive(NameNode namenode, Method logSetOwner, int edits) throws ReflectiveOperationException {
+    namenode.getNamesystem().writeLock();
+    try {
+      if (namenode.isActiveState()) {
+        FSEditLog log = namenode.getFSImage().getEditLog();
+        for (int logged = 0; logged < edits; logged++) {
+          logSetOwner.invoke(log, "/", null, "group" + logged % 2);
+        }
+        log.logSync();
+      }
+    } finally {
+      namenode.getNamesystem().writeUnlock();
     }
   }
 
