@@ -190,6 +190,19 @@ pub struct TxIdResponse {
     pub txid: u64,
 }
 
+/// The response of `getEditsFromTxid`.
+#[derive(Clone, Copy, PartialEq, Eq, Message)]
+pub struct EventsResponse {
+    #[prost(message, required, tag = "1")]
+    pub events: EventsList,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Message)]
+pub struct EventsList {
+    #[prost(uint64, tag = "4")]
+    pub synced_txid: u64,
+}
+
 /// The request of `getEditsFromTxid`.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct TxIdRequest {
@@ -447,5 +460,6 @@ without_required_fields!(
     ListingResponse,
     SnapshottableListingResponse,
     ServerDefaultsResponse,
+    EventsResponse,
     TxIdResponse
 );

@@ -78,6 +78,7 @@ impl Reporter {
                 _ => None,
             },
             service_check,
+            synced_txid: service_check.and(self.probe.as_ref()).and_then(ServiceProbe::synced_txid),
             no_active_for_ms: self.controller.no_active_for().map(|time| time.as_millis() as u64),
             ..FullControllerReport::default()
         }

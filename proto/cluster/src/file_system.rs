@@ -11,9 +11,10 @@ use hadoop_ipc::call::class_name::SERVICE_FAILED;
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
 use hadoop_proto::common::{GetServiceStatusResponseProto, HaServiceStateProto};
 use hadoop_proto::internal::{
-    BoolResponse, DeleteRequest, EmptyProto, FileInfoResponse, FileStatus, ListingRequest,
-    ListingResponse, MkdirsRequest, PathRequest, Permission, RenameRequest, SafeModeRequest,
-    ServerDefaultsResponse, SnapshotRequest, SnapshottableListingResponse, TxIdResponse,
+    BoolResponse, DeleteRequest, EmptyProto, EventsResponse, FileInfoResponse, FileStatus,
+    ListingRequest, ListingResponse, MkdirsRequest, PathRequest, Permission, RenameRequest,
+    SafeModeRequest, ServerDefaultsResponse, SnapshotRequest, SnapshottableListingResponse,
+    TxIdRequest, TxIdResponse,
 };
 use hadoop_proto::{Message, Required};
 
@@ -142,6 +143,15 @@ impl FileSystemClient {
     pub async fn last_txid(&self) -> Result<u64, ClientError> {
         let TxIdResponse { txid } = self.call("getCurrentEditLogTxid", &EmptyProto {}).await?;
         Ok(txid)
+    }
+
+    /// Returns the last transaction that the NameNode has synced to all its journals, including its
+    /// local disk. The caller must be a superuser.
+    pub async fn synced_txid(&self) -> Result<u64, ClientError> {
+        // A NameNode reads no edits for a transaction ID that lies in the future.
+        let request = TxIdRequest { txid: i64::MAX.cast_unsigned() };
+        let EventsResponse { events } = self.call("getEditsFromTxid", &request).await?;
+        Ok(events.synced_txid)
     }
 
     /// Creates a directory that only its owner can enter, unless the directory exists.

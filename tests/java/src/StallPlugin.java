@@ -15,7 +15,7 @@ import org.apache.hadoop.util.ServicePlugin;
  * through two files in the parent of the NameNode's name directory:
  *
  * hold-lock: the namespace lock is held while the file exists.
- * hang-disk: writes to the local edit log block while the file exists, and two operations wait for them.
+ * hang-disk: writes to the local edit log block while the file exists, and one operation waits for them.
  */
 public final class StallPlugin implements ServicePlugin {
   private interface Task {
@@ -36,13 +36,13 @@ public final class StallPlugin implements ServicePlugin {
     });
     inBackground(() -> {
       awaitExistence(hangDisk, true);
-      // The first operation reaches the JournalNodes before it blocks. The second one does not.
-      blockLocalEdits(namenode, hangDisk, () -> mkdir(namenode, "/second"));
+      // The operation reaches the JournalNodes before it blocks.
+      blockLocalEdits(namenode, hangDisk);
       mkdir(namenode, "/first");
     });
   }
 
-  private static void blockLocalEdits(NameNode namenode, File trigger, Task whenBlocked) throws Exception {
+  private static void blockLocalEdits(NameNode namenode, File trigger) throws Exception {
     Object journalSet = field(FSEditLog.class, "journalSet").get(namenode.getFSImage().getEditLog());
     for (Object journal : (Iterable<?>) field(JournalSet.class, "journals").get(journalSet)) {
       Object stream = field(journal.getClass(), "stream").get(journal);
@@ -52,10 +52,7 @@ public final class StallPlugin implements ServicePlugin {
         file.set(stream, new FileOutputStream(real.getFD()) {
           @Override
           public void write(byte[] bytes, int offset, int length) throws IOException {
-            if (trigger.exists()) {
-              inBackground(whenBlocked);
-              awaitExistence(trigger, false);
-            }
+            awaitExistence(trigger, false);
             real.write(bytes, offset, length);
           }
         });

@@ -96,6 +96,7 @@ pub(super) struct PolledNameNode {
     pub(super) info: NameNodeInfo,
     pub(super) controller: PolledController,
     pub(super) checkpoint_txid: Option<u64>,
+    pub(super) synced_txid: Option<u64>,
     pub(super) major_version: Option<u32>,
 }
 
@@ -158,22 +159,23 @@ impl NameNodePoller {
             format!("web server of NameNode {}, {}", self.id, self.address.host),
             &if is_up { web.clone().map(drop) } else { Ok(()) },
         );
-        info.service_check = self.check_service(&info, report).await;
+        let synced_txid = self.check_service(&mut info, report).await;
         let explanation = web.as_ref().ok().and_then(|(_, explanation)| explanation.as_deref());
         self.add_safe_mode(&mut info, explanation).await;
         explain_silence(&mut info, report);
         self.record_role(&info, sources);
-        let identity = self.identity(web.is_ok()).await.unwrap_or_default();
+        let NameNodeIdentity { cluster_id, major_version } =
+            self.identity(web.is_ok()).await.unwrap_or_default();
         let checkpoint_txid = web.as_ref().ok().and_then(|(figures, _)| figures.checkpoint_txid);
         info.progress = web.map(|(figures, _)| NameNodeProgress {
             since_ms: figures.since_ms,
             last_txid: figures.last_txid,
             checkpoint_ms: figures.checkpoint_ms,
-            cluster_id: identity.cluster_id,
+            cluster_id,
             ..NameNodeProgress::default()
         });
         info.controller = controller.info.clone();
-        PolledNameNode { info, controller, checkpoint_txid, major_version: identity.major_version }
+        PolledNameNode { info, controller, checkpoint_txid, synced_txid, major_version }
     }
 
     fn record_role(&self, info: &NameNodeInfo, sources: &Sources) {
@@ -244,24 +246,29 @@ impl NameNodePoller {
     }
 
     /// Checks whether the NameNode serves clients. Reuses the result from the NameNode's controller
-    /// if available, so that only one call is waiting in the NameNode.
+    /// if available, so that only one call is waiting in the NameNode. Returns the last synced
+    /// transaction.
     async fn check_service(
         &self,
-        info: &NameNodeInfo,
+        info: &mut NameNodeInfo,
         report: Option<&FullControllerReport>,
-    ) -> Polled<ServiceCheck> {
+    ) -> Option<u64> {
         if !info.is_active() {
             // Do not reset the probe of an unresponsive NameNode, because the pending call may
             // still occupy a handler.
             if !info.is_silent() {
                 self.probe.reset();
             }
-            return Err(PollError::not_polled());
+            return None;
         }
-        match report.and_then(|report| report.service_check) {
-            Some(check) => Ok(check),
-            None => self.probe.check().await,
-        }
+        let (check, synced_txid) = match report {
+            Some(FullControllerReport { service_check: Some(check), synced_txid, .. }) => {
+                (Ok(*check), *synced_txid)
+            }
+            _ => (self.probe.check().await, self.probe.synced_txid()),
+        };
+        info.service_check = check;
+        synced_txid
     }
 
     async fn add_safe_mode(&self, info: &mut NameNodeInfo, explanation: Option<&str>) {

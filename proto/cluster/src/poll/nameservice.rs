@@ -117,7 +117,7 @@ impl NameservicePoller {
         };
         match active {
             Some(index) => {
-                self.check_active(&mut nameservice, index, polled[index].major_version).await;
+                self.check_active(&mut nameservice, index, &polled[index]).await;
             }
             None => locked(&self.history).unsynced_edits = UnsyncedEditsWatch::default(),
         }
@@ -129,16 +129,22 @@ impl NameservicePoller {
         &self,
         nameservice: &mut NameserviceInfo,
         index: usize,
-        major_version: Option<u32>,
+        polled: &PolledNameNode,
     ) {
         let active = &mut nameservice.namenodes[index];
-        let (own_txid, threshold_ms) =
-            (active.known_progress().last_txid, self.sync_policy.threshold_ms(major_version));
+        let (own_txid, threshold_ms) = (
+            active.known_progress().last_txid,
+            self.sync_policy.threshold_ms(polled.major_version),
+        );
         let earlier = locked(&self.history).unsynced_edits;
         let observe = |journal: &JournalInfo| {
             let mut watch = earlier;
-            let stall =
-                watch.observe(own_txid.zip(journal.majority_txid()), now_ms(), threshold_ms);
+            let stall = watch.observe(
+                own_txid.zip(journal.majority_txid()),
+                polled.synced_txid,
+                now_ms(),
+                threshold_ms,
+            );
             locked(&self.history).unsynced_edits = watch;
             stall
         };

@@ -1,4 +1,5 @@
-//! Checks whether an active NameNode serves clients, with `getFileInfo("/")`.
+//! Checks whether an active NameNode serves clients, with `getFileInfo("/")`, and how far it has
+//! synced its edit log.
 //!
 //! A call that waits for the namespace lock occupies one of the NameNode's RPC handlers. Further
 //! calls would exhaust the handlers, block health checks and cause a failover. A probe therefore
@@ -29,21 +30,23 @@ const REPLY_TTL: Duration = Duration::from_secs(2);
 
 /// The probe of one NameNode.
 pub struct ServiceProbe {
-    client: Arc<(FileSystemClient, DenialCache)>,
+    /// The client, and the denials of each of the two methods.
+    client: Arc<(FileSystemClient, [DenialCache; 2])>,
     latest: Mutex<Option<ProbeCall>>,
 }
 
 #[derive(Clone)]
 struct ProbeCall {
     sent: Instant,
-    result: watch::Receiver<Option<Polled<()>>>,
+    /// The reply, with the last synced transaction if the caller may read it.
+    result: watch::Receiver<Option<Polled<Option<u64>>>>,
 }
 
 impl ServiceProbe {
     /// Creates a probe for the RPC address that clients use.
     pub fn new(address: &HostPort, identity: Identity) -> Self {
         let client = FileSystemClient::new(address, identity, CALL_TIMEOUT);
-        Self { client: Arc::new((client, DenialCache::default())), latest: Mutex::default() }
+        Self { client: Arc::new((client, Default::default())), latest: Mutex::default() }
     }
 
     /// Sends a call unless one is in flight or recent, and waits briefly for its reply.
@@ -52,9 +55,14 @@ impl ServiceProbe {
         let _ = timeout(REPLY_TIMEOUT, result.wait_for(Option::is_some)).await;
         let result = result.borrow().clone();
         match result {
-            Some(result) => result.map(|()| ServiceCheck::Replied),
+            Some(result) => result.map(|_| ServiceCheck::Replied),
             None => Ok(ServiceCheck::Waiting { for_ms: sent.elapsed().as_millis() as u64 }),
         }
+    }
+
+    /// Returns the last synced transaction, as of the latest [`Self::check`].
+    pub fn synced_txid(&self) -> Option<u64> {
+        locked(&self.latest).as_ref()?.result.borrow().clone()?.ok()?
     }
 
     /// Discards the pending call. Use this once the NameNode is known not to be active.
@@ -72,7 +80,8 @@ impl ServiceProbe {
         let (sender, result) = watch::channel(None);
         let shared = Arc::clone(&self.client);
         tokio::spawn(async move {
-            let (client, denials) = &*shared;
+            let (client, [denials, sync_denials]) = &*shared;
+            let synced = async { client.synced_txid().await.map_err(|error| of_call(&error)) };
             let call = async {
                 match client.exists("/").await {
                     // An exception also counts as a reply.
@@ -81,7 +90,8 @@ impl ServiceProbe {
                     {
                         Err(of_call(&error))
                     }
-                    _ => Ok(()),
+                    Err(_) => Ok(None),
+                    Ok(_) => Ok(sync_denials.call(synced).await.ok().filter(|txid| *txid > 0)),
                 }
             };
             tokio::select! {

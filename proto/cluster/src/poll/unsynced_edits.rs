@@ -1,4 +1,4 @@
-//! Detects an active NameNode whose edits do not reach the JournalNodes, for example because its
+//! Detects an active NameNode that does not finish syncing its edits, for example because its
 //! local disk hangs.
 
 use std::time::Duration;
@@ -67,14 +67,23 @@ struct FirstSighting {
 impl UnsyncedEditsWatch {
     /// Records the last transactions of the active NameNode and of a majority of JournalNodes.
     /// Returns the suspected stall, unless this poll shows that the JournalNodes have advanced.
+    ///
+    /// A NameNode writes to the JournalNodes before its local disk. If only one client writes, a hung
+    /// disk therefore shows only in `synced_txid`.
     pub(super) fn observe(
         &mut self,
         txids: Option<(u64, u64)>,
+        synced_txid: Option<u64>,
         now_ms: u64,
         threshold_ms: u64,
     ) -> Option<Stall> {
         let earlier = self.0.take();
-        let (_, journal_txid) = txids.filter(|(namenode, journal)| namenode > journal)?;
+        let (own_txid, journal_txid) = txids?;
+        let threshold_ms = match synced_txid {
+            Some(synced) if synced < journal_txid => THRESHOLD_MS,
+            _ if own_txid > journal_txid => threshold_ms,
+            _ => return None,
+        };
         let unchanged = earlier.filter(|earlier| earlier.journal_txid == journal_txid);
         let first =
             *self.0.insert(unchanged.unwrap_or(FirstSighting { journal_txid, at_ms: now_ms }));
@@ -100,7 +109,7 @@ mod tests {
             let mut watch = UnsyncedEditsWatch::default();
             let stalls = (0..)
                 .zip(polls)
-                .map(|(poll, txids)| watch.observe(txids, poll * 7000, THRESHOLD_MS));
+                .map(|(poll, txids)| watch.observe(txids, None, poll * 7000, THRESHOLD_MS));
             stalls.last().flatten().is_some_and(Stall::is_confirmed)
         };
         assert!(confirmed([Some((9, 7)), Some((9, 7)), Some((11, 7))]));

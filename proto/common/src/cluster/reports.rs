@@ -53,6 +53,9 @@ pub struct FullControllerReport {
     /// Whether the NameNode serves clients, if it is active.
     #[serde(default)]
     pub service_check: Option<ServiceCheck>,
+    /// The last transaction that the NameNode has synced, if it is active.
+    #[serde(default)]
+    pub synced_txid: Option<u64>,
     /// The time since the controller detected that no NameNode is active.
     #[serde(default)]
     pub no_active_for_ms: Option<u64>,
