@@ -57,6 +57,7 @@ mod restore {
     mod rolling_upgrade;
 }
 
+mod advice;
 mod federation;
 mod first_start;
 mod haadmin;

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, ensure};
 use system_tests::ha::HaCluster;
 use system_tests::hadoop::FailoverControllerKind::Rust;
-use system_tests::hadoop::{Release, http_body};
+use system_tests::hadoop::http_body;
 use system_tests::process::{Launcher, WorkDir, wait_until};
 
 use crate::kinds::rust;
@@ -19,22 +19,18 @@ const REPORT_TIMEOUT: Duration = Duration::from_secs(30);
 #[test]
 fn stalls_and_safe_mode_are_reported_and_cause_no_failover() {
     WorkDir::run("failover.not_serving", |root| {
-        let mut builder = HaCluster::builder(root, &rust())
+        let builder = HaCluster::builder(root, &rust())
             .with_ensemble()
             .set("dfs.namenode.plugins", "StallPlugin")
             .set("dfs.ha.log-roll.period", 120)
             .set("ha.health-monitor.rpc-timeout.ms", 45_000)
             .set("ha.zookeeper.session-timeout.ms", 10_000)
             .set("dfs.ha.zkfc.rs.http-address", "127.0.0.1:0");
-        // With access times, unsynced edits are normal in Hadoop 2 until the next roll.
-        if Release::of_this_run()?.hadoop.0 == 2 {
-            builder = builder.set("dfs.namenode.accesstime.precision", 0);
-        }
         let mut cluster = builder.build()?;
         cluster.bring_up()?;
         let healthy = await_status(&cluster, 0, "nn1 is active; all is well")?;
         ensure!(!healthy.contains("UNHEALTHY"), "{healthy}");
-        stall(&cluster, "hang-disk", "The NameNode's edits are not reaching the JournalNodes")?;
+        stall(&cluster, "hang-disk", "The NameNode's edits are not being synced")?;
         stall(&cluster, "hold-lock", "A request for the status of the root directory")?;
         cluster.client()?.dfsadmin(&["-safemode", "enter"])?;
         await_status(

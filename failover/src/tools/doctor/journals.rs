@@ -1,5 +1,5 @@
-use hadoop_common::conf::Configuration;
-use hadoop_common::conf::nameservices::shared_journal;
+use hadoop_common::conf::nameservices::{SharedEditsError, shared_journal};
+use hadoop_common::conf::{Configuration, QuorumJournalUriError};
 use hadoop_common::internal::cluster::{JournalInfo, JournalNodeInfo, PollError, SyncState};
 
 use super::Finding;
@@ -21,7 +21,31 @@ pub(super) fn check(
             let why = journal.configuration_error.clone().unwrap_or_default();
             vec![Finding::unknown(AREA, format!("journal of {nameservice}"), why)]
         }
-        Ok(Some(uri)) => check_nodes(&uri.journal_id, login, &journal.nodes),
+        Ok(Some(uri)) => {
+            let gap = journal.gap().map(|gap| {
+                let found = format!(
+                    "transactions {} to {} are missing on every JournalNode",
+                    gap.start(),
+                    gap.end()
+                );
+                Finding::doubtful(
+                    AREA,
+                    &uri.journal_id,
+                    found,
+                    "see \"Fill a gap in the journal\" in docs/journalnodes.md",
+                )
+            });
+            check_nodes(&uri.journal_id, login, &journal.nodes).into_iter().chain(gap).collect()
+        }
+        Err(SharedEditsError::Uri(QuorumJournalUriError::Scheme { text }))
+            if text.starts_with('/') || text.starts_with("file:") =>
+        {
+            vec![Finding::unknown(
+                AREA,
+                KEY,
+                "the edits are shared through a directory, which was not checked",
+            )]
+        }
         Ok(None) => {
             let remedy = "set this key to qjournal://host:8485;host:8485;host:8485/NAME, unless \
                           the edits are shared by other means";
@@ -98,8 +122,17 @@ fn majority(name: &str, nodes: &[JournalNodeInfo]) -> Finding {
     let answers = |node: &&JournalNodeInfo| node.state.is_ok() && !node.is(SyncState::NotFormatted);
     let (all, up) = (nodes.len(), nodes.iter().filter(answers).count());
     let needed = all / 2 + 1;
-    let (subject, found) =
-        (majority_of(name), format!("{up} of {all} responding, {needed} needed"));
+    let empty = nodes.iter().filter(|node| node.is(SyncState::NotFormatted)).count();
+    let formatted = if empty > 0 { format!(", {up} with the journal") } else { String::new() };
+    let (subject, found) = (
+        majority_of(name),
+        format!("{} of {all} responding{formatted}, {needed} needed", up + empty),
+    );
+    if all - empty < needed && empty > 0 {
+        let remedy = "run `zkfc-rs status` for the steps; after a conversion to HA, \
+            `hdfs namenode -initializeSharedEdits` creates the journal";
+        return Finding::bad(AREA, subject, found, remedy);
+    }
     if up < needed {
         let remedy = "start the missing JournalNodes; no NameNode can become active without a quorum of \
              JournalNodes";
@@ -159,5 +192,7 @@ mod tests {
             check(&conf, "ns", Ok(()), &JournalInfo::default())[0].verdict
         };
         assert_eq!([None, Some("qjournal://n1")].map(verdict), [Verdict::Doubtful, Verdict::Bad]);
+        let others = ["file:///mnt/edits", "/mnt/edits", "n1:8485/j"].map(Some).map(verdict);
+        assert_eq!(others, [Verdict::Unknown, Verdict::Unknown, Verdict::Bad]);
     }
 }

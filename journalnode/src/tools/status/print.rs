@@ -57,6 +57,7 @@ pub(super) fn exit(statuses: &[QuorumStatus]) -> ToolExit {
     let nodes = statuses.iter().flat_map(|status| &status.journal.nodes);
     let others: Vec<_> = nodes.filter(|node| !node.is(SyncState::InSync)).collect();
     match others.as_slice() {
+        _ if statuses.iter().any(|status| status.journal.gap().is_some()) => ToolExit::Found,
         [] => ToolExit::Clean,
         nodes if nodes.iter().all(|node| denial(node).is_some()) => ToolExit::Failed,
         _ => ToolExit::Found,
@@ -71,6 +72,19 @@ pub(super) fn render(status: &QuorumStatus, style: OutputStyle) -> String {
     for node in nodes {
         let remarks = remarks(node).into_iter().chain(fault(status, node));
         text.extend(remarks.map(|remark| line(format_args!("  {}: {remark}", node.address))));
+    }
+    if let Some(gap) = status.journal.gap() {
+        text += &line(format_args!(
+            "  Transactions {} to {} are missing on every JournalNode. See \"Fill a gap in the \
+             journal\" in docs/journalnodes.md.",
+            gap.start(),
+            gap.end()
+        ));
+    }
+    if status.journal.has_empty_majority() {
+        text += &line(
+            "  The empty nodes cannot recover by themselves. For the next steps, run `zkfc-rs status`.",
+        );
     }
     if let Some(denial) = nodes.iter().find_map(denial) {
         text += &line(format_args!(
@@ -251,6 +265,7 @@ fn quorum_json(status: &QuorumStatus) -> Value {
     json!({
         "nameservice": quorum.nameservice,
         "journal": quorum.uri.journal_id,
+        "gap": journal.gap().map(|gap| [*gap.start(), *gap.end()]),
         "has_quorum": status.has_quorum(),
         "in_step": journal.in_sync(),
         "needed": status.majority(),

@@ -299,8 +299,9 @@ impl Problem {
             }
             Self::Gap { .. } => {
                 "do not stop any other JournalNode until this node has fetched the missing \
-                 transactions, which it does automatically (dfs.journalnode.sync.interval); if \
-                 syncing is disabled, the gap remains until it is purged after a checkpoint"
+                 transactions, which it does automatically (dfs.journalnode.sync.interval) if \
+                 another node has them and syncing is enabled; `journalnode status` reports \
+                 transactions that are missing on every node"
             }
             Self::Overlap { .. } => {
                 "use `journalnode dump` to find which of the two segments agrees with the other \

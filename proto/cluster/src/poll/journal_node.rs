@@ -129,7 +129,14 @@ impl JournalNodePoller {
                 (reported, _) => reported,
             };
         }
-        let node = self.read_like_hadoop(detail, sources).await?;
+        let mut node = self.read_like_hadoop(detail, sources).await?;
+        if let Some(details) = &mut node.details
+            && let Ok(listed) = self.client.manifest(0, false).await
+        {
+            details.finalized = Some(
+                listed.manifest.logs.iter().map(|log| log.start_tx_id..=log.end_tx_id).collect(),
+            );
+        }
         // If the beans identify Hadoop's JournalNode, skip the report call, because Hadoop would
         // log it as a call to an unknown method.
         let has_beans = node.details.as_ref().is_some_and(|details| details.beans_error.is_none());

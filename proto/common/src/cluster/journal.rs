@@ -1,5 +1,7 @@
 //! The JournalNodes of one journal, and how their states are compared.
 
+use std::ops::RangeInclusive;
+
 use serde::{Deserialize, Serialize};
 
 use super::hours::Hours;
@@ -152,6 +154,8 @@ impl Standing {
 pub struct JournalNodeDetails {
     /// The first transaction of the newest segment.
     pub segment: Option<u64>,
+    /// The finalized segments; `None` if they were not listed.
+    pub finalized: Option<Vec<RangeInclusive<u64>>>,
     /// The calls that the node has refused, each with its error.
     pub refusals: Vec<String>,
     /// Why the JMX beans could not be read.
@@ -362,6 +366,36 @@ impl JournalInfo {
     pub fn has_lost_writer_quorum(&self) -> bool {
         let excluded = self.nodes.iter().filter(|node| node.is(SyncState::Excluded)).count();
         excluded > 0 && excluded * 2 >= self.nodes.len()
+    }
+
+    /// Whether so many nodes lack the journal that they cannot fetch it from the others.
+    pub fn has_empty_majority(&self) -> bool {
+        let empty = self.nodes.iter().filter(|node| node.is(SyncState::NotFormatted)).count();
+        empty > 0 && empty * 2 >= self.nodes.len()
+    }
+
+    /// Returns the newest transactions that no node has, although the nodes have both earlier and
+    /// later ones. Returns `None` unless every node has listed its segments.
+    pub fn gap(&self) -> Option<RangeInclusive<u64>> {
+        let (mut segments, mut starts) = (Vec::new(), Vec::new());
+        for node in self.nodes.iter().filter(|node| !node.is(SyncState::NotFormatted)) {
+            let details = node.details.as_ref()?;
+            let finalized = details.finalized.as_ref()?;
+            starts.extend(finalized.iter().map(|range| *range.start()).min());
+            segments.extend(finalized.iter().map(|range| (*range.start(), *range.end())));
+            segments.extend(details.segment.map(|first| (first, first)));
+        }
+        segments.sort_unstable();
+        starts.sort_unstable();
+        // A node that has missed a purge keeps older segments than the majority.
+        let (mut next, mut gap) = (*starts.get(self.nodes.len() / 2)?, None);
+        for (first, last) in segments {
+            if first > next {
+                gap = Some(next..=first - 1);
+            }
+            next = next.max(last.saturating_add(1));
+        }
+        gap
     }
 
     /// Returns the highest transaction that is currently stored on a majority of the nodes.

@@ -3,6 +3,9 @@
 //! checked.
 
 mod active;
+#[cfg(test)]
+mod alerts;
+mod edit_log;
 mod foreign;
 mod margins;
 mod names;
@@ -14,8 +17,7 @@ mod takeover;
 mod tests;
 mod unchecked;
 
-use names::{argument, brief, host, list, namenode};
-use steps::step;
+use names::{argument, brief, host, list, namenode, step};
 
 use super::election::Election;
 use super::namenode::{NameNodeInfo, NameNodeState};

@@ -1,8 +1,9 @@
-//! Formats names for use in sentences and commands.
+//! Formats names for use in sentences and commands, and builds steps from them.
 
 use std::collections::BTreeMap;
 
 use crate::cluster::text::Text;
+use crate::cluster::verdict::Step;
 
 /// The maximum length of a name in a sentence, which is also the maximum length of a DNS label.
 const MAX_CHARS: usize = 63;
@@ -65,6 +66,19 @@ pub(super) fn list(words: &[String], last: &str) -> String {
         [] => String::new(),
         [only] => only.clone(),
         [rest @ .., end] => format!("{} {last} {end}", rest.join(", ")),
+    }
+}
+
+/// Returns a step with a command, and the host to run it on.
+pub(super) fn step(
+    text: impl Into<String>,
+    command: impl Into<String>,
+    host: Option<&str>,
+) -> Step {
+    Step {
+        text: text.into().into(),
+        command: Some(command.into().into()),
+        host: host.filter(|host| !host.is_empty()).map(Into::into),
     }
 }
 

@@ -1,7 +1,6 @@
 //! The rules for a nameservice in which no NameNode reports that it is active.
 
-use super::names::{argument, brief, list, namenode};
-use super::steps::step;
+use super::names::{argument, brief, list, namenode, step};
 use super::{Opinion, Situation, not_serving, steps, takeover};
 use crate::cluster::election::{Failover, OngoingFailover, Outcome};
 use crate::cluster::namenode::{Health, NameNodeInfo, NameNodeState};

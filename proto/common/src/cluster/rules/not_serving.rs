@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::names::{brief, host, list};
-use super::steps::{leave_safe_mode, step};
+use super::names::{brief, host, list, step};
+use super::steps::leave_safe_mode;
 use super::{Opinion, Situation};
 use crate::cluster::namenode::{NameNodeInfo, NameNodeState, SafeMode, Stall, StallSign};
 use crate::cluster::poll_error::is_restricted;
@@ -89,8 +89,7 @@ fn stalled(
             ),
         ),
         StallSign::UnsyncedEdits => (
-            "The NameNode's edits are not reaching the JournalNodes, so its local disk may be \
-             hung.",
+            "The NameNode's edits are not being synced, so its local disk may be hung.",
             step(
                 format!("{id} has been stalled for {duration}. Check for disk errors:"),
                 "dmesg",

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::names::{argument, brief, distinct, host, list};
-use super::{Situation, takeover};
+use super::names::{argument, brief, distinct, host, list, step};
+use super::{Situation, edit_log, takeover};
 use crate::cluster::election::FencingTest;
 use crate::cluster::journal::{JournalNodeInfo, SyncState, snapshot_failure};
 use crate::cluster::namenode::{
@@ -23,18 +23,6 @@ const SLOW_MICROS: u64 = 1_000_000;
 
 const RESUME_COMMAND: &str = "zkfc-rs resume";
 
-pub(super) fn step(
-    text: impl Into<String>,
-    command: impl Into<String>,
-    host: Option<&str>,
-) -> Step {
-    Step {
-        text: text.into().into(),
-        command: Some(command.into().into()),
-        host: host.filter(|host| !host.is_empty()).map(Into::into),
-    }
-}
-
 /// Strips the trailing period from a server's reason, for use inside a sentence.
 pub(super) fn stated_reason(reason: &str) -> &str {
     if reason.is_empty() { "no reason was given" } else { reason.trim_end_matches('.') }
@@ -44,6 +32,8 @@ pub(super) fn stated_reason(reason: &str) -> &str {
 pub(super) fn repairs(situation: &Situation<'_>, active: &NameNodeInfo) -> Vec<Step> {
     let mut steps = servers(situation, Some(active));
     steps.extend(situation.ns.namenodes.iter().filter_map(|node| namenode(situation, node)));
+    steps.extend(edit_log::checkpoint(situation, active));
+    steps.extend(situation.ns.namenodes.iter().filter_map(edit_log::lagging_observer));
     // Resuming before the active NameNode's controller is running again would cause a failover.
     steps.sort_by_key(|step| {
         step.command.as_ref().is_some_and(|command| command.starts_with(RESUME_COMMAND))
@@ -77,7 +67,7 @@ pub(super) fn servers(situation: &Situation<'_>, active: Option<&NameNodeInfo>) 
 
 /// The age above which a backup is reported as stale. The archiver normally updates the backup
 /// every few seconds.
-const OLD_BACKUP_MS: u64 = 600_000;
+pub(super) const OLD_BACKUP_MS: u64 = 900_000;
 
 fn backup(situation: &Situation<'_>) -> Option<Step> {
     let archive = situation.ns.journal.archive.as_ref()?;
@@ -108,8 +98,15 @@ fn backup(situation: &Situation<'_>) -> Option<Step> {
 fn journalnodes(situation: &Situation<'_>, active: Option<&NameNodeInfo>) -> Vec<Step> {
     let nodes = &situation.ns.journal.nodes;
     let names = distinct(nodes.iter().map(|node| &node.address));
-    let mut steps: Vec<_> =
-        nodes.iter().zip(&names).filter_map(|(node, name)| journalnode(node, name)).collect();
+    let has_empty_majority = situation.ns.journal.has_empty_majority();
+    let mut steps =
+        if has_empty_majority { edit_log::empty_majority(situation) } else { Vec::new() };
+    let others = nodes
+        .iter()
+        .zip(&names)
+        .filter(|(node, _)| !(has_empty_majority && node.is(SyncState::NotFormatted)));
+    steps.extend(others.filter_map(|(node, name)| journalnode(node, name)));
+    steps.extend(edit_log::gap(situation));
     if let Some(active) = active {
         steps.extend(excluded(situation, active, &names));
         steps.extend(nodes.iter().zip(&names).filter_map(|(node, name)| lagging(node, name)));
@@ -211,8 +208,9 @@ fn journalnode(node: &JournalNodeInfo, name: &str) -> Option<Step> {
         Ok(SyncState::NotFormatted) => {
             let how = node.reason.as_deref().map(|how| format!(" ({how})")).unwrap_or_default();
             let text = format!(
-                "The journal is missing on {name}{how}. The JournalNode recovers automatically as \
-                 long as its disk is mounted. Check that the disk is mounted:"
+                "The journal is missing on {name}{how}. The JournalNode recovers automatically \
+                 while a NameNode is active and the node's disk is mounted. \
+                 Check that the disk is mounted:"
             );
             Some(step(text, "df -h", at))
         }

@@ -13,13 +13,13 @@ use crate::overview::Overview;
 
 const MANUAL: &str = "Safe mode is ON. It was turned on manually.";
 
-fn healthy() -> ClusterInfo {
+pub(super) fn healthy() -> ClusterInfo {
     let overview: Overview =
         serde_json::from_str(include_str!("../../overview/testdata/all-well.json")).unwrap();
     ClusterInfo::from(&overview)
 }
 
-fn judged(change: impl FnOnce(&mut NameserviceInfo)) -> NameserviceInfo {
+pub(super) fn judged(change: impl FnOnce(&mut NameserviceInfo)) -> NameserviceInfo {
     let mut cluster = healthy();
     change(&mut cluster.nameservices[0]);
     cluster.judge().nameservices.swap_remove(0)
@@ -270,4 +270,41 @@ fn no_standby_can_take_over_while_the_name_of_a_journalnode_does_not_resolve() {
         judged(|ns| ns.journal.nodes[2].state = failed(PollErrorKind::Unresolved));
     assert!(verdict.sentence.contains("no standby will take over: the name of"), "{verdict:?}");
     assert!(commands(&verdict)[0].starts_with("getent hosts jn3"), "{verdict:?}");
+}
+
+#[test]
+fn empty_journalnodes_are_said_to_recover_only_if_they_can() {
+    for empty in 1..=3 {
+        let ns = judged(|ns| {
+            ns.journal.nodes[..empty]
+                .iter_mut()
+                .for_each(|node| node.state = Ok(SyncState::NotFormatted));
+        });
+        let steps = format!("{:?}", ns.verdict.steps);
+        let advice =
+            ["recovers automatically", "loss of a majority", "-initializeSharedEdits", " -format"];
+        assert_eq!(
+            advice.map(|text| steps.contains(text)),
+            [empty == 1, empty > 1, empty == 3, false]
+        );
+    }
+}
+
+#[test]
+fn a_gap_is_reported_only_if_every_journalnode_is_known_to_have_it() {
+    let gap = |starts: [Option<&[u64]>; 3]| {
+        let mut journal = healthy().nameservices.swap_remove(0).journal;
+        for (node, starts) in journal.nodes.iter_mut().zip(starts) {
+            let details = node.details.get_or_insert_default();
+            details.finalized =
+                starts.map(|all| all.iter().map(|first| *first..=first + 9).collect());
+            details.segment = Some(31);
+        }
+        journal.gap()
+    };
+    assert_eq!(gap([Some(&[1, 21]); 3]), Some(11..=20));
+    assert_eq!(gap([Some(&[1, 11]); 3]), Some(21..=30));
+    assert_eq!(gap([Some(&[1, 21]), Some(&[1, 21]), Some(&[11])]), None);
+    assert_eq!(gap([Some(&[1, 21]), Some(&[1, 21]), None]), None);
+    assert_eq!(gap([Some(&[1, 21]), Some(&[21]), Some(&[21])]), None, "a missed purge");
 }

@@ -1,0 +1,92 @@
+//! Checks that the shipped alerts and the verdict agree.
+
+use super::edit_log::{MAX_OBSERVER_LAG_TXNS, MAX_TXNS_SINCE_CHECKPOINT, OLD_CHECKPOINT_HOURS};
+use super::steps::OLD_BACKUP_MS;
+use super::tests::{healthy, judged};
+use crate::cluster::{
+    Archive, Level, NameNodeProgress, NameNodeState, NameserviceInfo, SNAPSHOT_FAILURE, SafeMode,
+    ServiceCheck, SyncState,
+};
+
+const ALERTS: &str = include_str!("../../../../../docs/examples/prometheus/alerts.yaml");
+
+/// The alerts for which the verdict has no rule with the same condition, and why.
+const EXCEPTIONS: [(&str, &str); 8] = [
+    ("HdfsOverviewMissing", "it reports that there is no verdict"),
+    ("JournalNodeDiskFills", "a poll has no trend; the verdict warns below 1 GiB"),
+    ("JournalNodeSlowDisk", "a poll cannot wait ten minutes; the verdict warns at a p99 of 1 s"),
+    ("JournalNodeDiskStalled", "the verdict sees that the node lags or does not respond"),
+    ("HdfsClockOff", "`doctor` checks clocks, on which no failover depends"),
+    ("JournalNodeCertificateExpires", "the nodes' reports do not include their credentials"),
+    ("JournalNodeTicketExpires", "the nodes' reports do not include their credentials"),
+    ("ControllerTicketExpires", "the controllers' reports do not include their credentials"),
+];
+
+fn progress(ns: &mut NameserviceInfo, index: usize) -> &mut NameNodeProgress {
+    ns.namenodes[index].progress.as_mut().unwrap()
+}
+
+/// Creates the mildest state in which an alert fires.
+fn provoke(alert: &str, ns: &mut NameserviceInfo) {
+    let now_ms = healthy().at_ms;
+    match alert {
+        "HdfsNoActiveNameNode" => ns.namenodes[0].role = Ok(NameNodeState::Standby),
+        "HdfsActiveInSafeMode" => {
+            ns.namenodes[0].safe_mode = Ok(Some(SafeMode::from_explanation("")));
+        }
+        "HdfsNameNodeStalled" => {
+            ns.namenodes[0].service_check = Ok(ServiceCheck::Waiting { for_ms: 30_000 });
+        }
+        "HdfsRestoreUnfinished" => ns.has_unfinished_restore = true,
+        "HdfsNoCheckpoint" => progress(ns, 0).checkpoint_ms = Some(now_ms - 370 * 60_000 - 1),
+        "HdfsEditsPileUp" => progress(ns, 0).txns_since_checkpoint = Some(5_000_001),
+        "HdfsObserverBehind" => {
+            ns.namenodes.push(ns.namenodes[1].clone());
+            (ns.namenodes[2].id, ns.namenodes[2].role) =
+                ("nn3".into(), Ok(NameNodeState::Observer));
+            progress(ns, 2).lag_txns = Some(1_000_001);
+        }
+        "HdfsBackupOld" => {
+            ns.journal.archive = Some(Archive { at_ms: now_ms - 900_001, ..Archive::default() });
+        }
+        "HdfsSnapshotsFailing" => {
+            let error = Some(SNAPSHOT_FAILURE.into());
+            ns.journal.archive = Some(Archive { at_ms: now_ms, error, ..Archive::default() });
+        }
+        // The alert also covers standbys. The verdict does not, because it is about the next failure.
+        "HdfsFencingWouldFail" => ns.namenodes[0].fencing[0].ok = Some(false),
+        "HdfsNoSpareServer" => ns.namenodes.truncate(1),
+        "JournalNodeLeftOut" => ns.journal.nodes[0].state = Ok(SyncState::Excluded),
+        "JournalNodeDiskFull" => ns.journal.nodes[0].state = Ok(SyncState::OutOfService),
+        _ => panic!("add a rule for {alert}, or an exception with its reason"),
+    }
+}
+
+#[test]
+fn the_verdict_is_not_ok_while_an_alert_fires() {
+    assert_eq!(judged(|_| ()).verdict.level, Some(Level::Ok));
+    let mut alerts: Vec<_> =
+        ALERTS.lines().filter_map(|line| line.trim().strip_prefix("- alert: ")).collect();
+    for (exception, _) in EXCEPTIONS {
+        assert_eq!(alerts.extract_if(.., |alert| *alert == exception).count(), 1, "{exception}");
+    }
+    for alert in alerts {
+        let verdict = judged(|ns| provoke(alert, ns)).verdict;
+        assert!(
+            matches!(verdict.level, Some(Level::Warning | Level::Trouble)),
+            "{alert}: {verdict}"
+        );
+    }
+}
+
+#[test]
+fn rules_and_alerts_have_the_same_thresholds() {
+    for comparison in [
+        format!("checkpoint_timestamp_seconds) > {OLD_CHECKPOINT_HOURS} * 3600\n"),
+        format!("txns_since_checkpoint) > {MAX_TXNS_SINCE_CHECKPOINT:e}\n"),
+        format!("\"observer\"}}) > {MAX_OBSERVER_LAG_TXNS:e}\n"),
+        format!("backup_timestamp_seconds) > {}\n", OLD_BACKUP_MS / 1000),
+    ] {
+        assert!(ALERTS.contains(&comparison), "{comparison}");
+    }
+}

@@ -1,0 +1,88 @@
+//! The steps for faults of the edit log as a whole, which no single server can repair.
+
+use std::time::Duration;
+
+use super::Situation;
+use super::names::{brief, distinct, host, step};
+use crate::cluster::journal::{JournalNodeInfo, SyncState};
+use crate::cluster::namenode::{NameNodeInfo, NameNodeState};
+use crate::cluster::verdict::Step;
+use crate::tools::time::span;
+
+pub(super) const OLD_CHECKPOINT_HOURS: u64 = 6;
+pub(super) const MAX_TXNS_SINCE_CHECKPOINT: u64 = 5_000_000;
+pub(super) const MAX_OBSERVER_LAG_TXNS: u64 = 1_000_000;
+
+/// The time that a checkpoint may take. Some distributions start one every six hours.
+const CHECKPOINT_MARGIN_MS: u64 = 600_000;
+
+fn advice(text: impl Into<String>) -> Step {
+    Step { text: text.into().into(), ..Step::default() }
+}
+
+/// Returns the steps for a journal that most JournalNodes lack.
+pub(super) fn empty_majority(situation: &Situation<'_>) -> Vec<Step> {
+    let nodes = &situation.ns.journal.nodes;
+    let names = distinct(nodes.iter().map(|node| &node.address)).into_iter().zip(nodes);
+    let mount = |(name, node): (String, &JournalNodeInfo)| {
+        let text = format!(
+            "The journal is missing on {name}. So many nodes are empty that they CANNOT recover by \
+             themselves. If the disk is not mounted, mount it and restart the JournalNode:"
+        );
+        step(text, "df -h", Some(host(&node.address)))
+    };
+    let mut steps: Vec<_> =
+        names.filter(|(_, node)| node.is(SyncState::NotFormatted)).map(mount).collect();
+    let are_all_empty = steps.len() == nodes.len();
+    let lost = "If the journal has been lost, follow \"Recover from the loss of a majority\" in \
+        docs/journalnodes.md. Never format a NameNode that has data.";
+    steps.push(advice(lost));
+    if are_all_empty {
+        let convert = "If you are converting a single NameNode to HA, stop that NameNode, and create the \
+            journal from its edits:";
+        let command = "hdfs namenode -initializeSharedEdits -nonInteractive";
+        steps.push(step(convert, command, Some("that NameNode's host")));
+    }
+    steps
+}
+
+/// Returns the step for transactions that no JournalNode has, unless a checkpoint includes them
+/// and every NameNode has applied them.
+pub(super) fn gap(situation: &Situation<'_>) -> Option<Step> {
+    let (first, last) = situation.ns.journal.gap()?.into_inner();
+    let is_past = |node: &NameNodeInfo| {
+        let progress = node.known_progress();
+        progress.last_txid >= Some(last.saturating_add(progress.txns_since_checkpoint.unwrap_or(0)))
+    };
+    let is_harmless = situation.ns.active().is_some() && situation.ns.namenodes.iter().all(is_past);
+    (!is_harmless).then(|| advice(format!(
+        "Transactions {first} to {last} are missing on every JournalNode. A NameNode that needs them \
+         cannot start or catch up. Follow \"Fill a gap in the journal\" in docs/journalnodes.md."
+    )))
+}
+
+pub(super) fn checkpoint(situation: &Situation<'_>, active: &NameNodeInfo) -> Option<Step> {
+    let (id, progress) = (brief(&active.id), active.known_progress());
+    let age_ms = progress.checkpoint_ms.map_or(0, |at| situation.cluster.at_ms.saturating_sub(at));
+    let symptom = match progress.txns_since_checkpoint {
+        _ if age_ms > OLD_CHECKPOINT_HOURS * 3_600_000 + CHECKPOINT_MARGIN_MS => {
+            format!("{id} has received no checkpoint for {}", span(Duration::from_millis(age_ms)))
+        }
+        Some(txns) if txns > MAX_TXNS_SINCE_CHECKPOINT => {
+            format!("{id} has written {txns} transactions since its last checkpoint")
+        }
+        _ => return None,
+    };
+    Some(advice(format!(
+        "{symptom}. The edit log keeps growing, and so does the time that a NameNode needs to start. \
+         Search the standby NameNode's log for StandbyCheckpointer."
+    )))
+}
+
+pub(super) fn lagging_observer(node: &NameNodeInfo) -> Option<Step> {
+    let lag = node.known_progress().lag_txns.filter(|_| node.is(NameNodeState::Observer))?;
+    (lag > MAX_OBSERVER_LAG_TXNS).then(|| advice(format!(
+        "The observer {} lags by {lag} transactions. Check its load and dfs.ha.tail-edits.period.",
+        brief(&node.id)
+    )))
+}
