@@ -177,6 +177,7 @@ describe_daemon() {
     hadoop_unit "$(json_string "$HADOOP_UNIT")" obstacles "$(obstacles | json_lines)" \
     is_switching "$(json_boolean test -e "$STATE/$DAEMON.switching")" \
     is_upgrading "$(json_boolean test -e "$STATE/$DAEMON.tar")" \
+    has_binary "$(json_boolean test -x "/usr/bin/$DAEMON")" \
     has_record "$(json_boolean test -e "$STATE/$DAEMON.hadoop")" \
     is_enabled "$(json_boolean is_enabled "$DAEMON")" is_outdated "$(json_boolean has_outdated_process)" \
     version "$(json_string "$(installed_version)")"

@@ -1,4 +1,12 @@
 ---
+- name: Refuse an unknown daemon name
+  ansible.builtin.fail:
+    msg: "hdfs_ha_daemons contains {{ hdfs_ha_unknown | join(', ') }}. The valid names are journalnode and zkfc-rs."
+  vars:
+    # INI inventories and `-e NAME=VALUE` pass [journalnode] as a string.
+    hdfs_ha_unknown: "{{ hdfs_ha_daemons | to_json | regex_findall('[A-Za-z0-9_-]+') | reject('in', hdfs_ha_titles) | list }}"
+  when: hdfs_ha_unknown | length > 0
+
 - name: Copy the role's script to a temporary file
   ansible.builtin.copy:
     content: "{{ query('ansible.builtin.file', *hdfs_ha_parts) | join('\n\n') }}\n"
@@ -20,9 +28,11 @@
     loop_var: hdfs_ha_daemon
   vars:
     hdfs_ha_found: "{{ hdfs_ha_host.daemons[hdfs_ha_daemon] }}"
-  # A daemon that no longer starts must not prevent its own rollback.
-  when: >-
-    hdfs_ha_found.is_switching or (hdfs_ha_found.running == 'none' and hdfs_ha_found.is_enabled
+  when:
+    - hdfs_ha_daemon in hdfs_ha_daemons
+    # A daemon that no longer starts must not prevent its own rollback.
+    - >-
+      hdfs_ha_found.is_switching or (hdfs_ha_found.running == 'none' and hdfs_ha_found.is_enabled
       and (hdfs_ha_found.is_upgrading or (hdfs_ha_action == 'rollback' and hdfs_ha_found.has_record)))
 
 - name: Choose the host that reports the state of the NameNodes
