@@ -125,7 +125,7 @@ fn doctor_checks_each_journalnode_and_the_quorum() {
             let report = tool.json(1, &["doctor", "--json"]).await?;
             let row = finding(&report, "journalnodes", &addresses[0])?.to_string();
             ensure!(row.contains("not formatted"), "{row}");
-            expect(&report, "journalnodes", "majority", "bad", "start the missing JournalNodes")?;
+            expect(&report, "journalnodes", "majority", "bad", "-initializeSharedEdits")?;
             format(&nodes).await?;
             let report = tool.json(1, &["doctor", "--json"]).await?;
             expect(&report, "journalnodes", "majority", "ok", "")?;
