@@ -133,9 +133,7 @@ pub(super) fn print_unrecoverable(
         matches!(operation.change, Change::Deleted(_) | Change::Renamed(..))
     };
     if is_certain && operations.iter().all(was_deleted) {
-        say(
-            "THE DATA IS PROBABLY GONE, unless the files came from another directory that has snapshots.",
-        );
+        say("THE DATA IS PROBABLY GONE, unless a snapshot has the files under earlier names.");
     }
     if query.txids.is_empty() {
         say(
