@@ -1,6 +1,6 @@
-use hadoop_common::internal::cluster::snapshot_failure;
 use hadoop_common::internal::cluster::{
-    ClusterInfo, ControllerReport, Margins, NameNodeInfo, NameNodeState, NameserviceInfo, PollError,
+    ClusterInfo, ControllerReport, Margins, NameNodeInfo, NameNodeState, NameserviceInfo,
+    PollError, snapshot_failure,
 };
 use hadoop_common::prometheus::{Exposition, Labels};
 

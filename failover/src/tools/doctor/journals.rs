@@ -35,7 +35,7 @@ pub(super) fn check(
                     "see \"Fill a gap in the journal\" in docs/journalnodes.md",
                 )
             });
-            check_nodes(&uri.journal_id, login, &journal.nodes).into_iter().chain(gap).collect()
+            check_nodes(&uri.journal_id, login, journal).into_iter().chain(gap).collect()
         }
         Err(SharedEditsError::Uri(QuorumJournalUriError::Scheme { text }))
             if text.starts_with('/') || text.starts_with("file:") =>
@@ -59,7 +59,8 @@ pub(super) fn check(
     }
 }
 
-fn check_nodes(name: &str, login: Result<(), &String>, nodes: &[JournalNodeInfo]) -> Vec<Finding> {
+fn check_nodes(name: &str, login: Result<(), &String>, journal: &JournalInfo) -> Vec<Finding> {
+    let nodes = &journal.nodes;
     if let Err(why) = login {
         let remedy = "fix the reported error, or run this command as the controller's user";
         let not_asked =
@@ -78,7 +79,7 @@ fn check_nodes(name: &str, login: Result<(), &String>, nodes: &[JournalNodeInfo]
     }
     let newest = nodes.iter().filter_map(|node| node.promised_epoch).max();
     let found = nodes.iter().map(|node| check_node(node, newest));
-    found.chain([majority(name, nodes)]).collect()
+    found.chain([majority(name, journal)]).collect()
 }
 
 fn check_node(node: &JournalNodeInfo, newest: Option<u64>) -> Finding {
@@ -117,7 +118,8 @@ fn majority_of(name: &str) -> String {
     format!("majority of {name}")
 }
 
-fn majority(name: &str, nodes: &[JournalNodeInfo]) -> Finding {
+fn majority(name: &str, journal: &JournalInfo) -> Finding {
+    let nodes = &journal.nodes;
     // A JournalNode whose journal is not formatted accepts no edits.
     let answers = |node: &&JournalNodeInfo| node.state.is_ok() && !node.is(SyncState::NotFormatted);
     let (all, up) = (nodes.len(), nodes.iter().filter(answers).count());
@@ -128,7 +130,7 @@ fn majority(name: &str, nodes: &[JournalNodeInfo]) -> Finding {
         majority_of(name),
         format!("{} of {all} responding{formatted}, {needed} needed", up + empty),
     );
-    if all - empty < needed && empty > 0 {
+    if journal.has_empty_majority() {
         let remedy = "run `zkfc-rs status` for the steps; after a conversion to HA, \
             `hdfs namenode -initializeSharedEdits` creates the journal";
         return Finding::bad(AREA, subject, found, remedy);
@@ -153,17 +155,17 @@ mod tests {
     use super::*;
     use crate::tools::doctor::Verdict;
 
-    fn nodes(epochs: &[Option<u64>]) -> Vec<JournalNodeInfo> {
+    fn journal(epochs: &[Option<u64>]) -> JournalInfo {
         let node = |epoch: &Option<u64>| JournalNodeInfo {
             state: epoch.map(|_| SyncState::InSync).ok_or_else(PollError::not_polled),
             promised_epoch: *epoch,
             ..JournalNodeInfo::default()
         };
-        epochs.iter().map(node).collect()
+        JournalInfo { nodes: epochs.iter().map(node).collect(), ..JournalInfo::default() }
     }
 
     fn verdicts(epochs: &[Option<u64>]) -> Vec<Verdict> {
-        check_nodes("j", Ok(()), &nodes(epochs)).iter().map(|finding| finding.verdict).collect()
+        check_nodes("j", Ok(()), &journal(epochs)).iter().map(|finding| finding.verdict).collect()
     }
 
     #[test]
@@ -178,7 +180,7 @@ mod tests {
     /// The JournalNodes are not queried if, for example, the user may not read the keytab.
     #[test]
     fn remedy_does_not_suggest_starting_journalnodes_that_were_not_queried() {
-        let findings = check_nodes("j", Err(&"no ticket".to_owned()), &nodes(&[None; 3]));
+        let findings = check_nodes("j", Err(&"no ticket".to_owned()), &journal(&[None; 3]));
         assert_eq!(findings[3].verdict, Verdict::Unknown);
         let remedies: Vec<_> = findings.iter().filter_map(|found| found.remedy.as_ref()).collect();
         assert!(remedies.iter().all(|remedy| !remedy.contains("start")), "{remedies:?}");

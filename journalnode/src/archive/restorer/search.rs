@@ -7,7 +7,7 @@ use anyhow::Result;
 use super::Restorer;
 use crate::archive::catalog::Piece;
 use crate::archive::edits::OpStream;
-use crate::archive::operation::{Bookkeeping, Change, Meaning, is_within};
+use crate::archive::operation::{Bookkeeping, Change, Meaning, is_within, split_path};
 use crate::archive::store::{Store, is_damage};
 use crate::archive::timeline::Timeline;
 use crate::types::TxId;
@@ -94,8 +94,7 @@ impl PathQuery {
         else {
             return !matches!(change, Change::Created(_));
         };
-        let parent = path.rsplit_once('/').map_or("", |(parent, _)| parent);
-        !self.is_content || is_within(&self.path, parent)
+        !self.is_content || is_within(&self.path, split_path(path).0)
     }
 }
 

@@ -95,7 +95,7 @@ pub(super) async fn check(hdfs: &RunningHdfs, steps: &[Step], dfsadmin: &str) ->
 async fn demands<'a>(hdfs: &RunningHdfs, steps: &'a [Step]) -> Result<BTreeMap<&'a str, Demand>> {
     let (mut demands, mut stagings) = (BTreeMap::<_, Demand>::new(), HashSet::new());
     let snapshottable = hdfs.client.snapshottable_directories().await?;
-    for step in steps.iter().filter(|step| step.action != Action::Nothing) {
+    for step in steps {
         let mut demand =
             Demand { names: (step.action == Action::CreateParent).into(), ..Demand::default() };
         step.entries.iter().for_each(|entry| demand.add(Demand::of(&entry.status)));

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::Situation;
-use super::names::{brief, distinct, host, step};
+use super::names::{advice, brief, distinct, host, step};
 use crate::cluster::journal::{JournalNodeInfo, SyncState};
 use crate::cluster::namenode::{NameNodeInfo, NameNodeState};
 use crate::cluster::verdict::Step;
@@ -15,10 +15,6 @@ pub(super) const MAX_OBSERVER_LAG_TXNS: u64 = 1_000_000;
 
 /// The time that a checkpoint may take. Some distributions start one every six hours.
 const CHECKPOINT_MARGIN_MS: u64 = 600_000;
-
-fn advice(text: impl Into<String>) -> Step {
-    Step { text: text.into().into(), ..Step::default() }
-}
 
 /// Returns the steps for a journal that most JournalNodes lack.
 pub(super) fn empty_majority(situation: &Situation<'_>) -> Vec<Step> {

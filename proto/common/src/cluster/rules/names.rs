@@ -69,6 +69,11 @@ pub(super) fn list(words: &[String], last: &str) -> String {
     }
 }
 
+/// Returns a step without a command.
+pub(super) fn advice(text: impl Into<String>) -> Step {
+    Step { text: text.into().into(), ..Step::default() }
+}
+
 /// Returns a step with a command, and the host to run it on.
 pub(super) fn step(
     text: impl Into<String>,

@@ -1,6 +1,6 @@
 //! The rules for a nameservice in which no NameNode reports that it is active.
 
-use super::names::{argument, brief, list, namenode, step};
+use super::names::{advice, argument, brief, list, namenode, step};
 use super::{Opinion, Situation, not_serving, steps, takeover};
 use crate::cluster::election::{Failover, OngoingFailover, Outcome};
 use crate::cluster::namenode::{Health, NameNodeInfo, NameNodeState};
@@ -115,7 +115,7 @@ fn under_way(situation: &Situation<'_>, run: &OngoingFailover) -> Opinion {
         sentence,
         since_ms: Some(run.began_ms),
         namenodes: margin(situation, Some(-1)),
-        steps: vec![Step { text: wait.into(), ..Step::default() }, late],
+        steps: vec![advice(wait), late],
     }
 }
 
@@ -261,7 +261,7 @@ fn stuck(situation: &Situation<'_>, old: &str, run: &OngoingFailover) -> (String
             steps.push(step(text, "hdfs --daemon stop namenode", situation.host_of(old)));
         } else {
             let off = format!("Power off {host} to make sure that it is down.");
-            steps.push(Step { text: off.into(), ..Step::default() });
+            steps.push(advice(off));
         }
         let nameservice = match situation.has_several_nameservices() {
             true => argument(&situation.ns.name, "NAMESERVICE") + "/",
