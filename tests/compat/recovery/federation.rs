@@ -108,8 +108,9 @@ impl Federation {
         println!("{host}$ {line}\n{output}");
         ensure!(
             ended.status.code() == Some(status) && output.contains(text),
-            "{line}: {}, expected {status} and {text:?}",
-            ended.status
+            "{line}: {}, expected {status} and {text:?}; the last line is {:?}",
+            ended.status,
+            output.lines().last()
         );
         Ok(output)
     }

@@ -125,6 +125,7 @@ impl Scenario {
             2,
             "select one with --journal",
         )?;
+        self.await_archiver()?;
         let early = format!("{RESTORE} --journal ns2 --deleted '/data/*' --apply --yes");
         let refusal = self.cluster.expect(
             "client",
@@ -145,7 +146,11 @@ impl Scenario {
         self.cluster.kill("apply")?;
         let jvms = self.cluster.root.join("jvms.log");
         fs::remove_file(&jvms)?;
-        self.cluster.expect("client", &apply, 0, "Recovered 103 paths")?;
+        let output = self.cluster.expect("client", &apply, 0, "Recovered 103 paths")?;
+        ensure!(
+            output.find("Waiting for an earlier") < output.find("It can be copied back"),
+            "the plan was made while the killed command's JVM was still copying"
+        );
         ensure!(fs::read_to_string(jvms)?.lines().count() <= 7, "too many JVMs");
         ensure!(
             !self
@@ -178,6 +183,7 @@ impl Scenario {
                 if uses_trash { "-D fs.trash.interval=60 -rm -r" } else { "-rm -r -skipTrash" };
             self.cluster.dfs(&format!("{removal} {}", glob(&deleted)))?;
             let job = if self.random.random() { Some(self.run_job(&deleted)?) } else { None };
+            self.await_archiver()?;
             let apply = self.prepare_recovery(&wanted)?;
             self.cluster.expect("client", &apply, 0, "Recovered")?;
             self.cluster.expect("client", &apply, 0, "already been recovered")?;
@@ -225,6 +231,7 @@ impl Scenario {
         for step in [remove, "-mkdir /work/live", remove, "-mv /work/input /done"] {
             self.cluster.dfs(step)?;
         }
+        self.await_archiver()?;
         let search = format!("{RESTORE} --journal ns2 --deleted");
         let found = self.cluster.expect(
             "client",
@@ -339,6 +346,15 @@ impl Scenario {
         self.cluster.client.mkdirs(URI, &format!("{path}/of-the-job"))?;
         self.cluster.dfs(&format!("-chown job {}", glob(path)))?;
         self.describe(path)
+    }
+
+    /// Waits until all edits are archived. A search waits for that only for a few seconds.
+    fn await_archiver(&self) -> Result<()> {
+        let search = format!("{RESTORE} --journal ns2 --deleted /nothing");
+        wait_until("the archiver", WAIT_TIMEOUT, || {
+            Ok((!self.cluster.expect("client", &search, 1, "")?.contains("are not archived"))
+                .then_some(()))
+        })
     }
 
     /// Runs the commands that `--deleted` prints as preconditions, and returns the final command.

@@ -10,6 +10,7 @@ mod sources;
 mod staging;
 
 use std::cell::RefCell;
+use std::fs::File;
 use std::ops::RangeInclusive;
 use std::path::Path;
 use std::time::Duration;
@@ -142,6 +143,8 @@ impl Recovery<'_> {
         found: &SearchResult,
     ) -> Result<ToolExit> {
         let Connection { cluster, hdfs, is_archived } = connection;
+        // A copy that is still running would change the quota usage while the plan is being made.
+        let lock = self.apply.map(|_| fs_shell::lock(hdfs.client.address())).transpose()?;
         let mut finder = SourceFinder::new(hdfs, restorer, query, found).await?;
         let (mut sources, remaining) = finder.find_all().await?;
         // Next to deletions, a move is more likely the work of a job than part of the accident.
@@ -165,7 +168,7 @@ impl Recovery<'_> {
         }
         let dfsadmin = format!("hdfs dfsadmin -fs {}", quote(&cluster.uri()));
         let has_capacity = capacity::check(hdfs, &steps, &dfsadmin).await?;
-        let Some(consent) = self.apply else {
+        let Some((consent, lock)) = self.apply.zip(lock) else {
             if !steps.is_empty() {
                 say("To recover the files, run the following command as an HDFS superuser:");
                 say(format_args!("  {}", self.apply_command()));
@@ -173,7 +176,8 @@ impl Recovery<'_> {
             return Ok(ToolExit::Clean);
         };
         ensure!(has_capacity, "there is not enough room for the files; nothing was changed");
-        let failures = if steps.is_empty() { 0 } else { self.apply(hdfs, &steps, consent).await? };
+        let failures =
+            if steps.is_empty() { 0 } else { self.apply(hdfs, &steps, consent, &lock).await? };
         if !remaining.is_empty() {
             say(format_args!(
                 "No source was found for {}; see above.",
@@ -184,7 +188,13 @@ impl Recovery<'_> {
     }
 
     /// Performs the steps, and returns the number of steps with problems.
-    async fn apply(&self, hdfs: &RunningHdfs, steps: &[Step], consent: Consent) -> Result<usize> {
+    async fn apply(
+        &self,
+        hdfs: &RunningHdfs,
+        steps: &[Step],
+        consent: Consent,
+        lock: &File,
+    ) -> Result<usize> {
         let mut shell = None;
         if steps.iter().any(|step| step.staging().is_some()) {
             ensure!(
@@ -193,7 +203,8 @@ impl Recovery<'_> {
                  command as the NameNode's user; nothing was changed"
             );
             shell = Some(
-                FsShell::open(self.hdfs_program, self.site.conf()?, hdfs.client.address()).await?,
+                FsShell::open(self.hdfs_program, self.site.conf()?, hdfs.client.address(), lock)
+                    .await?,
             );
         }
         consent.confirm(&format!("Recover {}?", counted(steps.len(), "path")))?;

@@ -27,7 +27,7 @@ pub(super) struct FsShell<'a> {
     uri: String,
     locale: Option<String>,
     /// Each JVM inherits this lock, because a JVM keeps copying if this process is killed.
-    lock: File,
+    lock: &'a File,
 }
 
 /// A file and its copy.
@@ -45,14 +45,15 @@ pub(super) fn escape_glob(path: &str) -> String {
 }
 
 impl<'a> FsShell<'a> {
-    /// Waits for earlier recoveries on this host, and checks that the command works.
+    /// Checks that the command works.
     pub(super) async fn open(
         program: &'a Path,
         conf: &'a Configuration,
         namenode: &HostPort,
+        lock: &'a File,
     ) -> Result<Self> {
         let (uri, locale) = (format!("hdfs://{namenode}"), utf8_locale().await);
-        let shell = Self { program, conf, uri, locale, lock: lock(namenode)? };
+        let shell = Self { program, conf, uri, locale, lock };
         let errors = run(shell.command(&["-test", "-d"], ["/"])?).await.with_context(|| {
             format!(
                 "cannot run {}; specify the path to Hadoop's `hdfs` command with --hdfs",
@@ -174,7 +175,8 @@ fn batches<T>(items: &[T], bytes: impl Fn(&T) -> usize) -> impl Iterator<Item = 
     })
 }
 
-fn lock(namenode: &HostPort) -> Result<File> {
+/// Waits for earlier recoveries on this host, and keeps later ones waiting.
+pub(super) fn lock(namenode: &HostPort) -> Result<File> {
     let user = rustix::process::geteuid().as_raw();
     let path = std::env::temp_dir().join(format!("journalnode-recovery-{user}-{namenode}.lock"));
     let mut options = File::options();
