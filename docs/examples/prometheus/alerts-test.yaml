@@ -110,6 +110,24 @@ tests:
       - {eval_time: 1h, alertname: JournalNodeTicketExpires, exp_alerts: []}
       - {eval_time: 1h, alertname: ControllerTicketExpires, exp_alerts: []}
 
+  - name: one of five JournalNodes is down
+    interval: 1m
+    input_series:
+      - series: zkfc_verdict{nameservice="nsd1907",level="warning",sentence="nn1 is active.", instance="nn01:8029"}
+        values: 1x70
+      - series: zkfc_verdict{nameservice="other",level="ok",sentence="nn1 is active.", instance="nn01:8029"}
+        values: 1x70
+    alert_rule_test:
+      - {eval_time: 59m, alertname: HdfsNeedsAttention, exp_alerts: []}
+      - eval_time: 1h
+        alertname: HdfsNeedsAttention
+        exp_alerts:
+          - exp_labels: {severity: warning, nameservice: nsd1907}
+            exp_annotations:
+              summary: nsd1907 has needed attention for an hour
+              description: Run zkfc-rs status, and follow its steps.
+              manual: docs/monitoring.md#alert-hdfsneedsattention
+
   - name: automatic failover was paused, and the active NameNode killed
     interval: 1m
     input_series:

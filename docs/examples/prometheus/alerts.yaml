@@ -120,6 +120,16 @@ groups:
             {{ range query (printf "max by (sentence) (zkfc_verdict{nameservice=%q})" $labels.nameservice) }}{{ .Labels.sentence }} {{ end }}Run zkfc-rs status.
           manual: docs/monitoring.md#alert-hdfsnospareserver
 
+      # Covers every rule of the verdict that has no alert of its own.
+      - alert: HdfsNeedsAttention
+        expr: max by (nameservice) (zkfc_verdict{level=~"warning|trouble"})
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.nameservice }} has needed attention for an hour"
+          description: Run zkfc-rs status, and follow its steps.
+          manual: docs/monitoring.md#alert-hdfsneedsattention
+
       - alert: JournalNodeLeftOut
         expr: journalnode_out_of_step == 1
         for: 10m

@@ -5,9 +5,8 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use futures_util::future::{join_all, try_join_all};
+use hadoop_common::conf::QuorumJournalUri;
 use hadoop_common::conf::nameservices::shared_journal;
-use hadoop_common::conf::{Configuration, GenericOptions, QuorumJournalUri};
-use hadoop_common::internal::task;
 use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_ipc::net::resolve;
 use tokio::time::{Instant, timeout};
@@ -18,7 +17,7 @@ use crate::coordination::LockSession;
 use crate::engine::{Observed, Standby, Survey, SurveyPurpose};
 use crate::evidence::JournalQuorum;
 use crate::namenode::{CallOptions, NameNode};
-use crate::settings::ControllerSettings;
+use crate::settings::{ControllerSettings, SiteFiles};
 use crate::types::{ServiceState, locked};
 
 /// The timeout for connecting to a JournalNode.
@@ -43,8 +42,7 @@ pub(super) struct QuorumCheck {
     journal: SharedJournal,
     nameservice: String,
     options: CallOptions,
-    /// The options needed to reload the site files.
-    site_files: Option<(GenericOptions, Configuration)>,
+    site_files: SiteFiles,
     last_success: Mutex<Option<Instant>>,
 }
 
@@ -53,10 +51,7 @@ impl QuorumCheck {
     pub(super) fn new(settings: &ControllerSettings, options: &CallOptions) -> Option<Self> {
         let (conf, nameservice) = (&settings.conf, settings.local.id.nameservice.clone());
         let uri = shared_journal(conf, Some(&nameservice)).ok().flatten()?;
-        let site_files = conf.conf_dir().and_then(|folder| {
-            let options = ["--config".to_owned(), folder.to_str()?.to_owned()];
-            Some((GenericOptions::parse(options).ok()?, conf.clone()))
-        });
+        let site_files = SiteFiles::new(conf, &nameservice);
         Some(Self {
             journal: SharedJournal::new(conf, uri),
             nameservice,
@@ -80,7 +75,7 @@ impl QuorumCheck {
     async fn before_step_down(&self) -> Result<(), String> {
         let names = async {
             let Err(why) = check_names(&self.journal.written).await else { return Ok(()) };
-            check_names(&self.journal_in_site_files().await.ok_or(why)?).await
+            check_names(&self.site_files.moved_journal().await.ok_or(why)?).await
         };
         let (quorum, names) =
             tokio::join!(self.check(STEP_DOWN_TIMEOUT), timeout(STEP_DOWN_TIMEOUT, names));
@@ -94,21 +89,11 @@ impl QuorumCheck {
         };
         if let Err(why) = check(self.journal.clone()).await {
             // The JournalNodes may have moved to other hosts since this process started.
-            let current = self.journal_in_site_files().await;
-            let moved = current.filter(|written| *written != self.journal.written).ok_or(why)?;
+            let moved = self.site_files.moved_journal().await.ok_or(why)?;
             check(SharedJournal { written: moved, ..self.journal.clone() }).await?;
         }
         *locked(&self.last_success) = Some(Instant::now());
         Ok(())
-    }
-
-    async fn journal_in_site_files(&self) -> Option<QuorumJournalUri> {
-        let ((options, conf), nameservice) = (self.site_files.clone()?, self.nameservice.clone());
-        let read = task::spawn_blocking(move || {
-            let conf = options.read(conf.environment().clone()).ok()?;
-            shared_journal(&conf, Some(&nameservice)).ok().flatten()
-        });
-        read.await.ok().flatten()
     }
 }
 

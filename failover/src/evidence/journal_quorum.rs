@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use hadoop_common::conf::HostPort;
+use hadoop_common::conf::{HostPort, QuorumJournalUri};
 use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_common::mutant;
 use hadoop_proto::Required;
@@ -46,6 +46,13 @@ impl JournalQuorum {
             journal: JournalIdProto { identifier: uri.written.journal_id.clone() },
             nameservice: nameservice.to_owned(),
         }
+    }
+
+    /// Returns a quorum with clients for the same journal on other JournalNodes.
+    pub(crate) async fn relocated(&self, uri: SharedJournal) -> Option<Self> {
+        let (options, journal, nameservice) =
+            (self.options.clone(), self.journal.clone(), self.nameservice.clone());
+        Self { uri, options, clients: Vec::new(), journal, nameservice }.moved().await.ok()?
     }
 
     /// Resolves the JournalNodes again, and returns a quorum with clients for the current nodes.
@@ -210,6 +217,20 @@ impl JournalQuorum {
     }
 }
 
+/// Returns the journal on the JournalNodes that a lease lists; `None` if it lists no valid nodes.
+pub(crate) fn journal_of_lease(
+    configured: &QuorumJournalUri,
+    nodes: &[String],
+) -> Option<SharedJournal> {
+    let parse = |node: &String| {
+        let (host, port) = node.rsplit_once(':')?;
+        Some(HostPort { host: host.to_owned(), port: port.parse().ok()? })
+    };
+    let journal_nodes: Vec<_> = nodes.iter().map(parse).collect::<Option<_>>()?;
+    let written = QuorumJournalUri { journal_nodes, ..configured.clone() };
+    (!nodes.is_empty()).then_some(SharedJournal { written, has_group_names: false })
+}
+
 fn is_unreachable(fault: &Fault) -> bool {
     fault.is_silence() || fault.kind == FaultKind::Refused || mutant::is("block-on-access-denied")
 }
@@ -243,7 +264,6 @@ mod tests {
     use std::net::{IpAddr, SocketAddr};
     use std::sync::Arc;
 
-    use hadoop_common::conf::QuorumJournalUri;
     use hadoop_ipc::server::{Authorize, Server, ServerOptions};
 
     use super::*;

@@ -25,7 +25,7 @@ use tracing::info;
 
 use crate::types::locked;
 
-pub(crate) use journal_quorum::{EpochPromise, JournalQuorum, namespace_info};
+pub(crate) use journal_quorum::{EpochPromise, JournalQuorum, journal_of_lease, namespace_info};
 
 /// The timeout of a probe's connection attempt. It allows for the retransmissions of the SYN after
 /// one second and after three seconds.

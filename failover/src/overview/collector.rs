@@ -134,6 +134,9 @@ impl NameserviceClient {
         );
         record_poll(self.poller.sources(), format!("ZooKeeper for {}", self.settings.name), &read);
         join_all(info.namenodes.iter_mut().map(explain_local_suspension)).await;
+        let switches = &self.settings.automatic_failover;
+        info.is_failover_manual =
+            !switches.is_empty() && switches.iter().all(|(_, is_on)| matches!(is_on, Ok(false)));
         info.health_timeout_ms = self.health_timeout_ms;
         info.election =
             read.as_ref().map(|read| election::election(&read.view)).map_err(Clone::clone);

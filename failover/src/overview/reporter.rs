@@ -19,7 +19,7 @@ use crate::http::StatusSource;
 use crate::namenode::CallOptions;
 use crate::rpc::Reports;
 use crate::self_fencing::LeaseEnforcer;
-use crate::settings::ControllerSettings;
+use crate::settings::{ControllerSettings, SiteFiles};
 use crate::types::{Health, NameNodeId, ServiceState};
 
 /// The age above which an overview is not used for metrics.
@@ -33,6 +33,7 @@ pub(crate) struct Reporter {
     collector: Collector,
     /// The probe of the local NameNode.
     probe: Option<ServiceProbe>,
+    site_files: SiteFiles,
     latest: PollCache<ClusterInfo>,
 }
 
@@ -56,21 +57,35 @@ impl Reporter {
         let addresses = NameNodeAddresses::from_conf(files, nameservice, Some(namenode));
         let probe =
             addresses.map(|addresses| ServiceProbe::new(&addresses.client, calls.identity.clone()));
-        Self { controller, fencing, enforcer, collector, probe, latest: PollCache::default() }
+        let site_files = SiteFiles::new(files, nameservice);
+        Self {
+            controller,
+            fencing,
+            enforcer,
+            collector,
+            probe,
+            site_files,
+            latest: PollCache::default(),
+        }
     }
 
     /// Returns the parts of the report that the public [`ControllerReport`] has no fields for.
     pub(crate) async fn additions(&self) -> FullControllerReport {
         let status = self.controller.status();
-        let service_check = match (&self.probe, status.reported_state) {
-            (Some(probe), Some(ServiceState::Active)) => probe.check().await.ok(),
-            (Some(probe), Some(_)) => {
-                probe.reset();
-                None
+        let service_check = async {
+            match (&self.probe, status.reported_state) {
+                (Some(probe), Some(ServiceState::Active)) => probe.check().await.ok(),
+                (Some(probe), Some(_)) => {
+                    probe.reset();
+                    None
+                }
+                _ => None,
             }
-            _ => None,
         };
+        let (service_check, changed_keys) =
+            tokio::join!(service_check, self.site_files.changed_keys());
         FullControllerReport {
+            changed_keys: changed_keys.into_iter().flatten().map(Into::into).collect(),
             suspension: self.enforcer.suspension().or_else(|| self.controller.foreign_suspension()),
             health: match status.health {
                 Health::Healthy => Some(cluster::Health::Healthy),

@@ -214,6 +214,11 @@ impl LeaseEnforcer {
         locked(&self.state).leased.as_ref().map(|leased| leased.process)
     }
 
+    /// Returns the JournalNodes that can renew the lease.
+    pub(super) fn journal_nodes(&self) -> Option<Vec<String>> {
+        locked(&self.state).leased.as_ref().map(|leased| leased.journal_nodes.clone())
+    }
+
     pub(super) fn has_ignored_sigstop(&self, process: NameNodeProcess) -> bool {
         locked(&self.state).unsuspendable == Some(process)
     }

@@ -19,14 +19,14 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::{debug, error, info, warn};
 
 use super::enforcer::LeasedNameNode;
-use super::lease::{Lease, is_majority};
+use super::lease::{Epochs, Lease, is_better_quorum, is_majority};
 use super::{ElectionState, LeaseEnforcer};
 use crate::clock::since_boot;
 use crate::coordination::LockSession;
 use crate::coordination::zookeeper::lease_store::{LeaseStore, LeaseTerms};
-use crate::evidence::JournalQuorum;
+use crate::evidence::{JournalQuorum, journal_of_lease};
 use crate::namenode::{CallOptions, NameNode, NameNodeProcess, rpc_target};
-use crate::settings::ControllerSettings;
+use crate::settings::{ControllerSettings, SiteFiles};
 use crate::simulation;
 use crate::types::{ActiveNode, ServiceState, locked};
 
@@ -38,6 +38,9 @@ const TICK_INTERVAL: Duration = Duration::from_millis(250);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 const CALL_TIMEOUT: Duration = Duration::from_millis(1500);
+
+/// The time that a renewal may spend on JournalNodes that are new in the site files.
+const MOVE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The interval between two writes of the lease record.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(2);
@@ -55,7 +58,9 @@ pub(crate) struct LeaseKeeper {
     settings: Arc<ControllerSettings>,
     own: ActiveNode,
     namenode: NameNode,
+    configured_journal: QuorumJournalUri,
     journal: Mutex<Arc<JournalQuorum>>,
+    site_files: SiteFiles,
     /// The process that was last granted a lease, and the time of its promotion.
     last_grant: Mutex<Option<(NameNodeProcess, Option<Instant>)>>,
     pub(super) enforcer: LeaseEnforcer,
@@ -75,7 +80,7 @@ impl LeaseKeeper {
     pub(crate) fn new(
         settings: Arc<ControllerSettings>,
         own: ActiveNode,
-        journal: QuorumJournalUri,
+        configured_journal: QuorumJournalUri,
         options: &CallOptions,
         enforcer: LeaseEnforcer,
     ) -> Self {
@@ -83,11 +88,13 @@ impl LeaseKeeper {
         let max_idle = Duration::from_secs(60);
         let options = CallOptions { max_idle, ..options.clone().without_retries() };
         let target = rpc_target(&settings.local.service_address);
-        let journal = SharedJournal::new(&settings.conf, journal);
+        let journal = SharedJournal::new(&settings.conf, configured_journal.clone());
         let journal = JournalQuorum::new(&journal, &own.id.nameservice, &options);
         Self {
             namenode: NameNode::new(own.id.clone(), target, &options),
             journal: Mutex::new(Arc::new(journal)),
+            configured_journal,
+            site_files: SiteFiles::new(&settings.conf, &own.id.nameservice),
             last_grant: Mutex::default(),
             settings,
             own,
@@ -218,8 +225,7 @@ impl LeaseKeeper {
             Err(_) if self.has_leased_process_exited(election) => return Ok(()),
             Err(why) => return Err(Obstacle::Unenforceable(why)),
         };
-        let journal = self.current_journal().await;
-        let epochs = journal.promised_epochs(CALL_TIMEOUT, |_| false).await;
+        let (journal, epochs) = self.read_epochs(store).await;
         if !is_majority(&epochs) {
             return Err(Obstacle::NoJournalQuorum);
         }
@@ -239,6 +245,30 @@ impl LeaseKeeper {
             debug!("cannot renew the lease record: {problem}");
         }
         Ok(())
+    }
+
+    /// Reads the epochs for a renewal. If the site files now name other JournalNodes, of which fewer are
+    /// unresponsive, the lease moves to those nodes.
+    async fn read_epochs(&self, store: &LeaseStore) -> (Arc<JournalQuorum>, Epochs) {
+        let journal = self.current_journal().await;
+        let epochs = journal.promised_epochs(CALL_TIMEOUT, |_| false).await;
+        let read_moved = async || {
+            let uri =
+                SharedJournal::new(&self.settings.conf, self.site_files.moved_journal().await?);
+            let moved =
+                journal.relocated(uri).await.filter(|moved| moved.nodes() != journal.nodes())?;
+            Some((moved.promised_epochs(MOVE_TIMEOUT / 2, |_| false).await, moved))
+        };
+        // The old record is withdrawn first, because another controller would raise the epoch on the
+        // nodes that the record lists.
+        if epochs.contains(&None)
+            && let Ok(Some((new, moved))) = timeout(MOVE_TIMEOUT, read_moved()).await
+            && is_better_quorum(&new, &epochs)
+            && self.withdraw(store, "the JournalNodes have changed").await
+        {
+            return (Arc::new(moved), new);
+        }
+        (journal, epochs)
     }
 
     /// Whether the process that had the lease for the current promotion has exited.
@@ -274,14 +304,9 @@ impl LeaseKeeper {
     /// Polls the JournalNodes and the NameNode to renew the lease, whenever ZooKeeper does not
     /// confirm that this controller holds the lock.
     pub(super) async fn poll_forever(&self) {
+        let adopted = Mutex::new(None);
         let epochs = self.whenever_needed(|| async {
-            let mut journal = Arc::clone(&locked(&self.journal));
-            // An adopted lease has not been renewed yet, so the JournalNode clients have not been
-            // created.
-            if journal.nodes().is_empty() {
-                journal = self.current_journal().await;
-                *locked(&self.journal) = Arc::clone(&journal);
-            }
+            let Some(journal) = self.leased_journal(&adopted).await else { return };
             let requested_at = since_boot();
             let is_enough = |epochs: &_| self.enforcer.would_renew(epochs);
             let epochs = journal.promised_epochs(CALL_TIMEOUT, is_enough).await;
@@ -303,6 +328,22 @@ impl LeaseKeeper {
             }
         });
         tokio::join!(epochs, state);
+    }
+
+    /// Returns clients for the JournalNodes of the lease. A lease that was adopted from another process
+    /// may list other nodes than this process's configuration; `adopted` keeps their clients.
+    async fn leased_journal(
+        &self,
+        adopted: &Mutex<Option<Arc<JournalQuorum>>>,
+    ) -> Option<Arc<JournalQuorum>> {
+        let (nodes, own) = (self.enforcer.journal_nodes()?, Arc::clone(&locked(&self.journal)));
+        let known = [Some(Arc::clone(&own)), locked(adopted).clone()];
+        if let Some(journal) = known.into_iter().flatten().find(|journal| journal.nodes() == nodes)
+        {
+            return Some(journal);
+        }
+        let journal = own.relocated(journal_of_lease(&self.configured_journal, &nodes)?).await?;
+        Some(Arc::clone(locked(adopted).insert(Arc::new(journal))))
     }
 
     async fn whenever_needed<F: Future<Output = ()>>(&self, poll: impl Fn() -> F) {

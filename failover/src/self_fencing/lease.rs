@@ -174,6 +174,12 @@ pub(super) fn is_majority(epochs: &Epochs) -> bool {
     epochs.iter().flatten().count() > epochs.len() / 2
 }
 
+/// Whether a lease should move to another list of JournalNodes, given the responses of both lists.
+pub(super) fn is_better_quorum(new: &Epochs, old: &Epochs) -> bool {
+    let silent = |epochs: &Epochs| epochs.iter().filter(|epoch| epoch.is_none()).count();
+    is_majority(new) && (!is_majority(old) || silent(new) < silent(old))
+}
+
 /// Fills in the epoch of each JournalNode that did not respond, using the highest epoch that a
 /// majority has reached. The JournalNode can then help renew the lease once it responds again. This
 /// is safe because another controller reads the epochs of a majority first, and so chooses a higher
@@ -221,6 +227,14 @@ mod tests {
         assert!(is_majority(&vec![Some(1), Some(1), None]));
         assert!(!is_majority(&vec![Some(1), None]));
         assert!(!is_majority(&Vec::new()));
+    }
+
+    #[test]
+    fn a_lease_moves_only_to_journalnodes_that_respond_better() {
+        let [one, two, all] =
+            [1, 2, 3].map(|up| (0..3).map(|node| (node < up).then_some(4)).collect());
+        assert!(is_better_quorum(&all, &two) && is_better_quorum(&two, &one));
+        assert!(!is_better_quorum(&two, &two) && !is_better_quorum(&one, &vec![None; 3]));
     }
 
     #[test]

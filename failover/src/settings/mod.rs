@@ -12,6 +12,7 @@ mod kerberos;
 pub(crate) mod keys;
 mod namenodes;
 mod nameservice;
+mod site_files;
 mod start_failure;
 mod status_pages;
 pub(crate) mod timing;
@@ -26,6 +27,7 @@ pub use keys::{ACL, AUTH, KERBEROS_PRINCIPAL, STATUS_HTTP_ADDRESS, ZKFC_PORT};
 pub use namenodes::NameNodeSettings;
 pub(crate) use nameservice::self_fencing;
 pub use nameservice::{EvidenceSettings, NameserviceSettings};
+pub(crate) use site_files::SiteFiles;
 pub use start_failure::StartFailure;
 pub use status_pages::{
     LOCAL_PAGES, OPEN_PAGES, are_pages_local, fencing_test_interval, pages_for_others,

@@ -77,3 +77,8 @@ pub fn check_server_chain(
     let (server, others) = chain.split_first().ok_or(rustls::Error::NoCertificatesPresented)?;
     check_server(trust, (HostCheck::Named, Wildcard::AnyDepth), server, others, host, now)
 }
+
+/// The configuration keys that more than one module reads.
+pub mod keys {
+    pub use crate::conf::keys::*;
+}

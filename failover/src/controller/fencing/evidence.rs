@@ -1,7 +1,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hadoop_common::conf::QuorumJournalUri;
 use hadoop_common::journal_nodes::SharedJournal;
 
 use super::super::namenodes::NameNodes;
@@ -47,7 +46,8 @@ impl EvidenceCollector {
         }
         let silent =
             format!("the NameNode's host has been unreachable for {} s", silent_for.as_secs());
-        let promise = raise_epoch(namenodes, &self.settings.journal, session).await;
+        let journal = SharedJournal::new(&namenodes.settings.conf, self.settings.journal.clone());
+        let promise = raise_epoch(namenodes, &journal, session).await;
         let promise = promise.map_err(|why| format!("{silent}, but {why}"))?;
         let (written_epoch, promised_epoch) = (promise.before, promise.epoch);
         Ok(Evidence { silent_for, written_epoch, promised_epoch })
@@ -59,7 +59,7 @@ impl EvidenceCollector {
 /// fence the NameNode of another lock holder.
 pub(super) async fn raise_epoch(
     namenodes: &NameNodes,
-    journal: &QuorumJournalUri,
+    journal: &SharedJournal,
     session: Option<&dyn LockSession>,
 ) -> Result<EpochPromise, String> {
     let local = &namenodes.settings.local;
@@ -68,8 +68,7 @@ pub(super) async fn raise_epoch(
     let namespace = namespace_info(&local.service_address, options, limit).await;
     let namespace = namespace
         .map_err(|fault| format!("cannot read the namespace of the local NameNode: {fault}"))?;
-    let journal = SharedJournal::new(&namenodes.settings.conf, journal.clone());
-    let quorum = JournalQuorum::new(&journal, &local.id.nameservice, options);
+    let quorum = JournalQuorum::new(journal, &local.id.nameservice, options);
     let holds_lock = || match session {
         Some(session) if !session.lease_left().is_zero() => Ok(()),
         _ => Err("ZooKeeper has not confirmed the session recently enough".to_owned()),

@@ -2,6 +2,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use futures_util::future::{Either, MaybeDone, maybe_done, select};
+use hadoop_common::journal_nodes::SharedJournal;
 use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 use tracing::info;
 
@@ -9,6 +10,7 @@ use super::super::namenodes::NameNodes;
 use super::super::peer::Peer;
 use super::evidence::raise_epoch;
 use crate::coordination::LockSession;
+use crate::evidence::{EpochPromise, journal_of_lease};
 use crate::fence::FenceReport;
 use crate::self_fencing::expiry_wait;
 use crate::settings::self_fencing;
@@ -82,17 +84,35 @@ impl LeaseExpiry<'_> {
         if !self.is_host_silent && self.peer.has_dead_controller(port).await {
             return Err("the NameNode's host is up, but its controller is not running".to_owned());
         }
-        if !store.rely(self.node, self.delay).await.map_err(|error| error.to_string())? {
-            return Err(
-                "the NameNode's controller has no current lease record in ZooKeeper".to_owned()
-            );
-        }
-        let promise = raise_epoch(self.namenodes, &journal, self.session).await?;
+        let record = store.rely(self.node, self.delay).await.map_err(|error| error.to_string())?;
+        let record =
+            record.ok_or("the NameNode's controller has no current lease record in ZooKeeper")?;
+        let nodes = record.terms.map(|terms| terms.journal_nodes).unwrap_or_default();
+        let promise =
+            self.raise_epoch_of_lease(SharedJournal::new(&settings.conf, journal), &nodes).await?;
         info!(
             "waiting for the lease of {} to expire: a majority of JournalNodes has promised epoch {}",
             self.node, promise.epoch
         );
         Ok(())
+    }
+
+    /// Raises the epoch on the JournalNodes that renew the lease. While the list of nodes is being
+    /// changed, a majority of this controller's own list need not overlap with a majority of those.
+    async fn raise_epoch_of_lease(
+        &self,
+        own: SharedJournal,
+        nodes: &[String],
+    ) -> Result<EpochPromise, String> {
+        if let Some(leased) = journal_of_lease(&own.written, nodes) {
+            let promise = raise_epoch(self.namenodes, &leased, self.session).await;
+            // If the lists have no name in common, the other host may use names that only it resolves.
+            let is_shared = |node| own.written.journal_nodes.contains(node);
+            if promise.is_ok() || leased.written.journal_nodes.iter().any(is_shared) {
+                return promise;
+            }
+        }
+        raise_epoch(self.namenodes, &own, self.session).await
     }
 }
 

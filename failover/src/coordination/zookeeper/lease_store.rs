@@ -147,33 +147,33 @@ impl LeaseStore {
         }
     }
 
-    /// Marks the old active NameNode's lease record as relied on, and returns whether the record is
+    /// Marks the old active NameNode's lease record as relied on, and returns the record if it is
     /// valid. The caller must hold the lock. `delay` is the time by which outages delayed the
     /// caller's lock request.
     pub(crate) async fn rely(
         &self,
         old: &ActiveNode,
         delay: Duration,
-    ) -> Result<bool, LedgerError> {
-        let Some((mut record, znode)) = self.find(old).await? else { return Ok(false) };
+    ) -> Result<Option<LeaseRecord>, LedgerError> {
+        let Some((mut record, znode)) = self.find(old).await? else { return Ok(None) };
         let breadcrumb = self.read(&self.znodes.paths().breadcrumb).await?;
         if breadcrumb.is_none_or(|found| found.mzxid != record.breadcrumb_mzxid) {
-            return Ok(false);
+            return Ok(None);
         }
         if record.is_relied_on {
-            return Ok(true);
+            return Ok(Some(record));
         }
         // The age is computed from two ZooKeeper timestamps, so the local clock does not affect it.
-        let Some(lock) = self.read(&self.znodes.paths().lock).await? else { return Ok(false) };
+        let Some(lock) = self.read(&self.znodes.paths().lock).await? else { return Ok(None) };
         let age = Duration::from_millis(lock.mtime_ms.saturating_sub(znode.mtime_ms));
         if age.saturating_sub(delay) > record.max_age(self.znodes.session_timeout()) {
-            return Ok(false);
+            return Ok(None);
         }
         record.is_relied_on = true;
         // The version check resolves a race with a concurrent withdrawal.
         match self.znodes.write(&self.path, encode(&record), Some(znode.version)).await {
-            Ok(()) => Ok(true),
-            Err(LockError::NoNode | LockError::BadVersion) => Ok(false),
+            Ok(()) => Ok(Some(record)),
+            Err(LockError::NoNode | LockError::BadVersion) => Ok(None),
             Err(error) => Err(LedgerError::znode("write", &self.path, error)),
         }
     }

@@ -285,7 +285,7 @@ impl Ledger for ZooKeeperLedger {
 
     fn rely_on_self_fencing(&self, old: &ActiveNode) -> BoxFuture<'_, Result<bool, LedgerError>> {
         let old = old.clone();
-        Box::pin(async move { self.leases.rely(&old, Duration::ZERO).await })
+        Box::pin(async move { Ok(self.leases.rely(&old, Duration::ZERO).await?.is_some()) })
     }
 
     fn changed(

@@ -102,8 +102,9 @@ impl ControllerPoller {
             SelfFencing::from_report(last.self_fencing, last.self_fencing_error.clone())
         });
         let outdated_report = last_report.clone().filter(|_| report.is_none());
+        let changed_keys = report.iter().flat_map(|report| report.changed_keys.clone()).collect();
         PolledController {
-            info: ControllerInfo { listens, implementation, self_fencing },
+            info: ControllerInfo { listens, implementation, self_fencing, changed_keys },
             report,
             outdated_report,
         }

@@ -348,7 +348,12 @@ impl JournalInfo {
 
     /// Returns the number of nodes that are in sync.
     pub fn in_sync(&self) -> usize {
-        self.nodes.iter().filter(|node| node.is(SyncState::InSync)).count()
+        self.count(SyncState::InSync)
+    }
+
+    /// Returns the number of nodes in a state.
+    pub fn count(&self, state: SyncState) -> usize {
+        self.nodes.iter().filter(|node| node.is(state)).count()
     }
 
     /// Returns a node whose host name does not resolve. A NameNode aborts if it starts or changes
@@ -362,15 +367,15 @@ impl JournalInfo {
             .filter(|_| !self.nodes.iter().all(is_unresolved))
     }
 
-    /// Whether so many nodes are excluded that the current writer can never write again.
+    /// Whether so many nodes are excluded or empty that the current writer can never write again.
     pub fn has_lost_writer_quorum(&self) -> bool {
-        let excluded = self.nodes.iter().filter(|node| node.is(SyncState::Excluded)).count();
-        excluded > 0 && excluded * 2 >= self.nodes.len()
+        let lost = self.count(SyncState::Excluded) + self.count(SyncState::NotFormatted);
+        lost > 0 && lost * 2 >= self.nodes.len()
     }
 
     /// Whether so many nodes lack the journal that they cannot fetch it from the others.
     pub fn has_empty_majority(&self) -> bool {
-        let empty = self.nodes.iter().filter(|node| node.is(SyncState::NotFormatted)).count();
+        let empty = self.count(SyncState::NotFormatted);
         empty > 0 && empty * 2 >= self.nodes.len()
     }
 
@@ -396,6 +401,23 @@ impl JournalInfo {
             next = next.max(last.saturating_add(1));
         }
         gap
+    }
+
+    /// Returns the oldest transaction that any node has. Returns `None` unless every node has listed
+    /// its segments.
+    pub fn first_txid(&self) -> Option<u64> {
+        let formatted = self.nodes.iter().filter(|node| !node.is(SyncState::NotFormatted));
+        let firsts = formatted.map(|node| {
+            let details = node.details.as_ref()?;
+            details
+                .finalized
+                .as_ref()?
+                .iter()
+                .map(|range| *range.start())
+                .chain(details.segment)
+                .min()
+        });
+        firsts.min()?
     }
 
     /// Returns the highest transaction that is currently stored on a majority of the nodes.

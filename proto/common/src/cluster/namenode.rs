@@ -285,13 +285,15 @@ pub struct ControllerInfo {
     pub implementation: Polled<Implementation>,
     /// Whether the controller suspends its NameNode in a network partition.
     pub self_fencing: Option<SelfFencing>,
+    /// The controller's settings that have changed in its site files since it started.
+    pub changed_keys: Vec<Text>,
 }
 
 impl Default for ControllerInfo {
     fn default() -> Self {
         let (listens, implementation) =
             (Err(PollError::not_polled()), Err(PollError::not_polled()));
-        Self { listens, implementation, self_fencing: None }
+        Self { listens, implementation, self_fencing: None, changed_keys: Vec::new() }
     }
 }
 

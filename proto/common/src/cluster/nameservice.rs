@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::ops::RangeInclusive;
 
 use super::election::{Election, Failover, OngoingFailover};
-use super::journal::JournalInfo;
+use super::journal::{JournalInfo, SyncState};
 use super::namenode::{Health, NameNodeInfo, NameNodeState};
 use super::poll_error::{PollError, Polled};
 use super::sources::SilentSource;
@@ -39,6 +40,8 @@ pub struct NameserviceInfo {
     /// Whether `dfs.internal.nameservices` lists the nameservice, which proves that it belongs to
     /// this cluster.
     pub is_declared_internal: bool,
+    /// Whether the poller's site files leave automatic failover disabled for every NameNode.
+    pub is_failover_manual: bool,
     /// The election in ZooKeeper.
     pub election: Polled<Election>,
     /// An old active NameNode that must be fenced before a takeover, as `nameservice/namenode`.
@@ -72,11 +75,33 @@ impl NameserviceInfo {
             && standbys.all(|node| matches!(node.health, Ok(Health::Unhealthy(_))))
     }
 
+    /// Returns the transactions that no JournalNode has, although they are needed: by a NameNode to
+    /// restart or to catch up, or by an empty JournalNode to rejoin.
+    pub fn needed_gap(&self) -> Option<RangeInclusive<u64>> {
+        let first_needed = |node: &NameNodeInfo| {
+            let progress = node.known_progress();
+            let has_started = node.role.is_ok() && !node.is(NameNodeState::Initializing);
+            let last = progress.last_txid.filter(|_| has_started)?;
+            last.saturating_sub(progress.txns_since_checkpoint.unwrap_or(0)).checked_add(1)
+        };
+        let is_needed = |gap: &RangeInclusive<u64>| {
+            self.active().is_none()
+                || self.journal.count(SyncState::NotFormatted) > 0
+                || self.namenodes.iter().any(|node| first_needed(node) <= Some(*gap.end()))
+        };
+        self.journal.gap().filter(is_needed).or_else(|| {
+            let needed = self.namenodes.iter().filter_map(first_needed).min()?;
+            let first = self.journal.first_txid().filter(|_| !self.has_unfinished_restore)?;
+            (needed < first).then(|| needed..=first - 1)
+        })
+    }
+
     /// Creates the entry for a nameservice that has not been polled yet.
     pub fn new(name: Text) -> Self {
         Self {
             name,
             is_declared_internal: false,
+            is_failover_manual: false,
             election: Err(PollError::not_polled()),
             to_be_fenced: None,
             namenodes: Vec::new(),

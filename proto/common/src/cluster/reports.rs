@@ -59,6 +59,9 @@ pub struct FullControllerReport {
     /// The time since the controller detected that no NameNode is active.
     #[serde(default)]
     pub no_active_for_ms: Option<u64>,
+    /// The controller's settings that have changed in its site files since it started.
+    #[serde(default)]
+    pub changed_keys: Vec<Text>,
 }
 
 /// The report that an archiver sends to every `journalnode`.

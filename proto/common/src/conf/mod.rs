@@ -21,6 +21,7 @@ mod typed;
 mod values;
 mod xml;
 
+pub(crate) mod keys;
 pub mod nameservices;
 pub(crate) mod own_journal;
 

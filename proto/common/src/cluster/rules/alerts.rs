@@ -5,7 +5,7 @@ use super::steps::OLD_BACKUP_MS;
 use super::tests::{healthy, judged};
 use crate::cluster::{
     Archive, Level, NameNodeProgress, NameNodeState, NameserviceInfo, SNAPSHOT_FAILURE, SafeMode,
-    ServiceCheck, SyncState,
+    ServiceCheck, SyncState, Verdict,
 };
 
 const ALERTS: &str = include_str!("../../../../../docs/examples/prometheus/alerts.yaml");
@@ -56,6 +56,9 @@ fn provoke(alert: &str, ns: &mut NameserviceInfo) {
         // The alert also covers standbys. The verdict does not, because it is about the next failure.
         "HdfsFencingWouldFail" => ns.namenodes[0].fencing[0].ok = Some(false),
         "HdfsNoSpareServer" => ns.namenodes.truncate(1),
+        "HdfsNeedsAttention" => {
+            ns.namenodes[0].controller.changed_keys.push("dfs.ha.fencing.methods".into())
+        }
         "JournalNodeLeftOut" => ns.journal.nodes[0].state = Ok(SyncState::Excluded),
         "JournalNodeDiskFull" => ns.journal.nodes[0].state = Ok(SyncState::OutOfService),
         _ => panic!("add a rule for {alert}, or an exception with its reason"),
@@ -89,4 +92,42 @@ fn rules_and_alerts_have_the_same_thresholds() {
     ] {
         assert!(ALERTS.contains(&comparison), "{comparison}");
     }
+}
+
+/// The inputs that only the tools poll, each with the file whose rule reads it. These rules raise no
+/// alert, because listing all segments at every scrape would load Hadoop's JournalNodes.
+const RULES_WITHOUT_ALERT: [&str; 3] =
+    ["edit_log.rs: .first_txid(", "edit_log.rs: gap()", "takeover.rs: gap()"];
+
+#[test]
+fn every_rule_raises_an_alert() {
+    let asks_for_action =
+        |level: &Level| Verdict { level: Some(*level), ..Verdict::default() }.asks_for_action();
+    let levels = [Level::Ok, Level::Warning, Level::Trouble].into_iter().filter(asks_for_action);
+    let levels = levels.map(|level| level.to_string()).collect::<Vec<_>>().join("|");
+    assert!(
+        ALERTS.contains(&format!(
+            "expr: max by (nameservice) (zkfc_verdict{{level=~\"{levels}\"}})\n"
+        ))
+    );
+
+    let mut found = Vec::new();
+    for file in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/src/cluster/rules"))
+        .unwrap()
+        .flatten()
+    {
+        let (name, text) = (
+            file.file_name().into_string().unwrap(),
+            std::fs::read_to_string(file.path()).unwrap(),
+        );
+        let inputs =
+            [".details", ".first_txid(", "gap()"].into_iter().filter(|input| text.contains(input));
+        found.extend(
+            inputs
+                .filter(|_| name != "alerts.rs" && name != "tests.rs")
+                .map(|input| format!("{name}: {input}")),
+        );
+    }
+    found.sort();
+    assert_eq!(found, RULES_WITHOUT_ALERT);
 }

@@ -42,18 +42,22 @@ pub(super) fn empty_majority(situation: &Situation<'_>) -> Vec<Step> {
     steps
 }
 
-/// Returns the step for transactions that no JournalNode has, unless a checkpoint includes them
-/// and every NameNode has applied them.
+/// Returns the step for transactions that are needed, but that no JournalNode has.
 pub(super) fn gap(situation: &Situation<'_>) -> Option<Step> {
-    let (first, last) = situation.ns.journal.gap()?.into_inner();
-    let is_past = |node: &NameNodeInfo| {
-        let progress = node.known_progress();
-        progress.last_txid >= Some(last.saturating_add(progress.txns_since_checkpoint.unwrap_or(0)))
-    };
-    let is_harmless = situation.ns.active().is_some() && situation.ns.namenodes.iter().all(is_past);
-    (!is_harmless).then(|| advice(format!(
+    let (first, last) = situation.ns.needed_gap()?.into_inner();
+    Some(advice(format!(
         "Transactions {first} to {last} are missing on every JournalNode. A NameNode that needs them \
          cannot start or catch up. Follow \"Fill a gap in the journal\" in docs/journalnodes.md."
+    )))
+}
+
+/// Returns the step for a NameNode that fails to start. Only an active NameNode's checkpoint shows
+/// whether the segments before the journal's first one were purged or lost.
+pub(super) fn unknown_beginning(situation: &Situation<'_>) -> Option<Step> {
+    let first = situation.ns.journal.first_txid().filter(|first| *first > 1)?;
+    situation.ns.namenodes.iter().all(NameNodeInfo::is_stopped).then(|| advice(format!(
+        "The journal begins at transaction {first} on the JournalNodes. If a NameNode exits and logs a \
+         gap in the edit log, follow \"Fill a gap in the journal\" in docs/journalnodes.md."
     )))
 }
 

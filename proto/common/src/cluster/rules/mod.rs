@@ -86,6 +86,12 @@ impl<'a> Situation<'a> {
         !self.cluster.zookeeper.servers.is_empty()
     }
 
+    /// Whether automatic failover is disabled. A running controller shows that only the poller's site
+    /// files lack the setting.
+    fn lacks_automatic_failover(&self) -> bool {
+        self.ns.is_failover_manual && self.ns.namenodes.iter().all(|node| node.controller.is_down())
+    }
+
     /// The host of a NameNode.
     fn host_of(&self, id: &str) -> Option<&'a str> {
         self.ns.namenode(id).map(|node| host(&node.address)).filter(|host| !host.is_empty())

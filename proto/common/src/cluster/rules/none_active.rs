@@ -218,7 +218,8 @@ fn down(
         _ => (cause(situation, silent, run, old), Vec::new()),
     };
     // If no standby is healthy, also include the repair steps for the old active NameNode.
-    let skips_old_active = !situation.ns.is_every_standby_unhealthy();
+    let skips_old_active = !situation.ns.is_every_standby_unhealthy()
+        && !situation.ns.namenodes.iter().all(NameNodeInfo::is_stopped);
     steps.extend(steps::repairs_without_active(situation, skips_old_active));
     Opinion {
         level: Some(Level::Trouble),

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::names::{argument, brief, distinct, host, list, step};
+use super::names::{advice, argument, brief, distinct, host, list, step};
 use super::{Situation, edit_log, takeover};
 use crate::cluster::election::FencingTest;
 use crate::cluster::journal::{JournalNodeInfo, SyncState, snapshot_failure};
@@ -32,6 +32,7 @@ pub(super) fn stated_reason(reason: &str) -> &str {
 pub(super) fn repairs(situation: &Situation<'_>, active: &NameNodeInfo) -> Vec<Step> {
     let mut steps = servers(situation, Some(active));
     steps.extend(situation.ns.namenodes.iter().filter_map(|node| namenode(situation, node)));
+    steps.extend(situation.ns.namenodes.iter().filter_map(outdated_controller));
     steps.extend(edit_log::checkpoint(situation, active));
     steps.extend(situation.ns.namenodes.iter().filter_map(edit_log::lagging_observer));
     // Resuming before the active NameNode's controller is running again would cause a failover.
@@ -52,6 +53,7 @@ pub(super) fn repairs_without_active(
     let namenodes = situation.ns.namenodes.iter().filter(|node| skipped != Some(&*node.id));
     let mut steps = servers(situation, None);
     steps.extend(namenodes.filter_map(|node| namenode(situation, node)));
+    steps.extend(edit_log::unknown_beginning(situation));
     steps.dedup();
     steps
 }
@@ -88,7 +90,8 @@ fn backup(situation: &Situation<'_>) -> Option<Step> {
     let old = span(Duration::from_millis(old_ms));
     let why = archive.error.as_deref().unwrap_or("the archiver has stopped reporting");
     let text = format!(
-        "The backup was last up to date {old} ago: {}. To test the archiver, run it once:",
+        "The backup was last up to date {old} ago: {}. Run the archiver once to find the fault, and \
+         then restart its service:",
         why.trim_end_matches('.')
     );
     let (place, journal) = (quote(&archive.place), situation.option("--journal "));
@@ -99,15 +102,17 @@ fn journalnodes(situation: &Situation<'_>, active: Option<&NameNodeInfo>) -> Vec
     let nodes = &situation.ns.journal.nodes;
     let names = distinct(nodes.iter().map(|node| &node.address));
     let has_empty_majority = situation.ns.journal.has_empty_majority();
-    let mut steps =
-        if has_empty_majority { edit_log::empty_majority(situation) } else { Vec::new() };
     let others = nodes
         .iter()
         .zip(&names)
         .filter(|(node, _)| !(has_empty_majority && node.is(SyncState::NotFormatted)));
-    steps.extend(others.filter_map(|(node, name)| journalnode(node, name)));
+    let mut steps: Vec<_> = others.filter_map(|(node, name)| journalnode(node, name)).collect();
+    // The recovery of a majority needs the other nodes, so they are repaired first.
+    if has_empty_majority {
+        steps.extend(edit_log::empty_majority(situation));
+    }
     steps.extend(edit_log::gap(situation));
-    if let Some(active) = active {
+    if let Some(active) = active.filter(|_| !has_empty_majority) {
         steps.extend(excluded(situation, active, &names));
         steps.extend(nodes.iter().zip(&names).filter_map(|(node, name)| lagging(node, name)));
     }
@@ -120,7 +125,7 @@ fn excluded(situation: &Situation<'_>, active: &NameNodeInfo, names: &[String]) 
     let journal = &situation.ns.journal;
     if journal.has_lost_writer_quorum() {
         let text = format!(
-            "Too many JournalNodes are excluded, so the next write, edit log roll or graceful \
+            "Too many JournalNodes are excluded or empty, so the next write, edit log roll or graceful \
              failover will abort {}. Only a new active NameNode can use those nodes again. If \
              nothing has changed after 30 seconds, make sure that a majority of the JournalNodes is \
              running, and restart this NameNode, which also ends a manual safe mode:",
@@ -209,7 +214,7 @@ fn journalnode(node: &JournalNodeInfo, name: &str) -> Option<Step> {
             let how = node.reason.as_deref().map(|how| format!(" ({how})")).unwrap_or_default();
             let text = format!(
                 "The journal is missing on {name}{how}. The JournalNode recovers automatically \
-                 while a NameNode is active and the node's disk is mounted. \
+                 while the other JournalNodes form a quorum and a NameNode accepts writes. \
                  Check that the disk is mounted:"
             );
             Some(step(text, "df -h", at))
@@ -260,6 +265,13 @@ fn disk(node: &JournalNodeInfo, name: &str) -> Vec<Step> {
 }
 
 fn election(situation: &Situation<'_>) -> Vec<Step> {
+    if situation.lacks_automatic_failover() {
+        return vec![advice(
+            "No controller can start, because dfs.ha.automatic-failover.enabled is not true in this \
+             host's site files. Enable that key on the NameNode hosts and restart the NameNodes, or \
+             choose the active NameNode manually with `hdfs haadmin`.",
+        )];
+    }
     let Some(election) = situation.election() else { return Vec::new() };
     let format = (election.formatted == Some(false)).then(|| {
         let foreign =
@@ -321,7 +333,7 @@ fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
         let text = format!("{id} is unhealthy: {}. Check its disks:", stated_reason(why));
         return Some(step(text, "df -h", at));
     }
-    if node.controller.is_down() {
+    if node.controller.is_down() && !situation.lacks_automatic_failover() {
         // If the controller has never responded, infer its implementation from the other
         // controllers.
         let others = situation.ns.namenodes.iter();
@@ -366,13 +378,13 @@ pub(super) fn leave_safe_mode(
                 "An operator has put {id} into safe mode. When the maintenance is complete, run \
                  the following command as the HDFS superuser:"
             );
-            step(text, situation.dfsadmin("-safemode leave"), None)
+            step(text, leave_command(situation, node), None)
         }
         SafeModeCause::LowDiskSpace => {
             let text = format!(
                 "{id} is in safe mode because a disk is nearly full. Free up disk space, then \
                  leave safe mode with `{}`:",
-                situation.dfsadmin("-safemode leave")
+                leave_command(situation, node)
             );
             step(text, "df -h", at)
         }
@@ -391,6 +403,49 @@ pub(super) fn leave_safe_mode(
             step(text, situation.dfsadmin("-safemode get"), None)
         }
     }
+}
+
+/// Returns the command that ends a NameNode's safe mode. Unless it names the NameNode, `dfsadmin` fails
+/// at the first NameNode that is down, and also ends a safe mode that has a different cause.
+fn leave_command(situation: &Situation<'_>, node: &NameNodeInfo) -> String {
+    let cause = |node: &NameNodeInfo| node.known_safe_mode().map(|safe_mode| safe_mode.cause);
+    let is_alike = |other: &NameNodeInfo| {
+        other.role.is_ok() && (cause(other).is_none() || cause(other) == cause(node))
+    };
+    match situation.ns.namenodes.iter().all(is_alike)
+        && situation.journal.spare.is_none_or(|spare| spare >= 0)
+    {
+        true => situation.dfsadmin("-safemode leave"),
+        false => format!(
+            "hdfs dfsadmin -fs {} -safemode leave",
+            quote(&format!("hdfs://{}", node.address))
+        ),
+    }
+}
+
+/// Returns the step for a controller whose site files have changed since it started.
+fn outdated_controller(node: &NameNodeInfo) -> Option<Step> {
+    let keys = &node.controller.changed_keys;
+    let text = format!(
+        "The controller for {} still uses the old value of {}.",
+        brief(&node.id),
+        keys.first()?
+    );
+    Some(
+        match keys.iter().any(|key| {
+            key.starts_with("ha.zookeeper.quorum") || key.starts_with("ha.zookeeper.parent")
+        }) {
+            true => advice(format!(
+                "{text} Controllers that use different ensembles or znodes can cause split-brain, so follow \
+             \"Change the ZooKeeper servers\" in docs/reconfiguration.md."
+            )),
+            false => step(
+                format!("{text} When the change is complete, reload the controller:"),
+                "systemctl reload zkfc-rs",
+                Some(host(&node.address)),
+            ),
+        },
+    )
 }
 
 /// Returns the steps that are still needed to verify that the active NameNode can be fenced.

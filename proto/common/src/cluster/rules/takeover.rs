@@ -96,7 +96,17 @@ fn obstacle(
     other: &NameNodeInfo,
 ) -> Option<Obstacle> {
     let can_wait = waits_for_self_fencing(active, other);
-    readiness(other).or_else(|| fencing(situation, active, other).filter(|_| !can_wait))
+    readiness(other)
+        .or_else(|| missing_edits(situation, other))
+        .or_else(|| fencing(situation, active, other).filter(|_| !can_wait))
+}
+
+/// A standby that has not read past a gap aborts in its transition to active.
+fn missing_edits(situation: &Situation<'_>, standby: &NameNodeInfo) -> Option<Obstacle> {
+    let is_before = standby.known_progress().last_txid? < *situation.ns.needed_gap()?.end();
+    is_before.then(|| {
+        Obstacle::known(format!("{} needs transactions that the journal lacks", brief(&standby.id)))
+    })
 }
 
 /// Whether `other` is known to be unable to take over from `active`.

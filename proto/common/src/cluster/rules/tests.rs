@@ -308,3 +308,22 @@ fn a_gap_is_reported_only_if_every_journalnode_is_known_to_have_it() {
     assert_eq!(gap([Some(&[1, 21]), Some(&[1, 21]), None]), None);
     assert_eq!(gap([Some(&[1, 21]), Some(&[21]), Some(&[21])]), None, "a missed purge");
 }
+
+#[test]
+fn no_controller_is_to_be_started_without_automatic_failover() {
+    let NameserviceInfo { verdict, .. } = judged(|ns| {
+        ns.is_failover_manual = true;
+        ns.namenodes.iter_mut().for_each(|node| node.controller.listens = failed(Refused));
+    });
+    assert!(commands(&verdict).is_empty() && verdict.steps[0].text.contains("automatic-failover"));
+    assert_eq!(judged(|ns| ns.is_failover_manual = true).verdict.level, Some(Level::Ok));
+}
+
+#[test]
+fn a_controller_is_not_simply_reloaded_into_another_ensemble() {
+    let verdict =
+        |key: &str| judged(|ns| ns.namenodes[1].controller.changed_keys.push(key.into())).verdict;
+    assert_eq!(commands(&verdict("dfs.ha.fencing.methods")), ["systemctl reload zkfc-rs"]);
+    let moved = verdict("ha.zookeeper.quorum");
+    assert!(moved.asks_for_action() && commands(&moved).is_empty());
+}

@@ -2,10 +2,13 @@
 
 use failover::ledger::Outcome;
 use failover::types::{ActiveNode, NameNodeId};
+use test_support::fault::Peers;
 
 use super::*;
 use crate::ha::hosts::namenode;
 use crate::ha::hosts::ssh::NEXT_LOGIN_RELAY;
+use crate::ha::topology::quorum_host;
+use crate::hosts::{JOURNAL, RPC_PORT};
 
 /// The default timeout of `transitionToStandby` during graceful fencing.
 const GRACEFUL_TIMEOUT: Duration = Duration::from_secs(5);
@@ -190,5 +193,23 @@ fn the_open_login_fences_through_a_firewall_that_drops_new_connections() {
         assert_eq!(node.failover().await.outcome, Outcome::Activated);
         assert_eq!(node.fenced_by().as_deref(), Some("sshfence"));
         assert!(!world.nn2.is_alive());
+    });
+}
+
+/// An epoch on the first JournalNode alone would let the other two keep renewing the lease.
+#[test]
+fn a_lease_expires_although_the_controllers_list_different_journalnodes() {
+    scenario(async |world| {
+        world.run_until(NN2, "ACTIVE").await;
+        let journal = format!("qjournal://{}:{RPC_PORT}/{JOURNAL}", quorum_host(0));
+        let world = world.set("dfs.namenode.shared.edits.dir", journal);
+        world.run_until(NN1, "STANDBY").await;
+        until("nn2 has a lease", || {
+            world.ensemble.znode("/hadoop-ha/ns1/zkfc-rs/self-fencing").is_some()
+        })
+        .await;
+        world.partition_from(NN2, &[Peers::ZooKeeper, Peers::NameNodeHosts], WAIT_TIMEOUT);
+        until("nn1 is active", || world.nn1.is_active()).await;
+        assert!(!world.nn2.is_active());
     });
 }

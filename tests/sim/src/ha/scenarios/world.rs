@@ -116,8 +116,12 @@ impl World {
 
     /// Drops all packets from and to the host, beginning now.
     pub(super) fn partition(&self, role: Role, duration: Duration) {
-        let fault = Fault::Partitioned(role, Peers::All, Packets::Dropped);
-        let faults = vec![TimedFault(fault, Duration::ZERO..duration)];
+        self.partition_from(role, &[Peers::All], duration);
+    }
+
+    pub(super) fn partition_from(&self, role: Role, peers: &[Peers], duration: Duration) {
+        let faults = peers.iter().map(|peers| Fault::Partitioned(role, *peers, Packets::Dropped));
+        let faults = faults.map(|fault| TimedFault(fault, Duration::ZERO..duration)).collect();
         kernel::set_routes(Routes { start: Instant::now(), faults });
     }
 }

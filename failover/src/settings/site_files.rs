@@ -1,0 +1,126 @@
+//! Reads a running controller's site files again, to find out what has changed.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use hadoop_common::conf::nameservices::shared_journal;
+use hadoop_common::conf::{Configuration, GenericOptions, QuorumJournalUri};
+use hadoop_common::internal::keys::SHARED_EDITS_DIR;
+use hadoop_common::internal::task;
+use tokio::sync::Mutex;
+use tokio::time::timeout;
+
+/// The site files may be on a disk that hangs.
+const READ_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The prefixes of the keys on which a failover depends.
+const FAILOVER_KEYS: [&str; 7] = [
+    "dfs.ha.fencing.",
+    "dfs.ha.namenodes.",
+    "dfs.ha.zkfc.",
+    "dfs.namenode.rpc-address",
+    "dfs.namenode.servicerpc-address",
+    SHARED_EDITS_DIR,
+    "ha.zookeeper.",
+];
+
+/// The site files from which a controller was started.
+pub(crate) struct SiteFiles {
+    /// The running configuration. Its lock limits a hung disk to one blocked thread.
+    running: Arc<Mutex<Configuration>>,
+    nameservice: String,
+    /// The content at startup, without the overrides from the command line.
+    initial: Option<Configuration>,
+}
+
+impl SiteFiles {
+    pub(crate) fn new(running: &Configuration, nameservice: &str) -> Self {
+        Self {
+            initial: read(running),
+            running: Arc::new(Mutex::new(running.clone())),
+            nameservice: nameservice.to_owned(),
+        }
+    }
+
+    /// Returns the address of the journal, if the files name other JournalNodes than at startup.
+    pub(crate) async fn moved_journal(&self) -> Option<QuorumJournalUri> {
+        let journal =
+            |conf: &Configuration| shared_journal(conf, Some(&self.nameservice)).ok().flatten();
+        let initial = journal(self.initial.as_ref()?);
+        journal(&self.current().await?).filter(|current| Some(current) != initial.as_ref())
+    }
+
+    /// Returns the changed keys on which a failover depends; `None` if the files cannot be read.
+    pub(crate) async fn changed_keys(&self) -> Option<BTreeSet<String>> {
+        let (initial, current) = (self.initial.as_ref()?, self.current().await?);
+        let names = [initial, &current]
+            .map(|conf| conf.strings("dfs.nameservices").unwrap_or_default())
+            .concat();
+        let is_foreign = |key: &str| {
+            let mentions = |name: &String| format!("{key}.").contains(&format!(".{name}."));
+            !mentions(&self.nameservice) && names.iter().any(mentions)
+        };
+        let [old, new] = [initial, &current].map(|conf| conf.written().collect::<BTreeMap<_, _>>());
+        let keys = old.keys().chain(new.keys()).filter(|key| old.get(*key) != new.get(*key));
+        let keys = keys.filter(|key| {
+            FAILOVER_KEYS.iter().any(|prefix| key.starts_with(prefix)) && !is_foreign(key)
+        });
+        Some(keys.map(|key| (*key).to_owned()).collect())
+    }
+
+    async fn current(&self) -> Option<Configuration> {
+        let reading = async {
+            let running = Arc::clone(&self.running).lock_owned().await;
+            task::spawn_blocking(move || read(&running)).await.ok()?
+        };
+        timeout(READ_TIMEOUT, reading).await.ok()?
+    }
+}
+
+fn read(running: &Configuration) -> Option<Configuration> {
+    let options = ["--config".to_owned(), running.conf_dir()?.to_str()?.to_owned()];
+    GenericOptions::parse(options).ok()?.read(running.environment().clone()).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use hadoop_common::conf::Environment;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn only_changes_to_the_own_failover_are_reported() {
+        let directory = tempfile::tempdir().unwrap();
+        let write = |properties: &[(&str, &str)]| {
+            let properties = properties.iter().map(|(key, value)| {
+                format!("<property><name>{key}</name><value>{value}</value></property>")
+            });
+            let xml = format!("<configuration>{}</configuration>", properties.collect::<String>());
+            std::fs::write(directory.path().join("hdfs-site.xml"), xml).unwrap();
+        };
+        write(&[(SHARED_EDITS_DIR, "qjournal://a/ns"), ("dfs.ha.fencing.methods", "sshfence")]);
+        let mut running = Configuration::empty(Environment::empty());
+        running.set_conf_dir(directory.path());
+        running.set(SHARED_EDITS_DIR, "qjournal://override/ns", "the command line");
+        let files = SiteFiles::new(&running, "ns");
+        assert_eq!(
+            (files.moved_journal().await, files.changed_keys().await),
+            (None, Some(BTreeSet::new()))
+        );
+
+        write(&[
+            (SHARED_EDITS_DIR, "qjournal://b/ns"),
+            ("dfs.nameservices", "ns,remote"),
+            ("dfs.ha.namenodes.remote", "x,y"),
+        ]);
+        assert_eq!(files.moved_journal().await.unwrap().journal_nodes[0].host, "b");
+        assert_eq!(
+            Vec::from_iter(files.changed_keys().await.unwrap()),
+            ["dfs.ha.fencing.methods", SHARED_EDITS_DIR]
+        );
+
+        write(&[("<", "")]);
+        assert_eq!(files.changed_keys().await, None);
+    }
+}
