@@ -1,14 +1,12 @@
 use std::time::Duration;
 
-use hadoop_common::internal::cluster::NameserviceInfo;
-
 use super::Finding;
 use crate::fence::{CheckResult, CheckState};
 use crate::settings::NameserviceSettings;
 use crate::settings::keys::EVIDENCE_SILENCE;
 use crate::tools::check_fence::TargetCheck;
 
-const AREA: &str = "fencing";
+pub(super) const AREA: &str = "fencing";
 
 /// Summarizes in one finding whether this host can fence a NameNode. `check-fence` shows the
 /// details.
@@ -39,31 +37,6 @@ fn found(row: &CheckResult) -> String {
 
 fn remedy(row: &CheckResult) -> String {
     row.remedy.clone().unwrap_or_else(|| "run `zkfc-rs check-fence` for details".to_owned())
-}
-
-/// Reports what happens if the host of the active NameNode is lost.
-pub(super) fn check_self_fencing(overview: &NameserviceInfo) -> Option<Finding> {
-    let active = overview.active()?;
-    let subject = format!("failure of {}'s host", active.id);
-    Some(match (active.controller.has_self_fencing(), active.controller.self_fencing_error()) {
-        (Some(true), _) => Finding::good(
-            AREA,
-            subject,
-            "the controller would suspend the NameNode, and a standby would take over",
-        ),
-        (_, Some(why)) => Finding::doubtful(
-            AREA,
-            subject,
-            format!("self-fencing is off: {why}"),
-            "fix the reported problem; until then, failing over from an unreachable host requires \
-             `zkfc-rs confirm-fenced`",
-        ),
-        _ => Finding::unknown(
-            AREA,
-            subject,
-            "the controller does not report its self-fencing status",
-        ),
-    })
 }
 
 /// Reports the conditions and the risk of fencing by evidence, which applies when a host is

@@ -1,6 +1,8 @@
 use hadoop_common::conf::nameservices::{SharedEditsError, shared_journal};
 use hadoop_common::conf::{Configuration, QuorumJournalUriError};
-use hadoop_common::internal::cluster::{JournalInfo, JournalNodeInfo, PollError, SyncState};
+use hadoop_common::internal::cluster::{
+    JournalInfo, JournalNodeInfo, NameserviceInfo, PollError, SyncState,
+};
 
 use super::Finding;
 
@@ -21,22 +23,7 @@ pub(super) fn check(
             let why = journal.configuration_error.clone().unwrap_or_default();
             vec![Finding::unknown(AREA, format!("journal of {nameservice}"), why)]
         }
-        Ok(Some(uri)) => {
-            let gap = journal.gap().map(|gap| {
-                let found = format!(
-                    "transactions {} to {} are missing on every JournalNode",
-                    gap.start(),
-                    gap.end()
-                );
-                Finding::doubtful(
-                    AREA,
-                    &uri.journal_id,
-                    found,
-                    "see \"Fill a gap in the journal\" in docs/journalnodes.md",
-                )
-            });
-            check_nodes(&uri.journal_id, login, journal).into_iter().chain(gap).collect()
-        }
+        Ok(Some(uri)) => check_nodes(&uri.journal_id, login, journal),
         Err(SharedEditsError::Uri(QuorumJournalUriError::Scheme { text }))
             if text.starts_with('/') || text.starts_with("file:") =>
         {
@@ -57,6 +44,14 @@ pub(super) fn check(
             vec![Finding::bad(AREA, KEY, why, remedy)]
         }
     }
+}
+
+/// Reports transactions that are needed, but that no JournalNode has.
+pub(super) fn check_gap(info: &NameserviceInfo) -> Option<Finding> {
+    let (first, last) = info.needed_gap()?.into_inner();
+    let found = format!("transactions {first} to {last} are missing on every JournalNode");
+    let remedy = "see \"Fill a gap in the journal\" in docs/journalnodes.md";
+    Some(Finding::doubtful(AREA, format!("journal of {}", info.name), found, remedy))
 }
 
 fn check_nodes(name: &str, login: Result<(), &String>, journal: &JournalInfo) -> Vec<Finding> {

@@ -10,6 +10,7 @@ mod deletions;
 mod fencing;
 mod journals;
 mod namenodes;
+mod prediction;
 mod zookeeper;
 
 use std::io;
@@ -18,6 +19,7 @@ use clap::Args;
 use futures_util::future::join_all;
 use hadoop_common::conf::HostPort;
 use hadoop_common::host::ports::{Kind, PortOwner, ZKFC};
+use hadoop_common::internal::cluster::EnsembleInfo;
 use hadoop_common::tools::{ToolExit, finding, listening, site_files};
 use hadoop_ipc::kerberos::{KerberosError, KerberosOptions, Service};
 
@@ -55,7 +57,7 @@ pub(super) async fn run(context: &Context, options: &DoctorArgs) -> anyhow::Resu
     let examinations = snapshot.nameservices.iter().filter_map(|view| {
         let settings =
             context.nameservices.iter().find(|settings| *settings.name == *view.info.name)?;
-        Some(examine(context, settings, view))
+        Some(examine(context, settings, view, &snapshot.cluster.zookeeper))
     });
     let examinations = join_all(examinations).await.concat();
     let foreign = snapshot.cluster.foreign.iter();
@@ -68,6 +70,7 @@ async fn examine(
     context: &Context,
     settings: &NameserviceSettings,
     view: &NameserviceSnapshot,
+    ensemble: &EnsembleInfo,
 ) -> Vec<Finding> {
     let (local, overview) = (context.local(), &view.info);
     let (names, fences) = tokio::join!(
@@ -88,11 +91,13 @@ async fn examine(
     let calls = context.calls();
     let login = calls.as_ref().map(drop);
     findings.extend(journals::check(&context.conf, &settings.name, login, &overview.journal));
+    findings.extend(journals::check_gap(overview));
     findings.extend(namenodes::check_service(overview));
+    findings.extend(namenodes::check_controllers(overview));
     findings.extend(namenodes::check_lag(overview));
     findings.extend(clocks::check(&clocks));
     findings.extend(fences.iter().map(fencing::check_fencing));
-    findings.extend(fencing::check_self_fencing(overview));
+    findings.extend(prediction::check(settings, overview, ensemble));
     findings.extend(fencing::check_evidence(settings));
     findings.extend(clients::check(&context.conf, settings, &credentials).await);
     if let Ok(calls) = calls {
@@ -121,6 +126,14 @@ async fn check_start(context: &Context) -> Vec<Finding> {
     if let Some(address) = &settings.http_address {
         findings.push(check_port(context, STATUS_HTTP_ADDRESS, address).await);
     }
+    findings.extend(settings.warning().map(|warning| {
+        Finding::doubtful(
+            "security",
+            "ZooKeeper credentials",
+            warning,
+            "correct the credentials, and reload the controller",
+        )
+    }));
     #[cfg(feature = "tls")]
     findings.extend(certificates::check(&settings.zookeeper));
     if let Some(kerberos) = settings.kerberos {

@@ -38,6 +38,18 @@ pub(super) fn check_service(info: &NameserviceInfo) -> impl Iterator<Item = Find
     })
 }
 
+/// Warns of controllers that run with other settings than those that `doctor` checks.
+pub(super) fn check_controllers(info: &NameserviceInfo) -> impl Iterator<Item = Finding> {
+    info.namenodes.iter().filter_map(|node| {
+        let found = format!(
+            "the controller still uses the old value of {}",
+            node.controller.changed_keys.first()?
+        );
+        let remedy = "run `zkfc-rs status` to see the next steps";
+        Some(Finding::doubtful(AREA, format!("{}/{}", info.name, node.id), found, remedy))
+    })
+}
+
 /// Warns of standbys whose lag would make an unplanned failover slow.
 pub(super) fn check_lag(overview: &NameserviceInfo) -> impl Iterator<Item = Finding> {
     let standbys = overview.namenodes.iter().filter(|one| one.is(NameNodeState::Standby));
