@@ -144,13 +144,17 @@ impl Scenario {
             Ok(self.cluster.dfs("-ls -R /data")?.contains("\n-rw").then_some(()))
         })?;
         self.cluster.kill("apply")?;
-        let jvms = self.cluster.root.join("jvms.log");
-        fs::remove_file(&jvms)?;
-        let output = self.cluster.expect("client", &apply, 0, "Recovered 103 paths")?;
+        self.cluster.dfs("-chown bob /data/.journalnode-*")?;
+        let refusal = self.cluster.expect("client", &apply, 2, "belongs to bob")?;
         ensure!(
-            output.find("Waiting for an earlier") < output.find("It can be copied back"),
+            refusal.find("Waiting for an earlier") < refusal.find("It can be copied back"),
             "the plan was made while the killed command's JVM was still copying"
         );
+        let owner = self.cluster.dfs("-stat %u /")?;
+        self.cluster.dfs(&format!("-chown {} /data/.journalnode-*", owner.trim()))?;
+        let jvms = self.cluster.root.join("jvms.log");
+        fs::remove_file(&jvms)?;
+        self.cluster.expect("client", &apply, 0, "Recovered 103 paths")?;
         ensure!(fs::read_to_string(jvms)?.lines().count() <= 7, "too many JVMs");
         ensure!(
             !self

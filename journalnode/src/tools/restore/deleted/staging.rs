@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use anyhow::{Result, bail};
+use anyhow::{Result, bail, ensure};
 use hadoop_common::internal::quote;
 use hadoop_proto::internal::FileStatus;
 use itertools::Itertools;
@@ -100,6 +100,18 @@ impl<'a> Staging<'a> {
     async fn create(&self) -> Result<()> {
         let Self { hdfs, directory, .. } = self;
         hdfs.client.create_private_directory(directory).await?;
+        // The name is predictable, and a user who has created the directory could read the copies. A new
+        // entry shows under which name the NameNode knows this user.
+        let probe = format!("{directory}/{:x}", rand::random::<u128>());
+        hdfs.client.create_private_directory(&probe).await?;
+        let (user, owner) = (hdfs.status(&probe).await?.owner, hdfs.status(directory).await?.owner);
+        hdfs.client.delete_file(&probe).await?;
+        ensure!(
+            user == owner,
+            "the staging directory {} belongs to {}; delete it, or continue as that user",
+            quote(directory),
+            quote(&owner)
+        );
         // The copies must not inherit the default ACL of the target's parent.
         if hdfs.status(directory).await?.has_acl() {
             hdfs.client.set_acl(directory, &[]).await?;
