@@ -57,7 +57,19 @@ mod restore {
     mod rolling_upgrade;
 }
 
-mod advice;
+/// Follows the advice of `zkfc-rs status` and the procedures of the manual.
+mod advice {
+    mod broken_hadoop;
+    mod console;
+    mod faults;
+    mod journal_procedures;
+    mod model;
+    mod namenode_procedures;
+    mod operator;
+    mod proof;
+    mod repairs;
+}
+
 mod federation;
 mod first_start;
 mod haadmin;

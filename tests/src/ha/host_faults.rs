@@ -68,8 +68,9 @@ impl<'a> HostClock<'a> {
     }
 }
 
-/// Enough for hours of segments. The image is sparse, so unused space costs nothing.
-const SIZE_BYTES: u64 = 1 << 30;
+/// Enough for hours of segments, and for `status` not to report the disk as almost full. The image is
+/// sparse, so unused space costs nothing.
+const SIZE_BYTES: u64 = 3 << 29;
 /// The space left for the last phase of filling the disk, after which not even one block is free.
 const REST_BYTES: u64 = 1 << 20;
 const MOUNT_POINT: &str = "/var/hadoop/journal";

@@ -62,23 +62,34 @@ impl UserHosts {
     /// Creates the hosts and starts sshd and ZooKeeper. The files are the user's byte for byte,
     /// unless there is something to add to them. `/root/.ssh/id_rsa` is a key of that kind.
     pub fn create(root: &Path, key: KeyKind, more: &Site) -> Result<Self> {
-        Self::create_with_ticks(root, key, more, SHORT_TICKS)
+        Self::create_with_ticks(root, key, more, SHORT_TICKS, &[])
     }
 
     /// Like [`Self::create`], with ZooKeeper's usual tick of two seconds.
     pub fn create_with_default_ticks(root: &Path, key: KeyKind, more: &Site) -> Result<Self> {
-        Self::create_with_ticks(root, key, more, DEFAULT_TICKS)
+        Self::create_with_ticks(root, key, more, DEFAULT_TICKS, &[])
     }
 
-    fn create_with_ticks(root: &Path, key: KeyKind, more: &Site, ticks: &str) -> Result<Self> {
+    /// Like [`Self::create_with_default_ticks`], with further hosts that only run an sshd.
+    pub fn create_with_spares(root: &Path, spares: &[&'static str], more: &Site) -> Result<Self> {
+        Self::create_with_ticks(root, KeyKind::EcdsaPem, more, DEFAULT_TICKS, spares)
+    }
+
+    fn create_with_ticks(
+        root: &Path,
+        key: KeyKind,
+        more: &Site,
+        ticks: &str,
+        spares: &[&'static str],
+    ) -> Result<Self> {
         let conf = root.join("conf");
         write_conf(&conf, more)?;
-        let hosts = [&QUORUM[..], &NAMENODES, &["client"]].concat();
+        let hosts = [&QUORUM[..], &NAMENODES, &["client"], spares].concat();
         let lab = Lab::create(root, &hosts)?;
         lab.name_together(JOURNALS, &QUORUM)?;
         let key = KeyPair::generate(&root.join("ssh"), CONTROLLERS_KEY, key)?;
         let mut sshds = BTreeMap::new();
-        for name in NAMENODES {
+        for &name in NAMENODES.iter().chain(spares) {
             let host = lab.host(name)?;
             let home = host.home().join(".ssh");
             fs::create_dir_all(&home)?;
@@ -109,6 +120,11 @@ impl UserHosts {
     /// Returns the folder of the site files.
     pub fn conf(&self) -> &Path {
         &self.conf
+    }
+
+    /// Replaces the additions to the user's site files on all hosts.
+    pub fn reconfigure(&self, more: &Site) -> Result<()> {
+        write_conf(&self.conf, more)
     }
 
     /// Reaps daemons that were killed from outside.

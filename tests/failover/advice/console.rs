@@ -1,0 +1,226 @@
+//! A user's cluster with Hadoop's default timeouts and a DataNode, on which commands run as the manual
+//! prints them.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail, ensure};
+use serde_json::Value;
+use system_tests::ha::{JournalDisk, NAMENODES, QUORUM, Restart, UserHosts, UserProcess};
+use system_tests::hadoop::Site;
+use system_tests::process::wait_until;
+use system_tests::quickstart::Commands;
+
+/// An empty JournalNode waits for two minutes before it rejoins.
+pub(super) const WAIT_TIMEOUT: Duration = Duration::from_secs(300);
+const SPARE_HOSTS: [&str; 4] = ["node4", "node5", "nn03", "nn04"];
+
+pub(super) const START: &str = "hdfs --daemon start namenode && systemctl start zkfc-rs";
+pub(super) const STOP: &str = "systemctl stop zkfc-rs && hdfs --daemon stop namenode";
+pub(super) const RESTART: &str = "hdfs --daemon stop namenode && hdfs --daemon start namenode";
+pub(super) const SHARED_EDITS: &str = "dfs.namenode.shared.edits.dir";
+
+pub(super) struct Console {
+    pub(super) hosts: UserHosts,
+    pub(super) root: PathBuf,
+    pub(super) site: Site,
+    /// The nameservice that is written to and checked.
+    pub(super) nameservice: &'static str,
+    /// The files whose creation was acknowledged.
+    pub(super) written: Vec<String>,
+    attempts: usize,
+}
+
+impl Console {
+    /// Starts only ZooKeeper and sshd.
+    pub(super) fn create(root: &Path) -> Result<Self> {
+        let mut site = Site::new();
+        site.set("dfs.replication", 1).set("dfs.datanode.ipc.address", "0.0.0.0:9867");
+        let hosts = UserHosts::create_with_spares(root, &SPARE_HOSTS, &site)?;
+        Commands::write(root, &hosts)?;
+        Ok(Self {
+            hosts,
+            root: root.to_owned(),
+            site,
+            nameservice: "nsd1907",
+            written: Vec::new(),
+            attempts: 0,
+        })
+    }
+
+    /// Follows "Set up a new cluster", and writes three segments through nn1.
+    pub(super) fn set_up(&mut self, journalnodes: &[&str]) -> Result<()> {
+        self.run("nn01", "zkfc-rs -formatZK")?;
+        self.run_on(journalnodes, "systemctl start journalnode")?;
+        self.run("nn01", "hdfs namenode -format && hdfs --daemon start namenode")?;
+        self.run("nn02", "hdfs namenode -bootstrapStandby && hdfs --daemon start namenode")?;
+        self.run("nn01", "systemctl start zkfc-rs")?;
+        self.hosts.await_state("nn1", "active")?;
+        self.run("nn02", "systemctl start zkfc-rs")?;
+        self.hosts.start_datanode("node1")?;
+        (0..3).try_for_each(|_| self.write("nn01"))
+    }
+
+    pub(super) fn set(&mut self, key: &str, value: &str) -> Result<()> {
+        self.hosts.reconfigure(self.site.set(key, value))
+    }
+
+    pub(super) fn run_on(&mut self, hosts: &[&str], line: &str) -> Result<()> {
+        hosts.iter().try_for_each(|host| self.run(host, line))
+    }
+
+    /// Runs commands that are joined with `&&`. The harness performs those that manage a daemon.
+    pub(super) fn run(&mut self, host: &str, line: &str) -> Result<()> {
+        for command in line.split(" && ") {
+            println!("{host}$ {command}");
+            match command.split(' ').collect::<Vec<_>>()[..] {
+                ["systemctl", verb, daemon] | ["hdfs", "--daemon", verb, daemon] => {
+                    self.manage(host, verb, daemon)?
+                }
+                _ => drop(self.shell(host, command)?),
+            }
+        }
+        Ok(())
+    }
+
+    fn manage(&mut self, host: &str, verb: &str, daemon: &str) -> Result<()> {
+        let (process, port) = match daemon {
+            "journalnode" => (UserProcess::JournalNode, 8485),
+            "zkfc-rs" => (UserProcess::Controller, 8019),
+            "namenode" => (UserProcess::NameNode, 8020),
+            "zookeeper" => (UserProcess::ZooKeeper, 2181),
+            _ => bail!("unknown daemon: {daemon}"),
+        };
+        match verb {
+            "stop" => return self.hosts.end(host, process),
+            "reload" => ensure!(self.hosts.restart(host, process)? == Restart::Replaced),
+            "start" if self.hosts.is_running(host, process)? => {}
+            "start" => self.hosts.start(host, process)?,
+            _ => bail!("unknown action: {verb}"),
+        }
+        wait_until(&format!("{daemon} on {host} to listen or exit"), WAIT_TIMEOUT, || {
+            let listens = self.hosts.client().call(&["connect", host, &port.to_string()]).is_ok();
+            Ok((listens || !self.hosts.is_running(host, process)?).then_some(()))
+        })
+    }
+
+    /// Runs a script that must succeed, and returns its output. `$COPIES` is a directory that all
+    /// hosts share.
+    pub(super) fn shell(&self, host: &str, script: &str) -> Result<String> {
+        self.bash(Command::new(self.root.join("bin").join(host)), script)
+    }
+
+    /// Runs a script in a JournalNode's edits directory, which may be a file system of its own.
+    pub(super) fn in_edits_dir(&mut self, host: &str, script: &str) -> Result<String> {
+        let (command, directory) = match self.hosts.pid(host, UserProcess::JournalNode)? {
+            Some(pid) => (Command::new("env"), JournalDisk::seen_by(pid)),
+            None => (
+                JournalDisk::of(self.hosts.lab.host(host)?).launcher()?.command("env"),
+                "/var/hadoop/journal".into(),
+            ),
+        };
+        println!("{host}$ {script}");
+        self.bash(command, &format!("mkdir -p {0}; cd {0}; {script}", directory.display()))
+    }
+
+    fn bash(&self, mut command: Command, script: &str) -> Result<String> {
+        let copies = self.root.join("copies");
+        fs::create_dir_all(&copies)?;
+        let output = command
+            .args(["bash", "-ec", script])
+            .env("COPIES", copies)
+            .stdin(Stdio::null())
+            .output()?;
+        let (printed, errors) =
+            (String::from_utf8(output.stdout)?, String::from_utf8_lossy(&output.stderr));
+        let errors: Vec<_> = errors
+            .lines()
+            .filter(|line| !line.contains(" INFO ") && !line.contains("_MSG"))
+            .collect();
+        ensure!(
+            output.status.success(),
+            "{script}: {}\n{printed}{}",
+            output.status,
+            errors.join("\n")
+        );
+        Ok(printed)
+    }
+
+    pub(super) fn stop_everything(&mut self) -> Result<()> {
+        self.run_on(&NAMENODES, "systemctl stop zkfc-rs")?;
+        self.run_on(&NAMENODES, "hdfs --daemon stop namenode")?;
+        self.run_on(&QUORUM, "systemctl stop journalnode")
+    }
+
+    pub(super) fn empty_disk(&mut self, host: &str) -> Result<()> {
+        self.hosts.kill(host, UserProcess::JournalNode)?;
+        self.in_edits_dir(host, "rm -rf nsd1907 ../journal-index")?;
+        self.run(host, "systemctl start journalnode")
+    }
+
+    /// Returns the nameservice's part of `zkfc-rs status --json`.
+    pub(super) fn status(&self) -> Result<Value> {
+        let status: Value = serde_json::from_str(&self.hosts.tool_output(
+            "client",
+            "zkfc-rs",
+            &["status", "--json"],
+        )?)?;
+        let mut all = status["nameservices"].as_array().into_iter().flatten();
+        all.find(|one| one["nameservice"] == self.nameservice)
+            .cloned()
+            .context("no such nameservice")
+    }
+
+    /// Returns the host of the active NameNode.
+    pub(super) fn active(&self) -> Result<String> {
+        let status = self.status()?;
+        let active = status["namenodes"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .find(|node| node["state"] == "active");
+        let host = active.and_then(|node| node["address"].as_str()?.strip_suffix(":8020"));
+        host.map(str::to_owned).with_context(|| status["problems"].to_string())
+    }
+
+    /// Repeats a script until it succeeds.
+    pub(super) fn repeat(&self, host: &str, script: &str) -> Result<()> {
+        println!("{host}$ {script}");
+        // The pause leaves the CPU to the daemons.
+        wait_until(script, WAIT_TIMEOUT, || {
+            self.shell(host, &format!("{script} || {{ sleep 2; false; }}")).map(Some)
+        })
+        .map(drop)
+    }
+
+    /// Waits until a standby is ready, and fails over to it.
+    pub(super) fn fail_over(&mut self, from: &str, to: &str) -> Result<()> {
+        self.repeat(
+            "client",
+            &format!("zkfc-rs status | grep -E '{to} .* standby +healthy +yes'"),
+        )?;
+        self.run("client", &format!("hdfs haadmin -failover {from} {to}"))
+    }
+
+    pub(super) fn dfsadmin(&self, host: &str, words: &str) -> Result<String> {
+        self.hosts
+            .client()
+            .dfsadmin(&format!("-fs hdfs://{host}:8020 {words}").split(' ').collect::<Vec<_>>())
+    }
+
+    /// Writes a file that contains its own name, and rolls the edit log.
+    pub(super) fn write(&mut self, host: &str) -> Result<()> {
+        self.attempts += 1;
+        let (path, local) = (format!("/file{}", self.attempts), self.root.join("content"));
+        fs::write(&local, &path)?;
+        self.hosts.client().dfs(&[
+            "-put",
+            &local.to_string_lossy(),
+            &format!("hdfs://{host}:8020{path}"),
+        ])?;
+        self.written.push(path);
+        self.dfsadmin(host, "-rollEdits").map(drop)
+    }
+}
