@@ -257,7 +257,13 @@ fn roll_back_by_hand() {
         console.repeat("client", "zkfc-rs status")?;
         let active = console.await_prediction("", "unknown")?;
         console.hosts.kill_namenode(&active)?;
-        console.ensure_all_files()?;
+        // On a busy machine, Hadoop's sshfence sometimes hangs. `status` must then give the remedy.
+        if console.ensure_all_files().is_err() {
+            console.run("client", "zkfc-rs status | grep 'nn01:  hdfs --daemon stop zkfc'")?;
+            console.run("nn01", "systemctl stop zkfc-rs")?;
+            console.hosts.start_controller("nn01", FailoverControllerKind::Java)?;
+            console.ensure_all_files()?;
+        }
         console.run(&active, "hdfs --daemon start namenode")?;
         console.repeat("client", "zkfc-rs status")?;
         console.hosts.lab.power_off(&console.await_prediction("'s host", "doubtful")?)?;

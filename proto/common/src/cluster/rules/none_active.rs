@@ -221,6 +221,10 @@ fn down(
     let skips_old_active = !situation.ns.is_every_standby_unhealthy()
         && !situation.ns.namenodes.iter().all(NameNodeInfo::is_stopped);
     steps.extend(steps::repairs_without_active(situation, skips_old_active));
+    if steps.is_empty() && !is_stuck {
+        steps = steps::repairs_without_active(situation, false);
+        steps.extend(hung_hadoop_controller(situation));
+    }
     Opinion {
         level: Some(Level::Trouble),
         headline: headline.to_owned(),
@@ -229,6 +233,20 @@ fn down(
         namenodes: margin(situation, Some(-1)),
         steps,
     }
+}
+
+/// Returns the step for a ZKFC of Hadoop that has held the lock for too long without a promotion. Its
+/// sshfence can hang forever.
+fn hung_hadoop_controller(situation: &Situation<'_>) -> Option<Step> {
+    let holder = situation.ns.namenode(situation.holder()?)?;
+    let text = format!(
+        "Hadoop's ZKFC for {} holds the lock, but has not promoted its NameNode. If its log shows no \
+         progress, restart it:",
+        brief(&holder.id)
+    );
+    let command = "hdfs --daemon stop zkfc && hdfs --daemon start zkfc";
+    (holder.controller.is_hadoop() && holder.is(NameNodeState::Standby))
+        .then(|| step(text, command, situation.host_of(&holder.id)))
 }
 
 /// Explains a failover that is blocked because the old active NameNode cannot be fenced.

@@ -327,3 +327,17 @@ fn a_controller_is_not_simply_reloaded_into_another_ensemble() {
     let moved = verdict("ha.zookeeper.quorum");
     assert!(moved.asks_for_action() && commands(&moved).is_empty());
 }
+
+#[test]
+fn a_hung_zkfc_of_hadoop_is_named() {
+    let NameserviceInfo { verdict, .. } = judged(|ns| {
+        (ns.namenodes[0].role, ns.namenodes[1].role) =
+            (Ok(NameNodeState::Standby), failed(Refused));
+        ns.namenodes[0].controller.implementation = Ok(Implementation::Hadoop);
+        ns.to_be_fenced = Some("nsd1907/nn2".into());
+    });
+    assert_eq!(
+        commands(&verdict),
+        ["hdfs --daemon start namenode", "hdfs --daemon stop zkfc && hdfs --daemon start zkfc"]
+    );
+}
