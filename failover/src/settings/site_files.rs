@@ -17,7 +17,7 @@ const READ_TIMEOUT: Duration = Duration::from_secs(1);
 /// The prefixes of the keys on which a failover depends.
 const FAILOVER_KEYS: [&str; 7] = [
     "dfs.ha.fencing.",
-    "dfs.ha.namenodes.",
+    "dfs.ha.namenodes",
     "dfs.ha.zkfc.",
     "dfs.namenode.rpc-address",
     "dfs.namenode.servicerpc-address",

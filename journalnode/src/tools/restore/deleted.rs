@@ -202,10 +202,8 @@ impl Recovery<'_> {
                 "only an HDFS superuser can copy owners, quotas and encrypted files. Run this \
                  command as the NameNode's user; nothing was changed"
             );
-            shell = Some(
-                FsShell::open(self.hdfs_program, self.site.conf()?, hdfs.client.address(), lock)
-                    .await?,
-            );
+            let (conf, namenode) = (self.site.conf()?, hdfs.client.address());
+            shell = Some(FsShell::open(self.hdfs_program, conf, namenode, lock).await?);
         }
         consent.confirm(&format!("Recover {}?", counted(steps.len(), "path")))?;
         let mut failures = 0;
