@@ -13,7 +13,7 @@ use super::{files_below, root, shown};
 const ORDER: [(&str, &str); 5] = [
     (
         "proto/common/src",
-        "plural task process host mutant keystore conf tls security journal_nodes logging supervisor \
+        "keys plural task process host mutant keystore conf tls security journal_nodes logging supervisor \
          prometheus tools command_line poll_cache cluster overview compat internal",
     ),
     (

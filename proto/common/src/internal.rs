@@ -80,5 +80,5 @@ pub fn check_server_chain(
 
 /// The configuration keys that more than one module reads.
 pub mod keys {
-    pub use crate::conf::keys::*;
+    pub use crate::keys::*;
 }

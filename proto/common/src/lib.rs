@@ -9,6 +9,7 @@ pub mod host;
 #[doc(hidden)]
 pub mod internal;
 pub mod journal_nodes;
+mod keys;
 pub mod keystore;
 pub mod logging;
 pub mod mutant;

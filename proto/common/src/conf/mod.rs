@@ -21,7 +21,6 @@ mod typed;
 mod values;
 mod xml;
 
-pub(crate) mod keys;
 pub mod nameservices;
 pub(crate) mod own_journal;
 

@@ -11,7 +11,7 @@ use super::{
 const NAMESERVICES: &str = "dfs.nameservices";
 pub(super) const NAMESERVICE_ID: &str = "dfs.nameservice.id";
 const INTERNAL_NAMESERVICES: &str = "dfs.internal.nameservices";
-pub(crate) use super::keys::SHARED_EDITS_DIR;
+pub(crate) use crate::keys::SHARED_EDITS_DIR;
 pub(crate) const GROUP_NAMES: &str = "dfs.namenode.edits.qjournals.resolution-enabled";
 const NAMENODE_RPC_ADDRESS: &str = "dfs.namenode.rpc-address";
 
