@@ -62,6 +62,7 @@ mod advice {
     mod broken_hadoop;
     mod console;
     mod faults;
+    mod hidden_faults;
     mod journal_procedures;
     mod model;
     mod namenode_procedures;

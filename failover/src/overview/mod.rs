@@ -6,6 +6,7 @@
 mod collector;
 mod election;
 mod fencing_checks;
+mod host_check;
 mod observer;
 mod reporter;
 

@@ -14,6 +14,7 @@ use hadoop_common::tools::time::now_ms;
 
 use super::collector::Collector;
 use super::fencing_checks::FencingTests;
+use super::host_check::HostCheck;
 use crate::controller::ControllerHandle;
 use crate::http::StatusSource;
 use crate::namenode::CallOptions;
@@ -34,6 +35,7 @@ pub(crate) struct Reporter {
     /// The probe of the local NameNode.
     probe: Option<ServiceProbe>,
     site_files: SiteFiles,
+    host_check: HostCheck,
     latest: PollCache<ClusterInfo>,
 }
 
@@ -65,6 +67,7 @@ impl Reporter {
             collector,
             probe,
             site_files,
+            host_check: HostCheck::new(settings),
             latest: PollCache::default(),
         }
     }
@@ -82,9 +85,13 @@ impl Reporter {
                 _ => None,
             }
         };
-        let (service_check, changed_keys) =
-            tokio::join!(service_check, self.site_files.changed_keys());
+        let (service_check, changed_keys, host_faults) = tokio::join!(
+            service_check,
+            self.site_files.changed_keys(),
+            self.host_check.run(&status, &self.site_files)
+        );
         FullControllerReport {
+            host_faults,
             changed_keys: changed_keys.into_iter().flatten().map(Into::into).collect(),
             suspension: self.enforcer.suspension().or_else(|| self.controller.foreign_suspension()),
             health: match status.health {

@@ -116,6 +116,7 @@ pub(super) async fn journal_report(
     let reported = Arc::clone(&journal);
     let mut report = spawn_blocking(move || report(&reported)).await.unwrap_or_default();
     report.node.web_address = Some(http.url.as_str().into());
+    let namespace_id = journal.status().info.map(|info| info.namespace_id.into());
     let (silence, connection_age) = journal.contact.ages().unzip();
     let millis = |age: Duration| age.as_millis().try_into().unwrap_or(u32::MAX);
     let restart = Some(RestartReport {
@@ -129,7 +130,8 @@ pub(super) async fn journal_report(
         shutdown: node.shutdown_phase(),
     });
     Ok(JsonProto {
-        json: serde_json::to_string(&FullJournalReport { report, restart }).unwrap_or_default(),
+        json: serde_json::to_string(&FullJournalReport { report, restart, namespace_id })
+            .unwrap_or_default(),
     })
 }
 

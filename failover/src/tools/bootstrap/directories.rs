@@ -8,9 +8,11 @@ use anyhow::{Context, Result, bail, ensure};
 use hadoop_common::conf::Configuration;
 use md5::{Digest, Md5};
 use rustix::io::{FdFlags, fcntl_setfd};
-use url::Url;
 
-pub(super) const DIRECTORY_KEYS: [&str; 2] = ["dfs.namenode.name.dir", "dfs.namenode.edits.dir"];
+use crate::settings::keys::NAME_DIR;
+use crate::settings::storage_directories;
+
+pub(super) const DIRECTORY_KEYS: [&str; 2] = [NAME_DIR, "dfs.namenode.edits.dir"];
 
 /// The directories left behind by a rollback, a finalization or an import. The NameNode handles
 /// them.
@@ -42,23 +44,7 @@ impl Directories {
     pub(super) fn from_conf(conf: &Configuration) -> Result<Self> {
         let mut paths = Vec::new();
         for key in DIRECTORY_KEYS {
-            for text in conf.strings(key)? {
-                let path = match Url::parse(&text) {
-                    Ok(url) if url.scheme() == "file" => url.to_file_path().ok(),
-                    Ok(_) => None,
-                    Err(_) => Some(PathBuf::from(&text)),
-                };
-                // Hadoop decodes or truncates a path that contains `%`, `#`, `?` or `$`, so it
-                // would format a different directory from the one that this tool checks.
-                let path =
-                    path.filter(|path| path.is_absolute() && !text.contains(['%', '#', '?', '$']));
-                paths.push(path.with_context(|| {
-                    format!(
-                        "{key}: {text} must be an absolute local path without the characters %, #, \
-                         ? or $"
-                    )
-                })?);
-            }
+            paths.extend(storage_directories(conf, key)?);
         }
         Ok(Self(paths))
     }

@@ -92,6 +92,9 @@ fn check_node(node: &JournalNodeInfo, newest: Option<u64>) -> Finding {
                 "check that the JournalNode's disk is mounted, and run `journalnode status`";
             doubtful(format!("not formatted{how}"), remedy)
         }
+        _ if node.has_foreign_namespace() => {
+            doubtful(why(), "run `zkfc-rs status` to see the next steps")
+        }
         (Ok(SyncState::OutOfService), _) => doubtful(
             why(),
             "repair the JournalNode's disk or free up space; see `journalnode status`",
@@ -131,8 +134,8 @@ fn majority(name: &str, journal: &JournalInfo) -> Finding {
         return Finding::bad(AREA, subject, found, remedy);
     }
     if up < needed {
-        let remedy = "start the missing JournalNodes; no NameNode can become active without a quorum of \
-             JournalNodes";
+        let remedy = "start the missing JournalNodes, or check the network if they are running; no NameNode \
+             can become active without a quorum of JournalNodes";
         return Finding::bad(AREA, subject, found, remedy);
     }
     if all < 3 {

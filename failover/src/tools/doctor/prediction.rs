@@ -191,7 +191,7 @@ mod tests {
             ns.journal.nodes[1].state = Ok(SyncState::NotFormatted);
         });
         let shared_zookeeper = predicted(|_, ensemble| {
-            (ensemble.servers[0].address, ensemble.voters_up) = ("nn01:2181".into(), Some(2))
+            (ensemble.servers[0].address, ensemble.voters_up) = ("nn01:2181".into(), Some(2));
         });
         assert_eq!([shared_journalnode, shared_zookeeper], [[Good, Doubtful]; 2]);
     }

@@ -102,9 +102,17 @@ impl ControllerPoller {
             SelfFencing::from_report(last.self_fencing, last.self_fencing_error.clone())
         });
         let outdated_report = last_report.clone().filter(|_| report.is_none());
+        let host_faults =
+            report.as_ref().map(|report| report.host_faults.clone()).unwrap_or_default();
         let changed_keys = report.iter().flat_map(|report| report.changed_keys.clone()).collect();
         PolledController {
-            info: ControllerInfo { listens, implementation, self_fencing, changed_keys },
+            info: ControllerInfo {
+                listens,
+                implementation,
+                self_fencing,
+                changed_keys,
+                host_faults,
+            },
             report,
             outdated_report,
         }

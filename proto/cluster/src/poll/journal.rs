@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use hadoop_common::conf::{Configuration, HostPort};
 use hadoop_common::internal::cluster::{
-    ExpectedTxids, JournalInfo, JournalNodeInfo, LogEnd, Sources,
+    ExpectedTxids, JournalInfo, JournalNodeInfo, LogEnd, Sources, set_aside_foreign_nodes,
 };
 use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_common::tools::time::now_ms;
@@ -175,6 +175,7 @@ async fn poll_nodes(
         Reader::Restart => (Detail::ExactTxid, Detail::ExactTxid, &SHORT_RECHECK_DELAYS),
     };
     let mut nodes = join_all(pollers.iter().map(|poller| poller.poll(first, sources))).await;
+    set_aside_foreign_nodes(&mut nodes);
     let (expected, newest) = (ExpectedTxids::of(&nodes), LogEnd::of(&nodes));
     let is_doubtful = |node: &JournalNodeInfo| {
         let lags = node.last_txid.is_some() && node.last_txid < expected.highest();

@@ -101,6 +101,7 @@ impl JournalNodePoller {
                     committed_txid: None,
                     accepts_edits: None,
                     restart: None,
+                    namespace_id: None,
                     ..last.unwrap_or_default()
                 };
                 JournalNodeInfo {
@@ -159,7 +160,7 @@ impl JournalNodePoller {
             self.hadoop.remember(self.client.target(), self.timeout).await;
             return Ok(None);
         };
-        let FullJournalReport::<JournalReport> { report, restart } =
+        let FullJournalReport::<JournalReport> { report, restart, namespace_id } =
             serde_json::from_str(&json).unwrap_or_default();
         let accepts_edits = restart.map(|restart| restart.accepts_edits);
         if report.at_ms > 0 {
@@ -167,7 +168,13 @@ impl JournalNodePoller {
         }
         let web_address = report.node.web_address.as_deref();
         let web_address = web_address.map(|own| self.client.web_address(Some(own), 0).into());
-        Ok(Some(JournalNodeInfo { accepts_edits, restart, web_address, ..report.into() }))
+        Ok(Some(JournalNodeInfo {
+            accepts_edits,
+            restart,
+            namespace_id,
+            web_address,
+            ..report.into()
+        }))
     }
 
     /// Polls the node using only the calls that Hadoop's JournalNode supports. One failed call does

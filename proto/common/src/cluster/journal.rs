@@ -14,6 +14,9 @@ use super::text::Text;
 /// cluster writes every two minutes, when a standby triggers an edit log roll.
 const WRITER_TIMEOUT_MS: u64 = 240_000;
 
+/// The reason for a node that would refuse every new writer, although it may accept the current one.
+const FOREIGN_NAMESPACE: &str = "the journal has a different namespace ID than on the other nodes";
+
 /// The JournalNodes of a nameservice.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct JournalInfo {
@@ -67,6 +70,8 @@ pub struct JournalNodeInfo {
     pub accepts_edits: Option<bool>,
     /// The restart section of the node's report.
     pub restart: Option<RestartReport>,
+    /// The ID of the namespace for which the journal is formatted. Only `journalnode` reports it.
+    pub namespace_id: Option<i64>,
     /// Whether the node is `journalnode` or Hadoop's JournalNode.
     pub implementation: Option<Implementation>,
     /// The node's last transaction.
@@ -115,7 +120,7 @@ pub enum SyncState {
     /// The node has missed nothing during a restart, but the writer's next call may still go to the
     /// previous process and fail.
     Resuming,
-    /// The node's disk has failed or is full.
+    /// The node's disk has failed or is full, or its journal belongs to another namespace.
     OutOfService,
     /// The node does not have the journal.
     NotFormatted,
@@ -212,6 +217,7 @@ impl Default for JournalNodeInfo {
             standing: None,
             accepts_edits: None,
             restart: None,
+            namespace_id: None,
             implementation: None,
             last_txid: None,
             is_txid_cached: false,
@@ -249,6 +255,11 @@ impl JournalNodeInfo {
     /// Returns a "disk full" message if the node has no room for another segment.
     pub fn full_disk(&self) -> Option<String> {
         full_disk(self.free_bytes, self.reserve_bytes)
+    }
+
+    /// Whether the node's journal belongs to another namespace than the majority's.
+    pub fn has_foreign_namespace(&self) -> bool {
+        self.reason.as_deref() == Some(FOREIGN_NAMESPACE)
     }
 
     /// Whether the node has reopened its segment after a restart, but is not dependable yet.
@@ -428,6 +439,24 @@ impl JournalInfo {
     /// Returns the time of the latest write to any node.
     pub fn last_write_ms(&self) -> Option<u64> {
         self.nodes.iter().filter_map(|node| node.last_write_ms).max()
+    }
+}
+
+/// Takes each node out of service whose namespace differs from that of a majority. Its epochs and
+/// transactions are dropped, because they cannot be compared with those of the other nodes.
+pub fn set_aside_foreign_nodes(nodes: &mut [JournalNodeInfo]) {
+    let ids: Vec<_> = nodes.iter().filter_map(|node| node.namespace_id).collect();
+    let has_majority = |id: &&i64| ids.iter().filter(|other| other == id).count() > nodes.len() / 2;
+    let Some(common) = ids.iter().find(has_majority) else { return };
+    for node in nodes.iter_mut().filter(|node| node.namespace_id.is_some_and(|id| id != *common)) {
+        *node = JournalNodeInfo {
+            address: node.address.clone(),
+            state: Ok(SyncState::OutOfService),
+            reason: Some(FOREIGN_NAMESPACE.into()),
+            implementation: node.implementation,
+            restart: node.restart,
+            ..JournalNodeInfo::default()
+        };
     }
 }
 

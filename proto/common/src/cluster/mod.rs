@@ -29,10 +29,11 @@ pub use election::{
 pub use hours::{Hours, JournalNodeHours};
 pub use journal::{
     Archive, ExpectedTxids, IndexProgress, JournalInfo, JournalNodeDetails, JournalNodeInfo,
-    LogEnd, SNAPSHOT_FAILURE, Standing, SyncState, full_disk, snapshot_failure,
+    LogEnd, SNAPSHOT_FAILURE, Standing, SyncState, full_disk, set_aside_foreign_nodes,
+    snapshot_failure,
 };
 pub use namenode::{
-    Condition, ControllerInfo, Health, Implementation, NameNodeInfo, NameNodeProgress,
+    Condition, ControllerInfo, Health, HostFaults, Implementation, NameNodeInfo, NameNodeProgress,
     NameNodeState, Readiness, SafeMode, SafeModeCause, SelfFencing, ServiceCheck, Stall, StallSign,
 };
 pub use nameservice::{ClusterInfo, ForeignKind, ForeignNameservice, NameserviceInfo};

@@ -287,13 +287,35 @@ pub struct ControllerInfo {
     pub self_fencing: Option<SelfFencing>,
     /// The controller's settings that have changed in its site files since it started.
     pub changed_keys: Vec<Text>,
+    /// What the controller has found wrong on its own host.
+    pub host_faults: HostFaults,
+}
+
+/// The faults that would prevent a takeover, and that are visible only on the NameNode's own host.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct HostFaults {
+    /// Whether the controller is in the election, but has no live ZooKeeper session.
+    pub lacks_zookeeper: bool,
+    /// Whether connecting to a majority of JournalNodes fails.
+    pub lacks_journalnodes: bool,
+    /// A JournalNode's host name that does not exist for this host.
+    pub unresolved_name: Option<Text>,
+    /// Whether none of the NameNode's directories contains a namespace.
+    pub lacks_namespace: bool,
 }
 
 impl Default for ControllerInfo {
     fn default() -> Self {
         let (listens, implementation) =
             (Err(PollError::not_polled()), Err(PollError::not_polled()));
-        Self { listens, implementation, self_fencing: None, changed_keys: Vec::new() }
+        Self {
+            listens,
+            implementation,
+            self_fencing: None,
+            changed_keys: Vec::new(),
+            host_faults: HostFaults::default(),
+        }
     }
 }
 

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::election::{FencingTest, OngoingFailover};
 use super::journal::Archive;
-use super::namenode::{Health, ServiceCheck};
+use super::namenode::{Health, HostFaults, ServiceCheck};
 use super::suspension::Suspension;
 use super::text::Text;
 
@@ -62,6 +62,9 @@ pub struct FullControllerReport {
     /// The controller's settings that have changed in its site files since it started.
     #[serde(default)]
     pub changed_keys: Vec<Text>,
+    /// What the controller has found wrong on its own host.
+    #[serde(default)]
+    pub host_faults: HostFaults,
 }
 
 /// The report that an archiver sends to every `journalnode`.

@@ -42,4 +42,6 @@ pub struct FullJournalReport<R> {
     pub report: R,
     /// The restart section; `None` if the node's release does not coordinate restarts.
     pub restart: Option<RestartReport>,
+    /// The ID of the namespace for which the journal is formatted.
+    pub namespace_id: Option<i64>,
 }

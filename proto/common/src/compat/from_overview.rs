@@ -116,6 +116,7 @@ fn namenode(node: &NameNode) -> NameNodeInfo {
 fn controller(node: &NameNode) -> ControllerInfo {
     ControllerInfo {
         changed_keys: Vec::new(),
+        host_faults: Default::default(),
         listens: match node.controller_listens {
             Some(true) => Ok(()),
             Some(false) => Err(error(PollErrorKind::Failed, node.controller_error.as_ref())),

@@ -81,3 +81,13 @@ fn a_node_without_an_open_segment_is_excluded_only_if_a_namenode_is_active() {
     };
     assert_eq!([false, true].map(in_sync), [3, 2]);
 }
+
+#[test]
+fn a_node_of_another_namespace_does_not_count_and_makes_no_other_node_lag() {
+    let mut nodes = nodes([9, 9, 500]);
+    nodes.iter_mut().zip([7, 7, 42]).for_each(|(node, id)| node.namespace_id = Some(id));
+    set_aside_foreign_nodes(&mut nodes);
+    let committed = ExpectedTxids::of(&nodes).committed(&nodes);
+    let journal = JournalInfo::compare(nodes.into(), committed, true, 0);
+    assert!(journal.in_sync() == 2 && journal.nodes[2].has_foreign_namespace());
+}

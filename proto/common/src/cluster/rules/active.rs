@@ -15,9 +15,17 @@ pub(super) fn judge(situation: &Situation<'_>, active: &NameNodeInfo) -> Opinion
     lock(situation, active, &mut findings);
     journal(situation, &mut findings);
     let why: Vec<_> = obstacles.into_iter().map(|obstacle| obstacle.why).collect();
+    // A standby in safe mode does take over if no other standby is ready.
+    let is_in_safe_mode =
+        |node: &NameNodeInfo| node.is(NameNodeState::Standby) && node.known_safe_mode().is_some();
+    let ability = if situation.ns.namenodes.iter().any(is_in_safe_mode) {
+        "accept writes"
+    } else {
+        "take over"
+    };
     match namenodes.spare {
         Some(0) => findings.warn(format!(
-            "If the active NameNode fails, no standby will take over: {}.",
+            "If the active NameNode fails, no standby will {ability}: {}.",
             why.join("; ")
         )),
         Some(_) => {}

@@ -57,7 +57,7 @@ fn provoke(alert: &str, ns: &mut NameserviceInfo) {
         "HdfsFencingWouldFail" => ns.namenodes[0].fencing[0].ok = Some(false),
         "HdfsNoSpareServer" => ns.namenodes.truncate(1),
         "HdfsNeedsAttention" => {
-            ns.namenodes[0].controller.changed_keys.push("dfs.ha.fencing.methods".into())
+            ns.namenodes[0].controller.changed_keys.push("dfs.ha.fencing.methods".into());
         }
         "JournalNodeLeftOut" => ns.journal.nodes[0].state = Ok(SyncState::Excluded),
         "JournalNodeDiskFull" => ns.journal.nodes[0].state = Ok(SyncState::OutOfService),

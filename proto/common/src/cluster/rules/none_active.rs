@@ -327,18 +327,13 @@ fn cause(
             None => format!("{next} has not finished taking over."),
         };
     }
-    if election.is_none() && !situation.has_asked_zookeeper() {
-        return "The cause is unknown because no controller is reporting the election state."
-            .to_owned();
+    if let Some(why) = election_fault(situation) {
+        return why.to_owned();
     }
-    if is_restricted(&situation.ns.election) {
-        return "The cause is unknown because this user cannot read the election state.".to_owned();
-    }
-    if election.is_none() {
-        return "ZooKeeper is not responding, so no standby can take over.".to_owned();
-    }
-    if election.is_some_and(|election| election.formatted == Some(false)) {
-        return "ZooKeeper is not formatted for automatic failover.".to_owned();
+    if let Some(why) =
+        not_serving::candidates(situation).find_map(|node| takeover::host_fault(situation, node))
+    {
+        return format!("No standby has taken over: {why}.");
     }
     if let Some(old) = old {
         let old = brief(old);
@@ -354,6 +349,23 @@ fn cause(
         Some(holder) => format!("{holder} holds the election lock but has not become active."),
         None => "No NameNode holds the election lock.".to_owned(),
     }
+}
+
+/// Explains an election that cannot be read or does not exist.
+fn election_fault(situation: &Situation<'_>) -> Option<&'static str> {
+    Some(match situation.election() {
+        None if !situation.has_asked_zookeeper() => {
+            "The cause is unknown because no controller is reporting the election state."
+        }
+        None if is_restricted(&situation.ns.election) => {
+            "The cause is unknown because this user cannot read the election state."
+        }
+        None => "ZooKeeper is not responding, so no standby can take over.",
+        Some(election) if election.formatted == Some(false) => {
+            "ZooKeeper is not formatted for automatic failover."
+        }
+        Some(_) => return None,
+    })
 }
 
 /// Returns the margin of the NameNodes. `spare` is -1 if it is certain that none is active.

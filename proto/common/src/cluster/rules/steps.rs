@@ -31,7 +31,7 @@ pub(super) fn stated_reason(reason: &str) -> &str {
 /// Returns the steps that repair a nameservice with an active NameNode.
 pub(super) fn repairs(situation: &Situation<'_>, active: &NameNodeInfo) -> Vec<Step> {
     let mut steps = servers(situation, Some(active));
-    steps.extend(situation.ns.namenodes.iter().filter_map(|node| namenode(situation, node)));
+    steps.extend(situation.ns.namenodes.iter().flat_map(|node| namenode_and_host(situation, node)));
     steps.extend(situation.ns.namenodes.iter().filter_map(outdated_controller));
     steps.extend(edit_log::checkpoint(situation, active));
     steps.extend(situation.ns.namenodes.iter().filter_map(edit_log::lagging_observer));
@@ -52,7 +52,7 @@ pub(super) fn repairs_without_active(
     let skipped = old_active.filter(|_| skips_old_active);
     let namenodes = situation.ns.namenodes.iter().filter(|node| skipped != Some(&*node.id));
     let mut steps = servers(situation, None);
-    steps.extend(namenodes.filter_map(|node| namenode(situation, node)));
+    steps.extend(namenodes.flat_map(|node| namenode_and_host(situation, node)));
     steps.extend(edit_log::unknown_beginning(situation));
     steps.dedup();
     steps
@@ -196,12 +196,7 @@ fn journalnode(node: &JournalNodeInfo, name: &str) -> Option<Step> {
             "journalnode status",
             None,
         )),
-        Ok(SyncState::OutOfService) if node.full_disk().is_some() => {
-            Some(free_up_space(node, name))
-        }
-        Ok(SyncState::OutOfService) => {
-            Some(step(format!("The disk on {name} has failed. Check the kernel log:"), "dmesg", at))
-        }
+        Ok(SyncState::OutOfService) => Some(out_of_service(node, name)),
         Ok(SyncState::NotFormatted) if is_java => Some(step(
             format!(
                 "The journal is missing on {name}. If the disk is mounted, copy the journal \
@@ -220,6 +215,21 @@ fn journalnode(node: &JournalNodeInfo, name: &str) -> Option<Step> {
             Some(step(text, "df -h", at))
         }
         _ => None,
+    }
+}
+
+fn out_of_service(node: &JournalNodeInfo, name: &str) -> Step {
+    let at = Some(host(&node.address));
+    if node.has_foreign_namespace() {
+        let text = format!(
+            "The journal on {name} belongs to another namespace. If the right disk is mounted, stop the \
+             JournalNode, move the journal's directory elsewhere, and start the JournalNode. Check the disk:"
+        );
+        step(text, "df -h", at)
+    } else if node.full_disk().is_some() {
+        free_up_space(node, name)
+    } else {
+        step(format!("The disk on {name} has failed. Check the kernel log:"), "dmesg", at)
     }
 }
 
@@ -314,6 +324,22 @@ fn zookeeper(situation: &Situation<'_>) -> Vec<Step> {
         Some(step(text, "zkServer.sh status", Some(host(&server.address))))
     });
     broken.collect()
+}
+
+/// Returns the steps for a NameNode. Its host comes first, because the NameNode would fail again.
+fn namenode_and_host(situation: &Situation<'_>, node: &NameNodeInfo) -> impl Iterator<Item = Step> {
+    let repair = takeover::host_fault(situation, node).map(|why| {
+        let (remedy, command) = match node.controller.host_faults.lacks_namespace {
+            true => (
+                "Check that the disk is mounted. If the directory is lost, stop this NameNode, and copy \
+                 the namespace from the active NameNode",
+                "zkfc-rs bootstrap",
+            ),
+            false => ("Check DNS and the firewall on that host", "zkfc-rs doctor"),
+        };
+        step(format!("{} cannot become active, because {why}. {remedy}:", brief(&node.id)), command, Some(host(&node.address)))
+    });
+    repair.into_iter().chain(namenode(situation, node))
 }
 
 /// Returns the step for the first problem of a NameNode or its controller.

@@ -97,8 +97,31 @@ fn obstacle(
 ) -> Option<Obstacle> {
     let can_wait = waits_for_self_fencing(active, other);
     readiness(other)
+        .or_else(|| host_fault(situation, other).map(Obstacle::known))
         .or_else(|| missing_edits(situation, other))
         .or_else(|| fencing(situation, active, other).filter(|_| !can_wait))
+}
+
+/// Describes a fault on a NameNode's own host. Faults that the poller sees too have rules of their own.
+pub(super) fn host_fault(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<String> {
+    let (id, faults, journal) =
+        (brief(&node.id), &node.controller.host_faults, &situation.ns.journal);
+    let responding = journal.nodes.iter().filter(|node| node.state.is_ok()).count();
+    if faults.lacks_namespace {
+        Some(format!("the controller for {id} finds no namespace in dfs.namenode.name.dir"))
+    } else if let Some(name) =
+        faults.unresolved_name.as_ref().filter(|_| journal.unresolved_node().is_none())
+    {
+        Some(format!(
+            "the name of JournalNode {} does not resolve on the host of {id}",
+            brief(name)
+        ))
+    } else if faults.lacks_journalnodes && responding > journal.nodes.len() / 2 {
+        Some(format!("the host of {id} cannot reach a majority of JournalNodes"))
+    } else {
+        (faults.lacks_zookeeper && situation.election().is_some())
+            .then(|| format!("the controller for {id} cannot reach ZooKeeper"))
+    }
 }
 
 /// A standby that has not read past a gap aborts in its transition to active.

@@ -341,3 +341,20 @@ fn a_hung_zkfc_of_hadoop_is_named() {
         ["hdfs --daemon start namenode", "hdfs --daemon stop zkfc && hdfs --daemon start zkfc"]
     );
 }
+
+#[test]
+fn a_fault_on_the_standbys_host_prevents_a_takeover_and_names_that_host() {
+    for fault in [
+        r#""lacks_zookeeper":true"#,
+        r#""lacks_journalnodes":true"#,
+        r#""lacks_namespace":true"#,
+        r#""unresolved_name":"jn3""#,
+    ] {
+        let faults = serde_json::from_str(&format!("{{{fault}}}")).unwrap();
+        let verdict = judged(|ns| ns.namenodes[1].controller.host_faults = faults).verdict;
+        assert_eq!(
+            (verdict.margins.namenodes.spare, verdict.steps[0].host.as_deref()),
+            (Some(0), Some("nn02"))
+        );
+    }
+}
