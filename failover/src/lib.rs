@@ -33,4 +33,6 @@ mod simulation;
 pub mod tools;
 pub mod types;
 
-pub use crate::compat::root::{ledger, lock};
+// Deprecated aliases.
+pub use self::coordination as lock;
+pub use self::coordination::ledger;

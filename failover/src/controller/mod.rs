@@ -29,4 +29,6 @@ pub(crate) use namenodes::Peers;
 pub use recorder::Timeline;
 pub(crate) use sessions::keep_lock_of_silent_namenode;
 
-pub use crate::compat::controller::{Ended, Parts};
+// Deprecated aliases.
+pub use self::ControllerExit as Ended;
+pub use self::EventLoopParts as Parts;

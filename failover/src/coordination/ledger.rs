@@ -204,7 +204,10 @@ impl Pause {
     }
 }
 
-pub use crate::compat::coordination_ledger::{Paused, Standing, ZooKeeperLedger};
+// Deprecated aliases.
+pub use self::OperatorRequests as Standing;
+pub use self::Pause as Paused;
+pub use crate::compat::ZooKeeperLedger;
 
 #[cfg(test)]
 mod tests {

@@ -80,4 +80,10 @@ pub(crate) use settings::Mutant;
 pub use settings::{EvidencePolicy, FlapGuard, Settings};
 pub use time::Time;
 
-pub use crate::compat::engine::{CallNo, Leaving, LockFault, OwnerId, RequestNo, SessionNo};
+// Deprecated aliases.
+pub use self::CallId as CallNo;
+pub use self::LeaveReason as Leaving;
+pub use self::LockError as LockFault;
+pub use self::RequestId as RequestNo;
+pub use self::SessionId as OwnerId;
+pub use self::SessionSeq as SessionNo;

@@ -47,4 +47,5 @@ pub use shell::{CommaRule, ShellOptions};
 pub(crate) use ssh::is_plain_host;
 pub use ssh::{KnownHosts, SshOptions};
 
-pub use crate::compat::fence::HeadStart;
+// Deprecated aliases.
+pub use self::PreparedLogin as HeadStart;

@@ -40,7 +40,8 @@ pub use timing::{HealthSettings, TransitionSettings};
 pub(crate) use zookeeper::ZOOKEEPER_PORT;
 pub use zookeeper::{SaslLogin, TlsFiles, ZooKeeperSettings};
 
-pub use crate::compat::settings::StrangeNode;
+// Deprecated aliases.
+pub use self::UnknownNode as StrangeNode;
 
 /// Returns the trimmed value of a key. An empty value counts as not set.
 pub(crate) fn non_empty(conf: &Configuration, key: &str) -> Result<Option<String>, ConfError> {

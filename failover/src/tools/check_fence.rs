@@ -128,7 +128,8 @@ fn check_json(check: &TargetCheck) -> Value {
     })
 }
 
-pub use crate::compat::tools_check_fence::Options;
+// Deprecated aliases.
+pub use self::CheckFenceArgs as Options;
 
 #[cfg(test)]
 mod tests {

@@ -126,7 +126,8 @@ fn time(ms: Option<u64>) -> String {
     }))
 }
 
-pub use crate::compat::tools_history::Options;
+// Deprecated aliases.
+pub use self::HistoryArgs as Options;
 
 #[cfg(test)]
 mod tests {

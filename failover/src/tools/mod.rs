@@ -32,7 +32,10 @@ pub mod cluster {
         ElectionView, Member, MemberFault, Members, NodeRecord, Role, Version, servers_of,
     };
 
-    pub use crate::compat::tools_cluster::{NameNodeView, Named, NameserviceView, look, read_view};
+    // Deprecated aliases.
+    pub use self::NodeRecord as Named;
+    pub use crate::compat::views::read_view as look;
+    pub use crate::compat::views::{NameNodeView, NameserviceView, read_view};
 }
 
 /// The command line of a tool, without Hadoop's generic options.
@@ -222,7 +225,8 @@ fn run(tool: Tool, generic: Vec<String>) -> anyhow::Result<ToolExit> {
     })
 }
 
-pub use crate::compat::tools::wishes;
+// Deprecated aliases.
+pub use self::operator as wishes;
 
 #[cfg(test)]
 mod tests {

@@ -73,4 +73,5 @@ async fn bind(listen: &str) -> io::Result<StatusServer> {
     StatusServer::bind(found.next().ok_or(io::ErrorKind::NotFound)?)
 }
 
-pub use crate::compat::tools_observe::Options;
+// Deprecated aliases.
+pub use self::ObserveArgs as Options;

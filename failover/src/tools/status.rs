@@ -348,7 +348,8 @@ fn member(member: &Member) -> Value {
     })
 }
 
-pub use crate::compat::tools_status::Options;
+// Deprecated aliases.
+pub use self::StatusArgs as Options;
 
 #[cfg(test)]
 mod tests {

@@ -1,4 +1,4 @@
-//! Public items that are kept only for backward compatibility: deprecated names, and views of the
+//! Public items that are kept only for backward compatibility: deprecated methods, and views of the
 //! cluster model. Each item remains reachable at its old path, so programs written against an
 //! earlier release still compile. New code must not use these items.
 
@@ -15,101 +15,6 @@ use crate::rpc::QJournalProtocol;
 use crate::sync::{SyncTrigger, Syncers};
 use crate::tools::Tools;
 use crate::tools::verify::Problem;
-
-pub(crate) mod daemon {
-    pub use crate::daemon::HandOverRequests as Requests;
-}
-
-pub(crate) mod editlog {
-    pub use crate::editlog::EditsError as EditsFlaw;
-    pub use crate::editlog::SegmentError as SegmentFlaw;
-}
-
-pub(crate) mod engine {
-    pub use crate::engine::ResumeState as Memory;
-    pub use crate::engine::TailPeriod as Pace;
-}
-
-pub(crate) mod fetch {
-    pub use hadoop_cluster::web::{ClientLogin as Introduction, KerberosLogin as Ticket};
-}
-
-pub(crate) mod http {
-    pub use crate::http::HttpListener as Entrance;
-}
-
-pub(crate) mod inspect {
-    pub use crate::inspect::InspectContext as Inspected;
-    pub use crate::inspect::InspectState as Reachable;
-    pub use crate::inspect::TransactionDescriber as Describer;
-}
-
-pub(crate) mod journal {
-    pub use crate::journal::ExportError as PassError;
-    pub use crate::journal::ExportedJournal as PassedJournal;
-    pub use crate::journal::FrozenJournal as Still;
-    pub use crate::journal::WriterRelation as Standing;
-    pub use crate::journal::WriterSigns as Signs;
-}
-
-pub(crate) mod quorum_engine {
-    pub use crate::quorum::engine::QuorumLost as Lost;
-    pub use crate::quorum::engine::RecoveryContradiction as RecoveryFault;
-}
-
-pub(crate) mod quorum {
-    pub use crate::quorum::QuorumLost as Lost;
-}
-
-pub(crate) mod storage {
-    pub use crate::storage::ExportedSegment as PassedSegment;
-}
-
-pub(crate) mod sync {
-    pub use crate::sync::PeerReport as Testimony;
-    pub use crate::sync::QuorumMembers as Member;
-    pub use crate::sync::RejoinBlocked as NotYet;
-}
-
-pub(crate) mod tools_archive {
-    pub use crate::tools::archive::ArchiveArgs as Options;
-}
-
-pub(crate) mod tools_check {
-    pub use crate::tools::check::CheckArgs as Options;
-}
-
-pub(crate) mod tools_dump {
-    pub use crate::tools::dump::DumpArgs as Options;
-}
-
-pub(crate) mod tools_history {
-    pub use crate::tools::history::HistoryArgs as Options;
-}
-
-pub(crate) mod tools_restore {
-    pub use crate::tools::restore::RestoreArgs as Options;
-}
-
-pub(crate) mod tools_scrub {
-    pub use crate::tools::scrub::ScrubArgs as Options;
-}
-
-pub(crate) mod tools_set_cluster_id {
-    pub use crate::tools::set_cluster_id::SetClusterIdArgs as Options;
-}
-
-pub(crate) mod tools_status {
-    pub use crate::tools::status::StatusArgs as Options;
-}
-
-pub(crate) mod tools_tail {
-    pub use crate::tools::tail::TailArgs as Options;
-}
-
-pub(crate) mod tools_verify {
-    pub use crate::tools::verify::VerifyArgs as Options;
-}
 
 impl SegmentFetcher {
     /// The former name of [`Self::with_credentials`].

@@ -12,4 +12,5 @@ pub use daemon::Daemon;
 pub use end::{Exit, HandOverRequests, stop_signal};
 pub use handover::{HandOverError, Predecessor, Program};
 
-pub use crate::compat::daemon::Requests;
+// Deprecated aliases.
+pub use self::HandOverRequests as Requests;

@@ -18,4 +18,6 @@ pub use records::{Damage, HeaderFault, Record, Records};
 pub use scan::{Checkpoint, Scan, ScanError, Tail, scan, scan_from};
 pub use verify::{Extent, SegmentError, verify};
 
-pub use crate::compat::editlog::{EditsFlaw, SegmentFlaw};
+// Deprecated aliases.
+pub use self::EditsError as EditsFlaw;
+pub use self::SegmentError as SegmentFlaw;

@@ -19,7 +19,9 @@ mod segment_files;
 mod segments;
 mod state;
 
-pub use crate::compat::engine::{Memory, Pace};
+// Deprecated aliases.
+pub use self::ResumeState as Memory;
+pub use self::TailPeriod as Pace;
 
 #[cfg(test)]
 mod tests;

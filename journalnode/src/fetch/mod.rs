@@ -9,4 +9,5 @@ pub(crate) use hadoop_cluster::web::{HttpClient, root_cause};
 pub(crate) use segment_fetcher::content_length;
 pub use segment_fetcher::{FetchError, SegmentFetcher};
 
-pub use crate::compat::fetch::{Introduction, Ticket};
+// Deprecated aliases.
+pub use hadoop_cluster::web::{ClientLogin as Introduction, KerberosLogin as Ticket};

@@ -23,4 +23,5 @@ pub use get_journal::requestors::Requestors;
 pub use server::{HttpListener, HttpServer};
 pub use site::{Access, HttpOptions, Site};
 
-pub use crate::compat::http::Entrance;
+// Deprecated aliases.
+pub use self::HttpListener as Entrance;

@@ -20,4 +20,7 @@ pub use options::{InspectAddress, InspectError, InspectOptions, TlsFiles};
 pub use server::InspectServer;
 pub use tail::TransactionDescriber;
 
-pub use crate::compat::inspect::{Describer, Inspected, Reachable};
+// Deprecated aliases.
+pub use self::InspectContext as Inspected;
+pub use self::InspectState as Reachable;
+pub use self::TransactionDescriber as Describer;

@@ -537,4 +537,9 @@ impl Journal {
     }
 }
 
-pub use crate::compat::journal::{PassError, PassedJournal, Signs, Standing, Still};
+// Deprecated aliases.
+pub use self::ExportError as PassError;
+pub use self::ExportedJournal as PassedJournal;
+pub use self::FrozenJournal as Still;
+pub use self::WriterRelation as Standing;
+pub use self::WriterSigns as Signs;

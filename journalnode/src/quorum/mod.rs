@@ -22,4 +22,5 @@ pub use options::{QuorumOptions, Timeouts};
 pub use reader::{CommittedEdits, QuorumReader, ReadError, SegmentReadError};
 pub use writer::QuorumWriter;
 
-pub use crate::compat::quorum::Lost;
+// Deprecated aliases.
+pub use self::QuorumLost as Lost;

@@ -30,4 +30,5 @@ pub use journal_files::{DownloadFile, EditsRead, JournalFiles, OpenedSegment};
 pub use journal_storage::JournalStorage;
 pub use segment_writer::ExportedSegment;
 
-pub use crate::compat::storage::PassedSegment;
+// Deprecated aliases.
+pub use self::ExportedSegment as PassedSegment;

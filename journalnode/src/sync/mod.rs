@@ -19,4 +19,7 @@ pub(crate) use peer::{Peer, Peers, is_local, is_self};
 pub use rejoin::namespace_of_node;
 pub use syncer::{SyncOptions, SyncTrigger, Syncers, missing};
 
-pub use crate::compat::sync::{Member, NotYet, Testimony};
+// Deprecated aliases.
+pub use self::PeerReport as Testimony;
+pub use self::QuorumMembers as Member;
+pub use self::RejoinBlocked as NotYet;

@@ -465,7 +465,8 @@ pub(super) fn chosen(quorums: Vec<Quorum>, journal: Option<&str>) -> Result<Quor
     }
 }
 
-pub use crate::compat::tools_archive::Options;
+// Deprecated aliases.
+pub use self::ArchiveArgs as Options;
 
 #[cfg(test)]
 mod tests {

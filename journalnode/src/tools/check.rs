@@ -345,4 +345,5 @@ fn check_journal(journal: &Path) -> Finding {
     }
 }
 
-pub use crate::compat::tools_check::Options;
+// Deprecated aliases.
+pub use self::CheckArgs as Options;

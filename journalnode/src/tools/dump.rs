@@ -227,7 +227,8 @@ impl fmt::Display for Summary {
     }
 }
 
-pub use crate::compat::tools_dump::Options;
+// Deprecated aliases.
+pub use self::DumpArgs as Options;
 
 #[cfg(test)]
 mod tests {

@@ -111,7 +111,8 @@ fn json(event: &HistoryEvent) -> Value {
     })
 }
 
-pub use crate::compat::tools_history::Options;
+// Deprecated aliases.
+pub use self::HistoryArgs as Options;
 
 #[cfg(test)]
 mod tests {

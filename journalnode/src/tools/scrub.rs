@@ -166,7 +166,8 @@ fn exit(summary: &ScrubSummary) -> ToolExit {
     }
 }
 
-pub use crate::compat::tools_scrub::Options;
+// Deprecated aliases.
+pub use self::ScrubArgs as Options;
 
 #[cfg(test)]
 mod tests {

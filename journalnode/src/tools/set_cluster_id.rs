@@ -43,4 +43,5 @@ pub(super) fn run(options: &SetClusterIdArgs) -> ToolExit {
     }
 }
 
-pub use crate::compat::tools_set_cluster_id::Options;
+// Deprecated aliases.
+pub use self::SetClusterIdArgs as Options;

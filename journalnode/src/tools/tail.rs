@@ -288,7 +288,8 @@ fn explain(error: impl Into<anyhow::Error>) -> anyhow::Error {
     )
 }
 
-pub use crate::compat::tools_tail::Options;
+// Deprecated aliases.
+pub use self::TailArgs as Options;
 
 #[cfg(test)]
 mod tests {

@@ -1,25 +1,9 @@
-//! Deprecated names, kept at their original paths so that programs written against an earlier
+//! Deprecated methods, kept at their original paths so that programs written against an earlier
 //! release still compile. New code must not use them.
 
 use std::time::Duration;
 
 use crate::server::{HandOverControl, Server};
-
-pub(crate) mod kerberos {
-    pub use crate::kerberos::StartedContext as Initiated;
-    pub use hadoop_common::security::KerberosCause as Trouble;
-}
-
-pub(crate) mod root {
-    pub use hadoop_common::{conf, keystore, logging, prometheus, security, supervisor, tools};
-}
-
-pub(crate) mod server {
-    pub use crate::server::CallerState as CarriedCaller;
-    pub use crate::server::ConnectionState as Carried;
-    pub use crate::server::ExportedConnection as PassedConnection;
-    pub use crate::server::HandOverControl as Passage;
-}
 
 impl Server {
     /// The former name of [`Self::hand_over_control`].

@@ -17,4 +17,5 @@ pub mod net;
 pub mod sasl;
 pub mod server;
 
-pub use crate::compat::root::{conf, keystore, logging, prometheus, security, supervisor, tools};
+// Deprecated aliases.
+pub use hadoop_common::{conf, keystore, logging, prometheus, security, supervisor, tools};

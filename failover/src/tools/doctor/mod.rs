@@ -182,7 +182,8 @@ fn remedy(context: &Context, failure: &StartFailure) -> String {
     failure.key().map(|key| site_files::remedy(&context.conf, &key)).unwrap_or_default()
 }
 
-pub use crate::compat::tools_doctor::Options;
+// Deprecated aliases.
+pub use self::DoctorArgs as Options;
 
 #[cfg(test)]
 mod tests {

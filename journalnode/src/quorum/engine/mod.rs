@@ -28,4 +28,6 @@ pub use recover::{Choice, choose, newest_segment, next_epoch};
 pub use tally::{NodeFailure, NodeIndex, Tally, Verdict, Vote};
 pub use writer::{Writer, WriterStatus};
 
-pub use crate::compat::quorum_engine::{Lost, RecoveryFault};
+// Deprecated aliases.
+pub use self::QuorumLost as Lost;
+pub use self::RecoveryContradiction as RecoveryFault;

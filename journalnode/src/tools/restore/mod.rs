@@ -259,4 +259,5 @@ pub(crate) async fn simulate(
     Ok(ToolExit::Clean)
 }
 
-pub use crate::compat::tools_restore::Options;
+// Deprecated aliases.
+pub use self::RestoreArgs as Options;

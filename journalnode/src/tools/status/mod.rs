@@ -152,7 +152,8 @@ fn seconds(text: &str) -> anyhow::Result<u64> {
     seconds.ok_or_else(|| anyhow::anyhow!("--watch expects a number of seconds, not {text:?}"))
 }
 
-pub use crate::compat::tools_status::Options;
+// Deprecated aliases.
+pub use self::StatusArgs as Options;
 
 #[cfg(test)]
 mod tests {

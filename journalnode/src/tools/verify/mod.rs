@@ -197,4 +197,5 @@ fn finding_json(finding: &Finding) -> Value {
     })
 }
 
-pub use crate::compat::tools_verify::Options;
+// Deprecated aliases.
+pub use self::VerifyArgs as Options;

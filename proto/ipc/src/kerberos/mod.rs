@@ -50,7 +50,9 @@ pub enum Mech {
     Spnego,
 }
 
-pub use crate::compat::kerberos::{Initiated, Trouble};
+// Deprecated aliases.
+pub use self::StartedContext as Initiated;
+pub use hadoop_common::security::KerberosCause as Trouble;
 
 /// The maximum time that an unresponsive KDC may delay a request for metrics.
 const METRICS_KDC_TIMEOUT: Duration = Duration::from_secs(2);

@@ -29,4 +29,8 @@ pub use metrics::{MetricsSnapshot, RpcMetrics};
 pub use options::{IdleRules, ServerOptions};
 pub use router::{Call, Caller, Protocol, ProtocolDescriptor, Router};
 
-pub use crate::compat::server::{Carried, CarriedCaller, Passage, PassedConnection};
+// Deprecated aliases.
+pub use self::CallerState as CarriedCaller;
+pub use self::ConnectionState as Carried;
+pub use self::ExportedConnection as PassedConnection;
+pub use self::HandOverControl as Passage;
