@@ -7,10 +7,10 @@ use crate::conf::Configuration;
 use crate::overview::{OngoingFailover, Response, json_response};
 use crate::tools::time::utc;
 
-pub use crate::compat::overview_data;
 pub use crate::conf::own_journal::{JournalLookupError, own_journal};
 pub use crate::host::dns::is_name_absent;
 pub use crate::logging::without_error_codes;
+pub use crate::overview::to_overview::overview_data;
 pub use crate::plural::counted;
 pub use crate::poll_cache::PollCache;
 pub use crate::tools::shell::quote;

@@ -1,11 +1,6 @@
-//! Preserves compatibility with earlier releases: deprecated names, and the conversions between the
-//! public overview types and the cluster model. The daemons use the conversions for
-//! `/overview.json` and for JournalNode reports. Programs written against an earlier release still
-//! compile, because each item remains reachable at its old path.
+//! Deprecated methods, and the released methods of the overview types. No daemon calls them.
 
-mod from_overview;
 mod overview_methods;
-mod to_overview;
 
 #[cfg(feature = "tls")]
 use std::sync::Arc;
@@ -15,7 +10,6 @@ use crate::supervisor::Watchdog;
 use crate::tls::{Renewed, TlsError};
 
 pub use overview_methods::SharedOverview;
-pub use to_overview::overview_data;
 
 impl Watchdog {
     /// The former name of [`Self::tick`].

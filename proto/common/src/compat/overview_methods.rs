@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::to_overview::extended_json;
 use crate::cluster::{ClusterInfo, ExpectedTxids, Hours, JournalInfo, JournalNodeInfo};
+use crate::overview::to_overview::extended_json;
 use crate::overview::{Journal, JournalReport, Overview, Response, json_response};
 use crate::poll_cache::{POLL_TTL, PollCache};
 use crate::tools::time::now_ms;

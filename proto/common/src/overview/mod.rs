@@ -5,9 +5,11 @@
 //! Serve an [`Overview`] with [`Response::page`] and [`Response::data`]. The daemons themselves use
 //! a private cluster model, and convert it to these types. This module does no I/O.
 
+mod from_overview;
 mod model;
 mod reports;
 mod responses;
+pub(crate) mod to_overview;
 
 #[cfg(test)]
 mod tests;

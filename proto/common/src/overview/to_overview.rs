@@ -20,7 +20,7 @@ pub fn overview_data(cluster: &ClusterInfo) -> Response {
 
 /// Returns the JSON of an overview, with additional keys for values that the overview types cannot
 /// represent.
-pub(super) fn extended_json(overview: &Overview, cluster: &ClusterInfo) -> String {
+pub(crate) fn extended_json(overview: &Overview, cluster: &ClusterInfo) -> String {
     let mut json = json!(overview);
     json["notes"] = cluster.foreign.iter().map(ToString::to_string).collect();
     for (json, nameservice) in items(&mut json["nameservices"]).zip(&cluster.nameservices) {
