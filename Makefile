@@ -1,5 +1,5 @@
 # `make verify` only checks the sources. `make fix` modifies them.
-.PHONY: verify format lint dependencies advisories workflows playbooks documentation crates parts packages models seeds fix test fuzz model sim mutants footprint benches rocksdb
+.PHONY: verify format lint dependencies advisories workflows playbooks documentation crates parts packages models seeds fix test fuzz model sim mutants benches rocksdb
 
 # Links against the cached RocksDB library, if there is one. See `make rocksdb`.
 CARGO = . scripts/env; cargo
@@ -78,10 +78,6 @@ SEEDS ?= 1000
 FIRST ?= 0
 sim:
 	scripts/sim journal $(if $(SEED),--seed $(SEED),--seeds $(SEEDS) --first $(FIRST))
-
-# Compares memory use and startup time with Hadoop's JournalNode, in a single run.
-footprint:
-	scripts/footprint
 
 # Microbenchmarks of the engine, the scanner and RPC framing, without disk or network I/O. They take five minutes,
 # including the build.
