@@ -15,22 +15,22 @@ format:
 lint:
 	$(CARGO) clippy --workspace --all-targets --all-features -- -D warnings
 	$(CARGO) clippy --workspace --test '*' --all-features -- -D warnings
-	scripts/lint-scripts
+	scripts/lib/lint-scripts
 
 # Checks the dependencies' licences, sources and duplicate versions. See deny.toml.
 dependencies:
-	deny="$$(scripts/tool cargo-deny)" && "$$deny" --locked check licenses sources bans
+	deny="$$(scripts/lib/tool cargo-deny)" && "$$deny" --locked check licenses sources bans
 
 # Checks the dependencies for known vulnerabilities. This needs internet access, so only the GitHub workflow runs it.
 advisories:
-	deny="$$(scripts/tool cargo-deny)" && "$$deny" --locked check advisories
+	deny="$$(scripts/lib/tool cargo-deny)" && "$$deny" --locked check advisories
 
 workflows:
-	actionlint="$$(scripts/tool actionlint)" && "$$actionlint"
+	actionlint="$$(scripts/lib/tool actionlint)" && "$$actionlint"
 
 # Lints the Ansible collection, and checks that it can be installed and has the version in Cargo.toml.
 playbooks:
-	lint="$$(scripts/tool ansible-lint)" && cd scripts/ansible && LC_ALL=C.UTF-8 PATH="$${lint%/*}:$$PATH" "$$lint" -q </dev/null
+	lint="$$(scripts/lib/tool ansible-lint)" && cd scripts/ansible && LC_ALL=C.UTF-8 PATH="$${lint%/*}:$$PATH" "$$lint" -q </dev/null
 	scripts/deployment/test-ansible galaxy
 
 documentation:

@@ -41,10 +41,10 @@ struct Browser {
 impl Browser {
     fn open(root: &Path, pages: &[String]) -> Result<Self> {
         let repository = Path::new(env!("CARGO_MANIFEST_DIR")).parent().context("no parent")?;
-        let found = Command::new(repository.join("scripts/browser")).output()?;
+        let found = Command::new(repository.join("scripts/lib/browser")).output()?;
         ensure!(found.status.success(), "{}", String::from_utf8_lossy(&found.stderr));
         let found = String::from_utf8(found.stdout)?;
-        let (browser, modules) = found.trim().split_once('\n').context("scripts/browser")?;
+        let (browser, modules) = found.trim().split_once('\n').context("scripts/lib/browser")?;
         let mut process = Command::new("node")
             .arg(repository.join("tests/browser/failover.mjs"))
             .args([modules, browser])

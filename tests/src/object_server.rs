@@ -68,8 +68,8 @@ fn create_bucket(host: &LabHost) -> Result<()> {
 }
 
 fn installed() -> Result<PathBuf> {
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/tool");
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/lib/tool");
     let output = Command::new(script).arg("weed").stderr(Stdio::inherit()).output()?;
-    ensure!(output.status.success(), "scripts/tool weed: {}", output.status);
+    ensure!(output.status.success(), "scripts/lib/tool weed: {}", output.status);
     Ok(String::from_utf8(output.stdout)?.trim().into())
 }

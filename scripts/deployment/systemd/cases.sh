@@ -178,7 +178,7 @@ test_supervision_after_reload() {
 # The first pass is a downgrade. In the second pass, the current units reload the release's daemons.
 test_upgrade_from_release() {
   local released directory host
-  released="$(scripts/release packages)"
+  released="$(scripts/lib/release packages)"
   for host in "${ALL_HOSTS[@]}"; do hosts copy "$host" "$released"/{journalnode,zkfc-rs}_*.deb /opt/released; done
   for directory in released packages; do
     for host in "${ALL_HOSTS[@]}"; do

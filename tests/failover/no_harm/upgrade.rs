@@ -63,8 +63,8 @@ fn reload(testbed: &mut Testbed, role: Role, binary: &Path) -> Result<()> {
 }
 
 fn released_binary() -> Result<PathBuf> {
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scripts/release");
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scripts/lib/release");
     let output = Command::new(script).arg("packages").stderr(Stdio::inherit()).output()?;
-    ensure!(output.status.success(), "scripts/release packages: {}", output.status);
+    ensure!(output.status.success(), "scripts/lib/release packages: {}", output.status);
     Ok(Path::new(String::from_utf8(output.stdout)?.trim()).join("root/usr/bin/zkfc-rs"))
 }

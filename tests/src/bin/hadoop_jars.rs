@@ -4,7 +4,8 @@ use anyhow::{Context, Result};
 use system_tests::hadoop::ClassPath;
 
 fn main() -> Result<()> {
-    let version = std::env::args().nth(1).context("usage: scripts/harness hadoop_jars VERSION")?;
+    let version =
+        std::env::args().nth(1).context("usage: scripts/lib/harness hadoop_jars VERSION")?;
     println!("{}", ClassPath::hadoop_jars(version.parse()?)?.display());
     Ok(())
 }
