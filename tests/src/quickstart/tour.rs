@@ -97,12 +97,6 @@ impl Tour {
     /// Like [`Self::show`], but keeps the cluster running until this process is killed.
     pub fn keep(mut self) -> Result<()> {
         self.fail_over()?;
-        say("waiting for nn1 to leave safe mode");
-        wait_until("nn1 to leave safe mode", SAFE_MODE_TIMEOUT, || {
-            let client = self.hosts.client();
-            let output = client.dfsadmin(&["-fs", "hdfs://nn01:8020", "-safemode", "get"])?;
-            Ok(output.contains("OFF").then_some(()))
-        })?;
         let commands = Commands::write(&self.folder, &self.hosts)?;
         println!("\nThe cluster is still running; `scripts/quickstart --stop` shuts it down.\n");
         println!("{}\n\n{}", self.pages()?, commands.hints());
@@ -161,6 +155,13 @@ impl Tour {
         say("restarting the NameNode on nn01, which comes back as the standby");
         self.hosts.start_namenode("nn01")?;
         self.hosts.await_state("nn1", "standby")?;
+        // The active NameNode gets its lease only after the standby's controller has rejoined.
+        say("waiting for nn1 to leave safe mode, which takes 30 s");
+        wait_until("a healthy cluster", SAFE_MODE_TIMEOUT, || {
+            let status = self.hosts.tool_output("client", "zkfc-rs", &["status"])?;
+            ensure!(!status.contains("is not ready") && self.hosts.has_lease("nn02")?, "{status}");
+            Ok(Some(()))
+        })?;
         for (binary, tool) in
             [("zkfc-rs", "status"), ("zkfc-rs", "history"), ("journalnode", "status")]
         {
