@@ -33,7 +33,38 @@ jobs:
       - name: Trust the checkout, which belongs to another user
         run: git config --global --add safe.directory '*'
       - run: rustup component add clippy rustfmt
-      - run: .ci/run
+      # The cache holds downloads and tools. The target directory is outside it, because it would exceed the size limit.
+      - uses: actions/cache@v4
+        with:
+          path: |
+            /opt/hdfs-ha-quorum
+            /usr/local/cargo/registry
+          key: tools-${{ hashFiles('Cargo.lock', 'scripts/lib/*', 'tests/java/*.xml') }}
+          restore-keys: tools-
+      - run: CARGO_TARGET_DIR="$PWD/target" .ci/run
+        env:
+          # The test hosts hide /var, so the cache must be elsewhere.
+          HDFS_HA_QUORUM_CACHE: /opt/hdfs-ha-quorum
+      - name: Pack the logs of failed scenarios, which include sparse disk images
+        if: failure()
+        run: mkdir -p target/failures && tar --sparse -czf failures.tar.gz target/failures
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: failures
+          path: failures.tar.gz
+          retention-days: 14
+
+  minimum-rust:
+    if: github.event_name != 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    container: rust:1.94-bookworm
+    steps:
+      - uses: actions/checkout@v4
+      - run: scripts/prepare quickstart && scripts/rocksdb
+      - run: . scripts/env && cargo check --locked --workspace --all-targets
+        shell: bash
 
   advisories:
     runs-on: ubuntu-24.04
