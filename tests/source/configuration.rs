@@ -30,19 +30,38 @@ const NO_KEYS: [&str; 2] = ["hadoop.auth", "dfs.datanode.kerberos.principal"];
 
 const KEY: &str = r"(?:dfs|ha|hadoop|ipc|fs|ssl|security)\.[\w{}.*-]+";
 
-/// Returns every string in the sources, without tests and comments, and the keys that are read.
-fn strings_and_keys() -> (BTreeSet<String>, BTreeSet<String>) {
+/// Returns the strings of each source file, without those in tests and comments.
+fn strings_by_file() -> impl Iterator<Item = (String, BTreeSet<String>)> {
     let string = Regex::new(r#""([\w{}.-]+)""#).unwrap();
-    let key = Regex::new(&format!("^{KEY}$")).unwrap();
     let comment = Regex::new("//.*").unwrap();
-    let (mut strings, mut keys) = (BTreeSet::new(), BTreeSet::new());
     let files = SOURCES.iter().flat_map(|folder| files_below(&root().join(folder), ".rs"));
-    for file in files.filter(|file| !shown(file).contains("tests")) {
+    files.filter(|file| !shown(file).contains("tests")).map(move |file| {
         let text = fs::read_to_string(&file).unwrap();
         let product = text.split("#[cfg(test)]\nmod tests").next().unwrap();
         let product = comment.replace_all(product, "");
-        let found: BTreeSet<_> = string.captures_iter(&product).map(|s| s[1].to_owned()).collect();
-        if !NOT_READ.iter().any(|other| shown(&file).ends_with(other)) {
+        (shown(&file), string.captures_iter(&product).map(|s| s[1].to_owned()).collect())
+    })
+}
+
+#[test]
+fn no_key_is_spelled_out_in_two_files() {
+    // The tables of Hadoop's similar keys, defaults and deprecated names, and a test.
+    const EXEMPT: [&str; 4] =
+        ["conf/advice.rs", "conf/defaults.rs", "conf/configuration.rs", "rules/alerts.rs"];
+    let (key, mut seen) = (Regex::new(&format!(r"^{KEY}\w$")).unwrap(), BTreeSet::new());
+    let files =
+        strings_by_file().filter(|(file, _)| !EXEMPT.iter().any(|name| file.ends_with(name)));
+    let keys = files.flat_map(|(_, strings)| strings).filter(|string| key.is_match(string));
+    let repeated: Vec<_> = keys.filter(|key| !seen.insert(key.clone())).collect();
+    assert!(repeated.is_empty(), "define these in proto/common/src/keys.rs: {repeated:?}");
+}
+
+/// Returns every string in the sources, without tests and comments, and the keys that are read.
+fn strings_and_keys() -> (BTreeSet<String>, BTreeSet<String>) {
+    let key = Regex::new(&format!("^{KEY}$")).unwrap();
+    let (mut strings, mut keys) = (BTreeSet::new(), BTreeSet::new());
+    for (file, found) in strings_by_file() {
+        if !NOT_READ.iter().any(|other| file.ends_with(other)) {
             keys.extend(found.iter().filter(|string| key.is_match(string)).cloned());
         }
         strings.extend(found);

@@ -1,6 +1,9 @@
 use std::time::Duration;
 
 use hadoop_common::conf::{ConfError, Configuration, HostPort};
+use hadoop_common::internal::keys::{
+    IPC_CLIENT_CONNECTION_MAXIDLETIME, JOURNALNODE_KERBEROS_PRINCIPAL,
+};
 use hadoop_common::security::SecurityError;
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
 use hadoop_ipc::kerberos::Login;
@@ -73,9 +76,6 @@ impl BoundedClient {
     }
 }
 
-/// The configuration key for the JournalNodes' principal.
-const JOURNALNODE_PRINCIPAL: &str = "dfs.journalnode.kerberos.principal";
-
 /// The caller's identity and the connection settings. Each call also has its own timeout, which
 /// includes connecting.
 #[derive(Clone, Debug)]
@@ -117,7 +117,7 @@ impl CallOptions {
             connect_timeout: transitions.connect_timeout,
             connect_retries: timing::health(conf)?.connect_retries,
             connect_retry_interval: transitions.connect_retry_pause,
-            max_idle: timing::millis(conf, "ipc.client.connection.maxidletime", 10_000)?,
+            max_idle: timing::millis(conf, IPC_CLIENT_CONNECTION_MAXIDLETIME, 10_000)?,
             ..Self::new(user)
         })
     }
@@ -133,7 +133,7 @@ impl CallOptions {
         let identity = |servers| Identity::of(conf, Some(login.clone()), servers);
         Ok(Self {
             identity: identity(KERBEROS_PRINCIPAL)?,
-            to_journalnodes: identity(JOURNALNODE_PRINCIPAL)?,
+            to_journalnodes: identity(JOURNALNODE_KERBEROS_PRINCIPAL)?,
             ..self
         })
     }

@@ -16,6 +16,7 @@ use hadoop_common::internal::cluster::{
     ClusterInfo, Condition, EnsembleInfo, NameNodeInfo, NameserviceInfo, OngoingFailover, Phases,
     Suspension, Text, record_poll,
 };
+use hadoop_common::internal::keys::NAMESERVICE_ID;
 use hadoop_common::tools::time::now_ms;
 use hadoop_ipc::net::resolve;
 use tokio::time::sleep;
@@ -70,7 +71,7 @@ impl Collector {
     ) -> Self {
         let mut conf = files.clone();
         if let Some(local) = local_nameservice {
-            conf.set("dfs.nameservice.id", local, "this host's NameNode");
+            conf.set(NAMESERVICE_ID, local, "this host's NameNode");
         }
         let access = ClusterAccess {
             to_journalnodes: (Caller::NameNode, calls.to_journalnodes.clone()),

@@ -6,6 +6,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use hadoop_common::conf::{ConfError, Configuration};
 use hadoop_common::internal::cluster::FullControllerReport;
+use hadoop_common::internal::keys::{IPC_SERVER_LISTEN_QUEUE_SIZE, IPC_SERVER_MAX_CONNECTIONS};
 use hadoop_common::internal::task;
 use hadoop_common::overview::{ControllerReport, Overview};
 use hadoop_ipc::server::{
@@ -181,8 +182,8 @@ pub fn server_options(
     conf: &Configuration,
     authorize: Option<Arc<dyn Authorize>>,
 ) -> Result<ServerOptions, ConfError> {
-    let backlog = conf.int_or("ipc.server.listen.queue.size", DEFAULT_BACKLOG)?;
-    let connections = conf.int_or("ipc.server.max.connections", 0)?;
+    let backlog = conf.int_or(IPC_SERVER_LISTEN_QUEUE_SIZE, DEFAULT_BACKLOG)?;
+    let connections = conf.int_or(IPC_SERVER_MAX_CONNECTIONS, 0)?;
     Ok(ServerOptions {
         max_queued_calls: MAX_CALLS,
         max_data_length_bytes: MAX_REQUEST_BYTES,

@@ -1,29 +1,31 @@
 //! The configuration keys. Most come from Hadoop's `DFSConfigKeys`, `CommonConfigurationKeys` and
 //! `ZKFailoverController`. Keys that start with `dfs.ha.zkfc.rs.` exist only in `zkfc-rs`.
 
-pub(super) const NAMESERVICES: &str = "dfs.nameservices";
-pub(super) const NAMENODES: &str = "dfs.ha.namenodes";
-pub(super) const NAMESERVICE_ID: &str = "dfs.nameservice.id";
-pub(super) const NAMENODE_ID: &str = "dfs.ha.namenode.id";
+use hadoop_common::internal::keys as shared;
+
+pub(super) const NAMESERVICES: &str = shared::NAMESERVICES;
+pub(super) const NAMENODES: &str = shared::HA_NAMENODES;
+pub(super) const NAMESERVICE_ID: &str = shared::NAMESERVICE_ID;
+pub(super) const NAMENODE_ID: &str = shared::HA_NAMENODE_ID;
 pub(crate) const AUTOMATIC_FAILOVER: &str = "dfs.ha.automatic-failover.enabled";
 pub(super) const DEFAULT_FS: &str = "fs.defaultFS";
 
-pub(super) const RPC_ADDRESS: &str = "dfs.namenode.rpc-address";
+pub(super) const RPC_ADDRESS: &str = shared::NAMENODE_RPC_ADDRESS;
 pub(super) const RPC_BIND_HOST: &str = "dfs.namenode.rpc-bind-host";
-pub(super) const SERVICE_RPC_ADDRESS: &str = "dfs.namenode.servicerpc-address";
+pub(super) const SERVICE_RPC_ADDRESS: &str = shared::NAMENODE_SERVICERPC_ADDRESS;
 pub(super) const SERVICE_RPC_BIND_HOST: &str = "dfs.namenode.servicerpc-bind-host";
-pub(super) const LIFELINE_RPC_ADDRESS: &str = "dfs.namenode.lifeline.rpc-address";
-pub(super) const HTTP_ADDRESS: &str = "dfs.namenode.http-address";
-pub(super) const HTTPS_ADDRESS: &str = "dfs.namenode.https-address";
-pub(super) const HTTP_POLICY: &str = "dfs.http.policy";
-pub(super) const AUTHENTICATION: &str = "hadoop.security.authentication";
+pub(super) const LIFELINE_RPC_ADDRESS: &str = shared::NAMENODE_LIFELINE_RPC_ADDRESS;
+pub(super) const HTTP_ADDRESS: &str = shared::NAMENODE_HTTP_ADDRESS;
+pub(super) const HTTPS_ADDRESS: &str = shared::NAMENODE_HTTPS_ADDRESS;
+pub(super) const HTTP_POLICY: &str = shared::HTTP_POLICY;
+pub(super) const AUTHENTICATION: &str = shared::SECURITY_AUTHENTICATION;
 /// The principal of NameNodes and of their controllers.
-pub const KERBEROS_PRINCIPAL: &str = "dfs.namenode.kerberos.principal";
-pub(super) const KEYTAB: &str = "dfs.namenode.keytab.file";
+pub const KERBEROS_PRINCIPAL: &str = shared::NAMENODE_KERBEROS_PRINCIPAL;
+pub(super) const KEYTAB: &str = shared::NAMENODE_KEYTAB_FILE;
 /// The port of the controller's RPC server.
-pub const ZKFC_PORT: &str = "dfs.ha.zkfc.port";
+pub const ZKFC_PORT: &str = shared::HA_ZKFC_PORT;
 
-pub(super) const QUORUM: &str = "ha.zookeeper.quorum";
+pub(super) const QUORUM: &str = shared::HA_ZOOKEEPER_QUORUM;
 pub(crate) const SESSION_TIMEOUT: &str = "ha.zookeeper.session-timeout.ms";
 pub(super) const PARENT_ZNODE: &str = "ha.zookeeper.parent-znode";
 /// The permissions of every new znode.
@@ -33,7 +35,7 @@ pub const AUTH: &str = "ha.zookeeper.auth";
 /// The number of retries for a ZooKeeper operation.
 pub(super) const OPERATION_RETRIES: &str =
     "ha.failover-controller.active-standby-elector.zk.op.retries";
-pub(super) const TLS_ENABLED: &str = "hadoop.zk.ssl.enabled";
+pub(super) const TLS_ENABLED: &str = shared::ZK_SSL_ENABLED;
 pub(super) const TLS_ENABLED_FOR_ZKFC: &str = "dfs.ha.zkfc.client.ssl.enabled";
 pub(crate) const KEYSTORE: &str = "hadoop.zk.ssl.keystore.location";
 pub(super) const KEYSTORE_PASSWORD: &str = "hadoop.zk.ssl.keystore.password";
@@ -52,9 +54,9 @@ pub(super) const GRACEFUL_FENCE_TIMEOUT: &str =
     "ha.failover-controller.graceful-fence.rpc-timeout.ms";
 pub(super) const GRACEFUL_FENCE_RETRIES: &str =
     "ha.failover-controller.graceful-fence.connection.retries";
-pub(super) const CONNECT_TIMEOUT: &str = "ipc.client.connect.timeout";
+pub(super) const CONNECT_TIMEOUT: &str = shared::IPC_CLIENT_CONNECT_TIMEOUT;
 pub(super) const CONNECT_RETRIES_ON_TIMEOUTS: &str = "ipc.client.connect.max.retries.on.timeouts";
-pub(super) const CONNECT_RETRY_PAUSE: &str = "ipc.client.connect.retry.interval";
+pub(super) const CONNECT_RETRY_PAUSE: &str = shared::IPC_CLIENT_CONNECT_RETRY_INTERVAL;
 
 pub(super) const FENCING_METHODS: &str = "dfs.ha.fencing.methods";
 
@@ -90,4 +92,4 @@ pub(super) const ZOOKEEPER_KERBEROS: &str = "dfs.ha.zkfc.rs.zookeeper.kerberos";
 pub(super) const ZOOKEEPER_PRINCIPAL: &str = "dfs.ha.zkfc.rs.zookeeper.principal";
 
 /// The directories in which a NameNode stores its fsimage.
-pub(crate) const NAME_DIR: &str = "dfs.namenode.name.dir";
+pub(crate) const NAME_DIR: &str = shared::NAMENODE_NAME_DIR;

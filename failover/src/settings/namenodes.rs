@@ -1,5 +1,8 @@
 use hadoop_common::conf::nameservices::{NAMENODE_RPC_PORT, namenode_ids, suffixed_key};
 use hadoop_common::conf::{ConfError, Configuration, HostPort};
+use hadoop_common::internal::keys::{
+    NAMENODE_EDITS_DIR, NAMENODE_NAME_DIR, NAMENODE_SECONDARY_HTTP_ADDRESS, SHARED_EDITS_DIR,
+};
 
 use super::{StartFailure, keys, non_empty};
 use crate::types::NameNodeId;
@@ -199,9 +202,9 @@ const SOURCE: &str = "the NameNode";
 const OF_NAMENODES: [&str; 26] = [
     keys::RPC_ADDRESS,
     keys::RPC_BIND_HOST,
-    "dfs.namenode.name.dir",
-    "dfs.namenode.edits.dir",
-    "dfs.namenode.shared.edits.dir",
+    NAMENODE_NAME_DIR,
+    NAMENODE_EDITS_DIR,
+    SHARED_EDITS_DIR,
     "dfs.namenode.checkpoint.dir",
     "dfs.namenode.checkpoint.edits.dir",
     keys::LIFELINE_RPC_ADDRESS,
@@ -213,7 +216,7 @@ const OF_NAMENODES: [&str; 26] = [
     "dfs.namenode.http-bind-host",
     "dfs.namenode.https-bind-host",
     keys::KEYTAB,
-    "dfs.namenode.secondary.http-address",
+    NAMENODE_SECONDARY_HTTP_ADDRESS,
     "dfs.namenode.secondary.https-address",
     "dfs.secondary.namenode.keytab.file",
     "dfs.namenode.backup.address",

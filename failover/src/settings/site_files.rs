@@ -7,6 +7,9 @@ use std::time::Duration;
 use hadoop_common::conf::nameservices::shared_journal;
 use hadoop_common::conf::{Configuration, GenericOptions, QuorumJournalUri};
 use hadoop_common::internal::keys::SHARED_EDITS_DIR;
+use hadoop_common::internal::keys::{
+    HA_NAMENODES, NAMENODE_RPC_ADDRESS, NAMENODE_SERVICERPC_ADDRESS, NAMESERVICES,
+};
 use hadoop_common::internal::task;
 use tokio::sync::Mutex;
 use tokio::time::timeout;
@@ -17,10 +20,10 @@ const READ_TIMEOUT: Duration = Duration::from_secs(1);
 /// The prefixes of the keys on which a failover depends.
 const FAILOVER_KEYS: [&str; 7] = [
     "dfs.ha.fencing.",
-    "dfs.ha.namenodes",
+    HA_NAMENODES,
     "dfs.ha.zkfc.",
-    "dfs.namenode.rpc-address",
-    "dfs.namenode.servicerpc-address",
+    NAMENODE_RPC_ADDRESS,
+    NAMENODE_SERVICERPC_ADDRESS,
     SHARED_EDITS_DIR,
     "ha.zookeeper.",
 ];
@@ -54,9 +57,8 @@ impl SiteFiles {
     /// Returns the changed keys on which a failover depends; `None` if the files cannot be read.
     pub(crate) async fn changed_keys(&self) -> Option<BTreeSet<String>> {
         let (initial, current) = (self.initial.as_ref()?, self.current().await?);
-        let names = [initial, &current]
-            .map(|conf| conf.strings("dfs.nameservices").unwrap_or_default())
-            .concat();
+        let names =
+            [initial, &current].map(|conf| conf.strings(NAMESERVICES).unwrap_or_default()).concat();
         let is_foreign = |key: &str| {
             let mentions = |name: &String| format!("{key}.").contains(&format!(".{name}."));
             !mentions(&self.nameservice) && names.iter().any(mentions)

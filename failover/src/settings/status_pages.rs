@@ -2,11 +2,15 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use hadoop_common::conf::{ConfError, Configuration, TimeUnit, trimmed_strings};
+use hadoop_common::internal::keys::{
+    self as shared, HTTP_AUTHENTICATION_TYPE, SECURITY_AUTHORIZATION,
+    SECURITY_INSTRUMENTATION_REQUIRES_ADMIN,
+};
 
 use super::{keys, non_empty};
 
 /// Hadoop's key for the pages that probes and scrapers can read without a Kerberos ticket.
-pub const OPEN_PAGES: &str = "hadoop.http.authentication.kerberos.endpoint.whitelist";
+pub const OPEN_PAGES: &str = shared::HTTP_AUTHENTICATION_KERBEROS_ENDPOINT_WHITELIST;
 
 /// Returns the pages that other hosts may read, or `None` if they may read all pages. The
 /// controller's HTTP port supports neither Kerberos nor TLS. So if the cluster's web pages require
@@ -14,10 +18,10 @@ pub const OPEN_PAGES: &str = "hadoop.http.authentication.kerberos.endpoint.white
 /// listed in [`OPEN_PAGES`].
 pub fn pages_for_others(conf: &Configuration) -> Result<Option<Vec<String>>, ConfError> {
     let is = |key, value| conf.trimmed(key).map(|set| set.as_deref() == Some(value));
-    let is_closed = is("hadoop.http.authentication.type", "kerberos")?
+    let is_closed = is(HTTP_AUTHENTICATION_TYPE, "kerberos")?
         || is(keys::HTTP_POLICY, "HTTPS_ONLY")?
-        || conf.boolean_or("hadoop.security.authorization", false)?
-            && conf.boolean_or("hadoop.security.instrumentation.requires.admin", false)?;
+        || conf.boolean_or(SECURITY_AUTHORIZATION, false)?
+            && conf.boolean_or(SECURITY_INSTRUMENTATION_REQUIRES_ADMIN, false)?;
     let open = conf.trimmed(OPEN_PAGES)?.unwrap_or_default();
     Ok(is_closed.then(|| trimmed_strings(&open)))
 }

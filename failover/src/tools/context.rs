@@ -6,6 +6,7 @@ use hadoop_cluster::web::Credentials;
 use hadoop_common::conf::nameservices::internal_nameservices;
 use hadoop_common::conf::{Configuration, Environment, GenericOptions};
 use hadoop_common::internal::cluster::NameserviceInfo;
+use hadoop_common::internal::keys::NAMESERVICES;
 use hadoop_common::internal::{simple_user, without_error_codes};
 use hadoop_common::security::Authentication;
 use hadoop_ipc::kerberos::{KerberosError, Login};
@@ -38,7 +39,7 @@ impl Context {
         if nameservices.is_empty() {
             let missing = match internal_nameservices(&conf)?.first() {
                 Some(name) => format!("dfs.ha.namenodes.{name}"),
-                None => "dfs.nameservices".to_owned(),
+                None => NAMESERVICES.to_owned(),
             };
             bail!(
                 "there is nothing to check, because no nameservice in dfs.nameservices has two or \

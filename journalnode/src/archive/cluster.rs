@@ -12,6 +12,7 @@ use hadoop_common::conf::nameservices::{
     NameNodeAddress, namenode_rpc_addresses, namenode_web_servers,
 };
 use hadoop_common::conf::{Configuration, QuorumJournalUri};
+use hadoop_common::internal::keys::NAMENODE_KEYTAB_FILE;
 use hadoop_common::security::{
     Authentication, HostNames, PrincipalPattern, SecurityError, SystemHostNames,
 };
@@ -195,7 +196,7 @@ fn login(conf: &Configuration) -> Result<Option<Login>> {
     let of_namenode = || -> Option<Login> {
         let names = SystemHostNames::new();
         let principal = PrincipalPattern::new(&conf.trimmed(NAMENODE_PRINCIPAL).ok()??);
-        let keytab = conf.trimmed("dfs.namenode.keytab.file").ok()??;
+        let keytab = conf.trimmed(NAMENODE_KEYTAB_FILE).ok()??;
         let principal = principal.on_host(&names.local_name(), &names);
         Login::from_keytab(&principal, keytab.as_ref()).ok()
     };

@@ -10,6 +10,10 @@ use axum::http::{HeaderValue, Method, Response, StatusCode, Uri};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::routing::get;
 use hadoop_common::conf::Configuration;
+use hadoop_common::internal::keys::{
+    HTTP_AUTHENTICATION_KERBEROS_ENDPOINT_WHITELIST, SECURITY_AUTHORIZATION,
+    SECURITY_INSTRUMENTATION_REQUIRES_ADMIN,
+};
 use hadoop_common::overview;
 use hadoop_common::security::{AccessControlList, GroupMapping};
 use tokio::task::spawn_blocking;
@@ -179,9 +183,9 @@ fn is_refused(
 
 /// Whether the page at this path is restricted to administrators.
 fn is_guarded(conf: &Configuration, path: &str) -> bool {
-    let is_closed = || is_on(conf, "hadoop.security.instrumentation.requires.admin");
+    let is_closed = || is_on(conf, SECURITY_INSTRUMENTATION_REQUIRES_ADMIN);
     match path {
-        _ if !is_on(conf, "hadoop.security.authorization") => false,
+        _ if !is_on(conf, SECURITY_AUTHORIZATION) => false,
         "/logLevel" => true,
         "/jmx" | "/conf" | "/stacks" => is_closed(),
         // These pages expose the same data as `/jmx`. Scrapers send no user name, so access to
@@ -194,7 +198,7 @@ fn is_guarded(conf: &Configuration, path: &str) -> bool {
 }
 
 fn is_open(conf: &Configuration, path: &str) -> bool {
-    let paths = conf.strings("hadoop.http.authentication.kerberos.endpoint.whitelist");
+    let paths = conf.strings(HTTP_AUTHENTICATION_KERBEROS_ENDPOINT_WHITELIST);
     paths.unwrap_or_default().iter().any(|open| open == path)
 }
 

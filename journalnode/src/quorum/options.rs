@@ -1,6 +1,9 @@
 use std::time::Duration;
 
 use hadoop_common::conf::{ConfError, Configuration, TimeUnit};
+use hadoop_common::internal::keys::{
+    IPC_CLIENT_CONNECT_RETRY_INTERVAL, IPC_CLIENT_CONNECT_TIMEOUT, IPC_CLIENT_RPC_TIMEOUT_MS,
+};
 use hadoop_ipc::client::{ClientOptions, Identity};
 
 use crate::fetch::Credentials;
@@ -140,12 +143,12 @@ impl QuorumOptions {
         let millis = TimeUnit::Milliseconds;
         let client = ClientOptions {
             connect_timeout: conf.duration_or(
-                "ipc.client.connect.timeout",
+                IPC_CLIENT_CONNECT_TIMEOUT,
                 millis,
                 client.connect_timeout,
             )?,
             call_timeout: conf.duration_or(
-                "ipc.client.rpc-timeout.ms",
+                IPC_CLIENT_RPC_TIMEOUT_MS,
                 millis,
                 client.call_timeout,
             )?,
@@ -159,7 +162,7 @@ impl QuorumOptions {
             parallel_reads: positive(conf, "dfs.qjournal.parallel-read.num-threads", 5)?,
             connect_retries: conf.int_or("ipc.client.connect.max.retries", 10)?.max(0) as u32,
             connect_retry_interval: conf.duration_or(
-                "ipc.client.connect.retry.interval",
+                IPC_CLIENT_CONNECT_RETRY_INTERVAL,
                 millis,
                 Duration::from_secs(1),
             )?,

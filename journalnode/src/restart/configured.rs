@@ -8,13 +8,16 @@ use hadoop_common::conf::nameservices::{
     namenode_rpc_addresses, shared_journal, suffixed_key,
 };
 use hadoop_common::conf::{Configuration, HostPort, QuorumJournalUri};
+use hadoop_common::internal::keys::{
+    IPC_CLIENT_CONNECTION_MAXIDLETIME, NAMENODE_SERVICERPC_ADDRESS,
+};
 use hadoop_common::internal::own_journal;
 use hadoop_common::journal_nodes::SharedJournal;
 
 /// Returns the time after which the writer has closed an unused connection, with a margin of one
 /// second. The NameNodes are assumed to have the same setting as this host.
 pub(crate) fn writer_max_idle(conf: &Configuration) -> Duration {
-    let millis = conf.int_or("ipc.client.connection.maxidletime", 10_000).unwrap_or(10_000);
+    let millis = conf.int_or(IPC_CLIENT_CONNECTION_MAXIDLETIME, 10_000).unwrap_or(10_000);
     Duration::from_millis(millis.try_into().unwrap_or(0)) + Duration::from_secs(1)
 }
 
@@ -40,11 +43,8 @@ impl RpcAddresses {
         conf: &Configuration,
         NameNodeAddress { nameservice, namenode, address }: NameNodeAddress,
     ) -> Self {
-        let key = suffixed_key(
-            "dfs.namenode.servicerpc-address",
-            nameservice.as_deref(),
-            namenode.as_deref(),
-        );
+        let key =
+            suffixed_key(NAMENODE_SERVICERPC_ADDRESS, nameservice.as_deref(), namenode.as_deref());
         Self {
             client: address,
             service: conf.optional_address(&key, NAMENODE_RPC_PORT).ok().flatten(),

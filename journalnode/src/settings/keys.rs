@@ -1,6 +1,8 @@
 //! Configuration keys. They match Hadoop's `DFSConfigKeys`, except for those marked "Not in
 //! Hadoop".
 
+use hadoop_common::internal::keys as shared;
+
 /// The edits directory. The key may have a `.<nameservice>` suffix.
 pub const EDITS_DIR: &str = "dfs.journalnode.edits.dir";
 pub(super) const EDITS_DIR_PERM: &str = "dfs.journalnode.edits.dir.perm";
@@ -9,15 +11,15 @@ pub const RPC_ADDRESS: &str = "dfs.journalnode.rpc-address";
 /// Replaces the host of [`RPC_ADDRESS`].
 pub const RPC_BIND_HOST: &str = "dfs.journalnode.rpc-bind-host";
 /// The address of the HTTP server.
-pub const HTTP_ADDRESS: &str = "dfs.journalnode.http-address";
+pub const HTTP_ADDRESS: &str = shared::JOURNALNODE_HTTP_ADDRESS;
 /// Replaces the host of [`HTTP_ADDRESS`].
-pub const HTTP_BIND_HOST: &str = "dfs.journalnode.http-bind-host";
+pub const HTTP_BIND_HOST: &str = shared::JOURNALNODE_HTTP_BIND_HOST;
 /// The address of the HTTPS server.
-pub const HTTPS_ADDRESS: &str = "dfs.journalnode.https-address";
+pub const HTTPS_ADDRESS: &str = shared::JOURNALNODE_HTTPS_ADDRESS;
 /// Replaces the host of [`HTTPS_ADDRESS`].
-pub const HTTPS_BIND_HOST: &str = "dfs.journalnode.https-bind-host";
+pub const HTTPS_BIND_HOST: &str = shared::JOURNALNODE_HTTPS_BIND_HOST;
 /// Whether there is an HTTP port, an HTTPS port, or both.
-pub const HTTP_POLICY: &str = "dfs.http.policy";
+pub const HTTP_POLICY: &str = shared::HTTP_POLICY;
 pub(super) const SSL_SERVER_RESOURCE: &str = "dfs.https.server.keystore.resource";
 pub(super) const CLIENT_NEEDS_CERTIFICATE: &str = "dfs.client.https.need-auth";
 pub(super) const HANDLER_COUNT: &str = "dfs.journalnode.handler.count";
@@ -30,21 +32,21 @@ pub(super) const NO_CHANNEL_FLUSH: &str = "dfs.namenode.edits.noeditlogchannelfl
 pub(super) const TRANSFER_TIMEOUT: &str = "dfs.image.transfer.timeout";
 pub(super) const TRANSFER_BANDWIDTH: &str = "dfs.image.transfer.bandwidthPerSec";
 /// The JournalNode's Kerberos principal.
-pub const PRINCIPAL: &str = "dfs.journalnode.kerberos.principal";
+pub const PRINCIPAL: &str = shared::JOURNALNODE_KERBEROS_PRINCIPAL;
 /// The keytab for [`PRINCIPAL`].
 pub const KEYTAB: &str = "dfs.journalnode.keytab.file";
-pub(super) const AUTH_TO_LOCAL: &str = "hadoop.security.auth_to_local";
+pub(super) const AUTH_TO_LOCAL: &str = shared::SECURITY_AUTH_TO_LOCAL;
 
 /// How the web server authenticates callers.
-pub(super) const HTTP_AUTHENTICATION: &str = "hadoop.http.authentication.type";
+pub(super) const HTTP_AUTHENTICATION: &str = shared::HTTP_AUTHENTICATION_TYPE;
 pub(super) const HTTP_PRINCIPAL: &str = "hadoop.http.authentication.kerberos.principal";
 pub(super) const HTTP_KEYTAB: &str = "hadoop.http.authentication.kerberos.keytab";
 pub(super) const SPNEGO_PRINCIPAL: &str = "dfs.journalnode.kerberos.internal.spnego.principal";
 pub(super) const WEB_PRINCIPAL: &str = "dfs.web.authentication.kerberos.principal";
 pub(super) const WEB_KEYTAB: &str = "dfs.web.authentication.kerberos.keytab";
-pub(crate) const NAMENODE_PRINCIPAL: &str = "dfs.namenode.kerberos.principal";
+pub(crate) const NAMENODE_PRINCIPAL: &str = shared::NAMENODE_KERBEROS_PRINCIPAL;
 pub(super) const SECONDARY_PRINCIPAL: &str = "dfs.secondary.namenode.kerberos.principal";
-pub(super) const SECONDARY_HTTP_ADDRESS: &str = "dfs.namenode.secondary.http-address";
+pub(super) const SECONDARY_HTTP_ADDRESS: &str = shared::NAMENODE_SECONDARY_HTTP_ADDRESS;
 
 pub(super) const ENABLE_SYNC: &str = "dfs.journalnode.enable.sync";
 pub(super) const SYNC_INTERVAL: &str = "dfs.journalnode.sync.interval";
@@ -61,7 +63,7 @@ pub(super) const ACCEPT_RECOVERY_TIMEOUT: &str = "dfs.qjournal.accept-recovery.t
 /// or a recovery.
 pub(super) const SYNC_FORMAT_WAIT: &str = "dfs.journalnode.sync.format.wait";
 
-pub(super) const LOG_ROLL_PERIOD: &str = "dfs.ha.log-roll.period";
+pub(super) const LOG_ROLL_PERIOD: &str = shared::HA_LOG_ROLL_PERIOD;
 /// Not in Hadoop: how long a journal must go without writer requests before it counts as idle. The
 /// default is twice the period at which a standby triggers edit log rolls.
 pub(super) const IDLE_AFTER: &str = "dfs.journalnode.ready.idle-after";

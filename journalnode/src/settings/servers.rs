@@ -2,6 +2,9 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use hadoop_common::conf::{ConfError, Configuration, HostPort, TimeUnit};
+use hadoop_common::internal::keys::{
+    IPC_CLIENT_CONNECTION_MAXIDLETIME, IPC_SERVER_LISTEN_QUEUE_SIZE, IPC_SERVER_MAX_CONNECTIONS,
+};
 use hadoop_ipc::server::{IdleRules, ServerOptions};
 
 use super::ssl::server_tls;
@@ -91,8 +94,8 @@ pub(super) fn rpc_options(conf: &Configuration) -> Result<ServerOptions, ConfErr
     Ok(ServerOptions {
         max_data_length_bytes: max_data_length.max(0) as usize,
         max_queued_calls: handlers.saturating_mul(queue) as usize,
-        max_connections: conf.int_or("ipc.server.max.connections", 0)?.max(0) as usize,
-        listen_backlog: conf.int_or("ipc.server.listen.queue.size", 256)?.max(1) as u32,
+        max_connections: conf.int_or(IPC_SERVER_MAX_CONNECTIONS, 0)?.max(0) as usize,
+        listen_backlog: conf.int_or(IPC_SERVER_LISTEN_QUEUE_SIZE, 256)?.max(1) as u32,
         purge_interval: conf.duration_or(
             "ipc.server.purge.interval",
             TimeUnit::Minutes,
@@ -110,7 +113,7 @@ pub(super) fn rpc_options(conf: &Configuration) -> Result<ServerOptions, ConfErr
 fn idle_rules(conf: &Configuration) -> Result<IdleRules, ConfError> {
     let millis = TimeUnit::Milliseconds;
     let max_idle =
-        conf.duration_or("ipc.client.connection.maxidletime", millis, Duration::from_secs(10))?;
+        conf.duration_or(IPC_CLIENT_CONNECTION_MAXIDLETIME, millis, Duration::from_secs(10))?;
     Ok(IdleRules {
         threshold_connections: conf.int_or("ipc.client.idlethreshold", 4000)?.max(0) as usize,
         max_idle: max_idle * IDLE_FACTOR,

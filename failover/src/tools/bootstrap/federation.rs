@@ -9,6 +9,7 @@ use hadoop_common::conf::nameservices::{
     NameNodeAddress, internal_nameservices, namenode_rpc_addresses, shared_journal,
 };
 use hadoop_common::conf::{HostPort, QuorumJournalUri};
+use hadoop_common::internal::keys::INTERNAL_NAMESERVICES;
 use hadoop_common::journal_nodes::SharedJournal;
 use http_body_util::{BodyExt, Limited};
 use tokio::time::timeout;
@@ -24,8 +25,6 @@ use crate::evidence::namespace_info;
 use crate::namenode::{FaultKind, NameNode, rpc_target};
 use crate::tools::Context;
 use crate::types::NameNodeId;
-
-const INTERNAL_NAMESERVICES: &str = "dfs.internal.nameservices";
 
 const MAX_ERROR_PAGE_BYTES: usize = 64 << 10;
 

@@ -19,6 +19,7 @@ use directories::{Content, DIRECTORY_KEYS, Directories};
 use federation::Federation;
 use hadoop_common::conf::ConfError;
 use hadoop_common::conf::nameservices::{shared_journal, suffixed_key};
+use hadoop_common::internal::keys::SHARED_EDITS_DIR;
 use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_common::tools::{ToolExit, report};
 use plan::{ClusterIdStep, Facts, Step, choose_cluster_id, next_step};
@@ -29,8 +30,6 @@ use super::Context;
 use crate::coordination::zookeeper::ZooKeeperLock;
 use crate::settings::{ControllerSettings, StartFailure};
 use crate::types::NameNodeId;
-
-const SHARED_EDITS: &str = "dfs.namenode.shared.edits.dir";
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -100,7 +99,7 @@ pub(super) async fn run(
     let settings = ControllerSettings::from_conf(&context.conf).map_err(explain)?;
     let journal = shared_journal(&settings.conf, Some(&settings.local.id.nameservice))?;
     let journal =
-        journal.with_context(|| format!("{SHARED_EDITS} does not list any JournalNodes"))?;
+        journal.with_context(|| format!("{SHARED_EDITS_DIR} does not list any JournalNodes"))?;
     let survey = Survey {
         settings: &settings,
         zookeeper: ZooKeeperLock::new(&settings.zookeeper).map_err(explain)?,
@@ -240,7 +239,7 @@ impl Hadoop<'_> {
         command.args(["-D", &format!("dfs.ha.namenode.id={namenode}")]);
         // Pass the directories explicitly, so that `-force` affects only storage that was found
         // empty, even if Hadoop reads a different configuration.
-        for key in DIRECTORY_KEYS.into_iter().chain([SHARED_EDITS]) {
+        for key in DIRECTORY_KEYS.into_iter().chain([SHARED_EDITS_DIR]) {
             let own = suffixed_key(key, Some(nameservice), Some(namenode));
             command.args(["-D", &format!("{own}={}", conf.required(key)?)]);
         }

@@ -9,6 +9,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use hadoop_cluster::web::{Credentials, HttpClient};
 use hadoop_common::conf::{ConfError, Configuration};
+use hadoop_common::internal::keys::{IPC_CLIENT_CONNECT_TIMEOUT, IPC_CLIENT_RPC_TIMEOUT_MS};
 use serde_json::Value;
 use tokio::time::timeout;
 
@@ -17,10 +18,8 @@ use crate::settings::{ControllerSettings, NameserviceSettings, StartFailure};
 
 const AREA: &str = "clients";
 
-const RPC_TIMEOUT_KEY: &str = "ipc.client.rpc-timeout.ms";
 const PING_KEY: &str = "ipc.client.ping";
 const PING_INTERVAL_KEY: &str = "ipc.ping.interval";
-const CONNECT_TIMEOUT_KEY: &str = "ipc.client.connect.timeout";
 const BASE_SLEEP_KEY: &str = "dfs.client.failover.sleep.base.millis";
 const MAX_SLEEP_KEY: &str = "dfs.client.failover.sleep.max.millis";
 const MAX_ATTEMPTS_KEY: &str = "dfs.client.failover.max.attempts";
@@ -76,10 +75,10 @@ impl ClientGeneration {
             Self::PingOnly => {
                 vec![(PING_KEY, "false".to_owned()), (PING_INTERVAL_KEY, call_timeout)]
             }
-            _ => vec![(RPC_TIMEOUT_KEY, call_timeout)],
+            _ => vec![(IPC_CLIENT_RPC_TIMEOUT_MS, call_timeout)],
         };
         settings.extend([
-            (CONNECT_TIMEOUT_KEY, RECOMMENDED_CONNECT_TIMEOUT_MS.to_string()),
+            (IPC_CLIENT_CONNECT_TIMEOUT, RECOMMENDED_CONNECT_TIMEOUT_MS.to_string()),
             (BASE_SLEEP_KEY, RECOMMENDED_BASE_SLEEP_MS.to_string()),
             (MAX_SLEEP_KEY, RECOMMENDED_MAX_SLEEP_MS.to_string()),
             (MAX_ATTEMPTS_KEY, RECOMMENDED_MAX_ATTEMPTS.to_string()),
@@ -112,12 +111,13 @@ impl ClientTimeouts {
     fn from_conf(conf: &Configuration) -> Result<Self, ConfError> {
         // Hadoop treats a negative timeout as no timeout.
         let read = |key, default| Ok(u64::try_from(conf.int_or(key, default)?).unwrap_or(0));
-        let rpc_timeout_ms: Result<_, ConfError> = read(RPC_TIMEOUT_KEY, 0);
+        let rpc_timeout_ms: Result<_, ConfError> = read(IPC_CLIENT_RPC_TIMEOUT_MS, 0);
         Ok(Self {
-            rpc_timeout_ms: Some(rpc_timeout_ms?).filter(|_| !conf.is_default(RPC_TIMEOUT_KEY)),
+            rpc_timeout_ms: Some(rpc_timeout_ms?)
+                .filter(|_| !conf.is_default(IPC_CLIENT_RPC_TIMEOUT_MS)),
             sends_pings: conf.boolean_or(PING_KEY, true)?,
             ping_interval_ms: read(PING_INTERVAL_KEY, 60_000)?,
-            connect_timeout_ms: read(CONNECT_TIMEOUT_KEY, 20_000)?,
+            connect_timeout_ms: read(IPC_CLIENT_CONNECT_TIMEOUT, 20_000)?,
             base_sleep_ms: read(BASE_SLEEP_KEY, 500)?,
             max_sleep_ms: read(MAX_SLEEP_KEY, 15_000)?,
             max_attempts: read(MAX_ATTEMPTS_KEY, 15)?,
@@ -167,7 +167,7 @@ impl ClientTimeouts {
              host, and a new client waits {connect}"
         );
         if generation == ClientGeneration::PingOnly && self.rpc_timeout_ms.is_some() {
-            text += &format!("; this version ignores {RPC_TIMEOUT_KEY} for HDFS");
+            text += &format!("; this version ignores {IPC_CLIENT_RPC_TIMEOUT_MS} for HDFS");
         }
         if self.gives_up_early() {
             let period = seconds(self.max_attempts * self.max_sleep_ms);
@@ -264,7 +264,7 @@ fn remedy(generation: ClientGeneration) -> String {
     let settings: Vec<_> = settings.iter().map(|(key, value)| format!("{key}={value}")).collect();
     format!(
         "to limit the wait to about {}, set {} in the clients' site files. Do not set \
-         {RPC_TIMEOUT_KEY} in the NameNodes' site files, where it would also apply to journal \
+         {IPC_CLIENT_RPC_TIMEOUT_MS} in the NameNodes' site files, where it would also apply to journal \
          recovery",
         seconds(RECOMMENDED_CALL_TIMEOUT_MS),
         settings.join(", ")
@@ -280,10 +280,10 @@ fn check_journal_recovery(conf: &Configuration, timeouts: &ClientTimeouts) -> Op
          failover fails if a step of the journal recovery takes longer than {limit}"
     );
     let remedy = format!(
-        "set {RPC_TIMEOUT_KEY} in the clients' site files only; {}",
-        conf.advice_on(RPC_TIMEOUT_KEY)
+        "set {IPC_CLIENT_RPC_TIMEOUT_MS} in the clients' site files only; {}",
+        conf.advice_on(IPC_CLIENT_RPC_TIMEOUT_MS)
     );
-    Some(Finding::doubtful(AREA, RPC_TIMEOUT_KEY, found, remedy))
+    Some(Finding::doubtful(AREA, IPC_CLIENT_RPC_TIMEOUT_MS, found, remedy))
 }
 
 #[cfg(test)]
@@ -301,7 +301,7 @@ mod tests {
 
     #[test]
     fn the_wait_depends_on_the_version_and_the_site_files() {
-        let (short, none) = ((RPC_TIMEOUT_KEY, "5000"), (RPC_TIMEOUT_KEY, "0"));
+        let (short, none) = ((IPC_CLIENT_RPC_TIMEOUT_MS, "5000"), (IPC_CLIENT_RPC_TIMEOUT_MS, "0"));
         let no_pings = (PING_KEY, "false");
         let cases: [(&str, &[_], &str); 10] = [
             ("3.4.3", &[], "120 s"),
@@ -310,7 +310,7 @@ mod tests {
             ("2.7.7", &[short], "15 minutes or longer"),
             ("2.10.2", &[short], "5 s"),
             ("3.4.3", &[none], "15 minutes or longer"),
-            ("3.4.3", &[(RPC_TIMEOUT_KEY, "90000")], "120 s"),
+            ("3.4.3", &[(IPC_CLIENT_RPC_TIMEOUT_MS, "90000")], "120 s"),
             ("3.4.3", &[no_pings], "120 s"),
             ("3.4.3", &[none, no_pings], "60 s"),
             ("2.6.0-cdh5.16.2", &[no_pings, (PING_INTERVAL_KEY, "2500")], "2.5 s"),
@@ -350,8 +350,8 @@ mod tests {
     #[test]
     fn a_short_rpc_timeout_is_doubtful_on_a_namenode_host() {
         let warning = |timeout, is_namenode_host| {
-            let rows = check(&[(RPC_TIMEOUT_KEY, timeout)], &["2.7.7"], is_namenode_host);
-            rows.into_iter().find(|row| row.subject == RPC_TIMEOUT_KEY)
+            let rows = check(&[(IPC_CLIENT_RPC_TIMEOUT_MS, timeout)], &["2.7.7"], is_namenode_host);
+            rows.into_iter().find(|row| row.subject == IPC_CLIENT_RPC_TIMEOUT_MS)
         };
         let row = warning("20000", true).unwrap();
         assert!(row.verdict == Verdict::Doubtful && row.found.contains("than 20 s"), "{row:?}");
@@ -367,8 +367,11 @@ mod tests {
 
     #[test]
     fn short_sleeps_need_more_attempts() {
-        let settings =
-            [(RPC_TIMEOUT_KEY, "20000"), (CONNECT_TIMEOUT_KEY, "2000"), (MAX_SLEEP_KEY, "1000")];
+        let settings = [
+            (IPC_CLIENT_RPC_TIMEOUT_MS, "20000"),
+            (IPC_CLIENT_CONNECT_TIMEOUT, "2000"),
+            (MAX_SLEEP_KEY, "1000"),
+        ];
         let row = check(&settings, &["3.4.3"], false).remove(0);
         assert_eq!(row.verdict, Verdict::Doubtful);
         assert!(row.found.ends_with("stops retrying after about 15 s"), "{row:?}");

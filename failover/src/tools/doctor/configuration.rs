@@ -1,4 +1,5 @@
 use hadoop_common::conf::nameservices::shared_journal;
+use hadoop_common::internal::keys::HA_ZOOKEEPER_QUORUM;
 use hadoop_common::tools::names::Hosts;
 use tokio::task::spawn_blocking;
 
@@ -103,7 +104,7 @@ fn zookeeper(settings: &NameserviceSettings) -> Vec<Finding> {
                 if mine.0 != theirs.0 {
                     findings.push(Finding::bad(
                         AREA,
-                        "ha.zookeeper.quorum",
+                        HA_ZOOKEEPER_QUORUM,
                         format!("{} for {id}, and {} for {other}", mine.1, theirs.1),
                         "configure the same ensemble and parent znode for all controllers; \
                          different locks lead to two active NameNodes (split-brain)",
@@ -114,7 +115,7 @@ fn zookeeper(settings: &NameserviceSettings) -> Vec<Finding> {
     }
     if let Some((_, zookeeper)) = first.filter(|_| findings.is_empty()) {
         let found = format!("{} at {}", zookeeper.parent, zookeeper.quorum);
-        findings.push(Finding::good(AREA, "ha.zookeeper.quorum", found));
+        findings.push(Finding::good(AREA, HA_ZOOKEEPER_QUORUM, found));
     }
     findings
 }

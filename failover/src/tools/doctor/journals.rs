@@ -3,12 +3,11 @@ use hadoop_common::conf::{Configuration, QuorumJournalUriError};
 use hadoop_common::internal::cluster::{
     JournalInfo, JournalNodeInfo, NameserviceInfo, PollError, SyncState,
 };
+use hadoop_common::internal::keys::SHARED_EDITS_DIR;
 
 use super::Finding;
 
 const AREA: &str = "journalnodes";
-
-const KEY: &str = "dfs.namenode.shared.edits.dir";
 
 /// Checks each JournalNode, and whether a new active NameNode would reach a quorum. `login` is an
 /// error if this user cannot authenticate, for example because the keytab is not readable.
@@ -29,19 +28,19 @@ pub(super) fn check(
         {
             vec![Finding::unknown(
                 AREA,
-                KEY,
+                SHARED_EDITS_DIR,
                 "the edits are shared through a directory, which was not checked",
             )]
         }
         Ok(None) => {
             let remedy = "set this key to qjournal://host:8485;host:8485;host:8485/NAME, unless \
                           the edits are shared by other means";
-            vec![Finding::doubtful(AREA, KEY, "not set on this host", remedy)]
+            vec![Finding::doubtful(AREA, SHARED_EDITS_DIR, "not set on this host", remedy)]
         }
         Err(why) => {
             let remedy =
                 "correct the value; the format is qjournal://host:8485;host:8485;host:8485/NAME";
-            vec![Finding::bad(AREA, KEY, why, remedy)]
+            vec![Finding::bad(AREA, SHARED_EDITS_DIR, why, remedy)]
         }
     }
 }
@@ -188,7 +187,7 @@ mod tests {
     fn no_journal_and_a_bad_one_are_distinguished() {
         let verdict = |uri: Option<&str>| {
             let mut conf = Configuration::empty(Environment::empty());
-            uri.iter().for_each(|uri| conf.set(KEY, uri, "test"));
+            uri.iter().for_each(|uri| conf.set(SHARED_EDITS_DIR, uri, "test"));
             check(&conf, "ns", Ok(()), &JournalInfo::default())[0].verdict
         };
         assert_eq!([None, Some("qjournal://n1")].map(verdict), [Verdict::Doubtful, Verdict::Bad]);

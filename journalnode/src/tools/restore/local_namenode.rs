@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail, ensure};
 use hadoop_common::conf::Configuration;
 use hadoop_common::conf::nameservices::effective_key;
+use hadoop_common::internal::keys::{HA_NAMENODE_ID, NAMENODE_EDITS_DIR, NAMENODE_NAME_DIR};
 use hadoop_ipc::net::resolve;
 use itertools::Itertools;
 
@@ -15,8 +16,6 @@ use crate::storage::layout::before_restore;
 use crate::sync::is_local;
 use crate::tools::verify::holder;
 
-const NAME_DIR: &str = "dfs.namenode.name.dir";
-const EDITS_DIR: &str = "dfs.namenode.edits.dir";
 const THRESHOLD: &str = "dfs.namenode.safemode.threshold-pct";
 
 /// The NameNode that is configured to run on this host.
@@ -31,7 +30,7 @@ pub(super) struct LocalNameNode {
 
 impl LocalNameNode {
     pub(super) async fn find(conf: &Configuration, clusters: &[&Cluster]) -> Result<Self> {
-        let (id, mut found) = (conf.trimmed("dfs.ha.namenode.id")?, Vec::new());
+        let (id, mut found) = (conf.trimmed(HA_NAMENODE_ID)?, Vec::new());
         for cluster in clusters {
             for namenode in &cluster.namenodes {
                 let address = &namenode.configured.address;
@@ -64,7 +63,7 @@ impl LocalNameNode {
         // `${…}` references resolve as they do in the NameNode.
         let mut conf = conf.clone();
         let nameservice = cluster.nameservice.as_deref().unwrap_or_default();
-        for key in [NAME_DIR, EDITS_DIR] {
+        for key in [NAMENODE_NAME_DIR, NAMENODE_EDITS_DIR] {
             let own =
                 effective_key(&conf, key, nameservice, namenode.configured.namenode.as_deref());
             if let Some(value) = conf.string(&own)?.filter(|_| own != key) {
@@ -72,13 +71,13 @@ impl LocalNameNode {
             }
         }
         let listed = |key: &str| parse_directories(key, &conf.string(key)?.unwrap_or_default());
-        let for_images = listed(NAME_DIR)?;
+        let for_images = listed(NAMENODE_NAME_DIR)?;
         let image_directories = for_images.len();
         let directories: Vec<_> =
-            for_images.into_iter().chain(listed(EDITS_DIR)?).unique().collect();
+            for_images.into_iter().chain(listed(NAMENODE_EDITS_DIR)?).unique().collect();
         if let Some(relative) = directories.iter().find(|path| path.is_relative()) {
             bail!(
-                "{NAME_DIR} and {EDITS_DIR} must contain absolute paths, not {}",
+                "{NAMENODE_NAME_DIR} and {NAMENODE_EDITS_DIR} must contain absolute paths, not {}",
                 relative.display()
             );
         }

@@ -8,6 +8,9 @@ use hadoop_common::conf::{Configuration, HostPort};
 use hadoop_common::internal::cluster::{
     ExpectedTxids, JournalInfo, JournalNodeInfo, LogEnd, Sources, set_aside_foreign_nodes,
 };
+use hadoop_common::internal::keys::{
+    HTTP_POLICY, JOURNALNODE_HTTP_ADDRESS, JOURNALNODE_HTTPS_ADDRESS,
+};
 use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_common::tools::time::now_ms;
 use hadoop_ipc::client::{Identity, Target};
@@ -78,10 +81,10 @@ impl JournalPoller {
         access: &ClusterAccess,
         timeout: Duration,
     ) -> Self {
-        let policy = conf.trimmed("dfs.http.policy").ok().flatten();
+        let policy = conf.trimmed(HTTP_POLICY).ok().flatten();
         let (scheme, key, port) = match policy.as_deref() {
-            Some("HTTPS_ONLY") => ("https", "dfs.journalnode.https-address", 8481),
-            _ => ("http", "dfs.journalnode.http-address", 8480),
+            Some("HTTPS_ONLY") => ("https", JOURNALNODE_HTTPS_ADDRESS, 8481),
+            _ => ("http", JOURNALNODE_HTTP_ADDRESS, 8480),
         };
         let port = conf.socket_address(key, port).map_or(port, |address| address.port);
         let poller = Self::with_timeout(journal, nameservice, access, Reader::Restart, timeout);

@@ -10,6 +10,9 @@ use hadoop_common::internal::cluster::{
     Condition, FullControllerReport, Health, NameNodeInfo, NameNodeProgress, NameNodeState,
     PollError, PollErrorKind, Polled, Readiness, SafeMode, ServiceCheck, Sources, record_poll,
 };
+use hadoop_common::internal::keys::{
+    HA_ZKFC_PORT, NAMENODE_LIFELINE_RPC_ADDRESS, NAMENODE_RPC_ADDRESS, NAMENODE_SERVICERPC_ADDRESS,
+};
 use hadoop_common::internal::transition_began_ms;
 use hadoop_ipc::call::class_name::HEALTH_CHECK_FAILED;
 use hadoop_ipc::client::{Client, ClientError};
@@ -49,16 +52,15 @@ impl NameNodeAddresses {
             conf.optional_address(&suffixed_key(key, Some(nameservice), id), NAMENODE_RPC_PORT)
                 .ok()?
         };
-        let client = address("dfs.namenode.rpc-address");
-        let service = address("dfs.namenode.servicerpc-address").or_else(|| client.clone())?;
-        let port =
-            conf.int_or(&effective_key(conf, "dfs.ha.zkfc.port", nameservice, id), ZKFC_PORT);
+        let client = address(NAMENODE_RPC_ADDRESS);
+        let service = address(NAMENODE_SERVICERPC_ADDRESS).or_else(|| client.clone())?;
+        let port = conf.int_or(&effective_key(conf, HA_ZKFC_PORT, nameservice, id), ZKFC_PORT);
         let port = u16::try_from(port.ok()?).ok()?;
         let (nameservice, namenode) = (Some(nameservice.to_owned()), id.map(str::to_owned));
         let namenode = NameNodeAddress { nameservice, namenode, address: service.clone() };
         Some(Self {
             client: client.unwrap_or_else(|| service.clone()),
-            lifeline: address("dfs.namenode.lifeline.rpc-address"),
+            lifeline: address(NAMENODE_LIFELINE_RPC_ADDRESS),
             controller: HostPort { host: service.host.clone(), port },
             web_servers: namenode_web_servers(conf, &namenode).unwrap_or_default(),
             service,

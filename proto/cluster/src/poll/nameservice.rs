@@ -10,6 +10,7 @@ use hadoop_common::internal::cluster::{
     ClusterInfo, EnsembleInfo, FencingTest, JournalInfo, NameNodeInfo, NameNodeState,
     NameserviceInfo, ServiceCheck, Sources, Stall, Text,
 };
+use hadoop_common::internal::keys::INTERNAL_NAMESERVICES;
 use hadoop_common::internal::own_journal;
 use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_common::tools::time::now_ms;
@@ -63,7 +64,7 @@ impl NameservicePoller {
         Self {
             name: name.into(),
             is_declared_internal: conf
-                .strings("dfs.internal.nameservices")
+                .strings(INTERNAL_NAMESERVICES)
                 .is_ok_and(|names| !names.is_empty()),
             reader,
             namenodes: namenodes.collect(),

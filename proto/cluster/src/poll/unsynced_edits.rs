@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use hadoop_common::conf::{Configuration, TimeUnit};
 use hadoop_common::internal::cluster::{Stall, StallSign};
+use hadoop_common::internal::keys::{HA_LOG_ROLL_PERIOD, SECURITY_AUTHENTICATION};
 
 /// The stall threshold. It exceeds the ten seconds for which Hadoop's JournalNode caches its
 /// metrics.
@@ -32,12 +33,11 @@ impl SyncPolicy {
             conf.trimmed(key)
                 .is_ok_and(|set| set.is_some_and(|set| set.eq_ignore_ascii_case(value)))
         };
-        let period =
-            conf.duration_or("dfs.ha.log-roll.period", TimeUnit::Seconds, DEFAULT_ROLL_PERIOD);
+        let period = conf.duration_or(HA_LOG_ROLL_PERIOD, TimeUnit::Seconds, DEFAULT_ROLL_PERIOD);
         Self {
             is_async: (!conf.is_default(ASYNC)).then(|| is(ASYNC, "true")),
             has_unsynced_operations: !is("dfs.namenode.accesstime.precision", "0")
-                || is("hadoop.security.authentication", "kerberos"),
+                || is(SECURITY_AUTHENTICATION, "kerberos"),
             roll_period: period.unwrap_or(DEFAULT_ROLL_PERIOD),
         }
     }

@@ -2,6 +2,7 @@ use std::{collections::BTreeMap, ops::Range};
 
 use super::error::MAX_SUBSTITUTIONS;
 use crate::host::account;
+use crate::keys::POLICY_FILE;
 
 /// The values outside the configuration that `${…}` may refer to: environment variables
 /// (`${env.X}`) and Java's system properties (`user.name`, `user.home`, `java.io.tmpdir`,
@@ -22,7 +23,7 @@ const SCRIPT_PROPERTIES: [(&str, &str); 8] = [
     ("hadoop.log.file", "HADOOP_LOGFILE"),
     ("hadoop.id.str", "HADOOP_IDENT_STRING"),
     ("hadoop.root.logger", "HADOOP_ROOT_LOGGER"),
-    ("hadoop.policy.file", "HADOOP_POLICYFILE"),
+    (POLICY_FILE, "HADOOP_POLICYFILE"),
     ("hadoop.security.logger", "HADOOP_SECURITY_LOGGER"),
 ];
 

@@ -7,13 +7,14 @@ use super::{
     configuration::Configuration,
     error::ConfError,
 };
+use crate::keys::{
+    HA_NAMENODES, HTTP_POLICY, INTERNAL_NAMESERVICES, NAMENODE_HTTP_ADDRESS,
+    NAMENODE_HTTPS_ADDRESS, NAMENODE_RPC_ADDRESS, NAMESERVICES,
+};
 
-const NAMESERVICES: &str = "dfs.nameservices";
-pub(super) const NAMESERVICE_ID: &str = "dfs.nameservice.id";
-const INTERNAL_NAMESERVICES: &str = "dfs.internal.nameservices";
+pub(super) use crate::keys::NAMESERVICE_ID;
 pub(crate) use crate::keys::SHARED_EDITS_DIR;
 pub(crate) const GROUP_NAMES: &str = "dfs.namenode.edits.qjournals.resolution-enabled";
-const NAMENODE_RPC_ADDRESS: &str = "dfs.namenode.rpc-address";
 
 /// The default RPC port of a NameNode. Java: `DFS_NAMENODE_RPC_PORT_DEFAULT`.
 pub const NAMENODE_RPC_PORT: u16 = 8020;
@@ -64,7 +65,7 @@ pub fn internal_nameservices(conf: &Configuration) -> Result<Vec<String>, ConfEr
 
 /// Returns the NameNode IDs of a nameservice. The list is empty without high availability.
 pub fn namenode_ids(conf: &Configuration, nameservice: &str) -> Result<Vec<String>, ConfError> {
-    conf.strings(&suffixed_key("dfs.ha.namenodes", Some(nameservice), None))
+    conf.strings(&suffixed_key(HA_NAMENODES, Some(nameservice), None))
 }
 
 /// Builds `key.NS.NN`, `key.NS`, `key.NN` or `key`. A missing or empty suffix is omitted together
@@ -118,10 +119,10 @@ pub fn namenode_web_servers(
     conf: &Configuration,
     namenode: &NameNodeAddress,
 ) -> Result<Vec<String>, ConfError> {
-    let is_secure = conf.trimmed("dfs.http.policy")?.as_deref() == Some("HTTPS_ONLY");
+    let is_secure = conf.trimmed(HTTP_POLICY)?.as_deref() == Some("HTTPS_ONLY");
     let (scheme, key, ports) = match is_secure {
-        true => ("https", "dfs.namenode.https-address", [9871, 50_470]),
-        false => ("http", "dfs.namenode.http-address", [9870, 50_070]),
+        true => ("https", NAMENODE_HTTPS_ADDRESS, [9871, 50_470]),
+        false => ("http", NAMENODE_HTTP_ADDRESS, [9870, 50_070]),
     };
     let nameservice = namenode.nameservice.as_deref().unwrap_or_default();
     let key = effective_key(conf, key, nameservice, namenode.namenode.as_deref());

@@ -6,6 +6,7 @@ use super::{
     replacement::Replacement,
 };
 use crate::conf::Configuration;
+use crate::keys::{SECURITY_AUTH_TO_LOCAL, SECURITY_AUTH_TO_LOCAL_MECHANISM};
 
 /// The semantics of the rules: `hadoop.security.auth_to_local.mechanism`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -49,8 +50,8 @@ impl AuthToLocal {
             true => "DEFAULT",
             false => RULES_WITHOUT_SECURITY,
         };
-        let rules = conf.string("hadoop.security.auth_to_local")?;
-        let mechanism = match conf.trimmed("hadoop.security.auth_to_local.mechanism")? {
+        let rules = conf.string(SECURITY_AUTH_TO_LOCAL)?;
+        let mechanism = match conf.trimmed(SECURITY_AUTH_TO_LOCAL_MECHANISM)? {
             None => Mechanism::Hadoop,
             Some(name) if name.eq_ignore_ascii_case("hadoop") => Mechanism::Hadoop,
             Some(name) if name.eq_ignore_ascii_case("mit") => Mechanism::Mit,

@@ -3,6 +3,10 @@ use std::{io, path::PathBuf, sync::Arc};
 use thiserror::Error;
 
 use crate::conf::{ConfError, Configuration};
+use crate::keys::{
+    RPC_PROTECTION, SECURITY_AUTH_TO_LOCAL, SECURITY_AUTH_TO_LOCAL_MECHANISM,
+    SECURITY_AUTHENTICATION,
+};
 
 /// An unusable security setting. A daemon must refuse to start if it encounters this error.
 #[derive(Debug, thiserror::Error)]
@@ -63,15 +67,13 @@ impl SecurityError {
     pub fn key(&self) -> Option<&str> {
         match self {
             SecurityError::Conf(error) => error.key(),
-            SecurityError::UnknownAuthentication { .. } => Some("hadoop.security.authentication"),
-            SecurityError::UnknownMechanism { .. } => {
-                Some("hadoop.security.auth_to_local.mechanism")
-            }
-            SecurityError::BadRule { .. } => Some("hadoop.security.auth_to_local"),
+            SecurityError::UnknownAuthentication { .. } => Some(SECURITY_AUTHENTICATION),
+            SecurityError::UnknownMechanism { .. } => Some(SECURITY_AUTH_TO_LOCAL_MECHANISM),
+            SecurityError::BadRule { .. } => Some(SECURITY_AUTH_TO_LOCAL),
             SecurityError::BadPattern { key, .. } | SecurityError::BadAddressRange { key, .. } => {
                 Some(key)
             }
-            SecurityError::UnknownProtection(_) => Some("hadoop.rpc.protection"),
+            SecurityError::UnknownProtection(_) => Some(RPC_PROTECTION),
             SecurityError::Kerberos(_) => None,
         }
     }
@@ -139,7 +141,7 @@ impl Authentication {
     /// Reads the setting. Unlike Hadoop's login code, which reads only the XML files, this function
     /// honours `-D`, because a daemon that is configured as secure must never run without security.
     pub fn from_configuration(conf: &Configuration) -> Result<Authentication, SecurityError> {
-        let value = conf.trimmed("hadoop.security.authentication")?;
+        let value = conf.trimmed(SECURITY_AUTHENTICATION)?;
         match value.as_deref().unwrap_or("simple").to_ascii_lowercase().as_str() {
             "simple" => Ok(Authentication::Simple),
             "kerberos" => Ok(Authentication::Kerberos),

@@ -8,6 +8,10 @@ use super::{
     principal::{PrincipalPattern, default_realm},
 };
 use crate::conf::{ConfError, Configuration, java_trim, trimmed_strings};
+use crate::keys::{
+    JOURNALNODE_KERBEROS_PRINCIPAL, NAMENODE_KERBEROS_PRINCIPAL, POLICY_FILE,
+    SECURITY_AUTHORIZATION,
+};
 
 /// Service-level authorization: may this user call this protocol from this host?
 ///
@@ -36,7 +40,7 @@ struct Policy {
 
 const DEFAULT_ACL: &str = "security.service.authorization.default.acl";
 
-const POLICY_FILE: &str = "hadoop-policy.xml";
+const DEFAULT_POLICY_FILE: &str = "hadoop-policy.xml";
 
 impl ServiceAuthorization {
     /// Reads the policy. The policy file is looked for in the configuration's directory; its name
@@ -49,7 +53,7 @@ impl ServiceAuthorization {
         let authentication = Authentication::from_configuration(conf)?;
         let realm = default_realm(conf.environment());
         let names_of_users = AuthToLocal::from_configuration(conf, realm.as_deref())?;
-        let policies = match conf.boolean("hadoop.security.authorization")? {
+        let policies = match conf.boolean(SECURITY_AUTHORIZATION)? {
             true => Some(read_policies(conf, authentication, hosts.as_ref())?),
             false => None,
         };
@@ -144,9 +148,9 @@ fn read_policies(
 }
 
 fn policy_file(conf: &Configuration) -> Result<String, ConfError> {
-    let property = conf.environment().property("hadoop.policy.file").map(str::to_owned);
-    let name = conf.trimmed("hadoop.policy.file")?.or(property);
-    Ok(name.filter(|name| !name.is_empty()).unwrap_or_else(|| POLICY_FILE.to_owned()))
+    let property = conf.environment().property(POLICY_FILE).map(str::to_owned);
+    let name = conf.trimmed(POLICY_FILE)?.or(property);
+    Ok(name.filter(|name| !name.is_empty()).unwrap_or_else(|| DEFAULT_POLICY_FILE.to_owned()))
 }
 
 fn read_policy(
@@ -239,12 +243,12 @@ pub(super) const HDFS_POLICY: [ProtocolPolicy; 16] = [
     only(
         "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtocol",
         "security.qjournal.service.protocol.acl",
-        "dfs.namenode.kerberos.principal",
+        NAMENODE_KERBEROS_PRINCIPAL,
     ),
     only(
         "org.apache.hadoop.hdfs.qjournal.protocol.InterQJournalProtocol",
         "security.interqjournal.service.protocol.acl",
-        "dfs.journalnode.kerberos.principal",
+        JOURNALNODE_KERBEROS_PRINCIPAL,
     ),
     open("org.apache.hadoop.ha.HAServiceProtocol", "security.ha.service.protocol.acl"),
     open("org.apache.hadoop.ha.ZKFCProtocol", "security.zkfc.protocol.acl"),

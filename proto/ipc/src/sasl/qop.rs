@@ -1,3 +1,4 @@
+use hadoop_common::internal::keys::RPC_PROTECTION;
 use hadoop_common::{
     conf::Configuration,
     security::{SecurityError, UnknownProtection},
@@ -34,7 +35,7 @@ impl Qop {
 impl QopMask {
     /// Reads the protection levels from `hadoop.rpc.protection`.
     pub fn from_configuration(conf: &Configuration) -> Result<Self, SecurityError> {
-        let protection = conf.string("hadoop.rpc.protection")?;
+        let protection = conf.string(RPC_PROTECTION)?;
         Ok(Self::parse(protection.as_deref().unwrap_or_default())?)
     }
 

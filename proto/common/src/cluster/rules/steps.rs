@@ -12,6 +12,7 @@ use crate::cluster::namenode::{
 use crate::cluster::poll_error::PollErrorKind;
 use crate::cluster::verdict::Step;
 use crate::cluster::zookeeper::ZooKeeperRole;
+use crate::keys::HA_ZOOKEEPER_QUORUM;
 use crate::tools::shell::quote;
 use crate::tools::time::{span, utc};
 
@@ -459,7 +460,7 @@ fn outdated_controller(node: &NameNodeInfo) -> Option<Step> {
     );
     Some(
         match keys.iter().any(|key| {
-            key.starts_with("ha.zookeeper.quorum") || key.starts_with("ha.zookeeper.parent")
+            key.starts_with(HA_ZOOKEEPER_QUORUM) || key.starts_with("ha.zookeeper.parent")
         }) {
             true => advice(format!(
                 "{text} Controllers that use different ensembles or znodes can cause split-brain, so follow \
