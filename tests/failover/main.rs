@@ -27,6 +27,7 @@ mod process {
     mod daemon;
     mod doctor;
     pub(crate) mod health;
+    mod reference;
     pub(crate) mod tools;
 }
 
