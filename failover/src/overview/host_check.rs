@@ -11,6 +11,7 @@ use futures_util::stream::FuturesUnordered;
 use hadoop_common::conf::HostPort;
 use hadoop_common::conf::nameservices::shared_journal;
 use hadoop_common::internal::cluster::{HostFaults, Text};
+use hadoop_common::internal::keys::NAMENODE_NAME_DIR;
 use hadoop_common::internal::task;
 use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_ipc::net::{connect_within, resolve};
@@ -18,7 +19,6 @@ use tokio::sync::Mutex;
 use tokio::time::timeout;
 
 use crate::http::ControllerStatus;
-use crate::settings::keys::NAME_DIR;
 use crate::settings::{ControllerSettings, SiteFiles, storage_directories};
 use crate::types::{Health, ServiceState};
 
@@ -43,7 +43,7 @@ struct Storage {
 impl HostCheck {
     pub(super) fn new(ControllerSettings { conf, local, .. }: &ControllerSettings) -> Self {
         let journal = shared_journal(conf, Some(&local.id.nameservice)).ok().flatten();
-        let directories = storage_directories(conf, NAME_DIR).unwrap_or_default();
+        let directories = storage_directories(conf, NAMENODE_NAME_DIR).unwrap_or_default();
         let storage = Arc::new(Mutex::new(Storage { directories, was_formatted: false }));
         if crate::simulation::host().is_none() {
             task::spawn(lacks_namespace(Arc::clone(&storage), false));

@@ -90,6 +90,3 @@ pub(super) const ZOOKEEPER_KERBEROS: &str = "dfs.ha.zkfc.rs.zookeeper.kerberos";
 /// The principal of the ZooKeeper servers, in which `_HOST` stands for each server's host name
 /// (Java: `zookeeper.sasl.client.username`, `zookeeper.server.principal`).
 pub(super) const ZOOKEEPER_PRINCIPAL: &str = "dfs.ha.zkfc.rs.zookeeper.principal";
-
-/// The directories in which a NameNode stores its fsimage.
-pub(crate) const NAME_DIR: &str = shared::NAMENODE_NAME_DIR;

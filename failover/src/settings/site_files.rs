@@ -6,9 +6,8 @@ use std::time::Duration;
 
 use hadoop_common::conf::nameservices::shared_journal;
 use hadoop_common::conf::{Configuration, GenericOptions, QuorumJournalUri};
-use hadoop_common::internal::keys::SHARED_EDITS_DIR;
 use hadoop_common::internal::keys::{
-    HA_NAMENODES, NAMENODE_RPC_ADDRESS, NAMENODE_SERVICERPC_ADDRESS, NAMESERVICES,
+    HA_NAMENODES, NAMENODE_RPC_ADDRESS, NAMENODE_SERVICERPC_ADDRESS, NAMESERVICES, SHARED_EDITS_DIR,
 };
 use hadoop_common::internal::task;
 use tokio::sync::Mutex;

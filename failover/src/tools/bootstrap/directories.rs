@@ -6,14 +6,13 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use hadoop_common::conf::Configuration;
-use hadoop_common::internal::keys::NAMENODE_EDITS_DIR;
+use hadoop_common::internal::keys::{NAMENODE_EDITS_DIR, NAMENODE_NAME_DIR};
 use md5::{Digest, Md5};
 use rustix::io::{FdFlags, fcntl_setfd};
 
-use crate::settings::keys::NAME_DIR;
 use crate::settings::storage_directories;
 
-pub(super) const DIRECTORY_KEYS: [&str; 2] = [NAME_DIR, NAMENODE_EDITS_DIR];
+pub(super) const DIRECTORY_KEYS: [&str; 2] = [NAMENODE_NAME_DIR, NAMENODE_EDITS_DIR];
 
 /// The directories left behind by a rollback, a finalization or an import. The NameNode handles
 /// them.

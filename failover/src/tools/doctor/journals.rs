@@ -5,7 +5,7 @@ use hadoop_common::internal::cluster::{
 };
 use hadoop_common::internal::keys::SHARED_EDITS_DIR;
 
-use super::Finding;
+use super::{Finding, SEE_STATUS};
 
 const AREA: &str = "journalnodes";
 
@@ -91,9 +91,7 @@ fn check_node(node: &JournalNodeInfo, newest: Option<u64>) -> Finding {
                 "check that the JournalNode's disk is mounted, and run `journalnode status`";
             doubtful(format!("not formatted{how}"), remedy)
         }
-        _ if node.has_foreign_namespace() => {
-            doubtful(why(), "run `zkfc-rs status` to see the next steps")
-        }
+        _ if node.has_foreign_namespace() => doubtful(why(), SEE_STATUS),
         (Ok(SyncState::OutOfService), _) => doubtful(
             why(),
             "repair the JournalNode's disk or free up space; see `journalnode status`",
@@ -121,7 +119,7 @@ fn majority(name: &str, journal: &JournalInfo) -> Finding {
     let answers = |node: &&JournalNodeInfo| node.state.is_ok() && !node.is(SyncState::NotFormatted);
     let (all, up) = (nodes.len(), nodes.iter().filter(answers).count());
     let needed = all / 2 + 1;
-    let empty = nodes.iter().filter(|node| node.is(SyncState::NotFormatted)).count();
+    let empty = journal.count(SyncState::NotFormatted);
     let formatted = if empty > 0 { format!(", {up} with the journal") } else { String::new() };
     let (subject, found) = (
         majority_of(name),

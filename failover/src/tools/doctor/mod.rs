@@ -33,6 +33,8 @@ use crate::settings::{
 
 pub use hadoop_common::tools::finding::{Finding, Verdict};
 
+const SEE_STATUS: &str = "run `zkfc-rs status` to see the next steps";
+
 /// Check everything that automatic failover needs.
 ///
 /// Checks the configuration, DNS, ZooKeeper, znodes, the breadcrumb, JournalNodes, NameNodes,

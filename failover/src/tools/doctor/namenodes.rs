@@ -1,6 +1,6 @@
 use hadoop_common::internal::cluster::{Condition, NameNodeState, NameserviceInfo};
 
-use super::Finding;
+use super::{Finding, SEE_STATUS};
 
 const AREA: &str = "NameNodes";
 
@@ -12,7 +12,6 @@ const MAX_LAG_TXNS: u64 = 200_000;
 pub(super) fn check_service(info: &NameserviceInfo) -> impl Iterator<Item = Finding> {
     info.namenodes.iter().filter_map(|node| {
         let subject = format!("{}/{}", info.name, node.id);
-        let remedy = "run `zkfc-rs status` to see the next steps";
         if let Some(Condition::Suspended(suspension)) = &node.condition {
             return Some(Finding::bad(
                 AREA,
@@ -26,14 +25,14 @@ pub(super) fn check_service(info: &NameserviceInfo) -> impl Iterator<Item = Find
                 AREA,
                 subject,
                 "the NameNode is active but has stalled",
-                remedy,
+                SEE_STATUS,
             ));
         }
         let found =
             format!("the NameNode is in safe mode. {}", node.known_safe_mode()?.explanation);
         Some(match node.is_active() {
-            true => Finding::bad(AREA, subject, found, remedy),
-            false => Finding::doubtful(AREA, subject, found, remedy),
+            true => Finding::bad(AREA, subject, found, SEE_STATUS),
+            false => Finding::doubtful(AREA, subject, found, SEE_STATUS),
         })
     })
 }
@@ -45,8 +44,7 @@ pub(super) fn check_controllers(info: &NameserviceInfo) -> impl Iterator<Item = 
             "the controller still uses the old value of {}",
             node.controller.changed_keys.first()?
         );
-        let remedy = "run `zkfc-rs status` to see the next steps";
-        Some(Finding::doubtful(AREA, format!("{}/{}", info.name, node.id), found, remedy))
+        Some(Finding::doubtful(AREA, format!("{}/{}", info.name, node.id), found, SEE_STATUS))
     })
 }
 

@@ -6,11 +6,9 @@ use hadoop_common::internal::cluster::{
 };
 
 use super::fencing::AREA;
-use super::{Finding, Verdict};
+use super::{Finding, SEE_STATUS, Verdict};
 use crate::settings::NameserviceSettings;
 use crate::types::NameNodeId;
-
-const SEE_STATUS: &str = "run `zkfc-rs status` to see the next steps";
 
 pub(super) fn check(
     settings: &NameserviceSettings,
