@@ -30,6 +30,8 @@ pub(super) struct Console {
     pub(super) nameservice: &'static str,
     /// The files whose creation was acknowledged.
     pub(super) written: Vec<String>,
+    /// The host that runs Hadoop's JournalNode, which cannot be reloaded.
+    pub(super) hadoop_journalnode: Option<&'static str>,
     attempts: usize,
 }
 
@@ -46,6 +48,7 @@ impl Console {
             site,
             nameservice: "nsd1907",
             written: Vec::new(),
+            hadoop_journalnode: None,
             attempts: 0,
         })
     }

@@ -2,6 +2,7 @@
 
 use anyhow::{Context, Result, ensure};
 use system_tests::ha::{NAMENODES, QUORUM, UserProcess};
+use system_tests::hadoop::JournalNodeKind;
 use system_tests::process::WorkDir;
 
 use super::console::{Console, RESTART, SHARED_EDITS, START, STOP};
@@ -133,10 +134,15 @@ fn recover_a_majority_from_a_namenode() {
 #[test]
 #[ignore = "on the release checklist"]
 fn fill_a_gap() {
-    check_procedure("gap", |console| {
+    check_setup("gap", |console| {
+        console.hadoop_journalnode = Some("node3");
+        console.hosts.start_journalnode_of(JournalNodeKind::Java, "node3")?;
+        console.set_up(&QUORUM)?;
+        let (first, last) = console.hosts.journal_dir("node1")?.ranges()?[1];
         console.delete_segment(1)?;
-        console.repeat("client", "zkfc-rs status | grep 'are missing on every JournalNode'")?;
-        console.fill_gap(1, u64::MAX)?;
+        let gap = format!("Transactions {first} to {last} are missing on every JournalNode");
+        console.repeat("client", &format!("zkfc-rs status | grep '{gap}'"))?;
+        console.fill_gap(first, last)?;
         console.run_on(&NAMENODES, "hdfs --daemon start namenode")
     });
 }

@@ -67,7 +67,9 @@ impl Console {
         for host in QUORUM {
             if self.in_edits_dir(host, "test -e nsd1907/current/VERSION").is_ok() {
                 self.in_edits_dir(host, "cp -an $COPIES/gap/* nsd1907/current/")?;
-                self.run(host, "systemctl reload journalnode")?;
+                if self.hadoop_journalnode != Some(host) {
+                    self.run(host, "systemctl reload journalnode")?;
+                }
             }
         }
         Ok(())
