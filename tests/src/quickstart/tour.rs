@@ -156,7 +156,7 @@ impl Tour {
         self.hosts.start_namenode("nn01")?;
         self.hosts.await_state("nn1", "standby")?;
         // The active NameNode gets its lease only after the standby's controller has rejoined.
-        say("waiting for nn1 to leave safe mode, which takes 30 s");
+        say("waiting for nn1 to leave safe mode");
         wait_until("a healthy cluster", SAFE_MODE_TIMEOUT, || {
             let status = self.hosts.tool_output("client", "zkfc-rs", &["status"])?;
             ensure!(!status.contains("is not ready") && self.hosts.has_lease("nn02")?, "{status}");

@@ -1,4 +1,4 @@
-//! Deprecated methods, and the released methods of the overview types. No daemon calls them.
+//! Deprecated methods, and the released methods of the overview types.
 
 mod overview_methods;
 
