@@ -1,11 +1,11 @@
-//! The procedures of docs/journalnodes.md to which `zkfc-rs status` refers.
+//! The procedures of docs/recovery.md to which `zkfc-rs status` refers.
 
 use anyhow::{Context, Result};
 use system_tests::ha::{NAMENODES, QUORUM};
 
 use super::console::{Console, START};
 
-const MANUAL: &str = include_str!("../../../docs/journalnodes.md");
+const MANUAL: &str = include_str!("../../../docs/recovery.md");
 const NAME_DIR: &str = "/var/hadoop/dfs/name";
 
 impl Console {

@@ -49,7 +49,7 @@ pub(super) fn check(
 pub(super) fn check_gap(info: &NameserviceInfo) -> Option<Finding> {
     let (first, last) = info.needed_gap()?.into_inner();
     let found = format!("transactions {first} to {last} are missing on every JournalNode");
-    let remedy = "see \"Fill a gap in the journal\" in docs/journalnodes.md";
+    let remedy = "see \"Fill a gap in the journal\" in docs/recovery.md";
     Some(Finding::doubtful(AREA, format!("journal of {}", info.name), found, remedy))
 }
 

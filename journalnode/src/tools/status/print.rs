@@ -76,7 +76,7 @@ pub(super) fn render(status: &QuorumStatus, style: OutputStyle) -> String {
     if let Some(gap) = status.journal.gap() {
         text += &line(format_args!(
             "  Transactions {} to {} are missing on every JournalNode. See \"Fill a gap in the \
-             journal\" in docs/journalnodes.md.",
+             journal\" in docs/recovery.md.",
             gap.start(),
             gap.end()
         ));

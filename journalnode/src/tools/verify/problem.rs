@@ -314,7 +314,7 @@ impl Problem {
             Self::EpochFile(_) | Self::WriterAbovePromise { .. } => {
                 "do not start this JournalNode, because it may have lost its promised epoch. Keep \
                  a copy of the directory and rebuild the node as if its disk had been wiped (see \
-                 docs/journalnodes.md)"
+                 docs/recovery.md)"
             }
             Self::CommittedFile(_) => {
                 "delete the file while the JournalNode is stopped; the committed transaction ID is \
@@ -337,13 +337,13 @@ impl Problem {
             }
             Self::NotFormatted => {
                 "check that the directory is correct and the disk is mounted. If the disk was \
-                 wiped, rebuild the node (see docs/journalnodes.md); never format a single node of \
+                 wiped, rebuild the node (see docs/recovery.md); never format a single node of \
                  a cluster manually"
             }
             Self::PaxosFile(_) | Self::PaxosAbovePromise { .. } => {
                 "do not start this JournalNode, because it may contradict a recovery that it \
                  accepted. Keep a copy of the directory and rebuild the node as if its disk had \
-                 been wiped (see docs/journalnodes.md)"
+                 been wiped (see docs/recovery.md)"
             }
             Self::PaxosWithoutSegment => {
                 "no action is needed if the segment was purged; this file will be purged after the \

@@ -31,7 +31,7 @@ pub(super) fn empty_majority(situation: &Situation<'_>) -> Vec<Step> {
         names.filter(|(_, node)| node.is(SyncState::NotFormatted)).map(mount).collect();
     let are_all_empty = steps.len() == nodes.len();
     let lost = "If the journal has been lost, follow \"Recover from the loss of a majority\" in \
-        docs/journalnodes.md. Never format a NameNode that has data.";
+        docs/recovery.md. Never format a NameNode that has data.";
     steps.push(advice(lost));
     if are_all_empty {
         let convert = "If you are converting a single NameNode to HA, stop that NameNode, and create the \
@@ -47,7 +47,7 @@ pub(super) fn gap(situation: &Situation<'_>) -> Option<Step> {
     let (first, last) = situation.ns.needed_gap()?.into_inner();
     Some(advice(format!(
         "Transactions {first} to {last} are missing on every JournalNode. A NameNode that needs them \
-         cannot start or catch up. Follow \"Fill a gap in the journal\" in docs/journalnodes.md."
+         cannot start or catch up. Follow \"Fill a gap in the journal\" in docs/recovery.md."
     )))
 }
 
@@ -57,7 +57,7 @@ pub(super) fn unknown_beginning(situation: &Situation<'_>) -> Option<Step> {
     let first = situation.ns.journal.first_txid().filter(|first| *first > 1)?;
     situation.ns.namenodes.iter().all(NameNodeInfo::is_stopped).then(|| advice(format!(
         "The journal begins at transaction {first} on the JournalNodes. If a NameNode exits and logs a \
-         gap in the edit log, follow \"Fill a gap in the journal\" in docs/journalnodes.md."
+         gap in the edit log, follow \"Fill a gap in the journal\" in docs/recovery.md."
     )))
 }
 
