@@ -22,6 +22,9 @@ use crate::inspect::InspectClient;
 /// The node must be a running `journalnode` daemon. Hadoop's JournalNode does not support
 /// scrubbing.
 ///
+/// With Kerberos, this command needs mutual TLS: set the keys dfs.journalnode.inspect.tls.* as
+/// described in docs/security.md.
+///
 /// Exit status: 0 if no damage was found, 1 if a segment was damaged (even if it was repaired), 2
 /// if a segment could not be checked.
 #[derive(Clone, Debug, Args)]
