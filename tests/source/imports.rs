@@ -14,7 +14,7 @@ const ORDER: [(&str, &str); 5] = [
     (
         "proto/common/src",
         "keys plural task process host mutant keystore conf tls security journal_nodes logging supervisor \
-         prometheus tools command_line poll_cache cluster overview compat internal",
+         storage_directories prometheus tools command_line poll_cache cluster overview compat internal",
     ),
     (
         "proto/ipc/src",

@@ -12,14 +12,14 @@ use hadoop_common::conf::HostPort;
 use hadoop_common::conf::nameservices::shared_journal;
 use hadoop_common::internal::cluster::{HostFaults, Text};
 use hadoop_common::internal::keys::NAMENODE_NAME_DIR;
-use hadoop_common::internal::task;
+use hadoop_common::internal::{storage_directories, task};
 use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_ipc::net::{connect_within, resolve};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 
 use crate::http::ControllerStatus;
-use crate::settings::{ControllerSettings, SiteFiles, storage_directories};
+use crate::settings::{ControllerSettings, SiteFiles};
 use crate::types::{Health, ServiceState};
 
 /// A check that takes longer finds nothing. An overview page waits 2 s for the whole report.

@@ -18,11 +18,7 @@ mod status_pages;
 pub(crate) mod timing;
 mod zookeeper;
 
-use std::path::PathBuf;
-
-use anyhow::Context;
 use hadoop_common::conf::{ConfError, Configuration};
-use url::Url;
 
 pub use controller_settings::{ControllerSettings, UnknownNode};
 pub use host::{Host, SystemHost, local_namenode};
@@ -51,26 +47,4 @@ pub(crate) fn non_empty(conf: &Configuration, key: &str) -> Result<Option<String
 /// Like `non_empty`, for a required key. `why` explains the requirement in the error.
 fn required(conf: &Configuration, key: &'static str, why: &str) -> Result<String, StartFailure> {
     non_empty(conf, key)?.ok_or_else(|| StartFailure::value(key, "", why))
-}
-
-/// Returns the local directories of a key such as `dfs.namenode.name.dir`.
-pub(crate) fn storage_directories(conf: &Configuration, key: &str) -> anyhow::Result<Vec<PathBuf>> {
-    let mut paths = Vec::new();
-    for text in conf.strings(key)? {
-        let path = match Url::parse(&text) {
-            Ok(url) if url.scheme() == "file" => url.to_file_path().ok(),
-            Ok(_) => None,
-            Err(_) => Some(PathBuf::from(&text)),
-        };
-        // Hadoop decodes or truncates a path that contains `%`, `#`, `?` or `$`, so it
-        // would format a different directory from the one that this tool checks.
-        let path = path.filter(|path| path.is_absolute() && !text.contains(['%', '#', '?', '$']));
-        paths.push(path.with_context(|| {
-            format!(
-                "{key}: {text} must be an absolute local path without the characters %, #, \
-                         ? or $"
-            )
-        })?);
-    }
-    Ok(paths)
 }

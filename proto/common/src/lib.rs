@@ -19,6 +19,7 @@ mod poll_cache;
 mod process;
 pub mod prometheus;
 pub mod security;
+mod storage_directories;
 pub mod supervisor;
 mod task;
 #[cfg(feature = "tls")]

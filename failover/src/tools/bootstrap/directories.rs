@@ -7,10 +7,9 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail, ensure};
 use hadoop_common::conf::Configuration;
 use hadoop_common::internal::keys::{NAMENODE_EDITS_DIR, NAMENODE_NAME_DIR};
+use hadoop_common::internal::storage_directories;
 use md5::{Digest, Md5};
 use rustix::io::{FdFlags, fcntl_setfd};
-
-use crate::settings::storage_directories;
 
 pub(super) const DIRECTORY_KEYS: [&str; 2] = [NAMENODE_NAME_DIR, NAMENODE_EDITS_DIR];
 

@@ -7,6 +7,7 @@ use anyhow::{Context, Result, bail, ensure};
 use hadoop_common::conf::Configuration;
 use hadoop_common::conf::nameservices::effective_key;
 use hadoop_common::internal::keys::{HA_NAMENODE_ID, NAMENODE_EDITS_DIR, NAMENODE_NAME_DIR};
+use hadoop_common::internal::storage_directories;
 use hadoop_ipc::net::resolve;
 use itertools::Itertools;
 
@@ -70,17 +71,11 @@ impl LocalNameNode {
                 conf.set(key, &value, &own);
             }
         }
-        let listed = |key: &str| parse_directories(key, &conf.string(key)?.unwrap_or_default());
+        let listed = |key: &str| non_empty(key, storage_directories(&conf, key)?);
         let for_images = listed(NAMENODE_NAME_DIR)?;
         let image_directories = for_images.len();
         let directories: Vec<_> =
             for_images.into_iter().chain(listed(NAMENODE_EDITS_DIR)?).unique().collect();
-        if let Some(relative) = directories.iter().find(|path| path.is_relative()) {
-            bail!(
-                "{NAMENODE_NAME_DIR} and {NAMENODE_EDITS_DIR} must contain absolute paths, not {}",
-                relative.display()
-            );
-        }
         let threshold = if conf.raw(THRESHOLD).is_some() { conf.float(THRESHOLD)? } else { 0.999 };
         let (cluster, name) = (cluster.clone(), namenode.name.clone());
         Ok(Self { cluster, name, directories, image_directories, safe_mode_threshold: threshold })
@@ -136,25 +131,10 @@ pub(super) fn move_current_aside(directory: &Path, restore_ms: u64) -> Result<()
     Ok(())
 }
 
-/// Parses a directory list in the format of `dfs.namenode.name.dir`: comma-separated paths or
-/// `file:` URIs.
-pub(super) fn parse_directories(key: &str, value: &str) -> Result<Vec<PathBuf>> {
-    let entries = value.split(',').map(str::trim).filter(|entry| !entry.is_empty());
-    let paths = entries.map(|entry| {
-        let path = entry.strip_prefix("file://").or(entry.strip_prefix("file:"));
-        // Hadoop would decode or truncate a URI that contains any of the characters checked below.
-        let is_plain = path.map_or(!entry.contains("://"), |path| {
-            path.starts_with('/') && !path.contains(['%', '#', '?'])
-        });
-        ensure!(
-            is_plain && !entry.contains("${"),
-            "{key}: {entry} is not a plain local directory. Use the form /path or file:///path"
-        );
-        Ok(Path::new(path.unwrap_or(entry)).components().collect())
-    });
-    let paths: Vec<PathBuf> = paths.try_collect()?;
-    ensure!(!paths.is_empty(), "{key} does not specify a directory");
-    Ok(paths.into_iter().unique().collect())
+/// Fails if the key or option `name` lists no directory.
+pub(super) fn non_empty(name: &str, directories: Vec<PathBuf>) -> Result<Vec<PathBuf>> {
+    ensure!(!directories.is_empty(), "{name} does not specify a directory");
+    Ok(directories)
 }
 
 #[cfg(test)]
@@ -162,14 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn directories_are_read_as_the_site_files_have_them() {
-        let read = |value| parse_directories("--into", value);
-        let expected = ["/a", "/b", "/c", "d"].map(PathBuf::from);
-        assert_eq!(read("file:///a, file:/b,\n  /c/,/c,d").unwrap(), expected);
-        for value in
-            ["", "hdfs://nn/a", "file://host/a", "file://${hadoop.tmp.dir}/a", "file:///a%20b"]
-        {
-            assert!(read(value).unwrap_err().to_string().contains("--into"), "{value}");
-        }
+    fn an_empty_list_of_directories_is_rejected() {
+        assert!(non_empty("--into", Vec::new()).unwrap_err().to_string().contains("--into"));
     }
 }

@@ -18,12 +18,13 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 use clap::{ArgGroup, Args};
+use hadoop_common::internal::parse_directories;
 use hadoop_common::tools::{ToolExit, report};
 
 use self::console::{Consent, say, with_progress};
 use self::deleted::Recovery;
 use self::in_place::{InPlaceRestore, Parameters};
-use self::local_namenode::{LocalNameNode, parse_directories};
+use self::local_namenode::{LocalNameNode, non_empty};
 use self::point::RestorePoint;
 use self::site::Site;
 use super::{block_on, failed, load_conf};
@@ -175,7 +176,7 @@ impl RestoreArgs {
         // The name of an existing directory may contain a comma.
         let is_directory = |value: &str| !value.starts_with("file:") && Path::new(value).is_dir();
         let directories = match into.to_str().filter(|value| !is_directory(value)) {
-            Some(value) => parse_directories("--into", value)?,
+            Some(value) => non_empty("--into", parse_directories("--into", value)?)?,
             None => vec![into.into()],
         };
         directories.iter().try_for_each(|directory| ensure_free(directory))?;
