@@ -15,7 +15,8 @@ use crate::archive::{Archiver, ArchiverOptions, Cluster, Restorer, Store};
 use crate::fetch::Credentials;
 use crate::node::JournalNode;
 use crate::restart::{ConfiguredJournal, NameNodes, QuorumProbe, RestartCoordinator, StopCheck};
-use crate::settings::{node_access, restart_options, user_access};
+use crate::settings::daemon_settings::restart_options;
+use crate::settings::{node_access, user_access};
 use crate::tools::restore::{self, RestoreArgs};
 use crate::tools::status::quorums;
 

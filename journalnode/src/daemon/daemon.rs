@@ -33,7 +33,7 @@ use crate::restart::{ClusterAccess, RestartCoordinator};
 use crate::rpc::HttpAddress;
 use crate::scrub::Scrubber;
 use crate::settings::{
-    HTTP_ADDRESS, HTTPS_ADDRESS, Settings, access, introduced, node_access, restart_options,
+    DaemonSettings, HTTP_ADDRESS, HTTPS_ADDRESS, Settings, access, introduced, node_access,
 };
 use crate::slow_disk::SlowDiskWatch;
 use crate::storage::disk::RealDisk;
@@ -99,7 +99,7 @@ impl Daemon {
         logging: Arc<LogLevels>,
         mut sockets: Sockets,
     ) -> Result<Self, StartError> {
-        let settings = Settings::from_conf(&conf)?;
+        let settings = DaemonSettings::from_conf(&conf)?;
         let directories = edits_directories(&settings)?;
         let secure = match settings.kerberos.clone() {
             Some(kerberos) => Some(Service::log_in(kerberos).await?),
@@ -123,14 +123,14 @@ impl Daemon {
             auth: secure.map_or(Auth::Simple, |secure| secure.auth()),
             authorize: ServiceLevel::from_conf(&conf, Arc::clone(&groups))?,
             shutdown_grace: DRAIN_TIMEOUT,
-            ..settings.rpc
+            ..settings.rpc.clone()
         };
         let asked = settings.rpc_address;
         let callers = access.filter.as_ref().and_then(Filter::known_callers).map(Arc::clone);
         let web = (HttpAddress::of(http.main_listener()), callers);
         let rpc = bind_rpc(asked, options, &node, web, &mut sockets).await?;
         let (inspect, inspect_reachable) = bind_inspect(&settings.inspect, &mut sockets).await;
-        let (own, options) = ((Arc::clone(&node), rpc.local_addr()), restart_options(&conf)?);
+        let (own, options) = ((Arc::clone(&node), rpc.local_addr()), settings.restart);
         let restarts = Arc::new(RestartCoordinator::new(&conf, own, (&to_cluster, user), options));
         let http = http.with_restarts(Arc::clone(&restarts));
         let offer = HandOverState::pack(&node, &rpc, sockets);

@@ -8,7 +8,6 @@ use hadoop_common::conf::{ConfError, Configuration, TimeUnit};
 
 use super::{SettingsError, bandwidth, keys};
 use crate::index::IndexOptions;
-use crate::restart::{RestartOptions, writer_max_idle};
 use crate::scrub::ScrubOptions;
 use crate::sync::SyncOptions;
 
@@ -103,23 +102,6 @@ pub(super) fn sync_options(
         reserve_bytes,
         rejoin: conf.boolean_or(keys::SYNC_FORMAT, true)?,
         settle: millis(keys::SYNC_FORMAT_WAIT, elections.max(recoveries))?,
-    })
-}
-
-/// The default wait at shutdown. It must end before the process is killed, which the packaged
-/// systemd unit and Kubernetes (by default) do 30 s after the stop signal.
-const DEFAULT_SHUTDOWN_WAIT: Duration = Duration::from_secs(20);
-
-pub(crate) fn restart_options(conf: &Configuration) -> Result<RestartOptions, ConfError> {
-    Ok(RestartOptions {
-        resumes_segments: conf.boolean_or(keys::RESUME_SEGMENT, true)?,
-        writer_max_idle: writer_max_idle(conf),
-        requests_rolls: conf.boolean_or(keys::REQUEST_ROLL, true)?,
-        shutdown_wait: conf.duration_or(
-            keys::SHUTDOWN_WAIT,
-            TimeUnit::Milliseconds,
-            DEFAULT_SHUTDOWN_WAIT,
-        )?,
     })
 }
 

@@ -92,10 +92,3 @@ pub(super) const RESERVE: &str = "dfs.journalnode.free-space.reserve.bytes";
 /// The default free space reserve. 64 MiB is enough for several segments, so in-progress segments
 /// can still grow.
 pub(super) const DEFAULT_RESERVE_BYTES: i64 = 64 << 20;
-
-/// Not in Hadoop: whether a node that the writer has excluded requests a roll of the edit log.
-pub(crate) const REQUEST_ROLL: &str = "dfs.journalnode.restart.request-roll";
-/// Not in Hadoop: the maximum time that a shutdown waits for the quorum; 0 for no wait.
-pub(super) const SHUTDOWN_WAIT: &str = "dfs.journalnode.restart.shutdown-wait";
-/// Not in Hadoop: whether a clean shutdown lets the next process resume the in-progress segment.
-pub(super) const RESUME_SEGMENT: &str = "dfs.journalnode.restart.resume-segment";

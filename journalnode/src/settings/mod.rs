@@ -2,6 +2,7 @@
 //! component starts.
 
 mod access;
+pub(crate) mod daemon_settings;
 mod journals;
 mod keys;
 mod login;
@@ -34,12 +35,12 @@ use crate::storage::StorageOptions;
 use crate::sync::SyncOptions;
 
 pub use access::access;
-pub(crate) use journals::restart_options;
+pub(crate) use daemon_settings::{DaemonSettings, REQUEST_ROLL};
+pub(crate) use keys::NAMENODE_PRINCIPAL;
 pub use keys::{
     EDITS_DIR, HTTP_ADDRESS, HTTP_BIND_HOST, HTTP_POLICY, HTTPS_ADDRESS, HTTPS_BIND_HOST,
     INSPECT_ADDRESS, INSPECT_TLS_CERTIFICATE, KEYTAB, PRINCIPAL, RPC_ADDRESS, RPC_BIND_HOST,
 };
-pub(crate) use keys::{NAMENODE_PRINCIPAL, REQUEST_ROLL};
 pub use login::{credentials, introduced, user_credentials};
 pub(crate) use login::{node_access, user_access};
 pub use servers::{HttpsOptions, WebOptions, inspect_host_port, inspect_tls};
@@ -48,7 +49,7 @@ pub use ssl::server_store;
 /// The NameNode's default interval at which standbys poll for edits.
 const TAIL_PERIOD: Duration = Duration::from_secs(60);
 
-/// All settings that the daemon reads from its configuration.
+/// The settings of the daemon's servers, journals and background tasks.
 #[derive(Clone)]
 pub struct Settings {
     /// `dfs.journalnode.edits.dir`.
@@ -87,13 +88,14 @@ pub struct Settings {
 impl Settings {
     /// Reads and checks the configuration.
     pub fn from_conf(conf: &Configuration) -> Result<Self, SettingsError> {
+        DaemonSettings::from_conf(conf).map(|settings| settings.base)
+    }
+
+    fn read_fields(conf: &Configuration) -> Result<Self, SettingsError> {
         let kerberos = kerberos_options(conf, &SystemHostNames::new())?;
         let edits_dirs_by_nameservice = suffixed_edits_dirs(conf)?;
         let edits_dir = PathBuf::from(conf.required(keys::EDITS_DIR)?);
         let index = index_options(conf, &edits_dir, &edits_dirs_by_nameservice)?;
-        // These options are validated but not stored, because adding a field to this public struct
-        // would be a breaking change.
-        restart_options(conf)?;
         Ok(Self {
             edits_dir,
             edits_dirs_at_start: edits_dirs_at_start(conf)?,

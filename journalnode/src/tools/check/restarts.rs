@@ -5,17 +5,17 @@ use hadoop_common::tools::finding::Finding;
 use hadoop_ipc::kerberos::Login;
 
 use crate::restart::{ConfiguredJournal, NameNodes, RollError, WriterState};
-use crate::settings::{REQUEST_ROLL, Settings, node_access, restart_options};
+use crate::settings::{DaemonSettings, REQUEST_ROLL, node_access};
 
 const AREA: &str = "restarts";
 
 /// Returns one row for each journal. No roll is requested.
 pub(super) async fn check(
     conf: &Configuration,
-    settings: &Settings,
+    settings: &DaemonSettings,
     login: Option<&Login>,
 ) -> Vec<Finding> {
-    if !restart_options(conf).is_ok_and(|options| options.requests_rolls) {
+    if !settings.restart.requests_rolls {
         return Vec::new();
     }
     let (journals, errors) = ConfiguredJournal::readable(conf);
