@@ -27,9 +27,9 @@ use crate::controller::{
     keep_lock_of_silent_namenode,
 };
 use crate::coordination::{LockService, LockSession};
+use crate::daemon_settings::DaemonSettings;
 use crate::engine;
 use crate::engine::{EvidencePolicy, Stop};
-use crate::fence::Fencer;
 use crate::http::StatusServer;
 use crate::namenode::{
     CallOptions, HealthMonitor, HealthReport, HealthSettings, NameNode, ThreadDump, rpc_target,
@@ -39,7 +39,7 @@ use crate::rpc::{Admins, Reports, ZkfcProtocol, server_options};
 use crate::self_fencing::{LeaseEnforcer, LeaseKeeper, RunningKeeper, watchdog};
 use crate::settings::{
     ControllerSettings, LOCAL_PAGES, STATUS_HTTP_ADDRESS, StartFailure, ZKFC_PORT,
-    ZooKeeperSettings, are_pages_local, pages_for_others, self_fencing,
+    ZooKeeperSettings, pages_for_others,
 };
 use crate::types::ServiceState;
 
@@ -116,7 +116,9 @@ const DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// A controller that is bound to its port and has a session, but has not joined the election.
 pub struct Daemon {
-    settings: Arc<ControllerSettings>,
+    settings: Arc<DaemonSettings>,
+    /// The warnings about the settings. They are logged only after a successful start.
+    warnings: Vec<String>,
     event_loop: EventLoop,
     handle: ControllerHandle,
     monitor: HealthMonitor,
@@ -144,13 +146,15 @@ impl Daemon {
         session: Arc<dyn LockSession>,
     ) -> Result<Self, StartFailure> {
         check_parent(&settings, session.as_ref()).await?;
+        let (settings, invalid) = DaemonSettings::parse(settings);
         check_fencing(&settings).await?;
+        invalid.error.map_or(Ok(()), Err)?;
         let (handle, mailbox) = ControllerHandle::new(settings.local.id.clone());
         let options = call_options(&settings, secure.as_ref())?;
         let fencing_tests = FencingTests::default();
         let login = secure.as_ref().map(|secure| secure.login().clone());
         let pages = credentials(&settings.conf, login.clone());
-        let namenodes = NameNodes::new(Arc::clone(&settings), options.clone());
+        let namenodes = NameNodes::with_settings(Arc::clone(&settings), options.clone());
         let (enforcer, peers) = (namenodes.enforcer.clone(), namenodes.peers());
         let reports = Arc::new(Reporter::new(
             handle.clone(),
@@ -171,8 +175,7 @@ impl Daemon {
         });
         let own = settings.active_node(rpc.local_addr().port());
         let lock_data = own.encode().into();
-        let journal = self_fencing(&settings.conf, &settings.local.id.nameservice)?;
-        let keeper = journal.map(|journal| {
+        let keeper = settings.self_fencing_journal().map(|journal| {
             LeaseKeeper::new(Arc::clone(&settings), own, journal, &options, enforcer.clone())
         });
         if let Some(keeper) = &keeper {
@@ -197,6 +200,7 @@ impl Daemon {
         let event_loop = EventLoop::new(parts, mailbox);
         Ok(Self {
             settings,
+            warnings: invalid.warnings,
             event_loop,
             handle,
             monitor,
@@ -231,6 +235,7 @@ impl Daemon {
         let Self { event_loop, handle, mut watchdog, rpc, .. } = self;
         let (stopping, stopped) = watch::channel(false);
         info!("serving {} on {}", self.settings.local.id, rpc.local_addr());
+        self.warnings.iter().for_each(|warning| warn!("{warning}"));
         let monitor = task::spawn(self.monitor.run());
         // The controller of an active NameNode never fences, so it needs no SSH logins.
         let controller = handle.clone();
@@ -304,12 +309,14 @@ pub(crate) async fn run_watchdog(
     secure: Option<Service>,
     lock: Arc<dyn LockService>,
 ) -> anyhow::Result<()> {
-    let journal = self_fencing(&settings.conf, &settings.local.id.nameservice)?;
-    let journal = journal.context("self-fencing is disabled in the site files")?;
+    let (settings, invalid) = DaemonSettings::parse(Arc::new(settings));
+    invalid.error.map_or(Ok(()), Err)?;
+    let journal =
+        settings.self_fencing_journal().context("self-fencing is disabled in the site files")?;
     let options = call_options(&settings, secure.as_ref())?;
     let own = settings.active_node(settings.local.zkfc_port);
     let enforcer = LeaseEnforcer::default();
-    let keeper = LeaseKeeper::new(Arc::new(settings), own, journal, &options, enforcer);
+    let keeper = LeaseKeeper::new(settings, own, journal, &options, enforcer);
     Ok(watchdog::run(keeper, lock).await?)
 }
 
@@ -346,9 +353,10 @@ async fn check_parent(
 }
 
 /// Checks that a fencing method is configured. Like Hadoop's ZKFC, the controller requires one.
-async fn check_fencing(settings: &ControllerSettings) -> Result<(), StartFailure> {
+async fn check_fencing(settings: &DaemonSettings) -> Result<(), StartFailure> {
     let namenode = settings.local.id.namenode.clone();
-    let fencer = Fencer::configured(&settings.conf, &settings.local)
+    let fencer = settings
+        .fencer(&settings.local)
         .map_err(|problem| StartFailure::NoFencer { namenode, reason: problem.to_string() })?;
     fencer.warnings().iter().for_each(|warning| warn!("{warning}"));
     fencer.delete_abandoned_files().await;
@@ -387,9 +395,9 @@ async fn bind_rpc(
     bound.map_err(|error| bind_failure(address, ZKFC_PORT, &error))
 }
 
-async fn bind_http(settings: &ControllerSettings) -> Result<Option<StatusServer>, StartFailure> {
+async fn bind_http(settings: &DaemonSettings) -> Result<Option<StatusServer>, StartFailure> {
     let Some(address) = &settings.http_address else {
-        return Ok(if are_pages_local(&settings.conf)? { bind_local_pages() } else { None });
+        return Ok(if settings.are_pages_local { bind_local_pages() } else { None });
     };
     let address = resolve(address, STATUS_HTTP_ADDRESS).await?;
     let bound = StatusServer::bind(address);

@@ -8,7 +8,8 @@
 //! - [`namenode`] is the client for NameNodes; [`rpc`] serves other controllers and `hdfs haadmin`.
 //! - `cluster` queries the state of a cluster, and `overview` collects it for the overview page.
 //! - [`http`] serves the controller's status and metrics; [`tools`] are the operator commands.
-//! - [`settings`] is the typed configuration, and [`cli`] handles the command line.
+//! - [`settings`] and `daemon_settings` are the typed configuration, and [`cli`] handles the
+//!   command line.
 
 pub mod cli;
 mod clock;
@@ -17,6 +18,7 @@ mod compat;
 pub mod controller;
 pub mod coordination;
 pub mod daemon;
+mod daemon_settings;
 pub mod engine;
 mod evidence;
 pub mod fence;

@@ -31,8 +31,8 @@ const ORDER: [(&str, &str); 5] = [
     ),
     (
         "failover/src",
-        "types simulation clock engine settings coordination namenode rpc fence http evidence self_fencing cluster \
-         controller overview logging daemon cli tools internal compat",
+        "types simulation clock engine settings coordination namenode rpc fence daemon_settings http evidence \
+         self_fencing cluster controller overview logging daemon cli tools internal compat",
     ),
 ];
 

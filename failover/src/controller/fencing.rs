@@ -373,7 +373,9 @@ async fn prepare(
     namenode: &NameNodeSettings,
     peer: &Arc<Peer>,
 ) -> Result<Ready, String> {
-    let fencer = Fencer::configured(&namenodes.settings.conf, namenode)
+    let fencer = namenodes
+        .settings
+        .fencer(namenode)
         .map_err(|problem| format!("cannot fence {}: {problem}", namenode.id))?;
     let evidence = EvidenceCollector::begin(namenodes, peer, namenode, &fencer);
     let target = FenceTarget::look_up(node, namenode).await;

@@ -10,6 +10,7 @@ use super::outage::Activity;
 use super::peer::Peer;
 use super::survey::{QuorumCheck, survey};
 use crate::coordination::LockSession;
+use crate::daemon_settings::DaemonSettings;
 use crate::engine::{Answer, CallId, EngineInput, Fault, Observed, Survey, SurveyPurpose};
 use crate::namenode::{
     self, CallOptions, NameNode, ThreadDump, longest_transition, rpc_target, transition_deadline,
@@ -28,7 +29,7 @@ const SILENCE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The clients for the NameNodes of the nameservice and for their controllers.
 pub struct NameNodes {
-    pub(super) settings: Arc<ControllerSettings>,
+    pub(super) settings: Arc<DaemonSettings>,
     pub(super) options: CallOptions,
     own: NameNode,
     peers: Peers,
@@ -77,6 +78,10 @@ impl Peers {
 impl NameNodes {
     /// Creates the clients without calling any NameNode. `options` apply to every call.
     pub fn new(settings: Arc<ControllerSettings>, options: CallOptions) -> Self {
+        Self::with_settings(DaemonSettings::parse(settings).0, options)
+    }
+
+    pub(crate) fn with_settings(settings: Arc<DaemonSettings>, options: CallOptions) -> Self {
         let local = &settings.local;
         // Refused connections are not retried: a NameNode that refuses connections is not active,
         // and the health monitor checks it again.

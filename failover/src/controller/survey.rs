@@ -1,12 +1,11 @@
 //! Runs the surveys of the JournalNodes, ZooKeeper and the NameNodes that the engine requests
 //! before a failover.
 
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::{join_all, try_join_all};
 use hadoop_common::conf::QuorumJournalUri;
-use hadoop_common::conf::nameservices::shared_journal;
 use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_ipc::net::resolve;
 use tokio::time::{Instant, timeout};
@@ -14,10 +13,11 @@ use tracing::warn;
 
 use super::peer::{Peer, PortState};
 use crate::coordination::LockSession;
+use crate::daemon_settings::DaemonSettings;
 use crate::engine::{Observed, Standby, Survey, SurveyPurpose};
 use crate::evidence::JournalQuorum;
 use crate::namenode::{CallOptions, NameNode};
-use crate::settings::{ControllerSettings, SiteFiles};
+use crate::settings::SiteFiles;
 use crate::types::{ServiceState, locked};
 
 /// The timeout for connecting to a JournalNode.
@@ -42,21 +42,18 @@ pub(super) struct QuorumCheck {
     journal: SharedJournal,
     nameservice: String,
     options: CallOptions,
-    site_files: SiteFiles,
+    site_files: Arc<SiteFiles>,
     last_success: Mutex<Option<Instant>>,
 }
 
 impl QuorumCheck {
     /// Returns `None` if the edits are not shared through JournalNodes.
-    pub(super) fn new(settings: &ControllerSettings, options: &CallOptions) -> Option<Self> {
-        let (conf, nameservice) = (&settings.conf, settings.local.id.nameservice.clone());
-        let uri = shared_journal(conf, Some(&nameservice)).ok().flatten()?;
-        let site_files = SiteFiles::new(conf, &nameservice);
+    pub(super) fn new(settings: &DaemonSettings, options: &CallOptions) -> Option<Self> {
         Some(Self {
-            journal: SharedJournal::new(conf, uri),
-            nameservice,
+            journal: SharedJournal::new(&settings.conf, settings.journal.clone()?),
+            nameservice: settings.local.id.nameservice.clone(),
             options: CallOptions { connect_timeout: CONNECT_TIMEOUT, ..options.clone() },
-            site_files,
+            site_files: Arc::clone(&settings.site_files),
             last_success: Mutex::default(),
         })
     }

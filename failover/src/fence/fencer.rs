@@ -42,8 +42,15 @@ impl Fencer {
         conf: &Configuration,
         namenode: &NameNodeSettings,
     ) -> Result<Self, FenceConfigError> {
-        let methods = namenode.fencing_methods.as_deref().unwrap_or_default();
-        Self::parse(methods, FenceOptions::from_conf(conf)?)
+        Self::for_namenode(namenode, FenceOptions::from_conf(conf)?)
+    }
+
+    /// Like [`Fencer::configured`], for options that are already parsed.
+    pub(crate) fn for_namenode(
+        namenode: &NameNodeSettings,
+        options: FenceOptions,
+    ) -> Result<Self, FenceConfigError> {
+        Self::parse(namenode.fencing_methods.as_deref().unwrap_or_default(), options)
     }
 
     /// Returns the startup warnings about settings that are valid but suspicious.

@@ -40,7 +40,6 @@ mod shell;
 mod ssh;
 
 pub use fencer::{Fencer, PreparedLogin};
-pub(crate) use options::keeps_logins;
 pub use options::{FenceConfigError, FenceOptions};
 pub use report::{CheckResult, CheckState, FenceReport, FenceTarget, MethodAttempt, Outcome};
 pub use shell::{CommaRule, ShellOptions};

@@ -3,7 +3,6 @@ use std::time::Duration;
 
 use hadoop_common::conf::{ConfError, Configuration, TimeUnit};
 use thiserror::Error;
-use tracing::warn;
 
 use super::shell::{CommaRule, ShellOptions};
 use crate::settings::non_empty;
@@ -40,10 +39,6 @@ const CLIENT_CONFIG: &str = "dfs.ha.zkfc.rs.fencing.ssh.config-file";
 /// The key for the directory of ssh's control sockets. Each open login has one socket.
 pub(super) const RUN_DIR: &str = "dfs.ha.zkfc.rs.run-dir";
 
-/// The key that controls whether a standby's controller keeps SSH connections open to the other
-/// NameNode hosts.
-const KEEP_LOGIN: &str = "dfs.ha.zkfc.rs.fencing.ssh.keep-login";
-
 /// The key for the timeout of a `shell` method; 0 disables the timeout.
 const SHELL_TIMEOUT: &str = "dfs.ha.zkfc.rs.fencing.shell.timeout";
 
@@ -60,15 +55,6 @@ impl FenceOptions {
     pub fn from_conf(conf: &Configuration) -> Result<Self, FenceConfigError> {
         Ok(Self { ssh: ssh_options(conf)?, shell: shell_options(conf)? })
     }
-}
-
-/// Whether logins are kept open for `sshfence`. Returns true if the key is not set, and false if
-/// its value is invalid.
-pub(crate) fn keeps_logins(conf: &Configuration) -> bool {
-    conf.boolean_or(KEEP_LOGIN, true).unwrap_or_else(|error| {
-        warn!("cannot keep an SSH connection open for fencing: {error}");
-        false
-    })
 }
 
 fn ssh_options(conf: &Configuration) -> Result<SshOptions, FenceConfigError> {

@@ -12,8 +12,9 @@ use tracing::{info, warn};
 
 use crate::cluster::{TargetCheck, check_fencing};
 use crate::controller::ControllerHandle;
+use crate::daemon_settings::DaemonSettings;
 use crate::fence::CheckState;
-use crate::settings::{ControllerSettings, NameserviceSettings, fencing_test_interval};
+use crate::settings::{ControllerSettings, NameserviceSettings};
 use crate::types::locked;
 
 /// The delay before the first fencing test, which gives the controller time to join the election.
@@ -67,12 +68,8 @@ impl FencingTests {
     }
 
     /// Runs fencing tests at the configured interval, but never during a failover.
-    pub(crate) async fn run(self, settings: Arc<ControllerSettings>, controller: ControllerHandle) {
-        let interval = fencing_test_interval(&settings.conf).unwrap_or_else(|error| {
-            warn!("periodic fencing tests are disabled: {error}");
-            None
-        });
-        let Some(interval) = interval else { return };
+    pub(crate) async fn run(self, settings: Arc<DaemonSettings>, controller: ControllerHandle) {
+        let Some(interval) = settings.fencing_test_interval else { return };
         let nameservice = settings.nameservice();
         let mut wait = FIRST_TEST_DELAY.min(interval);
         loop {

@@ -9,7 +9,6 @@ use futures_util::StreamExt;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use hadoop_common::conf::HostPort;
-use hadoop_common::conf::nameservices::shared_journal;
 use hadoop_common::internal::cluster::{HostFaults, Text};
 use hadoop_common::internal::keys::NAMENODE_NAME_DIR;
 use hadoop_common::internal::{storage_directories, task};
@@ -18,8 +17,9 @@ use hadoop_ipc::net::{connect_within, resolve};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 
+use crate::daemon_settings::DaemonSettings;
 use crate::http::ControllerStatus;
-use crate::settings::{ControllerSettings, SiteFiles};
+use crate::settings::SiteFiles;
 use crate::types::{Health, ServiceState};
 
 /// A check that takes longer finds nothing. An overview page waits 2 s for the whole report.
@@ -41,8 +41,8 @@ struct Storage {
 }
 
 impl HostCheck {
-    pub(super) fn new(ControllerSettings { conf, local, .. }: &ControllerSettings) -> Self {
-        let journal = shared_journal(conf, Some(&local.id.nameservice)).ok().flatten();
+    pub(super) fn new(settings: &DaemonSettings) -> Self {
+        let (conf, journal) = (&settings.conf, settings.journal.clone());
         let directories = storage_directories(conf, NAMENODE_NAME_DIR).unwrap_or_default();
         let storage = Arc::new(Mutex::new(Storage { directories, was_formatted: false }));
         if crate::simulation::host().is_none() {

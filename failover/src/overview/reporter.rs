@@ -16,11 +16,12 @@ use super::collector::Collector;
 use super::fencing_checks::FencingTests;
 use super::host_check::HostCheck;
 use crate::controller::ControllerHandle;
+use crate::daemon_settings::DaemonSettings;
 use crate::http::StatusSource;
 use crate::namenode::CallOptions;
 use crate::rpc::Reports;
 use crate::self_fencing::LeaseEnforcer;
-use crate::settings::{ControllerSettings, SiteFiles};
+use crate::settings::SiteFiles;
 use crate::types::{Health, NameNodeId, ServiceState};
 
 /// The age above which an overview is not used for metrics.
@@ -34,7 +35,7 @@ pub(crate) struct Reporter {
     collector: Collector,
     /// The probe of the local NameNode.
     probe: Option<ServiceProbe>,
-    site_files: SiteFiles,
+    site_files: Arc<SiteFiles>,
     host_check: HostCheck,
     latest: PollCache<ClusterInfo>,
 }
@@ -44,7 +45,7 @@ impl Reporter {
         controller: ControllerHandle,
         fencing: FencingTests,
         enforcer: LeaseEnforcer,
-        (settings, calls, credentials): (&ControllerSettings, &CallOptions, &Credentials),
+        (settings, calls, credentials): (&DaemonSettings, &CallOptions, &Credentials),
     ) -> Self {
         let (files, NameNodeId { nameservice, namenode }) =
             (settings.conf.base(), &settings.local.id);
@@ -59,7 +60,7 @@ impl Reporter {
         let addresses = NameNodeAddresses::from_conf(files, nameservice, Some(namenode));
         let probe =
             addresses.map(|addresses| ServiceProbe::new(&addresses.client, calls.identity.clone()));
-        let site_files = SiteFiles::new(files, nameservice);
+        let site_files = Arc::clone(&settings.site_files);
         Self {
             controller,
             fencing,

@@ -24,9 +24,9 @@ use super::{ElectionState, LeaseEnforcer};
 use crate::clock::since_boot;
 use crate::coordination::LockSession;
 use crate::coordination::zookeeper::lease_store::{LeaseStore, LeaseTerms};
+use crate::daemon_settings::DaemonSettings;
 use crate::evidence::{JournalQuorum, journal_of_lease};
 use crate::namenode::{CallOptions, NameNode, NameNodeProcess, rpc_target};
-use crate::settings::{ControllerSettings, SiteFiles};
 use crate::simulation;
 use crate::types::{ActiveNode, ServiceState, locked};
 
@@ -55,12 +55,11 @@ const WITHDRAWAL_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Maintains the lease of the local NameNode while the NameNode is active.
 pub(crate) struct LeaseKeeper {
-    settings: Arc<ControllerSettings>,
+    settings: Arc<DaemonSettings>,
     own: ActiveNode,
     namenode: NameNode,
     configured_journal: QuorumJournalUri,
     journal: Mutex<Arc<JournalQuorum>>,
-    site_files: SiteFiles,
     /// The process that was last granted a lease, and the time of its promotion.
     last_grant: Mutex<Option<(NameNodeProcess, Option<Instant>)>>,
     pub(super) enforcer: LeaseEnforcer,
@@ -78,7 +77,7 @@ enum Obstacle {
 impl LeaseKeeper {
     /// Creates the keeper without calling any server.
     pub(crate) fn new(
-        settings: Arc<ControllerSettings>,
+        settings: Arc<DaemonSettings>,
         own: ActiveNode,
         configured_journal: QuorumJournalUri,
         options: &CallOptions,
@@ -94,7 +93,6 @@ impl LeaseKeeper {
             namenode: NameNode::new(own.id.clone(), target, &options),
             journal: Mutex::new(Arc::new(journal)),
             configured_journal,
-            site_files: SiteFiles::new(&settings.conf, &own.id.nameservice),
             last_grant: Mutex::default(),
             settings,
             own,
@@ -253,8 +251,10 @@ impl LeaseKeeper {
         let journal = self.current_journal().await;
         let epochs = journal.promised_epochs(CALL_TIMEOUT, |_| false).await;
         let read_moved = async || {
-            let uri =
-                SharedJournal::new(&self.settings.conf, self.site_files.moved_journal().await?);
+            let uri = SharedJournal::new(
+                &self.settings.conf,
+                self.settings.site_files.moved_journal().await?,
+            );
             let moved =
                 journal.relocated(uri).await.filter(|moved| moved.nodes() != journal.nodes())?;
             Some((moved.promised_epochs(MOVE_TIMEOUT / 2, |_| false).await, moved))

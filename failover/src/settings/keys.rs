@@ -77,9 +77,6 @@ pub(super) const GRACEFUL_CONNECT_TIMEOUT: &str =
 /// If every fencing method has failed, evidence replaces fencing once the old active NameNode's
 /// host has been silent for this long. The default, 0, disables this.
 pub(crate) const EVIDENCE_SILENCE: &str = "dfs.ha.zkfc.rs.fencing.evidence.silence";
-/// Whether the controller suspends its active NameNode in a network partition, so that another
-/// controller can take over without fencing it.
-pub(crate) const SELF_FENCING: &str = "dfs.ha.zkfc.rs.self-fencing";
 /// The JAAS file for SASL authentication to ZooKeeper. Hadoop's ZKFC gets this file through
 /// `-Djava.security.auth.login.config`.
 pub(super) const JAAS_FILE: &str = "dfs.ha.zkfc.rs.zookeeper.jaas-file";

@@ -25,7 +25,6 @@ pub use host::{Host, SystemHost, local_namenode};
 pub use kerberos::local_kerberos_options;
 pub use keys::{ACL, AUTH, KERBEROS_PRINCIPAL, STATUS_HTTP_ADDRESS, ZKFC_PORT};
 pub use namenodes::NameNodeSettings;
-pub(crate) use nameservice::self_fencing;
 pub use nameservice::{EvidenceSettings, NameserviceSettings};
 pub(crate) use site_files::SiteFiles;
 pub use start_failure::StartFailure;

@@ -91,17 +91,6 @@ pub struct EvidenceSettings {
     pub journal: QuorumJournalUri,
 }
 
-/// Returns the JournalNodes that show whether an active NameNode is partitioned. Returns `None` if
-/// self-fencing is disabled, or if the shared edits are not on JournalNodes.
-pub(crate) fn self_fencing(
-    conf: &Configuration,
-    nameservice: &str,
-) -> Result<Option<QuorumJournalUri>, ConfError> {
-    let is_on = conf.boolean_or(keys::SELF_FENCING, true)?;
-    // Ignore an invalid shared edits URI here, because the NameNode reports it.
-    Ok(shared_journal(conf, Some(nameservice)).ok().flatten().filter(|_| is_on))
-}
-
 /// Reads the evidence settings; `None` if no silence period is configured. The period must be at
 /// least the session timeout, because a shorter silence proves nothing. JournalNodes are required,
 /// because only their quorum can promise to reject the old active NameNode's writes.

@@ -13,7 +13,6 @@ use crate::coordination::LockSession;
 use crate::evidence::{EpochPromise, journal_of_lease};
 use crate::fence::FenceReport;
 use crate::self_fencing::expiry_wait;
-use crate::settings::self_fencing;
 use crate::types::ActiveNode;
 
 /// How long the fencing methods may run before the epoch is raised. If the host is up, the methods
@@ -73,9 +72,7 @@ impl LeaseExpiry<'_> {
 
     async fn raise_epoch(&self) -> Result<(), String> {
         let settings = &self.namenodes.settings;
-        let journal = self_fencing(&settings.conf, &settings.local.id.nameservice);
-        let journal =
-            journal.map_err(|error| error.to_string())?.ok_or("self-fencing is disabled")?;
+        let journal = settings.self_fencing_journal().ok_or("self-fencing is disabled")?;
         let store = self
             .session
             .and_then(LockSession::lease_store)

@@ -1,14 +1,14 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use hadoop_common::conf::Configuration;
 use hadoop_common::internal::task;
 use tokio::time::{Instant, sleep};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::{debug, info};
 
 use super::Peer;
-use crate::fence::{FenceTarget, Fencer, PreparedLogin, keeps_logins};
+use crate::daemon_settings::DaemonSettings;
+use crate::fence::{FenceTarget, Fencer, PreparedLogin};
 use crate::settings::NameNodeSettings;
 use crate::types::locked;
 
@@ -54,7 +54,7 @@ impl PeerLogin {
     /// Keeps a login open while it is needed. Runs until the future is dropped.
     pub(super) async fn keep_open(
         &self,
-        conf: &Configuration,
+        settings: &DaemonSettings,
         peer: &NameNodeSettings,
         is_needed: impl Fn() -> bool,
     ) {
@@ -65,7 +65,7 @@ impl PeerLogin {
                 continue;
             }
             let began = Instant::now();
-            let mut login = log_in(conf, peer).await;
+            let mut login = log_in(settings, peer).await;
             let is_open = login.is_open();
             debug!(peer = %peer.id, is_open, "attempted an SSH login to prepare for a possible \
                  failover");
@@ -86,17 +86,22 @@ impl PeerLogin {
 
     /// Starts an SSH login after the NameNode has stopped responding, provided that fencing would
     /// begin with a login.
-    pub(super) fn begin(&self, conf: &Configuration, peer: &NameNodeSettings, fencer: &Fencer) {
-        if !keeps_logins(conf) || !fencer.begins_with_login() {
+    pub(super) fn begin(
+        &self,
+        settings: &Arc<DaemonSettings>,
+        peer: &NameNodeSettings,
+        fencer: &Fencer,
+    ) {
+        if !settings.keeps_logins || !fencer.begins_with_login() {
             return;
         }
         info!(
             peer = %peer.id,
             "another NameNode is not responding; logging in to its host in case it has to be fenced"
         );
-        let (conf, peer) = (conf.clone(), peer.clone());
+        let (settings, peer) = (Arc::clone(settings), peer.clone());
         // As with an open login, the remote shell does not run a kill command that arrives late.
-        let logging_in = async move { (log_in(&conf, &peer).await, Instant::now()) };
+        let logging_in = async move { (log_in(&settings, &peer).await, Instant::now()) };
         *locked(&self.begun) = Some(AbortOnDropHandle::new(task::spawn(logging_in)));
     }
 
@@ -172,8 +177,8 @@ async fn begin_again(fencer: &Fencer, target: &FenceTarget) -> Option<PreparedLo
 }
 
 /// Logs in to the host of another NameNode, and prepares that host for fencing.
-async fn log_in(conf: &Configuration, peer: &NameNodeSettings) -> PreparedLogin {
-    match Fencer::configured(conf, peer) {
+async fn log_in(settings: &DaemonSettings, peer: &NameNodeSettings) -> PreparedLogin {
+    match settings.fencer(peer) {
         Ok(fencer) => fencer.begin_ahead(&FenceTarget::configured(peer).await).await,
         Err(_) => PreparedLogin::default(),
     }

@@ -12,10 +12,11 @@ use login::PeerLogin;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::outage::{Activity, MAX_POLL_GAP, Observation};
+use crate::daemon_settings::DaemonSettings;
 use crate::evidence::{HostWatch, is_host_silent};
-use crate::fence::{Fencer, keeps_logins};
+use crate::fence::Fencer;
 use crate::namenode::{self, CallOptions, FaultKind, NameNode, ServiceStatus, rpc_target};
-use crate::settings::{ControllerSettings, NameNodeSettings};
+use crate::settings::NameNodeSettings;
 use crate::types::locked;
 
 /// The number of polls per response timeout.
@@ -40,7 +41,7 @@ const SSH_PORT: u16 = 22;
 /// The NameNode's state is polled continuously. If the active NameNode hangs, the hang is therefore
 /// already known when the failover begins, and slow steps can start before the lock is free.
 pub(crate) struct Peer {
-    settings: Arc<ControllerSettings>,
+    settings: Arc<DaemonSettings>,
     namenode: NameNodeSettings,
     options: CallOptions,
     /// The time since which the NameNode has not responded.
@@ -55,7 +56,7 @@ pub(crate) struct Peer {
 
 impl Peer {
     pub(super) fn new(
-        settings: &Arc<ControllerSettings>,
+        settings: &Arc<DaemonSettings>,
         namenode: NameNodeSettings,
         options: &CallOptions,
     ) -> Arc<Self> {
@@ -257,20 +258,19 @@ impl Peer {
         }
         *silent_since = Some(since);
         drop(silent_since);
-        let conf = &self.settings.conf;
-        if let Ok(fencer) = Fencer::configured(conf, &self.namenode) {
+        if let Ok(fencer) = self.settings.fencer(&self.namenode) {
             if self.settings.evidence.is_some() {
                 let _ = self.watch_host(&self.namenode, &fencer);
             }
-            self.login.begin(conf, &self.namenode, &fencer);
+            self.login.begin(&self.settings, &self.namenode, &fencer);
         }
     }
 
     /// Keeps an SSH login open on the NameNode's host while it is needed. Runs until the future is
     /// dropped.
     pub(super) async fn keep_login(&self, is_needed: impl Fn() -> bool) {
-        if keeps_logins(&self.settings.conf) {
-            self.login.keep_open(&self.settings.conf, &self.namenode, is_needed).await;
+        if self.settings.keeps_logins {
+            self.login.keep_open(&self.settings, &self.namenode, is_needed).await;
         }
     }
 

@@ -1,0 +1,158 @@
+//! The daemon's private settings. The released [`ControllerSettings`] cannot gain fields, so newer
+//! settings belong here.
+//!
+//! To add a key, define and parse the key in this file, and describe it in `docs/configuration.md`.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use hadoop_common::conf::nameservices::shared_journal;
+use hadoop_common::conf::{ConfError, QuorumJournalUri};
+
+use crate::fence::{FenceConfigError, FenceOptions, Fencer};
+use crate::settings::{
+    ControllerSettings, NameNodeSettings, SiteFiles, are_pages_local, fencing_test_interval,
+};
+
+/// Whether the controller suspends its active NameNode in a network partition, so that another
+/// controller can take over without fencing it.
+const SELF_FENCING: &str = "dfs.ha.zkfc.rs.self-fencing";
+
+/// Whether a standby's controller keeps SSH connections open to the other NameNode hosts.
+const KEEP_LOGIN: &str = "dfs.ha.zkfc.rs.fencing.ssh.keep-login";
+
+/// All settings of a controller, parsed once at startup, so that a failover parses nothing.
+#[derive(derive_more::Debug, derive_more::Deref)]
+pub(crate) struct DaemonSettings {
+    #[debug(skip)]
+    #[deref(forward)]
+    base: Arc<ControllerSettings>,
+    /// The JournalNodes; `None` if the edits are shared in another way.
+    pub(crate) journal: Option<QuorumJournalUri>,
+    is_self_fencing_enabled: bool,
+    fence_options: Result<FenceOptions, FenceConfigError>,
+    /// Whether logins are kept open for `sshfence`.
+    pub(crate) keeps_logins: bool,
+    /// The interval between fencing tests; `None` if the tests are disabled.
+    pub(crate) fencing_test_interval: Option<Duration>,
+    /// Whether the pages are served at their default address, because no address is configured.
+    pub(crate) are_pages_local: bool,
+    /// The files from which the settings were read.
+    #[debug(skip)]
+    pub(crate) site_files: Arc<SiteFiles>,
+}
+
+/// The invalid values that [`DaemonSettings::parse`] has found. The caller decides when to report
+/// them, because the order of the startup checks determines the exit status.
+#[derive(Debug, Default)]
+pub(crate) struct InvalidValues {
+    /// The first error that must prevent the controller from starting.
+    pub(crate) error: Option<ConfError>,
+    /// A message for each optional feature that an invalid value has disabled.
+    pub(crate) warnings: Vec<String>,
+}
+
+impl DaemonSettings {
+    /// Parses the remaining keys of `base.conf`. A feature whose value is invalid is disabled.
+    pub(crate) fn parse(base: Arc<ControllerSettings>) -> (Arc<Self>, InvalidValues) {
+        let (conf, nameservice) = (&base.conf, &base.local.id.nameservice);
+        let mut invalid = InvalidValues::default();
+        let settings = Self {
+            // Ignore an invalid shared edits URI here, because the NameNode reports it.
+            journal: shared_journal(conf, Some(nameservice)).ok().flatten(),
+            is_self_fencing_enabled: invalid.or_error(conf.boolean_or(SELF_FENCING, true)),
+            fence_options: FenceOptions::from_conf(conf),
+            keeps_logins: invalid.or_warning(
+                conf.boolean_or(KEEP_LOGIN, true),
+                "cannot keep an SSH connection open for fencing",
+            ),
+            fencing_test_interval: invalid
+                .or_warning(fencing_test_interval(conf), "periodic fencing tests are disabled"),
+            are_pages_local: invalid.or_error(are_pages_local(conf)),
+            site_files: Arc::new(SiteFiles::new(conf, nameservice)),
+            base,
+        };
+        (Arc::new(settings), invalid)
+    }
+
+    /// Returns the JournalNodes that show whether an active NameNode is partitioned. Returns `None`
+    /// if self-fencing is disabled, or if the shared edits are not on JournalNodes.
+    pub(crate) fn self_fencing_journal(&self) -> Option<QuorumJournalUri> {
+        self.journal.clone().filter(|_| self.is_self_fencing_enabled)
+    }
+
+    /// Returns the fencer with the methods that are configured for a NameNode.
+    pub(crate) fn fencer(&self, namenode: &NameNodeSettings) -> Result<Fencer, FenceConfigError> {
+        Fencer::for_namenode(namenode, self.fence_options.clone()?)
+    }
+}
+
+impl InvalidValues {
+    fn or_error<T: Default>(&mut self, value: Result<T, ConfError>) -> T {
+        value.unwrap_or_else(|error| {
+            self.error.get_or_insert(error);
+            T::default()
+        })
+    }
+
+    fn or_warning<T: Default>(&mut self, value: Result<T, ConfError>, consequence: &str) -> T {
+        value.unwrap_or_else(|error| {
+            self.warnings.push(format!("{consequence}: {error}"));
+            T::default()
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use hadoop_common::conf::{Configuration, Environment};
+
+    use super::*;
+
+    fn parse(pairs: &[(&str, &str)]) -> Result<(Arc<DaemonSettings>, InvalidValues), String> {
+        let cluster = [
+            ("dfs.nameservices", "ns"),
+            ("dfs.ha.namenodes.ns", "nn1,nn2"),
+            ("dfs.ha.namenode.id", "nn1"),
+            ("dfs.namenode.rpc-address.ns.nn1", "localhost:8020"),
+            ("dfs.namenode.rpc-address.ns.nn2", "localhost:8021"),
+            ("dfs.namenode.shared.edits.dir", "qjournal://localhost:8485/ns"),
+            ("dfs.ha.automatic-failover.enabled", "true"),
+            ("ha.zookeeper.quorum", "localhost:2181"),
+        ];
+        let mut conf = Configuration::empty(Environment::empty());
+        cluster.iter().chain(pairs).for_each(|(key, value)| conf.set(key, value, "test"));
+        let base = ControllerSettings::from_conf(&conf).map_err(|error| error.to_string())?;
+        Ok(DaemonSettings::parse(Arc::new(base)))
+    }
+
+    #[test]
+    fn self_fencing_needs_its_key_and_journalnodes() {
+        let is_on = |pairs| parse(pairs).unwrap().0.self_fencing_journal().is_some();
+        assert!(is_on(&[]));
+        assert!(!is_on(&[(SELF_FENCING, "false")]));
+        assert!(!is_on(&[("dfs.namenode.shared.edits.dir", "file:///nfs")]));
+    }
+
+    /// Returns an invalid value for a boolean key. Any other text selects the key's default.
+    fn with_endless_substitution(key: &str) -> Vec<(&str, &str)> {
+        vec![(key, "${a}"), ("a", "${b}"), ("b", "${a}")]
+    }
+
+    #[test]
+    fn an_invalid_value_for_self_fencing_is_an_error() {
+        let (settings, invalid) = parse(&with_endless_substitution(SELF_FENCING)).unwrap();
+        assert!(invalid.error.unwrap().to_string().contains(SELF_FENCING));
+        assert_eq!(settings.self_fencing_journal(), None);
+    }
+
+    #[test]
+    fn invalid_values_for_optional_features_disable_them_with_a_warning() {
+        let interval = ("dfs.ha.zkfc.rs.fencing.test-interval", "often");
+        let pairs = [with_endless_substitution(KEEP_LOGIN), vec![interval]].concat();
+        let (settings, invalid) = parse(&pairs).unwrap();
+        assert!(invalid.error.is_none());
+        assert_eq!(invalid.warnings.len(), 2, "{invalid:?}");
+        assert_eq!((settings.keeps_logins, settings.fencing_test_interval), (false, None));
+    }
+}
