@@ -96,7 +96,8 @@ impl Page {
             age,
         );
         let lease = session.map_or(0.0, |session| session.lease_remaining_seconds);
-        let help = "Minimum time until the ZooKeeper session can expire.";
+        let help = "Minimum time until the ZooKeeper session can expire if ZooKeeper stops \
+                    responding.";
         self.gauge("session_lease_remaining_seconds", help, &[], lease);
     }
 
@@ -122,8 +123,8 @@ impl Page {
             );
         }
         let stuck = status.stuck_fencing.as_ref();
-        let help = "How long fencing has been failing while no NameNode is active; 0 if fencing is \
-                    not failing.";
+        let help = "How long fencing of the old active NameNode has been failing while no NameNode \
+                    is active; 0 if fencing is not failing.";
         let seconds = stuck.map_or(0.0, |stuck| stuck.since_seconds);
         self.gauge("fencing_stuck_seconds", help, &[], seconds);
         if let Some(age) = status.breadcrumb_age_seconds {
@@ -190,8 +191,8 @@ impl Page {
             let labels = [("nameservice", name), ("level", &level), ("sentence", &sentence)];
             self.gauge(
                 "verdict",
-                "Always 1; the labels contain the overall cluster status, as shown on the \
-                 overview page.",
+                "Always 1; the labels contain the verdict of the overview page. The level is `ok`, \
+                 `warning`, `trouble` or `unknown`.",
                 &labels,
                 1.0,
             );
@@ -202,7 +203,8 @@ impl Page {
                 let Some(spare) = margin.spare else { continue };
                 let labels = [("nameservice", name), ("kind", kind)];
                 let help = "Number of additional server failures that can be tolerated; negative \
-                            if too few servers are up.";
+                            if too few servers are up. The kind is `namenode`, `journalnode` or \
+                            `zookeeper`.";
                 self.gauge("spare_servers", help, &labels, spare as f64);
             }
         }
@@ -215,10 +217,11 @@ impl Page {
         // A role that this user has no permission to read must not count as "not active".
         if nameservice.active().is_some() || !nodes.is_empty() && nodes.iter().all(is_polled) {
             let actives = nodes.iter().filter(|node| node.is_active()).count() as f64;
-            let help = "Number of NameNodes that report being active; 0 if no NameNode responds.";
+            let help = "Number of NameNodes that report being active. If the value is 0, HDFS is \
+                        down or this host cannot reach any NameNode.";
             self.gauge("active_namenodes", help, &labels, actives);
         }
-        let help = "1 if a restore is waiting for `journalnode restore --finish`.";
+        let help = "1 if a started restore is waiting for `journalnode restore --finish`.";
         self.gauge("restore_unfinished", help, &labels, bit(nameservice.has_unfinished_restore));
         nodes.iter().for_each(|node| self.namenode(&nameservice.name, node));
     }
@@ -232,7 +235,7 @@ impl Page {
         let labels = [("nameservice", nameservice), ("namenode", &*node.id), ("role", role)];
         if let Ok(safe_mode) = &node.safe_mode {
             let help = "1 if the NameNode is in safe mode. Safe mode on the active NameNode \
-                        blocks writes.";
+                        blocks writes. The role is `active`, `standby` or `observer`.";
             self.gauge("namenode_safe_mode", help, &labels, bit(safe_mode.is_some()));
         }
         if node.is_active() {
@@ -247,7 +250,8 @@ impl Page {
             self.gauge("namenode_lag_txns", help, &labels, lag as f64);
         }
         if let Some(at) = progress.checkpoint_ms {
-            let help = "Time of the last checkpoint, as Unix time.";
+            let help = "Time of the last checkpoint, as Unix time. The value advances only if a \
+                        standby NameNode creates checkpoints.";
             self.gauge("last_checkpoint_timestamp_seconds", help, &labels[..1], at as f64 / 1e3);
         }
         if let Some(txns) = progress.txns_since_checkpoint {

@@ -55,8 +55,14 @@ fn count(value: impl TryInto<i64>) -> Reading {
 
 /// Returns the journal's counters.
 pub(super) fn counters(journal: &Journal) -> Vec<JournalMetric<u64>> {
-    let (metrics, scrub) = (journal.metrics(), journal.scrub_metrics());
-    let (counted, [cache, disk]) = (metrics.counters(), metrics.edits_answers());
+    let mut all = counters_with_bean(journal);
+    all.extend(counters_without_bean(journal));
+    all
+}
+
+fn counters_with_bean(journal: &Journal) -> Vec<JournalMetric<u64>> {
+    let metrics = journal.metrics();
+    let counted = metrics.counters();
     let (misses, unsynced) =
         (metrics.cache_misses().misses(), counted.batches_written_while_lagging);
     vec![
@@ -94,15 +100,25 @@ pub(super) fn counters(journal: &Journal) -> Vec<JournalMetric<u64>> {
         .bean("TxnsServedViaRpc"),
         metric("txns_written", "Number of transactions written.", counted.txns_written)
             .bean("TxnsWritten"),
+    ]
+}
+
+fn counters_without_bean(journal: &Journal) -> Vec<JournalMetric<u64>> {
+    const FROM_DISK: &str = "Number of requests for edits served from disk. If this counter rises \
+        quickly, the edits cache is too small for the standby NameNodes.";
+    const HEALED: &str = "Number of damaged segments replaced. If this counter rises, the disk is \
+        corrupting data; replace the disk.";
+    let (scrub, [cache, disk]) = (journal.scrub_metrics(), journal.metrics().edits_answers());
+    vec![
         metric("edits_from_cache", "Number of requests served from the edits cache.", cache),
-        metric("edits_from_disk", "Number of requests for edits served from disk.", disk),
+        metric("edits_from_disk", FROM_DISK, disk),
         metric(
             "scrub_segments",
             "Number of finalized segments checked by the scrubber.",
             scrub.segments_checked(),
         ),
         metric("scrub_bytes", "Bytes read by the scrubber.", scrub.bytes_checked()),
-        metric("segments_healed", "Number of damaged segments replaced.", scrub.segments_healed()),
+        metric("segments_healed", HEALED, scrub.segments_healed()),
     ]
 }
 
@@ -122,7 +138,7 @@ fn position_gauges(status: &JournalStatus) -> Vec<JournalMetric<Reading>> {
     vec![
         metric(
             "last_txid",
-            "ID of the last transaction written.",
+            "ID of the last transaction written. Compare the value across JournalNodes.",
             Number(status.highest_written.0),
         )
         .bean("LastWrittenTxId"),
@@ -152,6 +168,10 @@ fn health_gauges(status: &JournalStatus, now: Instant) -> Vec<JournalMetric<Read
     use Reading::{Absent, Age, Flag};
     const STALLED: &str =
         "Age of the oldest pending disk operation, or of a request queued behind it.";
+    const FREE: &str = "Free disk space available to the journal. Alert well before the value \
+        falls to `journalnode_free_space_reserve_bytes`.";
+    const DAMAGED: &str = "Number of damaged finalized segments. If the value rises, the disk is \
+        corrupting data; replace the disk.";
     let (failed, damaged) = (status.failed_segments.len(), status.damaged_segments.len());
     let is_out = status.out_of_service.is_some();
     let free = status.free_space_bytes().map_or(Absent { bean: -1 }, count);
@@ -162,17 +182,15 @@ fn health_gauges(status: &JournalStatus, now: Instant) -> Vec<JournalMetric<Read
             .bean("FailedSegments"),
         metric(
             "out_of_service",
-            "1 if the journal is out of service and rejects writes.",
+            "1 if the disk has failed, so that the journal is out of service and rejects writes.",
             Flag(is_out),
         )
         .bean("OutOfService"),
-        metric("free_space_bytes", "Free disk space available to the journal.", free)
-            .bean("FreeSpaceBytes"),
+        metric("free_space_bytes", FREE, free).bean("FreeSpaceBytes"),
         metric("free_space_reserve_bytes", "Free disk space required to start a segment.", reserve)
             .bean("FreeSpaceReserveBytes"),
         metric("cache_bytes", "Size of the edits cache.", cached).bean("EditsCacheBytes"),
-        metric("damaged_segments", "Number of damaged finalized segments.", count(damaged))
-            .bean("DamagedSegments"),
+        metric("damaged_segments", DAMAGED, count(damaged)).bean("DamagedSegments"),
         metric("stalled_seconds", STALLED, Age(status.stalled_for(now))).bean("StalledMillis"),
     ]
 }

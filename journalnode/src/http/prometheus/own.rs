@@ -67,12 +67,9 @@ impl NativeMetrics {
         for state in ["off", "opening", "rebuilding", "ready"] {
             let labels: Labels<'_> = &[("state", state)];
             let is = bit(index.state.name() == state);
-            self.gauge(
-                "index_state",
-                "State of the index: 1 for the current state, 0 for the others.",
-                labels,
-                is,
-            );
+            let help = "State of the index: 1 for the current state, 0 for the others. If the \
+                index is off, the log gives the reason; other functions are not affected.";
+            self.gauge("index_state", help, labels, is);
         }
         let [done, of] = index.state.rebuilt();
         let mut gauge = |name, help, value: u64| self.gauge(name, help, &[], value as f64);
@@ -112,8 +109,9 @@ impl NativeMetrics {
             rpc.received_bytes,
         );
         self.counter("rpc_sent_bytes", "Bytes sent by the RPC server.", &[], rpc.sent_bytes);
-        let dropped = rpc.dropped_connections;
-        self.counter("rpc_dropped_connections", "Number of RPC connections refused.", &[], dropped);
+        let help = "Number of RPC connections refused, because clients opened more connections \
+            than `ipc.server.max.connections` or `LimitNOFILE` allows.";
+        self.counter("rpc_dropped_connections", help, &[], rpc.dropped_connections);
         self.gauge(
             "rpc_connections",
             "Number of open RPC connections.",
@@ -135,12 +133,8 @@ impl NativeMetrics {
         for (method, rate) in &rpc.detailed {
             let labels: Labels<'_> = &[("method", method)];
             let (count, seconds) = (rate.overall.count, rate.overall.total_ns as f64 / 1e9);
-            self.counter(
-                "rpc_calls",
-                "Number of RPC calls, by method or exception.",
-                labels,
-                count,
-            );
+            let help = "Number of RPC calls, by method or exception.";
+            self.counter("rpc_calls", help, labels, count);
             let name = ("journalnode_rpc_call_seconds", "_total");
             let help = "Total time from the arrival of an RPC call to its reply, by method or \
                 exception.";
@@ -156,7 +150,9 @@ impl NativeMetrics {
             "Resident memory size in bytes.",
             process.resident_bytes as f64,
         );
-        gauge("process_open_files", "Number of open file descriptors.", process.open_files as f64);
+        let help = "Number of open file descriptors. If the value approaches \
+            `journalnode_process_max_open_files`, raise `LimitNOFILE`.";
+        gauge("process_open_files", help, process.open_files as f64);
         gauge(
             "process_max_open_files",
             "Maximum number of open file descriptors.",
@@ -165,7 +161,9 @@ impl NativeMetrics {
         gauge("process_threads", "Number of threads.", process.threads as f64);
         if site.inspect != InspectState::Off {
             let listens = bit(site.inspect == InspectState::Yes);
-            gauge("inspect_listening", "1 if the inspection service is listening.", listens);
+            let help = "1 if the inspection service is listening. If the value is 0, the log gives \
+                the reason; other functions are not affected.";
+            gauge("inspect_listening", help, listens);
         }
         gauge("process_uptime_seconds", "Process uptime in seconds.", uptime.as_secs_f64());
         let name = ("journalnode_process_cpu_seconds", "_total");
@@ -225,8 +223,9 @@ impl NativeMetrics {
             let help = "Seconds since the last batch was written.";
             self.gauge("last_write_age_seconds", help, labels, age_seconds(last));
         }
-        let help = "State of the journal relative to its writer (in-step, idle, awaiting-writer or \
-            out-of-step): 1 for the current state, 0 for the others.";
+        let help = "State of the journal relative to its writer, the active NameNode: 1 for the \
+            current state, 0 for the others. `in-step` means in sync, and `out-of-step` means \
+            excluded by the writer.";
         for word in WriterRelation::WORDS {
             let labels = [labels, &[("standing", word)]].concat();
             self.gauge("standing", help, &labels, bit(status.standing.word() == word));
