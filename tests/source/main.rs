@@ -4,6 +4,7 @@
 mod configuration;
 mod documents;
 mod imports;
+mod metrics;
 mod simulated;
 
 use std::collections::BTreeMap;

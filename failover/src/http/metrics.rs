@@ -309,6 +309,7 @@ mod tests {
     use futures_util::future::BoxFuture;
     use hadoop_common::internal::cluster::{SafeMode, ServiceCheck};
     use hadoop_common::overview::{Archive, FencingTest, Overview, Response};
+    use test_support::manual::metrics::{check_section, families, table};
 
     use super::*;
     use crate::http::FailoverSummary;
@@ -353,6 +354,7 @@ mod tests {
             let test = FencingTest { ok: Some(false), ..FencingTest::default() };
             ControllerReport {
                 fencing: [("nn1".into(), test)].into(),
+                self_fencing: Some(true),
                 ..ControllerReport::default()
             }
         }
@@ -453,9 +455,9 @@ mod tests {
         expect_test::expect_file!["testdata/states.txt"].assert_eq(&found);
     }
 
-    #[test]
-    fn alerts_and_dashboard_use_metrics_that_exist() {
-        let mut served = ControllerStatus { failovers: Vec::new(), ..standby() };
+    /// Renders the metrics in a state in which every optional metric is present.
+    fn render_all() -> String {
+        let mut served = ControllerStatus { breadcrumb_age_seconds: Some(1.0), ..standby() };
         served.failovers.push(FailoverSummary {
             at_ms: 0,
             from: None,
@@ -465,7 +467,22 @@ mod tests {
             seconds: 0.0,
             ok: true,
         });
-        let text = render(Some(&served), Some(&Shown), 0.0, 0);
+        render(Some(&served), Some(&Shown), 0.0, 0)
+    }
+
+    #[test]
+    fn the_metrics_reference_is_current() {
+        let mut page = Page(Exposition::default());
+        page.overview(Shown.last_poll().as_deref());
+        let (cluster, mut controller) = (families(&page.0.text()), families(&render_all()));
+        controller.retain(|name, _| !cluster.contains_key(name));
+        check_section("controller", &table(&controller)).unwrap();
+        check_section("cluster", &table(&cluster)).unwrap();
+    }
+
+    #[test]
+    fn alerts_and_dashboard_use_metrics_that_exist() {
+        let text = render_all();
         let names: Vec<_> = text.lines().filter_map(|line| line.split(['{', ' ']).next()).collect();
         for file in [
             include_str!("../../../docs/examples/prometheus/alerts.yaml"),

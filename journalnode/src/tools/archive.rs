@@ -471,6 +471,7 @@ pub use self::ArchiveArgs as Options;
 #[cfg(test)]
 mod tests {
     use hadoop_common::conf::QuorumJournalUri;
+    use test_support::manual::metrics::{check_section, families, table};
 
     use super::*;
     use crate::settings::conf_of;
@@ -496,6 +497,16 @@ mod tests {
     fn quorum(journal: &str) -> Quorum {
         let uri = QuorumJournalUri::parse(&format!("qjournal://n1:1/{journal}")).unwrap();
         Quorum { nameservice: None, uri }
+    }
+
+    #[test]
+    fn the_metrics_reference_is_current() {
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("archive.prom");
+        let directories = vec!["/user".to_owned()];
+        let snapshots = SnapshotStatus { taken_ms: Some(0), directories, ..Default::default() };
+        write_metrics(&file, "ns", 0, &snapshots).unwrap();
+        check_section("archiver", &table(&families(&fs::read_to_string(file).unwrap()))).unwrap();
     }
 
     #[test]

@@ -4,5 +4,6 @@ mod abuse;
 mod authentication;
 mod daemon;
 mod golden;
+mod metrics_reference;
 mod pages;
 mod segments;

@@ -1,8 +1,9 @@
-//! The code that the simulation and the tests on real Hadoop share.
+//! The code that the simulation, the tests on real Hadoop and the daemons' own tests share.
 //!
 //! The tests on real Hadoop cannot depend on the simulation, because Cargo would then build the
 //! daemons under test with the simulation's features.
 
 pub mod fault;
+pub mod manual;
 pub mod schedule;
 pub mod zookeeper;
