@@ -105,11 +105,13 @@ impl InvalidValues {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::conf::{Configuration, Environment};
+    use hadoop_common::conf::{Configuration, Environment, HostPort};
+    use test_support::manual::defaults::{DefaultsCheck, Pairs};
 
     use super::*;
+    use crate::settings::LOCAL_PAGES;
 
-    fn parse(pairs: &[(&str, &str)]) -> Result<(Arc<DaemonSettings>, InvalidValues), String> {
+    fn parse(pairs: Pairs<'_>) -> Result<(Arc<DaemonSettings>, InvalidValues), String> {
         let cluster = [
             ("dfs.nameservices", "ns"),
             ("dfs.ha.namenodes.ns", "nn1,nn2"),
@@ -124,6 +126,57 @@ mod tests {
         cluster.iter().chain(pairs).for_each(|(key, value)| conf.set(key, value, "test"));
         let base = ControllerSettings::from_conf(&conf).map_err(|error| error.to_string())?;
         Ok(DaemonSettings::parse(Arc::new(base)))
+    }
+
+    fn describe(pairs: Pairs<'_>) -> Result<String, String> {
+        let (settings, invalid) = parse(pairs)?;
+        let mut settings = Arc::into_inner(settings).unwrap();
+        if invalid.error.is_some()
+            || !invalid.warnings.is_empty()
+            || settings.fence_options.is_err()
+        {
+            return Err(format!("{invalid:?} {:?}", settings.fence_options));
+        }
+        // Compare the parsed values, without the configurations from which they come.
+        let mut base = ControllerSettings::clone(&settings.base);
+        base.conf = Configuration::default();
+        base.peers.iter_mut().chain([&mut base.local]).for_each(|one| one.properties.clear());
+        if std::mem::take(&mut settings.are_pages_local) {
+            base.http_address = HostPort::parse(&LOCAL_PAGES.to_string(), 0).ok();
+        }
+        Ok(format!("{settings:?} {base:?}"))
+    }
+
+    #[test]
+    fn the_manual_has_the_defaults_of_the_keys_that_hadoop_lacks() {
+        let jaas = tempfile::NamedTempFile::new().unwrap();
+        let section = |name| {
+            let module = "org.apache.zookeeper.server.auth.DigestLoginModule";
+            format!("{name} {{ {module} required username={name} password=secret; }};\n")
+        };
+        std::fs::write(&jaas, section("Client") + &section("other")).unwrap();
+        let kerberos = [
+            ("hadoop.security.authentication", "kerberos"),
+            ("dfs.namenode.kerberos.principal", "nn/localhost@EXAMPLE.COM"),
+            ("dfs.namenode.keytab.file", "/etc/nn.keytab"),
+        ];
+        let login = [("dfs.ha.zkfc.rs.zookeeper.kerberos", "true")];
+        let check = DefaultsCheck {
+            prefix: "dfs.ha.zkfc.",
+            describe: &describe,
+            contexts: &[
+                &kerberos,
+                &[&kerberos[..], &login].concat(),
+                &[("dfs.ha.zkfc.rs.zookeeper.jaas-file", jaas.path().to_str().unwrap())],
+                &[("dfs.ha.zkfc.rs.fencing.ssh.known-hosts", "strict")],
+            ],
+            values_of_phrases: &[
+                ("the default of `ssh`", ""),
+                ("part of the command, unless the text could be two commands", ""),
+            ],
+            never_empty: &[],
+        };
+        check.run();
     }
 
     #[test]

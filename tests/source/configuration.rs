@@ -116,7 +116,7 @@ fn every_key_in_the_manual_is_in_the_sources() {
 }
 
 /// Hadoop's defaults are in a table of the sources; those that the manual puts in backticks are the
-/// same.
+/// same. The tests of each daemon's `DaemonSettings` check the defaults of the keys marked †.
 #[test]
 fn the_defaults_in_the_manual_are_those_of_the_daemons() {
     let empty = tempfile::tempdir().unwrap();

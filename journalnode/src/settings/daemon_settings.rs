@@ -49,3 +49,40 @@ pub(crate) fn restart_options(conf: &Configuration) -> Result<RestartOptions, Co
         )?,
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use hadoop_common::conf::{Environment, GenericOptions};
+    use hadoop_common::tls::{pem_authorities, pem_identity};
+    use test_support::manual::defaults::{DefaultsCheck, Pairs};
+
+    use super::*;
+    use crate::http::HttpOptions;
+    use crate::settings::keys;
+
+    fn describe(pairs: Pairs<'_>) -> anyhow::Result<String> {
+        let mut conf = GenericOptions::parse([])?.load(Environment::empty())?;
+        pairs.iter().for_each(|(key, value)| conf.set(key, value, "test"));
+        let settings = DaemonSettings::from_conf(&conf)?;
+        let Settings { journals, sync, scrub, index, inspect, .. } = &settings.base;
+        let web = (HttpOptions::from_conf(&conf)?, pem_identity(&conf)?, pem_authorities(&conf)?);
+        Ok(format!("{:?}", (&settings, journals, sync, scrub, index, inspect, web)))
+    }
+
+    #[test]
+    fn the_manual_has_the_defaults_of_the_keys_that_hadoop_lacks() {
+        let inspect_tls =
+            [keys::INSPECT_TLS_CERTIFICATE, keys::INSPECT_TLS_KEY, keys::INSPECT_TLS_CLIENT_CA];
+        let check = DefaultsCheck {
+            prefix: "dfs.journalnode.",
+            describe: &|pairs| describe(pairs).map_err(|error| error.to_string()),
+            contexts: &[&[(keys::EDITS_DIR, "/data/jn"), (keys::LOG_ROLL_PERIOD, "100s")]],
+            values_of_phrases: &[
+                ("2 × `dfs.ha.log-roll.period`", "200s"),
+                ("the edits directory + `-index`", "/data/jn-index"),
+            ],
+            never_empty: &inspect_tls,
+        };
+        check.run();
+    }
+}

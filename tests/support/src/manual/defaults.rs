@@ -1,0 +1,69 @@
+//! Checks the defaults of the keys that `docs/configuration.md` marks with †.
+//!
+//! Hadoop has no defaults for these keys, so each default is a constant in the code that parses the
+//! key. A documented default is correct if setting the key to that value changes no setting.
+
+const PAGE: &str = include_str!("../../../../docs/configuration.md");
+
+/// The prefixes of the keys of `journalnode` and of `zkfc-rs`.
+pub const PREFIXES: [&str; 2] = ["dfs.journalnode.", "dfs.ha.zkfc."];
+
+/// Every key must accept one of these values, and that value must change a setting. Otherwise, the
+/// check of the key's default would prove nothing.
+const OTHER_VALUES: [&str; 7] = ["true", "false", "77777", "off", "strict", "java", "other"];
+
+/// Configuration keys and their values.
+pub type Pairs<'a> = &'a [(&'a str, &'a str)];
+
+/// The inputs for checking one daemon's defaults.
+pub struct DefaultsCheck<'a> {
+    /// One of [`PREFIXES`].
+    pub prefix: &'a str,
+    /// Returns the debug output of all settings for a configuration, or the error.
+    pub describe: &'a dyn Fn(Pairs<'_>) -> Result<String, String>,
+    /// The configurations in which each key is checked. Some keys matter only if others are set.
+    pub contexts: &'a [Pairs<'a>],
+    /// The value for each default that the page gives in words. `none` is the empty value.
+    pub values_of_phrases: Pairs<'a>,
+    /// The keys whose default is `none`, but that reject the empty value. The check only verifies
+    /// that setting such a key changes the result.
+    pub never_empty: &'a [&'a str],
+}
+
+impl DefaultsCheck<'_> {
+    /// Panics if a documented default differs from the daemon's default.
+    pub fn run(&self) {
+        assert!(PREFIXES.contains(&self.prefix));
+        let (mut found, mut wrong) = (0, Vec::new());
+        for row in PAGE.lines().filter(|line| line.starts_with('|') && line.contains('†')) {
+            let cells: Vec<_> = row.split(" | ").collect();
+            let key = cells[0].trim_matches(['|', ' ', '`', '†']);
+            assert!(PREFIXES.iter().any(|prefix| key.starts_with(prefix)), "no test checks {key}");
+            if key.starts_with(self.prefix) {
+                found += 1;
+                wrong.extend(self.problem(key, cells[1]).map(|why| format!("{key}: {why}")));
+            }
+        }
+        assert!(wrong.is_empty(), "in docs/configuration.md:\n{}", wrong.join("\n"));
+        assert!(found > 15, "{found}");
+    }
+
+    fn problem(&self, key: &str, documented: &str) -> Option<String> {
+        let mut phrases = self.values_of_phrases.iter().chain(&[("none", "")]);
+        let default = phrases.find(|(phrase, _)| *phrase == documented).map_or(documented, |p| p.1);
+        let is_comparable = !(default.is_empty() && self.never_empty.contains(&key));
+        let mut has_effect = false;
+        for context in self.contexts.iter().filter(|pairs| pairs.iter().all(|pair| pair.0 != key)) {
+            let with = |value: &str| (self.describe)(&[context, &[(key, value)][..]].concat());
+            let unset = (self.describe)(context);
+            assert!(unset.is_ok(), "{context:?}: {unset:?}");
+            if is_comparable && with(default) != unset {
+                return Some(format!("the default is not {documented}"));
+            }
+            // A key without a default may name a file that has to exist, so an error is an effect.
+            let mut others = OTHER_VALUES.into_iter().map(with);
+            has_effect |= others.any(|set| set != unset && (set.is_ok() || default.is_empty()));
+        }
+        (!has_effect).then(|| "the key has no effect on the settings that are compared".to_owned())
+    }
+}
