@@ -10,7 +10,7 @@ use crate::tools::time::utc;
 pub use crate::conf::own_journal::{JournalLookupError, own_journal};
 pub use crate::host::dns::is_name_absent;
 pub use crate::logging::without_error_codes;
-pub use crate::overview::to_overview::overview_data;
+pub use crate::overview::full_overview::overview_data;
 pub use crate::plural::counted;
 pub use crate::poll_cache::PollCache;
 pub use crate::storage_directories::{DirectoryError, parse_directories, storage_directories};

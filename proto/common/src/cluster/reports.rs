@@ -83,3 +83,21 @@ impl ArchiveReport {
     /// have it.
     pub const METHOD: &'static str = "reportArchive";
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn controller_reports_of_older_and_newer_releases_are_parsed() {
+        let parse = |json| serde_json::from_str::<FullControllerReport>(json).unwrap();
+        let older = parse(r#"{"at_ms": 7, "failover": null, "fencing": {}}"#);
+        assert_eq!((older.report.at_ms, older.synced_txid), (7, None));
+        let newer = parse(
+            r#"{"at_ms": 7, "fencing": {}, "synced_txid": 9, "unknown": [1],
+                "host_faults": {"lacks_namespace": true, "unknown": true}}"#,
+        );
+        assert_eq!((newer.report.at_ms, newer.synced_txid), (7, Some(9)));
+        assert!(newer.host_faults.lacks_namespace);
+    }
+}

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::cluster::{ClusterInfo, ExpectedTxids, Hours, JournalInfo, JournalNodeInfo};
-use crate::overview::to_overview::extended_json;
-use crate::overview::{Journal, JournalReport, Overview, Response, json_response};
+use crate::overview::full_overview::FullOverview;
+use crate::overview::{Journal, JournalReport, Overview, Response};
 use crate::poll_cache::{POLL_TTL, PollCache};
 use crate::tools::time::now_ms;
 
@@ -38,7 +38,7 @@ impl Response {
     /// Returns the data for the overview page, with a health assessment for each nameservice.
     pub fn data(overview: Overview) -> Self {
         let (overview, cluster) = overview.judge_with_model();
-        json_response(extended_json(&overview, &cluster))
+        FullOverview::new(&overview, &cluster).to_response()
     }
 }
 

@@ -6,10 +6,11 @@
 //! a private cluster model, and convert it to these types. This module does no I/O.
 
 mod from_overview;
+pub(crate) mod full_overview;
 mod model;
 mod reports;
 mod responses;
-pub(crate) mod to_overview;
+mod to_overview;
 
 #[cfg(test)]
 mod tests;

@@ -41,6 +41,7 @@ impl JournalReport {
 
 #[cfg(test)]
 mod tests {
+    use crate::cluster::{FullJournalReport, RestartReport, ShutdownPhase};
     use crate::overview::{
         Hours, Journal, JournalNode, JournalNodeHours, JournalNodeState, JournalReport,
     };
@@ -66,6 +67,20 @@ mod tests {
 
     fn states(reports: Vec<JournalReport>) -> Vec<Option<JournalNodeState>> {
         compare(reports).0.nodes.iter().map(|node| node.state).collect()
+    }
+
+    #[test]
+    fn journal_reports_of_older_and_newer_releases_are_parsed() {
+        let parse = |json| serde_json::from_str::<FullJournalReport<JournalReport>>(json).unwrap();
+        let older = parse(r#"{"committed_txid": 7, "node": {"address": "jn1:8485"}}"#);
+        assert_eq!((older.report.committed_txid, older.restart), (Some(7), None));
+        let newer = parse(
+            r#"{"committed_txid": 7, "node": {"address": "jn1:8485", "unknown": 1}, "unknown": {},
+                "restart": {"accepts_edits": true, "shutdown": "waiting", "unknown": 1}}"#,
+        );
+        let shutdown = ShutdownPhase::Waiting;
+        let restart = RestartReport { accepts_edits: true, shutdown, ..RestartReport::default() };
+        assert_eq!((newer.report.committed_txid, newer.restart), (Some(7), Some(restart)));
     }
 
     #[test]

@@ -1,45 +1,14 @@
 //! Converts the cluster model to the public overview types, which define the format of
 //! `/overview.json`.
 
-use serde_json::{Value, json};
-
 use crate::cluster::{
     ClusterInfo, EnsembleInfo, Health, Implementation, JournalInfo, JournalNodeInfo, NameNodeInfo,
     NameserviceInfo, PollErrorKind, Polled, Readiness, SyncState, Text, ZooKeeperServerInfo,
-    is_restricted,
 };
 use crate::overview::{
-    Journal, JournalNode, JournalNodeState, NameNode, Nameservice, Overview, Response, ZooKeeper,
-    ZooKeeperServer, json_response,
+    Journal, JournalNode, JournalNodeState, NameNode, Nameservice, Overview, ZooKeeper,
+    ZooKeeperServer,
 };
-
-/// Returns the response to `/overview.json` for a cluster that has already been assessed.
-pub fn overview_data(cluster: &ClusterInfo) -> Response {
-    json_response(extended_json(&Overview::from(cluster), cluster))
-}
-
-/// Returns the JSON of an overview, with additional keys for values that the overview types cannot
-/// represent.
-pub(crate) fn extended_json(overview: &Overview, cluster: &ClusterInfo) -> String {
-    let mut json = json!(overview);
-    json["notes"] = cluster.foreign.iter().map(ToString::to_string).collect();
-    for (json, nameservice) in items(&mut json["nameservices"]).zip(&cluster.nameservices) {
-        json["unchecked"] = json!(nameservice.unchecked);
-        for (json, node) in items(&mut json["namenodes"]).zip(&nameservice.namenodes) {
-            json["safe_mode"] = json!(node.safe_mode.as_ref().ok().map(Option::is_some));
-            json["stalled_ms"] = json!(node.stall().map(|stall| stall.duration_ms));
-            json["access_denied"] = is_restricted(&node.role).into();
-        }
-        for (json, node) in items(&mut json["journal"]["nodes"]).zip(&nameservice.journal.nodes) {
-            json["access_denied"] = is_restricted(&node.state).into();
-        }
-    }
-    json.to_string()
-}
-
-fn items(array: &mut Value) -> impl Iterator<Item = &mut Value> {
-    array.as_array_mut().into_iter().flatten()
-}
 
 /// Returns the error text if a value was polled and the poll failed.
 fn error_text<T>(fact: &Polled<T>) -> Option<Text> {

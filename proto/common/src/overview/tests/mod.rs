@@ -110,8 +110,10 @@ fn the_json_of_each_state_matches_its_golden_file() {
     let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src/overview");
     for file in std::fs::read_dir(folder.join("testdata")).unwrap().map(Result::unwrap) {
         let state = without_hours(&std::fs::read_to_string(file.path()).unwrap());
-        let data = super::Response::data(serde_json::from_value(state).unwrap());
-        let data: Value = serde_json::from_str(&data.body).unwrap();
+        let body = super::Response::data(serde_json::from_value(state).unwrap()).body;
+        let data: Value = serde_json::from_str(&body).unwrap();
+        let keys = |json: &str| json.matches("\":").count();
+        assert_eq!(keys(&body), keys(&data.to_string()), "a key appears twice");
         let golden = folder.join("tests/golden").join(file.file_name());
         expect_test::expect_file![golden].assert_eq(&format!("{data:#}\n"));
     }
