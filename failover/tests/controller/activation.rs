@@ -9,7 +9,7 @@ use crate::{LONG_SESSION_TIMEOUT, Node, World, until};
 /// Returns a controller whose fencing process never exits, and the PID of that process.
 async fn fencing(world: &World, pid: &Path) -> (Node, u32) {
     world.leave_breadcrumb_of_nn2();
-    world.nn2.kill();
+    world.nn2.kill().await;
     let node = world.run("nn1").await;
     let read = || fs::read_to_string(pid).ok()?.trim().parse().ok();
     until("fencing runs", || read().is_some()).await;

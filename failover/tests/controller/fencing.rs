@@ -18,7 +18,7 @@ async fn fc_094_forced_fencing_uses_the_methods_configured_for_the_target() {
         .set("dfs.ha.fencing.methods.ns1.nn1", touch(&ours))
         .set("dfs.ha.fencing.methods.ns1.nn2", touch(&its));
     world.leave_breadcrumb_of_nn2();
-    world.nn2.kill();
+    world.nn2.kill().await;
     let node = world.run_until("nn1", "ACTIVE").await;
     assert!(its.exists() && !ours.exists());
     let timeline = node.failover().await;

@@ -1,12 +1,16 @@
-//! A fake NameNode that makes every requested transition.
+//! A fake NameNode that records its calls, and that fails or hangs on demand.
+
+#![allow(dead_code, reason = "two test binaries share this file, and each uses only a part")]
 
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
-use hadoop_ipc::server::{Call, CallError, Protocol, ProtocolDescriptor, Server, ServerOptions};
+use futures_util::future::{BoxFuture, pending, ready};
+use hadoop_ipc::server::{
+    Call, CallError, Protocol, ProtocolDescriptor, RpcException, RpcMetrics, Server, ServerOptions,
+};
 use hadoop_proto::Message;
 use hadoop_proto::common::{GetServiceStatusResponseProto, HaServiceStateProto};
 use tokio::task::JoinHandle;
@@ -18,42 +22,80 @@ static DESCRIPTOR: ProtocolDescriptor = ProtocolDescriptor {
     method_hashes: &[],
 };
 
-/// The state of a NameNode.
-struct Shared(Mutex<HaServiceStateProto>);
+/// How a fake NameNode responds to calls.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Answer {
+    /// The NameNode is healthy, and becomes active or standby on request.
+    Normal,
+    /// Like `Normal`, but the NameNode reports that safe mode prevents it from becoming active.
+    SafeMode,
+    /// Every method except `getServiceStatus` throws an exception with this class and message.
+    FailExceptStatus(&'static str, &'static str),
+    /// Every method throws an exception with this class and message.
+    Throw(&'static str, &'static str),
+    /// The NameNode never responds.
+    Hang,
+}
+
+struct State {
+    role: HaServiceStateProto,
+    answer: Answer,
+    calls: Vec<(String, Bytes)>,
+}
+
+struct Service(Mutex<State>);
 
 /// A fake NameNode and the server that runs it.
 pub struct FakeNameNode {
     pub address: SocketAddr,
-    shared: Arc<Shared>,
+    pub metrics: Arc<RpcMetrics>,
+    service: Arc<Service>,
     task: JoinHandle<()>,
 }
 
 impl FakeNameNode {
     pub async fn standby() -> Self {
-        Self::start(HaServiceStateProto::Standby).await
+        Self::standby_at(SocketAddr::from(([127, 0, 0, 1], 0))).await
     }
 
     pub async fn active() -> Self {
-        Self::start(HaServiceStateProto::Active).await
+        let namenode = Self::standby().await;
+        namenode.service.0.lock().unwrap().role = HaServiceStateProto::Active;
+        namenode
     }
 
-    async fn start(state: HaServiceStateProto) -> Self {
-        let shared = Arc::new(Shared(Mutex::new(state)));
-        let protocols: Vec<Arc<dyn Protocol>> = vec![shared.clone()];
-        let loopback = SocketAddr::from(([127, 0, 0, 1], 0));
-        let server = Server::bind(loopback, ServerOptions::default(), protocols).await.unwrap();
-        let address = server.local_addr();
-        let task = tokio::spawn(server.serve(std::future::pending()));
-        Self { address, shared, task }
+    pub async fn standby_at(address: SocketAddr) -> Self {
+        let role = HaServiceStateProto::Standby;
+        let state = State { role, answer: Answer::Normal, calls: Vec::new() };
+        let service = Arc::new(Service(Mutex::new(state)));
+        let protocols: Vec<Arc<dyn Protocol>> = vec![service.clone()];
+        let server = Server::bind(address, ServerOptions::default(), protocols).await.unwrap();
+        let (address, metrics) = (server.local_addr(), server.metrics());
+        let task = tokio::spawn(server.serve(pending()));
+        Self { address, metrics, service, task }
+    }
+
+    /// Sets how the NameNode responds to all later calls.
+    pub fn answer(&self, answer: Answer) {
+        self.service.0.lock().unwrap().answer = answer;
     }
 
     pub fn is_active(&self) -> bool {
-        *self.shared.0.lock().unwrap() == HaServiceStateProto::Active
+        self.service.0.lock().unwrap().role == HaServiceStateProto::Active
     }
 
-    /// Simulates a crash of the NameNode, which closes its sockets.
-    pub fn kill(&self) {
+    /// Returns the method and the request of each call so far.
+    pub fn calls(&self) -> Vec<(String, Bytes)> {
+        self.service.0.lock().unwrap().calls.clone()
+    }
+
+    /// Simulates a crash of the NameNode, which closes its sockets. Returns the freed address.
+    pub async fn kill(&self) -> SocketAddr {
         self.task.abort();
+        while !self.task.is_finished() {
+            tokio::task::yield_now().await;
+        }
+        self.address
     }
 }
 
@@ -63,27 +105,41 @@ impl Drop for FakeNameNode {
     }
 }
 
-impl Protocol for Shared {
+impl Protocol for Service {
     fn descriptor(&self) -> &ProtocolDescriptor {
         &DESCRIPTOR
     }
 
     fn call(self: Arc<Self>, call: Call) -> BoxFuture<'static, Result<Bytes, CallError>> {
         let mut state = self.0.lock().unwrap();
-        let mut response = Vec::new();
-        match call.method.as_str() {
-            "transitionToActive" => *state = HaServiceStateProto::Active,
-            "transitionToStandby" => *state = HaServiceStateProto::Standby,
-            "getServiceStatus" => {
-                response = GetServiceStatusResponseProto {
-                    state: *state as i32,
-                    ready_to_become_active: Some(true),
-                    not_ready_reason: None,
+        state.calls.push((call.method.clone(), call.request.clone()));
+        let throw = |class, message| Err(RpcException::new(class, message).into());
+        let response = match (state.answer, call.method.as_str()) {
+            (Answer::Hang, _) => return pending().boxed(),
+            (Answer::Throw(class, message), _) => throw(class, message),
+            (_, "getServiceStatus") => Ok(state.status()),
+            (Answer::FailExceptStatus(class, message), _) => throw(class, message),
+            (Answer::Normal | Answer::SafeMode, method) => {
+                match method {
+                    "transitionToActive" => state.role = HaServiceStateProto::Active,
+                    "transitionToStandby" => state.role = HaServiceStateProto::Standby,
+                    _ => {}
                 }
-                .encode_to_vec();
+                Ok(Bytes::new())
             }
-            _ => {}
-        }
-        std::future::ready(Ok(response.into())).boxed()
+        };
+        ready(response).boxed()
+    }
+}
+
+impl State {
+    fn status(&self) -> Bytes {
+        let is_in_safe_mode = self.answer == Answer::SafeMode;
+        let status = GetServiceStatusResponseProto {
+            state: self.role as i32,
+            ready_to_become_active: Some(!is_in_safe_mode),
+            not_ready_reason: is_in_safe_mode.then(|| "in safemode".to_owned()),
+        };
+        status.encode_to_vec().into()
     }
 }

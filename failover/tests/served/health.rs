@@ -7,8 +7,9 @@ use tokio::sync::mpsc::Receiver;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
+use crate::namenode::{Answer, FakeNameNode};
 use crate::proxy::{Cut, Proxy};
-use crate::{Answer, ScriptedNameNode, name_node, soon};
+use crate::{name_node, soon};
 
 /// An interval far longer than these tests, so that no result comes from a repeated check.
 const LONG_INTERVAL: Duration = Duration::from_secs(3600);
@@ -57,7 +58,8 @@ fn rare_checks() -> HealthSettings {
 
 #[tokio::test]
 async fn fc_081_state_and_health_are_polled_alternately_on_one_connection() {
-    let server = ScriptedNameNode::start(Answer::Normal).await;
+    let server = FakeNameNode::standby().await;
+    server.answer(Answer::SafeMode);
     let mut watched = Watched::start(server.address, frequent_checks());
     for _ in 0..3 {
         let report = watched.next().await;
@@ -75,7 +77,7 @@ async fn fc_081_state_and_health_are_polled_alternately_on_one_connection() {
 
 #[tokio::test]
 async fn fc_082_unhealthy_namenode_still_reports_its_state() {
-    let server = ScriptedNameNode::start(Answer::Normal).await;
+    let server = FakeNameNode::standby().await;
     let mut watched = Watched::start(server.address, frequent_checks());
     watched.next().await;
     server.answer(Answer::FailExceptStatus(class_name::HEALTH_CHECK_FAILED, "no space\n\tat Java"));
@@ -88,7 +90,8 @@ async fn fc_082_unhealthy_namenode_still_reports_its_state() {
 
 #[tokio::test]
 async fn fc_083_and_084_other_exceptions_count_as_not_responding_until_recovery() {
-    let server = ScriptedNameNode::start(Answer::Throw(class_name::RETRIABLE, "starting")).await;
+    let server = FakeNameNode::standby().await;
+    server.answer(Answer::Throw(class_name::RETRIABLE, "starting"));
     let mut watched = Watched::start(server.address, frequent_checks());
     for class in [class_name::RETRIABLE, class_name::ACCESS_CONTROL, class_name::IO] {
         server.answer(Answer::Throw(class, "text"));
@@ -104,7 +107,7 @@ async fn fc_083_and_084_other_exceptions_count_as_not_responding_until_recovery(
 
 #[tokio::test]
 async fn killed_namenode_is_detected_before_the_next_check() {
-    let server = ScriptedNameNode::start(Answer::Normal).await;
+    let server = FakeNameNode::standby().await;
     let mut watched = Watched::start(server.address, rare_checks());
     watched.next().await;
     let killed = Instant::now();
@@ -118,7 +121,7 @@ async fn killed_namenode_is_detected_before_the_next_check() {
 
 #[tokio::test]
 async fn namenode_killed_during_a_call_is_detected_immediately() {
-    let server = ScriptedNameNode::start(Answer::Normal).await;
+    let server = FakeNameNode::standby().await;
     let mut watched = Watched::start(server.address, frequent_checks());
     watched.next().await;
     server.answer(Answer::Hang);
@@ -138,7 +141,7 @@ async fn namenode_killed_during_a_call_is_detected_immediately() {
 
 #[tokio::test]
 async fn fc_085_hung_namenode_gets_exactly_the_rpc_timeout() {
-    let server = ScriptedNameNode::start(Answer::Normal).await;
+    let server = FakeNameNode::standby().await;
     let limit = Duration::from_millis(400);
     let mut watched =
         Watched::start(server.address, HealthSettings { rpc_timeout: limit, ..frequent_checks() });
@@ -153,7 +156,7 @@ async fn fc_085_hung_namenode_gets_exactly_the_rpc_timeout() {
 
 #[tokio::test]
 async fn hang_between_two_checks_is_detected_before_the_next_check() {
-    let server = ScriptedNameNode::start(Answer::Normal).await;
+    let server = FakeNameNode::standby().await;
     let (check_interval, rpc_timeout) = (Duration::from_secs(5), Duration::from_millis(100));
     let settings = HealthSettings { check_interval, rpc_timeout, ..frequent_checks() };
     let mut watched = Watched::start(server.address, settings);
@@ -166,7 +169,7 @@ async fn hang_between_two_checks_is_detected_before_the_next_check() {
 
 #[tokio::test]
 async fn namenode_that_closes_the_connection_but_keeps_running_stays_healthy() {
-    let server = ScriptedNameNode::start(Answer::Normal).await;
+    let server = FakeNameNode::standby().await;
     let proxy = Proxy::to(server.address).await;
     let mut watched = Watched::start(proxy.address, rare_checks());
     watched.next().await;
@@ -182,7 +185,7 @@ async fn namenode_that_closes_the_connection_but_keeps_running_stays_healthy() {
 
 #[tokio::test]
 async fn reset_and_two_refused_connections_prove_that_the_process_is_gone() {
-    let server = ScriptedNameNode::start(Answer::Normal).await;
+    let server = FakeNameNode::standby().await;
     let mut proxy = Proxy::to(server.address).await;
     let mut watched = Watched::start(proxy.address, rare_checks());
     watched.next().await;
@@ -197,7 +200,7 @@ async fn reset_and_two_refused_connections_prove_that_the_process_is_gone() {
 
 #[tokio::test]
 async fn fc_086_absent_namenode_is_tried_twice_and_detected_when_it_starts() {
-    let gone = ScriptedNameNode::start(Answer::Normal).await.kill().await;
+    let gone = FakeNameNode::standby().await.kill().await;
     let pause = Duration::from_millis(300);
     let settings = HealthSettings { connect_retry_interval: pause, ..frequent_checks() };
     let begun = Instant::now();
@@ -205,13 +208,13 @@ async fn fc_086_absent_namenode_is_tried_twice_and_detected_when_it_starts() {
     let report = watched.next().await;
     assert_eq!((report.health, report.changed), (Health::NotResponding, true));
     assert!(begun.elapsed() >= pause);
-    let _server = ScriptedNameNode::start_at(gone, Answer::Normal).await;
+    let _server = FakeNameNode::standby_at(gone).await;
     assert_eq!(watched.next().await.health, Health::Healthy);
 }
 
 #[tokio::test]
 async fn monitor_stops_when_its_receiver_is_dropped() {
-    let server = ScriptedNameNode::start(Answer::Normal).await;
+    let server = FakeNameNode::standby().await;
     let mut watched = Watched::start(server.address, rare_checks());
     watched.next().await;
     drop(watched.reports);

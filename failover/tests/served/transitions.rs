@@ -9,14 +9,15 @@ use hadoop_ipc::net::listen;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout};
 
+use crate::namenode::{Answer, FakeNameNode};
 use crate::proxy::{Cut, Proxy};
-use crate::{Answer, ScriptedNameNode, name_node, soon, target};
+use crate::{name_node, soon, target};
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[tokio::test]
 async fn fc_064_transition_requests_match_hadoops_encoding() {
-    let server = ScriptedNameNode::start(Answer::Normal).await;
+    let server = FakeNameNode::standby().await;
     let namenode = name_node(server.address);
     namenode.transition_to_active(CALL_TIMEOUT).await.unwrap();
     namenode.transition_to_standby(CALL_TIMEOUT).await.unwrap();
@@ -32,7 +33,7 @@ async fn fc_064_transition_requests_match_hadoops_encoding() {
 
 #[tokio::test]
 async fn a_namenodes_exceptions_are_distinguished() {
-    let server = ScriptedNameNode::start(Answer::Normal).await;
+    let server = FakeNameNode::standby().await;
     let namenode = name_node(server.address);
     let cases = [
         (class_name::SERVICE_FAILED, FaultKind::ServiceFailed),
@@ -49,7 +50,7 @@ async fn a_namenodes_exceptions_are_distinguished() {
 
 #[tokio::test]
 async fn fc_087_refused_connection_is_retried_as_configured() {
-    let gone = ScriptedNameNode::start(Answer::Normal).await.kill().await;
+    let gone = FakeNameNode::standby().await.kill().await;
     let pause = Duration::from_millis(150);
     let options = CallOptions { connect_retry_interval: pause, ..CallOptions::new(None) };
     let id = NameNodeId::new("ns1", "nn1");
@@ -101,7 +102,8 @@ async fn unresolvable_host_name_is_reported() {
 
 #[tokio::test]
 async fn a_call_that_was_sent_is_never_sent_again() {
-    let server = ScriptedNameNode::start(Answer::Hang).await;
+    let server = FakeNameNode::standby().await;
+    server.answer(Answer::Hang);
     let proxy = Proxy::to(server.address).await;
     let options = CallOptions { connect_retries: 5, ..CallOptions::new(None) };
     let id = NameNodeId::new("ns1", "nn1");
