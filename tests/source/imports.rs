@@ -22,7 +22,7 @@ const ORDER: [(&str, &str); 5] = [
     ),
     (
         "proto/cluster/src",
-        "web refusal snapshots poll_error journal namenode file_system poll compat internal",
+        "web refusal snapshots poll_error journal_client namenode file_system poll compat journal internal",
     ),
     (
         "journalnode/src",

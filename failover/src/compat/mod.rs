@@ -1,17 +1,12 @@
-//! Backward compatibility with earlier releases: deprecated methods, and the old views of the cluster
-//! model. Each item is still reachable at its old path, so programs written against those releases
-//! still compile. New code must not use these items.
+//! Methods and trait implementations that are kept so that programs written against an earlier
+//! release still compile.
 
 mod step;
-pub(crate) mod views;
 
 use std::panic::{RefUnwindSafe, UnwindSafe};
 
 use crate::http::StatusServer;
 use crate::tools::Tools;
-
-// Its old path is in `coordination::ledger`, which the ZooKeeper implementation itself imports.
-pub use crate::coordination::zookeeper::ledger::ZooKeeperLedger;
 
 // In the first release, `StatusServer` was automatically `UnwindSafe` and `RefUnwindSafe`. The
 // explicit implementations are correct, because the server never changes the state that it shares

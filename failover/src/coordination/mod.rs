@@ -5,6 +5,7 @@
 
 pub(crate) mod history;
 pub mod ledger;
+mod ledger_api;
 pub mod memory;
 pub mod zookeeper;
 
@@ -13,7 +14,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use ledger::Ledger;
+use ledger_api::Ledger;
 use tokio::sync::mpsc;
 
 use crate::clock;

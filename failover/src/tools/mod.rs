@@ -7,6 +7,7 @@
 
 mod bootstrap;
 pub mod check_fence;
+mod compat;
 mod context;
 pub mod doctor;
 mod failover;
@@ -34,8 +35,7 @@ pub mod cluster {
 
     // Deprecated aliases.
     pub use self::NodeRecord as Named;
-    pub use crate::compat::views::read_view as look;
-    pub use crate::compat::views::{NameNodeView, NameserviceView, read_view};
+    pub use super::compat::{NameNodeView, NameserviceView, read_view, read_view as look};
 }
 
 /// The command line of a tool, without Hadoop's generic options.

@@ -1,6 +1,8 @@
 //! `zkfc-rs pause`, `resume` and `confirm-fenced`. Each command stores or deletes an operator's
 //! request in ZooKeeper, where the controllers watch for it, so no controller needs an open port.
 
+mod compat;
+
 use std::io::{stderr, stdin};
 
 use anyhow::bail;
@@ -19,6 +21,8 @@ use crate::cluster::TOOL_REQUEST_TIMEOUT;
 use crate::coordination::ledger::{Confirmation, Pause};
 use crate::namenode::{NameNode, ServiceStatus};
 use crate::types::{NameNodeId, ServiceState};
+
+pub use compat::check_target;
 
 /// Pause automatic failover until `resume` is run.
 ///
@@ -250,8 +254,6 @@ pub(crate) fn breadcrumb_to_confirm<'a>(
         _ => Ok(breadcrumb),
     }
 }
-
-pub use crate::compat::views::check_target;
 
 #[cfg(test)]
 mod tests {

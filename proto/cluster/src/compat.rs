@@ -7,7 +7,7 @@ use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_common::overview::{Hours, Journal, NameNode, Sources};
 use hadoop_ipc::client::Identity;
 
-use crate::journal::Caller;
+use crate::journal_client::Caller;
 use crate::namenode::NameNodeFigures;
 use crate::poll::{ClusterAccess, JournalPoller, Reader};
 use crate::web::Credentials;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
 use hadoop_proto::internal::EmptyProto;
 
-use crate::journal::JournalNodeClient;
+use crate::journal_client::JournalNodeClient;
 use crate::namenode::{NameNodeFigures, NameNodePages};
 
 pub use crate::file_system::{CLIENT_PROTOCOL, DirectoryEntry, FileSystemClient, HOLD_FILE_PREFIX};

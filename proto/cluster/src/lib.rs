@@ -6,13 +6,19 @@ mod compat;
 mod file_system;
 #[doc(hidden)]
 pub mod internal;
-pub mod journal;
+mod journal_client;
 pub mod namenode;
 mod poll;
 mod poll_error;
 mod refusal;
 mod snapshots;
 pub mod web;
+
+/// Read-only clients for the JournalNodes of a journal.
+pub mod journal {
+    pub use crate::compat::JournalReader;
+    pub use crate::journal_client::{Caller, JournalBeans, JournalNodeClient};
+}
 
 use std::time::Duration;
 

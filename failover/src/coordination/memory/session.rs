@@ -6,9 +6,8 @@ use futures_util::future::{BoxFuture, ready};
 use tokio::sync::mpsc;
 
 use super::{MemoryEnsemble, Request, State};
-use crate::coordination::ledger::{
-    Confirmation, FailoverRecord, History, Ledger, LedgerError, OperatorRequests, Pause,
-};
+use crate::coordination::history::{FailoverRecord, History};
+use crate::coordination::ledger_api::{Confirmation, Ledger, LedgerError, OperatorRequests, Pause};
 use crate::coordination::{Breadcrumb, LockError, LockOwner, LockSession, SessionEvent, SessionId};
 
 /// A session with a [`MemoryEnsemble`].

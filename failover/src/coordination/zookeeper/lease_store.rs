@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{CreateMode, Znode, Znodes};
 use crate::coordination::LockError;
-use crate::coordination::ledger::LedgerError;
+use crate::coordination::ledger_api::LedgerError;
 use crate::types::{ActiveNode, NameNodeId, as_text};
 
 /// The renewal interval that is assumed if a lease record does not state one. Release 1aeaab30

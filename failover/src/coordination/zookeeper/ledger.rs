@@ -9,9 +9,9 @@ use tracing::warn;
 use super::lease_store::LeaseStore;
 use super::{CreateMode, Znode, Znodes};
 use crate::coordination::LockError;
-use crate::coordination::ledger::{
-    Confirmation, FailoverRecord, History, Ledger, LedgerError, NameNodeFailure, OperatorRequests,
-    Pause,
+use crate::coordination::history::{FailoverRecord, History};
+use crate::coordination::ledger_api::{
+    Confirmation, Ledger, LedgerError, NameNodeFailure, OperatorRequests, Pause,
 };
 use crate::types::ActiveNode;
 

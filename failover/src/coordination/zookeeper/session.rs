@@ -8,7 +8,7 @@ use tokio::sync::mpsc;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::{Client, CreateMode, ElectionPaths, Ensemble, Operation, Znodes};
-use crate::coordination::ledger::Ledger;
+use crate::coordination::ledger_api::Ledger;
 use crate::coordination::zookeeper::lease_store::LeaseStore;
 use crate::coordination::zookeeper::ledger::ZooKeeperLedger;
 use crate::coordination::{

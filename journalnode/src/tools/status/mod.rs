@@ -1,5 +1,6 @@
 //! `journalnode status`: shows all JournalNodes of a cluster, including Hadoop's JournalNodes.
 
+mod compat;
 mod print;
 mod quorums;
 
@@ -23,9 +24,7 @@ use crate::settings::user_access;
 pub(crate) use quorums::missing_journals;
 pub use quorums::{Quorum, quorums};
 
-pub use crate::compat::status_views::{
-    Answer, IndexView, JmxFigures, NodeState, NodeView, QuorumView,
-};
+pub use compat::{Answer, IndexView, JmxFigures, NodeState, NodeView, QuorumView};
 
 const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
 

@@ -18,7 +18,7 @@ use tokio::time::sleep;
 
 use super::journal_node::{Detail, JournalNodePoller};
 use super::{ClusterAccess, Reader, locked};
-use crate::journal::{Caller, JournalNodeClient};
+use crate::journal_client::{Caller, JournalNodeClient};
 use crate::web::HttpClient;
 
 /// The delay before a node is polled again. A node that is in sync receives a committed transaction

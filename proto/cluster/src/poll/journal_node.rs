@@ -16,7 +16,7 @@ use hadoop_proto::qjournal::GetEditLogManifestResponseProto;
 
 use super::denial::DenialCache;
 use super::{HadoopDaemonCache, locked};
-use crate::journal::{JournalBeans, JournalNodeClient};
+use crate::journal_client::{JournalBeans, JournalNodeClient};
 use crate::poll_error::{is_access_denied, of_call};
 use crate::web::HttpClient;
 

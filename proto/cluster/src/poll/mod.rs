@@ -19,7 +19,7 @@ use std::time::Duration;
 use hadoop_common::conf::HostPort;
 use hadoop_ipc::client::{Client, ClientOptions, Identity, Target};
 
-use crate::journal::Caller;
+use crate::journal_client::Caller;
 use crate::web::Credentials;
 
 pub use controller::ControllerPoller;

@@ -18,7 +18,7 @@ pub fn overview_data(cluster: &ClusterInfo) -> Response {
 }
 
 #[derive(Serialize)]
-pub(crate) struct FullOverview<'a> {
+pub(super) struct FullOverview<'a> {
     #[serde(flatten)]
     overview: &'a Overview,
     nameservices: Vec<FullNameservice<'a>>,
@@ -29,7 +29,7 @@ pub(crate) struct FullOverview<'a> {
 impl<'a> FullOverview<'a> {
     /// Extends an overview with values from the cluster model. Both arguments must list the same
     /// servers in the same order.
-    pub(crate) fn new(overview: &'a Overview, cluster: &'a ClusterInfo) -> Self {
+    pub(super) fn new(overview: &'a Overview, cluster: &'a ClusterInfo) -> Self {
         let nameservices = overview.nameservices.iter().zip(&cluster.nameservices);
         Self {
             overview,
@@ -38,7 +38,7 @@ impl<'a> FullOverview<'a> {
         }
     }
 
-    pub(crate) fn to_response(&self) -> Response {
+    pub(super) fn to_response(&self) -> Response {
         // Serializing directly to text would write a replaced field twice. A `Value` keeps only the
         // last field of each name.
         json_response(serde_json::to_value(self).unwrap_or_default().to_string())

@@ -5,6 +5,7 @@
 //! Serve an [`Overview`] with [`Response::page`] and [`Response::data`]. The daemons themselves use
 //! a private cluster model, and convert it to these types. This module does no I/O.
 
+mod compat;
 mod from_overview;
 pub(crate) mod full_overview;
 mod model;
@@ -15,6 +16,7 @@ mod to_overview;
 #[cfg(test)]
 mod tests;
 
+pub use compat::SharedOverview;
 pub use model::{
     Journal, JournalNode, JournalNodeState, NameNode, Nameservice, Overview, ZooKeeper,
     ZooKeeperServer,
@@ -28,4 +30,3 @@ pub use crate::cluster::{
     JournalNodeHours, Level, Lock, Margin, Margins, NameNodeState, OngoingFailover, Outcome, Pause,
     Phases, SilentSource, Sources, Step, Text, Verdict, without_code,
 };
-pub use crate::compat::SharedOverview;

@@ -1,8 +1,4 @@
-//! Public items that are kept only for backward compatibility: deprecated methods, and views of the
-//! cluster model. Each item remains reachable at its old path, so programs written against an
-//! earlier release still compile. New code must not use these items.
-
-pub(crate) mod status_views;
+//! Deprecated methods, kept so that programs written against an earlier release still compile.
 
 use std::ffi::OsStr;
 use std::sync::Arc;

@@ -1,9 +1,7 @@
-//! Read-only clients for the JournalNodes of a journal.
+//! The client for one JournalNode, and the parser of the node's JMX beans.
 
 mod beans;
 mod node_client;
 
 pub use beans::JournalBeans;
 pub use node_client::{Caller, JournalNodeClient};
-
-pub use crate::compat::JournalReader;

@@ -1,6 +1,4 @@
-//! Deprecated methods, and the released methods of the overview types.
-
-mod overview_methods;
+//! Deprecated methods.
 
 #[cfg(feature = "tls")]
 use std::sync::Arc;
@@ -8,8 +6,6 @@ use std::sync::Arc;
 use crate::supervisor::Watchdog;
 #[cfg(feature = "tls")]
 use crate::tls::{Renewed, TlsError};
-
-pub use overview_methods::SharedOverview;
 
 impl Watchdog {
     /// The former name of [`Self::tick`].

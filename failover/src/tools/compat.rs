@@ -3,26 +3,15 @@
 use hadoop_common::conf::HostPort;
 use hadoop_common::internal::cluster::{Health, NameNodeInfo, NameNodeState, Readiness};
 
-use crate::cluster::{ElectionView, Members, NameserviceSnapshot, NodeRecord};
+use crate::cluster::{ElectionView, Members, NameserviceSnapshot};
 use crate::namenode::ServiceStatus;
 use crate::settings::NameserviceSettings;
 use crate::tools::Context;
-use crate::tools::operator::{Refusal, breadcrumb_to_confirm};
 use crate::types::{NameNodeId, ServiceState};
 
 /// Queries all parts of a nameservice at the same time, each with a timeout of a few seconds.
 pub async fn read_view(context: &Context, settings: &NameserviceSettings) -> NameserviceView {
     context.poll_nameservice(settings).await.into()
-}
-
-/// Returns the breadcrumb to which a fencing confirmation for this NameNode would apply, or the
-/// reason to refuse the confirmation.
-pub fn check_target<'a>(
-    view: &'a NameserviceView,
-    namenode: &NameNodeId,
-) -> Result<&'a NodeRecord, Refusal> {
-    let is_active = view.namenodes.iter().any(|found| found.id == *namenode && found.is_active());
-    breadcrumb_to_confirm(&view.election, namenode, is_active)
 }
 
 impl From<NameserviceSnapshot> for NameserviceView {
