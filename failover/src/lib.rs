@@ -14,6 +14,7 @@
 pub mod cli;
 mod clock;
 mod cluster;
+#[cfg_attr(all(clippy, not(test)), deprecated = "only for users of the public API")]
 mod compat;
 pub mod controller;
 pub mod coordination;

@@ -56,6 +56,7 @@
 //! HTTP/2 flow control blocks the call.
 
 pub(crate) mod archive;
+#[cfg_attr(all(clippy, not(test)), deprecated = "only for users of the public API")]
 mod compat;
 pub mod daemon;
 pub mod editlog;

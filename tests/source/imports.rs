@@ -10,7 +10,7 @@ use syn::{Attribute, ItemMod, ItemUse, UseTree};
 use super::{files_below, root, shown};
 
 /// The top-level modules of each crate. A module may only import those to its left.
-const ORDER: [(&str, &str); 5] = [
+pub(super) const ORDER: [(&str, &str); 5] = [
     (
         "proto/common/src",
         "keys plural task process host mutant keystore conf tls security journal_nodes logging supervisor \
@@ -93,7 +93,7 @@ impl<'ast> Visit<'ast> for Paths {
     }
 
     fn visit_item_use(&mut self, item: &'ast ItemUse) {
-        if !is_for_tests(&item.attrs) && !is_compat_re_export(item) {
+        if !is_for_tests(&item.attrs) {
             self.import(Vec::new(), &item.tree);
         }
     }
@@ -105,14 +105,7 @@ impl<'ast> Visit<'ast> for Paths {
     }
 }
 
-/// Whether an item is `pub use crate::compat::…`, which only puts a deprecated name at its old path.
-fn is_compat_re_export(item: &ItemUse) -> bool {
-    let UseTree::Path(root) = &item.tree else { return false };
-    let from_compat = matches!(&*root.tree, UseTree::Path(module) if module.ident == "compat");
-    matches!(item.vis, syn::Visibility::Public(_)) && root.ident == "crate" && from_compat
-}
-
-fn is_for_tests(attributes: &[Attribute]) -> bool {
+pub(super) fn is_for_tests(attributes: &[Attribute]) -> bool {
     attributes.iter().any(|attribute| {
         attribute.path().is_ident("cfg")
             && matches!(&attribute.meta, syn::Meta::List(list) if list.tokens.to_string() == "test")
@@ -216,6 +209,18 @@ fn a_module_imports_only_earlier_modules() {
         }
     }
     assert!(wrong.is_empty(), "against the order of the modules: {wrong:#?}");
+}
+
+/// The order above covers only the `compat` module at the top of a crate.
+#[test]
+fn only_the_parent_of_a_compat_module_imports_it() {
+    for (source, _) in ORDER {
+        for (module, paths) in Crate::read(&root().join(source)).0 {
+            let mut all = paths.imported.values().chain(&paths.in_code);
+            let foreign = all.find(|path| path.iter().skip(1).any(|name| name == "compat"));
+            assert_eq!(foreign, None, "in {source}/{}", module.join("/"));
+        }
+    }
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Rules for the source itself: the order of imports, the size of files and folders, and documents
 //! that name files which exist.
 
+mod compat;
 mod configuration;
 mod documents;
 mod imports;

@@ -303,6 +303,7 @@ fn bit(value: bool) -> f64 {
 }
 
 #[cfg(test)]
+#[allow(deprecated, reason = "the tests assess overviews through the public API")]
 mod tests {
     use std::sync::Arc;
 

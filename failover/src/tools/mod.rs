@@ -7,6 +7,7 @@
 
 mod bootstrap;
 pub mod check_fence;
+#[cfg_attr(all(clippy, not(test)), deprecated = "only for users of the public API")]
 mod compat;
 mod context;
 pub mod doctor;
@@ -35,6 +36,7 @@ pub mod cluster {
 
     // Deprecated aliases.
     pub use self::NodeRecord as Named;
+    #[allow(deprecated, reason = "the released path")]
     pub use super::compat::{NameNodeView, NameserviceView, read_view, read_view as look};
 }
 

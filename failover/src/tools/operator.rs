@@ -1,6 +1,7 @@
 //! `zkfc-rs pause`, `resume` and `confirm-fenced`. Each command stores or deletes an operator's
 //! request in ZooKeeper, where the controllers watch for it, so no controller needs an open port.
 
+#[cfg_attr(all(clippy, not(test)), deprecated = "only for users of the public API")]
 mod compat;
 
 use std::io::{stderr, stdin};
@@ -22,6 +23,7 @@ use crate::coordination::ledger::{Confirmation, Pause};
 use crate::namenode::{NameNode, ServiceStatus};
 use crate::types::{NameNodeId, ServiceState};
 
+#[allow(deprecated, reason = "the released path")]
 pub use compat::check_target;
 
 /// Pause automatic failover until `resume` is run.

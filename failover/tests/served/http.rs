@@ -1,3 +1,5 @@
+#![allow(deprecated, reason = "these tests serve an overview through the public API")]
+
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;

@@ -7,6 +7,8 @@
 //! `FOLDER/NAME.json` is at `/NAME/overview`. Its clock continues for half a minute and then starts
 //! again, so that a failover under way stays one.
 
+#![allow(deprecated, reason = "the example shows the public API, which the daemons must not use")]
+
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::net::Ipv4Addr;

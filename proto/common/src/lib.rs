@@ -3,6 +3,7 @@
 
 mod cluster;
 pub mod command_line;
+#[cfg_attr(all(clippy, not(test)), deprecated = "only for users of the public API")]
 mod compat;
 pub mod conf;
 pub mod host;

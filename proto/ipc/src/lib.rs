@@ -6,6 +6,7 @@
 pub mod call;
 pub mod class_name;
 pub mod client;
+#[cfg_attr(all(clippy, not(test)), deprecated = "only for users of the public API")]
 mod compat;
 mod exception;
 pub mod frame;

@@ -1,5 +1,7 @@
 //! The released check of a fencing confirmation. The tool itself uses the cluster model.
 
+#![allow(deprecated, reason = "the check takes a view from another `compat` module")]
+
 use super::{Refusal, breadcrumb_to_confirm};
 use crate::tools::cluster::{NameserviceView, NodeRecord};
 use crate::types::NameNodeId;

@@ -1,5 +1,6 @@
 //! `journalnode status`: shows all JournalNodes of a cluster, including Hadoop's JournalNodes.
 
+#[cfg_attr(all(clippy, not(test)), deprecated = "only for users of the public API")]
 mod compat;
 mod print;
 mod quorums;
@@ -24,6 +25,7 @@ use crate::settings::user_access;
 pub(crate) use quorums::missing_journals;
 pub use quorums::{Quorum, quorums};
 
+#[allow(deprecated, reason = "the released path")]
 pub use compat::{Answer, IndexView, JmxFigures, NodeState, NodeView, QuorumView};
 
 const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";

@@ -5,6 +5,7 @@
 //! Serve an [`Overview`] with [`Response::page`] and [`Response::data`]. The daemons themselves use
 //! a private cluster model, and convert it to these types. This module does no I/O.
 
+#[cfg_attr(all(clippy, not(test)), deprecated = "only for users of the public API")]
 mod compat;
 mod from_overview;
 pub(crate) mod full_overview;
@@ -16,6 +17,7 @@ mod to_overview;
 #[cfg(test)]
 mod tests;
 
+#[allow(deprecated, reason = "the released path")]
 pub use compat::SharedOverview;
 pub use model::{
     Journal, JournalNode, JournalNodeState, NameNode, Nameservice, Overview, ZooKeeper,

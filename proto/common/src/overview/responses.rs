@@ -120,6 +120,12 @@ mod tests {
         }
     }
 
+    #[test]
+    fn an_empty_cluster_has_the_same_data_as_an_empty_overview() {
+        let cluster = crate::cluster::ClusterInfo::default();
+        assert_eq!(crate::internal::overview_data(&cluster), Response::data(Overview::default()));
+    }
+
     #[tokio::test]
     async fn readers_share_one_collection() {
         let (shared, collected) = (SharedOverview::default(), AtomicUsize::new(0));
