@@ -1,0 +1,3 @@
+//! The items of `failover`.
+
+mod old_names;

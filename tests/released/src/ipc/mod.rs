@@ -1,0 +1,3 @@
+//! The items of `hadoop-ipc`.
+
+mod old_names;

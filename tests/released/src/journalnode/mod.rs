@@ -1,0 +1,3 @@
+//! The items of `journalnode`.
+
+mod old_names;
