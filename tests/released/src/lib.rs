@@ -13,10 +13,16 @@ macro_rules! methods {
     };
 }
 
-/// Matches all variants of an enum: one more would break a program that does so.
+/// Matches all variants of an enum, because a new variant would break a program that does so. If
+/// the list ends with `..`, the enum is not exhaustive.
 macro_rules! variants {
-    ($type:ident: $($variant:ident),+ $(,)?) => {
-        const _: fn($type) = |value| match value { $($type::$variant { .. } => {})+ };
+    ($type:ident: $($variant:ident,)+ ..) => {
+        const _: fn($type) = |value| match value { $($type::$variant { .. } => {})+ _ => {} };
+    };
+    ($type:ident $(<$argument:ty>)?: $($variant:ident),+ $(,)?) => {
+        const _: fn($type $(<$argument>)?) = |value| match value {
+            $($type::$variant { .. } => {})+
+        };
     };
 }
 
@@ -25,11 +31,14 @@ fn any<T>() -> T {
     unreachable!("this crate is only compiled")
 }
 
-/// Calls each function with these parameter types, and expects this result type.
+/// Calls each function with these parameter types, and expects this result type. A generic function
+/// is instead called from a wrapper with the same bounds, and a trait is implemented by a struct.
 macro_rules! signatures {
-    ($($($name:ident)::+($($parameter:ty),*) $(.$await:tt)? -> $result:ty;)+) => {
+    ($($($name:ident)::+($($parameter:ty),* $(,)?) $(.$await:tt)? -> $result:ty;)+) => {
         const _: fn() = || {$(
-            _ = async { let _: $result = $($name)::+($(crate::any::<$parameter>()),*) $(.$await)?; };
+            _ = async {
+                let _: $result = $($name)::+($(crate::any::<$parameter>()),*) $(.$await)?;
+            };
         )+};
     };
 }
@@ -43,14 +52,25 @@ macro_rules! fields {
     ($($name:ident)::+ { $($field:tt: $type:ty),+ $(,)? }) => {
         const _: fn() = || _ = $($name)::+ { $($field: crate::any::<$type>()),+ };
     };
+    ($name:ident<$argument:ty>::$variant:ident { $($field:tt: $type:ty),+ $(,)? }) => {
+        const _: fn() -> $name<$argument> =
+            || $name::$variant { $($field: crate::any::<$type>()),+ };
+    };
 }
 
 /// Expects a constant of this type.
 macro_rules! constant {
-    ($name:ident: $type:ty) => {
+    ($($name:ident)::+: $type:ty) => {
         const _: fn() = || {
-            let _: $type = $name;
+            let _: $type = $($name)::+;
         };
+    };
+}
+
+/// Expects a type alias for this type.
+macro_rules! alias {
+    ($name:ty = $type:ty) => {
+        const _: fn(&$name) -> &$type = |value| value;
     };
 }
 

@@ -1,29 +1,20 @@
-//! What `failover` offers to other crates, module by module.
+//! The names that programs written against earlier releases import from `failover`,
+//! including the names that are now aliases.
 
 mod cli {
     use failover::cli::{
         Action, Arguments, FormatOutcome, FormatRequest, USAGE, confirm, format, run,
     };
-
-    methods!(Arguments: action, ask_for_help);
-    methods!(FormatOutcome: exit_code);
 }
 
 mod controller {
     use failover::controller::{
         ControllerHandle, Ended, EventLoop, Mailbox, NameNodes, Parts, Timeline,
     };
-
-    methods!(ControllerHandle: confirm_fenced, new, pause, resume, stop);
-    methods!(EventLoop: new);
-    methods!(NameNodes: new);
 }
 
 mod daemon {
     use failover::daemon::{Daemon, Exit, stop_signal};
-
-    methods!(Daemon: handle, rpc_address, start);
-    methods!(Exit: status);
 }
 
 mod engine {
@@ -45,11 +36,6 @@ mod engine {
         Stalled, Mismatch, CedeAsked, FailoverAsked, FailoverNotNeeded, AskingToCede, PeerNotCeded,
         ActiveCeded, FailoverEnded, Paused, Resumed, IdleWhilePaused, Stopping, StopTimedOut,
         Detached, Fatal);
-    methods!(Controller: new, status, step);
-    methods!(FlapGuard: wait);
-    methods!(Refusal: java_class);
-    methods!(Settings: cede_period, new);
-    methods!(Time: after, from_start, since);
 }
 
 mod fence {
@@ -58,11 +44,6 @@ mod fence {
         FenceTarget, Fencer, HeadStart, KnownHosts, MethodAttempt, Outcome, ShellOptions,
         SshOptions,
     };
-
-    methods!(FenceOptions: from_conf);
-    methods!(FenceReport: is_fenced);
-    methods!(Fencer: begin, check, fence, fence_from, obstacles, parse, ssh_ports, warnings);
-    methods!(Outcome: is_fenced);
 }
 
 mod http {
@@ -70,8 +51,6 @@ mod http {
         ControllerStatus, Counters, FailoverSummary, SessionStatus, StatusServer, StatusSource,
         StuckFencing,
     };
-
-    methods!(StatusServer: bind, local_addr);
 
     fn is_unwind_safe(
         server: StatusServer,
@@ -138,17 +117,6 @@ mod namenode {
         CallOptions, Fault, FaultKind, HealthMonitor, HealthReport, HealthSettings, NameNode,
         ServiceStatus, ThreadDump, ThreadDumpError,
     };
-
-    methods!(CallOptions: for_journalnodes, from_conf, new, proved, without_retries);
-    methods!(Fault: may_have_happened);
-    methods!(HealthMonitor: new, run);
-    methods!(HealthSettings: from_conf);
-    methods!(
-        NameNode:
-        address, disconnect, disconnected, get_service_status, id, monitor_health, new,
-        transition_to_active, transition_to_observer, transition_to_standby
-    );
-    methods!(ThreadDump: fetch, log);
 }
 
 mod rpc {
@@ -156,11 +124,6 @@ mod rpc {
         Admins, CallFailure, ControllerCalls, PeerController, Requester, ZkfcProtocol,
         server_options,
     };
-
-    methods!(Admins: authentication, check, from_conf);
-    methods!(CallFailure: java_class, of_peer);
-    methods!(PeerController: address, cede_active, graceful_failover, new);
-    methods!(ZkfcProtocol: new);
 }
 
 mod settings {
@@ -170,26 +133,14 @@ mod settings {
         StrangeNode, SystemHost, TlsFiles, TransitionSettings, ZKFC_PORT, ZooKeeperSettings,
         local_kerberos_options, local_namenode,
     };
-
-    methods!(
-        ControllerSettings:
-        active_node, from_conf, from_conf_on, is_this_host, namenode, target, warning
-    );
-    methods!(NameNodeSettings: health_address, zkfc_address);
-    methods!(NameserviceSettings: all, first_zookeeper, good_namenodes);
-    methods!(StartFailure: exit_code);
 }
 
 mod tools {
     use failover::tools::{Context, Tools};
-
-    methods!(Tools: are_meant, run);
 }
 
 mod tools_check_fence {
     use failover::tools::check_fence::{Options, TargetCheck, check};
-
-    methods!(TargetCheck: works);
 }
 
 mod tools_cluster {
@@ -198,12 +149,7 @@ mod tools_cluster {
         look, servers_of,
     };
 
-    methods!(Member: word);
-    methods!(Members: majority, voters, voters_up);
-    methods!(NameNodeView: is_active, is_in_safe_mode, ready_word, state_word);
     methods!(Named: text);
-    methods!(NameserviceView: problems, to_be_fenced);
-    methods!(Role: has_vote, word);
 }
 
 mod tools_doctor {
@@ -226,9 +172,6 @@ mod tools_wishes {
 
 mod types {
     use failover::types::{ActiveNode, BadActiveNode, Health, NameNodeId, ServiceState};
-
-    methods!(ActiveNode: decode, encode);
-    methods!(ServiceState: from_wire);
 }
 
 /// A private field would forbid this.

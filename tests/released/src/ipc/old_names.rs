@@ -1,18 +1,11 @@
-//! What `hadoop_ipc` offers to other crates, module by module.
+//! The names that programs written against earlier releases import from `hadoop-ipc`,
+//! including the names that are now aliases.
 
 mod call {
     use hadoop_ipc::call::{
         CallError, CallId, Failure, HeaderError, RequestHeader, Response, ResponseTo, RpcException,
         decode_request,
     };
-
-    methods!(RequestHeader: check, check_kind, split);
-    methods!(
-        Response:
-        error, fatal, into_buf, is_empty, len, raw, sasl, success, to_bytes, wrap
-    );
-    methods!(ResponseTo: call, connection, packet);
-    methods!(RpcException: simple_name);
 }
 
 mod call_class_name {
@@ -29,10 +22,6 @@ mod client {
         Client, ClientError, ClientOptions, Closed, Disconnected, HowClosed, Identity,
         RemoteException, SecureClient, Target,
     };
-
-    methods!(Client: disconnect, disconnected, new, peer, target);
-    methods!(Identity: of, of_user);
-    methods!(SecureClient: from_configuration, login);
 }
 
 mod conf {
@@ -76,12 +65,6 @@ mod frame {
         Preamble, RPC_VERSION, delimited_len, http_refusal, old_version_refusal, put_delimited,
         split_delimited,
     };
-
-    methods!(
-        FrameDecoder:
-        allocated_bytes, is_empty, new, next_frame, push, resume, room, undecoded
-    );
-    methods!(Preamble: parse, sasl_client, simple_client);
 }
 
 mod kerberos {
@@ -90,11 +73,7 @@ mod kerberos {
         Service, Trouble,
     };
 
-    methods!(Acceptor: accept, new);
     methods!(KerberosError: may_pass);
-    methods!(KerberosMechanism: new);
-    methods!(Login: check, from_keytab, from_ticket_cache, initiate, principal);
-    methods!(Service: auth, log_in, login);
 }
 
 mod keystore {
@@ -133,16 +112,6 @@ mod sasl {
         QopMask, SaslClient, SaslError, SaslProgress, SaslReply, SaslServer, SecurityLayerChoice,
         Step, UnknownProtection, Unwrapper, Wrapper, security_layer_offer,
     };
-
-    methods!(GssMechanism: new);
-    methods!(Offer: to_proto);
-    methods!(Qop: wraps);
-    methods!(QopMask: bits, choose, chosen, from_configuration, parse);
-    methods!(SaslClient: initiate, negotiate, new, process);
-    methods!(SaslError: exception, gss_initiate_failed);
-    methods!(SaslServer: new, process);
-    methods!(SecurityLayerChoice: check_authorization_id, of_client, parse, to_bytes);
-    methods!(Unwrapper: new, next_packet, unwrap);
 }
 
 mod security {
@@ -172,25 +141,14 @@ mod server {
         Server, ServerOptions, ServiceLevel, decode_request,
     };
 
-    methods!(
-        Connection:
-        allocated_bytes, authorized, carry, has_actions, is_wrapped, new, next_action,
-        next_call, peer, push, resume, room
-    );
     methods!(Passage: halt, leave, resume);
-    methods!(Router: new, route);
     methods!(RpcMetrics: snapshot);
-    methods!(Server: bind, listener, local_addr, metrics, on, passage, resume_connection);
-    methods!(ServiceLevel: from_conf);
 }
 
 mod server_metrics {
     use hadoop_ipc::server::metrics::{
         CallTimes, DetailedRate, MetricsSnapshot, Rate, RateMap, RateSnapshot, RpcMetrics,
     };
-
-    methods!(Rate: add, snapshot);
-    methods!(RateMap: add, snapshot);
 }
 
 mod supervisor {
