@@ -135,8 +135,8 @@ impl ClassPath {
             Purpose::ZooKeeper(version) => names_in(&Jars::of_zookeeper(version)?.main())?,
             Purpose::Router => names_in(&Jars::of_router()?.main())?,
             Purpose::Suites => {
-                let jars = Jars::of_hadoop(Release::UNDER_TEST.hadoop)?;
-                let suites = jars.suites();
+                let jars = Jars::of_suites()?;
+                let suites = jars.main();
                 let stand_in = compile(&["suites"], &[], &jars.folder, &suites)?;
                 format!("{}:{}", stand_in.display(), names_in(&suites)?)
             }

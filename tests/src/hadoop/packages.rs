@@ -26,54 +26,49 @@ pub(super) struct Jars {
 }
 
 impl Jars {
-    /// Fetches Hadoop's, and its test suites if it is the release under test.
+    /// Fetches the jars of Hadoop's daemons and tools.
     pub(super) fn of_hadoop(version: Version) -> Result<Self> {
         let pom = if version < WITH_CLIENT_ARTIFACT { "hadoop-2.7.xml" } else { "pom.xml" };
-        let scopes = match version == Release::UNDER_TEST.hadoop {
-            true => &[("runtime", "main"), ("test", "suites")][..],
-            false => &[("runtime", "main")],
-        };
-        Self::fetch("hadoop", version, pom, scopes)
+        Self::fetch("hadoop", version, pom, "runtime")
+    }
+
+    /// Fetches the jars of the Hadoop under test, including its test suites.
+    pub(super) fn of_suites() -> Result<Self> {
+        Self::fetch("hadoop", Release::UNDER_TEST.hadoop, "pom.xml", "test")
     }
 
     /// Fetches a ZooKeeper server's.
     pub(super) fn of_zookeeper(version: Version) -> Result<Self> {
-        Self::fetch("zookeeper", version, "zookeeper.xml", &[("runtime", "main")])
+        Self::fetch("zookeeper", version, "zookeeper.xml", "runtime")
     }
 
     /// Fetches the jar of Hadoop's Router, without its dependencies.
     pub(super) fn of_router() -> Result<Self> {
-        Self::fetch("router", ROUTER, "router.xml", &[("runtime", "main")])
+        Self::fetch("router", ROUTER, "router.xml", "runtime")
     }
 
-    /// Returns the folder of the jars for daemons and tools.
+    /// Returns the folder of the jars.
     pub(super) fn main(&self) -> PathBuf {
         self.folder.join("main")
     }
 
-    /// Returns the folder of the jars for Hadoop's own test suites.
-    pub(super) fn suites(&self) -> PathBuf {
-        self.folder.join("suites")
-    }
-
-    fn fetch(name: &str, version: Version, pom: &str, scopes: &[(&str, &str)]) -> Result<Self> {
+    fn fetch(name: &str, version: Version, pom: &str, scope: &str) -> Result<Self> {
         let pom = java_dir().join(pom);
         let state = fingerprint(&fs::read(&pom)?);
-        let folder = cache_dir()?.join(format!("{name}-{version}-{state:016x}"));
-        if folder.join(COMPLETE).exists() {
-            return Ok(Self { folder });
-        }
-        for (scope, jars) in scopes {
-            let into = folder.join(jars).display().to_string();
+        let jars =
+            Self { folder: cache_dir()?.join(format!("{name}-{version}-{scope}-{state:016x}")) };
+        let marker = jars.folder.join(COMPLETE);
+        if !marker.exists() {
+            let into = jars.main().display().to_string();
             eprintln!("fetching {name} {version} ({scope} jars) with Maven into {into} ...");
             let mut maven = Command::new("mvn");
             maven.args(["--batch-mode", "--quiet", "dependency:copy-dependencies", "--file"]);
             maven.arg(&pom).arg(format!("-D{name}.version={version}"));
             maven.arg(format!("-DincludeScope={scope}")).arg(format!("-DoutputDirectory={into}"));
             run(maven, "mvn", "maven")?;
+            File::create(marker)?;
         }
-        File::create(folder.join(COMPLETE))?;
-        Ok(Self { folder })
+        Ok(jars)
     }
 }
 
