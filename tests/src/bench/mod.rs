@@ -2,9 +2,9 @@
 //! same settings.
 //!
 //! All benchmarks use [`Samples`]. [`JournalWriter`] and [`LongLog`] serve the benchmarks of a
-//! single JournalNode, and [`journal`] checks its performance goals. The rest belongs to
-//! `scripts/bench failover`, which runs both failover controllers on the same cluster under the
-//! same load.
+//! single JournalNode, and [`journal`] checks its performance goals. [`namenode`] measures the
+//! throughput of a NameNode. The rest belongs to `scripts/bench failover`, which runs both failover
+//! controllers on the same cluster under the same load.
 
 mod distant_host;
 mod figures;
@@ -12,6 +12,7 @@ pub mod journal;
 mod journal_writer;
 mod long_log;
 mod lost_host;
+pub mod namenode;
 mod rounds;
 mod samples;
 

@@ -3,7 +3,7 @@ use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{Ipv4Addr, Shutdown, SocketAddrV4, TcpStream};
 use std::path::Path;
-use std::process::ChildStdin;
+use std::process::{ChildStdin, Command};
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::Duration;
@@ -61,7 +61,11 @@ impl HdfsClient {
 
     /// Like [`Self::start`], with the given JVM setup.
     pub fn start_on(jvm: Jvm, launcher: &Launcher, conf_dir: &Path, log: &Path) -> Result<Self> {
-        let command = java_on(jvm, launcher, conf_dir, DRIVER)?;
+        Self::start_driver(java_on(jvm, launcher, conf_dir, DRIVER)?, log)
+    }
+
+    /// Starts any program that reads commands and prints responses as `Driver.java` does.
+    pub fn start_driver(command: Command, log: &Path) -> Result<Self> {
         let (daemon, commands, stdout) = Daemon::spawn_piped("client", command, log)?;
         let commands = RefCell::new(commands);
         Self::ready(ClientJvm::Own { daemon, commands }, lines_of(stdout))

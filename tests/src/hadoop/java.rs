@@ -54,12 +54,24 @@ impl Jvm {
 /// Returns the command that runs the JUnit class `suite` of Hadoop without the tests `left_out`,
 /// against the JournalNode processes that `JOURNALNODE_COMMAND` describes (`tests/java/suites`).
 pub fn junit_suite(conf_dir: &Path, suite: &str, left_out: &[&str]) -> Result<Command> {
+    let mut command = java_with_test_jars(Jvm::Quick, conf_dir)?;
+    command.arg("RunSuite").arg(suite).args(left_out);
+    Ok(command)
+}
+
+/// Returns the command that runs Hadoop's `NNThroughputBenchmark` once for each line of its input.
+pub fn throughput_driver(conf_dir: &Path) -> Result<Command> {
+    let mut command = java_with_test_jars(Jvm::AsInstalled, conf_dir)?;
+    command.arg("org.apache.hadoop.hdfs.server.namenode.ThroughputDriver");
+    Ok(command)
+}
+
+fn java_with_test_jars(jvm: Jvm, conf_dir: &Path) -> Result<Command> {
     let suites = ClassPath::of_suites()?;
     let class_path = format!("{}:{}", suites.entries(), conf_dir.display());
     let mut command = Launcher::here().command(suites.java());
-    command.args(Jvm::Quick.options()).arg("-cp").arg(class_path);
+    command.args(jvm.options()).arg("-cp").arg(class_path);
     command.env_remove("JAVA_TOOL_OPTIONS").env_remove("CLASSPATH");
-    command.arg("RunSuite").arg(suite).args(left_out);
     Ok(command)
 }
 

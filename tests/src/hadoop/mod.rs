@@ -14,7 +14,7 @@ mod site;
 pub use class_path::ClassPath;
 pub use client::{HdfsClient, http_body, jmx_bean};
 pub use failover_controller::{FENCE_BY_COMMAND, FailoverController, FailoverControllerKind};
-pub use java::{Jvm, java, java_on, java_words, junit_suite, router, zookeeper};
+pub use java::{Jvm, java, java_on, java_words, junit_suite, router, throughput_driver, zookeeper};
 pub use journal_node::{JournalNode, JournalNodeKind};
 pub use key_stores::{KeyStores, StoreKind};
 pub use name_node::NameNode;

@@ -21,8 +21,11 @@ mod stream;
 
 use machine::{ContextSwitches, Usage};
 use measurements::floor::{Floor, Floors};
-use server::{BareServer, Server};
-use stream::{OP_BYTES, Stream, Window, turns, warm_up};
+use server::Server;
+use stream::{OP_BYTES, Stream, Window, warm_up};
+
+pub(super) use server::BareServer;
+pub(super) use stream::turns;
 
 pub use bench::{Bench, Extent, Section};
 pub use figures::{Comparison, Figures, Series, Who};

@@ -10,7 +10,9 @@ use hadoop_ipc::client::Target;
 use hadoop_ipc::frame::{PREAMBLE_BYTES, put_delimited};
 use hadoop_proto::Message;
 use hadoop_proto::common::{RequestHeaderProto, RpcRequestHeaderProto, RpcResponseHeaderProto};
-use hadoop_proto::qjournal::GetJournalStateResponseProto;
+use hadoop_proto::qjournal::{
+    GetEditLogManifestResponseProto, GetJournalStateResponseProto, IsFormattedResponseProto,
+};
 use rustix::thread::gettid;
 
 use super::machine::cpu_of_thread;
@@ -83,8 +85,6 @@ const FILE_BYTES: u64 = 4 << 20;
 
 const JOURNAL: &str = "journal";
 
-const STATE: &str = "getJournalState";
-
 /// A server that a JournalNode can hardly outperform with a few connections: it writes the data of
 /// each `journal()` call into a prefilled file, syncs, and answers every call with success. It
 /// keeps no promises.
@@ -101,16 +101,26 @@ impl BareServer {
     /// Listens until this process exits. The server's files are stored in the given folder.
     pub fn start(folder: &Path) -> Result<Self> {
         fs::create_dir_all(folder)?;
+        Self::listen(Some(folder.to_owned()))
+    }
+
+    /// Like [`Self::start`], but the server acknowledges each batch without storing it.
+    pub fn start_discarding() -> Result<Self> {
+        Self::listen(None)
+    }
+
+    fn listen(folder: Option<PathBuf>) -> Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
         let (address, threads) = (listener.local_addr()?, Threads::default());
-        let (folder, known) = (folder.to_owned(), threads.clone());
+        let known = threads.clone();
         thread::spawn(move || {
             for (number, socket) in listener.incoming().flatten().enumerate() {
-                let (file, known) = (folder.join(format!("bare-{number}")), known.clone());
+                let file = folder.as_ref().map(|folder| folder.join(format!("bare-{number}")));
+                let known = known.clone();
                 thread::spawn(move || {
                     let own = gettid().as_raw_nonzero().get();
                     known.lock().unwrap_or_else(PoisonError::into_inner).push(own);
-                    if let Err(error) = serve(socket, &file) {
+                    if let Err(error) = serve(socket, file.as_deref()) {
                         eprintln!("bare server: {error:#}");
                     }
                 });
@@ -134,7 +144,7 @@ impl BareServer {
     }
 }
 
-fn serve(mut socket: TcpStream, path: &Path) -> Result<()> {
+fn serve(mut socket: TcpStream, path: Option<&Path>) -> Result<()> {
     socket.set_nodelay(true)?;
     let mut input = BufReader::new(socket.try_clone()?);
     input.read_exact(&mut [0; PREAMBLE_BYTES])?;
@@ -147,7 +157,7 @@ fn serve(mut socket: TcpStream, path: &Path) -> Result<()> {
             continue;
         }
         let method = RequestHeaderProto::decode_length_delimited(&mut rest)?.method_name;
-        if method == JOURNAL {
+        if let Some(path) = path.filter(|_| method == JOURNAL) {
             let file = match &mut file {
                 Some(file) => file,
                 none => none.insert(Floor::file(path, FILE_BYTES.max(4 * packet.len() as u64))?),
@@ -178,7 +188,10 @@ fn encode_yes(answer: &mut Vec<u8>, call_id: i32, method: &str) {
     let header = RpcResponseHeaderProto { call_id: call_id as u32, ..Default::default() };
     put_delimited(answer, &header);
     match method {
-        STATE => put_delimited(answer, &GetJournalStateResponseProto::default()),
+        // These responses have required fields.
+        "getJournalState" => put_delimited(answer, &GetJournalStateResponseProto::default()),
+        "isFormatted" => put_delimited(answer, &IsFormattedResponseProto::default()),
+        "getEditLogManifest" => put_delimited(answer, &GetEditLogManifestResponseProto::default()),
         _ => answer.push(0),
     }
     let length = answer.len() as u32 - 4;
