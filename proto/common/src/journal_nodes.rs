@@ -132,7 +132,7 @@ impl Known {
             warn!(
                 "the number of JournalNodes in DNS for {name} changed from {before} to {now}; \
                  still assuming that there are {before}. DNS must list all JournalNodes, \
-                 including those that are down. If you removed JournalNodes, restart this process"
+                 including those that are down. If you removed JournalNodes, reload this daemon"
             );
         }
         group.found = now;
