@@ -6,7 +6,7 @@ CARGO = . scripts/env; cargo
 # Always select the same packages. A different selection enables different features, which recompiles dependencies.
 CRATES = --workspace --exclude simulation
 
-# All checks that need neither Hadoop nor a server. `scripts/test` runs these steps one by one.
+# All checks that need neither Hadoop nor a server. `scripts/test all` runs these steps one by one.
 verify: format lint documentation crates
 
 format:
