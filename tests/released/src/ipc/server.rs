@@ -15,6 +15,7 @@ mod server {
     use hadoop_common::security::{GroupMapping, SecurityError};
     use hadoop_ipc::call::{Failure, Response, ResponseTo};
     use hadoop_ipc::frame::FrameError;
+    use hadoop_ipc::net;
     use hadoop_ipc::sasl::{ExportedContext, MechanismFactory, SaslError, Wrapper};
     use hadoop_ipc::server::{
         Action, Auth, Authorize, Call, CallError, Caller, CallerState, Carried, CarriedCaller,
@@ -23,7 +24,6 @@ mod server {
         Passage, PassedConnection, Protocol, ProtocolDescriptor, Router, RpcException, RpcMetrics,
         Server, ServerOptions, ServiceLevel, decode_request,
     };
-    use tokio::net;
 
     use crate::any;
 

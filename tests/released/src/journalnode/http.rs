@@ -64,6 +64,7 @@ mod http {
     use hadoop_common::conf::{ConfError, Configuration};
     use hadoop_common::security::{AuthToLocal, GroupMapping, KerberosError};
     use hadoop_ipc::kerberos::Login;
+    use hadoop_ipc::net;
     use hadoop_ipc::server::metrics::RpcMetrics;
     use journalnode::http::{
         Accepted, Access, Entrance, Filter, FilterOptions, HttpListener, HttpOptions, HttpServer,
@@ -74,7 +75,6 @@ mod http {
     use journalnode::node::JournalNode;
     use journalnode::overview::OverviewRelay;
     use journalnode::tls::ServerTls;
-    use tokio::net;
 
     use crate::any;
 

@@ -122,7 +122,7 @@ mod journal {
         }
 
         fn record(&self, _: HistoryEvent) {
-            any()
+            any::<()>();
         }
     }
 

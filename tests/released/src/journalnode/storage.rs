@@ -282,7 +282,7 @@ mod storage_disk {
         }
 
         fn forget_cached(&self) {
-            any()
+            any::<()>();
         }
 
         fn descriptor(&self) -> Option<BorrowedFd<'_>> {
@@ -299,7 +299,7 @@ mod storage_disk {
         }
 
         fn leave(&mut self) {
-            any()
+            any::<()>();
         }
 
         fn is_in_place(&self) -> bool {
