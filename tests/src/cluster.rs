@@ -142,9 +142,8 @@ pub(crate) fn test_pace() -> Site {
     site
 }
 
-/// The time in which a load must get `PROGRESS_OPERATIONS` acknowledged, failovers included.
+/// Timeout for a load to get more operations acknowledged, failovers included.
 const PROGRESS_TIMEOUT: Duration = Duration::from_secs(120);
-const PROGRESS_OPERATIONS: u64 = 500;
 
 /// A client writing in the background, with the list of what was acknowledged.
 #[derive(Debug)]
@@ -188,11 +187,7 @@ impl Load {
     pub fn await_more(&self, more: u64) -> Result<()> {
         let goal = self.acked()? + more;
         let what = format!("load {} to reach {goal} operations", self.name);
-        while self.acked()? < goal {
-            let next = goal.min(self.acked()? + PROGRESS_OPERATIONS);
-            wait_until(&what, PROGRESS_TIMEOUT, || Ok((self.acked()? >= next).then_some(())))?;
-        }
-        Ok(())
+        wait_until(&what, PROGRESS_TIMEOUT, || Ok((self.acked()? >= goal).then_some(())))
     }
 
     /// Stops writing and fails if any operation did.

@@ -96,7 +96,8 @@ fn go_back_in_time(site: &mut Accident) -> Result<()> {
         .context("no txid")?;
     site.put("/given-up", 5)?;
     let load = Load::start(site.hosts.client(), "more", URI, &site.root.join("more.acked"))?;
-    load.await_more(3000)?;
+    // These 3,000 operations can take longer than the timeout of a single wait.
+    (0..6).try_for_each(|_| load.await_more(500))?;
     load.stop()?;
     // The DataNode takes this command only after it has seen the NameNode's transaction ID.
     site.put("/seen", 6)?;
