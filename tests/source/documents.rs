@@ -63,24 +63,32 @@ fn anchors(document: &Path) -> BTreeSet<String> {
     headings.map(|line| anchor(line.trim_start_matches('#'))).collect()
 }
 
+/// Returns the file and the anchor that a link points to.
+fn target<'a>(document: &Path, link: &'a str) -> (PathBuf, &'a str) {
+    match link.split_once('#').unwrap_or((link, "")) {
+        ("", heading) => (document.to_owned(), heading),
+        (file, heading) => (document.parent().unwrap().join(file), heading),
+    }
+}
+
 fn is_broken(document: &Path, link: &str) -> bool {
-    let (file, heading) = link.split_once('#').unwrap_or((link, ""));
-    let target = match file {
-        "" => document.to_owned(),
-        file => document.parent().unwrap().join(file),
-    };
+    let (target, heading) = target(document, link);
     !target.exists() || !heading.is_empty() && !anchors(&target).contains(heading)
+}
+
+/// Returns the links of a document that point into the repository.
+fn local_links(document: &Path) -> Vec<String> {
+    let link = Regex::new(r"\]\(([^()\s]+)\)").unwrap();
+    let (plain, _) = without_blocks(&fs::read_to_string(document).unwrap());
+    let links = link.captures_iter(&plain).map(|found| found[1].to_owned());
+    links.filter(|link| !link.contains("://")).collect()
 }
 
 #[test]
 fn every_link_leads_somewhere() {
-    let link = Regex::new(r"\]\(([^()\s]+)\)").unwrap();
     let mut wrong = Vec::new();
     for document in documents() {
-        let text = fs::read_to_string(&document).unwrap();
-        let (plain, _) = without_blocks(&text);
-        let links = link.captures_iter(&plain).map(|found| found[1].to_owned());
-        let broken = links.filter(|link| !link.contains("://") && is_broken(&document, link));
+        let broken = local_links(&document).into_iter().filter(|link| is_broken(&document, link));
         wrong.extend(broken.map(|link| format!("{}: {link}", shown(&document))));
     }
     assert!(wrong.is_empty(), "links that lead nowhere:\n{}", wrong.join("\n"));
@@ -89,20 +97,15 @@ fn every_link_leads_somewhere() {
 /// The packages contain only `docs/` and `tests/behaviours.md`.
 #[test]
 fn no_link_leaves_the_packaged_manual() {
-    let link = Regex::new(r"\]\((\.\./[^()\s#]+)").unwrap();
     let manual = root().join("docs").canonicalize().unwrap();
+    let is_packaged =
+        |file: PathBuf| file.starts_with(&manual) || file.ends_with("tests/behaviours.md");
     let mut wrong = Vec::new();
     for document in files_below(&manual, ".md") {
-        let text = fs::read_to_string(&document).unwrap();
-        for found in link.captures_iter(&text) {
-            let target = document.parent().unwrap().join(&found[1]).canonicalize();
-            let is_packaged = target.is_ok_and(|target| {
-                target.starts_with(&manual) || target.ends_with("tests/behaviours.md")
-            });
-            if !is_packaged {
-                wrong.push(format!("{}: {}", document.display(), &found[1]));
-            }
-        }
+        let outside = local_links(&document)
+            .into_iter()
+            .filter(|link| !target(&document, link).0.canonicalize().is_ok_and(is_packaged));
+        wrong.extend(outside.map(|link| format!("{}: {link}", document.display())));
     }
     assert!(wrong.is_empty(), "links to files that are not packaged:\n{}", wrong.join("\n"));
 }
