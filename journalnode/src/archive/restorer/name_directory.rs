@@ -216,10 +216,7 @@ impl NameDirectory {
         let owner = fs::metadata(directory)?;
         // An ordinary user cannot assign a group that the user does not belong to, such as root.
         // The owner can read the files with any group.
-        if owner.uid() == fs::metadata(&self.path)?.uid() && !geteuid().is_root() {
-            return Ok(());
-        }
-        let (user, group) = (Some(owner.uid()), Some(owner.gid()));
+        let (user, group) = (Some(owner.uid()), geteuid().is_root().then(|| owner.gid()));
         for entry in fs::read_dir(&self.path)? {
             chown(entry?.path(), user, group)?;
         }
