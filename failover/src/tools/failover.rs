@@ -127,6 +127,11 @@ fn check_target(
     match (&standby.role, &standby.readiness, &standby.controller.listens) {
         (Err(why), ..) => refuse(format!("the NameNode's state is unknown: {why}")),
         (Ok(NameNodeState::Active), ..) => Ok(None),
+        _ if standby.has_diverged => refuse(
+            "the NameNode has diverged from the active NameNode, so data would be lost. See \
+             `zkfc-rs status`"
+                .to_owned(),
+        ),
         (Ok(NameNodeState::Observer), ..) => refuse(
             "the NameNode is an observer. Run `hdfs haadmin -transitionToStandby` first".to_owned(),
         ),
@@ -281,6 +286,8 @@ mod tests {
                 vec![JournalNodeInfo { state: Ok(SyncState::Excluded), ..Default::default() }; 3];
         });
         assert!(excluded.contains("excluded too many"), "{excluded}");
+        let diverged = refusal(|info, _| info.namenodes[1].has_diverged = true);
+        assert!(diverged.contains("has diverged"), "{diverged}");
         let alone = refusal(|info, down| info.namenodes[0] = down.namenodes[0].clone());
         assert!(alone.contains("no other NameNode is active"), "{alone}");
     }

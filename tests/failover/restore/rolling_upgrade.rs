@@ -1,6 +1,8 @@
-//! A backup right after `-rollingUpgrade prepare`, and a restore point inside the upgrade.
+//! A backup right after `-rollingUpgrade prepare`, a restore point inside the upgrade, and a standby
+//! that misses the rollback.
 
-use anyhow::ensure;
+use anyhow::{Result, ensure};
+use system_tests::ha::UserProcess;
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::{JournalNodeKind, Release, Site, Version};
 use system_tests::process::{WorkDir, wait_until};
@@ -10,6 +12,46 @@ use super::fixture::{Accident, WAIT_TIMEOUT};
 const STARTED: [&str; 2] = ["-rollingUpgrade", "started"];
 const ARCHIVE: &str = "journalnode archive --to $PLACE --once";
 
+fn query(site: &Accident) -> Result<String> {
+    site.hosts.client().dfsadmin(&["-rollingUpgrade", "query"])
+}
+
+fn prepare_upgrade(site: &Accident) -> Result<()> {
+    site.hosts.client().dfsadmin(&["-rollingUpgrade", "prepare"])?;
+    wait_until("the rollback image", WAIT_TIMEOUT, || {
+        Ok(query(site)?.contains("Proceed").then_some(()))
+    })
+}
+
+#[test]
+fn a_standby_that_missed_a_rollback_is_reported_and_repaired() {
+    WorkDir::run("failover.restore.missed_rollback", |root| {
+        let mut site = Accident::prepare(root, Site::new(), Rust, JournalNodeKind::Rust)?;
+        prepare_upgrade(&site)?;
+        site.dfs(&format!("-mkdir -p {}", "/discarded".repeat(50)))?;
+        // This gives nn2 a checkpoint of the history that the rollback discards.
+        site.expect("client", "zkfc-rs failover nn2", 0, "nn2")?;
+        site.save_namespace()?;
+
+        site.stop_namenodes()?;
+        site.start_namenode("nn01", &["-rollingUpgrade", "rollback"], "active")?;
+        site.dfs("-mkdir /kept")?;
+        site.start_namenode("nn02", &[], "standby")?;
+        site.expect("client", "zkfc-rs status", 1, "nn2 has diverged")?;
+        site.expect("client", "zkfc-rs failover nn2", 1, "has diverged")?;
+
+        site.hosts.kill("nn02", UserProcess::NameNode)?;
+        site.hosts.end("nn02", UserProcess::Controller)?;
+        site.expect("nn02", "hdfs namenode -bootstrapStandby -force", 0, "")?;
+        site.start_namenode("nn02", &[], "standby")?;
+        site.await_output("client", "zkfc-rs status", "HDFS can tolerate the loss")?;
+        site.expect("client", "zkfc-rs failover nn2", 0, "nn2")?;
+        let listing = site.dfs("-ls /")?;
+        ensure!(listing.contains("/kept") && !listing.contains("/discarded"), "{listing}");
+        Ok(())
+    });
+}
+
 #[test]
 fn a_point_inside_a_rolling_upgrade_from_hadoop_2_7_is_restored() {
     WorkDir::run("failover.restore.rolling_upgrade", |root| {
@@ -17,11 +59,7 @@ fn a_point_inside_a_rolling_upgrade_from_hadoop_2_7_is_restored() {
         old.with_release(Release { hadoop: Version(2, 7, 7), zookeeper: Version(3, 4, 13) });
         let mut site = Accident::prepare(root, old, Rust, JournalNodeKind::Rust)?;
         site.put("/before", 1)?;
-        site.hosts.client().dfsadmin(&["-rollingUpgrade", "prepare"])?;
-        let query = |site: &Accident| site.hosts.client().dfsadmin(&["-rollingUpgrade", "query"]);
-        wait_until("the rollback image", WAIT_TIMEOUT, || {
-            Ok(query(&site)?.contains("Proceed").then_some(()))
-        })?;
+        prepare_upgrade(&site)?;
         site.expect("nn01", ARCHIVE, 0, "archived up to")?;
 
         site.stop_namenodes()?;

@@ -180,6 +180,11 @@ impl NameNodePoller {
         PolledNameNode { info, controller, checkpoint_txid, synced_txid, major_version }
     }
 
+    /// Reads the last transaction that the NameNode has written or applied.
+    pub(super) async fn last_txid(&self) -> Option<u64> {
+        self.pages.figures().await.ok()?.last_txid
+    }
+
     fn record_role(&self, info: &NameNodeInfo, sources: &Sources) {
         let is_router = |error: &PollError| error.kind == PollErrorKind::UnknownProtocol;
         let result = info

@@ -119,6 +119,7 @@ impl NameservicePoller {
         match active {
             Some(index) => {
                 self.check_active(&mut nameservice, index, &polled[index]).await;
+                self.check_divergence(&mut nameservice, index).await;
             }
             None => locked(&self.history).unsynced_edits = UnsyncedEditsWatch::default(),
         }
@@ -160,6 +161,30 @@ impl NameservicePoller {
         }
         nameservice.has_unfinished_restore =
             self.has_hold_files(&self.namenodes[index], active).await;
+    }
+
+    /// Marks the standbys that have transactions beyond the end of the edit log.
+    ///
+    /// The servers are polled at slightly different times, and a new active NameNode may still be
+    /// catching up, so a healthy standby can appear to be ahead. Both the active NameNode and the
+    /// JournalNodes must therefore confirm the result in a later poll.
+    async fn check_divergence(&self, nameservice: &mut NameserviceInfo, active: usize) {
+        let Ok(journal) = &self.journal else { return };
+        let active_txid = nameservice.namenodes[active].known_progress().last_txid;
+        for node in nameservice.namenodes.iter_mut().filter(|node| !node.is_active()) {
+            let Some(txid) = node.known_progress().last_txid else { continue };
+            let is_ahead_of = |other: Option<u64>| other.is_some_and(|other| other < txid);
+            node.has_diverged = is_ahead_of(active_txid)
+                && is_ahead_of(self.namenodes[active].last_txid().await)
+                && journal
+                    .poll_for(Reader::Tool, &self.sources)
+                    .await
+                    .compare(true)
+                    .ends_before(txid);
+            if let (true, Ok(progress)) = (node.has_diverged, &mut node.progress) {
+                progress.lag_txns = None;
+            }
+        }
     }
 
     /// Estimates when the outage began. The estimate is the earliest time at which no NameNode was

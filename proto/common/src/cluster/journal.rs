@@ -436,6 +436,13 @@ impl JournalInfo {
         majority_txid(&self.nodes)
     }
 
+    /// Whether a majority of the nodes is known to end before `txid`. Such a transaction was not
+    /// committed when the poll began.
+    pub fn ends_before(&self, txid: u64) -> bool {
+        let ends = self.nodes.iter().filter_map(exact_last_txid);
+        ends.filter(|end| *end < txid).count() > self.nodes.len() / 2
+    }
+
     /// Returns the time of the latest write to any node.
     pub fn last_write_ms(&self) -> Option<u64> {
         self.nodes.iter().filter_map(|node| node.last_write_ms).max()
@@ -460,11 +467,15 @@ pub fn set_aside_foreign_nodes(nodes: &mut [JournalNodeInfo]) {
     }
 }
 
+/// Returns a node's last transaction, unless the value comes from cached metrics.
+fn exact_last_txid(node: &JournalNodeInfo) -> Option<u64> {
+    node.last_txid.filter(|_| node.as_of_ms.is_none())
+}
+
 /// Returns the highest transaction that is stored on a majority of the nodes. This transaction is
 /// committed, although the nodes are not notified of the commit until the next batch.
 fn majority_txid(nodes: &[JournalNodeInfo]) -> Option<u64> {
-    let current = |node: &JournalNodeInfo| node.last_txid.filter(|_| node.as_of_ms.is_none());
-    let mut last_txids: Vec<_> = nodes.iter().map(current).collect();
+    let mut last_txids: Vec<_> = nodes.iter().map(exact_last_txid).collect();
     last_txids.sort_unstable_by(|one, other| other.cmp(one));
     last_txids.get(last_txids.len() / 2).copied().flatten()
 }

@@ -26,6 +26,8 @@ pub struct NameNodeInfo {
     pub service_check: Polled<ServiceCheck>,
     /// How long the edits of an active NameNode have been failing to reach the JournalNodes.
     pub unsynced_edits: Option<Stall>,
+    /// Whether a standby has applied transactions that the active NameNode and the journal lack.
+    pub has_diverged: bool,
     /// Why the NameNode does not respond, if the reason is known.
     pub condition: Option<Condition>,
     /// The values from the NameNode's web server.
@@ -48,6 +50,7 @@ impl NameNodeInfo {
             safe_mode: Err(PollError::not_polled()),
             service_check: Err(PollError::not_polled()),
             unsynced_edits: None,
+            has_diverged: false,
             condition: None,
             progress: Err(PollError::not_polled()),
             controller: ControllerInfo::default(),

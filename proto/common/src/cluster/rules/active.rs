@@ -18,7 +18,9 @@ pub(super) fn judge(situation: &Situation<'_>, active: &NameNodeInfo) -> Opinion
     // A standby in safe mode does take over if no other standby is ready.
     let is_in_safe_mode =
         |node: &NameNodeInfo| node.is(NameNodeState::Standby) && node.known_safe_mode().is_some();
-    let ability = if situation.ns.namenodes.iter().any(is_in_safe_mode) {
+    let ability = if situation.ns.namenodes.iter().any(|node| node.has_diverged) {
+        "take over without losing data"
+    } else if situation.ns.namenodes.iter().any(is_in_safe_mode) {
         "accept writes"
     } else {
         "take over"

@@ -61,6 +61,17 @@ pub(super) fn unknown_beginning(situation: &Situation<'_>) -> Option<Step> {
     )))
 }
 
+/// Returns the step for a standby that has transactions beyond the end of the edit log.
+pub(super) fn diverged(node: &NameNodeInfo) -> Option<Step> {
+    let text = format!(
+        "{} has diverged from the active NameNode, and a failover to it would lose data. It may have \
+         missed a rollback. Stop it now, and then follow \"Repair a diverged standby\" in \
+         docs/hdfs-upgrade.md:",
+        brief(&node.id)
+    );
+    node.has_diverged.then(|| step(text, "hdfs --daemon stop namenode", Some(host(&node.address))))
+}
+
 pub(super) fn checkpoint(situation: &Situation<'_>, active: &NameNodeInfo) -> Option<Step> {
     let (id, progress) = (brief(&active.id), active.known_progress());
     let age_ms = progress.checkpoint_ms.map_or(0, |at| situation.cluster.at_ms.saturating_sub(at));

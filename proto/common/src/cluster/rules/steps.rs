@@ -340,7 +340,7 @@ fn namenode_and_host(situation: &Situation<'_>, node: &NameNodeInfo) -> impl Ite
         };
         step(format!("{} cannot become active, because {why}. {remedy}:", brief(&node.id)), command, Some(host(&node.address)))
     });
-    repair.into_iter().chain(namenode(situation, node))
+    repair.into_iter().chain(edit_log::diverged(node).or_else(|| namenode(situation, node)))
 }
 
 /// Returns the step for the first problem of a NameNode or its controller.
@@ -348,7 +348,7 @@ fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
     let (id, at) = (brief(&node.id), Some(host(&node.address)));
     if node.role.as_ref().is_err_and(|error| error.is_fault()) {
         let text = match node.is_stopped() {
-            // A NameNode that missed a rollback starts with the discarded history, and looks healthy.
+            // A NameNode that missed a rollback may start with the discarded history.
             true if situation.ns.active().is_some() => format!(
                 "{id} is not running. Start it, unless an HDFS upgrade was rolled back after it \
                  stopped (see docs/hdfs-upgrade.md):"

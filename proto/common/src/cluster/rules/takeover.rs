@@ -96,7 +96,8 @@ fn obstacle(
     other: &NameNodeInfo,
 ) -> Option<Obstacle> {
     let can_wait = waits_for_self_fencing(active, other);
-    readiness(other)
+    divergence(other)
+        .or_else(|| readiness(other))
         .or_else(|| host_fault(situation, other).map(Obstacle::known))
         .or_else(|| missing_edits(situation, other))
         .or_else(|| fencing(situation, active, other).filter(|_| !can_wait))
@@ -122,6 +123,14 @@ pub(super) fn host_fault(situation: &Situation<'_>, node: &NameNodeInfo) -> Opti
         (faults.lacks_zookeeper && situation.election().is_some())
             .then(|| format!("the controller for {id} cannot reach ZooKeeper"))
     }
+}
+
+/// A diverged standby does become active, but it skips the edits that have reused its transaction
+/// IDs.
+fn divergence(standby: &NameNodeInfo) -> Option<Obstacle> {
+    let id = brief(&standby.id);
+    let why = format!("{id} has transactions that the active NameNode and the journal lack");
+    standby.has_diverged.then(|| Obstacle::known(why))
 }
 
 /// A standby that has not read past a gap aborts in its transition to active.

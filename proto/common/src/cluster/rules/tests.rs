@@ -358,3 +358,33 @@ fn a_fault_on_the_standbys_host_prevents_a_takeover_and_names_that_host() {
         );
     }
 }
+
+#[test]
+fn a_diverged_standby_must_be_stopped_even_in_safe_mode() {
+    for safe_mode in [None, Some(SafeMode::from_explanation("The reported blocks 0 needs"))] {
+        let verdict = judged(|ns| {
+            (ns.namenodes[1].has_diverged, ns.namenodes[1].safe_mode) = (true, Ok(safe_mode));
+        })
+        .verdict;
+        assert!(verdict.sentence.contains("without losing data: nn2 has"), "{verdict}");
+        assert_eq!(commands(&verdict), ["hdfs --daemon stop namenode"]);
+        assert_eq!(verdict.steps[0].host.as_deref(), Some("nn02"));
+    }
+}
+
+#[test]
+fn only_exact_answers_of_a_majority_show_where_the_journal_ends() {
+    let ends_before_10 = |answers: [(Option<u64>, Option<u64>); 3]| {
+        let mut journal = healthy().nameservices.swap_remove(0).journal;
+        for (node, answer) in journal.nodes.iter_mut().zip(answers) {
+            (node.last_txid, node.as_of_ms) = answer;
+        }
+        journal.ends_before(10)
+    };
+    let (shorter, complete) = ((Some(9), None), (Some(10), None));
+    let (cached, silent) = ((Some(9), Some(1)), (None, None));
+    assert!(ends_before_10([shorter, shorter, silent]));
+    for other in [complete, cached, silent] {
+        assert!(!ends_before_10([shorter, other, complete]));
+    }
+}
