@@ -157,7 +157,7 @@ pub struct Extent {
 }
 
 impl Extent {
-    /// Returns the extent for the published table: about a quarter of an hour.
+    /// Returns the extent for the published table.
     pub fn full() -> Self {
         Self {
             rounds: 10,
