@@ -1,5 +1,5 @@
 # `make verify` only checks the sources. `make fix` modifies them.
-.PHONY: verify format lint dependencies advisories workflows playbooks documentation crates parts packages models seeds fix test fuzz model sim mutants benches rocksdb
+.PHONY: verify format lint dependencies advisories workflows playbooks documentation compile crates parts packages models seeds fix test fuzz model sim mutants benches rocksdb
 
 # Links against the cached RocksDB library, if there is one. See `make rocksdb`.
 CARGO = . scripts/env; cargo
@@ -35,14 +35,19 @@ playbooks:
 
 documentation:
 	export RUSTDOCFLAGS="-D warnings"; $(CARGO) doc --workspace --no-deps --quiet
+	$(CARGO) test $(CRATES) --doc --quiet
+
+# Compiles the crates' tests and the test targets that match TESTS. A single build keeps all cores busy.
+TESTS ?= *
+compile:
+	$(CARGO) test $(CRATES) --no-run --quiet --tests --test '$(TESTS)'
 
 crates:
-	$(CARGO) test $(CRATES) --quiet
-	$(CARGO) test $(CRATES) --test processes --quiet
+	$(CARGO) test $(CRATES) --tests --quiet
 
-# Tests components against a real sshd and KDC, and replays the fuzzing corpus.
+# Tests the journalnode process, tests components against a real sshd and KDC, and replays the fuzzing corpus.
 parts:
-	$(CARGO) test $(CRATES) --test fence --test fuzz --test kerberos --quiet
+	$(CARGO) test $(CRATES) --test processes --test fence --test fuzz --test kerberos --quiet
 
 packages:
 	scripts/package/test

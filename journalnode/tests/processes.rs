@@ -1,5 +1,5 @@
 //! The tests that start the daemon and its tools as processes: half of all the time that the
-//! crate's tests take. `make crates` runs them.
+//! crate's tests take. `make parts` runs them.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
