@@ -46,7 +46,7 @@ recorded_pid() {
 
 command_of() { tr '\0' ' ' <"/proc/$1/cmdline" 2>/dev/null | cut -c1-120; }
 
-is_java_daemon() { tr '\0' '\n' <"/proc/$1/cmdline" 2>/dev/null | grep -qx -e "-Dproc_$daemon"; }
+is_java_daemon() { grep -qszx -e "-Dproc_$daemon" "/proc/$1/cmdline"; }
 
 find_binary() {
   local folder
@@ -91,8 +91,8 @@ start() {
       tail -c "+$((log_begin + 1))" "$log_file" | tail -n "$LOG_LINES_SHOWN" >&2
       fail "$daemon exited with status $status. See $log_file for the full log."
     fi
-    # Both daemons log this once their ports are bound.
-    if tail -c "+$((log_begin + 1))" "$log_file" | grep -q 'serving '; then return 0; fi
+    # Both daemons log this once their ports are bound. With `grep -q`, SIGPIPE would fail the pipeline for a long log.
+    if tail -c "+$((log_begin + 1))" "$log_file" | grep -c 'serving ' >/dev/null; then return 0; fi
     sleep 0.05
   done
   echo "$daemon is running as process $pid, but is not serving requests yet. See $log_file" >&2
