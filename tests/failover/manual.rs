@@ -4,16 +4,19 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use system_tests::ha::UserHosts;
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::{JournalNodeKind, Site};
-use system_tests::process::WorkDir;
+use system_tests::process::{Daemon, WorkDir};
 use system_tests::quickstart::Commands;
 use system_tests::ssh::KeyKind;
 
 const DEFAULT_HOST: &str = "client";
+
+const BLOCK_TIMEOUT: Duration = Duration::from_secs(120);
 
 #[test]
 fn every_command_in_the_manual_runs() {
@@ -29,19 +32,23 @@ fn scenario(root: &Path) -> Result<()> {
         let text = fs::read_to_string(&page)?;
         for (host, commands) in blocks(&text) {
             ran += 1;
-            let mut shell = Command::new(root.join("bin").join(host));
-            let output = shell.args(["bash", "-euo", "pipefail", "-c", &commands]).output()?;
-            if !output.status.success() {
-                let printed = [output.stdout, output.stderr].concat();
-                let (page, printed) =
-                    (page.display(), String::from_utf8_lossy(&printed).into_owned());
-                failed.push(format!("{page}, on {host}: {}\n{commands}{printed}", output.status));
+            let (host_command, log) =
+                (root.join("bin").join(host), root.join(format!("block-{ran}.log")));
+            if let Err(error) = run_block(Command::new(host_command), &commands, &log) {
+                failed.push(format!("{}, on {host}:\n{commands}{error:#}", page.display()));
             }
         }
     }
     ensure!(failed.is_empty(), "{}", failed.join("\n"));
     ensure!(ran > 10, "only {ran} blocks are marked");
     Ok(())
+}
+
+/// Runs a block with its output in a file. With a pipe, a background process that the block leaves
+/// behind would keep the test waiting for the end of the output.
+fn run_block(mut host_command: Command, commands: &str, log: &Path) -> Result<()> {
+    host_command.args(["bash", "-euo", "pipefail", "-c", commands]);
+    Daemon::spawn("the block", host_command, log)?.await_success(BLOCK_TIMEOUT)
 }
 
 fn pages() -> Result<Vec<PathBuf>> {

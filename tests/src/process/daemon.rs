@@ -125,6 +125,15 @@ impl Daemon {
         wait_until(&what, limit, || self.exited()).map_err(|e| self.explain(e))
     }
 
+    /// Waits until the process exits on its own, and fails unless the exit status is 0.
+    pub fn await_success(&mut self, limit: Duration) -> Result<()> {
+        let status = self.await_exit(limit)?;
+        if !status.success() {
+            return Err(self.explain(anyhow!("{}: {status}", self.name)));
+        }
+        Ok(())
+    }
+
     /// Polls `ready` while the process lives. The error shows the end of the log.
     pub fn await_ready<T>(
         &mut self,
@@ -177,11 +186,7 @@ pub fn run_to_end(name: &str, mut command: Command, log: &Path, limit: Duration)
     // A command without prompts may have closed its standard input already.
     let _ = stdin.write_all(b"Y\nY\n");
     drop(stdin);
-    let status = daemon.await_exit(limit)?;
-    if !status.success() {
-        return Err(daemon.explain(anyhow!("{name}: {status}")));
-    }
-    Ok(())
+    daemon.await_success(limit)
 }
 
 fn append(log: &Path) -> Result<Stdio> {
@@ -264,6 +269,16 @@ mod tests {
         let mut command = Launcher::here().command("bash");
         command.args(["-c", script]);
         command
+    }
+
+    #[test]
+    fn a_failure_is_reported_while_a_background_process_still_runs() {
+        let folder = tempfile::tempdir().unwrap();
+        let script = "sleep 600 & echo the reason; exit 3";
+        let mut daemon = Daemon::spawn("sh", sh(script), &folder.path().join("log")).unwrap();
+        let error = format!("{:#}", daemon.await_success(Duration::from_secs(10)).unwrap_err());
+        kill_process_group(daemon.pid(), Signal::KILL).unwrap();
+        assert!(error.contains("the reason") && error.contains("exit status: 3"), "{error}");
     }
 
     #[test]
