@@ -209,20 +209,24 @@ fn next_run() -> String {
     format!("{PREFIX}-{}-{}", std::process::id(), LABS.fetch_add(1, Ordering::Relaxed))
 }
 
+fn exists(space: &str) -> bool {
+    Path::new("/var/run/netns").join(space).exists()
+}
+
+/// Removes a namespace and its processes. Another lab may be removing the same left-over namespace.
 fn remove(space: &str) -> Result<()> {
-    if !Path::new("/var/run/netns").join(space).exists() {
-        return Ok(());
-    }
     kill_processes(space)?;
-    // A sibling lab may have removed a left-over first.
     match ip(&["netns", "del", space]) {
-        Err(error) if Path::new("/var/run/netns").join(space).exists() => Err(error),
+        Err(error) if exists(space) => Err(error),
         _ => Ok(()),
     }
 }
 
 fn kill_processes(space: &str) -> Result<()> {
     wait_until(&format!("the processes in {space} to end"), EXIT_TIMEOUT, || {
+        if !exists(space) {
+            return Ok(Some(()));
+        }
         let pids = processes(space)?;
         signal_all(&pids, Signal::KILL);
         Ok(pids.is_empty().then_some(()))
@@ -394,4 +398,19 @@ fn run_in<T: Send>(space: &File, work: impl FnOnce() -> Result<T> + Send) -> Res
     };
     let done = thread::scope(|scope| scope.spawn(there).join());
     done.map_err(|_| anyhow!("what was done in a host's network panicked"))?
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Labs that start together all remove the namespaces of a killed test runner.
+    #[test]
+    fn a_namespace_that_another_lab_has_removed_has_no_processes_to_kill() {
+        let folder = tempfile::tempdir().unwrap();
+        let lab = Lab::create(folder.path(), &["a"]).unwrap();
+        let namespace = &lab.host("a").unwrap().namespace;
+        remove(namespace).unwrap();
+        kill_processes(namespace).unwrap();
+    }
 }
