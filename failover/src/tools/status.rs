@@ -192,6 +192,7 @@ fn namenode_row(node: &NameNodeInfo, holds_lock: bool) -> [Cell; 8] {
         Err(_) => "not checked".into(),
     };
     let readiness = match &node.readiness {
+        _ if node.has_diverged => Cell::state("DIVERGED", Tone::Bad),
         Ok(Readiness::Ready) => "yes".into(),
         Ok(_) if node.known_safe_mode().is_some() => Cell::state("safe mode", Tone::Warning),
         Ok(_) => Cell::state("no", Tone::Warning),

@@ -37,7 +37,8 @@ fn a_standby_that_missed_a_rollback_is_reported_and_repaired() {
         site.start_namenode("nn01", &["-rollingUpgrade", "rollback"], "active")?;
         site.dfs("-mkdir /kept")?;
         site.start_namenode("nn02", &[], "standby")?;
-        site.expect("client", "zkfc-rs status", 1, "nn2 has diverged")?;
+        let status = site.expect("client", "zkfc-rs status", 1, "nn2 has diverged")?;
+        ensure!(status.contains("DIVERGED"), "{status}");
         site.expect("client", "zkfc-rs failover nn2", 1, "has diverged")?;
 
         site.hosts.kill("nn02", UserProcess::NameNode)?;

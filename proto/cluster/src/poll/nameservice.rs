@@ -170,19 +170,24 @@ impl NameservicePoller {
     /// JournalNodes must therefore confirm the result in a later poll.
     async fn check_divergence(&self, nameservice: &mut NameserviceInfo, active: usize) {
         let Ok(journal) = &self.journal else { return };
-        let active_txid = nameservice.namenodes[active].known_progress().last_txid;
+        let standbys = nameservice.namenodes.iter().filter(|node| !node.is_active());
+        let highest_txid = standbys.filter_map(|node| node.known_progress().last_txid).max();
+        let is_behind = |txid: &u64| Some(*txid) < highest_txid;
+        if !nameservice.namenodes[active].known_progress().last_txid.as_ref().is_some_and(is_behind)
+        {
+            return;
+        }
+        let Some(active_txid) = self.namenodes[active].last_txid().await.filter(is_behind) else {
+            return;
+        };
+        let journal = journal.poll_for(Reader::Tool, &self.sources).await.compare(true);
         for node in nameservice.namenodes.iter_mut().filter(|node| !node.is_active()) {
-            let Some(txid) = node.known_progress().last_txid else { continue };
-            let is_ahead_of = |other: Option<u64>| other.is_some_and(|other| other < txid);
-            node.has_diverged = is_ahead_of(active_txid)
-                && is_ahead_of(self.namenodes[active].last_txid().await)
-                && journal
-                    .poll_for(Reader::Tool, &self.sources)
-                    .await
-                    .compare(true)
-                    .ends_before(txid);
-            if let (true, Ok(progress)) = (node.has_diverged, &mut node.progress) {
-                progress.lag_txns = None;
+            if let Ok(progress) = &mut node.progress
+                && progress
+                    .last_txid
+                    .is_some_and(|txid| active_txid < txid && journal.ends_before(txid))
+            {
+                (node.has_diverged, progress.lag_txns) = (true, None);
             }
         }
     }
