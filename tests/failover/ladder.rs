@@ -68,6 +68,7 @@ fn each_migration_step_works_and_can_be_rolled_back() {
         under_a_pause(&mut cluster, page.address())?;
         cluster.recover(1)?;
         replace_controllers(&mut cluster, 0, Java)?;
+        ensure_status_mentions_unrecorded_failovers(&cluster)?;
         replace_journalnodes(&mut cluster, &load, JournalNodeKind::Java)?;
         let log = cluster.archive()?;
         ensure!(log.contains("timeline-1"), "{log}");
@@ -108,6 +109,15 @@ fn replace_controllers(
 fn fail_over(cluster: &HaCluster, to: usize) -> Result<()> {
     cluster.client()?.fail_over(cluster.namenodes[1 - to].id(), cluster.namenodes[to].id())?;
     cluster.await_active(to)
+}
+
+fn ensure_status_mentions_unrecorded_failovers(cluster: &HaCluster) -> Result<()> {
+    wait_until("the note on the last failover", WAIT_TIMEOUT, || {
+        let mut tool = Rust.command(&Launcher::here(), &cluster.controllers[0].conf_dir())?;
+        let status = String::from_utf8(tool.arg("status").output()?.stdout)?;
+        ensure!(status.contains("failovers by Hadoop's ZKFC are not recorded"), "{status}");
+        Ok(Some(()))
+    })
 }
 
 fn ensure_journalnode_shows_lag(cluster: &HaCluster) -> Result<()> {

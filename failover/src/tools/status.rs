@@ -105,6 +105,10 @@ fn render(snapshot: &NameserviceSnapshot, now_ms: u64, style: OutputStyle) -> St
     text += &table::render(2, head, &rows, style);
     if let Ok(election) = election {
         text.extend(election_lines(election, now_ms).iter().map(line));
+        let has_hadoop_zkfc = info.namenodes.iter().any(|node| node.controller.is_hadoop());
+        if election.last_failover.is_some() && has_hadoop_zkfc {
+            text += &line("                (failovers by Hadoop's ZKFC are not recorded)");
+        }
     }
     text += &line(members(ensemble));
     if let Some(Archive { at_ms, last_txid, place, .. }) = &info.journal.archive {
