@@ -18,9 +18,10 @@ daemon() {
   is_running && runs=yes || runs=no
   case "$1 $runs" in
     "start no")
-      setsid "$0" "$2" </dev/null >>"$files/$2.log" 2>&1 &
-      echo $! >"$files/$2.pid"
-      echo "started $2 on $QUICKSTART_HOST as PID $!; logging to $files/$2.log" ;;
+      shift
+      setsid "$0" "$@" </dev/null >>"$files/$1.log" 2>&1 &
+      echo $! >"$files/$1.pid"
+      echo "started $1 on $QUICKSTART_HOST as PID $!; logging to $files/$1.log" ;;
     # Wait for the exit, as Hadoop's script does, so that the next start does not find the process.
     "stop yes") kill "$pid"; while is_running; do sleep 0.1; done ;;
     "start yes") fail "$2 is already running on $QUICKSTART_HOST (PID $pid)" ;;
@@ -49,7 +50,7 @@ ours_or_javas() {
 command=${1:-}
 [ $# -eq 0 ] || shift
 case "$command" in
-  --daemon) [ $# -eq 2 ] || fail "--daemon start|stop|status NAME"; daemon "$@" ;;
+  --daemon) [ $# -ge 2 ] || fail "--daemon start|stop|status NAME [OPTION...]"; daemon "$@" ;;
   dfs) tool org.apache.hadoop.fs.FsShell "$@" ;;
   dfsadmin) tool org.apache.hadoop.hdfs.tools.DFSAdmin "$@" ;;
   haadmin) tool org.apache.hadoop.hdfs.tools.DFSHAAdmin "$@" ;;
