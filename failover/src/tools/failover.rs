@@ -128,7 +128,7 @@ fn check_target(
         (Err(why), ..) => refuse(format!("the NameNode's state is unknown: {why}")),
         (Ok(NameNodeState::Active), ..) => Ok(None),
         _ if standby.has_diverged => refuse(
-            "the NameNode has diverged from the active NameNode, so data would be lost. See \
+            "the NameNode has diverged from the journal, so data could be lost. See \
              `zkfc-rs status`"
                 .to_owned(),
         ),

@@ -23,10 +23,25 @@ fn prepare_upgrade(site: &Accident) -> Result<()> {
     })
 }
 
+fn hadoop_2_7() -> Site {
+    let mut site = Site::new();
+    site.with_release(Release { hadoop: Version(2, 7, 7), zookeeper: Version(3, 4, 13) });
+    site
+}
+
 #[test]
 fn a_standby_that_missed_a_rollback_is_reported_and_repaired() {
-    WorkDir::run("failover.restore.missed_rollback", |root| {
-        let mut site = Accident::prepare(root, Site::new(), Rust, JournalNodeKind::Rust)?;
+    miss_a_rollback("failover.restore.missed_rollback", Site::new(), JournalNodeKind::Rust);
+}
+
+#[test]
+fn a_standby_that_missed_a_rollback_is_reported_with_the_journalnodes_of_hadoop_2_7() {
+    miss_a_rollback("failover.restore.missed_rollback_2_7", hadoop_2_7(), JournalNodeKind::Java);
+}
+
+fn miss_a_rollback(name: &str, settings: Site, journalnodes: JournalNodeKind) {
+    WorkDir::run(name, |root| {
+        let mut site = Accident::prepare(root, settings, Rust, journalnodes)?;
         prepare_upgrade(&site)?;
         site.dfs(&format!("-mkdir -p {}", "/discarded".repeat(50)))?;
         // This gives nn2 a checkpoint of the history that the rollback discards.
@@ -41,8 +56,14 @@ fn a_standby_that_missed_a_rollback_is_reported_and_repaired() {
         ensure!(status.contains("DIVERGED"), "{status}");
         site.expect("client", "zkfc-rs failover nn2", 1, "has diverged")?;
 
-        site.hosts.kill("nn02", UserProcess::NameNode)?;
         site.hosts.end("nn02", UserProcess::Controller)?;
+        site.hosts.kill("nn01", UserProcess::NameNode)?;
+        let (_, status) = site.try_run("client", "zkfc-rs status")?;
+        ensure!(status.contains("DIVERGED") && status.contains("stop nn2 now"), "{status}");
+        ensure!(!status.contains("Start the controller"), "{status}");
+
+        site.stop_namenodes()?;
+        site.start_namenode("nn01", &[], "active")?;
         site.expect("nn02", "hdfs namenode -bootstrapStandby -force", 0, "")?;
         site.start_namenode("nn02", &[], "standby")?;
         site.await_output("client", "zkfc-rs status", "HDFS can tolerate the loss")?;
@@ -56,9 +77,7 @@ fn a_standby_that_missed_a_rollback_is_reported_and_repaired() {
 #[test]
 fn a_point_inside_a_rolling_upgrade_from_hadoop_2_7_is_restored() {
     WorkDir::run("failover.restore.rolling_upgrade", |root| {
-        let mut old = Site::new();
-        old.with_release(Release { hadoop: Version(2, 7, 7), zookeeper: Version(3, 4, 13) });
-        let mut site = Accident::prepare(root, old, Rust, JournalNodeKind::Rust)?;
+        let mut site = Accident::prepare(root, hadoop_2_7(), Rust, JournalNodeKind::Rust)?;
         site.put("/before", 1)?;
         prepare_upgrade(&site)?;
         site.expect("nn01", ARCHIVE, 0, "archived up to")?;

@@ -185,6 +185,14 @@ impl NameNodePoller {
         self.pages.figures().await.ok()?.last_txid
     }
 
+    /// Whether the NameNode confirms that it only reads the edit log.
+    pub(super) async fn is_standby_or_observer(&self) -> bool {
+        matches!(
+            self.pages.role().await,
+            Ok(Some(NameNodeState::Standby | NameNodeState::Observer))
+        )
+    }
+
     fn record_role(&self, info: &NameNodeInfo, sources: &Sources) {
         let is_router = |error: &PollError| error.kind == PollErrorKind::UnknownProtocol;
         let result = info

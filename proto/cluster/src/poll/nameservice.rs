@@ -117,12 +117,10 @@ impl NameservicePoller {
             ..NameserviceInfo::new(self.name.clone())
         };
         match active {
-            Some(index) => {
-                self.check_active(&mut nameservice, index, &polled[index]).await;
-                self.check_divergence(&mut nameservice, index).await;
-            }
+            Some(index) => self.check_active(&mut nameservice, index, &polled[index]).await,
             None => locked(&self.history).unsynced_edits = UnsyncedEditsWatch::default(),
         }
+        self.check_divergence(&mut nameservice, active).await;
         self.add_down_since(&mut nameservice, &polled);
         nameservice
     }
@@ -165,27 +163,31 @@ impl NameservicePoller {
 
     /// Marks the standbys that have transactions beyond the end of the edit log.
     ///
-    /// The servers are polled at slightly different times, and a new active NameNode may still be
-    /// catching up, so a healthy standby can appear to be ahead. Both the active NameNode and the
-    /// JournalNodes must therefore confirm the result in a later poll.
-    async fn check_divergence(&self, nameservice: &mut NameserviceInfo, active: usize) {
+    /// The servers are polled at slightly different times, and a standby may have become active
+    /// meanwhile, so a healthy standby can appear to be ahead. The JournalNodes, the standby and
+    /// any active NameNode must therefore confirm the result in a later poll.
+    async fn check_divergence(&self, nameservice: &mut NameserviceInfo, active: Option<usize>) {
         let Ok(journal) = &self.journal else { return };
         let standbys = nameservice.namenodes.iter().filter(|node| !node.is_active());
         let highest_txid = standbys.filter_map(|node| node.known_progress().last_txid).max();
-        let is_behind = |txid: &u64| Some(*txid) < highest_txid;
-        if !nameservice.namenodes[active].known_progress().last_txid.as_ref().is_some_and(is_behind)
-        {
+        let is_behind = |txid: Option<u64>| txid.is_some() && txid < highest_txid;
+        let end = match active {
+            Some(index) if is_behind(nameservice.namenodes[index].known_progress().last_txid) => {
+                self.namenodes[index].last_txid().await
+            }
+            Some(_) => return,
+            None => nameservice.journal.majority_txid(),
+        };
+        if !is_behind(end) {
             return;
         }
-        let Some(active_txid) = self.namenodes[active].last_txid().await.filter(is_behind) else {
-            return;
-        };
-        let journal = journal.poll_for(Reader::Tool, &self.sources).await.compare(true);
-        for node in nameservice.namenodes.iter_mut().filter(|node| !node.is_active()) {
-            if let Ok(progress) = &mut node.progress
-                && progress
-                    .last_txid
-                    .is_some_and(|txid| active_txid < txid && journal.ends_before(txid))
+        let journal = journal.poll_for(Reader::Tool, &self.sources).await.compare(active.is_some());
+        for (node, poller) in nameservice.namenodes.iter_mut().zip(&self.namenodes) {
+            if !node.is_active()
+                && let Ok(progress) = &mut node.progress
+                && progress.last_txid > end
+                && progress.last_txid.is_some_and(|txid| journal.ends_before(txid))
+                && poller.is_standby_or_observer().await
             {
                 (node.has_diverged, progress.lag_txns) = (true, None);
             }

@@ -437,10 +437,16 @@ impl JournalInfo {
     }
 
     /// Whether a majority of the nodes is known to end before `txid`. Such a transaction was not
-    /// committed when the poll began.
+    /// committed when the poll began. A node without edits does not count, because a newly
+    /// formatted journal continues from any fsimage.
     pub fn ends_before(&self, txid: u64) -> bool {
-        let ends = self.nodes.iter().filter_map(exact_last_txid);
-        ends.filter(|end| *end < txid).count() > self.nodes.len() / 2
+        // If Hadoop's JournalNode refuses to list its segments, only its cached metrics remain.
+        let may_be_stale = |node: &JournalNodeInfo| {
+            node.implementation == Some(Implementation::Hadoop)
+                && node.details.as_ref().is_some_and(|details| !details.refusals.is_empty())
+        };
+        let ends = self.nodes.iter().filter(|node| !may_be_stale(node)).filter_map(exact_last_txid);
+        ends.filter(|end| (1..txid).contains(end)).count() > self.nodes.len() / 2
     }
 
     /// Returns the time of the latest write to any node.

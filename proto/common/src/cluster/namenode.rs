@@ -26,7 +26,7 @@ pub struct NameNodeInfo {
     pub service_check: Polled<ServiceCheck>,
     /// How long the edits of an active NameNode have been failing to reach the JournalNodes.
     pub unsynced_edits: Option<Stall>,
-    /// Whether a standby has applied transactions that the active NameNode and the journal lack.
+    /// Whether a standby has applied transactions that the journal and any active NameNode lack.
     pub has_diverged: bool,
     /// Why the NameNode does not respond, if the reason is known.
     pub condition: Option<Condition>,

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::Situation;
 use super::names::{advice, brief, distinct, host, step};
+use super::{Opinion, Situation};
 use crate::cluster::journal::{JournalNodeInfo, SyncState};
 use crate::cluster::namenode::{NameNodeInfo, NameNodeState};
 use crate::cluster::verdict::Step;
@@ -70,6 +70,29 @@ pub(super) fn diverged(node: &NameNodeInfo) -> Option<Step> {
         brief(&node.id)
     );
     node.has_diverged.then(|| step(text, "hdfs --daemon stop namenode", Some(host(&node.address))))
+}
+
+/// Replaces the steps if a standby has diverged while no NameNode is active. The usual steps would
+/// promote that standby. Only the operator knows whether the standby or the journal is right.
+pub(super) fn overrule_without_active(situation: &Situation<'_>, opinion: Opinion) -> Opinion {
+    let diverged: Vec<_> = situation.ns.namenodes.iter().filter(|node| node.has_diverged).collect();
+    if diverged.is_empty() {
+        return opinion;
+    }
+    let stop = |node: &NameNodeInfo| {
+        let text = format!(
+            "{id} has transactions that the journal lacks. If an HDFS upgrade was rolled back, a \
+             failover to {id} would lose data. In that case, stop {id} now, and follow \"Repair a \
+             diverged standby\" in docs/hdfs-upgrade.md before you start it again:",
+            id = brief(&node.id)
+        );
+        step(text, "hdfs --daemon stop namenode", Some(host(&node.address)))
+    };
+    let lost = advice(
+        "If there was no rollback, the journal is incomplete. Follow \"Recover from the loss of a \
+         majority\" in docs/recovery.md.",
+    );
+    Opinion { steps: diverged.into_iter().map(stop).chain([lost]).collect(), ..opinion }
 }
 
 pub(super) fn checkpoint(situation: &Situation<'_>, active: &NameNodeInfo) -> Option<Step> {

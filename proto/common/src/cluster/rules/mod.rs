@@ -51,7 +51,7 @@ fn judge(cluster: &ClusterInfo, ns: &NameserviceInfo) -> (Verdict, Vec<Text>) {
         Situation { cluster, ns, journal, zookeeper, is_complete: unchecked.is_empty() };
     let active: Vec<_> = ns.namenodes.iter().filter(|node| node.is_active()).collect();
     let opinion = match active.as_slice() {
-        [] => none_active::judge(&situation),
+        [] => edit_log::overrule_without_active(&situation, none_active::judge(&situation)),
         [one] => not_serving::overrule(&situation, one, active::judge(&situation, one)),
         several => several_active(&situation, several),
     };

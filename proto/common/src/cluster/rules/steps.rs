@@ -350,8 +350,8 @@ fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
         let text = match node.is_stopped() {
             // A NameNode that missed a rollback may start with the discarded history.
             true if situation.ns.active().is_some() => format!(
-                "{id} is not running. Start it, unless an HDFS upgrade was rolled back after it \
-                 stopped (see docs/hdfs-upgrade.md):"
+                "{id} is not running. Start it, unless it has missed the rollback of an HDFS \
+                 upgrade (see docs/hdfs-upgrade.md):"
             ),
             true => format!("{id} is not running. Start it:"),
             false => format!("{id} is not responding. If it is not running, start it:"),

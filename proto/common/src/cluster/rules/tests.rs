@@ -384,7 +384,36 @@ fn only_exact_answers_of_a_majority_show_where_the_journal_ends() {
     let (shorter, complete) = ((Some(9), None), (Some(10), None));
     let (cached, silent) = ((Some(9), Some(1)), (None, None));
     assert!(ends_before_10([shorter, shorter, silent]));
-    for other in [complete, cached, silent] {
+    let empty = (Some(0), None);
+    for other in [complete, cached, silent, empty] {
         assert!(!ends_before_10([shorter, other, complete]));
+    }
+}
+
+#[test]
+fn hadoops_metrics_alone_do_not_show_where_the_journal_ends() {
+    let mut journal = healthy().nameservices.swap_remove(0).journal;
+    for node in &mut journal.nodes {
+        (node.last_txid, node.implementation) = (Some(9), Some(Implementation::Hadoop));
+    }
+    assert!(journal.ends_before(10));
+    for node in &mut journal.nodes[1..] {
+        node.details.get_or_insert_default().refusals.push("getEditLogManifest: failed".into());
+    }
+    assert!(!journal.ends_before(10));
+}
+
+#[test]
+fn no_step_promotes_a_diverged_standby_while_no_namenode_is_active() {
+    for old_active in [failed(Refused), failed(Silent), Ok(NameNodeState::Standby)] {
+        for controller in [Ok(()), failed(Refused)] {
+            let NameserviceInfo { verdict, .. } = judged(|ns| {
+                ns.namenodes[0].role = old_active.clone();
+                ns.namenodes[1].has_diverged = true;
+                ns.namenodes[1].controller.listens = controller;
+            });
+            assert_eq!(commands(&verdict), ["hdfs --daemon stop namenode"], "{verdict}");
+            assert_eq!(verdict.steps[0].host.as_deref(), Some("nn02"));
+        }
     }
 }
