@@ -30,7 +30,9 @@ mod compat {
 
 #[cfg(all(test, target_os = "linux", target_env = "gnu"))]
 mod tests {
-    use std::{sync::Barrier, thread};
+    use std::hint::black_box;
+    use std::sync::{Barrier, Mutex};
+    use std::thread;
 
     use super::*;
 
@@ -46,25 +48,34 @@ mod tests {
     #[test]
     fn freed_memory_is_not_retained_per_thread() {
         limit_malloc_arenas();
-        // SAFETY: as above. The tests of other crates run with a threshold that keeps all memory.
-        let _ = unsafe { libc::mallopt(libc::M_TRIM_THRESHOLD, 128 << 10) };
-        // Once a block of this size has been freed, malloc serves later blocks of this size from
-        // its arenas.
-        drop(vec![1_u8; PACKET_BYTES]);
+        // malloc raises both thresholds like this once a large block has been freed. The test sets
+        // them, because the tests' environment disables that adjustment.
+        for (threshold, bytes) in
+            [(libc::M_MMAP_THRESHOLD, 2 << 20), (libc::M_TRIM_THRESHOLD, 4 << 20)]
+        {
+            // SAFETY: `mallopt` takes malloc's locks, and only sets a threshold.
+            assert_eq!(unsafe { libc::mallopt(threshold, bytes) }, 1);
+        }
+        // Packets that exist at the same time would grow the heap with any number of arenas.
+        let one_at_a_time = Mutex::new(());
         let before = resident_bytes();
         let all_there = Barrier::new(THREADS + 1);
         thread::scope(|scope| {
             for _ in 0..THREADS {
                 scope.spawn(|| {
-                    drop(vec![1_u8; PACKET_BYTES]);
+                    all_there.wait();
+                    let turn = one_at_a_time.lock();
+                    drop(black_box(vec![1_u8; PACKET_BYTES]));
+                    drop(turn);
                     all_there.wait();
                     all_there.wait();
                 });
             }
             all_there.wait();
+            all_there.wait();
             let after = resident_bytes();
             all_there.wait();
-            let limit = before.map(|bytes| bytes + THREADS / 2 * PACKET_BYTES);
+            let limit = before.map(|bytes| bytes + THREADS / 4 * PACKET_BYTES);
             assert!(after.is_some() && after < limit, "{before:?}, {after:?}");
         });
     }
