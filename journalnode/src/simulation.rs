@@ -20,7 +20,7 @@ use crate::settings::{node_access, user_access};
 use crate::tools::restore::{self, RestoreArgs};
 use crate::tools::status::quorums;
 
-pub use crate::quorum::writer::WriterHandle;
+pub use crate::quorum::simulated::{SharedConnections, WriterHandle};
 
 /// Keeps a node in sync until `signal` completes, and then shuts the node down as the daemon does.
 pub async fn coordinate_restarts(

@@ -13,7 +13,9 @@ mod model_tests;
 mod node_client;
 mod options;
 mod reader;
-pub(crate) mod writer;
+#[cfg(feature = "testing")]
+pub(crate) mod simulated;
+mod writer;
 
 pub use admin::QuorumAdmin;
 pub use engine::{NodeFailure, NodeVote, Phase, QuorumError, QuorumLost, Vote, WriterStatus};

@@ -29,36 +29,8 @@ use crate::types::{Epoch, JournalId, TxId};
 /// Dropping the writer discards the calls that have not yet been sent to slow nodes.
 pub struct QuorumWriter {
     orders: mpsc::Sender<Ordered>,
-    status: watch::Receiver<WriterStatus>,
+    pub(super) status: watch::Receiver<WriterStatus>,
     driver: AbortHandle,
-    #[cfg(feature = "testing")]
-    clients: Vec<Arc<NodeClient>>,
-}
-
-/// Lets a model of a NameNode use a writer's state and connections while an operation is running.
-#[cfg(feature = "testing")]
-#[derive(Clone)]
-pub struct WriterHandle {
-    status: watch::Receiver<WriterStatus>,
-    clients: Vec<Arc<NodeClient>>,
-}
-
-#[cfg(feature = "testing")]
-impl WriterHandle {
-    /// Creates a handle.
-    pub fn of(writer: &QuorumWriter) -> Self {
-        Self { status: writer.status.clone(), clients: writer.clients.clone() }
-    }
-
-    /// Returns the current state of the writer and of each node.
-    pub fn status(&self) -> WriterStatus {
-        self.status.borrow().clone()
-    }
-
-    /// Lists the segments of one node, and returns whether the call succeeded.
-    pub async fn list_segments(self, node: usize, since: TxId) -> bool {
-        self.clients[node].manifest(since, true).await.is_ok()
-    }
 }
 
 impl QuorumWriter {
@@ -82,19 +54,22 @@ impl QuorumWriter {
         jump: Option<(Epoch, Epoch)>,
     ) -> Result<Self, QuorumError> {
         let clients = NodeClient::all(nodes, journal, namespace, &options);
+        Self::open_with_clients(journal, &clients, &options, jump).await
+    }
+
+    pub(super) async fn open_with_clients(
+        journal: &JournalId,
+        clients: &[Arc<NodeClient>],
+        options: &QuorumOptions,
+        jump: Option<(Epoch, Epoch)>,
+    ) -> Result<Self, QuorumError> {
         let (orders, received) = mpsc::channel(1);
         let limit = options.queued_edits_limit_bytes;
         let (mut driver, status) =
-            Driver::new(journal.to_string(), &clients, limit, options.timeouts, received);
+            Driver::new(journal.to_string(), clients, limit, options.timeouts.clone(), received);
         driver.writer.epoch_jump = jump;
         let driver = task::spawn(driver.run()).abort_handle();
-        let writer = Self {
-            orders,
-            status,
-            driver,
-            #[cfg(feature = "testing")]
-            clients,
-        };
+        let writer = Self { orders, status, driver };
         writer.order(Order::Open).await?;
         Ok(writer)
     }

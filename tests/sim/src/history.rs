@@ -178,8 +178,3 @@ pub(crate) fn transaction(seed: &mut Seed, writer: usize, epoch: Epoch, txid: Tx
     body.extend(std::iter::repeat_n(letter, filling));
     encode_op(OP_CODE, txid, body.as_bytes()).into()
 }
-
-/// Returns a transaction without content.
-pub(crate) fn empty_transaction(txid: TxId) -> Bytes {
-    encode_op(OP_CODE, txid, b"").into()
-}

@@ -164,6 +164,19 @@ pub enum JournalEvent {
     PeersUnreachable(usize),
     /// Packets between this node and the NameNodes' RPC port are dropped.
     NameNodesUnreachable(usize),
+    /// This node's host and the host of the first active NameNode reach only each other, like one
+    /// partitioned machine that runs both. Clients still reach both hosts.
+    IsolatedWithActive(usize),
+    /// The NameNodes deny this node the calls that need an HDFS superuser.
+    NotSuperuser(usize),
+    /// Writes and syncs on this node's disk hang. Reads still work.
+    DiskStalled(usize),
+    /// If this node starts during the fault, an edit before the end of its in-progress segment has
+    /// been overwritten with zeros.
+    BlockLost(usize),
+    /// The disk is snapshotted before this node's next start. At the end of the fault, the node is
+    /// killed, and its disk is reverted to the snapshot.
+    DiskReverted(usize),
 }
 
 impl Fault {
@@ -176,7 +189,16 @@ impl Fault {
         }
         faults.extend([Write, Roll, Backoff].map(Self::Journal));
         for index in 0..3 {
-            let events = [OkToStop, PeersUnreachable, NameNodesUnreachable];
+            let events = [
+                OkToStop,
+                PeersUnreachable,
+                NameNodesUnreachable,
+                IsolatedWithActive,
+                NotSuperuser,
+                DiskStalled,
+                BlockLost,
+                DiskReverted,
+            ];
             faults.extend(events.map(|event| Self::Journal(event(index))));
             faults.extend([Self::ZooKeeperServerDown(index), Self::JournalNodeFrozen(index)]);
             let shutdowns = [Shutdown::Stop, Shutdown::Crash];

@@ -31,6 +31,10 @@ pub struct Schedule {
     pub has_third_namenode: bool,
     /// Whether the ZooKeeper session timeout is 5 s, as in Hadoop 2.7, instead of 10 s.
     pub has_short_sessions: bool,
+    /// Whether the restart simulation runs controllers. All other clusters always have them.
+    pub has_controllers: bool,
+    /// Whether `dfs.ha.tail-edits.in-progress` is on. Only the restart simulation supports this.
+    pub tails_in_progress: bool,
     /// The length of every transition to active.
     pub transition_seconds: u64,
     /// The faults, which may overlap.
@@ -83,6 +87,12 @@ impl fmt::Display for Schedule {
         if self.has_short_sessions {
             f.write_str("; short sessions")?;
         }
+        if self.has_controllers {
+            f.write_str("; controllers")?;
+        }
+        if self.tails_in_progress {
+            f.write_str("; in-progress tailing")?;
+        }
         if self.transition_seconds > 0 {
             write!(f, "; transitions of {} s", self.transition_seconds)?;
         }
@@ -103,6 +113,8 @@ impl FromStr for Schedule {
                 ("busy" | "idle", _) => schedule.is_busy = part == "busy",
                 ("three NameNodes", _) => schedule.has_third_namenode = true,
                 ("short sessions", _) => schedule.has_short_sessions = true,
+                ("controllers", _) => schedule.has_controllers = true,
+                ("in-progress tailing", _) => schedule.tails_in_progress = true,
                 (_, Some(seconds)) => schedule.transition_seconds = seconds,
                 _ => schedule.faults.push(schedule.parse_fault(part).ok_or_else(|| {
                     format!(
@@ -129,6 +141,8 @@ mod tests {
             is_busy: true,
             has_third_namenode: true,
             has_short_sessions: true,
+            has_controllers: true,
+            tails_in_progress: true,
             transition_seconds: 20,
             faults: faults.map(|fault| TimedFault(fault, span.clone())).collect(),
         };

@@ -1,21 +1,19 @@
 //! The processes of the cluster. Like systemd, the cluster restarts a controller or a JournalNode
 //! that has exited. A NameNode is started again only if the schedule has stopped it.
 
-use std::path::Path;
-use std::rc::Rc;
 use std::time::Duration;
 
 use failover::daemon::Exit;
 use hadoop_ipc::net::listen;
-use journalnode::storage::disk::Disk;
-use journalnode::storage::disk::faulty::FaultyDisk;
-use test_support::fault::{Fault, Outage, Role, Shutdown};
+use test_support::fault::{Fault, JournalEvent, Outage, Role, Shutdown};
 use test_support::schedule::Schedule;
 use test_support::zookeeper::SimulatedEnsemble;
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 
+use super::hosts::journal_host::JournalHost;
 use super::hosts::namenode::{self, Conditions};
+use super::hosts::unit::Unit;
 use super::hosts::{controller, operator, ssh};
 use super::kernel::{self, Freeze, ProcessId};
 use super::record::{Sample, Service};
@@ -24,44 +22,10 @@ use super::topology::{
     self, Daemons, LOCK_ZNODE, NAMESERVICE, PARENT_ZNODE, ZOOKEEPER_PORT, any_address,
     namenode_host, quorum_host, role_of,
 };
-use crate::hosts::{EDITS, NODES, Node};
+use crate::hosts::NODES;
 
 /// ZooKeeper's default `tickTime`.
 const ZOOKEEPER_TICK: Duration = Duration::from_secs(2);
-/// `RestartSec` of the packaged systemd units.
-const RESTART_DELAY: Duration = Duration::from_millis(500);
-
-/// A supervised service.
-#[derive(Clone, Copy, Default)]
-pub(super) struct Unit {
-    process: Option<ProcessId>,
-    last_seen_alive: Option<Instant>,
-}
-
-impl Unit {
-    pub(super) fn alive(&self) -> Option<ProcessId> {
-        self.process.filter(|process| kernel::is_alive(*process))
-    }
-
-    /// Starts the service if it is wanted and has been down for the restart delay.
-    pub(super) fn supervise(&mut self, is_wanted: bool, start: impl FnOnce() -> ProcessId) {
-        let is_due = self.last_seen_alive.is_none_or(|at| at.elapsed() >= RESTART_DELAY);
-        if self.alive().is_none() && is_wanted && is_due {
-            self.process = Some(start());
-        }
-        if self.alive().is_some() {
-            self.last_seen_alive = Some(Instant::now());
-        }
-    }
-
-    pub(super) fn kill(&self) {
-        self.alive().into_iter().for_each(kernel::kill);
-    }
-
-    pub(super) fn set_frozen(&self, freeze: Freeze, is_frozen: bool) {
-        self.alive().into_iter().for_each(|process| kernel::set_frozen(process, freeze, is_frozen));
-    }
-}
 
 #[derive(Clone, Copy, Default)]
 struct NameNodeHost {
@@ -73,14 +37,16 @@ struct NameNodeHost {
 }
 
 struct QuorumHost {
-    node: Rc<Node>,
-    journalnode: Unit,
+    journalnode: JournalHost,
     zookeeper: Unit,
 }
 
 pub(super) struct Cluster<'a> {
     schedule: &'a Schedule,
-    daemons: Daemons,
+    /// `None` for a cluster with manual failover, which runs neither ZooKeeper nor sshd.
+    controllers: Option<Daemons>,
+    /// Whether the standbys read the journal.
+    has_tailers: bool,
     pub(super) ensemble: SimulatedEnsemble,
     namenode_hosts: [NameNodeHost; 3],
     quorum_hosts: Vec<QuorumHost>,
@@ -94,22 +60,40 @@ pub(super) struct Cluster<'a> {
 impl<'a> Cluster<'a> {
     /// Starts the NameNodes. [`Cluster::supervise`] starts the other processes.
     pub(super) fn new(schedule: &'a Schedule, daemons: Daemons) -> Self {
+        Self::with_daemons(schedule, Some(daemons), None)
+    }
+
+    /// Like [`Cluster::new`], with standbys that tail and JournalNodes that run their restart logic.
+    pub(super) fn for_restarts(schedule: &'a Schedule, journalnodes: Daemons) -> Self {
+        let controllers = schedule.has_controllers.then_some(Daemons::Shipped);
+        Self::with_daemons(schedule, controllers, Some(journalnodes))
+    }
+
+    fn with_daemons(
+        schedule: &'a Schedule,
+        controllers: Option<Daemons>,
+        restarts: Option<Daemons>,
+    ) -> Self {
         let ensemble = SimulatedEnsemble::new(ZOOKEEPER_TICK);
         ensemble.put(PARENT_ZNODE, b"");
         tokio::spawn(ensemble.clone().lead());
-        let quorum_host = |index| {
-            let disk = FaultyDisk::new(0);
-            disk.create_dir_all(Path::new(EDITS)).expect("a new disk has no faults");
-            let node = Rc::new(Node::new(index, disk, false, None));
-            QuorumHost { node, journalnode: Unit::default(), zookeeper: Unit::default() }
+        let quorum_host = |index| QuorumHost {
+            journalnode: JournalHost::new(index, schedule, restarts),
+            zookeeper: Unit::default(),
         };
+        let has_tailers = restarts.is_some();
         let mut namenode_hosts = [NameNodeHost::default(); 3];
         for role in schedule.roles() {
-            namenode_hosts[*role as usize].namenode.process = Some(namenode::start(*role, true));
+            let process = namenode::start(*role, true);
+            if has_tailers {
+                namenode::enable_tailer(process, schedule.tails_in_progress);
+            }
+            namenode_hosts[*role as usize].namenode.process = Some(process);
         }
         Self {
             schedule,
-            daemons,
+            controllers,
+            has_tailers,
             ensemble,
             namenode_hosts,
             quorum_hosts: (0..NODES).map(quorum_host).collect(),
@@ -141,7 +125,10 @@ impl<'a> Cluster<'a> {
         }
     }
 
-    #[cfg(test)]
+    pub(super) fn journalnode(&self, index: usize) -> &JournalHost {
+        &self.quorum_hosts[index].journalnode
+    }
+
     pub(super) fn namenode(&self, role: Role) -> Option<ProcessId> {
         self.host(role).namenode.alive()
     }
@@ -167,6 +154,9 @@ impl<'a> Cluster<'a> {
             Fault::JournalNodesDown(Outage::Killed) => {
                 self.quorum_hosts.iter().for_each(|host| host.journalnode.kill())
             }
+            Fault::JournalNodeDown(index, Shutdown::Stop) => {
+                self.quorum_hosts[index].journalnode.terminate()
+            }
             Fault::JournalNodeDown(index, _) => self.quorum_hosts[index].journalnode.kill(),
             Fault::ControllerDown(role, Shutdown::Crash) => self.host(role).controller.kill(),
             Fault::ControllerDown(role, Shutdown::Stop) => {
@@ -177,7 +167,7 @@ impl<'a> Cluster<'a> {
             }
             Fault::NameNodeDown(role) => self.kill_namenode(role),
             Fault::ActiveKilled => self.kill_namenode(Role::Active),
-            Fault::FailoverTo(role) => operator::fail_over_to(role),
+            Fault::FailoverTo(role) if self.controllers.is_some() => operator::fail_over_to(role),
             Fault::PowerLoss(role) => kernel::power_off(namenode_host(role)),
             Fault::HostShutdown(role) => self.terminate_services(role),
             _ => self.toggle(fault),
@@ -191,6 +181,9 @@ impl<'a> Cluster<'a> {
         match fault {
             Fault::NameNodeDown(role) | Fault::PowerLoss(role) | Fault::HostShutdown(role) => {
                 self.namenode_hosts[role as usize].is_start_pending = true;
+            }
+            Fault::Journal(JournalEvent::DiskReverted(index)) => {
+                self.quorum_hosts[index].journalnode.revert_disk()
             }
             _ => self.toggle(fault),
         }
@@ -262,10 +255,10 @@ impl<'a> Cluster<'a> {
 
     fn supervise_quorum_host(&mut self, index: usize) {
         let has = |fault| self.faults.contains(&fault);
-        let QuorumHost { node, journalnode, zookeeper } = &mut self.quorum_hosts[index];
+        let QuorumHost { journalnode, zookeeper } = &mut self.quorum_hosts[index];
         let is_down =
             has(Fault::ZooKeeperDown(Outage::Killed)) || has(Fault::ZooKeeperServerDown(index));
-        zookeeper.supervise(!is_down, || {
+        zookeeper.supervise(self.controllers.is_some() && !is_down, || {
             let ensemble = self.ensemble.clone();
             kernel::start(quorum_host(index), format!("zk{}", index + 1), async move {
                 let listener = listen(any_address(ZOOKEEPER_PORT), 1, true);
@@ -273,36 +266,29 @@ impl<'a> Cluster<'a> {
             })
         });
         zookeeper.set_frozen(Freeze::Signal, has(Fault::ZooKeeperDown(Outage::Frozen)));
-        let is_down = has(Fault::JournalNodesDown(Outage::Killed))
-            || self
-                .faults
-                .iter()
-                .any(|fault| matches!(fault, Fault::JournalNodeDown(down, _) if *down == index));
-        journalnode.supervise(!is_down, || {
-            node.disk.kill();
-            let serve = Rc::clone(node).serve_with_default_timeouts();
-            kernel::start(quorum_host(index), format!("jn{}", index + 1), async {
-                serve.await.expect("the JournalNode starts")
-            })
-        });
-        let is_frozen =
-            has(Fault::JournalNodesDown(Outage::Frozen)) || has(Fault::JournalNodeFrozen(index));
-        journalnode.set_frozen(Freeze::Signal, is_frozen);
+        journalnode.supervise(&self.faults);
     }
 
     fn supervise_namenode_host(&mut self, role: Role) {
         let mut host = *self.host(role);
         let is_up = !self.has(Fault::PowerLoss(role)) && !self.has(Fault::HostShutdown(role));
-        host.sshd.supervise(is_up, || {
+        let is_controlled = is_up && self.controllers.is_some();
+        host.sshd.supervise(is_controlled, || {
             kernel::start(namenode_host(role), "sshd".to_owned(), ssh::run_sshd())
         });
         let is_stopped = self
             .faults
             .iter()
             .any(|fault| matches!(fault, Fault::ControllerDown(down, _) if *down == role));
-        host.controller.supervise(is_up && !is_stopped, || self.start_controller(role));
+        host.controller.supervise(is_controlled && !is_stopped, || self.start_controller(role));
         let is_wanted = is_up && host.is_start_pending && !self.has(Fault::NameNodeDown(role));
-        host.namenode.supervise(is_wanted, || namenode::start(role, false));
+        host.namenode.supervise(is_wanted, || {
+            let process = namenode::start(role, false);
+            if self.has_tailers {
+                namenode::enable_tailer(process, self.schedule.tails_in_progress);
+            }
+            process
+        });
         if let Some(namenode) = host.namenode.process.and_then(namenode::in_process) {
             host.is_start_pending = false;
             namenode.set_conditions(Conditions {
@@ -312,7 +298,10 @@ impl<'a> Cluster<'a> {
                 is_unhealthy: self.has(Fault::NameNodeUnhealthy(role)),
                 is_in_safe_mode: self.has(Fault::SafeMode(role)),
                 is_terminating: !is_up,
-                rejects_half_of_calls: false,
+                rejects_half_of_calls: self.has(Fault::Journal(JournalEvent::Backoff)),
+                denied_nodes: std::array::from_fn(|node| {
+                    self.has(Fault::Journal(JournalEvent::NotSuperuser(node)))
+                }),
             });
         }
         self.namenode_hosts[role as usize] = host;
@@ -328,7 +317,9 @@ impl<'a> Cluster<'a> {
                 conf.set(&key, value, "simulation");
             }
         }
-        match self.daemons == Daemons::Reference || self.has(Fault::HadoopController(role)) {
+        match self.controllers == Some(Daemons::Reference)
+            || self.has(Fault::HadoopController(role))
+        {
             true => reference::start(role, conf),
             false => controller::start(role, conf),
         }

@@ -76,7 +76,7 @@ pub fn generate(seed: u64) -> Schedule {
         has_third_namenode: seed.percent(20),
         has_short_sessions: seed.percent(20),
         transition_seconds: if seed.percent(12) { seed.pick(&[3, 3, 20, 50, 70]) } else { 0 },
-        faults: Vec::new(),
+        ..Schedule::default()
     };
     let (kinds, background): (&[_], _) = match seed.index(8) {
         0 => (&MAINTENANCE_KINDS, Some(Fault::Paused)),

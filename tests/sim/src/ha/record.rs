@@ -66,11 +66,23 @@ pub(super) enum Event {
     EpochRaised(Role),
     /// The active NameNode began to roll its edit log.
     Rolling {
-        is_for_journalnode: bool,
+        /// The JournalNode that requested the roll.
+        requester: Option<usize>,
     },
     Rolled,
     /// The active NameNode called all JournalNodes to read an edit.
     Reading,
+    /// A NameNode aborted while its connection to this JournalNode waited for a retransmission.
+    AbortedBeforeRetransmission(usize),
+    /// The first call of a promotion failed, after the standby had kept a connection to a
+    /// JournalNode process that has exited.
+    AbortedOnStaleConnection,
+    /// A standby applied an uncommitted edit from the cache of a node that did not know of the new
+    /// writer.
+    AppliedFromUninformedNode,
+    /// A reverted disk has left an acknowledged edit on fewer than a majority of the disks.
+    RevertedAcknowledgedEdit,
+    StopRefused,
     /// `journalnode ok-to-stop` said yes, after running for this long.
     StopAllowed {
         node: usize,

@@ -11,7 +11,7 @@ use tokio::task::LocalSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::cluster::Cluster;
-use super::hosts::{controller, namenode};
+use super::hosts::{controller, edits, journal_host, namenode};
 use super::kernel::{self, Routes, SHUTDOWN_DURATION};
 use super::record::{self, Event, Record, SAMPLE_INTERVAL, Sample, Service};
 use super::topology::{
@@ -79,13 +79,16 @@ pub(super) fn run_simulation(order: u64, main: impl Future<Output = ()>) -> Reco
     drop(tasks);
     namenode::reset();
     controller::reset();
+    edits::reset();
+    journal_host::reset();
     drop(context);
     record
 }
 
 async fn simulate(plan: &RunPlan) {
     let schedule = &plan.schedule;
-    let mut cluster = set_up(plan).await;
+    let mut cluster = Cluster::new(schedule, plan.daemons);
+    set_up(plan, &mut cluster).await;
     let start = Instant::now();
     record::with(|record| record.start = Some(start));
     kernel::set_routes(Routes { start, faults: schedule.faults.clone() });
@@ -115,8 +118,8 @@ async fn simulate(plan: &RunPlan) {
     check_notifications(&cluster);
 }
 
-async fn set_up(plan: &RunPlan) -> Cluster<'_> {
-    let mut cluster = Cluster::new(&plan.schedule, plan.daemons);
+/// Formats the journal, and waits until the controllers have made a NameNode active.
+pub(super) async fn set_up(plan: &RunPlan, cluster: &mut Cluster<'_>) {
     let hold = |role: Role| Fault::ControllerDown(role, Shutdown::Crash);
     Role::ALL.into_iter().for_each(|role| cluster.begin(hold(role)));
     cluster.supervise();
@@ -136,7 +139,6 @@ async fn set_up(plan: &RunPlan) -> Cluster<'_> {
     sleep(kernel::choose(|seed| seed.millis(2500, 4500))).await;
     plan.dead.iter().for_each(|role| cluster.kill_namenode(*role));
     cluster.transition_duration = Duration::from_secs(plan.schedule.transition_seconds);
-    cluster
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -159,7 +161,7 @@ pub(super) fn actions(schedule: &Schedule) -> VecDeque<(Duration, Action)> {
     actions.into()
 }
 
-fn apply(cluster: &mut Cluster<'_>, action: Action) {
+pub(super) fn apply(cluster: &mut Cluster<'_>, action: Action) {
     record::note(format_args!("** {action:?}"));
     match action {
         Action::Begin(fault) => cluster.begin(fault),

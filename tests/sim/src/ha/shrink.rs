@@ -37,6 +37,8 @@ fn simplifications(schedule: &Schedule) -> Vec<Schedule> {
         Schedule { transition_seconds: 0, ..schedule.clone() },
         Schedule { has_third_namenode: false, ..schedule.clone() },
         Schedule { has_short_sessions: false, ..schedule.clone() },
+        Schedule { has_controllers: false, ..schedule.clone() },
+        Schedule { tails_in_progress: false, ..schedule.clone() },
         Schedule { is_busy: false, ..schedule.clone() },
     ]);
     all.retain(|simpler| {

@@ -53,6 +53,10 @@ pub(super) fn quorum_host(index: usize) -> IpAddr {
     Host::Node(index).address()
 }
 
+pub(super) fn journalnode_address(index: usize) -> SocketAddr {
+    (quorum_host(index), RPC_PORT).into()
+}
+
 pub(super) fn operator_host() -> IpAddr {
     Host::Operator.address()
 }
@@ -92,6 +96,7 @@ pub(super) fn site(schedule: &Schedule, local: Role) -> Configuration {
     set("dfs.ha.fencing.methods", "sshfence");
     set("ha.zookeeper.quorum", &servers(ZOOKEEPER_PORT, ","));
     set("ha.zookeeper.session-timeout.ms", &session_timeout(schedule).as_millis().to_string());
+    set("dfs.ha.tail-edits.in-progress", &schedule.tails_in_progress.to_string());
     // The fencing test and the status pages are not simulated. Neither affects a decision.
     set("dfs.ha.zkfc.rs.fencing.test-interval", "0");
     set("dfs.ha.zkfc.rs.http-address", "off");

@@ -15,7 +15,7 @@ use hadoop_ipc::server::{Protocol, Server, ServerOptions};
 use journalnode::fetch::SegmentFetcher;
 use journalnode::http::{Access, HttpOptions, HttpServer, Site};
 use journalnode::inspect::InspectState;
-use journalnode::journal::{Blocking, JournalOptions, JournalStatus};
+use journalnode::journal::{Blocking, Journal, JournalOptions, JournalStatus};
 use journalnode::node::{EditsDirectories, JournalNode};
 use journalnode::rpc::{HttpAddress, InterQJournalProtocol, QJournalProtocol};
 use journalnode::simulation::coordinate_restarts;
@@ -63,9 +63,18 @@ impl Node {
 
     /// The current state of its journal; `None` while it is down or the journal is not loaded yet.
     pub(crate) fn status(&self) -> Option<JournalStatus> {
+        Some(self.journal()?.status())
+    }
+
+    /// Forgets a process that has exited, although the simulation keeps its tasks.
+    pub(crate) fn forget_process(&self) {
+        self.disk.kill();
+        self.running.take();
+    }
+
+    pub(crate) fn journal(&self) -> Option<Arc<Journal>> {
         let node = self.running.borrow().upgrade()?;
-        let journal = node.loaded().into_iter().find(|journal| journal.id().as_str() == JOURNAL)?;
-        Some(journal.status())
+        node.loaded().into_iter().find(|journal| journal.id().as_str() == JOURNAL)
     }
 
     /// The simulated process: all parts of a JournalNode that serve writers, readers and peers.

@@ -79,6 +79,7 @@ impl Testbed {
         };
         const REASON: &str = "only the simulation supports it; remove it from the schedule";
         ensure!(!schedule.has_third_namenode, "cannot replay \"three NameNodes\": {REASON}");
+        ensure!(!schedule.tails_in_progress, "cannot replay \"in-progress tailing\": {REASON}");
         for TimedFault(fault, _) in &schedule.faults {
             let is_simulated = matches!(
                 fault,

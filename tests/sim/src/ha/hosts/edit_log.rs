@@ -3,12 +3,23 @@
 use std::time::Duration;
 
 use journalnode::quorum::{QuorumError, QuorumOptions, QuorumReader, QuorumWriter};
-use journalnode::simulation::WriterHandle;
-use journalnode::types::TxId;
+use journalnode::simulation::{SharedConnections, WriterHandle};
+use journalnode::types::{Epoch, TxId};
 
-use crate::ha::kernel;
-use crate::history::empty_transaction;
+use super::edits::{self, Edit};
+use crate::ha::record;
 use crate::hosts::{journal, namespace, targets};
+
+/// Creates clients for the JournalNodes. With `closes_on_time`, they close an idle connection as
+/// punctually as Hadoop's client, which costs many timers.
+pub(super) fn connections(closes_on_time: bool) -> SharedConnections {
+    let mut options = QuorumOptions::default();
+    if closes_on_time {
+        options.client.ping_interval = Duration::from_millis(500);
+    }
+    let journal = journal().expect("the journal ID is valid");
+    SharedConnections::new(journal, &targets(), &namespace(), options)
+}
 
 pub(super) struct EditLog {
     writer: QuorumWriter,
@@ -18,24 +29,21 @@ pub(super) struct EditLog {
 
 impl EditLog {
     /// Obtains a new epoch, and recovers the segment of the previous writer.
-    pub(super) async fn recover() -> Result<Self, QuorumError> {
-        let (journal, mut options) =
-            (journal().expect("the journal ID is valid"), QuorumOptions::default());
-        if kernel::ignores_idle_connections(kernel::current()) {
-            // The client checks at this interval for an idle connection, which Hadoop closes on time.
-            options.client.ping_interval = Duration::from_millis(500);
-        }
-        let writer =
-            QuorumWriter::open(&journal, &targets(), &namespace(), options.clone()).await?;
+    pub(super) async fn recover(connections: &SharedConnections) -> Result<Self, QuorumError> {
+        let known_end = edits::committed_end();
+        let writer = connections.open_writer().await?;
         let next = match writer.next_txid() {
             Some(next) => next,
             None => {
-                let reader = QuorumReader::new(&journal, &targets(), &namespace(), options);
+                let journal = journal().expect("the journal ID is valid");
+                let reader =
+                    QuorumReader::new(&journal, &targets(), &namespace(), QuorumOptions::default());
                 let nodes = reader.manifest(TxId(1), false).await?;
                 let ends = nodes.iter().flat_map(|node| &node.segments).filter_map(|one| one.end);
                 ends.max().map_or(TxId(1), TxId::next)
             }
         };
+        edits::record_recovery(writer.epoch(), next, known_end);
         Ok(Self { writer, segment: next, next })
     }
 
@@ -54,7 +62,14 @@ impl EditLog {
     }
 
     pub(super) async fn write(&mut self) -> Result<(), QuorumError> {
-        self.writer.write(self.next, 1, empty_transaction(self.next)).await?;
+        let epoch = if self.next == self.segment { Epoch(0) } else { self.writer.epoch() };
+        let edit = Edit { txid: self.next, epoch };
+        let is_fenced = self.writer.epoch() < edits::latest_epoch();
+        self.writer.write(self.next, 1, edit.encode().into()).await?;
+        if is_fenced {
+            record::violation("a fenced NameNode acknowledges nothing", format!("{edit:?}"));
+        }
+        edits::record_committed(edit);
         self.next = self.next.next();
         Ok(())
     }

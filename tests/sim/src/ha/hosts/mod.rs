@@ -2,8 +2,12 @@
 
 pub(super) mod controller;
 mod edit_log;
+pub(super) mod edits;
+pub(super) mod journal_host;
+mod journal_reader;
 pub(super) mod namenode;
 pub(super) mod operator;
 #[cfg(test)]
 pub(super) mod script;
 pub(super) mod ssh;
+pub(super) mod unit;

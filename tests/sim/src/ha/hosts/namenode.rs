@@ -2,11 +2,12 @@
 //! process aborts if a call to a majority of JournalNodes fails.
 
 mod client_calls;
+mod tailer;
 
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::future::pending;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -22,19 +23,22 @@ use hadoop_proto::Message;
 use hadoop_proto::common::{GetServiceStatusResponseProto, HaServiceStateProto};
 use hadoop_proto::hdfs::{NamespaceInfoProto, StorageInfoProto, VersionResponseProto};
 use journalnode::quorum::QuorumError;
+use journalnode::quorum::engine::Operation;
 use journalnode::simulation::WriterHandle;
-use journalnode::types::TxId;
+use tailer::Tailer;
 use test_support::fault::Role;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{Instant, sleep};
 
-use super::edit_log::EditLog;
-use crate::ha::kernel::{self, Freeze, ProcessId};
+use super::edit_log::{self, EditLog};
+use crate::ha::kernel::{self, Freeze, Link, ProcessId};
 use crate::ha::record::{self, Event, Loss, Service};
 use crate::ha::topology::{
-    NAMENODE_HTTP_PORT, NAMENODE_PORT, any_address, namenode_host, namenode_id,
+    NAMENODE_HTTP_PORT, NAMENODE_PORT, any_address, journalnode_address, namenode_host, namenode_id,
 };
-use crate::hosts::namespace;
+use crate::hosts::{NODES, namespace};
+
+pub(in crate::ha) use tailer::enable_tailer;
 
 /// The time from the start of the process until it opens its ports.
 const JVM_START_DURATION: Duration = Duration::from_secs(2);
@@ -58,14 +62,11 @@ const fn protocol(name: &'static str) -> ProtocolDescriptor {
 
 thread_local! {
     static NAMENODES: RefCell<BTreeMap<ProcessId, Arc<NameNode>>> = RefCell::default();
-    /// The transaction that follows the last acknowledged transaction of any NameNode.
-    static ACKNOWLEDGED_END: Cell<TxId> = const { Cell::new(TxId(1)) };
 }
 
 /// Forgets the NameNodes of a run that has ended.
 pub(in crate::ha) fn reset() {
     drop(NAMENODES.take());
-    ACKNOWLEDGED_END.set(TxId(1));
 }
 
 /// Returns the NameNode that runs in this process, unless the process has exited.
@@ -95,6 +96,8 @@ pub(in crate::ha) struct Conditions {
     pub(in crate::ha) transition_duration: Duration,
     pub(in crate::ha) is_overloaded: bool,
     pub(in crate::ha) rejects_half_of_calls: bool,
+    /// For each JournalNode, whether its user is not an HDFS superuser.
+    pub(in crate::ha) denied_nodes: [bool; NODES],
     pub(in crate::ha) is_unhealthy: bool,
     pub(in crate::ha) is_in_safe_mode: bool,
     /// Whether the process has received SIGTERM.
@@ -111,6 +114,8 @@ struct State {
     writing_since: Option<Instant>,
     cpu_time: Duration,
     writer: Option<WriterHandle>,
+    /// The last transaction that the NameNode has read, or has written to a majority.
+    last_applied: i64,
 }
 
 pub(in crate::ha) struct NameNode {
@@ -119,6 +124,7 @@ pub(in crate::ha) struct NameNode {
     /// The monitor of Hadoop's `NameNode` object.
     monitor: tokio::sync::Mutex<()>,
     edit_log: tokio::sync::Mutex<Option<EditLog>>,
+    tailer: OnceLock<Tailer>,
     #[cfg(test)]
     pub(in crate::ha) script: super::script::Script,
 }
@@ -130,6 +136,7 @@ pub(in crate::ha) fn start(role: Role, is_warm: bool) -> ProcessId {
         state: Mutex::default(),
         monitor: Default::default(),
         edit_log: Default::default(),
+        tailer: OnceLock::new(),
         #[cfg(test)]
         script: Default::default(),
     });
@@ -190,6 +197,7 @@ impl NameNode {
             Server::bind(any_address(NAMENODE_PORT), ServerOptions::default(), protocols).await;
         task::spawn(server.expect("the NameNode's port is free").serve(pending()));
         task::spawn(serve_thread_dumps());
+        task::spawn(Arc::clone(&self).tail(is_warm));
         loop {
             sleep(WRITE_INTERVAL).await;
             let has_writing_client = self.state().conditions.has_writing_client;
@@ -210,9 +218,13 @@ impl NameNode {
         {
             self.state().writing_since = Some(Instant::now());
             or_abort(log.write().await).await;
-            ACKNOWLEDGED_END.set(ACKNOWLEDGED_END.get().max(log.next_txid()));
+            self.note_written(log);
             self.state().writing_since = None;
         }
+    }
+
+    fn note_written(&self, log: &EditLog) {
+        self.state().last_applied = log.next_txid().previous().0;
     }
 
     async fn respond(self: Arc<Self>, call: Call) -> Result<Bytes, CallError> {
@@ -272,13 +284,8 @@ impl NameNode {
         }
         record::event(Event::Promoting(self.role));
         self.state().is_in_transition = true;
-        let acknowledged_end = ACKNOWLEDGED_END.get();
-        let mut log = or_abort(EditLog::recover().await).await;
-        if log.next_txid() < acknowledged_end {
-            let detail =
-                format!("the log continues at {} instead of {acknowledged_end}", log.next_txid());
-            record::violation("no acknowledged edit is lost", detail);
-        }
+        let mut log = or_abort(self.recover().await).await;
+        or_abort(self.catch_up(log.next_txid()).await).await;
         let duration = self.state().conditions.transition_duration;
         for _ in 0..duration.as_secs() {
             sleep(Duration::from_secs(1)).await;
@@ -286,11 +293,27 @@ impl NameNode {
         }
         sleep(kernel::choose(|seed| seed.millis(0, 300))).await;
         or_abort(log.start_segment().await).await;
-        ACKNOWLEDGED_END.set(ACKNOWLEDGED_END.get().max(log.next_txid()));
+        self.note_written(&log);
         self.state().writer = Some(log.handle());
         *self.edit_log.lock().await = Some(log);
         self.end_transition(true);
         record::event(Event::Promoted(self.role));
+    }
+
+    async fn recover(&self) -> Result<EditLog, QuorumError> {
+        let connections = match self.tailer.get() {
+            Some(tailer) => tailer.connections.clone(),
+            None => edit_log::connections(false),
+        };
+        let has_stale_connection = nodes_with_link(Link::Stale).next().is_some();
+        let recovered = EditLog::recover(&connections).await;
+        if let Err(QuorumError::NoQuorum(lost)) = &recovered
+            && lost.operation == Operation::JournalState
+            && has_stale_connection
+        {
+            record::event(Event::AbortedOnStaleConnection);
+        }
+        recovered
     }
 
     pub(in crate::ha) async fn demote(self: Arc<Self>) {
@@ -303,6 +326,7 @@ impl NameNode {
         sleep(kernel::choose(|seed| seed.millis(0, 100))).await;
         if let Some(mut log) = self.edit_log.lock().await.take() {
             or_abort(log.end_segment().await).await;
+            self.note_written(&log);
         }
         self.state().writer = None;
         self.end_transition(false);
@@ -315,12 +339,21 @@ impl NameNode {
     }
 }
 
-async fn or_abort<T>(result: Result<T, QuorumError>) -> T {
+/// Returns the JournalNodes to which the current process has a connection in this state.
+fn nodes_with_link(link: Link) -> impl Iterator<Item = usize> {
+    (0..NODES)
+        .filter(move |node| kernel::link(kernel::current(), journalnode_address(*node)) == link)
+}
+
+async fn or_abort<T>(result: Result<T, impl ToString>) -> T {
     let error = match result {
         Ok(value) => return value,
         Err(error) => error.to_string(),
     };
     record::note(format_args!("aborting: {error}"));
+    for node in nodes_with_link(Link::Retransmitting) {
+        record::silent_event(Event::AbortedBeforeRetransmission(node));
+    }
     lose(
         kernel::current(),
         if error.contains("last promise") { Loss::Superseded } else { Loss::NoQuorum },

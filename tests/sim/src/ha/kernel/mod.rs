@@ -24,6 +24,7 @@ use crate::seed::Seed;
 
 pub(super) use hadoop_common::internal::task::simulated::ProcessId;
 pub(super) use routes::{Routes, SHUTDOWN_DURATION, is_between};
+pub(super) use tcp::Link;
 
 /// The wall-clock time at which a run begins: the start of 2025.
 const EPOCH: Duration = Duration::from_secs(1_735_689_600);
@@ -111,13 +112,9 @@ pub(super) fn ignore_idle_connections(process: ProcessId) {
     with(|kernel| kernel.processes[process.0].ignores_idle_connections = true);
 }
 
-pub(super) fn ignores_idle_connections(process: ProcessId) -> bool {
-    with(|kernel| kernel.processes[process.0].ignores_idle_connections)
-}
-
-/// Whether a client still has a connection that the server has closed.
-pub(super) fn has_stale_connection(client: ProcessId, server: SocketAddr) -> bool {
-    with(|kernel| kernel.tcp.has_stale_connection(client, server))
+/// Returns the state of a client's connection to a server.
+pub(super) fn link(client: ProcessId, server: SocketAddr) -> Link {
+    with(|kernel| kernel.tcp.link(client, server))
 }
 
 /// Keeps a resource open until the current process exits, like a file descriptor.

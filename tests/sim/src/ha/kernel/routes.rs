@@ -4,7 +4,7 @@
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use test_support::fault::{Fault, JournalEvent, Packets, Peers};
+use test_support::fault::{Fault, JournalEvent, Packets, Peers, Role};
 use test_support::schedule::TimedFault;
 use tokio::time::Instant;
 
@@ -80,6 +80,13 @@ fn drops(event: JournalEvent, near: SocketAddr, far: SocketAddr) -> bool {
         }
         JournalEvent::NameNodesUnreachable(index) => {
             near.ip() == quorum_host(index) && far.port() == NAMENODE_PORT
+        }
+        JournalEvent::IsolatedWithActive(index) => {
+            let isolated = [quorum_host(index), namenode_host(Role::Active)];
+            // The ZooKeeper server on the isolated host has no quorum, and serves nobody.
+            isolated.contains(&near.ip())
+                && (!isolated.contains(&far.ip()) || far.port() == ZOOKEEPER_PORT)
+                && far.ip() != operator_host()
         }
         _ => false,
     }

@@ -16,6 +16,20 @@ use crate::seed::Seed;
 
 const FIRST_RETRANSMISSION_TIMEOUT: Duration = Duration::from_millis(200);
 
+/// The longest delay of a packet on a healthy network.
+const MAX_LATENCY_MS: u64 = 2;
+
+/// The state of a client's connection to a server.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::ha) enum Link {
+    Closed,
+    Open,
+    /// The server has closed the connection, and the client has not noticed.
+    Stale,
+    /// A segment was lost or delayed, and has not arrived yet.
+    Retransmitting,
+}
+
 /// The index of one end of a connection. The two ends differ only in the lowest bit.
 pub(super) type EndpointId = usize;
 
@@ -76,11 +90,19 @@ impl Tcp {
         self.ports.get(&address).map(|port| port.owner)
     }
 
-    pub(super) fn has_stale_connection(&self, client: ProcessId, server: SocketAddr) -> bool {
-        self.endpoints.chunks(2).any(|ends| {
-            let is_open = ends[0].process == client && ends[0].open_halves > 0;
-            is_open && ends[1].address == server && ends[1].open_halves == 0
-        })
+    pub(super) fn link(&self, client: ProcessId, server: SocketAddr) -> Link {
+        let connection = self.endpoints.chunks(2).rfind(|ends| {
+            ends[0].process == client && ends[0].open_halves > 0 && ends[1].address == server
+        });
+        let Some(ends) = connection else { return Link::Closed };
+        let latest_arrival = Instant::now() + Duration::from_millis(MAX_LATENCY_MS);
+        if ends[1].open_halves == 0 {
+            Link::Stale
+        } else if ends.iter().flat_map(|end| &end.inbox).any(|(at, _)| *at > latest_arrival) {
+            Link::Retransmitting
+        } else {
+            Link::Open
+        }
     }
 
     pub(super) fn ephemeral_address(&self, host: IpAddr) -> SocketAddr {
@@ -99,7 +121,7 @@ impl Tcp {
         }
         match self.routes.fate(from, to, at) {
             Fate::Delayed => (Fate::Delivered, self.seed.millis(0, 200)),
-            fate => (fate, self.seed.millis(0, 2)),
+            fate => (fate, self.seed.millis(0, MAX_LATENCY_MS)),
         }
     }
 

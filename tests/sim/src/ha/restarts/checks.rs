@@ -10,6 +10,7 @@ use super::cluster::run;
 use crate::Violation;
 use crate::ha::record::{Event, Record, SAMPLE_INTERVAL};
 use crate::ha::{Daemons, RunPlan, Verdict};
+use crate::hosts::NODES;
 
 /// The number of task orders under which the reference must avoid an abort.
 const REFERENCE_ORDERS: u64 = 12;
@@ -25,24 +26,37 @@ const POLL_DURATION: Duration = Duration::from_millis(2500);
 
 const DELAYED_RECONNECTION: &str = "a read changes when TCP recovers from a partition";
 const FAULT_DURING_ROLL: &str = "a fault begins during a requested roll";
+const STALE_TAILER_CONNECTION: &str = "a promotion reuses connections from before a restart";
+const UNINFORMED_NODE: &str = "a node that has not heard of the new writer serves its cache";
+const REVERTED_EDIT: &str = "a reverted disk leaves an edit on a minority";
 
 /// Runs a schedule with the shipped settings and with the reference, and checks all properties.
 pub fn judge(schedule: &Schedule, order: u64) -> Verdict {
     let record = run(&RunPlan::new(schedule, Daemons::Shipped, order));
     let mut exceptions = BTreeSet::new();
+    for (_, event) in &record.events {
+        exceptions.extend(match event {
+            Event::AppliedFromUninformedNode => Some(UNINFORMED_NODE),
+            Event::RevertedAcknowledgedEdit => Some(REVERTED_EDIT),
+            _ => None,
+        });
+    }
     let harm = first_abort(&record).and_then(|at| {
         let survives = |round: u64| {
             first_abort(&run(&RunPlan::new(schedule, Daemons::Reference, order ^ (round << 48))))
                 .is_none()
         };
-        let property = if schedule.faults.iter().all(is_routine) {
+        let property = if record.events.contains(&(at, Event::AbortedOnStaleConnection)) {
+            exceptions.insert(STALE_TAILER_CONNECTION);
+            return None;
+        } else if schedule.faults.iter().all(is_routine) {
             "restarts alone never abort a NameNode"
         } else if !(0..REFERENCE_ORDERS).all(survives) {
             return None;
         } else if has_fault_during_roll(schedule, &record, at) {
             exceptions.insert(FAULT_DURING_ROLL);
             return None;
-        } else if has_read_near_partition(schedule, &record) {
+        } else if has_read_near_partition(schedule, &record, at) {
             exceptions.insert(DELAYED_RECONNECTION);
             return None;
         } else {
@@ -50,8 +64,13 @@ pub fn judge(schedule: &Schedule, order: u64) -> Verdict {
         };
         Some(Violation::new(property, format!("a NameNode aborted at {at:?}")))
     });
-    let violation =
-        record.violations.first().cloned().or(harm).or_else(|| wrong_yes(schedule, &record));
+    let violation = record
+        .violations
+        .first()
+        .cloned()
+        .or(harm)
+        .or_else(|| wrong_yes(schedule, &record))
+        .or_else(|| split_brain(schedule, &record));
     Verdict { violation, exceptions, simulated: SAMPLE_INTERVAL * record.usable_nodes.len() as u32 }
 }
 
@@ -71,43 +90,73 @@ fn is_routine(TimedFault(fault, span): &TimedFault) -> bool {
     }
 }
 
-/// Whether a JournalNode failed or became unreachable after a node had decided to request a roll,
-/// and before that roll was complete. No check can foresee such a fault.
+/// Whether the NameNode aborted in a requested roll, and another node failed or became unreachable
+/// between the decision to request that roll and its first calls. No check can foresee such a fault.
 fn has_fault_during_roll(schedule: &Schedule, record: &Record, aborted_at: Duration) -> bool {
-    let rolls = record.times(|event| event == Event::Rolling { is_for_journalnode: true });
-    rolls.into_iter().any(|begun| {
-        let ended = record.times(|event| event == Event::Rolled).find(|at| *at >= begun);
-        let roll = begun.saturating_sub(EVIDENCE_TTL)
-            ..=ended.unwrap_or(aborted_at.min(begun + EVIDENCE_TTL));
-        schedule.faults.iter().any(|TimedFault(fault, span)| {
-            use Fault::{JournalNodeDown, JournalNodeFrozen, Partitioned};
-            matches!(
-                fault,
-                Partitioned(..) | JournalNodeFrozen(_) | JournalNodeDown(_, Shutdown::Crash)
-            ) && roll.contains(&span.start)
-        })
+    use Fault::{Journal, JournalNodeDown, JournalNodeFrozen};
+    use JournalEvent::{DiskReverted, DiskStalled};
+    let last_roll_event = record.events.iter().rfind(|(at, event)| {
+        *at <= aborted_at && matches!(event, Event::Rolling { .. } | Event::Rolled)
+    });
+    let Some((begun, Event::Rolling { requester: Some(requester) })) = last_roll_event else {
+        return false;
+    };
+    let roll = begun.saturating_sub(EVIDENCE_TTL)..=aborted_at.min(*begun + EVIDENCE_TTL);
+    schedule.faults.iter().any(|TimedFault(fault, span)| match fault {
+        JournalNodeFrozen(node)
+        | JournalNodeDown(node, Shutdown::Crash)
+        | Journal(DiskStalled(node)) => node != requester && roll.contains(&span.start),
+        Journal(DiskReverted(node)) => node != requester && roll.contains(&span.end),
+        _ => {
+            roll.contains(&span.start)
+                && (0..NODES).any(|node| node != *requester && separates_first_writer(*fault, node))
+        }
     })
 }
 
-/// Whether a read had opened connections when a partition began, or a clean restart caused a read on
-/// connections that were open. A write then waits for retransmissions instead of connecting anew.
-fn has_read_near_partition(schedule: &Schedule, record: &Record) -> bool {
+/// Whether the NameNode aborted after a partition had healed, while it still waited for TCP to
+/// retransmit on a connection that a read had opened or used when the partition began.
+fn has_read_near_partition(schedule: &Schedule, record: &Record, aborted_at: Duration) -> bool {
     let has_stop = schedule
         .faults
         .iter()
         .any(|timed| matches!(timed.0, Fault::JournalNodeDown(_, Shutdown::Stop)));
+    let is_awaited =
+        |node| record.events.contains(&(aborted_at, Event::AbortedBeforeRetransmission(node)));
     schedule.faults.iter().any(|TimedFault(fault, span)| {
+        // Only a clean restart may cause a read on connections that are already open.
         let end = if has_stop { span.end.min(span.start + MAX_IDLE) } else { span.start };
         let open = span.start.saturating_sub(MAX_IDLE)..=end;
-        matches!(fault, Fault::Partitioned(..))
+        span.end < aborted_at
+            && (0..NODES).any(|node| separates_first_writer(*fault, node) && is_awaited(node))
             && record.times(|event| event == Event::Reading).any(|at| open.contains(&at))
     })
+}
+
+/// Whether a fault partitions the first active NameNode from a JournalNode.
+fn separates_first_writer(fault: Fault, node: usize) -> bool {
+    match fault {
+        Fault::Partitioned(Role::Active, peers, _) => {
+            [Peers::JournalNodes, Peers::QuorumHost(node)].contains(&peers)
+        }
+        Fault::Journal(JournalEvent::IsolatedWithActive(companion)) => companion != node,
+        _ => false,
+    }
+}
+
+/// Finds a time at which the controllers let two NameNodes serve.
+fn split_brain(schedule: &Schedule, record: &Record) -> Option<Violation> {
+    let sample = record.samples.iter().filter(|_| schedule.has_controllers).find(|sample| {
+        sample.services.iter().filter(|service| service.serves_reads()).count() > 1
+    })?;
+    Some(Violation::new("two NameNodes never serve", format!("both serve at {:?}", sample.at)))
 }
 
 /// Finds a yes from `ok-to-stop` although another node was unusable throughout its last poll.
 fn wrong_yes(schedule: &Schedule, record: &Record) -> Option<Violation> {
     let sample = |at: Duration| (at.as_millis() / SAMPLE_INTERVAL.as_millis()) as usize;
-    let is_role_change = |event| matches!(event, Event::Lost(..) | Event::Demoted(_));
+    let is_role_change =
+        |event| matches!(event, Event::Lost(..) | Event::Demoted(_) | Event::Promoted(_));
     record.events.iter().find_map(|(at, event)| {
         let Event::StopAllowed { node, took } = *event else { return None };
         let begun = at.saturating_sub(took.min(POLL_DURATION));
@@ -115,8 +164,7 @@ fn wrong_yes(schedule: &Schedule, record: &Record) -> Option<Violation> {
         let has_first_writer = record.times(is_role_change).all(|changed| changed > *at);
         let is_partitioned = |other| {
             schedule.faults.iter().any(|TimedFault(fault, span)| {
-                let Fault::Partitioned(Role::Active, peers, _) = fault else { return false };
-                [Peers::JournalNodes, Peers::QuorumHost(other)].contains(peers)
+                separates_first_writer(*fault, other)
                     && span.start + EVIDENCE_TTL < begun
                     && *at < span.end
             })

@@ -1,30 +1,25 @@
 //! One run: applies a schedule to two NameNodes and three JournalNodes, and then checks the log.
 
-use std::path::Path;
-use std::rc::Rc;
 use std::time::Duration;
 
-use futures_util::FutureExt;
 use hadoop_common::conf::{Configuration, HostPort};
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Target};
 use hadoop_proto::internal::EmptyProto;
+use journalnode::quorum::WriterStatus;
 use journalnode::simulation::is_ok_to_stop;
-use journalnode::storage::disk::Disk;
-use journalnode::storage::disk::faulty::FaultyDisk;
-use test_support::fault::{Fault, JournalEvent, Role, Shutdown};
-use test_support::schedule::Schedule;
-use tokio::sync::oneshot;
+use test_support::fault::{Fault, JournalEvent, Role};
+use test_support::schedule::{Schedule, TimedFault};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use crate::ha::cluster::Unit;
-use crate::ha::hosts::namenode::{self, Conditions};
-use crate::ha::kernel::{self, Freeze, ProcessId, Routes};
+use crate::ha::cluster::Cluster;
+use crate::ha::hosts::{edits, namenode};
+use crate::ha::kernel::{self, Link, ProcessId, Routes};
 use crate::ha::record::{self, Event, Record, SAMPLE_INTERVAL};
-use crate::ha::run::{Action, RunPlan, actions, run_simulation};
+use crate::ha::run::{Action, RunPlan, actions, apply, run_simulation, set_up};
 use crate::ha::topology::{
-    self, Daemons, NAMENODE_PORT, namenode_host, operator_host, quorum_host,
+    self, Daemons, NAMENODE_PORT, journalnode_address, namenode_host, operator_host, quorum_host,
 };
-use crate::hosts::{self, EDITS, NODES, Node, RPC_PORT};
+use crate::hosts::{self, NODES, RPC_PORT};
 
 /// The time within which all nodes must be in sync after the last fault. TCP may take a minute to
 /// retransmit, and the back-off between roll requests reaches two minutes.
@@ -35,65 +30,41 @@ const ABORT_DELAY: Duration = Duration::from_secs(25);
 
 const ROLES: [Role; 2] = [Role::Active, Role::Standby];
 
-/// The settings with which `journalnode` restarts as Hadoop's JournalNode does.
-const REFERENCE_SETTINGS: [(&str, &str); 3] = [
-    ("dfs.journalnode.restart.request-roll", "false"),
-    ("dfs.journalnode.restart.resume-segment", "false"),
-    ("dfs.journalnode.restart.shutdown-wait", "0"),
-];
-
-struct JournalHost {
-    node: Rc<Node>,
-    unit: Unit,
-    /// Dropping the sender delivers SIGTERM.
-    signal: Option<oneshot::Sender<()>>,
-}
-
-struct Cluster<'a> {
+struct RestartRun<'a> {
     plan: &'a RunPlan,
-    conf: Configuration,
-    namenodes: [ProcessId; 2],
-    hosts: Vec<JournalHost>,
+    cluster: Cluster<'a>,
     tools: Vec<ProcessId>,
 }
 
 /// Executes a plan on this thread. The same plan always produces the same record.
 pub fn run(plan: &RunPlan) -> Record {
     run_simulation(plan.order, async {
-        let mut cluster = Cluster::new(plan);
-        cluster.set_up().await;
-        cluster.follow(&plan.schedule).await;
+        let cluster = Cluster::for_restarts(&plan.schedule, plan.daemons);
+        let mut run = RestartRun { plan, cluster, tools: Vec::new() };
+        run.set_up().await;
+        run.follow(&plan.schedule).await;
         // The failover writes an edit, and the promotion checks that no acknowledged edit is lost.
-        let has_failed_over = cluster.writer() == Some(cluster.namenodes[1]);
-        fail_over_to(ROLES[usize::from(!has_failed_over)]);
+        let has_failed_over = matches!(run.writer(), Some((Role::Standby, ..)));
+        run.apply(Action::Begin(Fault::FailoverTo(ROLES[usize::from(!has_failed_over)])));
         sleep(ABORT_DELAY).await;
+        edits::check_applied();
     })
 }
 
-impl<'a> Cluster<'a> {
-    fn new(plan: &'a RunPlan) -> Self {
-        let mut conf = topology::site(&plan.schedule, Role::Active);
-        if plan.daemons == Daemons::Reference {
-            REFERENCE_SETTINGS.iter().for_each(|(key, value)| conf.set(key, value, "simulation"));
-        }
-        let host = |index| {
-            let disk = FaultyDisk::new(0);
-            disk.create_dir_all(Path::new(EDITS)).expect("a new disk has no faults");
-            let node = Rc::new(Node::new(index, disk, false, None));
-            JournalHost { node, unit: Unit::default(), signal: None }
-        };
-        let namenodes = ROLES.map(|role| namenode::start(role, true));
-        namenodes.into_iter().for_each(kernel::ignore_idle_connections);
-        Self { plan, conf, namenodes, hosts: (0..NODES).map(host).collect(), tools: Vec::new() }
-    }
-
+impl RestartRun<'_> {
     async fn set_up(&mut self) {
-        self.supervise(&[]);
+        if self.plan.schedule.has_controllers {
+            set_up(self.plan, &mut self.cluster).await;
+        } else {
+            self.cluster.supervise();
+            sleep(Duration::from_secs(1)).await;
+            kernel::start(operator_host(), "format".to_owned(), async {
+                hosts::format().await.expect("the journal is formatted");
+                fail_over_to(Role::Active);
+            });
+        }
         sleep(Duration::from_secs(1)).await;
-        kernel::start(operator_host(), "format".to_owned(), async {
-            hosts::format().await.expect("the journal is formatted");
-            fail_over_to(Role::Active);
-        });
+        (0..3).for_each(|_| call_namenodes("mkdirs"));
         // An idle NameNode may or may not have closed its connections when the schedule begins.
         let longest_ms = if self.plan.schedule.is_busy { 3000 } else { 20_000 };
         sleep(kernel::choose(|seed| seed.millis(2000, longest_ms))).await;
@@ -107,22 +78,21 @@ impl<'a> Cluster<'a> {
         for now in (0..).map(|index| SAMPLE_INTERVAL * index) {
             while let Some((at, action)) = actions.pop_front_if(|(at, _)| *at <= now) {
                 sleep_until(start + at).await;
-                record::note(format_args!("** {action:?}"));
-                if let Action::Begin(fault) = action {
-                    self.begin(fault);
-                }
-                self.supervise(&schedule.faults_at(at).collect::<Vec<_>>());
+                self.apply(action);
             }
             sleep_until(start + now).await;
-            self.supervise(&schedule.faults_at(now).collect::<Vec<_>>());
-            // A node that has missed a write during a partition finds out at the next write.
+            self.cluster.supervise();
             if (now..now + SAMPLE_INTERVAL).contains(&(schedule.end() + RECOVERY_TIMEOUT / 2))
-                && schedule.faults.iter().any(|timed| matches!(timed.0, Fault::Partitioned(..)))
+                && schedule.faults.iter().any(lasts_until_next_write)
             {
                 call_namenodes("mkdirs");
             }
             let usable = [0, 1, 2].map(|index| self.is_usable(index));
-            record::with(|record| record.usable_nodes.push(usable));
+            let sample = self.cluster.sample(now);
+            record::with(|record| {
+                record.usable_nodes.push(usable);
+                record.samples.push(sample);
+            });
             if now.checked_sub(schedule.end()).is_some_and(|quiet| self.has_settled(quiet, usable))
             {
                 return;
@@ -137,73 +107,51 @@ impl<'a> Cluster<'a> {
             return true;
         }
         let can_recover = self.plan.daemons == Daemons::Shipped && count > NODES / 2;
-        self.hosts.iter().all(|host| host.signal.is_some() && host.unit.alive().is_some())
+        (0..NODES).all(|index| self.cluster.journalnode(index).is_serving())
             && !self.tools.iter().any(|tool| kernel::is_alive(*tool))
             && (count == NODES || !can_recover && quiet_for >= ABORT_DELAY)
     }
 
-    fn writer(&self) -> Option<ProcessId> {
-        let writes =
-            |process: &_| namenode::in_process(*process).and_then(|one| one.writer()).is_some();
-        self.namenodes.into_iter().find(writes)
+    /// Returns the active NameNode, unless another NameNode has fenced it.
+    fn writer(&self) -> Option<(Role, ProcessId, WriterStatus)> {
+        ROLES.into_iter().find_map(|role| {
+            let process = self.cluster.namenode(role)?;
+            let status = namenode::in_process(process)?.writer()?.status();
+            (status.epoch == Some(edits::latest_epoch())).then_some((role, process, status))
+        })
     }
 
     fn is_usable(&self, index: usize) -> bool {
-        let Some(process) = self.writer() else { return true };
-        let writer = namenode::in_process(process).and_then(|namenode| namenode.writer());
-        let JournalHost { node, unit, .. } = &self.hosts[index];
-        unit.alive().is_some()
-            && writer.is_some_and(|writer| writer.status().nodes[index].in_sync)
-            && node.status().is_some_and(|status| status.open_segment.is_some())
-            && !kernel::has_stale_connection(process, (quorum_host(index), RPC_PORT).into())
+        let Some((_, process, writer)) = self.writer() else { return true };
+        writer.nodes[index].in_sync
+            && self.cluster.journalnode(index).can_append()
+            && kernel::link(process, journalnode_address(index)) != Link::Stale
     }
 
-    fn begin(&mut self, fault: Fault) {
+    fn apply(&mut self, action: Action) {
+        apply(&mut self.cluster, action);
+        let Action::Begin(fault) = action else { return };
+        let RunPlan { schedule, daemons, .. } = self.plan;
         match fault {
-            Fault::JournalNodeDown(index, Shutdown::Stop) => self.hosts[index].signal = None,
-            Fault::JournalNodeDown(index, _) => self.hosts[index].unit.kill(),
-            Fault::FailoverTo(role) => fail_over_to(role),
+            Fault::FailoverTo(role) if !schedule.has_controllers => fail_over_to(role),
             Fault::Journal(JournalEvent::Write) => call_namenodes("mkdirs"),
             Fault::Journal(JournalEvent::Roll) => call_namenodes("rollEdits"),
-            Fault::Journal(JournalEvent::OkToStop(node))
-                if self.plan.daemons == Daemons::Shipped =>
-            {
-                self.tools.push(run_ok_to_stop(self.conf.clone(), node));
+            Fault::Journal(JournalEvent::OkToStop(node)) if *daemons == Daemons::Shipped => {
+                self.tools.push(run_ok_to_stop(topology::site(schedule, Role::Active), node));
             }
             _ => {}
         }
     }
+}
 
-    /// Starts the processes that should be running, and applies the conditions of the current faults.
-    fn supervise(&mut self, faults: &[Fault]) {
-        for (index, JournalHost { node, unit, signal }) in self.hosts.iter_mut().enumerate() {
-            let is_down =
-                |fault: &_| matches!(fault, Fault::JournalNodeDown(down, _) if *down == index);
-            unit.supervise(!faults.iter().any(is_down), || {
-                node.disk.kill();
-                let (sender, receiver) = oneshot::channel();
-                *signal = Some(sender);
-                let serve = Rc::clone(node).serve_until(self.conf.clone(), receiver.map(drop));
-                kernel::start(quorum_host(index), format!("jn{}", index + 1), async {
-                    record::note("** started");
-                    serve.await.expect("the JournalNode starts");
-                    record::note("** exited");
-                })
-            });
-            unit.set_frozen(Freeze::Signal, faults.contains(&Fault::JournalNodeFrozen(index)));
-        }
-        for (role, process) in ROLES.into_iter().zip(self.namenodes) {
-            let Some(namenode) = namenode::in_process(process) else { continue };
-            kernel::set_frozen(process, Freeze::Safepoint, faults.contains(&Fault::GcPause(role)));
-            namenode.set_conditions(Conditions {
-                has_writing_client: self.plan.schedule.is_busy,
-                is_overloaded: faults.contains(&Fault::NameNodeBusy(role)),
-                rejects_half_of_calls: faults.contains(&Fault::Journal(JournalEvent::Backoff)),
-                is_in_safe_mode: faults.contains(&Fault::SafeMode(role)),
-                ..Conditions::default()
-            });
-        }
-    }
+/// Whether a node may need the next write to recover from a fault. That write tells a partitioned
+/// node that it is excluded, and makes a node repeat a roll request that was denied.
+fn lasts_until_next_write(TimedFault(fault, _): &TimedFault) -> bool {
+    use JournalEvent::{IsolatedWithActive, NotSuperuser};
+    matches!(
+        fault,
+        Fault::Partitioned(..) | Fault::Journal(IsolatedWithActive(_) | NotSuperuser(_))
+    )
 }
 
 fn run_ok_to_stop(conf: Configuration, node: usize) -> ProcessId {
@@ -212,6 +160,8 @@ fn run_ok_to_stop(conf: Configuration, node: usize) -> ProcessId {
         let begun = Instant::now();
         if is_ok_to_stop(&conf, address).await.expect("the site files are valid") {
             record::event(Event::StopAllowed { node, took: begun.elapsed() });
+        } else {
+            record::event(Event::StopRefused);
         }
     })
 }

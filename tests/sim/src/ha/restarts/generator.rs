@@ -12,7 +12,7 @@ use crate::seed::Seed;
 type Kind = fn(&mut Seed, usize) -> Fault;
 
 /// The kinds of faults, each with its weight.
-const KINDS: [(usize, Kind); 12] = [
+const KINDS: [(usize, Kind); 16] = [
     (4, |_, _| Fault::SafeMode(Role::Active)),
     (3, |_, _| Fault::Journal(Backoff)),
     (1, |_, _| Fault::NameNodeBusy(Role::Active)),
@@ -24,7 +24,11 @@ const KINDS: [(usize, Kind); 12] = [
     (1, |_, node| Fault::JournalNodeFrozen(node)),
     (4, |_, _| Fault::Journal(Write)),
     (2, |_, _| Fault::Journal(Roll)),
-    (1, |_, _| Fault::FailoverTo(Role::Standby)),
+    (2, |_, _| Fault::FailoverTo(Role::Standby)),
+    (2, |seed, _| Fault::NameNodeDown(seed.pick(&[Role::Active, Role::Standby]))),
+    (4, |_, node| Fault::Journal(DiskStalled(node))),
+    (2, |_, node| Fault::Journal(NotSuperuser(node))),
+    (1, |_, node| Fault::Journal(IsolatedWithActive(node))),
 ];
 
 /// The time of the first restart. Other faults may begin earlier.
@@ -33,7 +37,15 @@ const FIRST_RESTART: Duration = Duration::from_secs(5);
 /// Returns the schedule of a seed.
 pub fn generate(seed: u64) -> Schedule {
     let seed = &mut Seed::new(seed, 22);
+    let loses_host = seed.percent(25);
+    let has_controllers = seed.percent(if loses_host { 50 } else { 15 });
     let mut faults = restarts(seed);
+    let first_restart = faults[0].clone();
+    if loses_host {
+        faults.truncate(seed.pick(&[1, 1, 5]));
+        faults.extend(lost_host(seed, first_restart.1.end, has_controllers));
+    }
+    faults.extend(disk_fault(seed, &first_restart, &faults));
     let kinds: Vec<Kind> = KINDS.iter().flat_map(|(weight, kind)| vec![*kind; *weight]).collect();
     let mut enabled: Vec<_> =
         (0..seed.pick(&[0, 1, 1, 2, 2, 3, 4])).map(|_| seed.pick(&kinds)).collect();
@@ -50,7 +62,13 @@ pub fn generate(seed: u64) -> Schedule {
         faults.push(TimedFault(fault, start..start + seed.millis(100, longest_ms)));
     }
     faults.sort_by_key(|timed| timed.1.start);
-    Schedule { is_busy: seed.percent(35), faults, ..Schedule::default() }
+    Schedule {
+        is_busy: seed.percent(35),
+        has_controllers,
+        tails_in_progress: seed.percent(50),
+        faults,
+        ..Schedule::default()
+    }
 }
 
 /// Restarts nodes in turn or at once.
@@ -65,6 +83,37 @@ fn restarts(seed: &mut Seed) -> Vec<TimedFault> {
         start = seed.pick(&[start, end, end]) + gap(seed);
     }
     faults
+}
+
+/// Partitions a host with the active NameNode and a JournalNode for long enough that the standby
+/// takes over. Either daemon may be restarted when the host returns.
+fn lost_host(seed: &mut Seed, after: Duration, has_controllers: bool) -> Vec<TimedFault> {
+    let node = seed.index(3);
+    let start = after + seed.millis(0, 14_000);
+    let end = start + seed.millis(30_000, 60_000);
+    let brief = |fault, at| TimedFault(fault, at..at + Duration::from_millis(500));
+    let mut faults = vec![TimedFault(Fault::Journal(IsolatedWithActive(node)), start..end)];
+    if !has_controllers {
+        faults.push(brief(Fault::FailoverTo(Role::Standby), start + gap(seed)));
+    }
+    let optional = [
+        brief(Fault::Journal(Write), start + gap(seed)),
+        brief(Fault::JournalNodeDown(node, Shutdown::Stop), end - seed.millis(0, 30_000)),
+        brief(Fault::NameNodeDown(Role::Active), end + gap(seed)),
+        brief(Fault::Journal(Write), end + gap(seed)),
+        TimedFault(Fault::Journal(NotSuperuser(node)), start..end + Duration::from_secs(20)),
+    ];
+    faults.extend(optional.into_iter().filter(|_| seed.percent(55)));
+    faults
+}
+
+/// Damages or snapshots a disk during a restart. A quorum tolerates the loss of only one disk.
+fn disk_fault(seed: &mut Seed, restart: &TimedFault, faults: &[TimedFault]) -> Option<TimedFault> {
+    let TimedFault(Fault::JournalNodeDown(node, _), span) = restart else { return None };
+    let event = seed.pick(&[BlockLost(*node), DiskReverted(*node), DiskReverted(*node)]);
+    let anchor = faults[seed.index(faults.len())].1.end;
+    let end = anchor.saturating_sub(gap(seed)).max(span.end + seed.millis(1000, 5000));
+    seed.percent(30).then_some(TimedFault(Fault::Journal(event), span.start..end))
 }
 
 fn gap(seed: &mut Seed) -> Duration {

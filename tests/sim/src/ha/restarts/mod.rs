@@ -1,7 +1,7 @@
 //! Restarts of JournalNodes under a seed, with the shipped roll requests, shutdown guard and
 //! `ok-to-stop`. The reference is the same JournalNode with its restart settings turned off.
 //!
-//! The cluster has no controllers, so every abort of a NameNode is due to the JournalNodes.
+//! If the schedule has controllers, both runs use `zkfc-rs`, so that only the JournalNodes differ.
 
 mod checks;
 mod cluster;

@@ -1,39 +1,38 @@
 //! The calls of `ClientProtocol` that JournalNodes and the simulated clients make.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::StreamExt;
-use futures_util::stream::FuturesUnordered;
-use hadoop_common::internal::task;
 use hadoop_ipc::call::class_name;
 use hadoop_ipc::server::{Call, CallError, RpcException};
 use hadoop_proto::Message;
 use hadoop_proto::common::{GetServiceStatusResponseProto, HaServiceStateProto};
 use hadoop_proto::internal::{BoolResponse, TxIdRequest};
-use journalnode::simulation::WriterHandle;
 use journalnode::types::TxId;
-use tokio::time::timeout;
 
-use super::{ACKNOWLEDGED_END, NameNode, or_abort};
+use super::{NameNode, or_abort};
 use crate::ha::record::{self, Event};
-use crate::ha::topology::operator_host;
+use crate::ha::topology::quorum_host;
 use crate::hosts::NODES;
 
-/// `dfs.qjournal.select-input-streams.timeout.ms`.
-const LISTING_TIMEOUT: Duration = Duration::from_secs(20);
-
+const ACCESS_DENIED: &str = "org.apache.hadoop.security.AccessControlException";
 const SAFE_MODE: &str = "org.apache.hadoop.hdfs.server.namenode.SafeModeException";
 
 impl NameNode {
     pub(super) async fn respond_to_client(self: Arc<Self>, call: Call) -> Result<Bytes, CallError> {
-        let Some(writer) = self.writer() else {
+        if self.writer().is_none() {
             return Err(
                 RpcException::new(class_name::STANDBY, "not supported in state standby").into()
             );
-        };
+        }
+        let caller = (0..NODES).find(|node| quorum_host(*node) == call.caller.address.ip());
+        let is_denied = caller.is_some_and(|node| self.state().conditions.denied_nodes[node]);
         match call.method.as_str() {
+            "getDatanodeReport" | "getEditsFromTxid" | "rollEdits" if is_denied => {
+                return Err(
+                    RpcException::new(ACCESS_DENIED, "Superuser privilege is required").into()
+                );
+            }
             "setSafeMode" => {
                 return Ok(BoolResponse { result: self.is_in_safe_mode() }.encode_to_vec().into());
             }
@@ -48,39 +47,31 @@ impl NameNode {
                 let request = TxIdRequest::decode(call.request).expect("the request is one ID");
                 let since = TxId(request.txid.cast_signed());
                 // Hadoop falls back on its local edits if the JournalNodes do not respond.
-                if since < ACKNOWLEDGED_END.get() {
+                if since <= TxId(self.state().last_applied)
+                    && let Some(tailer) = self.tailer.get()
+                {
+                    let _lock = tailer.read_lock.lock().await;
                     record::event(Event::Reading);
-                    let _ = timeout(LISTING_TIMEOUT, list_segments(writer, since)).await;
+                    tailer.read(since, true).await;
                 }
             }
             "mkdirs" => self.write().await,
             "rollEdits" if self.is_in_safe_mode() => {
                 return Err(RpcException::new(SAFE_MODE, "Log not rolled").into());
             }
-            "rollEdits" => self.roll(call.caller.address.ip() != operator_host()).await,
+            "rollEdits" => self.roll(caller).await,
             method => panic!("the simulated NameNode has no method {method}"),
         }
         Ok(Bytes::new())
     }
 
-    async fn roll(&self, is_for_journalnode: bool) {
+    async fn roll(&self, requester: Option<usize>) {
         if let Some(log) = self.edit_log.lock().await.as_mut() {
-            record::event(Event::Rolling { is_for_journalnode });
+            record::event(Event::Rolling { requester });
             or_abort(log.end_segment().await).await;
             or_abort(log.start_segment().await).await;
-            ACKNOWLEDGED_END.set(ACKNOWLEDGED_END.get().max(log.next_txid()));
+            self.note_written(log);
             record::event(Event::Rolled);
         }
-    }
-}
-
-/// Waits until a majority of the calls has succeeded or has failed. The other calls continue.
-async fn list_segments(writer: WriterHandle, since: TxId) {
-    let call = |node| task::spawn(writer.clone().list_segments(node, since));
-    let (mut calls, mut counts) = ((0..NODES).map(call).collect::<FuturesUnordered<_>>(), [0; 2]);
-    while counts.iter().all(|count| *count <= NODES / 2)
-        && let Some(Ok(is_ok)) = calls.next().await
-    {
-        counts[usize::from(is_ok)] += 1;
     }
 }

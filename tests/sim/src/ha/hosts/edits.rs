@@ -1,0 +1,131 @@
+//! The edits of the simulated NameNodes, and the checks that all NameNodes share one history.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+
+use journalnode::editlog::{HEADER_BYTES, MIN_OP_BYTES, encode_op};
+use journalnode::types::{Epoch, TxId};
+
+use crate::ha::record::{self, Event};
+
+const OP_MKDIR: u8 = 3;
+const CHECKSUM_BYTES: usize = 4;
+pub(super) const EDIT_BYTES: usize = MIN_OP_BYTES + size_of::<i64>();
+
+const NO_LOSS: &str = "no acknowledged edit is lost";
+
+/// An edit, whose only content is the epoch of its writer. The first edit of a segment has epoch 0,
+/// because every NameNode writes the same `OP_START_LOG_SEGMENT`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Edit {
+    pub(super) txid: TxId,
+    pub(super) epoch: Epoch,
+}
+
+impl Edit {
+    pub(super) fn encode(self) -> Vec<u8> {
+        encode_op(OP_MKDIR, self.txid, &self.epoch.0.to_be_bytes())
+    }
+
+    /// Decodes an edit log that starts at `first`, up to its end or its first damaged edit.
+    pub(super) fn decode_all(first: TxId, log: &[u8]) -> Vec<Self> {
+        let decode = |(bytes, txid): (&[u8], i64)| {
+            let body = bytes[..EDIT_BYTES - CHECKSUM_BYTES].last_chunk()?;
+            let edit = Self { txid: TxId(txid), epoch: Epoch(i64::from_be_bytes(*body)) };
+            (edit.encode() == bytes).then_some(edit)
+        };
+        let ops = log.get(HEADER_BYTES..).unwrap_or_default();
+        ops.chunks_exact(EDIT_BYTES).zip(first.0..).map_while(decode).collect()
+    }
+}
+
+/// The place from which a NameNode has read an edit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum EditSource {
+    FinalizedSegment,
+    /// The cache of a node that wrote the edit, and has heard of no exclusion or higher epoch since.
+    UninformedCache,
+    Other,
+}
+
+#[derive(Default)]
+struct History {
+    /// The edits that were acknowledged, or were read from a finalized segment.
+    committed: BTreeMap<TxId, Edit>,
+    applied: Vec<(Edit, EditSource)>,
+    /// The highest epoch in which a NameNode has completed a recovery.
+    latest_epoch: Epoch,
+}
+
+thread_local! {
+    static HISTORY: RefCell<History> = RefCell::default();
+}
+
+/// Forgets the edits of a run that has ended.
+pub(in crate::ha) fn reset() {
+    HISTORY.take();
+}
+
+pub(in crate::ha) fn latest_epoch() -> Epoch {
+    HISTORY.with_borrow(|history| history.latest_epoch)
+}
+
+/// Records a recovery after which the log continues at `next`. `known_end` is the result of
+/// [`committed_end`] from before the recovery.
+pub(super) fn record_recovery(epoch: Epoch, next: TxId, known_end: TxId) {
+    HISTORY.with_borrow_mut(|history| history.latest_epoch = history.latest_epoch.max(epoch));
+    // A disk may have been reverted during the recovery.
+    if next < known_end.min(committed_end()) {
+        record::violation(NO_LOSS, format!("the log continues at {next} instead of {known_end}"));
+    }
+}
+
+/// Returns the transaction that follows the last committed edit.
+pub(super) fn committed_end() -> TxId {
+    HISTORY.with_borrow(|history| {
+        history.committed.keys().next_back().map_or(TxId(1), |last| last.next())
+    })
+}
+
+pub(super) fn record_committed(edit: Edit) {
+    let earlier = HISTORY.with_borrow_mut(|history| history.committed.insert(edit.txid, edit));
+    if let Some(earlier) = earlier.filter(|earlier| *earlier != edit) {
+        record::violation(NO_LOSS, format!("{edit:?} has replaced {earlier:?}"));
+    }
+}
+
+pub(super) fn record_applied(edit: Edit, source: EditSource) {
+    match source {
+        EditSource::FinalizedSegment => record_committed(edit),
+        _ => HISTORY.with_borrow_mut(|history| history.applied.push((edit, source))),
+    }
+}
+
+/// Stops checking an edit that a reverted disk has left on a minority of the disks. No quorum
+/// protocol can guarantee that such an edit survives.
+pub(super) fn record_reverted(edit: Edit) {
+    HISTORY.with_borrow_mut(|history| {
+        history.applied.retain(|(applied, _)| *applied != edit);
+        if history.committed.get(&edit.txid) == Some(&edit) {
+            history.committed.remove(&edit.txid);
+            record::silent_event(Event::RevertedAcknowledgedEdit);
+        }
+    });
+}
+
+/// Compares the edits that the standbys have applied with the final history.
+pub(in crate::ha) fn check_applied() {
+    let History { committed, applied, .. } = HISTORY.take();
+    for (edit, source) in applied {
+        match committed.get(&edit.txid).filter(|kept| **kept != edit) {
+            None => {}
+            Some(_) if source == EditSource::UninformedCache => {
+                record::event(Event::AppliedFromUninformedNode)
+            }
+            Some(kept) => record::violation(
+                "no NameNode applies an edit that is not in the final history",
+                format!("a standby applied {edit:?} instead of {kept:?}"),
+            ),
+        }
+    }
+}
