@@ -25,11 +25,15 @@ mod faults {
 
 /// JournalNodes that restart in any order, without an operator who rolls the edit log.
 mod restarts {
+    mod damaged_segment;
     mod excluded;
     mod fixture;
     mod hindered;
     mod relay;
     mod rolling;
+    mod secure_tailing;
+    mod stale_segment;
+    mod stalled_sync;
 }
 
 /// The recovery of deleted files by an ordinary user, in a cluster with two nameservices.

@@ -9,6 +9,8 @@ use system_tests::process::{Launcher, built_binary, wait_until};
 
 pub(super) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
+pub(super) const REQUEST_ROLL: &str = "dfs.journalnode.restart.request-roll";
+
 /// A JournalNode logs this when it waits for its peers before it exits.
 pub(super) const DELAYED: &str = "delaying the shutdown";
 
@@ -90,5 +92,13 @@ pub(super) fn ensure_tool(
         actual == status && printed.contains(text),
         "{arguments:?} exited with {actual}: {printed}"
     );
+    Ok(())
+}
+
+/// Fails with the errors of all failed checks, so that the first failure does not hide the others.
+pub(super) fn ensure_all(checks: impl IntoIterator<Item = Result<()>>) -> Result<()> {
+    let errors = checks.into_iter().filter_map(Result::err);
+    let errors: Vec<_> = errors.map(|error| format!("{error:#}")).collect();
+    ensure!(errors.is_empty(), "{}", errors.join("\n"));
     Ok(())
 }

@@ -1,0 +1,105 @@
+//! The disk of jn3 loses a block of the in-progress segment while the node is stopped.
+
+use std::fs::{self, OpenOptions};
+use std::os::unix::fs::{FileExt, MetadataExt};
+
+use anyhow::{Context, Result, ensure};
+use serde_json::{Value, json};
+use system_tests::cluster::{Cluster, Load, NAMESERVICE};
+use system_tests::hadoop::JournalNode;
+use system_tests::process::{WorkDir, wait_until};
+
+use super::fixture::{
+    REQUEST_ROLL, WAIT_TIMEOUT, await_in_sync, builder, ensure_all, ensure_tool, rolls, start_load,
+};
+
+const BLOCK_BYTES: usize = 4096;
+
+#[test]
+fn no_edits_are_appended_after_the_damage() {
+    WorkDir::run("restarts.damaged_segment.appended", |root| {
+        let mut cluster = builder(root).build()?;
+        let older = start_with_damage(&mut cluster)?;
+        ensure_tool(&cluster.journalnodes[1], &["ok-to-stop", "--wait"], 0, "")?;
+        cluster.journalnodes[1].terminate()?;
+        let newer = start_load(&cluster, "newer")?;
+        newer.stop_without_failures()?;
+        cluster.namenodes[0].kill()?;
+        cluster.journalnodes[1].start()?;
+        recover_without_jn1(&mut cluster, &[older, newer])
+    });
+}
+
+/// Nothing is written after the damage, so the damaged copy seems as long as the intact copy.
+#[test]
+fn a_recovery_replaces_the_damaged_copy() {
+    WorkDir::run("restarts.damaged_segment.recovered", |root| {
+        let mut cluster = builder(root).set(REQUEST_ROLL, false).build()?;
+        let load = start_with_damage(&mut cluster)?;
+        let arguments = ["ok-to-stop", "--wait", "--timeout", "3"];
+        let refused = ensure_tool(&cluster.journalnodes[1], &arguments, 1, "");
+        cluster.namenodes[0].kill()?;
+        ensure_all([refused, recover_without_jn1(&mut cluster, &[load])])
+    });
+}
+
+/// Starts the cluster, fills several blocks of a segment, and zeroes the second block on jn3.
+fn start_with_damage(cluster: &mut Cluster) -> Result<Load> {
+    cluster.bring_up()?;
+    let load = start_load(cluster, "older")?;
+    load.await_more(300)?;
+    load.stop_without_failures()?;
+    await_index_checkpoint(cluster)?;
+    cluster.await_all_equal()?;
+
+    // Without damage, the same procedure must resume the segment, or the scenario proves nothing.
+    restart_with_zeroes(&mut cluster.journalnodes[2], 0)?;
+    await_in_sync(&cluster.journalnodes[2], WAIT_TIMEOUT)?;
+    ensure!(rolls(cluster)? == 0, "jn3 did not resume an intact segment");
+    restart_with_zeroes(&mut cluster.journalnodes[2], BLOCK_BYTES)?;
+    Ok(load)
+}
+
+/// Waits until the index of jn3 stores another checkpoint. A scan skips all edits before it.
+fn await_index_checkpoint(cluster: &Cluster) -> Result<()> {
+    let entries = || cluster.journalnodes[2].metric("journalnode_index_entries");
+    let before = entries()?;
+    cluster.mkdirs("/indexed")?;
+    wait_until(
+        "a checkpoint in the index",
+        WAIT_TIMEOUT,
+        || Ok((entries()? > before).then_some(())),
+    )
+}
+
+fn restart_with_zeroes(node: &mut JournalNode, len_bytes: usize) -> Result<()> {
+    node.terminate()?;
+    let dir = node.journal_dir(NAMESERVICE);
+    let first = dir.in_progress()?.pop().context("no in-progress segment")?;
+    let path = dir.current().join(format!("edits_inprogress_{first:019}"));
+    let mut bytes = fs::read(&path)?;
+    bytes[BLOCK_BYTES..][..len_bytes].fill(0);
+    OpenOptions::new().write(true).open(&path)?.write_all_at(&bytes, 0)?;
+
+    // A failing disk does not change the file's ctime, so hide the change from the next process.
+    let metadata = fs::metadata(path)?;
+    let note_path = dir.root().join("clean-shutdown.json");
+    let mut note: Value = serde_json::from_slice(&fs::read(&note_path)?)?;
+    *note.pointer_mut("/change_times/2").context("no change time of the segment")? =
+        json!({ "secs_since_epoch": metadata.ctime(), "nanos_since_epoch": metadata.ctime_nsec() });
+    fs::write(note_path, note.to_string())?;
+    node.start()
+}
+
+fn recover_without_jn1(cluster: &mut Cluster, loads: &[Load]) -> Result<()> {
+    cluster.journalnodes[0].kill()?;
+    // A call on a connection from before the JournalNodes' restarts would fail the recovery.
+    cluster.namenodes[1].kill()?;
+    cluster.namenodes[1].start(&[])?;
+    cluster.activate(1)?;
+    loads.iter().try_for_each(|load| load.ensure_all_there(&cluster.namenodes[1].uri()))?;
+    cluster.mkdirs("/after-the-recovery")?;
+    wait_until("every finalized segment to be intact", WAIT_TIMEOUT, || {
+        cluster.ensure_segments_whole().map(Some)
+    })
+}
