@@ -80,4 +80,5 @@ mod manual;
 mod not_serving;
 mod overview;
 mod planned;
+mod reverted_disk;
 mod setups;
