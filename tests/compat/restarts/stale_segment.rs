@@ -9,6 +9,7 @@ use hadoop_common::conf::HostPort;
 use hadoop_ipc::client::{ClientError, Identity, Target};
 use system_tests::bench::JournalWriter;
 use system_tests::cluster::{Cluster, Load, NAMESERVICE};
+use system_tests::hadoop::{NameNode, jmx_bean};
 use system_tests::process::{WorkDir, wait_until};
 use tokio::runtime::Runtime;
 
@@ -101,6 +102,7 @@ impl MissedFailover {
         cluster.activate(1)?;
         let load = start_load(&cluster, "nn2")?;
         load.stop_without_failures()?;
+        await_exclusion(&cluster.namenodes[1])?;
         Ok(Self { cluster, nn1_links, nn2_links, reused_txid, load })
     }
 
@@ -112,15 +114,21 @@ impl MissedFailover {
         wait_until("jn1 to promise the epoch of nn2", WAIT_TIMEOUT, || {
             Ok((dirs[0].last_promised_epoch()? == dirs[1].last_promised_epoch()?).then_some(()))
         })?;
-        load.stop_without_failures()
+        load.stop_without_failures()?;
+        ensure!(dirs[0].finalized()?.is_empty(), "jn1 has not missed the recovery");
+        Ok(())
     }
 
     /// Starts nn1 as a standby that cannot reach jn3, so that each read needs the response of jn1.
     fn tail_from_stale_node(&mut self) -> Result<()> {
         self.nn1_links[1].set_cut(false);
         self.cluster.namenodes[0].start(&[])?;
-        let metric = r#"journalnode_rpc_calls_total{method="getJournaledEdits"}"#;
-        let reads = || self.cluster.journalnodes[0].metric(metric).unwrap_or_default();
+        let calls = |method| {
+            let metric = format!(r#"journalnode_rpc_calls_total{{method="{method}"}}"#);
+            self.cluster.journalnodes[0].metric(&metric).unwrap_or_default()
+        };
+        // The metric omits refused calls, after which the standby requests a manifest.
+        let reads = || calls("getJournaledEdits") + calls("getEditLogManifest");
         let goal = reads() + 3.0;
         let standby = self.cluster.namenodes[0].daemon()?;
         standby.await_ready(
@@ -183,6 +191,16 @@ fn route_through_relays(cluster: &Cluster, namenode: usize) -> Result<Vec<Relay>
     let mut site = cluster.site().clone();
     cluster.namenodes[namenode].configure(site.set("dfs.namenode.shared.edits.dir", uri))?;
     Ok(relays)
+}
+
+/// Waits until the writer has excluded a node. Until then, the calls of the recovery may still be
+/// queued for that node, and would repair its segment when the link is restored.
+fn await_exclusion(writer: &NameNode) -> Result<()> {
+    wait_until("the writer to exclude a node", WAIT_TIMEOUT, || {
+        let bean = jmx_bean(writer.http_address(), "Hadoop:service=NameNode,name=NameNodeInfo")?;
+        let status = bean["NameJournalStatus"].as_str().context("no journal status")?;
+        Ok(status.contains("re-sync").then_some(()))
+    })
 }
 
 fn has_uncommitted_edit(edits: &[u8]) -> bool {
