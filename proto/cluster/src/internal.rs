@@ -16,7 +16,7 @@ pub use crate::poll::{
     needs_another_poll,
 };
 pub use crate::poll_error::is_access_denied;
-pub use crate::refusal::{is_busy, is_not_active, retry_while_busy};
+pub use crate::refusal::{is_busy, is_busy_message, is_not_active, retry_while_busy};
 pub use crate::snapshots::{SNAPSHOT_PREFIX, snapshot_bug_warning};
 
 /// The timeout for a roll, which waits for the namespace lock and for the JournalNodes.

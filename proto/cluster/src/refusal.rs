@@ -15,8 +15,13 @@ const BUSY_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 pub fn is_busy(error: &ClientError) -> bool {
     let ClientError::Remote(remote) = error else { return false };
     [STANDBY, RETRIABLE].contains(&&*remote.exception.class)
-        && remote.exception.message.contains("too busy")
+        && is_busy_message(&remote.exception.message)
         && !mutant::is("take-a-busy-namenode-for-no-writer")
+}
+
+/// Whether the message of a `StandbyException` or `RetriableException` reports a full call queue.
+pub fn is_busy_message(message: &str) -> bool {
+    message.contains("too busy")
 }
 
 /// Whether a NameNode has refused a call because it is standby or is starting.

@@ -1,5 +1,6 @@
 //! Uses the polls of one NameNode to track when it was last active.
 
+use hadoop_cluster::internal::is_busy_message;
 use tokio::time::Instant;
 
 use crate::namenode::{Fault, FaultKind};
@@ -32,7 +33,7 @@ impl Observation {
         match fault.kind {
             FaultKind::Refused => Self::Refused,
             // A NameNode whose call queue is full throws the same exception, and may be active.
-            FaultKind::NotStartedYet if !fault.message.contains("too busy") => Self::Inactive,
+            FaultKind::NotStartedYet if !is_busy_message(&fault.message) => Self::Inactive,
             _ if fault.is_silence() => Self::Silent,
             _ => Self::Inconclusive,
         }
