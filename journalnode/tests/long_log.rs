@@ -4,7 +4,6 @@
 use std::fs;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use journalnode::editlog::{encode_header, encode_op};
@@ -12,99 +11,19 @@ use journalnode::engine::{self, RequestInfo};
 use journalnode::fetch::SegmentFetcher;
 use journalnode::journal::{Blocking, Journal, JournalOptions};
 use journalnode::storage::StorageOptions;
-use journalnode::storage::disk::{
-    Disk, DiskError, DiskFile, Entry, EntryKind, LockAttempt, OpenMode, RealDisk,
-};
+use journalnode::storage::disk::Disk;
 use journalnode::types::{Epoch, JournalId, LayoutVersion, SegmentFile, StorageInfo, TxId};
 use tempfile::TempDir;
+
+use crate::support::hooked_disk::HookedDisk;
 
 const SEGMENTS: i64 = 10_000;
 const LAST: i64 = SEGMENTS;
 
-/// The real disk, which counts how often `current/` is listed and files are opened.
-#[derive(Debug, Default)]
-struct CountingDisk {
-    listed: AtomicU64,
-    opened: AtomicU64,
-}
-
-impl CountingDisk {
-    /// The number of listings and of opened files since the last call.
-    fn take(&self) -> (u64, u64) {
-        (self.listed.swap(0, Relaxed), self.opened.swap(0, Relaxed))
-    }
-}
-
-impl Disk for CountingDisk {
-    fn open(&self, path: &Path, mode: OpenMode) -> Result<Box<dyn DiskFile>, DiskError> {
-        self.opened.fetch_add(1, Relaxed);
-        RealDisk.open(path, mode)
-    }
-
-    fn kind(&self, path: &Path) -> Result<Option<EntryKind>, DiskError> {
-        RealDisk.kind(path)
-    }
-
-    fn read_dir(&self, path: &Path) -> Result<Vec<Entry>, DiskError> {
-        if path.ends_with("current") {
-            self.listed.fetch_add(1, Relaxed);
-        }
-        RealDisk.read_dir(path)
-    }
-
-    fn rename(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
-        RealDisk.rename(from, to)
-    }
-
-    fn rename_no_replace(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
-        RealDisk.rename_no_replace(from, to)
-    }
-
-    fn hard_link(&self, original: &Path, link: &Path) -> Result<(), DiskError> {
-        RealDisk.hard_link(original, link)
-    }
-
-    fn remove_file(&self, path: &Path) -> Result<(), DiskError> {
-        RealDisk.remove_file(path)
-    }
-
-    fn remove_dir_all(&self, path: &Path) -> Result<(), DiskError> {
-        RealDisk.remove_dir_all(path)
-    }
-
-    fn create_dir(&self, path: &Path) -> Result<(), DiskError> {
-        RealDisk.create_dir(path)
-    }
-
-    fn create_dir_all(&self, path: &Path) -> Result<(), DiskError> {
-        RealDisk.create_dir_all(path)
-    }
-
-    fn set_permissions(&self, path: &Path, mode: u32) -> Result<(), DiskError> {
-        RealDisk.set_permissions(path, mode)
-    }
-
-    fn is_writable(&self, path: &Path) -> bool {
-        RealDisk.is_writable(path)
-    }
-
-    fn sync_dir(&self, path: &Path) -> Result<(), DiskError> {
-        RealDisk.sync_dir(path)
-    }
-
-    fn lock(&self, path: &Path, owner: &str) -> Result<LockAttempt, DiskError> {
-        RealDisk.lock(path, owner)
-    }
-
-    fn free_space_bytes(&self, path: &Path) -> Result<u64, DiskError> {
-        RealDisk.free_space_bytes(path)
-    }
-}
-
 /// A journal in a temporary directory.
 struct Log {
     journal: Journal,
-    disk: Arc<CountingDisk>,
+    disk: Arc<HookedDisk>,
     _directory: TempDir,
     serial: i64,
 }
@@ -118,7 +37,7 @@ impl Log {
         journal.change(|state, _| engine::format(state, &format)).await.unwrap();
         journal.close().await;
         fill(&root.join("current"));
-        let disk = Arc::new(CountingDisk::default());
+        let disk = Arc::new(HookedDisk::default());
         let counting: Arc<dyn Disk> = disk.clone();
         let journal = load(&root, counting).await;
         Self { journal, disk, _directory: directory, serial: 0 }
@@ -201,7 +120,7 @@ fn namespace() -> StorageInfo {
 async fn the_directory_is_listed_once_when_read_and_once_by_a_purge() {
     let mut log = Log::load().await;
     assert_eq!(log.journal.status().segments as i64, SEGMENTS);
-    let (listed, opened) = log.disk.take();
+    let (listed, opened) = log.disk.take_counts();
     assert_eq!(listed, 1, "reading the directory");
     assert!(opened <= 10, "{opened} files were opened to find the end of the log");
 
@@ -213,10 +132,10 @@ async fn the_directory_is_listed_once_when_read_and_once_by_a_purge() {
     assert_eq!(log.journal.edits_from(TxId(LAST + 1), 10).await.unwrap().count, 2);
     assert_eq!(log.journal.finished_segments().len() as i64, SEGMENTS + 2);
     assert!(log.journal.open_segment(TxId(7), false).unwrap().is_some());
-    assert_eq!(log.disk.take().0, 0, "a writer and a reader near the end");
+    assert_eq!(log.disk.take_counts().0, 0, "a writer and a reader near the end");
 
     log.purge(11).await;
-    assert_eq!(log.disk.take().0, 1, "a purge, for what is left over from segments");
+    assert_eq!(log.disk.take_counts().0, 1, "a purge, for what is left over from segments");
     assert_eq!(log.manifest_since(0).await as i64, SEGMENTS - 10 + 2);
     log.journal.close().await;
 }

@@ -1,6 +1,7 @@
 //! The real disk, with a hook that lets a test act in the middle of a journal's operation.
 
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, mpsc};
 use std::time::{Duration, SystemTime};
 
@@ -22,6 +23,8 @@ type Hook = (&'static str, PathBuf, Box<dyn FnOnce() + Send>);
 #[debug("HookedDisk")]
 pub(crate) struct HookedDisk {
     hook: Mutex<Option<Hook>>,
+    listed: AtomicU64,
+    opened: AtomicU64,
     fixed_timestamp: Option<SystemTime>,
 }
 
@@ -62,6 +65,11 @@ impl HookedDisk {
         (begun, release)
     }
 
+    /// Returns how often `current/` was listed and a file was opened since the last call.
+    pub(crate) fn take_counts(&self) -> (u64, u64) {
+        (self.listed.swap(0, Relaxed), self.opened.swap(0, Relaxed))
+    }
+
     fn run_hook(&self, method: &str, path: &Path) {
         let hook = self.hook.lock().unwrap().take_if(|hook| hook.0 == method && hook.1 == path);
         if let Some((_, _, hook)) = hook {
@@ -73,6 +81,7 @@ impl HookedDisk {
 impl Disk for HookedDisk {
     fn open(&self, path: &Path, mode: OpenMode) -> Result<Box<dyn DiskFile>, DiskError> {
         self.run_hook("open", path);
+        self.opened.fetch_add(1, Relaxed);
         RealDisk.open(path, mode)
     }
 
@@ -82,6 +91,7 @@ impl Disk for HookedDisk {
 
     fn read_dir(&self, path: &Path) -> Result<Vec<Entry>, DiskError> {
         self.run_hook("read_dir", path);
+        self.listed.fetch_add(path.ends_with("current").into(), Relaxed);
         RealDisk.read_dir(path)
     }
 
