@@ -21,6 +21,7 @@ pub(super) fn log_note(own: &NameNodeId, session: &dyn Display, note: &Note) {
         Note::NoJournalQuorum(_) => Level::ERROR,
         Note::NotSteppingDown(_)
         | Note::SuspendedAndPossiblyStale
+        | Note::ActiveButReplaced
         | Note::TakeoverRefused(_)
         | Note::NotReclaimingDuringPause
         | Note::UnreportedLockChange => Level::WARN,

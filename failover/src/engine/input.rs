@@ -146,6 +146,11 @@ pub(crate) enum Note {
          in the meantime"
     )]
     SuspendedAndPossiblyStale,
+    #[display(
+        "releasing the lock: the NameNode is still active, although another controller has taken \
+         over since its promotion"
+    )]
+    ActiveButReplaced,
     #[display("not requesting the lock yet, because {_0}")]
     TakeoverPostponed(&'static str),
     #[display("a standby's controller did not take over: {_0}")]

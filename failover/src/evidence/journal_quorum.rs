@@ -115,12 +115,12 @@ impl JournalQuorum {
         Ok(())
     }
 
-    /// Returns the epoch that each JournalNode has promised, if the node responds in time. Returns
-    /// early as soon as `is_enough` accepts the responses.
+    /// Returns the epoch that each JournalNode has promised, if the node responds in time. Calls
+    /// `on_response` with the epochs so far whenever a call completes.
     pub(crate) async fn promised_epochs(
         &self,
         limit: Duration,
-        is_enough: impl Fn(&Vec<Option<u64>>) -> bool,
+        on_response: impl Fn(&Vec<Option<u64>>),
     ) -> Vec<Option<u64>> {
         let request = self.state_request();
         let ask = async |(index, node): (usize, &BoundedClient)| {
@@ -131,9 +131,7 @@ impl JournalQuorum {
         let mut epochs = vec![None; self.clients.len()];
         while let Some((index, epoch)) = calls.next().await {
             epochs[index] = epoch;
-            if is_enough(&epochs) {
-                break;
-            }
+            on_response(&epochs);
         }
         epochs
     }

@@ -10,7 +10,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use tracing::{error, info, warn};
 
-use super::lease::{EpochVerdict, Epochs, Lease, LeaseAction};
+use super::lease::{Epochs, Lease, LeaseAction};
 use crate::clock::since_boot;
 use crate::coordination::LockSession;
 use crate::engine::LocalRole;
@@ -186,11 +186,6 @@ impl LeaseEnforcer {
     pub(super) fn needs_epochs(&self) -> bool {
         let state = locked(&self.state);
         state.leased.is_some() && !state.election.holds_lock()
-    }
-
-    pub(super) fn would_renew(&self, epochs: &Epochs) -> bool {
-        let state = locked(&self.state);
-        state.leased.as_ref().is_some_and(|one| one.lease.judge(epochs) == EpochVerdict::Unchanged)
     }
 
     pub(super) fn record_epochs(&self, requested_at: Duration, nodes: &[String], epochs: &Epochs) {

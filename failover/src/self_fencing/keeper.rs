@@ -249,7 +249,7 @@ impl LeaseKeeper {
     /// unresponsive, the lease moves to those nodes.
     async fn read_epochs(&self, store: &LeaseStore) -> (Arc<JournalQuorum>, Epochs) {
         let journal = self.current_journal().await;
-        let epochs = journal.promised_epochs(CALL_TIMEOUT, |_| false).await;
+        let epochs = journal.promised_epochs(CALL_TIMEOUT, |_| {}).await;
         let read_moved = async || {
             let uri = SharedJournal::new(
                 &self.settings.conf,
@@ -257,7 +257,7 @@ impl LeaseKeeper {
             );
             let moved =
                 journal.relocated(uri).await.filter(|moved| moved.nodes() != journal.nodes())?;
-            Some((moved.promised_epochs(MOVE_TIMEOUT / 2, |_| false).await, moved))
+            Some((moved.promised_epochs(MOVE_TIMEOUT / 2, |_| {}).await, moved))
         };
         // The old record is withdrawn first, because another controller would raise the epoch on the
         // nodes that the record lists.
@@ -308,8 +308,14 @@ impl LeaseKeeper {
         let epochs = self.whenever_needed(|| async {
             let Some(journal) = self.leased_journal(&adopted).await else { return };
             let requested_at = since_boot();
-            let is_enough = |epochs: &_| self.enforcer.would_renew(epochs);
-            let epochs = journal.promised_epochs(CALL_TIMEOUT, is_enough).await;
+            // A running NameNode must not wait for a silent node. A suspended NameNode does, because
+            // the slowest node may be the only one that knows of a higher epoch.
+            let renew_early = |epochs: &Epochs| {
+                if self.enforcer.suspension().is_none() {
+                    self.enforcer.record_epochs(requested_at, &journal.nodes(), epochs);
+                }
+            };
+            let epochs = journal.promised_epochs(CALL_TIMEOUT, renew_early).await;
             self.enforcer.record_epochs(requested_at, &journal.nodes(), &epochs);
         });
         // Another controller may have made the NameNode standby.
@@ -349,8 +355,7 @@ impl LeaseKeeper {
     async fn whenever_needed<F: Future<Output = ()>>(&self, poll: impl Fn() -> F) {
         loop {
             if self.enforcer.needs_epochs() && !mutant::is("renew-the-lease-by-the-lock-alone") {
-                poll().await;
-                sleep(POLL_INTERVAL).await;
+                tokio::join!(poll(), sleep(POLL_INTERVAL));
             } else {
                 sleep(TICK_INTERVAL).await;
             }

@@ -31,6 +31,10 @@ pub(super) struct Lease {
     own_epochs: Epochs,
     /// Whether a majority of JournalNodes has promised an epoch higher than `own_epochs`.
     is_superseded: bool,
+    /// Whether any JournalNode has reported a higher epoch. The other nodes may have promised that
+    /// epoch too and forgotten it, so only the lock can renew the lease from then on.
+    #[serde(default)]
+    is_contested: bool,
     phase: Phase,
 }
 
@@ -57,11 +61,13 @@ pub(super) enum LeaseAction {
 /// The result of comparing the epochs that the JournalNodes report with the lease's own epochs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum EpochVerdict {
-    /// A majority of JournalNodes still reports the lease's own epochs, so no majority can have
-    /// promised a higher epoch.
+    /// A majority of JournalNodes still reports the lease's own epochs, and no node has reported
+    /// a higher epoch.
     Unchanged,
     /// A majority has promised a higher epoch, so this NameNode can no longer write.
     Superseded,
+    /// A minority has promised a higher epoch. That is no proof that the NameNode cannot write.
+    Contested,
     /// Too few JournalNodes agree.
     Unknown,
 }
@@ -70,7 +76,13 @@ impl Lease {
     /// Starts a lease for a NameNode whose controller held the lock while it read `epochs`.
     pub(super) fn new(now: Duration, epochs: Epochs) -> Self {
         let own_epochs = fill_in_missing(epochs);
-        Self { renewed_at: now, own_epochs, is_superseded: false, phase: Phase::Serving }
+        Self {
+            renewed_at: now,
+            own_epochs,
+            is_superseded: false,
+            is_contested: false,
+            phase: Phase::Serving,
+        }
     }
 
     /// Continues the expired lease of a NameNode that a previous process has suspended.
@@ -91,6 +103,7 @@ impl Lease {
     pub(super) fn renew_by_lock(&mut self, now: Duration) {
         self.renewed_at = self.renewed_at.max(now);
         self.is_superseded = false;
+        self.is_contested = false;
     }
 
     /// Records the responses to a request that was sent to the JournalNodes at `requested_at`.
@@ -100,7 +113,11 @@ impl Lease {
                 let is_bug = mutant::is("count-self-fencing-from-the-answer");
                 self.renewed_at = self.renewed_at.max(if is_bug { now } else { requested_at });
             }
-            EpochVerdict::Superseded => self.is_superseded = true,
+            EpochVerdict::Superseded => {
+                self.is_superseded = true;
+                self.is_contested = true;
+            }
+            EpochVerdict::Contested => self.is_contested = true,
             EpochVerdict::Unknown => {}
         }
     }
@@ -109,11 +126,16 @@ impl Lease {
     pub(super) fn judge(&self, epochs: &Epochs) -> EpochVerdict {
         let majority = self.own_epochs.len() / 2 + 1;
         let pairs = || self.own_epochs.iter().zip(epochs).filter_map(|(own, new)| own.zip(*new));
-        let is_same = |(own, new): &(u64, u64)| own == new || mutant::is("ignore-new-epochs");
-        if pairs().filter(is_same).count() >= majority {
+        // A node that was down may catch up with the NameNode's own epoch.
+        let has_higher_epoch = epochs.iter().max() > self.own_epochs.iter().max();
+        if mutant::is("ignore-new-epochs") && pairs().count() >= majority {
             EpochVerdict::Unchanged
         } else if pairs().filter(|(own, new)| new > own).count() >= majority {
             EpochVerdict::Superseded
+        } else if has_higher_epoch || self.is_contested {
+            EpochVerdict::Contested
+        } else if pairs().filter(|(own, new)| own == new).count() >= majority {
+            EpochVerdict::Unchanged
         } else {
             EpochVerdict::Unknown
         }
@@ -216,7 +238,8 @@ mod tests {
         for (epochs, verdict) in [
             ([Some(4), Some(4), None], EpochVerdict::Unchanged),
             ([Some(4), None, Some(4)], EpochVerdict::Unchanged),
-            ([Some(4), Some(5), None], EpochVerdict::Unknown),
+            ([Some(4), Some(5), None], EpochVerdict::Contested),
+            ([Some(4), Some(5), Some(4)], EpochVerdict::Contested),
             ([Some(4), Some(5), Some(5)], EpochVerdict::Superseded),
             ([Some(5), Some(5), None], EpochVerdict::Superseded),
             ([Some(0), Some(0), None], EpochVerdict::Unknown),
@@ -252,6 +275,23 @@ mod tests {
         let mut lease = suspended();
         lease.record_epochs(at(20), at(20), &OWN.to_vec());
         assert_eq!(lease.advance(at(20), || true), Some(Resume));
+    }
+
+    #[test]
+    fn after_one_report_of_a_higher_epoch_only_the_lock_renews_the_lease() {
+        let mut lease = suspended();
+        lease.record_epochs(at(20), at(20), &vec![None, Some(5), None]);
+        lease.record_epochs(at(21), at(21), &OWN.to_vec());
+        assert_eq!(lease.advance(at(21), || true), None);
+        lease.renew_by_lock(at(22));
+        assert_eq!(lease.advance(at(22), || true), Some(Resume));
+        assert_eq!(lease.judge(&OWN.to_vec()), EpochVerdict::Unchanged);
+    }
+
+    #[test]
+    fn a_node_that_catches_up_with_the_own_epoch_does_not_contest_the_lease() {
+        let lease = Lease::new(at(0), vec![Some(4), Some(4), Some(3)]);
+        assert_eq!(lease.judge(&OWN.to_vec()), EpochVerdict::Unchanged);
     }
 
     #[test]

@@ -10,7 +10,8 @@
 //!
 //! - This controller holds the lock, and ZooKeeper has confirmed its session recently.
 //! - A majority of JournalNodes reports the same epochs as while this controller held the lock. The
-//!   renewal counts from the time of the request.
+//!   renewal counts from the time of the request. One report of a higher epoch ends such renewals,
+//!   because a JournalNode whose disk was reverted has forgotten its promise.
 //!
 //! The other controller takes the lock, makes a majority of JournalNodes promise a higher epoch,
 //! waits for [`expiry_wait`], and checks that it still holds the lock. Any two majorities share a

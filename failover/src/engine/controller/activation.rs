@@ -137,6 +137,13 @@ impl Controller {
             {
                 self.give_up_reclaiming();
             }
+            // `transitionToActive` does nothing on an active NameNode, which would keep its old epoch
+            // and its outdated namespace.
+            Ok(Some(breadcrumb)) if self.is_active_but_replaced(breadcrumb) => {
+                self.out.note(Note::ActiveButReplaced);
+                self.give_up("another controller has taken over".to_owned(), BackOff::FIRST);
+                self.demote();
+            }
             Ok(None) => self.no_breadcrumb(activation),
             Ok(Some(breadcrumb)) => self.fence_previous_active(activation, breadcrumb.clone()),
             Err(LockError::ConnectionLoss) if activation.retries < self.settings.lock_retries => {
@@ -416,6 +423,15 @@ impl Controller {
     fn names_this_node(&self, breadcrumb: &Option<Breadcrumb>) -> bool {
         let node = breadcrumb.as_ref().and_then(|found| ActiveNode::decode(&found.data).ok());
         node.is_some_and(|node| self.is_this_node(&node))
+    }
+
+    /// Whether this controller has promoted the NameNode, and the NameNode has stayed active while
+    /// another controller wrote the breadcrumb.
+    fn is_active_but_replaced(&self, breadcrumb: &Breadcrumb) -> bool {
+        self.namenode.service_state == ServiceState::Active
+            && self.namenode.reported == Some(ServiceState::Active)
+            && ActiveNode::decode(&breadcrumb.data)
+                .is_ok_and(|node| node.id != self.settings.own.id)
     }
 
     fn is_own(&mut self, mut activation: Activation, breadcrumb: &Breadcrumb) {

@@ -214,3 +214,15 @@ fn events_during_an_activation_are_deferred_in_order() {
     sim.deleted(Ok(()));
     sim.does(["close 0", "Recheck in 500 ms", "reply", "Recheck in 500 ms"]);
 }
+
+#[test]
+fn a_namenode_that_stayed_active_during_another_controllers_takeover_is_demoted() {
+    let mut sim = Sim::active();
+    sim.on(Event::Reported(ServiceState::Active));
+    sim.session(SessionEvent::Expired).opened(false).created(Ok(()));
+    sim.crumb(Ok(Some(crumb(&node("nn2"), 2)))).does([
+        "close 1",
+        "Rejoin in 1000 ms",
+        "to standby",
+    ]);
+}
