@@ -33,7 +33,7 @@ pub async fn coordinate_restarts(
     let own = (Arc::clone(&node), address);
     let restarts = RestartCoordinator::new(conf, own, (&access, user), restart_options(conf)?);
     tokio::select! {
-        _ = async { tokio::join!(restarts.keep_in_sync(false), pending::<()>()) } => {}
+        _ = async { tokio::join!(restarts.keep_in_sync(), pending::<()>()) } => {}
         () = signal => {}
     }
     restarts.await_safe_shutdown(pending()).await;

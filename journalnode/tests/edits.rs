@@ -25,7 +25,8 @@ struct Given {
 }
 
 impl Given {
-    /// Creates the finalized segments 1-4 and 5-9 and the in-progress segment 10-12, all uncached.
+    /// Creates the finalized segments 1-4 and 5-9 and the in-progress segment 10-12. All edits are
+    /// committed, and none is cached.
     async fn uncached() -> Self {
         Self::with(JournalOptions { cache_bytes: Some(0), ..options() }).await
     }
@@ -40,6 +41,7 @@ impl Given {
         for txid in 10..=12 {
             writer.write(10, txid).await.unwrap();
         }
+        writer.commit_all().await;
         Self { base, disk, writer }
     }
 
@@ -102,6 +104,8 @@ async fn a_reader_continues_while_the_segment_grows_and_is_finalized() {
     for txid in 13..40 {
         assert_eq!(given.edits(txid - 3, 9).await, Ok(log(txid - 3..=txid - 1)));
         given.writer.write(10, txid).await.unwrap();
+        assert!(is_miss(given.edits(txid, 9).await), "the files serve only committed edits");
+        given.writer.commit_all().await;
     }
     given.writer.finalize(10, 39).await;
     assert_eq!(given.edits(37, 9).await, Ok(log(37..=39)));
@@ -119,6 +123,7 @@ async fn a_batch_that_is_not_durable_is_never_read_from_the_file() {
     assert_eq!(given.edits(8, 9).await, Ok(log(8..=9)));
     given.writer.start(13).await.unwrap();
     given.writer.write(13, 13).await.unwrap();
+    given.writer.commit_all().await;
     assert_eq!(given.edits(13, 9).await, Ok(log(13..=13)));
     assert!(is_miss(given.edits(10, 9).await));
 }
@@ -175,6 +180,7 @@ async fn a_read_error_in_a_file_returns_the_transactions_before_it() {
     for txid in 13..=30 {
         given.writer.write_op(10, txid, &BODY).await.unwrap();
     }
+    given.writer.commit_all().await;
     given.disk.make_unreadable_from(&given.path(10, None), 1_000_000).unwrap();
     let (count, log) = given.edits(10, 30).await.unwrap();
     assert!((7..=12).contains(&count), "{count}");
@@ -207,6 +213,7 @@ async fn a_response_is_limited_in_bytes() {
     for txid in 13..=24 {
         given.writer.write_op(10, txid, &BODY).await.unwrap();
     }
+    given.writer.commit_all().await;
     let (count, log) = given.edits(13, 12).await.unwrap();
     assert_eq!(count, 7);
     assert!(log.len() <= 8 << 20, "{}", log.len());
@@ -348,6 +355,7 @@ async fn a_read_starts_at_the_hint_or_where_the_previous_response_ended() {
     for txid in 1..=9 {
         writer.write(1, txid).await.unwrap();
     }
+    writer.commit_all().await;
     let place = |txid, offset| Position { segment_first: TxId(1), offset, txid: TxId(txid) };
     let hints = Arc::new(Known { position: Some(place(4, offset(4))), ..Known::default() });
     node.set_hints(Arc::clone(&hints) as Arc<dyn Hints>);

@@ -292,7 +292,7 @@ async fn await_end(
     let supervisor = Supervisor::of_process();
     let rolls = async {
         alone.reached().await;
-        restarts.keep_in_sync(is_hand_over).await;
+        restarts.keep_in_sync().await;
     };
     // Wait to catch up before reporting readiness. `systemctl restart` returns as soon as readiness
     // is reported, and the next host to be restarted may be running Hadoop's JournalNode.

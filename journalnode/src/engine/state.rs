@@ -133,8 +133,25 @@ impl State {
     /// them. For the open segment, the writer reports the last committed transaction.
     pub fn committed_and_served(&self) -> Option<TxId> {
         let finished = self.segments.iter().rev().find_map(|file| file.last);
-        let open = self.open.and_then(|open| open.last.min(self.committed_txid));
+        let open = self.current_segment().and_then(|open| open.last.min(self.committed_txid));
         finished.max(open)
+    }
+
+    /// Whether a higher epoch was promised after the last segment started. The new writer may have
+    /// replaced the end of that segment, and `committed_txid` may refer to the new writer's edits.
+    pub(super) fn is_writer_superseded(&self) -> bool {
+        self.last_promised_epoch > self.last_writer_epoch
+    }
+
+    /// Returns the open segment, unless its writer is superseded. A heartbeat with a higher epoch
+    /// leaves the segment open.
+    pub(super) fn current_segment(&self) -> Option<OpenSegment> {
+        self.open.filter(|_| !self.is_writer_superseded())
+    }
+
+    /// Stops serving the edits that are not known to be committed. Only the cache serves such edits.
+    pub(crate) fn withhold_uncommitted(&mut self) {
+        self.forget_cached(self.committed_and_served().map_or(TxId(0), TxId::next));
     }
 
     /// Returns the number of transactions by which this node's log lags behind the last transaction
@@ -261,8 +278,9 @@ impl State {
         assert!(epoch >= self.last_promised_epoch, "the promised epoch decreased");
         if epoch > self.last_promised_epoch {
             self.ipc_serial = Self::NO_SERIAL;
+            self.last_promised_epoch = epoch;
+            self.withhold_uncommitted();
         }
-        self.last_promised_epoch = epoch;
     }
 
     fn open_segment(&mut self, first: TxId, layout_version: LayoutVersion) {

@@ -24,13 +24,14 @@ pub(super) struct CatchUpSignals {
 impl Journal {
     /// Whether a segment is open and nothing indicates that the writer has excluded this node.
     pub(crate) fn accepts_edits(&self) -> bool {
-        self.has_usable_segment() && !self.contact.is_resuming()
+        self.has_usable_segment() && !self.writer_watch().is_resuming
     }
 
-    /// Whether this node has resumed its segment, and does not know yet whether the writer has
-    /// noticed the restart.
+    /// Whether this node may continue the previous process's segment, but still waits for its peers'
+    /// confirmation or for the writer's new connection.
     pub(crate) fn is_resuming(&self) -> bool {
-        self.has_usable_segment() && self.contact.is_resuming()
+        self.claimed_epoch().is_some()
+            || self.has_usable_segment() && self.writer_watch().is_resuming
     }
 
     fn has_usable_segment(&self) -> bool {
@@ -40,7 +41,7 @@ impl Journal {
     /// Whether another edit arrives within `gap` after the last edit, which proves that a writer
     /// exists and uses this node.
     pub(crate) async fn receives_edits_within(&self, gap: Duration) -> bool {
-        let Some(last_edit) = self.contact.last_edit() else { return false };
+        let Some(last_edit) = self.writer_watch().last_edit else { return false };
         let mut progress = self.progress();
         let before = progress.borrow().highest_written;
         let advanced = progress.wait_for(|progress| progress.highest_written > before);
@@ -54,7 +55,9 @@ impl Journal {
             let state = self.state();
             (state.info.is_some() && state.out_of_service.is_none(), state.open.is_some())
         };
-        is_usable && !self.out_of_step.load(Relaxed) && (is_open || self.writer().is_some())
+        is_usable
+            && !self.out_of_step.load(Relaxed)
+            && (is_open || self.is_resuming() || self.writer().is_some())
     }
 
     /// Waits for a signal that this node needs a new segment.

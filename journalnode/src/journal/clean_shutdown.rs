@@ -1,21 +1,39 @@
-//! Resumes the in-progress segment after a clean shutdown. To the writer, such a restart looks like
-//! a pause of the process. See `docs/decisions.md` for the safety argument.
+//! Resumes the in-progress segment after a clean shutdown. The previous process's note is only a
+//! claim, because the disk may have been damaged or reverted since. The segment stays closed, as in
+//! Hadoop, until its content and the peers have confirmed the claim. See `docs/decisions.md` for the
+//! safety argument.
 
+use std::fmt::Display;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use hadoop_common::tools::time::now_ms;
 use serde::{Deserialize, Serialize};
+use tokio::time::{Instant, timeout};
 use tracing::{info, warn};
 
 use super::hand_over::saved_state::SavedState;
-use super::writer_contact::WriterConnection;
+use super::writer_watch::WriterConnection;
 use super::{ExportError, Journal, Owner};
+use crate::engine::{self, Effect, ResumeState};
+use crate::storage::ExportedSegment;
+use crate::types::Epoch;
+
+/// How long a batch waits for the peers' confirmation: half of the writer's default timeout.
+const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The state that a process leaves for the next process.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct ShutdownNote {
+struct ShutdownNote {
     state: SavedState,
     connection: WriterConnection,
+}
+
+/// The state in which the previous process says that it left the journal.
+#[derive(Clone, Debug)]
+pub(super) struct SegmentClaim {
+    memory: ResumeState,
+    segment: ExportedSegment,
 }
 
 impl Journal {
@@ -24,13 +42,18 @@ impl Journal {
     #[doc(hidden)]
     pub async fn close_resumably(&self, max_idle: Duration) {
         let mut frozen = self.freeze().await;
-        // Any failure has been logged, and only means that the next process needs a new segment.
-        let Ok(Some((memory, Some(segment)))) = frozen.settle() else { return frozen.leave() };
-        if self.out_of_step.load(Relaxed) {
-            return frozen.leave();
-        }
-        let state = SavedState::new(&memory, Some(&segment));
-        let note = ShutdownNote { state, connection: self.contact.connection(max_idle) };
+        let claim = match frozen.settle() {
+            _ if self.out_of_step.load(Relaxed) => None,
+            Ok(Some((memory, Some(segment)))) => Some(SegmentClaim { memory, segment }),
+            Ok(Some((_, None))) => self.claim.send_replace(None),
+            // A failure has been logged, and only means that the next process needs a new segment.
+            Ok(None) | Err(_) => None,
+        };
+        let Some(SegmentClaim { memory, segment }) = claim else { return frozen.leave() };
+        let note = ShutdownNote {
+            state: SavedState::new(&memory, Some(&segment)),
+            connection: self.writer_watch().export_connection(max_idle, Instant::now(), now_ms()),
+        };
         if let Owner::Serving(storage) = std::mem::replace(&mut *frozen.owner, Owner::Closed)
             && let Err(error) =
                 self.options.blocking.run(|| storage.close_with_note(segment.first, note))
@@ -39,21 +62,72 @@ impl Journal {
         }
     }
 
-    /// Reopens the segment of a journal that has just been loaded, if the directory matches the note.
-    pub(super) fn resume_segment(&self, owner: &mut Owner, note: ShutdownNote) {
-        let (Owner::Serving(storage), (memory, Some(segment))) = (owner, note.state.restore())
-        else {
-            return;
-        };
+    /// Reads the previous process's note. Loading the journal removes the note, so this comes first.
+    pub(super) fn read_claim(&self) {
+        let note: Option<ShutdownNote> =
+            self.options.blocking.run(|| self.files.clean_shutdown_note());
+        if let Some(note) = note
+            && let (memory, Some(segment)) = note.state.restore()
+        {
+            self.writer_watch().begin_resumption(note.connection, Instant::now(), now_ms());
+            self.claim.send_replace(Some(SegmentClaim { memory, segment }));
+        }
+    }
+
+    /// Abandons the claim unless the journal, which has just been loaded, matches it.
+    pub(super) fn check_claim(&self) {
+        let Some(claim) = self.claim.borrow().clone() else { return };
+        if let Err(mismatch) = self.state().check_resumable(&claim.memory) {
+            self.abandon_claim(mismatch);
+        }
+    }
+
+    /// Returns the epoch of the segment that waits for the peers' confirmation.
+    pub(crate) fn claimed_epoch(&self) -> Option<Epoch> {
+        self.claim.borrow().as_ref().map(|claim| claim.memory.last_writer_epoch)
+    }
+
+    /// Reopens the previous process's segment. The caller must have ruled out a higher epoch.
+    #[doc(hidden)]
+    pub async fn confirm_claim(&self) {
+        let mut owner = self.turn().await;
+        let Owner::Serving(storage) = &mut *owner else { return };
+        let Some(SegmentClaim { memory, segment }) = self.claim.borrow().clone() else { return };
         let accept = || self.state_mut().resume_after_restart(&memory).map_err(ExportError::from);
-        match self.options.blocking.run(|| storage.reopen_segment(&segment, accept)) {
-            Ok(()) => {
-                self.contact.resume(note.connection);
-                info!(journal = %self.id, "resumed segment {} after a clean shutdown", segment.first);
-            }
-            Err(error) => {
-                info!(journal = %self.id, "not resuming segment {}: {error}", segment.first);
-            }
+        if let Err(error) = self.options.blocking.run(|| storage.reopen_segment(&segment, accept)) {
+            return self.abandon_claim(error);
+        }
+        self.claim.send_replace(None);
+        self.publish_progress();
+        info!(journal = %self.id, "resumed segment {} after a clean shutdown", segment.first);
+    }
+
+    /// Leaves the previous process's segment closed for good.
+    pub(crate) fn abandon_claim(&self, reason: impl Display) {
+        if let Some(claim) = self.claim.send_replace(None) {
+            info!(journal = %self.id, "not resuming segment {}: {reason}", claim.segment.first);
+        }
+    }
+
+    /// Abandons the claim if a NameNode's request has found the segment closed.
+    pub(super) fn abandon_claim_after(&self, effect: &Effect) {
+        use Effect::{Discard, NoteIpcSerial, PreUpgrade, PromiseEpoch};
+        let is_request =
+            matches!(effect, NoteIpcSerial(_) | PromiseEpoch(_) | PreUpgrade | Discard { .. });
+        if (is_request || effect.replaces_directory()) && self.claimed_epoch().is_some() {
+            self.abandon_claim(
+                "a NameNode's request arrived before the other JournalNodes confirmed it",
+            );
+        }
+    }
+
+    /// Delays a batch that would continue the claimed segment, until the claim is decided.
+    pub(crate) async fn await_claim(&self, batch: &engine::Journal) {
+        if self.claimed_epoch() == Some(batch.info.epoch)
+            && batch.first == self.state().highest_written.next()
+        {
+            let mut claim = self.claim.subscribe();
+            let _ = timeout(CONFIRMATION_TIMEOUT, claim.wait_for(Option::is_none)).await;
         }
     }
 }

@@ -82,10 +82,13 @@ impl Journal {
         hint.into_iter().chain(read).max_by_key(|position| position.txid)
     }
 
-    /// Finds the end of a file. The already verified part of an in-progress segment is not reread.
+    /// Finds the end of a file. The already verified part of an in-progress segment is not reread,
+    /// unless the node may go on writing that segment.
     pub(super) fn scan(&self, target: ScanTarget) -> Result<Tail, StorageError> {
         let checkpoint = match target {
-            ScanTarget::Segment(SegmentFile { first, last: None }) => {
+            ScanTarget::Segment(SegmentFile { first, last: None })
+                if self.claimed_epoch().is_none() =>
+            {
                 self.hints.get().and_then(|hints| hints.checkpoint(&self.id, first))
             }
             _ => None,

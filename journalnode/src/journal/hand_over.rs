@@ -5,10 +5,10 @@ use std::os::fd::OwnedFd;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::Instant;
 
 use thiserror::Error;
 use tokio::sync::MutexGuard;
+use tokio::time::Instant;
 use tracing::{error, info, warn};
 
 use super::{HintsCell, Journal, JournalOptions, Owner};
@@ -83,7 +83,6 @@ impl Journal {
         journal.out_of_step.store(passed.out_of_step, Relaxed);
         journal.writer_watch().resume(passed.left_whole, Instant::now());
         journal.note_change();
-        journal.contact.record_call();
         journal.publish_progress();
         Ok(journal)
     }

@@ -15,7 +15,7 @@ pub(crate) mod history_event;
 mod status;
 mod waiting;
 mod writer;
-mod writer_contact;
+mod writer_watch;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -26,14 +26,14 @@ use std::time::{Duration, Instant, SystemTime};
 
 use backup::BackupReports;
 use catch_up::CatchUpSignals;
+use clean_shutdown::SegmentClaim;
 use directory_watch::DirectoryWatch;
 use edits::Positions;
 use hadoop_common::mutant;
 use tokio::sync::{Mutex, MutexGuard, watch};
 use tracing::error;
 use waiting::Waiting;
-use writer::WriterWatch;
-use writer_contact::WriterContact;
+use writer_watch::WriterWatch;
 
 use crate::engine;
 use crate::engine::cache::EditsCache;
@@ -58,7 +58,9 @@ pub(crate) use status::JournalSummary;
 pub use status::{JournalStatus, Progress, RejoinProgress};
 pub(crate) use waiting::DiskTurns;
 pub use waiting::Running;
-pub use writer::{Writer, WriterRelation, WriterSigns};
+pub use writer::{WriterRelation, WriterSigns};
+pub(crate) use writer_watch::ClientId;
+pub use writer_watch::Writer;
 
 /// One journal: the log of one nameservice on this node.
 ///
@@ -80,7 +82,8 @@ pub struct Journal {
     writer_watch: std::sync::Mutex<WriterWatch>,
     /// Whether the writer has excluded this node.
     out_of_step: AtomicBool,
-    pub(crate) contact: WriterContact,
+    /// The segment that the previous process left open, until it is reopened or abandoned.
+    claim: watch::Sender<Option<SegmentClaim>>,
     catch_up: CatchUpSignals,
     backup: BackupReports,
     metrics: JournalMetrics,
@@ -136,12 +139,9 @@ impl Journal {
         hints: Arc<HintsCell>,
     ) -> Result<Self, Failure> {
         let journal = Self::unread(id, directory, disk, fetcher, options, hints);
-        let note = options.blocking.run(|| journal.files.clean_shutdown_note());
+        journal.read_claim();
         journal.change(|_, _| Decision::nothing()).await?;
-        if let Some(note) = note {
-            journal.resume_segment(&mut *journal.turn().await, note);
-            journal.publish_progress();
-        }
+        journal.check_claim();
         Ok(journal)
     }
 
@@ -164,9 +164,9 @@ impl Journal {
             directory_watch: DirectoryWatch::default(),
             owner: Mutex::new(Owner::Unread),
             waiting: Waiting::default(),
-            writer_watch: std::sync::Mutex::new(WriterWatch::new(Instant::now())),
+            writer_watch: std::sync::Mutex::new(WriterWatch::new(tokio::time::Instant::now())),
             out_of_step: AtomicBool::new(false),
-            contact: WriterContact::default(),
+            claim: watch::Sender::default(),
             catch_up: CatchUpSignals::default(),
             backup: BackupReports::default(),
             metrics: JournalMetrics::default(),

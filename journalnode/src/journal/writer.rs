@@ -1,117 +1,18 @@
+mod reach;
+
 use std::net::SocketAddr;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{MutexGuard, PoisonError};
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, SystemTime};
 
+use tokio::time::Instant;
 use tracing::{info, warn};
 
 use super::Journal;
 use super::history_event::HistoryKind;
-use crate::engine::{Effect, Failure};
+use super::writer_watch::{Writer, WriterWatch};
+use crate::engine::{Effect, Failure, Refusal};
 use crate::types::Epoch;
-
-/// The writer of a journal, with the time of its latest request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Writer {
-    /// The address that the writer's latest request came from.
-    pub address: SocketAddr,
-    /// The writer's epoch.
-    pub epoch: Epoch,
-    /// The time at which this process received the writer's first request.
-    pub since: SystemTime,
-    /// The time of the writer's latest request of any kind.
-    pub last_request: SystemTime,
-}
-
-/// Tracks the requests of one journal's writers. A writer with a lower epoch than the current
-/// writer has been fenced and is ignored.
-#[derive(Debug)]
-pub(super) struct WriterWatch {
-    writer: Option<Writer>,
-    /// The time of the last request from a writer. Until the first request arrives, this is the
-    /// time at which the process started serving.
-    last_contact: Instant,
-    /// The time of the last response to the writer; `None` while a request is pending.
-    answered: Option<Instant>,
-    waiting: u32,
-    left_whole: bool,
-}
-
-impl WriterWatch {
-    /// Creates the initial state, in which no request has arrived yet.
-    pub(super) fn new(started: Instant) -> Self {
-        Self { writer: None, last_contact: started, answered: None, waiting: 0, left_whole: false }
-    }
-
-    /// Sets the time at which the process started serving.
-    pub(super) fn served_since(&mut self, started: Instant) {
-        if self.writer.is_none() {
-            self.last_contact = self.last_contact.min(started);
-        }
-    }
-
-    /// Continues after a handover from another process, whose writer is still connected.
-    pub(super) fn resume(&mut self, left_whole: bool, now: Instant) {
-        (self.last_contact, self.left_whole) = (now, left_whole);
-    }
-
-    /// Records a request. If the previous response went to the same writer, returns the time
-    /// between that response and this request.
-    pub(super) fn record_request(
-        &mut self,
-        by: SocketAddr,
-        epoch: Epoch,
-        now: Instant,
-        at: SystemTime,
-    ) -> Option<Duration> {
-        let before = self.writer;
-        if before.is_some_and(|writer| epoch < writer.epoch) {
-            return None;
-        }
-        let is_same =
-            before.is_some_and(|writer| writer.epoch == epoch && writer.address.ip() == by.ip());
-        let since = before.filter(|_| is_same).map_or(at, |writer| writer.since);
-        self.writer = Some(Writer { address: by, epoch, since, last_request: at });
-        self.last_contact = now;
-        self.waiting += 1;
-        let answered = self.answered.take().filter(|_| is_same);
-        answered.map(|answered| now.saturating_duration_since(answered))
-    }
-
-    /// Records that a request passed to [`record_request`](Self::record_request) has been answered.
-    pub(super) fn answered(&mut self, now: Instant) {
-        self.waiting = self.waiting.saturating_sub(1);
-        self.answered = (self.waiting == 0).then_some(now);
-    }
-
-    /// Records an effect that became durable.
-    pub(super) fn note(&mut self, effect: &Effect, now: Instant) {
-        match effect {
-            Effect::OpenSegment { .. } => {
-                (self.last_contact, self.left_whole) = (now, false);
-            }
-            Effect::FinalizeSegment { .. } => self.left_whole = true,
-            Effect::AbortSegment => self.left_whole = false,
-            // Either a new writer is about to start, or this node is rejoining a running quorum.
-            Effect::PromiseEpoch(_) | Effect::Rejoin(_) => {
-                (self.last_contact, self.left_whole) = (now, false);
-            }
-            _ => {}
-        }
-    }
-
-    pub(super) fn writer(&self) -> Option<Writer> {
-        self.writer
-    }
-
-    pub(super) fn left_whole(&self) -> bool {
-        self.left_whole
-    }
-
-    pub(super) fn silent_for(&self, now: Instant) -> Duration {
-        now.saturating_duration_since(self.last_contact)
-    }
-}
 
 /// A request that waits at least this long for the owner lock is logged.
 const SLOW_WAIT_THRESHOLD: Duration = Duration::from_secs(1);
@@ -128,7 +29,6 @@ impl Journal {
         if epoch < self.state().last_promised_epoch {
             return TrackedRequest(None);
         }
-        self.contact.record_call();
         let gap = self.writer_watch().record_request(by, epoch, Instant::now(), SystemTime::now());
         if let Some(gap) = gap {
             self.metrics.times().gaps.record(gap);
@@ -152,14 +52,12 @@ impl Journal {
     pub fn writer_relation(&self) -> WriterRelation {
         let (had_writer, segment_open) = {
             let state = self.state();
-            (
-                state.last_promised_epoch > Epoch(0),
-                state.open.is_some() && !self.contact.is_resuming(),
-            )
+            (state.last_promised_epoch > Epoch(0), state.open.is_some())
         };
         let left_out = self.out_of_step.load(Relaxed);
         let watch = self.writer_watch();
         let (left_whole, silent_for) = (watch.left_whole(), watch.silent_for(Instant::now()));
+        let segment_open = segment_open && !watch.is_resuming;
         let signs = WriterSigns { had_writer, segment_open, left_whole, left_out, silent_for };
         WriterRelation::of(signs, self.options.idle_after)
     }
@@ -170,12 +68,12 @@ impl Journal {
         &self,
         by: Option<SocketAddr>,
         waited: Duration,
-        requested_at: Instant,
+        requested_at: std::time::Instant,
     ) {
         let Some(by) = by else { return };
         self.metrics.times().waits.record(waited);
         if waited >= SLOW_WAIT_THRESHOLD
-            && let Some(unreported) = self.waiting.slow_turns.report(Instant::now())
+            && let Some(unreported) = self.waiting.slow_turns.report(std::time::Instant::now())
         {
             warn!(journal = %self.id, peer = %by, "this node was slow, not the writer: a request \
                 waited {waited:.1?} for other work on this journal to finish, and completed after \
@@ -183,7 +81,7 @@ impl Journal {
         }
     }
 
-    pub(super) fn writer_watch(&self) -> MutexGuard<'_, WriterWatch> {
+    pub(crate) fn writer_watch(&self) -> MutexGuard<'_, WriterWatch> {
         self.writer_watch.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -283,10 +181,12 @@ const OUT_OF_SYNC: &str = "org.apache.hadoop.hdfs.qjournal.protocol.JournalOutOf
 /// until it starts the next segment (HDFS-15060). Only the NameNode's requests reveal this: first a
 /// batch that does not continue this node's log, then heartbeats when the NameNode flushes.
 impl Journal {
-    /// Records that a request has failed. Only a `JournalOutOfSyncException` marks this node as
-    /// excluded, so the requests of a fenced writer have no effect.
+    /// Records that a request has failed. Only a batch that does not continue this node's log marks
+    /// the node as excluded, so the requests of a fenced writer have no effect.
     pub(crate) fn refused_writer(&self, failure: &Failure) {
-        if failure.java_class() == OUT_OF_SYNC {
+        if failure.java_class() == OUT_OF_SYNC
+            || matches!(failure, Failure::Refused(Refusal::NotWriterEpoch { .. }))
+        {
             self.note_out_of_step();
         }
     }
@@ -300,7 +200,7 @@ impl Journal {
     }
 
     pub(super) fn note_step(&self, effect: &Effect) {
-        self.contact.record_effect(effect);
+        self.abandon_claim_after(effect);
         let has_previous_segment = {
             let mut watch = self.writer_watch();
             let left_whole = watch.left_whole();
@@ -318,6 +218,7 @@ impl Journal {
     }
 
     fn note_out_of_step(&self) {
+        self.state_mut().withhold_uncommitted();
         let was_out_of_step = self.out_of_step.swap(true, Relaxed);
         self.catch_up.roll_wanted.notify_one();
         if !was_out_of_step {
@@ -332,99 +233,6 @@ impl Journal {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::types::{LayoutVersion, TxId};
-
-    struct Followed {
-        watch: WriterWatch,
-        start: Instant,
-    }
-
-    impl Followed {
-        fn new() -> Self {
-            let start = Instant::now();
-            Self { watch: WriterWatch::new(start), start }
-        }
-
-        /// Simulates a request that arrives at `from` and is answered at `to`, in milliseconds.
-        fn request(&mut self, by: &str, epoch: i64, [from, to]: [u64; 2]) -> Option<u128> {
-            let gap = self.ask(by, epoch, from);
-            self.watch.answered(self.start + Duration::from_millis(to));
-            gap
-        }
-
-        fn ask(&mut self, by: &str, epoch: i64, ms: u64) -> Option<u128> {
-            let at = SystemTime::UNIX_EPOCH + Duration::from_millis(ms);
-            let now = self.start + Duration::from_millis(ms);
-            let gap = self.watch.record_request(by.parse().unwrap(), Epoch(epoch), now, at);
-            gap.map(|gap| gap.as_millis())
-        }
-
-        fn since_ms(&self) -> u128 {
-            let since = self.watch.writer().unwrap().since;
-            since.duration_since(SystemTime::UNIX_EPOCH).unwrap().as_millis()
-        }
-    }
-
-    #[test]
-    fn writer_gap_is_the_time_from_a_response_to_the_next_request() {
-        let mut followed = Followed::new();
-        assert_eq!(followed.request("10.0.0.1:4000", 1, [5, 10]), None);
-        assert_eq!(followed.request("10.0.0.1:4000", 1, [110, 3110]), Some(100));
-        // The same writer has reconnected.
-        assert_eq!(followed.request("10.0.0.1:4001", 1, [3115, 3120]), Some(5));
-        assert_eq!(followed.since_ms(), 5);
-        // The time before a new writer's first request does not count as a gap.
-        assert_eq!(followed.request("10.0.0.2:4000", 2, [9000, 9001]), None);
-        assert_eq!(followed.since_ms(), 9000);
-    }
-
-    #[test]
-    fn time_spent_waiting_for_a_response_is_not_a_writer_gap() {
-        let mut followed = Followed::new();
-        assert_eq!(followed.ask("10.0.0.1:4000", 1, 0), None);
-        assert_eq!(followed.request("10.0.0.1:4000", 1, [50, 60]), None);
-        assert_eq!(followed.ask("10.0.0.1:4000", 1, 70), None);
-        for ms in [80, 90] {
-            followed.watch.answered(followed.start + Duration::from_millis(ms));
-        }
-        assert_eq!(followed.ask("10.0.0.1:4000", 1, 100), Some(10));
-    }
-
-    #[test]
-    fn requests_of_a_fenced_writer_are_not_tracked() {
-        let mut followed = Followed::new();
-        followed.request("10.0.0.2:4000", 2, [0, 1]);
-        assert_eq!(followed.ask("10.0.0.1:4000", 1, 500), None);
-        assert_eq!(followed.watch.writer().unwrap().epoch, Epoch(2));
-        let later = followed.start + Duration::from_millis(700);
-        assert_eq!(followed.watch.silent_for(later), Duration::from_millis(700));
-    }
-
-    #[test]
-    fn only_finalizing_a_segment_sets_left_whole() {
-        let mut watch = WriterWatch::new(Instant::now());
-        let (first, last) = (TxId(1), TxId(4));
-        let open = Effect::OpenSegment { first, layout_version: LayoutVersion::CURRENT };
-        for (effect, whole) in [
-            (open, false),
-            (Effect::FinalizeSegment { first, last }, true),
-            (Effect::DeletePaxos(first), true),
-            (Effect::PromiseEpoch(Epoch(2)), false),
-            (Effect::FinalizeSegment { first, last }, true),
-            (Effect::AbortSegment, false),
-        ] {
-            watch.note(&effect, Instant::now());
-            assert_eq!(watch.left_whole(), whole, "{effect:?}");
-        }
-    }
-
-    #[test]
-    fn idle_time_of_a_journal_loaded_late_counts_from_process_start() {
-        let start = Instant::now();
-        let mut watch = WriterWatch::new(start + Duration::from_secs(600));
-        watch.served_since(start);
-        assert_eq!(watch.silent_for(start + Duration::from_secs(601)).as_secs(), 601);
-    }
 
     const IDLE_AFTER: Duration = Duration::from_secs(240);
 

@@ -7,12 +7,13 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures_util::future::join_all;
 use hadoop_common::internal::cluster::ShutdownPhase;
 use thiserror::Error;
 use tokio::sync::OnceCell;
+use tokio::time::Instant;
 use tracing::{error, info, warn};
 
 use crate::engine::Failure;
@@ -212,17 +213,20 @@ impl JournalNode {
     /// Stops the syncers, then closes each journal once its current change has finished. No journal
     /// waits for another journal.
     pub async fn close(&self) {
-        self.close_with(None).await;
+        self.close_with(|_| None).await;
     }
 
-    /// Like [`close`](Self::close). If the writer's idle timeout is given, the next process may
-    /// resume the in-progress segments.
-    pub(crate) async fn close_with(&self, writer_max_idle: Option<Duration>) {
+    /// Like [`close`](Self::close). If `writer_max_idle` returns the writer's idle timeout for a
+    /// journal, the next process may resume that journal's in-progress segment.
+    pub(crate) async fn close_with(
+        &self,
+        writer_max_idle: impl Fn(&JournalId) -> Option<Duration>,
+    ) {
         if let Some(syncers) = &self.syncers {
             syncers.stop().await;
         }
-        let slots: Vec<_> = self.slots().values().cloned().collect();
-        join_all(slots.iter().map(|slot| self.close_slot(slot, writer_max_idle))).await;
+        let slots = self.slots().clone();
+        join_all(slots.iter().map(|(id, slot)| self.close_slot(slot, writer_max_idle(id)))).await;
     }
 
     async fn close_slot(&self, slot: &JournalSlot, writer_max_idle: Option<Duration>) {

@@ -9,16 +9,25 @@ use hadoop_common::conf::nameservices::{
 };
 use hadoop_common::conf::{Configuration, HostPort, QuorumJournalUri};
 use hadoop_common::internal::keys::{
-    IPC_CLIENT_CONNECTION_MAXIDLETIME, NAMENODE_SERVICERPC_ADDRESS,
+    HA_TAIL_EDITS_IN_PROGRESS, IPC_CLIENT_CONNECTION_MAXIDLETIME, NAMENODE_SERVICERPC_ADDRESS,
+    SECURITY_AUTHENTICATION,
 };
 use hadoop_common::internal::own_journal;
 use hadoop_common::journal_nodes::SharedJournal;
 
 /// Returns the time after which the writer has closed an unused connection, with a margin of one
 /// second. The NameNodes are assumed to have the same setting as this host.
-pub(crate) fn writer_max_idle(conf: &Configuration) -> Duration {
+pub(super) fn writer_max_idle(conf: &Configuration) -> Duration {
     let millis = conf.int_or(IPC_CLIENT_CONNECTION_MAXIDLETIME, 10_000).unwrap_or(10_000);
     Duration::from_millis(millis.try_into().unwrap_or(0)) + Duration::from_secs(1)
+}
+
+/// Whether the writer aborts its SASL handshake with the slowest node when a majority has responded to
+/// a read. The NameNodes are assumed to have the same settings as this host.
+pub(super) fn writer_aborts_handshakes(conf: &Configuration) -> bool {
+    let authentication = conf.trimmed(SECURITY_AUTHENTICATION).ok().flatten();
+    authentication.is_some_and(|method| method.eq_ignore_ascii_case("kerberos"))
+        && conf.boolean(HA_TAIL_EDITS_IN_PROGRESS).unwrap_or(false)
 }
 
 /// A journal of the cluster.

@@ -1,5 +1,6 @@
 //! Runs the roll requests, the shutdown guard and the readiness check for all configured journals.
 
+use std::future::pending;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -39,8 +40,6 @@ pub(crate) struct RestartOptions {
     pub(crate) requests_rolls: bool,
     /// `dfs.journalnode.restart.resume-segment`.
     pub(crate) resumes_segments: bool,
-    /// The time after which the writer has closed an unused connection.
-    pub(crate) writer_max_idle: Duration,
     /// `dfs.journalnode.restart.shutdown-wait`. Zero disables the wait.
     pub(crate) shutdown_wait: Duration,
 }
@@ -96,25 +95,38 @@ impl RestartCoordinator {
 
     fn requester<'a>(&'a self, journal: &'a CoordinatedJournal) -> Option<RollRequester<'a>> {
         let CoordinatedJournal { probe, namenodes, .. } = journal;
-        self.options.requests_rolls.then(|| RollRequester::new(probe, namenodes, &self.user))
+        let can_request = self.options.requests_rolls && !probe.journal.namenodes.is_empty();
+        can_request.then(|| RollRequester::new(probe, namenodes, &self.user))
     }
 
     /// Confirms the resumed segments, and requests a roll whenever the writer excludes this node.
-    /// After a hand-over the node is still in sync, so the process start alone triggers no roll.
-    pub(crate) async fn keep_in_sync(&self, is_hand_over: bool) {
+    pub(crate) async fn keep_in_sync(&self) {
         let follow = async |journal: &CoordinatedJournal| {
             let mut caught_up = Some(journal.caught_up.clone().drop_guard());
             let local = self.load(&journal.probe, &mut caught_up).await;
-            resumption::settle(&journal.probe, &journal.namenodes, &local, self.node.instance)
-                .await;
+            self.resume(journal).await;
             let Some(mut requester) = self.requester(journal) else { return };
-            if !is_hand_over {
-                requester.catch_up_after_start(&local).await;
-            }
+            requester.catch_up_after_start(&local).await;
             drop(caught_up);
             requester.follow(&local).await;
         };
-        join_all(self.with_namenodes().map(follow)).await;
+        join_all(self.journals.iter().map(follow)).await;
+    }
+
+    /// Whether a journal's segment may be resumed. A journal on a single node has no peer that could
+    /// confirm the segment.
+    fn is_resumable(&self, journal: &CoordinatedJournal) -> bool {
+        let address = &journal.probe.journal.address;
+        self.options.resumes_segments
+            && (address.has_group_names || address.written.journal_nodes.len() > 1)
+    }
+
+    async fn resume(&self, journal: &CoordinatedJournal) {
+        let Some(local) = self.node.loaded_by_name(journal.probe.journal.id()) else { return };
+        if !self.is_resumable(journal) {
+            local.abandon_claim("resumption is turned off, or the journal has no other node");
+        }
+        resumption::settle(&journal.probe, &journal.namenodes, &local, self.node.instance).await;
     }
 
     /// Waits until the startup check of each journal has either brought this node in sync or
@@ -166,14 +178,31 @@ impl RestartCoordinator {
         let journals = self.with_namenodes().filter(|_| is_on).map(|journal| {
             GuardedJournal::new(&journal.probe, &journal.namenodes, self.requester(journal))
         });
-        await_safe_shutdown(&self.node, journals.collect(), self.options.shutdown_wait, interrupt)
-            .await;
+        let guard = await_safe_shutdown(
+            &self.node,
+            journals.collect(),
+            self.options.shutdown_wait,
+            interrupt,
+        );
+        // The quorum may need a segment that was not confirmed yet when the signal arrived.
+        let resume = async {
+            join_all(self.journals.iter().map(|journal| self.resume(journal))).await;
+            pending().await
+        };
+        tokio::select! {
+            biased;
+            () = guard => {}
+            never = resume => never,
+        }
     }
 
     /// Closes the journals after the servers have stopped.
     pub(crate) async fn close_journals(&self) {
-        let RestartOptions { resumes_segments, writer_max_idle, .. } = self.options;
-        self.node.close_with(resumes_segments.then_some(writer_max_idle)).await;
+        let writer_max_idle = |id: &JournalId| {
+            let journal = self.journals.iter().find(|it| it.probe.journal.id() == id.as_str())?;
+            self.is_resumable(journal).then_some(journal.probe.writer_max_idle)
+        };
+        self.node.close_with(writer_max_idle).await;
     }
 
     /// Returns the journals that look ready on this node, but that `journalnode status` would not

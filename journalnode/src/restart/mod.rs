@@ -6,8 +6,8 @@
 //! is told to stop waits until the quorum no longer needs it. See `docs/decisions.md` for the safety
 //! argument.
 //!
-//! [`quorum`] and [`schedule`] make the decisions without I/O. [`probe`], [`namenodes`] and
-//! [`writer_reach`] collect the evidence. The other modules act on the decisions.
+//! [`quorum`], [`reach_test`] and [`schedule`] make the decisions without I/O. [`probe`],
+//! [`namenodes`] and [`writer_reach`] collect the evidence. The other modules act on the decisions.
 
 mod configured;
 mod coordinator;
@@ -18,6 +18,7 @@ mod model_tests;
 mod namenodes;
 mod probe;
 mod quorum;
+mod reach_test;
 mod resumption;
 mod roll_requester;
 mod schedule;
@@ -25,7 +26,7 @@ mod shutdown_guard;
 mod stop_check;
 mod writer_reach;
 
-pub(crate) use configured::{ConfiguredJournal, writer_max_idle};
+pub(crate) use configured::ConfiguredJournal;
 pub(crate) use coordinator::{RestartCoordinator, RestartOptions};
 pub(crate) use hadoop_cluster::internal::ClusterAccess;
 pub(crate) use namenodes::{NameNodes, RollError};

@@ -130,8 +130,7 @@ impl NameNodes {
             .await
         {
             Ok(EmptyProto {}) => Ok(()),
-            Err(error) if is_access_denied(&error) => Err(RollError::Denied(reason(&error))),
-            Err(error) => Err(RollError::Unavailable(reason(&error))),
+            Err(error) => Err(read_error(&error)),
         }
     }
 
@@ -147,7 +146,7 @@ impl NameNodes {
             (self.client(CLIENT_PROTOCOL, active), DatanodeReportRequest { kind: DECOMMISSIONING });
         match retry_while_busy(|| client.call("getDatanodeReport", &request)).await {
             Ok(EmptyProto {}) => Ok(()),
-            Err(error) => Err(roll_error(&error)),
+            Err(error) => Err(read_error(&error)),
         }
     }
 
@@ -177,6 +176,14 @@ fn role_after(error: &ClientError) -> Role {
         ClientError::Connect { .. } => Role::Unreachable,
         _ if is_not_active(error) => Role::NotActive,
         _ => Role::Unresponsive,
+    }
+}
+
+/// Classifies the failure of a read-only call, which cannot have rolled the edit log.
+fn read_error(error: &ClientError) -> RollError {
+    match is_access_denied(error) {
+        true => RollError::Denied(reason(error)),
+        false => RollError::Unavailable(reason(error)),
     }
 }
 

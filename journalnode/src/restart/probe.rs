@@ -3,21 +3,19 @@
 use std::time::Duration;
 
 use hadoop_cluster::internal::{ClusterAccess, JournalPoller, PolledJournal, Reader};
+use hadoop_cluster::reason;
 use hadoop_common::conf::{Configuration, HostPort};
 use hadoop_common::internal::cluster::Sources;
-use tokio::time::{Instant, sleep};
 
-use super::configured::{ConfiguredJournal, writer_max_idle};
+use super::configured::{ConfiguredJournal, writer_aborts_handshakes, writer_max_idle};
 use super::quorum::{Member, QuorumState};
-
-const FIRST_WATCH_INTERVAL: Duration = Duration::from_millis(25);
-const MAX_WATCH_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The clients for the JournalNodes of one journal.
 pub(crate) struct QuorumProbe {
     pub(crate) journal: ConfiguredJournal,
     poller: JournalPoller,
     pub(super) writer_max_idle: Duration,
+    pub(super) writer_aborts_handshakes: bool,
 }
 
 impl QuorumProbe {
@@ -31,6 +29,7 @@ impl QuorumProbe {
             poller: journal.poller(conf, access, Reader::Restart.timeout()),
             journal,
             writer_max_idle: writer_max_idle(conf),
+            writer_aborts_handshakes: writer_aborts_handshakes(conf),
         }
     }
 
@@ -46,40 +45,26 @@ impl QuorumProbe {
         QuorumState { size: members.len(), members }
     }
 
-    /// Polls only the nodes that were in sync in `earlier`, so that unreachable nodes do not delay
-    /// the result. The other nodes keep their state.
-    pub(super) async fn confirm(&self, earlier: &QuorumState) -> QuorumState {
-        let (in_sync, others): (Vec<_>, Vec<_>) =
-            earlier.members.iter().cloned().partition(Member::is_in_sync);
-        let addresses: Vec<_> = in_sync.into_iter().map(|member| member.address).collect();
+    /// Polls only the nodes of `earlier` that match, so that unreachable nodes do not delay the
+    /// result. The other nodes keep their state.
+    pub(super) async fn confirm(
+        &self,
+        earlier: &QuorumState,
+        matches: fn(&Member) -> bool,
+    ) -> QuorumState {
+        let (polled, others): (Vec<_>, Vec<_>) = earlier.members.iter().cloned().partition(matches);
+        let addresses: Vec<_> = polled.into_iter().map(|member| member.address).collect();
         let members = [members(self.poller.poll_only(&addresses).await), others].concat();
         QuorumState { size: earlier.size, members }
     }
 
-    /// Repeats [`confirm`](Self::confirm) until `is_done` holds or `limit` has passed.
-    pub(super) async fn watch(
-        &self,
-        earlier: &QuorumState,
-        limit: Duration,
-        is_done: impl Fn(&QuorumState) -> bool,
-    ) -> QuorumState {
-        let (deadline, mut interval, mut quorum) =
-            (Instant::now() + limit, FIRST_WATCH_INTERVAL, earlier.clone());
-        while Instant::now() < deadline {
-            sleep(interval).await;
-            (quorum, interval) =
-                (self.confirm(earlier).await, (interval * 2).min(MAX_WATCH_INTERVAL));
-            if is_done(&quorum) {
-                break;
-            }
+    /// Calls a method that only `journalnode` has, and returns whether the node knows the method.
+    pub(super) async fn call(&self, node: &Member, method: &str) -> Result<bool, String> {
+        // Hadoop's JournalNode would log the call as an error.
+        if node.instance.is_none() {
+            return Ok(false);
         }
-        quorum
-    }
-
-    /// Waits until the log grows, or until the writer has been silent for `gap`.
-    pub(super) async fn await_write(&self, earlier: &QuorumState, gap: Duration) -> QuorumState {
-        let limit = gap.saturating_sub(earlier.writer_silence());
-        self.watch(earlier, limit, |quorum| quorum.has_grown_since(earlier)).await
+        self.poller.call_extension(&node.address, method).await.map_err(|error| reason(&error))
     }
 
     /// Returns the state that a node reports, without comparing it with the other nodes.

@@ -1,4 +1,5 @@
-//! Decides from the JournalNodes' responses whether a roll or a shutdown is safe. It does no I/O.
+//! Decides from the JournalNodes' responses whether a resumption, a roll or a shutdown is safe. It
+//! does no I/O.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::time::Duration;
@@ -16,6 +17,8 @@ pub(crate) struct Member {
     /// announce a shutdown nor request rolls.
     pub(crate) shutdown: Option<ShutdownPhase>,
     pub(super) last_txid: u64,
+    /// The promised epoch, if the node has the journal and has responded to this poll.
+    promised_epoch: Option<u64>,
     /// The time since the writer's last call, if the node reports it.
     pub(super) writer_silence: Option<Duration>,
     /// The age of the writer's latest connection, if the node reports it.
@@ -55,6 +58,9 @@ impl From<&JournalNodeInfo> for Member {
             state,
             shutdown: node.restart.map(|restart| restart.shutdown),
             last_txid: node.last_txid.unwrap_or(0),
+            promised_epoch: node
+                .promised_epoch
+                .filter(|_| node.state.is_ok() && !node.is(SyncState::NotFormatted)),
             writer_silence: restart.writer_silent_ms.map(duration),
             connection_age: restart.writer_connected_ms.map(duration),
             instance: restart.instance,
@@ -74,10 +80,16 @@ pub(crate) enum MemberState {
     /// The writer has excluded the node, or will exclude it at the next write.
     #[display("is excluded by the writer until the next segment starts")]
     Excluded,
-    #[display("has restarted, and is waiting for the writer to reconnect")]
+    #[display("has restarted, and is waiting for its peers or the writer")]
     Resuming,
     #[display("has every edit, but the active NameNode did not reach it in a test")]
     NotReachedByWriter,
+    #[display("has every edit, but did not complete a test write to its disk: {_0}")]
+    DiskTestFailed(String),
+    #[display("cannot be tested while no client is writing")]
+    Untestable,
+    #[display("has every edit, but was not tested")]
+    NotTested,
     #[display("is not formatted")]
     NotFormatted,
     #[display("is out of service: {_0}")]
@@ -101,6 +113,17 @@ pub(crate) enum WriterState {
     NoneReachable,
     /// Every NameNode is stopped or is not active.
     None,
+}
+
+/// The peers' answer to whether a restarted node may reopen its segment.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum ClaimVerdict {
+    /// No majority can have promised a higher epoch.
+    Confirmed,
+    /// This peer has promised a higher epoch.
+    Superseded { witness: String },
+    /// Too few peers have responded.
+    Unknown,
 }
 
 /// A snapshot of the JournalNodes that serve one journal.
@@ -141,12 +164,12 @@ impl Member {
     }
 
     fn has_journal(&self) -> bool {
-        self.is_in_sync() || self.needs_roll() || self.state == MemberState::Resuming
+        self.has_segment() || self.needs_roll()
     }
 
-    /// Whether the node is in sync, but reports that the writer has not called it within `period`.
-    pub(super) fn lacks_call_within(&self, period: Duration) -> bool {
-        self.is_in_sync() && self.writer_silence.is_some_and(|silence| silence > period)
+    /// Whether the node is in sync, or may get there without a roll.
+    pub(super) fn has_segment(&self) -> bool {
+        self.is_in_sync() || self.state == MemberState::Resuming
     }
 
     /// Describes the node in one sentence, without a full stop.
@@ -159,6 +182,14 @@ impl Member {
 }
 
 impl WriterState {
+    /// Returns the address of the only active NameNode.
+    pub(super) fn active(&self) -> Option<&HostPort> {
+        match self {
+            Self::Active(address) => Some(address),
+            _ => None,
+        }
+    }
+
     /// Whether a NameNode is running that is active or does not report its role.
     pub(crate) fn is_running(&self) -> bool {
         matches!(self, Self::Active(_) | Self::Uncertain)
@@ -190,18 +221,42 @@ impl QuorumState {
         self.members.iter().any(needs_help)
     }
 
-    /// Whether a majority has the journal. Every acknowledged edit is then on one of those nodes.
-    pub(super) fn shows_whole_log(&self) -> bool {
-        self.members.iter().filter(|member| member.has_journal()).count() >= self.majority()
+    /// Returns this node's own entry, which is missing if the node cannot reach its own address.
+    pub(super) fn own(&self, instance: u32) -> Option<&Member> {
+        self.members.iter().find(|member| member.instance == Some(instance))
     }
 
-    /// Whether any `majority + 1` responsive nodes include a majority that is in sync.
-    pub(super) fn has_at_most_one_straggler(&self) -> bool {
-        let responsive = self
-            .members
-            .iter()
-            .filter(|member| !matches!(member.state, MemberState::Unreachable(_)));
-        responsive.filter(|member| !member.is_staying()).count() <= 1
+    /// Decides whether a node may reopen a segment of `epoch`. The node's own promise is no evidence,
+    /// because its disk may have been reverted. The peers that respond must therefore include a
+    /// member of every majority.
+    pub(super) fn judge_claim(&self, instance: u32, epoch: u64) -> ClaimVerdict {
+        let peers = || self.members.iter().filter(|member| member.instance != Some(instance));
+        if let Some(peer) = peers().find(|peer| peer.promised_epoch > Some(epoch)) {
+            return ClaimVerdict::Superseded { witness: peer.address.clone() };
+        }
+        let witnesses = peers().filter(|peer| peer.promised_epoch.is_some()).count();
+        match witnesses + self.majority() > self.size {
+            true => ClaimVerdict::Confirmed,
+            false => ClaimVerdict::Unknown,
+        }
+    }
+
+    /// Whether the node that is resuming has missed edits. A node that cannot reach its own address
+    /// is not compared, and falls back on a roll.
+    pub(super) fn needs_roll_to_resume(&self, instance: u32) -> bool {
+        self.own(instance).map_or(self.allows_roll(), |own| own.state != MemberState::Resuming)
+    }
+
+    /// Whether the node that is resuming has every acknowledged edit. Each of those edits is on some
+    /// node of any majority.
+    pub(super) fn shows_nothing_missed(&self, instance: u32) -> bool {
+        self.own(instance).is_some_and(|own| own.state == MemberState::Resuming)
+            && self.members.iter().filter(|member| member.has_journal()).count() >= self.majority()
+    }
+
+    /// Whether the majority that is in sync includes a node that has received a signal to stop.
+    pub(super) fn depends_on_stopping_node(&self) -> bool {
+        self.in_sync().filter(|member| !member.is_stopping()).count() < self.majority()
     }
 
     /// Returns the last transaction of the nodes that are in sync.
@@ -209,27 +264,12 @@ impl QuorumState {
         self.in_sync().map(|member| member.last_txid).max().unwrap_or(0)
     }
 
-    /// Whether the writer has delivered a new edit to every node that is still in sync.
-    pub(super) fn has_grown_since(&self, earlier: &Self) -> bool {
-        self.last_txid() > earlier.last_txid()
+    /// Returns the time since the writer's last call, if any node reports it.
+    pub(super) fn writer_silence(&self) -> Option<Duration> {
+        self.in_sync().filter_map(|member| member.writer_silence).min()
     }
 
-    /// Returns the time for which the writer is known to have been silent.
-    pub(super) fn writer_silence(&self) -> Duration {
-        self.in_sync().filter_map(|member| member.writer_silence).min().unwrap_or_default()
-    }
-
-    /// Stops counting the nodes that the writer has not reached in a test.
-    pub(super) fn discount_unreached(mut self, is_unreached: impl Fn(&Member) -> bool) -> Self {
-        for member in
-            self.members.iter_mut().filter(|member| member.is_in_sync() && is_unreached(member))
-        {
-            member.state = MemberState::NotReachedByWriter;
-        }
-        self
-    }
-
-    fn in_sync(&self) -> impl Iterator<Item = &Member> {
+    pub(super) fn in_sync(&self) -> impl Iterator<Item = &Member> {
         self.members.iter().filter(|member| member.is_in_sync())
     }
 
@@ -263,9 +303,10 @@ pub(super) mod tests {
             state,
             shutdown: Some(ShutdownPhase::Serving),
             last_txid: 0,
+            promised_epoch: None,
             writer_silence: None,
             connection_age: None,
-            instance: None,
+            instance: Some(index as u32),
         };
         let members: Vec<_> = states.into_iter().enumerate().map(member).collect();
         QuorumState { size: members.len(), members }
@@ -284,12 +325,35 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_second_excluded_node_could_answer_a_read_in_place_of_a_partitioned_node() {
-        assert!(!quorum([Excluded, Excluded, InSync, InSync, InSync]).has_at_most_one_straggler());
-        assert!(
-            quorum([Excluded, Unreachable(String::new()), InSync, InSync, InSync])
-                .has_at_most_one_straggler()
-        );
+    fn a_claim_needs_a_peer_from_every_majority_and_no_higher_epoch() {
+        use ClaimVerdict::{Confirmed, Superseded, Unknown};
+        for (epochs, verdict) in [
+            (&[Some(4), Some(4), Some(3)][..], Confirmed),
+            (&[None, Some(4), Some(4)], Confirmed),
+            (&[Some(4), Some(4), None], Unknown),
+            (&[Some(4), Some(5), None], Superseded { witness: "jn1".to_owned() }),
+            (&[Some(4), Some(4), Some(4), Some(4), None], Confirmed),
+            (&[Some(4), Some(4), Some(4), None, None], Unknown),
+            (
+                &[Some(4), Some(4), Some(4), Some(4), Some(5)],
+                Superseded { witness: "jn4".to_owned() },
+            ),
+            (&[Some(4)], Unknown),
+        ] {
+            let mut state = quorum(epochs.iter().map(|_| InSync));
+            for (member, epoch) in state.members.iter_mut().zip(epochs) {
+                member.promised_epoch = *epoch;
+            }
+            assert_eq!(state.judge_claim(0, 4), verdict, "{epochs:?}");
+        }
+    }
+
+    #[test]
+    fn an_empty_or_silent_node_is_no_witness() {
+        for state in [Ok(SyncState::NotFormatted), JournalNodeInfo::default().state] {
+            let node = JournalNodeInfo { state, promised_epoch: Some(0), ..Default::default() };
+            assert_eq!(Member::from(&node).promised_epoch, None);
+        }
     }
 
     #[test]

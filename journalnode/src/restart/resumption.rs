@@ -1,57 +1,74 @@
-//! Decides when a node that has resumed its in-progress segment is dependable again.
+//! Gets a node from a clean shutdown back in sync. The peers must confirm the segment's epoch, and
+//! the writer must have dropped its connection to the previous process.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tracing::info;
 
-use super::namenodes::{NameNodes, RollError};
+use super::namenodes::NameNodes;
 use super::probe::QuorumProbe;
-use super::quorum::{MemberState, WriterState};
-use super::writer_reach::REACH_TIMEOUT;
+use super::quorum::{ClaimVerdict, QuorumState};
+use super::reach_test::{Purpose, REACH_TIMEOUT};
+use super::writer_reach::WriterReach;
 use crate::journal::Journal;
 
 const FIRST_POLL_INTERVAL: Duration = Duration::from_millis(10);
 const MAX_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The number of reads with which a node tries to make the writer reconnect. The first read fails on
-/// the old connection, and the second opens a new connection.
-const MAX_READS: usize = 3;
-
 /// Returns when the node is in sync, or has found that it needs a roll.
 pub(super) async fn settle(
     probe: &QuorumProbe,
     namenodes: &NameNodes,
-    journal: &Journal,
+    journal: &Arc<Journal>,
     instance: u32,
 ) {
-    let (mut interval, mut reads) = (FIRST_POLL_INTERVAL, 0);
+    let mut interval = FIRST_POLL_INTERVAL;
+    let mut has_tested = false;
+    let mut has_logged = false;
     while journal.is_resuming() {
         // The poll comes second, so that it shows any write that failed on the old connection.
-        let may_be_stale = journal.contact.may_be_stale();
+        let may_be_stale = journal.writer_watch().may_be_stale(Instant::now());
         let quorum = probe.poll().await;
-        let own = quorum.members.iter().find(|member| member.instance == Some(instance));
-        // A node that cannot reach its own address is not compared, and falls back on a roll.
-        if own.map_or(quorum.allows_roll(), |own| own.state != MemberState::Resuming) {
+        decide_claim(journal, &quorum, instance).await;
+        if journal.claimed_epoch().is_some() {
+            if !std::mem::replace(&mut has_logged, true) {
+                info!(journal = %journal.id(), "the segment stays closed until more JournalNodes \
+                    have confirmed its epoch: {}", quorum.describe_missing());
+            }
+        } else if !journal.is_resuming() || quorum.needs_roll_to_resume(instance) {
             return;
-        }
-        if own.is_some() && !may_be_stale && quorum.shows_whole_log() {
-            journal.contact.confirm_resumption();
+        } else if !may_be_stale && quorum.shows_nothing_missed(instance) {
+            journal.writer_watch().end_resumption();
             info!(journal = %journal.id(), "this node has missed no edits, and needs no edit log roll");
             return;
         }
         if may_be_stale
-            && reads < MAX_READS
-            && let Some(own) = own
-            && let WriterState::Active(active) = namenodes.writer().await
+            && !has_tested
+            && let Some(active) = namenodes.writer().await.active()
         {
-            reads = match timeout(REACH_TIMEOUT, namenodes.read_edit(&active, own.last_txid)).await
-            {
-                Err(_) | Ok(Err(RollError::Denied(_))) => MAX_READS,
-                Ok(_) => reads + 1,
-            };
+            has_tested = true;
+            let mut reach = WriterReach::new(probe, Purpose::Resume(instance), quorum);
+            // If the test fails, the node waits until the writer has closed the old connection.
+            let _ = timeout(REACH_TIMEOUT, reach.test_connections(namenodes, Some(active))).await;
         }
         sleep(interval).await;
         interval = (interval * 2).min(MAX_POLL_INTERVAL);
+    }
+}
+
+async fn decide_claim(journal: &Arc<Journal>, quorum: &QuorumState, instance: u32) {
+    let Some(epoch) = journal.claimed_epoch() else { return };
+    match quorum.judge_claim(instance, epoch.0.cast_unsigned()) {
+        ClaimVerdict::Confirmed => {
+            // A hung disk must not block the task that handles signals.
+            let confirmed = Arc::clone(journal);
+            journal.blocking().offload(async move { confirmed.confirm_claim().await }).await;
+        }
+        ClaimVerdict::Superseded { witness } => {
+            journal.abandon_claim(format_args!("{witness} has promised a higher epoch"));
+        }
+        ClaimVerdict::Unknown => {}
     }
 }

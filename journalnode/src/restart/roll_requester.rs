@@ -10,9 +10,10 @@ use tracing::{debug, info, warn};
 
 use super::namenodes::{NameNodes, RollError};
 use super::probe::QuorumProbe;
-use super::quorum::{QuorumState, WriterState};
+use super::quorum::{Member, MemberState, QuorumState, WriterState};
+use super::reach_test::Purpose;
 use super::schedule::{RollCheck, RollSchedule};
-use super::writer_reach;
+use super::writer_reach::WriterReach;
 use crate::journal::Journal;
 
 /// How long to wait for the new segment after a roll. A NameNode tries to connect to a stopped
@@ -75,15 +76,9 @@ impl<'a> RollRequester<'a> {
 
     /// Requests a roll on behalf of a peer that cannot request a roll itself. One roll is enough,
     /// although Hadoop's metrics may show the peer as excluded for another ten seconds.
-    pub(super) async fn help_peer(
-        &mut self,
-        journal: &Journal,
-        writer: &WriterState,
-        quorum: &QuorumState,
-    ) {
+    pub(super) async fn help_peer(&mut self, writer: &WriterState, quorum: &QuorumState) {
         if !self.has_helped {
-            self.has_helped =
-                self.request(journal, writer, quorum, || true).await == RollCheck::Requested;
+            self.has_helped = self.request(writer, quorum, || true).await == RollCheck::Requested;
         }
     }
 
@@ -107,12 +102,11 @@ impl<'a> RollRequester<'a> {
             return RollCheck::Postponed;
         }
         let quorum = self.probe.poll().await;
-        self.request(journal, &writer, &quorum, || !journal.accepts_edits()).await
+        self.request(&writer, &quorum, || !journal.accepts_edits()).await
     }
 
     async fn request(
         &mut self,
-        journal: &Journal,
         writer: &WriterState,
         quorum: &QuorumState,
         is_needed: impl Fn() -> bool,
@@ -127,17 +121,17 @@ impl<'a> RollRequester<'a> {
             Err(RollError::Unavailable("it is in safe mode".to_owned()))
         } else {
             // The peers are polled last, so that their state is as fresh as possible.
-            let quorum = self.probe.confirm(quorum).await;
-            writer_reach::verify(self.probe, (self.namenodes, namenode), journal, &quorum).await
+            let quorum = self.probe.confirm(quorum, Member::is_in_sync).await;
+            let mut reach = WriterReach::new(self.probe, Purpose::Roll, quorum);
+            match reach.test_connections(self.namenodes, Some(namenode)).await {
+                Ok(()) => Ok(reach.conclude().await),
+                Err(error) => Err(error),
+            }
         };
         let result = match verified {
             _ if !is_needed() => return RollCheck::NotNeeded,
             Ok(quorum) if quorum.allows_roll() => self.namenodes.roll(namenode).await,
-            Ok(quorum) => {
-                let missing = quorum.describe_missing();
-                return self
-                    .postpone(format!("the NameNode would abort without a quorum: {missing}"));
-            }
+            Ok(quorum) => return self.postpone(describe_obstacle(&quorum)),
             Err(error) => Err(error),
         };
         self.report(namenode, result)
@@ -176,6 +170,17 @@ impl<'a> RollRequester<'a> {
             self.last_obstacle = obstacle;
         }
         RollCheck::Postponed
+    }
+}
+
+fn describe_obstacle(quorum: &QuorumState) -> String {
+    let missing = quorum.describe_missing();
+    match quorum.members.iter().any(|node| node.state == MemberState::Untestable) {
+        true => format!(
+            "it is unknown whether the NameNode has a quorum: {missing}. Wait for the standby's next \
+             roll, or run `journalnode ok-to-stop && hdfs dfsadmin -rollEdits` on this host"
+        ),
+        false => format!("the NameNode would abort without a quorum: {missing}"),
     }
 }
 

@@ -125,7 +125,9 @@ impl<'a> GuardedJournal<'a> {
     async fn allows_exit(&self, node: &JournalNode) -> bool {
         match &self.quorum {
             _ if !self.is_needed(node) => true,
-            Some(quorum) => self.probe.confirm(quorum).await.has_lasting_majority(),
+            Some(quorum) => {
+                self.probe.confirm(quorum, Member::is_in_sync).await.has_lasting_majority()
+            }
             None => false,
         }
     }
@@ -151,7 +153,7 @@ impl<'a> GuardedJournal<'a> {
         } else if let Some(requester) = &mut self.requester
             && quorum.has_node_that_needs_help()
         {
-            requester.help_peer(&local, &writer, quorum).await;
+            requester.help_peer(&writer, quorum).await;
         }
     }
 }

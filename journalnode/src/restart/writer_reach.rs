@@ -1,77 +1,91 @@
-//! Finds out whether the writer reaches the nodes that are in sync. That this node reaches them
-//! proves nothing, because a network partition may separate only two hosts.
-//!
-//! An idle writer is tested with a read, preferably after it has closed its connections. On an open
-//! connection, TCP would retransmit the read with a growing back-off, and that back-off could still
-//! delay a write long after the partition has healed.
+//! Carries out the steps of a [`ReachTest`].
 
-use std::pin::pin;
 use std::time::Duration;
 
-use futures_util::future::maybe_done;
+use futures_util::future::join_all;
 use hadoop_common::conf::HostPort;
-use hadoop_common::mutant;
-use tokio::time::{Instant, timeout};
+use hadoop_common::internal::{DELAY_READS_METHOD, TEST_DISK_METHOD};
+use tokio::time::{Instant, sleep};
 
 use super::namenodes::{NameNodes, RollError};
 use super::probe::QuorumProbe;
 use super::quorum::{Member, QuorumState};
-use crate::journal::Journal;
+use super::reach_test::{Purpose, ReachStep, ReachTest};
 
-/// A writer that has been silent for this long is idle. A busy writer is never asked to read,
-/// because it would have to scan a long segment.
-pub(super) const IDLE_GAP: Duration = Duration::from_secs(1);
+const FIRST_POLL_INTERVAL: Duration = Duration::from_millis(25);
+const MAX_POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The time within which an idle writer's read must reach the nodes. A NameNode tries to connect
-/// once a second.
-pub(super) const REACH_TIMEOUT: Duration = Duration::from_secs(2);
+/// A running test of whether the writer can use the nodes.
+pub(super) struct WriterReach<'a> {
+    probe: &'a QuorumProbe,
+    pub(super) test: ReachTest<'a>,
+    /// The latest poll.
+    quorum: QuorumState,
+}
 
-/// Returns a newer state of the quorum, in which the writer has just reached a majority of nodes
-/// that were in sync. The evidence is a new edit or, if the writer is idle, a read.
-pub(super) async fn verify(
-    probe: &QuorumProbe,
-    (namenodes, active): (&NameNodes, &HostPort),
-    journal: &Journal,
-    earlier: &QuorumState,
-) -> Result<QuorumState, RollError> {
-    let mut quorum = probe.await_write(earlier, IDLE_GAP).await;
-    // A node that is waiting to shut down may be killed soon, which is the greater danger.
-    let can_proceed = |quorum: &QuorumState| {
-        quorum.has_grown_since(earlier) || quorum.members.iter().any(Member::is_stopping)
-    };
-    if !can_proceed(&quorum) && !mutant::is("read-on-an-open-connection") {
-        let limit = probe.writer_max_idle.saturating_sub(quorum.writer_silence().max(IDLE_GAP));
-        quorum = probe.watch(&quorum, limit, can_proceed).await;
+impl<'a> WriterReach<'a> {
+    pub(super) fn new(probe: &'a QuorumProbe, purpose: Purpose<'a>, quorum: QuorumState) -> Self {
+        Self { probe, test: ReachTest::new(purpose, &quorum, probe.writer_max_idle), quorum }
     }
-    if quorum.has_grown_since(earlier)
-        || !quorum.allows_roll()
-        || mutant::is("roll-whatever-the-writer-reaches")
-    {
-        return Ok(quorum);
-    }
-    let unavailable = |why: &str| Err(RollError::Unavailable(why.to_owned()));
-    if !quorum.has_at_most_one_straggler() {
-        return unavailable("only its next write can show which JournalNodes it reaches");
-    }
-    // A read also returns at once if most calls fail at once, as they do on broken connections. The
-    // first read makes the NameNode close such connections.
-    let (txid, begun) = (quorum.last_txid(), Instant::now());
-    namenodes.read_edit(active, txid).await?;
-    // While this node withholds its response, the read needs a majority of the other nodes.
-    let held = journal.contact.hold_reads(txid);
-    let mut read = pin!(maybe_done(namenodes.read_edit(active, txid)));
-    let in_time =
-        timeout(REACH_TIMEOUT, async { tokio::join!(read.as_mut(), held.arrived()) }).await;
-    drop(held);
-    read.as_mut().await;
-    read.take_output().transpose()?;
-    match in_time {
-        Ok(_) => Ok(probe
-            .confirm(&quorum)
-            .await
-            .discount_unreached(|member| member.lacks_call_within(begun.elapsed()))),
-        Err(_) => {
-            unavailable("it did not reach this node and a majority of other JournalNodes in a test")
+
+    /// Finds the nodes that the writer reaches. Without `active`, only watches for new edits.
+    pub(super) async fn test_connections(
+        &mut self,
+        namenodes: &NameNodes,
+        active: Option<&HostPort>,
+    ) -> Result<(), RollError> {
+        let begun = Instant::now();
+        let first_poll = self.quorum.clone();
+        let mut interval = FIRST_POLL_INTERVAL;
+        let mut is_permitted = false;
+        loop {
+            match (self.test.advance(begun.elapsed(), &self.quorum), active) {
+                (ReachStep::AwaitWrite, _) => {}
+                (ReachStep::Done, _) | (_, None) => return Ok(()),
+                (ReachStep::AwaitClosedConnections, _) if is_permitted => {}
+                // The wait is long, and is useless if the NameNode will refuse the read.
+                (ReachStep::AwaitClosedConnections, Some(active)) => {
+                    namenodes.check_roll_permission(active).await?;
+                    is_permitted = true;
+                }
+                (step @ (ReachStep::Read | ReachStep::DelayedRead), Some(active)) => {
+                    if step == ReachStep::DelayedRead {
+                        self.delay_responses().await;
+                    }
+                    let last_txid =
+                        self.test.subjects(&self.quorum).map(|node| node.last_txid).max();
+                    namenodes.read_edit(active, last_txid.unwrap_or(0)).await?;
+                    if self.test.reads == 1 {
+                        interval = FIRST_POLL_INTERVAL;
+                    }
+                }
+            }
+            sleep(interval).await;
+            interval = (interval * 2).min(MAX_POLL_INTERVAL);
+            self.quorum = self.probe.confirm(&first_poll, Member::has_segment).await;
         }
+    }
+
+    async fn delay_responses(&mut self) {
+        let nodes = self.quorum.members.iter().filter(|node| node.writer_silence.is_some());
+        let results = join_all(nodes.map(|node| self.probe.call(node, DELAY_READS_METHOD))).await;
+        if self.probe.writer_aborts_handshakes {
+            let count = results.iter().filter(|result| **result != Ok(false)).count();
+            self.test.record_delaying_nodes(count, &self.quorum);
+        }
+    }
+
+    /// Tests the disks, and returns a new poll in which only the nodes that passed are in sync.
+    pub(super) async fn conclude(&mut self) -> QuorumState {
+        let nodes = self.test.disks_to_test(&self.quorum);
+        if nodes.is_empty() {
+            return self.test.discount(self.quorum.clone());
+        }
+        let results =
+            join_all(nodes.iter().map(|node| self.probe.call(node, TEST_DISK_METHOD))).await;
+        for (node, result) in nodes.into_iter().zip(results) {
+            self.test.record_disk_test(node, result);
+        }
+        self.test.discount(self.probe.confirm(&self.quorum, Member::is_in_sync).await)
     }
 }

@@ -7,6 +7,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use hadoop_common::internal::cluster::{FullJournalReport, RestartReport};
 use hadoop_common::internal::task::spawn_blocking;
+use hadoop_common::internal::{DELAY_READS_METHOD, TEST_DISK_METHOD};
 use hadoop_common::overview::JournalReport;
 use hadoop_ipc::server::{Call, CallError, Protocol, ProtocolDescriptor, decode_request};
 use hadoop_proto::JsonProto;
@@ -15,9 +16,11 @@ use hadoop_proto::qjournal::{
     GetEditLogManifestRequestProto, GetEditLogManifestResponseProto, GetJournalStateRequestProto,
     GetStorageInfoRequestProto,
 };
+use tokio::time::Instant;
 
-use super::{encode, find, read};
+use super::{encode, exception, find, read};
 use crate::http::HttpListener;
+use crate::journal::Journal;
 use crate::node::JournalNode;
 use crate::overview::report;
 use crate::types::TxId;
@@ -49,11 +52,8 @@ impl Protocol for InterQJournalProtocol {
                 "getEditLogManifestFromJournal" => {
                     encode(manifest(node, http, decode_request(request)?).await)
                 }
-                JournalReport::METHOD => {
-                    encode(journal_report(node, http, decode_request(request)?).await)
-                }
                 "getStorageInfo" => encode(storage_info(node, decode_request(request)?).await),
-                _ => Err(CallError::NoSuchMethod),
+                method => call_extension(node, http, method, request).await,
             }
         }
         .boxed()
@@ -104,20 +104,44 @@ pub(super) async fn manifest(
     })
 }
 
-/// Returns this node's report on a journal. Other daemons use it to build their cluster overview.
-pub(super) async fn journal_report(
+/// Handles the methods that `journalnode` adds to both protocols.
+pub(super) async fn call_extension(
     node: &JournalNode,
     http: &HttpAddress,
-    request: GetJournalStateRequestProto,
-) -> Result<JsonProto, CallError> {
-    let journal = find(node, &request.jid, request.name_service_id.as_deref()).await?;
+    method: &str,
+    request: Bytes,
+) -> Result<Bytes, CallError> {
+    let journal = async {
+        let request: GetJournalStateRequestProto = decode_request(request)?;
+        find(node, &request.jid, request.name_service_id.as_deref()).await
+    };
+    match method {
+        JournalReport::METHOD => {
+            return encode(Ok(journal_report(node, http, journal.await?).await));
+        }
+        TEST_DISK_METHOD => {
+            let journal = journal.await?;
+            journal.test_disk().await.map_err(|failure| exception(journal.id(), &failure))?;
+        }
+        DELAY_READS_METHOD => journal.await?.delay_writer_reads(),
+        _ => return Err(CallError::NoSuchMethod),
+    }
+    encode(Ok(JsonProto::default()))
+}
+
+/// Returns this node's report on a journal. Other daemons use it to build their cluster overview.
+async fn journal_report(
+    node: &JournalNode,
+    http: &HttpAddress,
+    journal: Arc<Journal>,
+) -> JsonProto {
     journal.detect_changes().await;
     // Building the report queries the free space, which may block if the disk hangs.
     let reported = Arc::clone(&journal);
     let mut report = spawn_blocking(move || report(&reported)).await.unwrap_or_default();
     report.node.web_address = Some(http.url.as_str().into());
     let namespace_id = journal.status().info.map(|info| info.namespace_id.into());
-    let (silence, connection_age) = journal.contact.ages().unzip();
+    let (silence, connection_age) = journal.writer_watch().ages(Instant::now()).unzip();
     let millis = |age: Duration| age.as_millis().try_into().unwrap_or(u32::MAX);
     let restart = Some(RestartReport {
         accepts_edits: journal.accepts_edits(),
@@ -129,10 +153,10 @@ pub(super) async fn journal_report(
         // appear to be in sync and serving.
         shutdown: node.shutdown_phase(),
     });
-    Ok(JsonProto {
+    JsonProto {
         json: serde_json::to_string(&FullJournalReport { report, restart, namespace_id })
             .unwrap_or_default(),
-    })
+    }
 }
 
 /// The address at which this node serves segments, as reported to peers. Peers use its scheme and

@@ -5,14 +5,15 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use hadoop_common::internal::{KEEP_JOURNAL_METHOD, KeepJournalRequest};
-use hadoop_common::overview::{ArchiveReport, JournalReport};
+use hadoop_common::overview::ArchiveReport;
 use hadoop_ipc::call::{RpcException, class_name};
 use hadoop_ipc::server::{Call, CallError, Protocol, ProtocolDescriptor, decode_request};
 use hadoop_proto::JsonProto;
 use hadoop_proto::qjournal::*;
+use tokio::time::Instant;
 use url::Url;
 
-use super::inter_qjournal::{journal_report, manifest};
+use super::inter_qjournal::{call_extension, manifest};
 use super::{HttpAddress, encode, exception, find, read};
 use crate::engine::{Decision, Facts, State};
 use crate::http::KnownCallers;
@@ -117,9 +118,6 @@ impl QJournalProtocol {
             "getJournaledEdits" => {
                 encode(self.get_journaled_edits(by, client, decode_request(request)?).await)
             }
-            JournalReport::METHOD => {
-                encode(journal_report(&self.node, &self.http, decode_request(request)?).await)
-            }
             ArchiveReport::METHOD => encode(self.report_archive(decode_request(request)?).await),
             KEEP_JOURNAL_METHOD => encode(self.keep_journal(decode_request(request)?).await),
             "getJournalState" => encode(self.get_journal_state(decode_request(request)?).await),
@@ -132,7 +130,7 @@ impl QJournalProtocol {
             "doFinalize" => encode(self.do_finalize(by, decode_request(request)?).await),
             "canRollBack" => encode(self.can_roll_back(decode_request(request)?).await),
             "doRollback" => encode(self.do_rollback(by, decode_request(request)?).await),
-            _ => Err(CallError::NoSuchMethod),
+            _ => call_extension(&self.node, &self.http, method, request).await,
         }
     }
 
@@ -151,8 +149,9 @@ impl QJournalProtocol {
         };
         let journal = self.find_for_writer(&request.req_info).await?;
         let _asked = journal.track_request(by, batch.info.epoch);
+        journal.await_claim(&batch).await;
         change(&journal, by, |state, _| engine::journal(state, &batch)).await?;
-        journal.contact.record_batch(by, client);
+        journal.writer_watch().record_batch(by, client, Instant::now());
         Ok(JournalResponseProto {})
     }
 
@@ -284,7 +283,7 @@ impl QJournalProtocol {
     ) -> Result<GetEditLogManifestResponseProto, CallError> {
         if request.in_progress_ok == Some(true) {
             let journal = self.find(&request.jid, request.name_service_id.as_deref()).await?;
-            journal.contact.admit_read(by, client, request.since_tx_id).await;
+            journal.writer_watch().record_call(by, client, Instant::now());
         }
         manifest(&self.node, &self.http, request).await
     }
@@ -297,7 +296,7 @@ impl QJournalProtocol {
     ) -> Result<GetJournaledEditsResponseProto, CallError> {
         let journal = self.find(&request.jid, request.name_service_id.as_deref()).await?;
         let since = wire::txid(request.since_tx_id);
-        journal.contact.admit_read(by, client, request.since_tx_id).await;
+        journal.admit_read(by, client).await;
         let edits = journal.edits_from(since, request.max_txns).await;
         let edits = edits.map_err(|error| exception(journal.id(), &error))?;
         let edit_log = (edits.count > 0).then_some(edits.edit_log);

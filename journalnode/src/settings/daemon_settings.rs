@@ -8,7 +8,7 @@ use std::time::Duration;
 use hadoop_common::conf::{ConfError, Configuration, TimeUnit};
 
 use super::{Settings, SettingsError};
-use crate::restart::{RestartOptions, writer_max_idle};
+use crate::restart::RestartOptions;
 
 /// Whether a node that the writer has excluded requests a roll of the edit log.
 pub(crate) const REQUEST_ROLL: &str = "dfs.journalnode.restart.request-roll";
@@ -40,7 +40,6 @@ impl DaemonSettings {
 pub(crate) fn restart_options(conf: &Configuration) -> Result<RestartOptions, ConfError> {
     Ok(RestartOptions {
         resumes_segments: conf.boolean_or(RESUME_SEGMENT, true)?,
-        writer_max_idle: writer_max_idle(conf),
         requests_rolls: conf.boolean_or(REQUEST_ROLL, true)?,
         shutdown_wait: conf.duration_or(
             SHUTDOWN_WAIT,

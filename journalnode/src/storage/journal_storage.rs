@@ -172,6 +172,12 @@ impl JournalStorage {
         }
     }
 
+    /// Writes and syncs the open segment, if there is one, without changing its edits.
+    pub(crate) fn test_disk(&mut self) -> Result<(), StorageError> {
+        let Some(segment) = self.segment.as_mut() else { return Ok(()) };
+        segment.test_disk().map_err(|failure| self.recover_segment(failure))
+    }
+
     /// Returns a descriptor of the lock for another process; `None` if nothing is locked.
     pub fn share_lock(&self) -> io::Result<Option<OwnedFd>> {
         self.lock.as_ref().map(|lock| lock.share()).transpose()

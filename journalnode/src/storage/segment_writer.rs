@@ -181,6 +181,14 @@ impl SegmentWriter {
         Ok(())
     }
 
+    /// Does the same I/O as an append, but writes only one byte of padding.
+    pub(super) fn test_disk(&mut self) -> Result<(), AppendFailure> {
+        self.write(&[OP_INVALID])?;
+        self.sync_file()?;
+        self.durable = self.offset;
+        Ok(())
+    }
+
     fn sync_file(&self) -> Result<(), AppendFailure> {
         if self.synced_by_kernel {
             return Ok(());

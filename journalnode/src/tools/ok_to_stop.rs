@@ -167,7 +167,8 @@ impl StopVerdict<'_> {
         text.extend(self.problems().iter().map(|problem| line(format_args!("  {problem}"))));
         text.extend(self.untested.iter().map(|why| {
             line(format_args!(
-                "  Not checked: whether the idle NameNode reaches the other nodes, because {why}."
+                "  Not checked: whether the idle NameNode can write to the other nodes, because \
+                 {why}."
             ))
         }));
         text

@@ -147,6 +147,7 @@ async fn jn_103_jn_104_edits_for_standbys_follow_the_cache_configuration() {
             served.write(1, first, 2).await.unwrap();
         }
         assert_eq!(served.edits_from(3, 9).await.unwrap().txn_count, 4);
+        served.heartbeat(served.info_committed(6)).await.unwrap();
         let older = served.edits_from(1, 1).await;
         if is_answered {
             assert_eq!(older.unwrap().txn_count, 1);
@@ -154,6 +155,18 @@ async fn jn_103_jn_104_edits_for_standbys_follow_the_cache_configuration() {
             assert_refused(older, CACHE_MISS, "Oldest txn ID available in the cache is 3");
         }
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_excluded_node_serves_only_committed_edits() {
+    let served = Served::with_writer_and(&[TAILED]).await;
+    served.start_segment(1).await.unwrap();
+    served.write(1, 1, 2).await.unwrap();
+    served.write(1, 3, 2).await.unwrap();
+    assert_eq!(served.edits_from(1, 9).await.unwrap().txn_count, 4);
+    served.heartbeat(served.info_committed(2)).await.unwrap();
+    assert_eq!(served.edits_from(1, 9).await.unwrap().txn_count, 2);
+    assert_refused(served.edits_from(3, 9).await, CACHE_MISS, "Cache is empty");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -128,7 +128,9 @@ async fn jn_025_readers_do_not_wait_for_a_recovery_that_hangs() {
     let reading = async {
         (&mut peer.asked).await.unwrap();
         assert_eq!(served.manifest(1, true).await.manifest.logs.len(), 1);
-        assert_eq!(served.edits_from(1, 9).await.unwrap().txn_count, 3);
+        // The recovery may still replace the old writer's edits.
+        let refusal = served.edits_from(1, 9).await.unwrap_err().to_string();
+        assert!(refusal.contains("Cache is empty"), "{refusal}");
     };
     tokio::select! {
         _ = hanging => panic!("it should hang"),

@@ -6,9 +6,10 @@ use std::process::Command;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use journalnode::editlog::{HEADER_BYTES, MIN_OP_BYTES};
 use journalnode::storage::disk::faulty::FaultyDisk;
-use journalnode::storage::disk::{Disk, RealDisk};
-use journalnode::types::TxId;
+use journalnode::storage::disk::{Disk, OpenMode, RealDisk};
+use journalnode::types::{SegmentFile, TxId};
 use tempfile::tempdir;
 
 use crate::support::writer::{PLENTY_BYTES, Writer, faulty, node};
@@ -31,6 +32,7 @@ async fn restart_and_write(writer: &mut Writer, base: &Path, disk: &FaultyDisk) 
     let Ok(journal) = node(base, Arc::new(disk.clone())).journal("j", None).await else {
         return false;
     };
+    journal.confirm_claim().await;
     writer.journal = journal;
     writer.write(1, 3).await.is_ok()
 }
@@ -53,6 +55,7 @@ async fn a_restart_survives_a_power_cut_or_a_failure_at_every_operation() {
         disk.crash();
         writer.journal =
             node(base.path(), Arc::new(disk.clone())).journal("j", None).await.unwrap();
+        writer.journal.confirm_claim().await;
         // The note may have survived, but only if no process has used it.
         if writer.write(1, 3).await.is_ok() {
             assert_eq!(std::mem::replace(&mut acknowledged, 3), 1, "seed {seed}, operation {at}");
@@ -70,8 +73,42 @@ async fn a_process_that_resumed_and_was_killed_is_not_resumed() {
     writer.journal.close_resumably(Duration::ZERO).await;
     for expected in [Some(TxId(1)), None] {
         let journal = node(base.path(), Arc::new(disk.clone())).journal("j", None).await.unwrap();
+        journal.confirm_claim().await;
         assert_eq!(journal.status().open_segment, expected);
         disk.kill();
+    }
+}
+
+#[tokio::test]
+async fn an_unconfirmed_segment_stays_closed_and_a_refused_batch_ends_the_claim() {
+    for is_refused in [false, true] {
+        let base = tempdir().unwrap();
+        let disk = faulty();
+        let mut writer = write_two_edits(base.path(), Arc::new(disk.clone())).await;
+        writer.journal.close_resumably(Duration::ZERO).await;
+        writer.journal =
+            node(base.path(), Arc::new(disk.clone())).journal("j", None).await.unwrap();
+        assert_eq!(writer.journal.status().open_segment, None);
+        if is_refused {
+            writer.write(1, 3).await.unwrap_err();
+        }
+        let is_resumed = restart_and_write(&mut writer, base.path(), &disk).await;
+        assert_eq!(is_resumed, !is_refused);
+    }
+}
+
+#[tokio::test]
+async fn a_segment_with_any_damaged_byte_is_not_resumed() {
+    for offset in 0..HEADER_BYTES + 2 * MIN_OP_BYTES {
+        let base = tempdir().unwrap();
+        let disk = faulty();
+        let mut writer = write_two_edits(base.path(), Arc::new(disk.clone())).await;
+        let path = base.path().join(format!("j/current/{}", SegmentFile::in_progress(TxId(1))));
+        let file = disk.open(&path, OpenMode::Update).unwrap();
+        let byte = file.read_to_limit(offset + 1).unwrap()[offset];
+        file.write_all_at(&[!byte], offset as u64).unwrap();
+        let is_resumed = restart_and_write(&mut writer, base.path(), &disk).await;
+        assert!(!is_resumed, "byte {offset}");
     }
 }
 
@@ -93,6 +130,7 @@ async fn a_directory_that_was_touched_is_not_resumed() {
             Command::new("sh").args(["-c", script]).current_dir(&base).status().unwrap().success()
         );
         writer.journal = node(base.path(), Arc::new(RealDisk)).journal("j", None).await.unwrap();
+        writer.journal.confirm_claim().await;
         assert_eq!(writer.journal.status().highest_written, TxId(2), "{script}");
         assert_eq!(writer.journal.status().open_segment.is_some(), is_resumed, "{script}");
         assert_eq!(writer.write(1, 3).await.is_ok(), is_resumed, "{script}");

@@ -114,6 +114,13 @@ impl Writer {
         self.write_op(segment, txid, b"body").await
     }
 
+    /// Tells the node that everything it has written is committed, as the next batch would.
+    pub(crate) async fn commit_all(&mut self) {
+        self.committed = Some(self.journal.status().highest_written);
+        let info = self.info();
+        self.journal.change(|state, _| engine::heartbeat(state, &info)).await.unwrap();
+    }
+
     /// A transaction with this body.
     pub(crate) async fn write_op(
         &mut self,

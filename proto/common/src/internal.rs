@@ -30,6 +30,14 @@ pub mod task {
 /// restore replaces the journal. Hadoop's JournalNode does not have this method.
 pub const KEEP_JOURNAL_METHOD: &str = "keepJournal";
 
+/// The method that makes `journalnode` write and sync one byte of padding in its open segment.
+/// Hadoop's JournalNode and versions before 0.1.3 do not have this method.
+pub const TEST_DISK_METHOD: &str = "testDisk";
+
+/// The method that makes `journalnode` delay its responses to the writer's `getJournaledEdits` for a
+/// moment. Hadoop's JournalNode and versions before 0.1.3 do not have this method.
+pub const DELAY_READS_METHOD: &str = "delayWriterReads";
+
 /// The request of [`KEEP_JOURNAL_METHOD`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeepJournalRequest {

@@ -97,7 +97,7 @@ fn restart_during_a_partition(cluster: &mut Cluster, relay: &Relay) -> Result<()
     await_in_sync(third, WAIT_TIMEOUT)?;
     third.kill()?;
     third.spawn()?;
-    await_logged(third, "did not reach this node and a majority")?;
+    await_logged(third, "the active NameNode did not reach it")?;
     ensure!(rolls(cluster)? == before, "a roll was requested during the partition");
     relay.set_cut(false);
     await_in_sync(&cluster.journalnodes[2], WAIT_TIMEOUT)?;

@@ -17,7 +17,7 @@ use rustix::net::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::journal::{ExportedJournal, SavedState};
+use crate::journal::{ClientId, ExportedJournal, SavedState};
 use crate::types::{BadJournalId, JournalId};
 
 /// The maximum size of a message, in bytes.
@@ -222,6 +222,8 @@ pub(super) struct WireJournal {
     state: SavedState,
     out_of_step: bool,
     left_whole: bool,
+    /// The writer's RPC client. Versions before 0.1.3 neither send nor read this field.
+    pub(super) writer_client: Option<ClientId>,
 }
 
 impl WireConnection {
@@ -266,7 +268,7 @@ impl WireProtection {
 }
 
 impl WireJournal {
-    pub(super) fn new(journal: &ExportedJournal) -> Self {
+    pub(super) fn new(journal: &ExportedJournal, writer_client: Option<ClientId>) -> Self {
         let ExportedJournal { id, directory, memory, segment, out_of_step, left_whole, .. } =
             journal;
         Self {
@@ -275,6 +277,7 @@ impl WireJournal {
             state: SavedState::new(memory, segment.as_ref()),
             out_of_step: *out_of_step,
             left_whole: *left_whole,
+            writer_client,
         }
     }
 

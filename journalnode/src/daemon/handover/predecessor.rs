@@ -1,6 +1,7 @@
 use std::fs::File;
 use std::io;
 use std::os::fd::AsFd;
+use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
 use std::time::Duration;
 
@@ -9,7 +10,7 @@ use tokio::io::AsyncReadExt;
 use tokio::task::spawn_blocking;
 use tracing::warn;
 
-use super::channel::{Channel, Message, ReceivedMessage};
+use super::channel::{Channel, Message, ReceivedMessage, WireJournal};
 use super::{Addresses, HandOverError, PREDECESSOR, Sockets};
 use crate::node::JournalNode;
 
@@ -136,13 +137,7 @@ async fn take_all(mut channel: Channel, node: &JournalNode) -> Result<Taken, Han
         (channel, incoming) = receive(channel).await?;
         let ReceivedMessage { message, body, mut descriptors } = incoming;
         let taken = match (message, descriptors.pop()) {
-            (Message::Journal(journal), Some(lock)) => match journal.passed(lock) {
-                Ok(passed) => {
-                    let id = passed.id.clone();
-                    node.resume(passed).map_err(|error| format!("journal {id}: {error}"))
-                }
-                Err(error) => Err(error.to_string()),
-            },
+            (Message::Journal(journal), Some(lock)) => resume_journal(node, journal, lock),
             (Message::Connection(connection), Some(stream)) => {
                 connection.passed(stream, body).map(|passed| connections.push(passed))
             }
@@ -195,4 +190,15 @@ async fn refuse(channel: Channel, why: String) -> HandOverError {
     // If the message is lost, the old process still detects the exit of this process.
     let _ = send_plain(channel, Message::Refused(why.clone())).await;
     HandOverError::Refused(why)
+}
+
+fn resume_journal(node: &JournalNode, journal: WireJournal, lock: OwnedFd) -> Result<(), String> {
+    let writer_client = journal.writer_client;
+    let passed = journal.passed(lock).map_err(|error| error.to_string())?;
+    let id = passed.id.clone();
+    node.resume(passed).map_err(|error| format!("journal {id}: {error}"))?;
+    if let Some(journal) = node.loaded_by_name(id.as_str()) {
+        journal.writer_watch().client = writer_client;
+    }
+    Ok(())
 }

@@ -13,7 +13,7 @@ use tracing::{info, warn};
 
 use super::channel::{Channel, Message, ReceivedMessage, WireConnection, WireJournal};
 use super::{HandOverError, HandOverState, Program};
-use crate::journal::{ExportedJournal, FrozenJournal, Journal};
+use crate::journal::{ClientId, ExportedJournal, FrozenJournal, Journal};
 
 /// The timeout for the new process to become ready. This process keeps serving in the meantime.
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
@@ -175,7 +175,7 @@ impl Candidate {
 
     async fn transfer(
         &self,
-        journals: Vec<ExportedJournal>,
+        journals: Vec<PassedJournal>,
         connections: Vec<Connection>,
     ) -> Result<(), HandOverError> {
         let deadline = Instant::now() + VERIFY_TIMEOUT;
@@ -254,26 +254,30 @@ async fn freeze(journals: &[Arc<Journal>]) -> Vec<FrozenJournal<'_>> {
     frozen
 }
 
+/// A journal, and the RPC client of its writer.
+type PassedJournal = (ExportedJournal, Option<ClientId>);
+
 fn pass_all(
     journals: &[Arc<Journal>],
     frozen: &mut [FrozenJournal<'_>],
-) -> Result<Vec<ExportedJournal>, HandOverError> {
+) -> Result<Vec<PassedJournal>, HandOverError> {
     let mut passed = Vec::new();
     for (journal, frozen) in journals.iter().zip(frozen) {
         let failed = |source| HandOverError::Journal { id: journal.id().clone(), source };
-        passed.extend(frozen.pass().map_err(failed)?);
+        let writer_client = journal.writer_watch().client;
+        passed.extend(frozen.pass().map_err(failed)?.map(|exported| (exported, writer_client)));
     }
     Ok(passed)
 }
 
 fn send_all(
     channel: &Channel,
-    journals: &[ExportedJournal],
+    journals: &[PassedJournal],
     connections: &[Connection],
     deadline: Instant,
 ) -> io::Result<()> {
-    for journal in journals {
-        let message = Message::Journal(WireJournal::new(journal));
+    for (journal, writer_client) in journals {
+        let message = Message::Journal(WireJournal::new(journal, *writer_client));
         channel.send(&message, &[], &[journal.lock.as_fd()], left(deadline)?)?;
     }
     for (ExportedConnection { stream, carried }, protection) in connections {

@@ -46,10 +46,10 @@ fn holding(state: &State, since: TxId, up_to: TxId, max: u32) -> Vec<SegmentFile
 }
 
 /// Returns the readable segment that contains `txid`, and the segment's last transaction. An
-/// in-progress segment is readable only while it is open for writing; otherwise, its last edits may
-/// never have been committed.
+/// in-progress segment is readable only while the latest writer has it open; otherwise, its last
+/// edits may never have been committed.
 fn serving(state: &State, txid: TxId) -> Option<(SegmentFile, TxId)> {
-    if let Some(open) = &state.open
+    if let Some(open) = state.current_segment()
         && let (true, Some(last)) = (open.first <= txid, open.last)
     {
         return (txid <= last).then(|| (SegmentFile::in_progress(open.first), last));

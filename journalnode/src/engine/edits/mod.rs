@@ -17,8 +17,8 @@ use crate::types::TxId;
 pub use super::decision::EditsQuery;
 pub use from_disk::committed_edits;
 
-/// `Journal.getJournaledEdits`. The cache holds only durable edits. Edits that are not cached are
-/// read from the files, unless the standby would catch up sooner after a cache miss
+/// `Journal.getJournaledEdits`. The cache holds only durable edits. Committed edits that are not
+/// cached are read from the files, unless the standby would catch up sooner after a cache miss
 /// ([`TailPeriod`]).
 pub fn journaled_edits(
     state: &State,
@@ -43,11 +43,15 @@ pub fn journaled_edits(
             Ok(edits) => return Ok((edits, EditsSource::Cache)),
             Err(miss) => miss,
         };
-        let rest = highest.0.saturating_sub(since.0).saturating_add(1) as u64;
+        let committed = state.committed_and_served().min(Some(highest));
+        let Some(committed) = committed.filter(|committed| since <= *committed) else {
+            return Err(miss.into());
+        };
+        let rest = committed.0.saturating_sub(since.0).saturating_add(1) as u64;
         if !pace.keeps_up(rest, u64::from(max)) {
             return Err(miss.into());
         }
-        match from_disk(state, facts, since, highest, max)? {
+        match from_disk(state, facts, since, committed, max)? {
             // The files may have returned fewer transactions than requested, so check again.
             Some(edits) if pace.keeps_up(rest, u64::from(edits.count)) => {
                 Ok((edits, EditsSource::Disk))
@@ -178,9 +182,13 @@ mod tests {
     }
 
     /// Creates a journal with the finalized segments 1-4 and 5-9 and the open segment 10-12.
-    /// Transactions 11 and 12 are cached.
+    /// Transactions 11 and 12 are cached, and all transactions are committed.
     fn three_segments() -> Given {
-        Given::written_by(1).files([file(1, 4), file(5, 9)]).open(10, 12).cached(11, 12)
+        Given::written_by(1)
+            .files([file(1, 4), file(5, 9)])
+            .open(10, 12)
+            .cached(11, 12)
+            .committed(12)
     }
 
     #[test]
@@ -294,13 +302,34 @@ mod tests {
         assert!(missed(&ask(&state, 5, 10)));
         assert_eq!(query(&state, 4, 10).segments, [file(1, 4)]);
         // A stale segment is not read, even if the request starts right after its last transaction.
-        let state = stale().open(10, 12).cached(12, 12).state();
+        let state = stale().open(10, 12).cached(12, 12).committed(11).state();
         assert!(missed(&ask(&state, 7, 10)));
         assert_eq!(query(&state, 4, 10).segments, [file(1, 4)]);
         assert_eq!(query(&state, 10, 10).segments, [file(10, None)]);
         // An open segment without transactions has nothing to read.
         let state = stale().highest(9).open(10, None).cached(20, 21).state();
         assert!(missed(&ask(&state, 9, 10)));
+    }
+
+    #[test]
+    fn the_files_are_read_only_up_to_the_committed_transaction() {
+        let mut state = three_segments().committed(10).state();
+        assert_eq!(query(&state, 3, 99).up_to, TxId(10));
+        assert!(!missed(&ask(&state, 11, 99)));
+        state.withhold_uncommitted();
+        assert!(missed(&ask(&state, 11, 99)));
+        assert_eq!(query(&state, 10, 99).up_to, TxId(10));
+    }
+
+    #[test]
+    fn a_new_writers_heartbeat_does_not_commit_the_old_writers_edits() {
+        let mut state = three_segments().committed(10).state();
+        for effect in [Effect::PromiseEpoch(Epoch(2)), Effect::SetCommittedTxId(TxId(20))] {
+            state.commit(&effect, crate::engine::Outcome::Done);
+        }
+        assert!(missed(&ask(&state, 11, 99)));
+        assert_eq!(query(&state, 3, 99).up_to, TxId(9));
+        assert_eq!(state.committed_and_served(), Some(TxId(9)));
     }
 
     #[test]
@@ -330,7 +359,7 @@ mod tests {
         decided(&cut_off, newer).answers((CachedEdits::default(), EditsSource::Nowhere));
         // The result remains valid if the log has only grown.
         let longer = Given::written_by(1).files([file(1, 4), file(5, 9)]).open(10, 15);
-        let longer = longer.cached(14, 15).state();
+        let longer = longer.cached(14, 15).committed(12).state();
         assert!(matches!(again(&longer), Decision::Act { answer: Ok(_), .. }));
     }
 

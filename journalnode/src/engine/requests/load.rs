@@ -84,7 +84,18 @@ impl State {
     /// Like [`resume`](Self::resume), after a clean shutdown. As in Hadoop, serial numbers start
     /// afresh, because no connection outlives the process.
     pub(crate) fn resume_after_restart(&mut self, memory: &ResumeState) -> Result<(), Mismatch> {
+        self.check_resumable(memory)?;
         self.resume(&ResumeState { ipc_serial: Self::NO_SERIAL, ..memory.clone() })
+    }
+
+    /// Checks that the loaded log ends exactly where the previous process left it. Loading stops at
+    /// the first damaged edit, so a damaged segment ends too early.
+    pub(crate) fn check_resumable(&self, memory: &ResumeState) -> Result<(), Mismatch> {
+        let open = memory.open.map(|open| SegmentFile::in_progress(open.first));
+        if self.segments.last() != open.as_ref() || self.highest_written != memory.highest_written {
+            return Err(Mismatch("the readable part of the segment"));
+        }
+        self.agrees_with(memory)
     }
 
     fn agrees_with(&self, memory: &ResumeState) -> Result<(), Mismatch> {

@@ -50,8 +50,23 @@ pub fn manifest(
             open.end = Some(state.highest_written);
         }
         disjoint(&logs)?;
-        Ok(Manifest { logs, committed_txid: draft.committed })
+        let mut manifest = Manifest { logs, committed_txid: draft.committed };
+        if state.is_writer_superseded() {
+            withhold_in_progress(&mut manifest, since);
+        }
+        Ok(manifest)
     })
+}
+
+/// Keeps a standby from reading a superseded writer's in-progress segment, which the standby would
+/// trust up to the committed transaction. The segment stays listed for a reader that starts at or
+/// before it, because a rejoining peer and the tools must know that it exists. Only its first
+/// transaction then counts as committed, which is the same whichever NameNode wrote it.
+fn withhold_in_progress(manifest: &mut Manifest, since: TxId) {
+    manifest.logs.retain(|log| !log.in_progress || since <= log.start);
+    if let Some(log) = manifest.logs.iter().find(|log| log.in_progress) {
+        manifest.committed_txid = manifest.committed_txid.min(Some(log.start));
+    }
 }
 
 /// Returns the manifest entry of a segment, or `None` if readers must not use the segment:
@@ -135,6 +150,17 @@ mod tests {
 
     fn ask(state: &State, facts: &Facts, since: i64, in_progress_ok: bool) -> Decision<Manifest> {
         manifest(state, facts, TxId(since), in_progress_ok)
+    }
+
+    #[test]
+    fn a_superseded_writers_segment_is_never_listed_as_committed() {
+        let state = Given::written_by(1).open(5, 9).promised(2).committed(20).state();
+        let listed = |since| manifest(&state, &Facts::default(), TxId(since), true);
+        let entry = ManifestEntry { start: TxId(5), end: Some(TxId(9)), in_progress: true };
+        decided(&state, listed(5))
+            .answers(Manifest { logs: vec![entry], committed_txid: Some(TxId(5)) });
+        decided(&state, listed(6))
+            .answers(Manifest { logs: vec![], committed_txid: Some(TxId(20)) });
     }
 
     #[test]

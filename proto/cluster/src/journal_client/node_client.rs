@@ -110,10 +110,15 @@ impl JournalNodeClient {
     }
 
     pub(crate) async fn report_json(&self) -> Result<Option<String>, ClientError> {
+        self.call_extension(JournalReport::METHOD).await
+    }
+
+    /// Calls a method that only `journalnode` has; `None` if the node does not know the method.
+    pub(crate) async fn call_extension(&self, method: &str) -> Result<Option<String>, ClientError> {
         let request = self.state_request();
         let answer: Result<JsonProto, _> = match &self.peers {
-            Some(PeerClients { inter, .. }) => inter.call(JournalReport::METHOD, &request).await,
-            None => self.writers.call(JournalReport::METHOD, &request).await,
+            Some(PeerClients { inter, .. }) => inter.call(method, &request).await,
+            None => self.writers.call(method, &request).await,
         };
         match answer {
             Ok(JsonProto { json }) => Ok(Some(json)),

@@ -13,7 +13,7 @@ use hadoop_common::internal::keys::{
 };
 use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_common::tools::time::now_ms;
-use hadoop_ipc::client::{Identity, Target};
+use hadoop_ipc::client::{ClientError, Identity, Target};
 use tokio::time::sleep;
 
 use super::journal_node::{Detail, JournalNodePoller};
@@ -128,6 +128,14 @@ impl JournalPoller {
         let wanted =
             pollers.iter().filter(|poller| addresses.contains(&poller.address.to_string()));
         poll_nodes(&wanted.collect::<Vec<_>>(), self.reader, &Sources::default()).await
+    }
+
+    /// Calls a method that only `journalnode` has, and returns whether the node knows the method.
+    pub async fn call_extension(&self, address: &str, method: &str) -> Result<bool, ClientError> {
+        match self.pollers().await.iter().find(|poller| poller.address.to_string() == address) {
+            Some(poller) => Ok(poller.client.call_extension(method).await?.is_some()),
+            None => Ok(false),
+        }
     }
 
     /// Returns the addresses of all nodes.

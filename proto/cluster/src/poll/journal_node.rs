@@ -44,7 +44,7 @@ pub(super) enum Detail {
 
 pub(super) struct JournalNodePoller {
     pub(super) address: HostPort,
-    client: JournalNodeClient,
+    pub(super) client: JournalNodeClient,
     http: Arc<HttpClient>,
     /// The URL from which the node's state is read if the RPC server denies access.
     fallback_web_server: Option<String>,

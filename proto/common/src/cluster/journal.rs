@@ -117,8 +117,8 @@ pub enum SyncState {
     Lagging,
     /// The writer has excluded the node, and sends it no edits until the next segment starts.
     Excluded,
-    /// The node has missed nothing during a restart, but the writer's next call may still go to the
-    /// previous process and fail.
+    /// The node has missed nothing during a restart, but its peers have not confirmed that yet, or
+    /// the writer's next call may still go to the previous process and fail.
     Resuming,
     /// The node's disk has failed or is full, or its journal belongs to another namespace.
     OutOfService,
@@ -262,7 +262,7 @@ impl JournalNodeInfo {
         self.reason.as_deref() == Some(FOREIGN_NAMESPACE)
     }
 
-    /// Whether the node has reopened its segment after a restart, but is not dependable yet.
+    /// Whether the node may continue its segment after a restart, but is not dependable yet.
     pub fn is_resuming(&self) -> bool {
         self.restart.is_some_and(|restart| restart.is_resuming)
     }
@@ -304,7 +304,7 @@ impl JournalNodeInfo {
             {
                 (
                     SyncState::Resuming,
-                    "this node has restarted, and is waiting for the writer to reconnect".into(),
+                    "this node has restarted, and is waiting for its peers or the writer".into(),
                 )
             }
             _ if is_excluded => (SyncState::Excluded, "the writer has excluded this node".into()),

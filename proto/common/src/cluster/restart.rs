@@ -23,8 +23,8 @@ pub struct RestartReport {
     pub accepts_edits: bool,
     /// The shutdown phase of the process.
     pub shutdown: ShutdownPhase,
-    /// Whether the node has reopened its segment after a restart, and does not know yet whether the
-    /// writer has noticed the restart.
+    /// Whether the node may continue its segment after a restart, but still waits for its peers'
+    /// confirmation or for the writer's new connection.
     pub is_resuming: bool,
     /// The time since the writer's last call of any kind, in milliseconds.
     pub writer_silent_ms: Option<u32>,

@@ -192,7 +192,8 @@ fn journalnode(node: &JournalNodeInfo, name: &str) -> Option<Step> {
         }
         Ok(SyncState::Resuming) => Some(step(
             format!(
-                "{name} has just restarted, and has missed no edits. Check again in 10 seconds:"
+                "{name} has restarted, and continues its segment once the other JournalNodes \
+                 respond. Check again in 10 seconds:"
             ),
             "journalnode status",
             None,
