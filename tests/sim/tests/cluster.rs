@@ -177,9 +177,16 @@ mod restarts {
 
     /// Checks a schedule under several orders of tasks.
     fn check(schedule: &str) {
+        check_accepting(schedule, &[]);
+    }
+
+    /// Like `check`, for a schedule that may need the differences with these words in their names.
+    fn check_accepting(schedule: &str, accepted: &[&str]) {
         let text =
             simulate(&["--restarts", "--seeds", "12", "--no-shrink", "--schedule", schedule]);
-        assert!(!text.contains("accepted difference"), "{text}");
+        for line in text.lines().filter(|line| line.contains("accepted difference")) {
+            assert!(accepted.iter().any(|name| line.contains(name)), "{text}");
+        }
     }
 
     #[test]
@@ -223,6 +230,50 @@ mod restarts {
         check(
             "NameNodeBusy(Active) 0..30; JournalNodeDown(0, Crash) 1..2; Journal(OkToStop(1)) 5..6",
         );
+    }
+
+    #[test]
+    fn a_standby_reads_from_a_node_that_missed_the_failover() {
+        for restart in ["", "JournalNodeDown(0, Stop) 15..16", "JournalNodeDown(0, Crash) 15..16"] {
+            check(&format!(
+                "busy; controllers; in-progress tailing; Journal(NotSuperuser(0)) 0..130; \
+                 Journal(IsolatedWithActive(0)) 1..25; {restart}; NameNodeDown(Active) 24..113; \
+                 Partitioned(Standby, QuorumHost(0), Rejected) 25..110; \
+                 Partitioned(Active, QuorumHost(2), Rejected) 110..130"
+            ));
+        }
+    }
+
+    #[test]
+    fn a_disk_is_reverted_to_a_time_before_the_failover() {
+        let revert = "JournalNodeDown(2, Stop) 1..2; Journal(DiskReverted(2)) 1..38";
+        for failover in [
+            "controllers; Journal(IsolatedWithActive(0)) 15..40; Journal(Write) 43..44",
+            "FailoverTo(Standby) 15..16; Journal(NotSuperuser(2)) 0..45",
+        ] {
+            check_accepting(&format!("{revert}; {failover}"), &["a reverted disk"]);
+        }
+    }
+
+    #[test]
+    fn a_block_is_lost_during_a_restart() {
+        check("JournalNodeDown(2, Stop) 1..2; Journal(BlockLost(2)) 1..5");
+    }
+
+    #[test]
+    fn a_node_restarts_beside_a_stalled_disk() {
+        check(
+            "Journal(DiskStalled(1)) 0..45; JournalNodeDown(2, Crash) 2..3; \
+             Journal(OkToStop(2)) 3..4",
+        );
+    }
+
+    #[test]
+    fn the_writer_cancels_its_call_to_the_slowest_node() {
+        check("in-progress tailing; JournalNodeDown(2, Crash) 1..2");
+        let schedule = "in-progress tailing; Journal(OkToStop(0)) 1..2";
+        let trace = simulate(&["--restarts", "--seed", "0", "--schedule", schedule]);
+        assert!(trace.contains("** StopAllowed"), "{trace}");
     }
 
     #[test]

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
+use std::ops::Range;
 use std::task::Waker;
 use std::time::Duration;
 
@@ -47,6 +48,8 @@ pub(super) struct Endpoint {
     pub(super) reader: Option<Waker>,
     pub(super) open_halves: u8,
     can_send: bool,
+    /// The time in which this end only retransmits, because an acknowledgement was lost.
+    awaiting_ack: Option<Range<Instant>>,
     /// Whether this end has received data, and has sent nothing since.
     pub(super) is_idle: bool,
 }
@@ -142,6 +145,7 @@ impl Tcp {
                 reader: None,
                 open_halves: 2,
                 can_send: true,
+                awaiting_ack: None,
                 is_idle: false,
             }
         }));
@@ -160,7 +164,12 @@ impl Tcp {
         if matches!(endpoint.inbox.front(), Some((_, Segment::Fin | Segment::Reset))) {
             endpoint.reader.take().into_iter().for_each(Waker::wake);
         }
-        let (fate, arrival) = self.transmit(id, Instant::now());
+        let now = Instant::now();
+        endpoint.awaiting_ack.take_if(|span| span.end <= now);
+        let blocked = endpoint.awaiting_ack.as_ref().filter(|span| span.contains(&now));
+        let sent_at = blocked.map_or(now, |span| span.end);
+        let (fate, arrival) = self.transmit(id, sent_at);
+        self.acknowledge(id, arrival);
         self.endpoints[id].can_send = is_data && fate == Fate::Delivered;
         if fate == Fate::Rejected {
             self.enqueue(id, arrival, Segment::Reset);
@@ -170,6 +179,17 @@ impl Tcp {
             self.enqueue(id ^ 1, arrival, segment);
         } else if is_data {
             self.reset_peer(id ^ 1, arrival);
+        }
+    }
+
+    /// Makes a sender stop at its next retransmission timeout if the acknowledgement is lost.
+    fn acknowledge(&mut self, sender: EndpointId, at: Instant) {
+        let from = self.endpoints[sender ^ 1].address;
+        let to = self.endpoints[sender].address;
+        if from.ip() != to.ip() && self.routes.fate(from, to, at) == Fate::Dropped {
+            let (_, acknowledged_at) = self.transmit(sender ^ 1, at);
+            let span = at + FIRST_RETRANSMISSION_TIMEOUT..acknowledged_at;
+            self.endpoints[sender].awaiting_ack.get_or_insert(span);
         }
     }
 

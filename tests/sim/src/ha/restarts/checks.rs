@@ -8,7 +8,7 @@ use test_support::schedule::{Schedule, TimedFault};
 
 use super::cluster::run;
 use crate::Violation;
-use crate::ha::record::{Event, Record, SAMPLE_INTERVAL};
+use crate::ha::record::{Event, Record, SAMPLE_INTERVAL, Service};
 use crate::ha::{Daemons, RunPlan, Verdict};
 use crate::hosts::NODES;
 
@@ -43,8 +43,8 @@ pub fn judge(schedule: &Schedule, order: u64) -> Verdict {
     }
     let harm = first_abort(&record).and_then(|at| {
         let survives = |round: u64| {
-            first_abort(&run(&RunPlan::new(schedule, Daemons::Reference, order ^ (round << 48))))
-                .is_none()
+            let plan = RunPlan::new(schedule, Daemons::Reference, order ^ (round << 48));
+            keeps_namenodes(schedule, &run(&plan))
         };
         let property = if record.events.contains(&(at, Event::AbortedOnStaleConnection)) {
             exceptions.insert(STALE_TAILER_CONNECTION);
@@ -76,6 +76,16 @@ pub fn judge(schedule: &Schedule, order: u64) -> Verdict {
 
 fn first_abort(record: &Record) -> Option<Duration> {
     record.times(|event| matches!(event, Event::Lost(..))).next()
+}
+
+/// Whether no NameNode aborted, and the schedule killed none that was suspended or stuck in a write.
+fn keeps_namenodes(schedule: &Schedule, record: &Record) -> bool {
+    let hides_abort = |TimedFault(fault, span): &TimedFault| {
+        let Fault::NameNodeDown(role) = fault else { return false };
+        let service = record.sample_before(span.start).map(|it| it.services[*role as usize]);
+        matches!(service, Some(Service::Frozen | Service::ReadsOnly | Service::Changing))
+    };
+    first_abort(record).is_none() && !schedule.faults.iter().any(hides_abort)
 }
 
 /// Whether the promise that nodes can be restarted in any order covers a fault.
@@ -161,7 +171,10 @@ fn wrong_yes(schedule: &Schedule, record: &Record) -> Option<Violation> {
         let Event::StopAllowed { node, took } = *event else { return None };
         let begun = at.saturating_sub(took.min(POLL_DURATION));
         let samples = record.usable_nodes.get(sample(begun)..=sample(*at) + 1)?;
-        let has_first_writer = record.times(is_role_change).all(|changed| changed > *at);
+        let has_first_writer = record.times(is_role_change).all(|changed| changed > *at)
+            && record.samples[..=sample(*at) + 1]
+                .iter()
+                .all(|it| it.services[Role::Active as usize] != Service::Down);
         let is_partitioned = |other| {
             schedule.faults.iter().any(|TimedFault(fault, span)| {
                 separates_first_writer(*fault, other)

@@ -90,11 +90,19 @@ fn restarts(seed: &mut Seed) -> Vec<TimedFault> {
 fn lost_host(seed: &mut Seed, after: Duration, has_controllers: bool) -> Vec<TimedFault> {
     let node = seed.index(3);
     let start = after + seed.millis(0, 14_000);
-    let end = start + seed.millis(30_000, 60_000);
+    let mut end = start + seed.millis(30_000, 60_000);
     let brief = |fault, at| TimedFault(fault, at..at + Duration::from_millis(500));
     let mut faults = vec![TimedFault(Fault::Journal(IsolatedWithActive(node)), start..end)];
     if !has_controllers {
         faults.push(brief(Fault::FailoverTo(Role::Standby), start + gap(seed)));
+    }
+    // If the new writer's calls fail for long enough, the node misses the whole recovery.
+    if seed.percent(15) {
+        let refused = end..end + Duration::from_secs(85);
+        let partition =
+            Fault::Partitioned(Role::Standby, Peers::QuorumHost(node), Packets::Rejected);
+        end = refused.end;
+        faults.push(TimedFault(partition, refused));
     }
     let optional = [
         brief(Fault::Journal(Write), start + gap(seed)),
