@@ -41,13 +41,14 @@ pub fn wait_until<T>(
 }
 
 /// Returns the start time of the process, in clock ticks since boot; `None` if it does not exist or
-/// is a zombie.
+/// is a zombie. The main thread can be a zombie while other threads still hold the sockets.
 pub fn start_time(pid: Pid) -> Option<String> {
     let stat = fs::read_to_string(format!("/proc/{}/stat", pid.as_raw_nonzero())).ok()?;
     // The name in parentheses may hold anything; the state and the numbers come after it.
     let mut fields = stat.rsplit_once(')')?.1.split_whitespace();
     let state = fields.next()?;
-    (state != "Z").then(|| fields.nth(18).map(str::to_owned)).flatten()
+    let threads = fields.nth(16)?;
+    (state != "Z" || threads != "1").then(|| fields.nth(1).map(str::to_owned)).flatten()
 }
 
 /// The place where a command runs: this machine, or the namespaces of a lab host.
