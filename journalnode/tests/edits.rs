@@ -319,33 +319,6 @@ fn offset(txid: i64) -> u64 {
 }
 
 #[tokio::test]
-async fn a_restart_scans_only_after_the_checkpoint() {
-    let (base, disk) = (tempfile::tempdir().unwrap(), faulty());
-    let first = node(base.path(), Arc::new(disk.clone()));
-    let mut writer = Writer::of(&first, "j").await;
-    writer.start(1).await.unwrap();
-    for txid in 1..=9 {
-        writer.write(1, txid).await.unwrap();
-    }
-    first.close().await;
-    for (last_op, known) in [(6, true), (7, false)] {
-        let checkpoint = Checkpoint {
-            offset: offset(7),
-            last: TxId(6),
-            last_op_offset: offset(last_op),
-            header: LayoutVersion::CURRENT,
-        };
-        let hints = Arc::new(Known { checkpoint: Some(checkpoint), ..Known::default() });
-        let restarted = node(base.path(), Arc::new(disk.clone()));
-        restarted.set_hints(Arc::clone(&hints) as Arc<dyn Hints>);
-        let journal = restarted.journal("j", None).await.unwrap();
-        assert_eq!(journal.status().highest_written, TxId(9), "believed: {known}");
-        assert_eq!(*hints.asked.lock().unwrap(), ["checkpoint j 1"]);
-        restarted.close().await;
-    }
-}
-
-#[tokio::test]
 async fn a_read_starts_at_the_hint_or_where_the_previous_response_ended() {
     let (base, disk) = (tempfile::tempdir().unwrap(), faulty());
     let uncached = JournalOptions { cache_bytes: Some(0), ..options() };

@@ -11,7 +11,7 @@ use journalnode::engine::{self, RequestInfo};
 use journalnode::fetch::SegmentFetcher;
 use journalnode::journal::{Blocking, Journal, JournalOptions};
 use journalnode::storage::StorageOptions;
-use journalnode::storage::disk::Disk;
+use journalnode::storage::disk::{Disk, RealDisk};
 use journalnode::types::{Epoch, JournalId, LayoutVersion, SegmentFile, StorageInfo, TxId};
 use tempfile::TempDir;
 

@@ -25,7 +25,7 @@ pub(super) struct Shared {
     state: watch::Sender<IndexState>,
     rebuild_left: Mutex<Option<Duration>>,
     entries: RwLock<Option<Entries>>,
-    /// An in-memory copy of the checkpoints, so that the owner of a journal can look them up
+    /// An in-memory copy of the checkpoints, so that callers can look them up
     /// without disk I/O.
     checkpoints: RwLock<BTreeMap<JournalId, BTreeMap<TxId, Checkpoint>>>,
     waiting: Mutex<Vec<HistoryEvent>>,

@@ -108,8 +108,6 @@ impl StoreManager {
         match self.try_open() {
             Ok((entries, checkpoints)) => {
                 self.logged = None;
-                // A journal may request its checkpoints while it is being loaded, before it is
-                // indexed.
                 for (journal, checkpoints) in checkpoints {
                     self.shared.set_checkpoints(&journal, checkpoints);
                 }

@@ -24,9 +24,17 @@ const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The state that a process leaves for the next process.
 #[derive(Debug, Serialize, Deserialize)]
-struct ShutdownNote {
+pub(super) struct ShutdownNote {
     state: SavedState,
     connection: WriterConnection,
+}
+
+/// The part of a hand-over that lets the new process recognize the writer, and complete a resumption.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct WriterHandOver {
+    connection: WriterConnection,
+    is_resuming: bool,
+    claim: Option<SavedState>,
 }
 
 /// The state in which the previous process says that it left the journal.
@@ -34,6 +42,17 @@ struct ShutdownNote {
 pub(super) struct SegmentClaim {
     memory: ResumeState,
     segment: ExportedSegment,
+}
+
+impl SegmentClaim {
+    fn save(&self) -> SavedState {
+        SavedState::new(&self.memory, Some(&self.segment))
+    }
+
+    fn restore(saved: SavedState) -> Option<Self> {
+        let (memory, segment) = saved.restore();
+        Some(Self { memory, segment: segment? })
+    }
 }
 
 impl Journal {
@@ -49,36 +68,45 @@ impl Journal {
             // A failure has been logged, and only means that the next process needs a new segment.
             Ok(None) | Err(_) => None,
         };
-        let Some(SegmentClaim { memory, segment }) = claim else { return frozen.leave() };
+        let Some(claim) = claim else { return frozen.leave() };
         let note = ShutdownNote {
-            state: SavedState::new(&memory, Some(&segment)),
+            state: claim.save(),
             connection: self.writer_watch().export_connection(max_idle, Instant::now(), now_ms()),
         };
         if let Owner::Serving(storage) = std::mem::replace(&mut *frozen.owner, Owner::Closed)
             && let Err(error) =
-                self.options.blocking.run(|| storage.close_with_note(segment.first, note))
+                self.options.blocking.run(|| storage.close_with_note(claim.segment.first, note))
         {
             warn!(journal = %self.id, "the next process will need an edit log roll: {error}");
         }
     }
 
-    /// Reads the previous process's note. Loading the journal removes the note, so this comes first.
-    pub(super) fn read_claim(&self) {
-        let note: Option<ShutdownNote> =
-            self.options.blocking.run(|| self.files.clean_shutdown_note());
-        if let Some(note) = note
-            && let (memory, Some(segment)) = note.state.restore()
-        {
-            self.writer_watch().begin_resumption(note.connection, Instant::now(), now_ms());
-            self.claim.send_replace(Some(SegmentClaim { memory, segment }));
+    /// Takes up the previous process's claim, if the journal that has just been loaded matches it.
+    pub(super) fn begin_resumption(&self, note: ShutdownNote) {
+        let Some(claim) = SegmentClaim::restore(note.state) else { return };
+        let checked = self.state().check_resumable(&claim.memory);
+        self.writer_watch().begin_resumption(note.connection, Instant::now(), now_ms());
+        self.claim.send_replace(Some(claim));
+        if let Err(mismatch) = checked {
+            self.abandon_claim(mismatch);
         }
     }
 
-    /// Abandons the claim unless the journal, which has just been loaded, matches it.
-    pub(super) fn check_claim(&self) {
-        let Some(claim) = self.claim.borrow().clone() else { return };
-        if let Err(mismatch) = self.state().check_resumable(&claim.memory) {
-            self.abandon_claim(mismatch);
+    /// Returns what a hand-over passes on about the writer. The journal must be frozen.
+    pub(crate) fn export_writer(&self) -> WriterHandOver {
+        let claim = self.claim.borrow().as_ref().map(SegmentClaim::save);
+        let watch = self.writer_watch();
+        // The connections to this process are handed over, so they do not become stale.
+        let connection = watch.export_connection(Duration::ZERO, Instant::now(), now_ms());
+        WriterHandOver { connection, is_resuming: watch.is_resuming, claim }
+    }
+
+    pub(crate) fn import_writer(&self, passed: WriterHandOver) {
+        self.claim.send_replace(passed.claim.and_then(SegmentClaim::restore));
+        let mut watch = self.writer_watch();
+        watch.begin_resumption(passed.connection, Instant::now(), now_ms());
+        if !passed.is_resuming {
+            watch.end_resumption();
         }
     }
 

@@ -13,7 +13,7 @@ use crate::engine::{
     Answer, EditsQuery, EditsSource, Failure, Refusal, ScanTarget, Tail, TailPeriod,
 };
 use crate::storage::StorageError;
-use crate::types::{JournalId, SegmentFile, TxId};
+use crate::types::{JournalId, TxId};
 
 /// Reads the newest transactions, using position hints to reduce disk reads.
 impl Journal {
@@ -82,21 +82,19 @@ impl Journal {
         hint.into_iter().chain(read).max_by_key(|position| position.txid)
     }
 
-    /// Finds the end of a file. The already verified part of an in-progress segment is not reread,
-    /// unless the node may go on writing that segment.
+    /// Finds the end of the intact part of a file. The index's checkpoint is not used, because a
+    /// recovery that chose a damaged copy for its length could not download that copy.
     pub(super) fn scan(&self, target: ScanTarget) -> Result<Tail, StorageError> {
-        let checkpoint = match target {
-            ScanTarget::Segment(SegmentFile { first, last: None })
-                if self.claimed_epoch().is_none() =>
-            {
-                self.hints.get().and_then(|hints| hints.checkpoint(&self.id, first))
-            }
-            _ => None,
-        };
-        match checkpoint {
-            Some(checkpoint) => self.files.scan_from(target, checkpoint),
-            None => Ok(self.files.scan(target)?.whole_tail()),
+        let scan = self.files.scan(target)?;
+        if let (ScanTarget::Segment(file), Some(last)) = (target, scan.last)
+            && scan.whole != scan.last
+        {
+            let first_bad = scan.whole.map_or(file.first, TxId::next);
+            warn!(journal = %self.id, "{file} is damaged at transaction {first_bad}, so its edits \
+                from there to {last} are ignored. Unless this host has just lost power, check the \
+                disk for errors");
         }
+        Ok(scan.whole_tail())
     }
 }
 

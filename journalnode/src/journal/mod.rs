@@ -50,6 +50,7 @@ use crate::storage::{
 use crate::types::{JournalId, SegmentFile, TxId};
 
 pub use crate::storage::disk::Blocking;
+pub(crate) use clean_shutdown::WriterHandOver;
 pub use edits::{Hints, HintsCell};
 pub(crate) use generation::Generation;
 pub(crate) use hand_over::saved_state::SavedState;
@@ -59,7 +60,6 @@ pub use status::{JournalStatus, Progress, RejoinProgress};
 pub(crate) use waiting::DiskTurns;
 pub use waiting::Running;
 pub use writer::{WriterRelation, WriterSigns};
-pub(crate) use writer_watch::ClientId;
 pub use writer_watch::Writer;
 
 /// One journal: the log of one nameservice on this node.
@@ -139,9 +139,11 @@ impl Journal {
         hints: Arc<HintsCell>,
     ) -> Result<Self, Failure> {
         let journal = Self::unread(id, directory, disk, fetcher, options, hints);
-        journal.read_claim();
+        let note = options.blocking.run(|| journal.files.clean_shutdown_note());
         journal.change(|_, _| Decision::nothing()).await?;
-        journal.check_claim();
+        if let Some(note) = note {
+            journal.begin_resumption(note);
+        }
         Ok(journal)
     }
 

@@ -14,7 +14,7 @@ use crate::engine::Effect;
 use crate::types::Epoch;
 
 /// The ID of one of Hadoop's RPC clients.
-pub(crate) type ClientId = [u8; 16];
+type ClientId = [u8; 16];
 
 /// The writer's connection to a process that is exiting.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -51,7 +51,7 @@ pub(crate) struct WriterWatch {
     waiting: u32,
     left_whole: bool,
     /// The RPC client that sent the last batch; unknown after a crash.
-    pub(crate) client: Option<ClientId>,
+    client: Option<ClientId>,
     /// The time of the writer's last call, including reads.
     last_call: Option<Instant>,
     pub(super) last_edit: Option<Instant>,

@@ -187,12 +187,12 @@ impl RestartCoordinator {
         // The quorum may need a segment that was not confirmed yet when the signal arrived.
         let resume = async {
             join_all(self.journals.iter().map(|journal| self.resume(journal))).await;
-            pending().await
+            pending::<()>().await;
         };
         tokio::select! {
             biased;
             () = guard => {}
-            never = resume => never,
+            () = resume => {}
         }
     }
 

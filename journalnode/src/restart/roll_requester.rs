@@ -177,8 +177,8 @@ fn describe_obstacle(quorum: &QuorumState) -> String {
     let missing = quorum.describe_missing();
     match quorum.members.iter().any(|node| node.state == MemberState::Untestable) {
         true => format!(
-            "it is unknown whether the NameNode has a quorum: {missing}. Wait for the standby's next \
-             roll, or run `journalnode ok-to-stop && hdfs dfsadmin -rollEdits` on this host"
+            "it is unknown whether the NameNode has a quorum: {missing}. This node will be in sync \
+             after the standby's next roll"
         ),
         false => format!("the NameNode would abort without a quorum: {missing}"),
     }

@@ -45,10 +45,10 @@ async fn positions_lead_close_to_every_transaction() {
 }
 
 /// A full scan of this file stops early, because the length of its second operation points past the
-/// end. Finding all of it proves that it was not read from the start.
+/// end. A recovery must not be offered the unreadable part, whatever the index has validated.
 #[cfg_attr(not(feature = "rocksdb"), ignore = "an index in memory is gone with the process")]
 #[tokio::test(flavor = "multi_thread")]
-async fn a_restart_does_not_read_again_what_was_validated() {
+async fn a_restart_finds_damage_in_what_the_index_has_validated() {
     let place = Place::new();
     let node = FollowedNode::start(&place);
     let mut writer = node.writer().await;
@@ -63,7 +63,7 @@ async fn a_restart_does_not_read_again_what_was_validated() {
     let node = FollowedNode::start(&place);
     node.until_ready().await;
     let loaded = node.journal().await.status();
-    assert_eq!(loaded.highest_written, TxId(1000));
+    assert_eq!(loaded.highest_written, TxId(1));
     node.stop().await;
 
     fs::remove_dir_all(place.index()).unwrap();

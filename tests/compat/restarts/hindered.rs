@@ -26,6 +26,7 @@ const SHARED_EDITS: &str = "dfs.namenode.shared.edits.dir";
 fn a_hindered_namenode_survives_restarts() {
     WorkDir::run("restarts.hindered", |root| {
         let (mut cluster, _relay) = survive(builder(root))?;
+        reload_before_the_confirmation(&mut cluster).context("reload")?;
         return_from_hadoops_journalnode(&mut cluster).context("after Hadoop's JournalNode")?;
         tell_an_observer_from_the_active(&cluster).context("observer")
     });
@@ -112,6 +113,24 @@ fn restart_beside_a_busy_namenode(cluster: &mut Cluster) -> Result<()> {
     fs::remove_dir(marker)?;
     ensure!(fs::read_to_string(cluster.namenodes[0].log())?.contains("BusyCallQueue rejected"));
     conclude(cluster, &load, "beside a busy NameNode")
+}
+
+/// The first node waits for the second, which is down.
+fn reload_before_the_confirmation(cluster: &mut Cluster) -> Result<()> {
+    cluster.await_all_equal()?;
+    cluster.journalnodes[1].terminate()?;
+    let first = &mut cluster.journalnodes[0];
+    first.terminate()?;
+    first.start()?;
+    ensure_tool(first, &["status"], 1, "waiting for its peers")?;
+    first.hand_over()?;
+    let before = rolls(cluster)?;
+    cluster.journalnodes[1].start()?;
+    for node in &cluster.journalnodes {
+        await_in_sync(node, WAIT_TIMEOUT)?;
+    }
+    ensure!(rolls(cluster)? == before, "a node needed a roll");
+    cluster.mkdirs("/after-the-reload")
 }
 
 fn return_from_hadoops_journalnode(cluster: &mut Cluster) -> Result<()> {

@@ -162,8 +162,18 @@ fn help_two_of_hadoops(mut cluster: Cluster) -> Result<()> {
     cluster.journalnodes[0].terminate()?;
     ensure!(rolls(&cluster)? > before, "no roll was requested for Hadoop's node");
     conclude(&cluster, &load, "stopped beside an excluded node of Hadoop's")?;
+    start_beside_idle_hadoops(&mut cluster)
+}
+
+/// Only new edits show that the disks of Hadoop's nodes would take the edit of a roll.
+fn start_beside_idle_hadoops(cluster: &mut Cluster) -> Result<()> {
+    let before = rolls(cluster)?;
     cluster.journalnodes[0].start()?;
-    ensure_tool(&cluster.journalnodes[2], &["ok-to-stop", "--wait"], 0, "can be stopped")
+    await_logged(&mut cluster.journalnodes[0], "cannot be tested while no client is writing")?;
+    ensure!(rolls(cluster)? == before, "a roll was requested without evidence");
+    let load = start_load(cluster, "resumed")?;
+    ensure_tool(&cluster.journalnodes[2], &["ok-to-stop", "--wait"], 0, "can be stopped")?;
+    conclude(cluster, &load, "after an idle time beside Hadoop's")
 }
 
 fn restart_one_beside_hadoops(cluster: &mut Cluster) -> Result<()> {

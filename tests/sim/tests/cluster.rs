@@ -278,8 +278,11 @@ mod restarts {
 
     #[test]
     fn nodes_restart_in_a_short_safe_mode() {
-        check(
-            "busy; SafeMode(Active) 0..7; JournalNodeDown(0, Stop) 1..2; JournalNodeDown(1, Stop) 1..2",
+        // The final failover comes less than 10 s after the restarts.
+        check_accepting(
+            "busy; SafeMode(Active) 0..7; JournalNodeDown(0, Stop) 1..2; \
+             JournalNodeDown(1, Stop) 1..2",
+            &["a promotion reuses connections"],
         );
     }
 }

@@ -17,7 +17,7 @@ use rustix::net::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::journal::{ClientId, ExportedJournal, SavedState};
+use crate::journal::{ExportedJournal, SavedState, WriterHandOver};
 use crate::types::{BadJournalId, JournalId};
 
 /// The maximum size of a message, in bytes.
@@ -163,7 +163,7 @@ pub(super) enum Message {
     /// New to old: the new process is exiting, for the given reason.
     Refused(String),
     /// Old to new: a journal, sent with its lock.
-    Journal(WireJournal),
+    Journal(Box<WireJournal>),
     /// Old to new: a connection, sent with its socket and the bytes already read from it.
     Connection(WireConnection),
     /// Old to new: all journals and connections have been sent.
@@ -222,8 +222,8 @@ pub(super) struct WireJournal {
     state: SavedState,
     out_of_step: bool,
     left_whole: bool,
-    /// The writer's RPC client. Versions before 0.1.3 neither send nor read this field.
-    pub(super) writer_client: Option<ClientId>,
+    /// Versions before 0.1.3 neither send nor read this field.
+    pub(super) writer: Option<WriterHandOver>,
 }
 
 impl WireConnection {
@@ -268,7 +268,7 @@ impl WireProtection {
 }
 
 impl WireJournal {
-    pub(super) fn new(journal: &ExportedJournal, writer_client: Option<ClientId>) -> Self {
+    pub(super) fn new(journal: &ExportedJournal, writer: WriterHandOver) -> Self {
         let ExportedJournal { id, directory, memory, segment, out_of_step, left_whole, .. } =
             journal;
         Self {
@@ -277,7 +277,7 @@ impl WireJournal {
             state: SavedState::new(memory, segment.as_ref()),
             out_of_step: *out_of_step,
             left_whole: *left_whole,
-            writer_client,
+            writer: Some(writer),
         }
     }
 

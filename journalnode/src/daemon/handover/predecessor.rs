@@ -137,7 +137,7 @@ async fn take_all(mut channel: Channel, node: &JournalNode) -> Result<Taken, Han
         (channel, incoming) = receive(channel).await?;
         let ReceivedMessage { message, body, mut descriptors } = incoming;
         let taken = match (message, descriptors.pop()) {
-            (Message::Journal(journal), Some(lock)) => resume_journal(node, journal, lock),
+            (Message::Journal(journal), Some(lock)) => resume_journal(node, *journal, lock),
             (Message::Connection(connection), Some(stream)) => {
                 connection.passed(stream, body).map(|passed| connections.push(passed))
             }
@@ -193,12 +193,12 @@ async fn refuse(channel: Channel, why: String) -> HandOverError {
 }
 
 fn resume_journal(node: &JournalNode, journal: WireJournal, lock: OwnedFd) -> Result<(), String> {
-    let writer_client = journal.writer_client;
+    let writer = journal.writer.clone();
     let passed = journal.passed(lock).map_err(|error| error.to_string())?;
     let id = passed.id.clone();
     node.resume(passed).map_err(|error| format!("journal {id}: {error}"))?;
-    if let Some(journal) = node.loaded_by_name(id.as_str()) {
-        journal.writer_watch().client = writer_client;
+    if let Some((journal, writer)) = node.loaded_by_name(id.as_str()).zip(writer) {
+        journal.import_writer(writer);
     }
     Ok(())
 }

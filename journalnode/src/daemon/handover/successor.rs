@@ -13,7 +13,7 @@ use tracing::{info, warn};
 
 use super::channel::{Channel, Message, ReceivedMessage, WireConnection, WireJournal};
 use super::{HandOverError, HandOverState, Program};
-use crate::journal::{ClientId, ExportedJournal, FrozenJournal, Journal};
+use crate::journal::{ExportedJournal, FrozenJournal, Journal, WriterHandOver};
 
 /// The timeout for the new process to become ready. This process keeps serving in the meantime.
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
@@ -254,8 +254,8 @@ async fn freeze(journals: &[Arc<Journal>]) -> Vec<FrozenJournal<'_>> {
     frozen
 }
 
-/// A journal, and the RPC client of its writer.
-type PassedJournal = (ExportedJournal, Option<ClientId>);
+/// A journal, and what this process knows about its writer.
+type PassedJournal = (ExportedJournal, WriterHandOver);
 
 fn pass_all(
     journals: &[Arc<Journal>],
@@ -264,8 +264,9 @@ fn pass_all(
     let mut passed = Vec::new();
     for (journal, frozen) in journals.iter().zip(frozen) {
         let failed = |source| HandOverError::Journal { id: journal.id().clone(), source };
-        let writer_client = journal.writer_watch().client;
-        passed.extend(frozen.pass().map_err(failed)?.map(|exported| (exported, writer_client)));
+        passed.extend(
+            frozen.pass().map_err(failed)?.map(|exported| (exported, journal.export_writer())),
+        );
     }
     Ok(passed)
 }
@@ -276,8 +277,8 @@ fn send_all(
     connections: &[Connection],
     deadline: Instant,
 ) -> io::Result<()> {
-    for (journal, writer_client) in journals {
-        let message = Message::Journal(WireJournal::new(journal, *writer_client));
+    for (journal, writer) in journals {
+        let message = Message::Journal(Box::new(WireJournal::new(journal, writer.clone())));
         channel.send(&message, &[], &[journal.lock.as_fd()], left(deadline)?)?;
     }
     for (ExportedConnection { stream, carried }, protection) in connections {

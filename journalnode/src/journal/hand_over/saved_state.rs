@@ -7,7 +7,7 @@ use crate::engine::{OpenSegment, ResumeState};
 use crate::storage::ExportedSegment;
 use crate::types::{Epoch, LayoutVersion, StorageInfo, TxId};
 
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct SavedState {
     info: Option<WireInfo>,
     last_promised_epoch: i64,
@@ -19,7 +19,7 @@ pub(crate) struct SavedState {
     open: Option<WireSegment>,
 }
 
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 struct WireInfo {
     layout_version: i32,
     namespace_id: i32,
@@ -27,7 +27,7 @@ struct WireInfo {
     c_time: i64,
 }
 
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 struct WireSegment {
     first: i64,
     layout_version: i32,
