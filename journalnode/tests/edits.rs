@@ -32,6 +32,13 @@ impl Given {
     }
 
     async fn with(options: JournalOptions) -> Self {
+        let mut given = Self::uncommitted(options).await;
+        given.writer.commit_all().await;
+        given
+    }
+
+    /// Creates the same segments, but reports no committed transaction to the node.
+    async fn uncommitted(options: JournalOptions) -> Self {
         let (base, disk) = (TempDir::new().unwrap(), faulty());
         let node = node_with(base.path(), Arc::new(disk.clone()), options);
         let mut writer = Writer::of(&node, "j").await;
@@ -41,7 +48,6 @@ impl Given {
         for txid in 10..=12 {
             writer.write(10, txid).await.unwrap();
         }
-        writer.commit_all().await;
         Self { base, disk, writer }
     }
 
@@ -234,7 +240,7 @@ async fn a_standby_that_polls_once_a_minute_is_not_held_back() {
 
 #[tokio::test]
 async fn without_a_cache_the_key_is_named_and_committed_edits_are_served_all_the_same() {
-    let mut given = Given::with(JournalOptions { cache_bytes: None, ..options() }).await;
+    let mut given = Given::uncommitted(JournalOptions { cache_bytes: None, ..options() }).await;
     let refused = given.edits(1, 9).await.unwrap_err();
     assert!(refused.to_string().contains("dfs.ha.tail-edits.in-progress"), "{refused}");
     let journal = Arc::clone(&given.writer.journal);
