@@ -181,11 +181,8 @@ pub struct Checkpoint {
 ///   than the checkpoint. A full scan would now end at the damage, because it trusts nothing after
 ///   it ([`Scan::whole_tail`]).
 ///
-/// Ignoring damage before the checkpoint is safe because the end of a segment acts as a vote in a
-/// recovery. The transactions before the checkpoint were acknowledged, and reporting fewer would be
-/// a vote against them. The transactions after the checkpoint are evaluated as on an undamaged
-/// disk. The result does not guarantee that the content is intact: readers, peers that fetch a
-/// segment, and the scrubber verify every operation.
+/// The result does not guarantee that the content is intact. The daemon therefore reads a segment
+/// in full before it reports the end to a recovery, which could otherwise choose a damaged copy.
 pub fn scan_from<S: ReadAt + ?Sized>(
     source: &S,
     checkpoint: Checkpoint,

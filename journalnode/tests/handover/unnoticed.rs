@@ -142,8 +142,9 @@ fn the_new_process_applies_a_changed_configuration() {
     );
     node.hand_over();
     writing.write();
-    // Only a node with a cache answers this.
-    let edits = requests::journaled_edits(J, 1, 10);
+    // Only a node with a cache answers this. The cache begins with the first batch that the new
+    // process has received.
+    let edits = requests::journaled_edits(J, 2, 10);
     writing.connection.call("getJournaledEdits", &edits).ok::<()>();
 }
 
