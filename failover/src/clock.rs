@@ -5,7 +5,6 @@
 use std::sync::Mutex;
 use std::time::Duration;
 
-use hadoop_common::mutant;
 use rustix::time::{ClockId, clock_gettime};
 use tokio::time::Instant;
 
@@ -49,7 +48,7 @@ struct Suspends {
 impl Suspends {
     fn elapsed(&mut self, earlier: Instant, now: Instant, total: Duration) -> Duration {
         let length = total.saturating_sub(*self.total.get_or_insert(total));
-        if length >= SHORTEST_SUSPEND && !mutant::is("ignore-a-suspend-of-the-host") {
+        if length >= SHORTEST_SUSPEND {
             (self.total, self.last) = (Some(total), Some((now, length)));
         }
         let suspend = self.last.filter(|(noticed, _)| earlier < *noticed);

@@ -11,7 +11,6 @@ use hadoop_common::conf::HostPort;
 use hadoop_common::host::ports::{self, ZKFC};
 use hadoop_common::internal::simple_user;
 use hadoop_common::internal::task;
-use hadoop_common::mutant;
 use hadoop_common::security::{CachedGroups, GroupMapping, SystemGroups};
 use hadoop_common::supervisor::{Supervisor, Watchdog};
 use hadoop_ipc::kerberos::Service;
@@ -280,9 +279,6 @@ async fn shut_down(
     keeper: Option<&RunningKeeper>,
 ) -> Exit {
     let deadline = Instant::now() + STOP_TIMEOUT;
-    if let Some(keeper) = keeper.filter(|_| mutant::is("withdraw-the-lease-first")) {
-        keeper.stop().await;
-    }
     handle.stop(exit.stop());
     let ended = running.await;
     // If the whole host is shutting down, the NameNode is about to exit. The lease record must then

@@ -6,7 +6,6 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use hadoop_common::internal::task;
-use hadoop_common::mutant;
 use tokio::time::{Instant, timeout};
 use tokio_util::task::AbortOnDropHandle;
 
@@ -181,9 +180,6 @@ impl Executor {
     fn create_lock(&mut self, no: CallId, seq: SessionSeq, data: Bytes) {
         let namenodes = Arc::clone(&self.namenodes);
         self.request(no, seq, Answer::LockCreated, async move |session| {
-            if seq != SessionSeq::FIRST && mutant::is("step-down-for-the-own-old-session") {
-                return session.create_lock(data).await;
-            }
             LockTakeover { session, namenodes, data }.run().await
         });
     }
@@ -242,7 +238,7 @@ impl Executor {
         let request = self.sessions.find(session).map(request).ok_or(LockError::SessionExpired);
         let is_open = request.is_ok();
         let call = async move { Input::Answered(no, answer(async { request?.await }.await), None) };
-        if is_open && !mutant::is("deliver-responses-in-any-order") {
+        if is_open {
             self.sessions.enqueue(session, Box::pin(failing_on_panic(no, call)));
         } else {
             self.spawn_input(no, call);

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use evidence::EvidenceCollector;
 use hadoop_common::internal::task;
-use hadoop_common::mutant;
 use lease_expiry::LeaseExpiry;
 use old_active::OldActive;
 use tokio::sync::Notify;
@@ -154,7 +153,7 @@ impl Fencing {
     ) -> FenceReport {
         let is_host_silent = is_host_silent(fault);
         let was_unreachable = is_host_silent || fault.kind == FaultKind::Refused;
-        let is_graceful_first = was_unreachable && !mutant::is("kill-a-namenode-that-is-back");
+        let is_graceful_first = was_unreachable;
         let fresh_login = Box::pin(async {
             let mut login = tokio::select! {
                 login = fresh_login => login.unwrap_or_default(),
@@ -344,7 +343,6 @@ async fn log_in_when_back(
     old: &OldActive,
 ) -> Option<PreparedLogin> {
     while PortState::of(&old.namenode.service_address, RECONNECT_TIMEOUT).await == PortState::Silent
-        || mutant::is("wait-for-the-first-login")
     {
         sleep(RECONNECT_INTERVAL).await;
     }

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use hadoop_common::internal::task;
-use hadoop_common::mutant;
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
@@ -246,9 +245,7 @@ pub(crate) async fn keep_lock_of_silent_namenode(
     namenodes: &NameNodes,
     data: Bytes,
 ) -> Result<(), LockError> {
-    if !mutant::is("let-the-lock-expire-after-a-reload")
-        && take_over_if(session.as_ref(), data, namenodes.is_own_silent()).await?
-    {
+    if take_over_if(session.as_ref(), data, namenodes.is_own_silent()).await? {
         info!("took over the lock from the previous process; waiting for the NameNode to respond");
     }
     Ok(())

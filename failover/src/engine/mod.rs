@@ -75,8 +75,6 @@ pub use interface::{
 };
 pub use outcome::{Breadcrumb, Evidence, Fault, FenceOutcome, LockError, Refusal};
 pub use reason::{LeaveReason, Reason};
-#[cfg(test)]
-pub(crate) use settings::Mutant;
 pub use settings::{EvidencePolicy, FlapGuard, Settings};
 pub use time::Time;
 

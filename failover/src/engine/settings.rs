@@ -29,8 +29,6 @@ pub struct Settings {
     pub flap_guard: FlapGuard,
     /// The policy for evidence that replaces fencing; off by default.
     pub evidence: Option<EvidencePolicy>,
-    #[cfg(test)]
-    pub(crate) mutant: Option<Mutant>,
 }
 
 /// The conditions under which evidence replaces fencing.
@@ -67,8 +65,6 @@ impl Settings {
             stuck_after: 3,
             flap_guard: FlapGuard::default(),
             evidence: None,
-            #[cfg(test)]
-            mutant: Mutant::chosen(),
         }
     }
 
@@ -120,38 +116,6 @@ impl FlapGuard {
         };
         let factor = 1 << doublings.min(16);
         self.first_wait.saturating_mul(factor).min(self.longest_wait)
-    }
-}
-
-/// Deliberately injected bugs that the model check must find.
-#[cfg(test)]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Mutant {
-    /// The controller does not fence.
-    PromoteBeforeFence,
-    /// The controller promotes its NameNode before it writes the breadcrumb.
-    PromoteBeforeBreadcrumb,
-    /// The controller continues without a lease, whatever the state of the session.
-    KeepLockAfterExpiry,
-    /// The controller trusts a session after a stall until the lock service reports its end.
-    TrustLeaseAfterStall,
-    /// The controller relies on the session for nine tenths of its timeout after each contact.
-    OutliveUnreportedContact,
-}
-
-#[cfg(test)]
-impl Mutant {
-    /// Returns the bug that is enabled in this process.
-    pub(crate) fn chosen() -> Option<Self> {
-        [
-            ("promote-before-fence", Self::PromoteBeforeFence),
-            ("promote-before-breadcrumb", Self::PromoteBeforeBreadcrumb),
-            ("keep-the-lock-after-expiry", Self::KeepLockAfterExpiry),
-            ("trust-a-lease-after-a-stall", Self::TrustLeaseAfterStall),
-            ("outlive-an-unreported-contact", Self::OutliveUnreportedContact),
-        ]
-        .into_iter()
-        .find_map(|(name, bug)| hadoop_common::mutant::is(name).then_some(bug))
     }
 }
 

@@ -4,7 +4,6 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use hadoop_common::conf::{HostPort, QuorumJournalUri};
 use hadoop_common::journal_nodes::SharedJournal;
-use hadoop_common::mutant;
 use hadoop_proto::Required;
 use hadoop_proto::hdfs::{NamespaceInfoProto, VersionRequestProto, VersionResponseProto};
 use hadoop_proto::qjournal::{
@@ -91,11 +90,7 @@ impl JournalQuorum {
         };
         // A node that closes the connection may have denied access or crashed. A second call shows which.
         let call = async |node: &BoundedClient| match call_once(node).await {
-            Err(Fault { kind: FaultKind::Broken(_), .. })
-                if !mutant::is("count-a-crashed-journalnode") =>
-            {
-                call_once(node).await
-            }
+            Err(Fault { kind: FaultKind::Broken(_), .. }) => call_once(node).await,
             result => result,
         };
         let mut calls: FuturesUnordered<_> = this.clients.iter().map(call).collect();
@@ -230,7 +225,7 @@ pub(crate) fn journal_of_lease(
 }
 
 fn is_unreachable(fault: &Fault) -> bool {
-    fault.is_silence() || fault.kind == FaultKind::Refused || mutant::is("block-on-access-denied")
+    fault.is_silence() || fault.kind == FaultKind::Refused
 }
 
 /// An epoch that a majority of JournalNodes has promised.

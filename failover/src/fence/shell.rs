@@ -7,7 +7,6 @@ use std::pin::pin;
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
-use hadoop_common::mutant;
 use rustix::io::Errno;
 use rustix::process::Signal;
 use tokio::process::Command;
@@ -75,9 +74,7 @@ impl ShellMethod<'_> {
         }
         let log = OutputLog::new(self.argument);
         let status = self.await_end(group, &log).await?;
-        if status.success()
-            || (status.code() == Some(127) && mutant::is("treat-exit-127-as-fenced"))
-        {
+        if status.success() {
             return Ok(());
         }
         Err(format!("the command failed with {status}{}", log.last_line()))

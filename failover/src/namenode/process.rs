@@ -5,7 +5,6 @@ use hadoop_common::conf::HostPort;
 use hadoop_common::host::ports::{Daemon, Kind, PortOwner};
 use hadoop_common::internal::task;
 use hadoop_common::internal::without_error_codes;
-use hadoop_common::mutant;
 use rustix::param::clock_ticks_per_second;
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use serde::{Deserialize, Serialize};
@@ -78,7 +77,7 @@ impl NameNodeProcess {
             return Ok(());
         }
         // The kernel silently drops SIGSTOP and SIGKILL for PID 1 of the sender's own namespace.
-        if self.pid == 1 && !mutant::is("offer-a-lease-for-pid-1") {
+        if self.pid == 1 {
             return Err(
                 "the NameNode is PID 1 of its container and cannot be suspended; start it \
                         under an init process such as tini"

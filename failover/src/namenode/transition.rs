@@ -6,7 +6,6 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use hadoop_common::conf::HostPort;
-use hadoop_common::mutant;
 use tokio::time::{Instant, sleep, sleep_until};
 use tracing::warn;
 
@@ -74,8 +73,7 @@ impl TransitionProgress {
             now.saturating_sub(*then) * MIN_CORE_FRACTION >= elapsed.saturating_sub(*at)
         });
         self.samples.extend(cpu_time.map(|cpu_time| (elapsed, cpu_time)));
-        let may_overrun = is_working && !mutant::is("give-up-on-a-working-namenode");
-        elapsed < self.timeout || may_overrun && elapsed < longest_transition(self.timeout)
+        elapsed < self.timeout || is_working && elapsed < longest_transition(self.timeout)
     }
 }
 

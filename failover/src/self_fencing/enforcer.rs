@@ -191,7 +191,7 @@ impl LeaseEnforcer {
     pub(super) fn record_epochs(&self, requested_at: Duration, nodes: &[String], epochs: &Epochs) {
         let mut state = locked(&self.state);
         if let Some(leased) = state.leased.as_mut().filter(|one| one.journal_nodes == nodes) {
-            leased.lease.record_epochs(requested_at, since_boot(), epochs);
+            leased.lease.record_epochs(requested_at, epochs);
             state.enforce();
         }
     }

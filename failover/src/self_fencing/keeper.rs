@@ -9,7 +9,6 @@ use futures_util::future::join_all;
 use hadoop_common::conf::QuorumJournalUri;
 use hadoop_common::internal::task;
 use hadoop_common::journal_nodes::SharedJournal;
-use hadoop_common::mutant;
 use rustix::time::{
     Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec, timerfd_create,
     timerfd_settime,
@@ -110,8 +109,7 @@ impl LeaseKeeper {
         if record.terms.as_ref().is_some_and(|terms| terms.process != process.identity()) {
             return;
         }
-        let is_outdated = store.may_predate_promotion(&self.own, &record).await
-            && !mutant::is("trust-the-epochs-of-an-old-lease");
+        let is_outdated = store.may_predate_promotion(&self.own, &record).await;
         let terms =
             record.terms.filter(|_| !is_outdated).map(|terms| (terms.journal_nodes, terms.epochs));
         let (journal_nodes, epochs) = terms.unwrap_or_default();
@@ -209,7 +207,7 @@ impl LeaseKeeper {
     async fn renew(&self, store: &LeaseStore, election: &ElectionState) -> Result<(), Obstacle> {
         let peers = self.settings.peers.iter().map(|peer| store.is_candidate(&peer.id));
         let candidates = join_all(peers).await;
-        if !candidates.contains(&Ok(true)) && !mutant::is("suspend-next-to-hadoops-zkfc") {
+        if !candidates.contains(&Ok(true)) {
             return match candidates.iter().all(Result::is_ok) {
                 true => Err(Obstacle::Unneeded(
                     "no other zkfc-rs controller in the election could rely on the lease",
@@ -354,7 +352,7 @@ impl LeaseKeeper {
 
     async fn whenever_needed<F: Future<Output = ()>>(&self, poll: impl Fn() -> F) {
         loop {
-            if self.enforcer.needs_epochs() && !mutant::is("renew-the-lease-by-the-lock-alone") {
+            if self.enforcer.needs_epochs() {
                 tokio::join!(poll(), sleep(POLL_INTERVAL));
             } else {
                 sleep(TICK_INTERVAL).await;

@@ -4,18 +4,15 @@
 
 use std::time::Duration;
 
-use hadoop_common::mutant;
 use serde::{Deserialize, Serialize};
 
 /// The time for which a NameNode may serve after the last renewal.
 pub(super) const LEASE_TTL: Duration = Duration::from_secs(3);
 
-/// The lease TTL, plus 10% for clock drift, plus one second in case the enforcer runs late.
-const EXPIRY_WAIT: Duration = Duration::from_millis(4300);
-
-/// Returns the time that another controller waits after it has raised the epoch.
+/// The time that another controller waits after it has raised the epoch: the lease TTL, plus 10%
+/// for clock drift, plus one second in case the enforcer runs late.
 pub(crate) fn expiry_wait() -> Duration {
-    if mutant::is("rely-on-self-fencing-too-early") { LEASE_TTL } else { EXPIRY_WAIT }
+    LEASE_TTL * 11 / 10 + Duration::from_secs(1)
 }
 
 /// The promised epoch of each JournalNode; `None` if the node did not respond.
@@ -87,14 +84,13 @@ impl Lease {
 
     /// Continues the expired lease of a NameNode that a previous process has suspended.
     pub(super) fn of_suspended(epochs: Epochs) -> Self {
-        let is_superseded = mutant::is("kill-a-suspended-namenode-at-a-restart");
-        Self { phase: Phase::Suspended, is_superseded, ..Self::new(Duration::ZERO, epochs) }
+        Self { phase: Phase::Suspended, ..Self::new(Duration::ZERO, epochs) }
     }
 
     /// Replaces the epochs that count as this NameNode's own. Epochs that were read without the
     /// lock are ignored, because they could include another controller's epoch.
     pub(super) fn learn_epochs(&mut self, epochs: Epochs, holds_lock: bool) {
-        if holds_lock || mutant::is("learn-epochs-without-the-lock") {
+        if holds_lock {
             self.own_epochs = fill_in_missing(epochs);
         }
     }
@@ -107,11 +103,10 @@ impl Lease {
     }
 
     /// Records the responses to a request that was sent to the JournalNodes at `requested_at`.
-    pub(super) fn record_epochs(&mut self, requested_at: Duration, now: Duration, epochs: &Epochs) {
+    pub(super) fn record_epochs(&mut self, requested_at: Duration, epochs: &Epochs) {
         match self.judge(epochs) {
             EpochVerdict::Unchanged => {
-                let is_bug = mutant::is("count-self-fencing-from-the-answer");
-                self.renewed_at = self.renewed_at.max(if is_bug { now } else { requested_at });
+                self.renewed_at = self.renewed_at.max(requested_at);
             }
             EpochVerdict::Superseded => {
                 self.is_superseded = true;
@@ -128,9 +123,7 @@ impl Lease {
         let pairs = || self.own_epochs.iter().zip(epochs).filter_map(|(own, new)| own.zip(*new));
         // A node that was down may catch up with the NameNode's own epoch.
         let has_higher_epoch = epochs.iter().max() > self.own_epochs.iter().max();
-        if mutant::is("ignore-new-epochs") && pairs().count() >= majority {
-            EpochVerdict::Unchanged
-        } else if pairs().filter(|(own, new)| new > own).count() >= majority {
+        if pairs().filter(|(own, new)| new > own).count() >= majority {
             EpochVerdict::Superseded
         } else if has_higher_epoch || self.is_contested {
             EpochVerdict::Contested
@@ -273,15 +266,15 @@ mod tests {
         lease.renew_by_lock(at(600));
         assert_eq!(lease.advance(at(600), || true), Some(Resume));
         let mut lease = suspended();
-        lease.record_epochs(at(20), at(20), &OWN.to_vec());
+        lease.record_epochs(at(20), &OWN.to_vec());
         assert_eq!(lease.advance(at(20), || true), Some(Resume));
     }
 
     #[test]
     fn after_one_report_of_a_higher_epoch_only_the_lock_renews_the_lease() {
         let mut lease = suspended();
-        lease.record_epochs(at(20), at(20), &vec![None, Some(5), None]);
-        lease.record_epochs(at(21), at(21), &OWN.to_vec());
+        lease.record_epochs(at(20), &vec![None, Some(5), None]);
+        lease.record_epochs(at(21), &OWN.to_vec());
         assert_eq!(lease.advance(at(21), || true), None);
         lease.renew_by_lock(at(22));
         assert_eq!(lease.advance(at(22), || true), Some(Resume));
@@ -299,16 +292,16 @@ mod tests {
         let mut lease = Lease::of_suspended(OWN.to_vec());
         assert_eq!(lease.advance(at(0), || true), None);
         let mut superseded = lease.clone();
-        lease.record_epochs(at(1), at(1), &OWN.to_vec());
+        lease.record_epochs(at(1), &OWN.to_vec());
         assert_eq!(lease.advance(at(1), || true), Some(Resume));
-        superseded.record_epochs(at(1), at(1), &HIGHER.to_vec());
+        superseded.record_epochs(at(1), &HIGHER.to_vec());
         assert_eq!(superseded.advance(at(1), || true), Some(Kill));
     }
 
     #[test]
     fn a_superseded_namenode_without_an_open_segment_may_show_that_it_is_standby() {
         let mut lease = suspended();
-        lease.record_epochs(at(4), at(4), &HIGHER.to_vec());
+        lease.record_epochs(at(4), &HIGHER.to_vec());
         assert_eq!(lease.advance(at(4), || false), Some(Resume));
         assert_eq!(lease.advance(at(60), || false), None);
         lease.record_active();
@@ -321,7 +314,7 @@ mod tests {
         lease.record_resumed_by_operator();
         lease.record_active();
         assert_eq!(lease.advance(at(60), || true), None);
-        lease.record_epochs(at(61), at(61), &HIGHER.to_vec());
+        lease.record_epochs(at(61), &HIGHER.to_vec());
         assert_eq!(lease.advance(at(61), || true), None);
         lease.record_active();
         assert_eq!(lease.advance(at(61), || true), Some(Kill));

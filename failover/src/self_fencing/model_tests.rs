@@ -235,7 +235,7 @@ impl World {
             Action::Hear => {
                 let (sent_at, answers) = self.pending_poll.take().unwrap();
                 let answers = answers.unwrap().to_vec();
-                self.lease.record_epochs(at(sent_at), at(self.now), &answers);
+                self.lease.record_epochs(at(sent_at), &answers);
             }
             Action::OtherTakesLock => self.other = Other::Promised([false; 3]),
             Action::OtherAsks(node) => self.promise_to_other(node),

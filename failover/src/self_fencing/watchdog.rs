@@ -16,7 +16,6 @@ use std::thread;
 use std::time::Duration;
 
 use hadoop_common::internal::task;
-use hadoop_common::mutant;
 use rustix::fs::{OFlags, fcntl_setfl};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
@@ -53,9 +52,6 @@ struct WatchdogProcess {
 
 /// Makes the enforcer send its lease to a watchdog that reads its configuration with these options.
 pub(crate) fn attach(enforcer: &LeaseEnforcer, generic_options: &[String]) {
-    if mutant::is("rely-on-a-dead-controller") {
-        return;
-    }
     let generic_options = serde_json::Value::from(generic_options).to_string();
     let mut process =
         WatchdogProcess { generic_options, child: None, started: None, has_sent_lease: false };

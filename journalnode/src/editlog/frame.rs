@@ -1,7 +1,5 @@
 use std::convert::Infallible;
 
-use hadoop_common::mutant;
-
 use super::format;
 use super::format::{CHECKSUM_BYTES, OP_INVALID, OpPrefix, PREFIX_BYTES, UNCOUNTED_BYTES};
 
@@ -88,7 +86,7 @@ fn check<S: ReadAt + ?Sized>(
         rest -= bytes.len();
     }
     let expected = window.bytes(at, CHECKSUM_BYTES)?;
-    let good = expected == digest.finalize().to_be_bytes() || mutant::is("skip-the-checksum");
+    let good = expected == digest.finalize().to_be_bytes();
     Ok((good, at + expected.len() as u64))
 }
 

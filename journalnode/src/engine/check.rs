@@ -1,5 +1,3 @@
-use hadoop_common::mutant;
-
 use super::decision::{Draft, Stop};
 use super::{Effect, Refusal, RequestInfo};
 use crate::types::{StorageInfo, TxId};
@@ -16,14 +14,14 @@ pub(super) fn formatted<'a>(draft: &Draft<'a>) -> Result<&'a StorageInfo, Stop> 
 /// otherwise invalid.
 pub(super) fn request(draft: &mut Draft<'_>, info: &RequestInfo) -> Result<(), Stop> {
     let RequestInfo { epoch, ipc_serial, committed_txid } = *info;
-    if epoch < draft.promised && !mutant::is("serve-a-fenced-writer") {
+    if epoch < draft.promised {
         return Err(Refusal::OldEpoch { epoch, promised: draft.promised }.into());
     }
     if epoch > draft.promised {
         formatted(draft)?;
         draft.push(Effect::PromiseEpoch(epoch));
     }
-    if ipc_serial <= draft.serial && !mutant::is("take-a-request-twice") {
+    if ipc_serial <= draft.serial {
         return Err(Refusal::StaleSerial { serial: ipc_serial, highest: draft.serial }.into());
     }
     draft.push(Effect::NoteIpcSerial(ipc_serial));
@@ -37,7 +35,7 @@ pub(super) fn request(draft: &mut Draft<'_>, info: &RequestInfo) -> Result<(), S
 /// so a lower value is refused even if no committed transaction is known yet.
 fn note_committed(draft: &mut Draft<'_>, to: TxId) -> Result<(), Stop> {
     let from = TxId(TxId::to_java(draft.committed));
-    if to < from && !mutant::is("accept-a-lower-committed-txid") {
+    if to < from {
         return Err(Refusal::CommittedBackward { from, to }.into());
     }
     if to != from {
@@ -60,7 +58,7 @@ fn in_service(draft: &Draft<'_>) -> Result<(), Stop> {
 pub(super) fn write_request(draft: &mut Draft<'_>, info: &RequestInfo) -> Result<(), Stop> {
     request(draft, info)?;
     let writer = draft.state.last_writer_epoch;
-    if info.epoch != writer && !mutant::is("ignore-the-writer-epoch") {
+    if info.epoch != writer {
         return Err(Refusal::NotWriterEpoch { epoch: info.epoch, writer }.into());
     }
     Ok(())

@@ -1,5 +1,3 @@
-use hadoop_common::mutant;
-
 use super::decision::{Draft, Stop};
 use super::{Effect, Facts, Refusal, ScanTarget, State, Tail};
 use crate::types::{SegmentFile, SegmentState, TxId};
@@ -78,7 +76,6 @@ pub(super) fn state_of(
     let Some(file) = starting_at(draft.state, first)? else { return Ok(None) };
     let end = match file.last {
         Some(last) => Some(last),
-        None if mutant::is("skip-the-scan-of-a-recovery") => Some(first),
         None => tail(draft.state, facts, file)?.last,
     };
     match end {

@@ -29,7 +29,6 @@ use catch_up::CatchUpSignals;
 use clean_shutdown::SegmentClaim;
 use directory_watch::DirectoryWatch;
 use edits::Positions;
-use hadoop_common::mutant;
 use tokio::sync::{Mutex, MutexGuard, watch};
 use tracing::error;
 use waiting::Waiting;
@@ -408,11 +407,6 @@ impl Journal {
         let done = self.options.blocking.run(|| {
             for effect in effects {
                 let _running = self.waiting.in_flight.begin(effect.name());
-                if mutant::is("serve-from-the-cache-before-durable") {
-                    self.commit(effect, by, Outcome::Done);
-                    storage.apply(effect).map_err(|error| (effect, error))?;
-                    continue;
-                }
                 match storage.apply(effect) {
                     Ok(outcome) => self.commit(effect, by, outcome),
                     Err(error) => return Err((effect, error)),

@@ -6,7 +6,6 @@
 use std::net::SocketAddr;
 use std::time::{Duration, SystemTime};
 
-use hadoop_common::mutant;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
@@ -195,7 +194,6 @@ impl WriterWatch {
     /// Whether the writer's next call may go to the previous process.
     pub(crate) fn may_be_stale(&self, now: Instant) -> bool {
         self.stale_until.is_some_and(|until| now < until)
-            && !mutant::is("ignore-the-writers-old-connection")
     }
 
     /// Describes the connection for the next process. `at_ms` is `now` on the wall clock.

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use hadoop_common::conf::HostPort;
 use hadoop_common::internal::cluster::{JournalNodeInfo, PollErrorKind, ShutdownPhase, SyncState};
-use hadoop_common::mutant;
 
 /// The part of a JournalNode's state that matters for a restart.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -142,7 +141,7 @@ impl Member {
     /// Whether the node is in sync and will not exit without polling its peers again.
     fn is_staying(&self) -> bool {
         let is_leaving = self.shutdown == Some(ShutdownPhase::Leaving);
-        self.is_in_sync() && (!is_leaving || mutant::is("count-a-leaving-journalnode"))
+        self.is_in_sync() && !is_leaving
     }
 
     /// Whether a roll would bring the node back in sync.
@@ -210,7 +209,7 @@ impl QuorumState {
     /// Whether the NameNode would survive a roll. A roll needs a majority, because it writes an
     /// edit before it starts the next segment.
     pub(super) fn allows_roll(&self) -> bool {
-        self.has_lasting_majority() || mutant::is("roll-without-a-quorum")
+        self.has_lasting_majority()
     }
 
     /// Whether any node needs a roll, and cannot request it or may not know that it needs it.

@@ -11,7 +11,6 @@ use std::sync::Arc;
 use std::time::{Instant, SystemTime};
 
 use bytes::Bytes;
-use hadoop_common::mutant;
 
 use super::disk::{Disk, DiskError, DiskFile, HeldLock, LockAttempt, OpenMode};
 use super::error::StorageError;
@@ -224,7 +223,6 @@ impl JournalStorage {
             | Effect::NoteHighestWritten(_)
             | Effect::NoteDamaged { .. }
             | Effect::NoteSound(_) => {}
-            Effect::PromiseEpoch(_) if mutant::is("promise-in-memory-only") => {}
             Effect::PromiseEpoch(epoch) => self.promised.set(self.disk.as_ref(), epoch.0)?,
             Effect::SetWriterEpoch(epoch) => self.writer.set(self.disk.as_ref(), epoch.0)?,
             Effect::SetCommittedTxId(txid) => {
@@ -411,10 +409,6 @@ impl JournalStorage {
     /// finalized.
     fn close_segment(&mut self, trim: bool) -> Result<(), StorageError> {
         let Some(segment) = self.segment.as_mut() else { return Ok(()) };
-        if mutant::is("finalize-before-sync") {
-            self.segment = None;
-            return Ok(());
-        }
         if let Err(failure) = segment.sync() {
             return Err(self.recover_segment(failure));
         }
@@ -440,7 +434,6 @@ impl JournalStorage {
                 "Can't finalize edits file {} since finalized file already exists",
                 from.display()
             ))),
-            renamed if mutant::is("skip-the-directory-sync-of-segments") => Ok(renamed?),
             renamed => Ok(renamed.and_then(|()| self.disk.sync_dir(&self.layout.current))?),
         }
     }

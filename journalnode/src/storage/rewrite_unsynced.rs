@@ -12,8 +12,6 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use hadoop_common::mutant;
-
 use super::disk::{Disk, DiskError, OpenMode, if_found};
 use super::error::StorageError;
 use super::layout::{LAST_PROMISED_EPOCH, LAST_WRITER_EPOCH, Layout, VERSION, with_suffix};
@@ -37,20 +35,17 @@ pub(super) fn settle(
     layout: &Layout,
     segments: &BTreeSet<SegmentFile>,
 ) -> Result<(), StorageError> {
-    let renamed = !mutant::is("trust-a-name-after-a-failed-sync");
-    let recovered = if renamed { settle_records(disk, layout)? } else { BTreeSet::new() };
+    let recovered = settle_records(disk, layout)?;
     for file in segments {
         let path = || layout::path_of(disk, layout, *file);
         if recovered.contains(&file.first) {
             renew_segment(disk, &path()?)?;
-        } else if file.is_in_progress() && !mutant::is("vouch-for-the-page-cache") {
+        } else if file.is_in_progress() {
             rewrite_end(disk, &path()?)?;
         }
     }
-    if renamed {
-        for name in [VERSION, LAST_PROMISED_EPOCH, LAST_WRITER_EPOCH] {
-            renew_small(disk, &layout.current.join(name))?;
-        }
+    for name in [VERSION, LAST_PROMISED_EPOCH, LAST_WRITER_EPOCH] {
+        renew_small(disk, &layout.current.join(name))?;
     }
     Ok(disk.sync_dir(&layout.current)?)
 }

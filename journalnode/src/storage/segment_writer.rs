@@ -1,7 +1,6 @@
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use hadoop_common::mutant;
 
 use super::disk::{Disk, DiskError, DiskFile, OpenMode};
 use super::error::{AppendFault, AppendPhase, StorageError};
@@ -173,7 +172,7 @@ impl SegmentWriter {
 
     /// Makes all written batches durable.
     pub(super) fn sync(&mut self) -> Result<(), AppendFailure> {
-        if self.durable == self.offset || mutant::is("reply-before-sync") {
+        if self.durable == self.offset {
             return Ok(());
         }
         self.sync_file()?;
@@ -234,9 +233,6 @@ impl SegmentWriter {
     /// kernel dropped, and the kernel reports the error only once per descriptor. This function
     /// therefore uses a new descriptor and trusts only `durable`.
     fn cut_to_durable(&mut self, disk: &dyn Disk) -> bool {
-        if mutant::is("trust-a-file-after-a-failed-sync") {
-            return true;
-        }
         disk.open(&self.path, OpenMode::Update)
             .and_then(|file| file.set_len(self.durable).and_then(|()| file.sync_all()))
             .is_ok()

@@ -5,8 +5,6 @@
 use std::cmp::Ordering;
 use std::path::{Path, PathBuf};
 
-use hadoop_common::mutant;
-
 use super::disk::{Disk, DiskError, DiskFile, OpenMode, if_found};
 use super::error::StorageError;
 use super::layout::with_suffix;
@@ -35,14 +33,11 @@ pub(super) fn replace(disk: &dyn Disk, path: &Path, content: &[u8]) -> Result<()
 fn write(disk: &dyn Disk, path: &Path, content: &[u8]) -> Result<(), DiskError> {
     let file = disk.open(path, OpenMode::Truncate { sync_on_write: false })?;
     file.write_all_at(content, 0)?;
-    if mutant::is("rename-before-sync") { Ok(()) } else { file.sync_all() }
+    file.sync_all()
 }
 
 /// Makes the directory entry of `path` durable.
 pub(super) fn sync_parent(disk: &dyn Disk, path: &Path) -> Result<(), DiskError> {
-    if mutant::is("skip-the-directory-sync-of-small-files") {
-        return Ok(());
-    }
     path.parent().map_or(Ok(()), |parent| disk.sync_dir(parent))
 }
 

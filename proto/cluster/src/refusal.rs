@@ -3,7 +3,6 @@
 
 use std::time::Duration;
 
-use hadoop_common::mutant;
 use hadoop_ipc::call::class_name::{RETRIABLE, STANDBY};
 use hadoop_ipc::client::ClientError;
 use tokio::time::sleep;
@@ -16,7 +15,6 @@ pub fn is_busy(error: &ClientError) -> bool {
     let ClientError::Remote(remote) = error else { return false };
     [STANDBY, RETRIABLE].contains(&&*remote.exception.class)
         && is_busy_message(&remote.exception.message)
-        && !mutant::is("take-a-busy-namenode-for-no-writer")
 }
 
 /// Whether the message of a `StandbyException` or `RetriableException` reports a full call queue.
@@ -29,10 +27,7 @@ pub fn is_not_active(error: &ClientError) -> bool {
     let ClientError::Remote(remote) = error else { return false };
     match &*remote.exception.class {
         STANDBY => !is_busy(error),
-        RETRIABLE => {
-            remote.exception.message.contains("still not started")
-                || mutant::is("take-a-busy-namenode-for-no-writer")
-        }
+        RETRIABLE => remote.exception.message.contains("still not started"),
         _ => false,
     }
 }

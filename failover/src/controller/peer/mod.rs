@@ -6,7 +6,6 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use hadoop_common::conf::HostPort;
-use hadoop_common::mutant;
 use hadoop_ipc::net;
 use login::PeerLogin;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
@@ -122,9 +121,7 @@ impl Peer {
         let ports: Vec<_> = ports.into_iter().filter(|address| address.port != 0).collect();
         loop {
             let silence = self.silent_for(limit).await;
-            if is_host_silent(&ports, HOST_PROBE_TIMEOUT).await
-                || mutant::is("skip-the-graceful-step-on-a-running-host")
-            {
+            if is_host_silent(&ports, HOST_PROBE_TIMEOUT).await {
                 return silence;
             }
             sleep(HOST_PROBE_TIMEOUT * 4).await;

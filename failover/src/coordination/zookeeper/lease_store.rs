@@ -4,7 +4,6 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use hadoop_common::mutant;
 use serde::{Deserialize, Serialize};
 
 use super::{CreateMode, Znode, Znodes};
@@ -52,9 +51,6 @@ impl LeaseRecord {
     /// controller renewed it until losing contact with ZooKeeper. One renewal may be late, and
     /// ZooKeeper expires sessions at its next tick, which is at most half a session timeout later.
     fn max_age(&self, session_timeout: Duration) -> Duration {
-        if mutant::is("trust-an-old-lease-record") {
-            return Duration::from_secs(60) + session_timeout * 2;
-        }
         let stated = self.terms.as_ref().map(|terms| terms.renewal_interval_ms);
         let interval = stated.map_or(UNSTATED_RENEWAL_INTERVAL, Duration::from_millis);
         interval.saturating_mul(2).saturating_add(session_timeout * 3 / 2)

@@ -1,5 +1,3 @@
-use hadoop_common::mutant;
-
 use super::health::transition_result;
 use super::{Controller, Task};
 use crate::engine::{
@@ -163,10 +161,6 @@ impl Controller {
     }
 
     pub(super) fn write_breadcrumb(&mut self, mut activation: Activation, expected: Option<i32>) {
-        #[cfg(test)]
-        if self.settings.mutant == Some(crate::engine::Mutant::PromoteBeforeBreadcrumb) {
-            return self.promote(activation);
-        }
         activation.cleared = true;
         if !self.holds_lease(&activation) {
             return self.abort_for_expired_lease();
@@ -194,9 +188,7 @@ impl Controller {
                 self.write_breadcrumb(activation, expected);
             }
             // The write whose response was lost may have succeeded. Reading the breadcrumb again shows that.
-            Err(LockError::BadVersion | LockError::NodeExists)
-                if activation.retries > 0 && !mutant::is("take-a-lost-response-for-a-conflict") =>
-            {
+            Err(LockError::BadVersion | LockError::NodeExists) if activation.retries > 0 => {
                 (activation.retries, activation.cleared) = (0, false);
                 activation.stage =
                     Stage::Reading(self.out.call(Call::ReadBreadcrumb(activation.session)));
@@ -225,10 +217,6 @@ impl Controller {
     /// Checks the preconditions of `transitionToActive`. The check also runs in release builds,
     /// because split-brain is worse than having no active NameNode.
     fn broken_invariant(&self, activation: &Activation) -> Option<&'static str> {
-        #[cfg(test)]
-        if self.settings.mutant.is_some() {
-            return None;
-        }
         if self.elector.open_no() != Some(activation.session) {
             Some("this session does not hold the lock")
         } else if !activation.cleared {
@@ -275,18 +263,13 @@ impl Controller {
         // If another node takes the lock, this controller must demote its NameNode again.
         self.elector.state = ElectorState::Neutral;
         self.promotion_failed(&activation, why);
-        if mutant::is("demote-after-a-timeout") {
-            self.demote();
-        }
     }
 
     /// Keeps the lock and tries again if the NameNode has been active throughout. A busy NameNode or a
     /// silent ZooKeeper is no reason to demote that NameNode.
     pub(super) fn promotion_not_sent(&mut self, call: CallId, why: String) {
         let is_reclaiming = |task: &mut Task| matches!(task, Task::Activate(one) if one.waits_for(call) && one.was_active && one.was_last_active);
-        if mutant::is("demote-if-a-reactivation-fails")
-            || self.work.task.take_if(is_reclaiming).is_none()
-        {
+        if self.work.task.take_if(is_reclaiming).is_none() {
             return self.answered(call, Answer::Transition(Err(why)));
         }
         self.out.explain(Reason::ActivationFailed(why));
@@ -325,20 +308,6 @@ impl Controller {
     }
 
     fn holds_lease(&self, activation: &Activation) -> bool {
-        #[cfg(test)]
-        if self.settings.mutant == Some(crate::engine::Mutant::KeepLockAfterExpiry) {
-            return true;
-        }
-        #[cfg(test)]
-        if self.settings.mutant == Some(crate::engine::Mutant::TrustLeaseAfterStall) {
-            return self.elector.open_no() == Some(activation.session);
-        }
-        #[cfg(test)]
-        if self.settings.mutant == Some(crate::engine::Mutant::OutliveUnreportedContact) {
-            let silence = |open: &super::OpenSession| self.out.now.since(open.contact);
-            return self.elector.open_no() == Some(activation.session)
-                && self.elector.open().is_some_and(|open| silence(open) < open.timeout * 9 / 10);
-        }
         self.elector.open_no() == Some(activation.session)
             && self.elector.open().is_some_and(|open| open.holds_lease(self.out.now))
     }
@@ -349,7 +318,6 @@ impl Controller {
         self.elector.open_no() == Some(activation.session)
             && self.elector.open().is_some_and(|open| !open.connected)
             && !activation.has_stalled
-            && !mutant::is("undo-a-promotion-without-zookeeper")
     }
 
     fn abort_for_expired_lease(&mut self) {
@@ -442,10 +410,6 @@ impl Controller {
     }
 
     fn fence(&mut self, activation: Activation, node: ActiveNode, breadcrumb: Breadcrumb) {
-        #[cfg(test)]
-        if self.settings.mutant == Some(crate::engine::Mutant::PromoteBeforeFence) {
-            return self.write_breadcrumb(activation, Some(breadcrumb.version));
-        }
         let force_starting =
             self.fencing.waited_for_start(self.out.now, self.settings.start_patience);
         let call = self.out.call(Call::Fence { node: node.clone(), force_starting });

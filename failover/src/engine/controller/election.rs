@@ -1,8 +1,6 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use hadoop_common::mutant;
-
 use super::outage::Outage;
 use super::survey::TakeoverChecks;
 use super::{Controller, Task};
@@ -263,7 +261,7 @@ impl Controller {
         self.elector.stat = None;
         let is_outdated = std::mem::take(&mut self.elector.is_stat_outdated);
         match result {
-            Ok(_) if is_outdated && !mutant::is("trust-an-overtaken-check") => self.monitor(),
+            Ok(_) if is_outdated => self.monitor(),
             Ok(owner) => {
                 self.elector.lock_retry.reset();
                 self.record_lock_owner(owner);
@@ -460,10 +458,6 @@ impl Controller {
     }
 
     fn expired(&mut self) {
-        #[cfg(test)]
-        if self.settings.mutant == Some(crate::engine::Mutant::KeepLockAfterExpiry) {
-            return;
-        }
         self.out.explain(Reason::Expired);
         self.close_session();
         self.elector.outage.has_lost_session = true;
@@ -472,7 +466,7 @@ impl Controller {
         self.abort_release();
         if self.elector.joined_before && !self.out.has_timer(Timer::Rejoin) {
             self.join();
-        } else if self.lifecycle.paused && !mutant::is("stay-paused-without-a-session") {
+        } else if self.lifecycle.paused {
             self.stay_paused();
         }
     }

@@ -3,8 +3,6 @@
 
 use std::time::Duration;
 
-use hadoop_common::mutant;
-
 use super::Controller;
 use crate::engine::{ElectorState, Note, Observed, SessionId, Timer};
 
@@ -19,12 +17,7 @@ impl Controller {
         let is_connected = self.elector.open().is_some_and(|open| open.connected);
         // Without a decision, a timer or a pending call leads to the next check, except in a pause.
         let is_waiting = is_decided || !self.lifecycle.paused && self.out.timers.is_empty();
-        if self.elector.want
-            && is_connected
-            && is_idle
-            && is_waiting
-            && !mutant::is("never-recheck-the-lock")
-        {
+        if self.elector.want && is_connected && is_idle && is_waiting {
             self.monitor();
         }
     }
@@ -39,9 +32,7 @@ impl Controller {
 
     /// Whether the lock's owner is an earlier session of this controller, whose NameNode is active.
     pub(super) fn is_own_earlier_lock(&self, owner: SessionId) -> bool {
-        self.elector.earlier_session == Some(owner)
-            && self.is_still_active()
-            && !mutant::is("demote-for-the-own-old-lock")
+        self.elector.earlier_session == Some(owner) && self.is_still_active()
     }
 
     /// Tries to take over the lock until the earlier session expires. No other node can become active

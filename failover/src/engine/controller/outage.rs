@@ -1,7 +1,5 @@
 use std::time::Duration;
 
-use hadoop_common::mutant;
-
 use super::Controller;
 use crate::engine::{Answer, Call, CallId, Event, Observed, Reason, Time, Timer};
 use crate::types::{NameNodeId, ServiceState};
@@ -79,9 +77,7 @@ impl Controller {
 
     /// Handles a query for an active NameNode that some NameNodes have not answered.
     pub(super) fn active_unknown(&mut self, call: CallId) {
-        if self.elector.outage.active_query == Some(call)
-            && !mutant::is("take-silence-for-a-standby")
-        {
+        if self.elector.outage.active_query == Some(call) {
             return self.take_other_active(&Observed::Unknown);
         }
         // Hadoop's ZKFC becomes active if there is no breadcrumb, without querying any NameNode.

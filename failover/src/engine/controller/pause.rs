@@ -1,7 +1,5 @@
 //! The pause of automatic failover.
 
-use hadoop_common::mutant;
-
 use super::Controller;
 use crate::engine::{Event, Note, Reason, Timer};
 use crate::types::{Health, ServiceState};
@@ -31,8 +29,7 @@ impl Controller {
         let reclaims = self.namenode.reported == Some(ServiceState::Active)
             && self.is_still_active()
             && self.namenode.health == Health::Healthy
-            && !self.lifecycle.has_failed_to_reclaim
-            && !mutant::is("leave-the-lock-during-a-pause");
+            && !self.lifecycle.has_failed_to_reclaim;
         self.is_failover_paused() && !reclaims
     }
 

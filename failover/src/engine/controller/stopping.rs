@@ -4,8 +4,6 @@
 //! the lock earlier only if its NameNode has confirmed that it is standby. It demotes an active
 //! NameNode only if a ready standby's controller has agreed to take over.
 
-use hadoop_common::mutant;
-
 use super::{AfterRelease, Controller};
 use crate::engine::{
     CallId, Command, ElectorState, Event, LeaveReason, Note, Reason, Refusal, RequestId, Standby,
@@ -31,7 +29,7 @@ impl Controller {
         if self.lifecycle.stopping.or(self.lifecycle.postponed_stop).is_some() {
             return;
         }
-        if self.has_asked_active_to_cede() && !mutant::is("abandon-a-graceful-failover") {
+        if self.has_asked_active_to_cede() {
             // Exiting now would leave the cluster without an active NameNode.
             self.lifecycle.postponed_stop = Some(stop);
         } else {
@@ -51,7 +49,7 @@ impl Controller {
     fn may_hand_over(&self) -> bool {
         self.elector.state == ElectorState::Active
             && !self.namenode.is_suspended
-            && (!self.lifecycle.paused || mutant::is("hand-over-during-a-pause"))
+            && !self.lifecycle.paused
     }
 
     /// Continues the shutdown after the running task has finished.
@@ -75,9 +73,6 @@ impl Controller {
     /// A standby in safe mode is never asked, because it would reject writes. Until the lock expires,
     /// the local NameNode keeps serving, and the controller of a ready standby has time to start.
     pub(super) fn find_successor(&mut self, mut standbys: Vec<Standby>) {
-        if mutant::is("step-down-without-a-successor") {
-            return self.hand_over(AfterRelease::Stop);
-        }
         standbys.retain(|standby| standby.is_ready);
         standbys.reverse();
         self.lifecycle.succession.candidates = standbys;
@@ -144,8 +139,7 @@ impl Controller {
         // Before the first health report, the session may hold the lock of the previous process.
         let may_hold_lock = self.elector.want || self.namenode.health == Health::Initializing;
         let may_be_active = may_hold_lock && !self.namenode.has_stepped_down;
-        let keeps_lock = may_be_active && !mutant::is("release-the-lock-without-a-step-down");
-        if !keeps_lock && self.lifecycle.stopping != Some(Stop::Detach) {
+        if !may_be_active && self.lifecycle.stopping != Some(Stop::Detach) {
             self.quit(LeaveReason::Stopping);
             return self.exit_after_release();
         }

@@ -3,8 +3,6 @@
 
 use std::time::Duration;
 
-use hadoop_common::mutant;
-
 use super::{AfterRelease, Controller, Task};
 use crate::engine::{
     CallId, ElectorState, Fault, Note, Observed, Reason, Refusal, Survey, SurveyPurpose, Time,
@@ -69,9 +67,7 @@ impl Controller {
         let obstacle = self.obstacle_to_takeover(&survey);
         let (now, checks) = (self.out.now, &mut self.elector.checks);
         checks.survey = None;
-        if let Err(why) = survey.journal_quorum
-            && !mutant::is("promote-without-a-journal-quorum")
-        {
+        if let Err(why) = survey.journal_quorum {
             if !std::mem::replace(&mut checks.awaits_quorum, true) {
                 self.out.note(Note::NoJournalQuorum(why));
             }
@@ -88,7 +84,7 @@ impl Controller {
         // In a graceful failover, an operator has chosen this NameNode.
         let yields = survey.is_ready == Observed::Known(false) && self.graceful.is_none();
         let ready = survey.standbys.into_iter().find(|standby| standby.is_ready);
-        if let Some(standby) = ready.filter(|_| yields && !mutant::is("ignore-a-ready-standby")) {
+        if let Some(standby) = ready.filter(|_| yields) {
             let until = *checks.yields_until.get_or_insert(now.after(READY_STANDBY_HEAD_START));
             if now < until {
                 let wait = until.since(now);
@@ -105,14 +101,8 @@ impl Controller {
 
     fn obstacle_to_takeover(&self, survey: &Survey) -> Option<&'static str> {
         match (survey.is_paused, survey.is_ready) {
-            (_, Observed::Unknown) if !mutant::is("fence-for-a-silent-standby") => {
-                Some("the local NameNode is not responding")
-            }
-            _ if self.has_asked_active_to_cede()
-                || mutant::is("take-the-lock-before-reading-the-pause") =>
-            {
-                None
-            }
+            (_, Observed::Unknown) => Some("the local NameNode is not responding"),
+            _ if self.has_asked_active_to_cede() => None,
             (Observed::Known(false), _) => None,
             (Observed::Known(true), _) => Some("automatic failover is paused"),
             (Observed::Unknown, _) => {
@@ -126,15 +116,13 @@ impl Controller {
             (Err(why), _) => {
                 format!("the NameNode would abort during the transition to standby: {why}")
             }
-            _ if survey.is_paused == Observed::Unknown
-                && !mutant::is("step-down-without-zookeeper") =>
+            _ if survey.is_paused == Observed::Unknown =>
             {
                 "ZooKeeper is not responding, so no other NameNode could take over".to_owned()
             }
             // The caller of `cedeActive` is the successor, and acts on an operator's request.
             (_, AfterRelease::Cede { .. }) => return self.hand_over(after),
-            _ if survey.is_paused == Observed::Known(true)
-                && !mutant::is("hand-over-during-a-pause") =>
+            _ if survey.is_paused == Observed::Known(true) =>
             {
                 "automatic failover is paused".to_owned()
             }

@@ -1,8 +1,6 @@
 //! The states in which the local NameNode does not respond although it is healthy: suspended by
 //! self-fencing, or busy with `transitionToActive`.
 
-use hadoop_common::mutant;
-
 use super::{Controller, Task};
 use crate::engine::{ElectorState, Event, LocalRole, Note, Time};
 use crate::types::{Health, ServiceState};
@@ -41,9 +39,9 @@ impl Controller {
     }
 
     fn excuse_for_timeout(&self, since: Time) -> Option<&'static str> {
-        if self.namenode.is_suspended && !mutant::is("report-a-suspended-namenode-as-hung") {
+        if self.namenode.is_suspended {
             Some("self-fencing has suspended the NameNode")
-        } else if self.is_promoting() && !mutant::is("report-a-slow-transition-as-a-hang") {
+        } else if self.is_promoting() {
             Some("the NameNode is becoming active")
         } else if since < self.namenode.responsive_from {
             Some("the check began while the NameNode was suspended or becoming active")
@@ -70,11 +68,7 @@ impl Controller {
         match &self.work.task {
             _ if self.is_active_holder() => LocalRole::Active,
             Some(Task::Activate(activation)) if activation.is_reclaiming() => LocalRole::Reclaiming,
-            _ if self.namenode.has_stepped_down
-                && !mutant::is("keep-the-lease-after-a-step-down") =>
-            {
-                LocalRole::SteppedDown
-            }
+            _ if self.namenode.has_stepped_down => LocalRole::SteppedDown,
             _ => LocalRole::Unknown,
         }
     }

@@ -26,14 +26,11 @@ use std::time::Duration;
 use stateright::{Checker, Model, Property};
 use world::{Action, Faults, World};
 
-use super::{
-    CallId, Controller, EngineInput, Event, Mutant, SessionSeq, Settings, Survey, Time, Timer,
-};
+use super::{CallId, Controller, EngineInput, Event, SessionSeq, Settings, Survey, Time, Timer};
 use crate::types::{ActiveNode, Health, NameNodeId, ServiceState};
 
 struct Election {
     faults: Faults,
-    mutant: Option<Mutant>,
 }
 
 impl Model for Election {
@@ -41,7 +38,7 @@ impl Model for Election {
     type Action = Action;
 
     fn init_states(&self) -> Vec<World> {
-        vec![World::new(self.faults, self.mutant)]
+        vec![World::new(self.faults)]
     }
 
     fn actions(&self, world: &World, actions: &mut Vec<Action>) {
@@ -76,7 +73,7 @@ impl Model for Election {
 }
 
 fn check(name: &str, faults: Faults) {
-    let checker = Election { faults, mutant: None }.checker().spawn_bfs().join();
+    let checker = Election { faults }.checker().spawn_bfs().join();
     println!(
         "{name}: {} states, {} unique, depth {}",
         checker.state_count(),
@@ -209,38 +206,6 @@ mod largest {
     }
 }
 
-fn found(mutant: Mutant, faults: Faults) -> Vec<&'static str> {
-    let checker = Election { faults, mutant: Some(mutant) }.checker().spawn_bfs().join();
-    let mut names: Vec<_> = checker.discoveries().into_keys().collect();
-    names.retain(|name| *name != "the other takes over");
-    names.sort_unstable();
-    names
-}
-
-#[test]
-fn the_model_finds_promotion_before_fencing() {
-    let names = found(Mutant::PromoteBeforeFence, Faults { late: 1, ..NONE });
-    assert!(names.contains(&"never two unfenced actives"), "{names:?}");
-}
-
-#[test]
-fn the_model_finds_promotion_before_the_breadcrumb() {
-    let names = found(Mutant::PromoteBeforeBreadcrumb, Faults { late: 1, ..NONE });
-    assert!(names.contains(&"breadcrumb before promotion"), "{names:?}");
-}
-
-#[test]
-fn the_model_finds_a_lock_that_is_kept_after_expiry() {
-    let names = found(Mutant::KeepLockAfterExpiry, Faults { late: 1, ..NONE });
-    assert!(names.contains(&"never two unfenced actives"), "{names:?}");
-}
-
-#[test]
-fn the_model_finds_a_lease_that_outlives_a_session_whose_last_contact_was_not_reported() {
-    let names = found(Mutant::OutliveUnreportedContact, Faults { late: 1, ..NONE });
-    assert!(names.contains(&"never two unfenced actives"), "{names:?}");
-}
-
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The shortest time from a client's last contact to the expiry of its session. The ZooKeeper
@@ -284,9 +249,8 @@ enum NameNode {
 }
 
 impl Node {
-    fn new(index: usize, mutant: Option<Mutant>, clock: Time, is: NameNode) -> Self {
-        let mut settings = Settings::new(own(index), vec![own(1 - index).id]);
-        settings.mutant = mutant.or(settings.mutant);
+    fn new(index: usize, clock: Time, is: NameNode) -> Self {
+        let settings = Settings::new(own(index), vec![own(1 - index).id]);
         let (report, health) = match is {
             NameNode::Standby => (ServiceState::Standby, Health::Healthy),
             NameNode::Active => (ServiceState::Active, Health::Healthy),

@@ -6,7 +6,7 @@ use super::supervision::Supervision;
 use super::unresponsive::Unresponsive;
 use super::{EARLIEST_END, Fencing, NameNode, Node, TIMEOUT, own};
 use crate::engine::{
-    Answer, Breadcrumb, Call, CallId, Command, EngineInput, Event, FenceOutcome, LockError, Mutant,
+    Answer, Breadcrumb, Call, CallId, Command, EngineInput, Event, FenceOutcome, LockError,
     RequestId, SessionEvent, SessionId, SessionSeq, Time, Timer,
 };
 use crate::types::Health;
@@ -79,7 +79,7 @@ pub(super) struct World {
     lock: Option<(i64, Bytes)>,
     breadcrumb: Option<(Bytes, i32)>,
     parent_missing: bool,
-    /// Whether an active node may lack a breadcrumb, after data loss or because of a mutant.
+    /// Whether an active node may lack a breadcrumb after data loss.
     cleared: bool,
     last_session: i64,
     /// The session of a controller that crashed.
@@ -87,7 +87,6 @@ pub(super) struct World {
     pub(super) faults: Faults,
     pub(super) has_journal_quorum: bool,
     pub(super) has_done_harm: bool,
-    mutant: Option<Mutant>,
     last_active: Option<usize>,
     pub(super) takeovers: u8,
     pub(super) promoted_unnamed: bool,
@@ -96,20 +95,19 @@ pub(super) struct World {
 }
 
 impl World {
-    pub(super) fn new(faults: Faults, mutant: Option<Mutant>) -> Self {
+    pub(super) fn new(faults: Faults) -> Self {
         let start = Time::from_start(Duration::from_secs(100));
         let mut world = Self {
-            nodes: [0, 1].map(|index| Node::new(index, mutant, start, NameNode::Standby)),
+            nodes: [0, 1].map(|index| Node::new(index, start, NameNode::Standby)),
             lock: None,
             breadcrumb: None,
             parent_missing: false,
-            cleared: mutant == Some(Mutant::PromoteBeforeBreadcrumb),
+            cleared: false,
             last_session: 0,
             orphan: None,
             faults,
             has_journal_quorum: true,
             has_done_harm: false,
-            mutant,
             last_active: None,
             takeovers: 0,
             promoted_unnamed: false,
@@ -553,7 +551,7 @@ impl World {
         self.faults.crashes -= 1;
         let old = &self.nodes[n];
         self.orphan = old.session.map(|(_, id)| id);
-        let mut restarted = Node::new(n, self.mutant, old.clock, old.namenode);
+        let mut restarted = Node::new(n, old.clock, old.namenode);
         if old.is_suspended {
             restarted.is_suspended = true;
             restarted.from_namenode = [EngineInput::Suspended].into();

@@ -2,7 +2,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use hadoop_common::internal::counted;
-use hadoop_common::mutant;
 use tokio::time::{Instant, sleep};
 
 use super::connection::{CommandResult, Connection, END};
@@ -51,9 +50,6 @@ impl Kill<'_> {
             }
             CommandResult::Exited { status: 1, .. } => self.no_owner_found(seen).await,
             CommandResult::NoSuchCommand => self.without_fuser(seen).await,
-            CommandResult::Lost(why) if mutant::is("take-a-lost-connection-for-a-death") => {
-                Outcome::Fenced(why)
-            }
             other => {
                 Outcome::NotFenced(format!("fuser failed for port {port}: {}", other.summary()))
             }

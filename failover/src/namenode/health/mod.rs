@@ -11,7 +11,6 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use hadoop_common::conf::{ConfError, Configuration, HostPort};
-use hadoop_common::mutant;
 use hadoop_ipc::client::{ClientError, HowClosed};
 use hadoop_ipc::net::TcpStream;
 use safepoint::{completes_transition, recovers_after_timeout};
@@ -177,12 +176,7 @@ impl HealthMonitor {
         let answer = self.call(self.namenode.get_service_status(self.settings.rpc_timeout)).await;
         match answer {
             // Hadoop's ZKFC does not send these polls, so a busy NameNode must not fail because of them.
-            Err(fault)
-                if fault.kind == FaultKind::NotStartedYet
-                    && !mutant::is("take-a-busy-namenode-for-a-dead-one") =>
-            {
-                Ok(())
-            }
+            Err(fault) if fault.kind == FaultKind::NotStartedYet => Ok(()),
             Err(fault) => {
                 self.first_sign.get_or_insert(sent_at);
                 Err(fault)
@@ -219,9 +213,7 @@ impl HealthMonitor {
         match fault.kind {
             FaultKind::HealthCheckFailed => Observation::Unhealthy(fault.message),
             FaultKind::Refused => Observation::Failed(Failure::Refused, fault.to_string()),
-            FaultKind::NotStartedYet if !mutant::is("take-a-busy-namenode-for-a-dead-one") => {
-                Observation::Failed(Failure::Refused, fault.to_string())
-            }
+            FaultKind::NotStartedYet => Observation::Failed(Failure::Refused, fault.to_string()),
             FaultKind::Broken(how) => {
                 self.broken_peer = self.namenode.peer().await;
                 Observation::Failed(Failure::Broken(how), fault.to_string())
@@ -242,7 +234,7 @@ impl HealthMonitor {
             recovers_after_timeout(namenode, process, &self.web_servers).await
                 || self.watch.is_initializing() && completes_transition(namenode, process).await
         };
-        if mutant::is("skip-the-wait-for-a-paused-jvm") || !recovery.await {
+        if !recovery.await {
             self.on_timeout.iter().for_each(|listener| listener(check.clone()));
         }
         (self.first_sign, self.status) = (None, None);

@@ -10,7 +10,6 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use hadoop_common::mutant;
 use hadoop_common::tools::time::now_ms;
 use tracing::warn;
 
@@ -178,8 +177,7 @@ impl Follower {
             "transaction {} differs from the archived copy",
             op.txid
         );
-        let is_restored =
-            self.is_of_next_timeline(op, segment) && !mutant::is("copy-the-edits-of-a-restore");
+        let is_restored = self.is_of_next_timeline(op, segment);
         ensure!(!is_restored, "{DIVERGED}: the namespace was restored");
         Ok(())
     }

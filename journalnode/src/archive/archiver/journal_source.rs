@@ -7,7 +7,6 @@ use futures_util::stream::FuturesUnordered;
 use hadoop_cluster::internal::HadoopDaemonCache;
 use hadoop_cluster::journal::JournalNodeClient;
 use hadoop_cluster::{is_unknown_method, reason};
-use hadoop_common::mutant;
 use hadoop_common::overview::Archive;
 use hadoop_ipc::client::ClientError;
 use hyper::body::Incoming;
@@ -178,9 +177,6 @@ impl JournalSource {
 
     /// Returns the highest epoch that a majority of the JournalNodes knows.
     pub(crate) async fn epoch(&self) -> Result<u64> {
-        if mutant::is("archive-in-any-epoch") {
-            return Ok(0);
-        }
         let states = self.call_majority(async |node| node.state().await).await?;
         Ok(states.iter().map(|state| state.last_promised_epoch).max().unwrap_or_default())
     }

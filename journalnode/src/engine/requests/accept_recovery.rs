@@ -1,5 +1,3 @@
-use hadoop_common::mutant;
-
 use crate::engine::decision::{Draft, Stop, decide};
 use crate::engine::{
     AcceptRecovery, Decision, Effect, Facts, Fetch, Refusal, State, check, segments,
@@ -28,9 +26,7 @@ pub fn accept_recovery(state: &State, facts: &Facts, request: &AcceptRecovery) -
             }
             facts.fetched(Fetch { segment, epoch, url: request.url.clone() })?;
         }
-        if !mutant::is("forget-paxos-on-accept") {
-            draft.push(Effect::WritePaxos(PaxosRecord { segment, accepted_in: epoch }));
-        }
+        draft.push(Effect::WritePaxos(PaxosRecord { segment, accepted_in: epoch }));
         if replace {
             draft.push(Effect::InstallDownload { first: segment.start, epoch });
             note_end(draft, own, segment);
@@ -60,7 +56,7 @@ fn in_order(facts: &Facts, request: &AcceptRecovery) -> Result<Option<PaxosRecor
 }
 
 fn may_replace(draft: &Draft<'_>, ours: SegmentState, theirs: SegmentState) -> Result<(), Refusal> {
-    match draft.committed.filter(|_| !mutant::is("discard-committed-transactions")) {
+    match draft.committed {
         Some(committed) if holds(ours, committed) && !holds(theirs, committed) => {
             Err(Refusal::WouldDiscardCommitted { ours, theirs, committed })
         }

@@ -1,5 +1,3 @@
-use hadoop_common::mutant;
-
 use crate::engine::decision::{Draft, Stop, decide};
 use crate::engine::{Decision, Effect, Facts, FinalizeLogSegment, Refusal, State, check, segments};
 
@@ -48,7 +46,7 @@ fn check_copy_is_from_writer(
 ) -> Result<(), Stop> {
     let (first, epoch) = (request.start, request.info.epoch);
     let writer = draft.state.last_writer_epoch;
-    if writer == epoch || mutant::is("trust-what-an-older-writer-left") {
+    if writer == epoch {
         return Ok(());
     }
     let accepted_in = facts.paxos(first)?.map(|record| record.accepted_in).unwrap_or_default();

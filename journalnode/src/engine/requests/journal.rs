@@ -1,5 +1,3 @@
-use hadoop_common::mutant;
-
 use crate::engine::decision::{Stop, decide};
 use crate::engine::{Decision, Effect, Journal, Refusal, RequestInfo, State, check};
 use crate::types::TxId;
@@ -29,7 +27,7 @@ pub fn journal(state: &State, request: &Journal) -> Decision<()> {
             first,
             last,
             records: request.records.clone(),
-            sync: !lagging && !mutant::is("never-sync-a-batch"),
+            sync: !lagging,
         });
         Ok(())
     })

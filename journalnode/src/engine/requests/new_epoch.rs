@@ -1,5 +1,3 @@
-use hadoop_common::mutant;
-
 use crate::engine::decision::{Draft, Stop, decide};
 use crate::engine::{Decision, Effect, Facts, NewEpoch, Refusal, State, check, segments};
 use crate::types::{StorageInfo, TxId};
@@ -11,7 +9,7 @@ pub fn new_epoch(state: &State, facts: &Facts, request: &NewEpoch) -> Decision<O
         let ours = check::formatted(draft)?;
         same_namespace(draft, ours, &request.namespace)?;
         let (epoch, promised) = (request.epoch, draft.promised);
-        if epoch <= promised && !(epoch == promised && mutant::is("accept-an-equal-epoch")) {
+        if epoch <= promised {
             return Err(Refusal::ProposedEpoch { epoch, promised }.into());
         }
         draft.push(Effect::PromiseEpoch(epoch));

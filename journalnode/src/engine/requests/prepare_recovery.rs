@@ -1,5 +1,3 @@
-use hadoop_common::mutant;
-
 use crate::engine::decision::{Draft, Stop, decide};
 use crate::engine::{Decision, Effect, Facts, PrepareRecovery, ScanTarget, State, check, segments};
 use crate::types::{Epoch, PaxosRecord, SegmentState, TxId};
@@ -56,8 +54,7 @@ fn roll_forward(
     let (first, epoch) = (record.segment.start, record.accepted_in);
     let own = segments::starting_at(draft.state, first)?;
     let finalized = own.is_some_and(|file| !file.is_in_progress());
-    let forgets = mutant::is("forget-a-half-done-recovery");
-    if finalized || forgets || !facts.download(first, epoch)? {
+    if finalized || !facts.download(first, epoch)? {
         return segments::state_of(draft, facts, first);
     }
     let end = facts.tail(ScanTarget::Download { first, epoch })?.last;

@@ -1,5 +1,3 @@
-use hadoop_common::mutant;
-
 use crate::engine::decision::{Draft, Stop, decide};
 use crate::engine::{Decision, Effect, Facts, Refusal, StartLogSegment, State, check, segments};
 
@@ -53,9 +51,6 @@ fn move_stale_aside(
     facts: &Facts,
     request: &StartLogSegment,
 ) -> Result<(), Stop> {
-    if mutant::is("trust-what-an-older-writer-left") {
-        return Ok(());
-    }
     let state = draft.state;
     let before = state.segments.iter().take_while(|file| file.first < request.txid);
     for file in before.filter(|file| file.is_in_progress()) {

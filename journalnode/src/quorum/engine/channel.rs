@@ -1,8 +1,6 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use hadoop_common::mutant;
-
 use super::{Answer, Call, NodeFailure, RoundId};
 use crate::engine::RequestInfo;
 use crate::types::{Epoch, TxId};
@@ -114,7 +112,7 @@ impl Channel {
             Call::PrepareRecovery(_) if self.http.is_none() => {
                 (InFlight::AddressOf(queued), Call::JournalState)
             }
-            call if call.needs_sync() && !self.in_sync && !mutant::is("write-on-behind-a-gap") => {
+            call if call.needs_sync() && !self.in_sync => {
                 if !self.is_heartbeat_due(now) {
                     return self.fail(queued, NodeFailure::OutOfSync);
                 }

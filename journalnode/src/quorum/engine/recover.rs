@@ -1,7 +1,5 @@
 use std::cmp::Ordering;
 
-use hadoop_common::mutant;
-
 use super::error_details::RecoveryContradiction;
 use super::{NodeIndex, QuorumError};
 use crate::engine::PreparedRecovery;
@@ -59,15 +57,6 @@ fn preference(answer: &PreparedRecovery, segment: &SegmentState) -> (bool, Epoch
         return (true, Epoch::default(), segment.end);
     }
     let accepted_in = answer.accepted_in.unwrap_or_default();
-    if mutant::is("choose-the-shorter-segment") {
-        return (false, accepted_in.max(answer.last_writer_epoch), TxId(-segment.end.0));
-    }
-    if mutant::is("choose-the-longer-before-the-later") {
-        return (false, Epoch::default(), segment.end);
-    }
-    if mutant::is("forget-in-which-epoch-it-was-accepted") {
-        return (false, answer.last_writer_epoch, segment.end);
-    }
     (false, accepted_in.max(answer.last_writer_epoch), segment.end)
 }
 

@@ -1,4 +1,3 @@
-use hadoop_common::mutant;
 use thiserror::Error;
 
 /// The responses of the nodes to one request, which may arrive in any order.
@@ -24,8 +23,7 @@ pub enum Verdict {
 impl<T> Tally<T> {
     /// Creates a tally that requires a majority of `nodes` to succeed.
     pub fn majority_of(nodes: usize) -> Self {
-        let minority = mutant::is("acknowledge-with-a-minority");
-        Self::needing(nodes / 2 + usize::from(!minority), nodes)
+        Self::needing(nodes / 2 + 1, nodes)
     }
 
     /// Creates a tally that requires all `nodes` to succeed.

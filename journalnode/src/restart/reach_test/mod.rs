@@ -11,8 +11,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use hadoop_common::mutant;
-
 use super::quorum::{Member, MemberState, QuorumState};
 
 /// A writer that has been silent for this long is idle. A busy writer is never made to read, because
@@ -187,11 +185,9 @@ impl<'a> ReachTest<'a> {
     pub(super) fn is_writing(&self) -> bool {
         match self.purpose {
             // If the responses to one batch are lost, the writer aborts with or without a roll.
-            Purpose::Roll => self.batches >= 1 || mutant::is("roll-whatever-the-writer-reaches"),
+            Purpose::Roll => self.batches >= 1,
             // The writer sends a node the second batch only after its response to the first.
-            Purpose::Stop(_) => {
-                self.batches >= 2 || mutant::is("allow-a-stop-whatever-the-writer-reaches")
-            }
+            Purpose::Stop(_) => self.batches >= 2,
             Purpose::Resume(_) => false,
         }
     }
@@ -200,9 +196,7 @@ impl<'a> ReachTest<'a> {
     /// the writer has a broken connection. The test then accepts a call on any connection.
     fn is_urgent(&self, quorum: &QuorumState) -> bool {
         match self.purpose {
-            Purpose::Roll => {
-                quorum.depends_on_stopping_node() || mutant::is("read-on-an-open-connection")
-            }
+            Purpose::Roll => quorum.depends_on_stopping_node(),
             Purpose::Stop(_) => false,
             Purpose::Resume(_) => true,
         }

@@ -7,7 +7,6 @@
 
 use std::time::SystemTime;
 
-use hadoop_common::mutant;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -36,7 +35,7 @@ fn change_times(disk: &dyn Disk, layout: &Layout, segment: TxId) -> [Option<Syst
 /// Removes the file durably, so that it cannot be used again after a crash.
 pub(super) fn remove(disk: &dyn Disk, layout: &Layout) -> Result<(), DiskError> {
     let path = layout.clean_shutdown();
-    if disk.kind(&path)?.is_none() || mutant::is("keep-the-clean-shutdown-file") {
+    if disk.kind(&path)?.is_none() {
         return Ok(());
     }
     disk.remove_file(&path)?;

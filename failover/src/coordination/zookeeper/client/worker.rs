@@ -3,7 +3,6 @@ use std::io;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use hadoop_common::mutant;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
@@ -173,13 +172,6 @@ impl Worker {
         // Skip a request from an earlier connection if its caller is no longer waiting.
         if request.answer.is_closed() {
             return Ok(());
-        }
-        if mutant::is("skip-a-watch-that-seems-set")
-            && let Some((path, _)) = request
-                .watch
-                .take_if(|(path, _)| self.watches.0.get(path).is_some_and(|watch| watch.is_lock))
-        {
-            request.record = Record::default().text(&path).flag(false);
         }
         let (at, xid) = (Instant::now(), self.next_xid());
         connection.request(xid, request.operation, &request.record).await?;

@@ -5,7 +5,6 @@ use std::io::{ErrorKind, Write};
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
-use hadoop_common::mutant;
 use serde::{Deserialize, Serialize};
 
 use crate::archive::{Generation, Namespace, RollingUpgrade, is_epoch_of_restore};
@@ -59,7 +58,7 @@ impl Baseline {
                 && Generation::of_epoch(node.epoch) >= self.generation;
             self.may_have_formatted && (node.epoch == 0 || is_uploaded)
         };
-        if nodes == self.nodes || mutant::is("resume-a-restore-unchecked") {
+        if nodes == self.nodes {
             JournalChange::None
         } else if nodes.iter().all(|node| is_unchanged(node) || is_own(node)) {
             JournalChange::ByThisRestore

@@ -1,0 +1,159 @@
+//! The known bugs in `tests/mutants/bugs`, and the check that a test catches each of them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::{Context, Result, bail, ensure};
+use serde::Deserialize;
+
+use crate::copy::{self, SourceCopy};
+use crate::edit::{self, Edit};
+use crate::switches;
+
+const TABLES: [&str; 2] =
+    ["tests/mutants/bugs/failover.toml", "tests/mutants/bugs/journalnode.toml"];
+const TEST_TIMEOUT_SECONDS: &str = "400";
+
+#[derive(Deserialize)]
+struct Table {
+    bug: Vec<Bug>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Bug {
+    name: String,
+    replace: Vec<Replacement>,
+    test: Vec<Test>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Replacement {
+    file: String,
+    /// Text that occurs exactly once in the file. Whitespace is ignored.
+    old: String,
+    /// The replacement. `$0` stands for the old text, and `BUG` is true if the bug is switched on.
+    new: String,
+}
+
+/// A test that must pass without the bug, and fail with it.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Test {
+    /// `lib`, `sim`, or the name of an integration test.
+    target: String,
+    /// The name of the test, without its module.
+    name: String,
+    /// Other bugs without which this bug does no harm in the test.
+    #[serde(default)]
+    together_with: Vec<String>,
+}
+
+fn all() -> Result<Vec<Bug>> {
+    let mut bugs = Vec::new();
+    for file in TABLES {
+        bugs.extend(toml::from_str::<Table>(&copy::read(file)?).context(file)?.bug);
+    }
+    Ok(bugs)
+}
+
+/// Returns the edits that plant all bugs, by file.
+pub(crate) fn edits() -> Result<BTreeMap<String, Vec<Edit>>> {
+    let mut edits = BTreeMap::<_, Vec<_>>::new();
+    for Bug { name, replace, .. } in all()? {
+        for Replacement { file, old, new } in replace {
+            let found = edit::find(&copy::read(&file)?, &old);
+            let [range] = found.as_slice() else {
+                bail!(
+                    "cannot plant {name}: `{old}` occurs {} times in {file} instead of once; update \
+                     the bug in tests/mutants/bugs",
+                    found.len()
+                );
+            };
+            let new = new.replace("BUG", &format!("hadoop_common::mutant::is({name:?})"));
+            let (before, after) = new.split_once("$0").context(format!("{name} lacks $0"))?;
+            let edit = Edit { range: range.clone(), before: before.into(), after: after.into() };
+            edits.entry(file).or_default().push(edit);
+        }
+    }
+    Ok(edits)
+}
+
+impl Test {
+    fn command_line(&self) -> String {
+        // The same selection of packages for every target avoids a recompilation of dependencies.
+        let cargo = "cargo test --quiet --workspace --exclude simulation";
+        match self.target.as_str() {
+            "sim" => "scripts/sim test --lib --test cluster".to_owned(),
+            "lib" => format!("{cargo} --lib"),
+            target => format!("{cargo} --test {target}"),
+        }
+    }
+
+    /// Runs the test with these bugs, and returns its output.
+    fn run(&self, copy: &SourceCopy, bugs: &str) -> Result<String> {
+        let mut command = copy.command("timeout");
+        command.arg(TEST_TIMEOUT_SECONDS).args(self.command_line().split(' '));
+        let output = command.args(["--", &self.name]).env(switches::VARIABLE, bugs).output()?;
+        Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    }
+}
+
+/// Checks the bugs with these names or test targets, or all bugs. Returns whether all were caught.
+pub(crate) fn check(names: &[String]) -> Result<bool> {
+    let bugs = all()?;
+    let selected: Vec<(&Bug, &Test)> = bugs
+        .iter()
+        .flat_map(|bug| bug.test.iter().map(move |test| (bug, test)))
+        .filter(|(bug, test)| {
+            names.is_empty() || names.contains(&bug.name) || names.contains(&test.target)
+        })
+        .collect();
+    ensure!(!selected.is_empty(), "no bug is named {names:?}; see tests/mutants/bugs");
+    let copy = SourceCopy::update()?;
+    // Build first, so that the timeout applies only to the tests.
+    for line in BTreeSet::from_iter(selected.iter().map(|(_, test)| test.command_line())) {
+        copy.build(&format!("{line} --no-run"))?;
+    }
+    let mut sound = BTreeSet::new();
+    let mut escaped = 0;
+    for (bug, test) in selected {
+        let name = [vec![bug.name.clone()], test.together_with.clone()].concat().join("+");
+        if !sound.contains(&test.name) && test.run(&copy, "")?.contains("result: ok. 1 passed") {
+            sound.insert(&test.name);
+        }
+        let verdict = if !sound.contains(&test.name) {
+            "FAILS WITHOUT THE BUG"
+        } else if test.run(&copy, &name)?.contains("result: FAILED. 0 passed; 1 failed") {
+            "caught"
+        } else {
+            "ESCAPED"
+        };
+        escaped += usize::from(verdict != "caught");
+        println!("{name:44} {verdict:8} {}", test.name);
+    }
+    println!("bugs not caught: {escaped}");
+    Ok(escaped == 0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_replacement_still_applies() {
+        for (file, edits) in edits().unwrap() {
+            let edited = edit::apply(&copy::read(&file).unwrap(), edits);
+            assert!(syn::parse_file(&edited).is_ok(), "a replacement breaks the syntax of {file}");
+        }
+    }
+
+    #[test]
+    fn the_product_contains_no_switch() {
+        for file in copy::files().unwrap() {
+            if file.ends_with(".rs") && !file.starts_with("tests/") {
+                assert!(!copy::read(&file).unwrap().contains("mutant::"), "{file}");
+            }
+        }
+    }
+}
