@@ -44,7 +44,7 @@ const LOGIN_PING_TIMEOUT: Duration = Duration::from_secs(1);
 /// step fails. A NameNode that steps down is therefore never killed, even if an SSH login is ready
 /// by then. While the methods run, the expiry of the NameNode's self-fencing lease also counts as
 /// success. Evidence is considered last, if it is enabled. Dropping the future terminates all child
-/// processes.
+/// processes, except for an operator's script.
 pub(super) struct Fencing {
     pub(super) namenodes: Arc<NameNodes>,
     pub(super) node: ActiveNode,
@@ -172,7 +172,7 @@ impl Fencing {
                 }
                 login => login,
             };
-            Box::pin(fencer.fence_with(open_login, fresh_login, target)).await
+            Box::pin(fencer.run_methods(open_login, fresh_login, target, Some(&peer.scripts))).await
         });
         tokio::select! {
             report = methods => report,

@@ -7,7 +7,7 @@ use tokio::time::Instant;
 use tracing::{info, warn};
 
 use super::methods::{Method, Methods, SshLogin};
-use super::shell::ShellMethod;
+use super::shell::{ScriptLock, ShellMethod};
 use super::ssh::{ControlDir, Login, SshMethod};
 use super::{
     CheckResult, FenceConfigError, FenceOptions, FenceReport, FenceTarget, MethodAttempt, Outcome,
@@ -133,6 +133,18 @@ impl Fencer {
         fresh: impl Future<Output = PreparedLogin>,
         target: &FenceTarget,
     ) -> FenceReport {
+        self.run_methods(ready, fresh, target, None).await
+    }
+
+    /// Like [`fence_with`](Self::fence_with). With `scripts`, dropping the future starts no further
+    /// method, but a running script continues: it may have to switch the target's power back on.
+    pub(crate) async fn run_methods(
+        &self,
+        ready: Option<PreparedLogin>,
+        fresh: impl Future<Output = PreparedLogin>,
+        target: &FenceTarget,
+        scripts: Option<&ScriptLock>,
+    ) -> FenceReport {
         let ready = ready.filter(|ready| ready.leads_to(target));
         let mut logins = Some((ready, fresh));
         let mut attempts = Vec::new();
@@ -144,7 +156,7 @@ impl Fencer {
                 self.methods.len()
             );
             // The prepared logins belong to the first method only.
-            let attempt = self.attempt(method, logins.take(), target).await;
+            let attempt = self.attempt(method, logins.take(), target, scripts).await;
             let fenced = attempt.outcome.is_fenced();
             attempts.push(attempt);
             if fenced {
@@ -172,10 +184,13 @@ impl Fencer {
         method: &Method,
         logins: Option<(Option<PreparedLogin>, impl Future<Output = PreparedLogin>)>,
         target: &FenceTarget,
+        scripts: Option<&ScriptLock>,
     ) -> MethodAttempt {
         let started = Instant::now();
         let outcome = match method {
-            Method::Shell { command } => self.shell(command).fence(target).await,
+            Method::Shell { command } => {
+                ShellMethod { lock: scripts, ..self.shell(command) }.fence(target).await
+            }
             Method::Ssh { login, .. } => {
                 let ssh = self.ssh(login);
                 match logins {
@@ -210,7 +225,7 @@ impl Fencer {
     }
 
     fn shell<'a>(&'a self, argument: &'a str) -> ShellMethod<'a> {
-        ShellMethod { argument, options: &self.options.shell }
+        ShellMethod { argument, options: &self.options.shell, lock: None }
     }
 
     fn ssh<'a>(&'a self, login: &'a SshLogin) -> SshMethod<'a> {

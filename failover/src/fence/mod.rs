@@ -42,6 +42,7 @@ mod ssh;
 pub use fencer::{Fencer, PreparedLogin};
 pub use options::{FenceConfigError, FenceOptions};
 pub use report::{CheckResult, CheckState, FenceReport, FenceTarget, MethodAttempt, Outcome};
+pub(crate) use shell::ScriptLock;
 pub use shell::{CommaRule, ShellOptions};
 pub(crate) use ssh::is_plain_host;
 pub use ssh::{KnownHosts, SshOptions};

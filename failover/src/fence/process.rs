@@ -1,6 +1,8 @@
 use std::io;
+use std::os::fd::AsFd;
 use std::process::{ExitStatus, Stdio};
 use std::sync::Mutex;
+use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, BufReader};
@@ -10,32 +12,49 @@ use tracing::{info, warn};
 use crate::types::locked;
 
 /// A child process in its own process group. Dropping this value before the child has exited kills
-/// the whole group.
+/// the whole group, unless [`ProcessGroup::outlive_parent`] was called.
 #[derive(Debug)]
 pub(super) struct ProcessGroup {
     child: Child,
     /// The PID; `None` once the child is reaped, because the PID may then be reused.
     leader: Option<Pid>,
-    /// A shell in the group that kills the group when its standard input closes.
+    /// A shell in the group that kills the group after its standard input closes.
     reaper: Option<Child>,
+    outlives_parent: bool,
 }
 
 impl ProcessGroup {
     pub(super) fn spawn(command: &mut Command) -> io::Result<Self> {
-        let child = command.process_group(0).kill_on_drop(true).spawn()?;
+        let child = command.process_group(0).spawn()?;
         let leader = child.id().and_then(|id| i32::try_from(id).ok()).and_then(Pid::from_raw);
-        Ok(Self { child, leader, reaper: None })
+        Ok(Self { child, leader, reaper: None, outlives_parent: false })
     }
 
-    /// Ensures that the group is killed if this process crashes. A fencing script that outlived its
-    /// controller could kill a NameNode that has become active again.
+    /// Ensures that the group is killed if this process crashes.
     pub(super) fn die_with_parent(&mut self) -> io::Result<()> {
-        let Some(leader) = self.leader else { return Ok(()) };
+        self.start_reaper(Duration::ZERO)
+    }
+
+    /// Lets the child run for up to `limit` after this process has exited.
+    pub(super) fn outlive_parent(&mut self, limit: Duration) -> io::Result<()> {
+        self.outlives_parent = true;
+        self.start_reaper(limit)
+    }
+
+    fn start_reaper(&mut self, limit: Duration) -> io::Result<()> {
+        const SCRIPT: &str = r#"
+            read -r line; left=$1
+            while [ "$left" -gt 0 ]; do kill -0 "$0" || exit; sleep 1; left=$((left - 1)); done
+            kill -s KILL 0"#;
+        let Some(leader) = self.leader.map(|pid| pid.as_raw_nonzero().get()) else { return Ok(()) };
+        let seconds = i32::try_from(limit.as_secs()).unwrap_or(i32::MAX);
         let mut reaper = Command::new("sh");
-        reaper.args(["-c", "read -r line; kill -s KILL 0"]).stdin(Stdio::piped());
-        reaper.stdout(Stdio::null()).stderr(Stdio::null());
-        reaper.process_group(leader.as_raw_nonzero().get()).kill_on_drop(true);
-        self.reaper = Some(reaper.spawn()?);
+        reaper.args(["-c", SCRIPT, &leader.to_string(), &seconds.to_string()]);
+        // The reaper keeps the child's pipes open. Otherwise the child would die of SIGPIPE when it
+        // prints a line after this process has exited.
+        reaper.stdout(duplicate(self.child.stdout.as_ref())?);
+        reaper.stderr(duplicate(self.child.stderr.as_ref())?);
+        self.reaper = Some(reaper.stdin(Stdio::piped()).process_group(leader).spawn()?);
         Ok(())
     }
 
@@ -63,8 +82,16 @@ impl ProcessGroup {
 
 impl Drop for ProcessGroup {
     fn drop(&mut self) {
-        self.signal(Signal::KILL);
+        if !self.outlives_parent {
+            self.signal(Signal::KILL);
+            // The child may have left its group. An error means that the child has exited.
+            let _ = self.child.start_kill();
+        }
     }
+}
+
+fn duplicate(pipe: Option<&impl AsFd>) -> io::Result<Stdio> {
+    pipe.map_or(Ok(Stdio::null()), |pipe| Ok(pipe.as_fd().try_clone_to_owned()?.into()))
 }
 
 /// The maximum length of a logged line, in bytes. Longer lines are split.
@@ -160,6 +187,21 @@ mod tests {
         // Close the pipe, as the kernel would if this process were killed.
         drop(group.reaper.as_mut().unwrap().stdin.take());
         assert_eq!(group.wait().await.unwrap().signal(), Some(Signal::KILL.as_raw()));
+    }
+
+    #[tokio::test]
+    async fn a_group_that_outlives_its_parent_can_print_and_is_killed_at_its_limit() {
+        for (script, limit, code) in
+            [("read -r go; echo; exit 7", 60, Some(7)), ("sleep 60", 1, None)]
+        {
+            let mut command = Command::new("sh");
+            command.args(["-c", script]).stdin(Stdio::piped()).stdout(Stdio::piped());
+            let mut group = ProcessGroup::spawn(&mut command).unwrap();
+            group.outlive_parent(Duration::from_secs(limit)).unwrap();
+            drop(group.reaper.as_mut().unwrap().stdin.take());
+            drop(group.child.stdout.take());
+            assert_eq!(group.wait().await.unwrap().code(), code, "{script}");
+        }
     }
 
     #[tokio::test]

@@ -5,11 +5,14 @@ use std::future::Future;
 use std::io;
 use std::pin::pin;
 use std::process::{ExitStatus, Stdio};
+use std::sync::Arc;
 use std::time::Duration;
 
+use hadoop_common::internal::task;
 use rustix::io::Errno;
 use rustix::process::Signal;
 use tokio::process::Command;
+use tokio::sync::Mutex;
 use tokio::time::timeout;
 
 use super::process::{LogLevel, OutputLog, ProcessGroup};
@@ -19,11 +22,17 @@ use super::{CheckResult, FenceTarget, Outcome};
 /// pipes open indefinitely, and Hadoop would wait for that child to close them.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(200);
 
+/// The right to run a script against one NameNode. A script keeps the lock until it exits, so two
+/// scripts never operate one power switch at the same time.
+pub(crate) type ScriptLock = Arc<Mutex<()>>;
+
 /// The method `shell(COMMAND)`.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ShellMethod<'a> {
     pub(super) argument: &'a str,
     pub(super) options: &'a ShellOptions,
+    /// With a lock, a script that has started runs to its end, even if nobody awaits the result.
+    pub(super) lock: Option<&'a ScriptLock>,
 }
 
 impl ShellMethod<'_> {
@@ -64,41 +73,52 @@ impl ShellMethod<'_> {
         command.args(["-e", "-c", text]).envs(&environment.variables);
         // As in Hadoop, a command that reads standard input gets end-of-file.
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        let guard = match self.lock {
+            Some(lock) => Some(Arc::clone(lock).lock_owned().await),
+            None => None,
+        };
         let mut group =
             ProcessGroup::spawn(&mut command).map_err(|error| environment.explain(text, &error))?;
-        if let Err(problem) = group.die_with_parent() {
-            tracing::warn!(
-                "cannot ensure that the fencing script is killed if the controller crashes: \
-                 {problem}"
-            );
+        let limit = self.options.deadline.unwrap_or(Duration::MAX);
+        let reaper =
+            if guard.is_some() { group.outlive_parent(limit) } else { group.die_with_parent() };
+        if let Err(problem) = reaper {
+            tracing::warn!("the fencing script has no timeout if this process exits: {problem}");
         }
-        let log = OutputLog::new(self.argument);
-        let status = self.await_end(group, &log).await?;
-        if status.success() {
-            return Ok(());
-        }
-        Err(format!("the command failed with {status}{}", log.last_line()))
+        let script = await_success(group, OutputLog::new(self.argument), limit);
+        let Some(guard) = guard else { return script.await };
+        let node = target.node.clone();
+        let detached = task::spawn(async move {
+            let _guard = guard;
+            let result = script.await;
+            let ending = result.as_ref().err().map_or("it succeeded", String::as_str);
+            tracing::info!("the fencing script for {node} has ended: {ending}");
+            result
+        });
+        detached.await.map_err(|died| died.to_string())?
     }
+}
 
-    async fn await_end(
-        self,
-        mut group: ProcessGroup,
-        log: &OutputLog,
-    ) -> Result<ExitStatus, String> {
-        let end = end_of(&mut group, log);
-        let Some(limit) = self.options.deadline else { return end.await };
-        if let Ok(ended) = timeout(limit, end).await {
-            return ended;
-        }
+async fn await_success(
+    mut group: ProcessGroup,
+    log: OutputLog,
+    limit: Duration,
+) -> Result<(), String> {
+    let Ok(ended) = timeout(limit, end_of(&mut group, &log)).await else {
         group.signal(Signal::KILL);
         // Reap the killed process.
         let _ = group.wait().await;
-        Err(format!(
+        return Err(format!(
             "the command and its child processes were killed after the timeout of {} s{}",
             limit.as_secs_f64(),
             log.last_line()
-        ))
+        ));
+    };
+    let status = ended?;
+    if status.success() {
+        return Ok(());
     }
+    Err(format!("the command failed with {status}{}", log.last_line()))
 }
 
 async fn end_of(group: &mut ProcessGroup, log: &OutputLog) -> Result<ExitStatus, String> {

@@ -4,16 +4,16 @@ use std::fs;
 
 use anyhow::{Result, ensure};
 use rustix::process::Signal;
-use system_tests::compare::Testbed;
+use system_tests::compare::{Daemons, Testbed};
 use system_tests::ha::UserProcess;
 use system_tests::hadoop::{NameNode, Site, java_words};
-use system_tests::process::{Daemon, built_binary};
+use system_tests::process::{Daemon, WorkDir, built_binary, wait_until};
 use test_support::fault::Fault::{ControllerDown, ControllerFrozen, NameNodeFrozen, Partitioned};
 use test_support::fault::Packets::Dropped;
 use test_support::fault::Role::{Active, Standby};
 use test_support::fault::{Peers, Shutdown};
 
-use super::fixture::{ensure_logged, idle, on_testbed};
+use super::fixture::{WAIT_TIMEOUT, ensure_logged, idle, on_testbed};
 
 #[test]
 fn the_lease_of_a_dead_or_frozen_controller_is_not_relied_on() {
@@ -40,6 +40,26 @@ fn a_partitioned_or_paused_host_is_replaced_and_its_namenode_is_killed() {
         ensure_logged(&outcome, "using self-fencing", true)?;
         testbed.recover()?;
         pause_host(testbed)
+    });
+}
+
+/// A script that is killed between its two steps would leave the host without power.
+#[test]
+fn a_fencing_script_outlasts_the_failover_and_a_reload() {
+    WorkDir::run("failover.no_harm.power_cycle", |root| {
+        let script = "echo off >> power; until [ -e go ]; do echo; sleep 1; done; echo on >> power";
+        let mut site = Site::new();
+        site.set("dfs.ha.fencing.methods", format!("shell(cd {}; {script})", root.display()));
+        let mut testbed = Testbed::start(root, Daemons::Ours, &site)?;
+        let outcome = testbed.run(&idle(&[
+            Partitioned(Active, Peers::All, Dropped).during(0..28),
+            ControllerDown(Standby, Shutdown::Reload).during(25..26),
+        ]))?;
+        ensure_logged(&outcome, "using self-fencing", true)?;
+        fs::write(root.join("go"), "")?;
+        wait_until("the script to switch the power on", WAIT_TIMEOUT, || {
+            Ok((fs::read_to_string(root.join("power"))? == "off\non\n").then_some(()))
+        })
     });
 }
 

@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use super::outage::{Activity, MAX_POLL_GAP, Observation};
 use crate::daemon_settings::DaemonSettings;
 use crate::evidence::{HostWatch, is_host_silent};
-use crate::fence::Fencer;
+use crate::fence::{Fencer, ScriptLock};
 use crate::namenode::{self, CallOptions, FaultKind, NameNode, ServiceStatus, rpc_target};
 use crate::settings::NameNodeSettings;
 use crate::types::locked;
@@ -47,6 +47,7 @@ pub(crate) struct Peer {
     silent_since: Mutex<Option<Instant>>,
     activity: Mutex<Activity>,
     login: PeerLogin,
+    pub(super) scripts: ScriptLock,
     /// The watch that probes the NameNode's host. If evidence is enabled, the watch starts when the
     /// NameNode stops responding or is slow to step down. It runs until it expires or the NameNode
     /// is fenced.
@@ -69,6 +70,7 @@ impl Peer {
             silent_since: Mutex::default(),
             activity: Mutex::default(),
             login: PeerLogin::default(),
+            scripts: ScriptLock::default(),
             host: Mutex::default(),
         })
     }
