@@ -72,6 +72,11 @@ impl JournalQuorum {
         }))
     }
 
+    /// Returns the address of the journal, as it was configured.
+    pub(crate) fn uri(&self) -> &QuorumJournalUri {
+        &self.uri.written
+    }
+
     /// Returns the addresses of the JournalNodes, in the order in which their epochs are returned.
     pub(crate) fn nodes(&self) -> Vec<String> {
         self.clients.iter().map(|client| client.target().to_string()).collect()

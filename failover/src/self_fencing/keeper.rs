@@ -18,7 +18,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::{debug, error, info, warn};
 
 use super::enforcer::LeasedNameNode;
-use super::lease::{Epochs, Lease, is_better_quorum, is_majority};
+use super::lease::{Epochs, Lease, is_majority, is_no_weaker};
 use super::{ElectionState, LeaseEnforcer};
 use crate::clock::since_boot;
 use crate::coordination::LockSession;
@@ -243,25 +243,25 @@ impl LeaseKeeper {
         Ok(())
     }
 
-    /// Reads the epochs for a renewal. If the site files now name other JournalNodes, of which fewer are
-    /// unresponsive, the lease moves to those nodes.
+    /// Reads the epochs for a renewal. If the site files now name other JournalNodes, and those can
+    /// lose at least as many further nodes, the lease moves to them.
     async fn read_epochs(&self, store: &LeaseStore) -> (Arc<JournalQuorum>, Epochs) {
         let journal = self.current_journal().await;
         let epochs = journal.promised_epochs(CALL_TIMEOUT, |_| {}).await;
         let read_moved = async || {
-            let uri = SharedJournal::new(
-                &self.settings.conf,
-                self.settings.site_files.moved_journal().await?,
-            );
+            let uri =
+                SharedJournal::new(&self.settings.conf, self.settings.site_files.journal().await?);
             let moved =
                 journal.relocated(uri).await.filter(|moved| moved.nodes() != journal.nodes())?;
             Some((moved.promised_epochs(MOVE_TIMEOUT / 2, |_| {}).await, moved))
         };
+        // A lease that has moved must be able to move back before one of its nodes fails.
+        let may_move = epochs.contains(&None) || *journal.uri() != self.configured_journal;
         // The old record is withdrawn first, because another controller would raise the epoch on the
         // nodes that the record lists.
-        if epochs.contains(&None)
+        if may_move
             && let Ok(Some((new, moved))) = timeout(MOVE_TIMEOUT, read_moved()).await
-            && is_better_quorum(&new, &epochs)
+            && is_no_weaker(&new, &epochs)
             && self.withdraw(store, "the JournalNodes have changed").await
         {
             return (Arc::new(moved), new);

@@ -189,10 +189,11 @@ pub(super) fn is_majority(epochs: &Epochs) -> bool {
     epochs.iter().flatten().count() > epochs.len() / 2
 }
 
-/// Whether a lease should move to another list of JournalNodes, given the responses of both lists.
-pub(super) fn is_better_quorum(new: &Epochs, old: &Epochs) -> bool {
-    let silent = |epochs: &Epochs| epochs.iter().filter(|epoch| epoch.is_none()).count();
-    is_majority(new) && (!is_majority(old) || silent(new) < silent(old))
+/// Whether a new list of JournalNodes keeps its majority after as many further failures as the old
+/// list does, given the responses of both lists.
+pub(super) fn is_no_weaker(new: &Epochs, old: &Epochs) -> bool {
+    let margin = |epochs: &Epochs| epochs.iter().flatten().count().saturating_sub(epochs.len() / 2);
+    margin(new) >= margin(old).max(1)
 }
 
 /// Fills in the epoch of each JournalNode that did not respond, using the highest epoch that a
@@ -246,11 +247,13 @@ mod tests {
     }
 
     #[test]
-    fn a_lease_moves_only_to_journalnodes_that_respond_better() {
-        let [one, two, all] =
-            [1, 2, 3].map(|up| (0..3).map(|node| (node < up).then_some(4)).collect());
-        assert!(is_better_quorum(&all, &two) && is_better_quorum(&two, &one));
-        assert!(!is_better_quorum(&two, &two) && !is_better_quorum(&one, &vec![None; 3]));
+    fn a_lease_moves_only_to_journalnodes_that_survive_as_many_failures() {
+        let list = |up, total| (0..total).map(|node| (node < up).then_some(4)).collect();
+        assert!(is_no_weaker(&list(3, 3), &list(3, 5)));
+        assert!(is_no_weaker(&list(4, 5), &list(2, 3)));
+        assert!(is_no_weaker(&list(3, 3), &list(3, 3)));
+        assert!(!is_no_weaker(&list(3, 5), &list(3, 3)));
+        assert!(!is_no_weaker(&list(1, 3), &list(0, 3)));
     }
 
     #[test]

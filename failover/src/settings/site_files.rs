@@ -34,12 +34,14 @@ pub(crate) struct SiteFiles {
     nameservice: String,
     /// The content at startup, without the overrides from the command line.
     initial: Option<Configuration>,
+    running_journal: Option<QuorumJournalUri>,
 }
 
 impl SiteFiles {
     pub(crate) fn new(running: &Configuration, nameservice: &str) -> Self {
         Self {
             initial: read(running),
+            running_journal: shared_journal(running, Some(nameservice)).ok().flatten(),
             running: Arc::new(Mutex::new(running.clone())),
             nameservice: nameservice.to_owned(),
         }
@@ -47,10 +49,18 @@ impl SiteFiles {
 
     /// Returns the address of the journal, if the files name other JournalNodes than at startup.
     pub(crate) async fn moved_journal(&self) -> Option<QuorumJournalUri> {
+        self.journal().await.filter(|current| Some(current) != self.running_journal.as_ref())
+    }
+
+    /// Returns the address of the journal that the files name now. Returns `None` if the files
+    /// cannot be read, or if the command line overrides them.
+    pub(crate) async fn journal(&self) -> Option<QuorumJournalUri> {
         let journal =
             |conf: &Configuration| shared_journal(conf, Some(&self.nameservice)).ok().flatten();
-        let initial = journal(self.initial.as_ref()?);
-        journal(&self.current().await?).filter(|current| Some(current) != initial.as_ref())
+        if journal(self.initial.as_ref()?) != self.running_journal {
+            return None;
+        }
+        journal(&self.current().await?)
     }
 
     /// Returns the changed keys on which a failover depends; `None` if the files cannot be read.
@@ -104,7 +114,9 @@ mod tests {
         let mut running = Configuration::empty(Environment::empty());
         running.set_conf_dir(directory.path());
         running.set(SHARED_EDITS_DIR, "qjournal://override/ns", "the command line");
-        let files = SiteFiles::new(&running, "ns");
+        let overridden = SiteFiles::new(&running, "ns");
+        let files = SiteFiles::new(&read(&running).unwrap(), "ns");
+        assert_eq!(overridden.changed_keys().await, Some(BTreeSet::new()));
         assert_eq!(
             (files.moved_journal().await, files.changed_keys().await),
             (None, Some(BTreeSet::new()))
@@ -116,6 +128,7 @@ mod tests {
             ("dfs.ha.namenodes.remote", "x,y"),
         ]);
         assert_eq!(files.moved_journal().await.unwrap().journal_nodes[0].host, "b");
+        assert_eq!(overridden.moved_journal().await, None);
         assert_eq!(
             Vec::from_iter(files.changed_keys().await.unwrap()),
             ["dfs.ha.fencing.methods", SHARED_EDITS_DIR]

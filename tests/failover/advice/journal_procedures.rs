@@ -68,6 +68,29 @@ fn a_majority_is_renamed_and_the_controllers_are_not_reloaded() {
 
 #[test]
 #[ignore = "on the release checklist"]
+fn the_removal_of_two_nodes_is_abandoned() {
+    WorkDir::run("failover.advice.abandoned_removal", |root| {
+        let mut console = Console::create(root)?;
+        list(&mut console, &FIVE)?;
+        console.set_up(&FIVE)?;
+        let log = console.hosts.lab.host("nn01")?.log("zkfc");
+        let has_moved = |times: usize| {
+            format!("test $(grep -c 'the JournalNodes have changed' {}) = {times}", log.display())
+        };
+        console.run_on(&FIVE[..2], "systemctl stop journalnode")?;
+        list(&mut console, &FIVE[2..])?;
+        console.repeat("client", &has_moved(1))?;
+        list(&mut console, &FIVE)?;
+        console.run_on(&FIVE[..2], "systemctl start journalnode")?;
+        console.repeat("client", &has_moved(2))?;
+        console.repeat("client", "journalnode status")?;
+        console.run_on(&FIVE[3..], "systemctl stop journalnode")?;
+        console.survive_power_cut()
+    });
+}
+
+#[test]
+#[ignore = "on the release checklist"]
 fn go_from_one_node_to_three() {
     check_setup("one_to_three", |console| {
         list(console, &["node1"])?;

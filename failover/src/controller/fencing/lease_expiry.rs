@@ -10,7 +10,7 @@ use super::super::namenodes::NameNodes;
 use super::super::peer::Peer;
 use super::evidence::raise_epoch;
 use crate::coordination::LockSession;
-use crate::evidence::{EpochPromise, journal_of_lease};
+use crate::evidence::journal_of_lease;
 use crate::fence::FenceReport;
 use crate::self_fencing::expiry_wait;
 use crate::types::ActiveNode;
@@ -85,31 +85,16 @@ impl LeaseExpiry<'_> {
         let record =
             record.ok_or("the NameNode's controller has no current lease record in ZooKeeper")?;
         let nodes = record.terms.map(|terms| terms.journal_nodes).unwrap_or_default();
-        let promise =
-            self.raise_epoch_of_lease(SharedJournal::new(&settings.conf, journal), &nodes).await?;
+        // While the list of JournalNodes is being changed, a majority of this controller's own list
+        // need not overlap with a majority of the nodes that renew the lease.
+        let journal = journal_of_lease(&journal, &nodes)
+            .unwrap_or_else(|| SharedJournal::new(&settings.conf, journal));
+        let promise = raise_epoch(self.namenodes, &journal, self.session).await?;
         info!(
             "waiting for the lease of {} to expire: a majority of JournalNodes has promised epoch {}",
             self.node, promise.epoch
         );
         Ok(())
-    }
-
-    /// Raises the epoch on the JournalNodes that renew the lease. While the list of nodes is being
-    /// changed, a majority of this controller's own list need not overlap with a majority of those.
-    async fn raise_epoch_of_lease(
-        &self,
-        own: SharedJournal,
-        nodes: &[String],
-    ) -> Result<EpochPromise, String> {
-        if let Some(leased) = journal_of_lease(&own.written, nodes) {
-            let promise = raise_epoch(self.namenodes, &leased, self.session).await;
-            // If the lists have no name in common, the other host may use names that only it resolves.
-            let is_shared = |node| own.written.journal_nodes.contains(node);
-            if promise.is_ok() || leased.written.journal_nodes.iter().any(is_shared) {
-                return promise;
-            }
-        }
-        raise_epoch(self.namenodes, &own, self.session).await
     }
 }
 

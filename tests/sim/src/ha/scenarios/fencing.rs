@@ -213,3 +213,25 @@ fn a_lease_expires_although_the_controllers_list_different_journalnodes() {
         assert!(!world.nn2.is_active());
     });
 }
+
+#[test]
+fn an_epoch_on_other_journalnodes_does_not_end_a_lease() {
+    scenario(async |world| {
+        let journal = |node| format!("qjournal://{}:{RPC_PORT}/{JOURNAL}", quorum_host(node));
+        let world = world.set("dfs.namenode.shared.edits.dir", journal(0));
+        world.run_until(NN2, "ACTIVE").await;
+        let world = world.set("dfs.namenode.shared.edits.dir", journal(1));
+        let node = world.run_until(NN1, "STANDBY").await;
+        until("nn2 has a lease", || {
+            world.ensemble.znode("/hadoop-ha/ns1/zkfc-rs/self-fencing").is_some()
+        })
+        .await;
+        world.set_faults(
+            "Partitioned(Standby, ZooKeeper, Dropped) 0..200; \
+             Partitioned(Standby, NameNodeHosts, Dropped) 0..200; \
+             Partitioned(Active, QuorumHost(0), Rejected) 0..200",
+        );
+        assert!(matches!(node.failover().await.outcome, Outcome::Failed(_)));
+        assert!(!world.nn1.is_active());
+    });
+}

@@ -119,6 +119,12 @@ impl World {
         self.partition_from(role, &[Peers::All], duration);
     }
 
+    /// Applies the network faults of a schedule, beginning now.
+    pub(super) fn set_faults(&self, schedule: &str) {
+        let faults = schedule.parse::<Schedule>().unwrap().faults;
+        kernel::set_routes(Routes { start: Instant::now(), faults });
+    }
+
     pub(super) fn partition_from(&self, role: Role, peers: &[Peers], duration: Duration) {
         let faults = peers.iter().map(|peers| Fault::Partitioned(role, *peers, Packets::Dropped));
         let faults = faults.map(|fault| TimedFault(fault, Duration::ZERO..duration)).collect();
