@@ -1,6 +1,7 @@
 mod evidence;
 mod lease_expiry;
 mod old_active;
+mod pending_kill;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,6 +10,7 @@ use evidence::EvidenceCollector;
 use hadoop_common::internal::task;
 use lease_expiry::LeaseExpiry;
 use old_active::OldActive;
+use pending_kill::PendingKill;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
@@ -153,74 +155,52 @@ impl Fencing {
     ) -> FenceReport {
         let is_host_silent = is_host_silent(fault);
         let was_unreachable = is_host_silent || fault.kind == FaultKind::Refused;
-        let is_graceful_first = was_unreachable;
+        let limit = self.namenodes.settings.transitions.graceful_fence_timeout;
+        let retry = GracefulRetry { timeout: limit, failures: Notify::new() };
         let fresh_login = Box::pin(async {
             let mut login = tokio::select! {
                 login = fresh_login => login.unwrap_or_default(),
                 Some(login) = log_in_when_back(fencer, target, old), if is_host_silent => login,
             };
-            if is_graceful_first && login.is_open() {
-                self.await_graceful_retry(old).await;
+            if was_unreachable && login.is_open() {
+                await_permission_to_kill(old, &retry).await;
             }
             login
         });
         // The future is large, and a debug build would copy it on the stack several times.
         let methods = Box::pin(async {
             let open_login = match open_login {
-                Some(login) if is_host_silent && is_graceful_first => {
-                    self.verify_login(login, old).await
-                }
+                Some(login) if is_host_silent => verify_login(login, old, &retry).await,
                 login => login,
             };
             Box::pin(fencer.run_methods(open_login, fresh_login, target, Some(&peer.scripts))).await
         });
         tokio::select! {
             report = methods => report,
-            report = self.retry_when_reachable(old, peer), if was_unreachable => report,
+            report = self.retry_when_reachable(old, peer, &retry), if was_unreachable => report,
         }
     }
 
-    /// Returns an existing login to a silent host, if the host still responds through that login. This
-    /// happens behind a firewall that allows only established connections. A kill command in a login
-    /// that does not respond would be delivered as soon as a partition heals.
-    async fn verify_login(
+    /// Repeats the graceful step until it succeeds, and reports each failure to `retry`.
+    async fn retry_when_reachable(
         &self,
-        mut login: PreparedLogin,
         old: &OldActive,
-    ) -> Option<PreparedLogin> {
-        if timeout(LOGIN_PING_TIMEOUT, login.ping()).await != Ok(true) {
-            return None;
-        }
-        // The response may also mean that a partition has just healed.
-        self.await_graceful_retry(old).await;
-        Some(login)
-    }
-
-    /// Repeats the graceful step when a partition heals. Otherwise the pending SSH login would
-    /// succeed and kill a NameNode that could have stepped down.
-    async fn retry_when_reachable(&self, old: &OldActive, peer: &Peer) -> FenceReport {
+        peer: &Peer,
+        retry: &GracefulRetry,
+    ) -> FenceReport {
         let begun = Instant::now();
         loop {
-            if PortState::of(&old.namenode.service_address, RECONNECT_TIMEOUT).await
-                == PortState::Open
+            if port_state(old).await == PortState::Open
                 && let Ok(outcome @ (FenceOutcome::Fenced { .. } | FenceOutcome::Harmless(_))) =
                     self.run_graceful_step(old, peer).await
             {
-                let (method, outcome) =
-                    (GRACEFUL_STEP_NAME.to_owned(), Outcome::Fenced(describe(&outcome)));
+                let method = GRACEFUL_STEP_NAME.to_owned();
+                let outcome = Outcome::Fenced(describe(&outcome));
                 let attempts = vec![MethodAttempt { method, outcome, took: begun.elapsed() }];
                 return FenceReport { fenced_by: Some(GRACEFUL_STEP_NAME.to_owned()), attempts };
             }
+            retry.failures.notify_waiters();
             sleep(RECONNECT_INTERVAL).await;
-        }
-    }
-
-    /// Gives [`Self::retry_when_reachable`] time to finish, if the NameNode has become reachable.
-    async fn await_graceful_retry(&self, old: &OldActive) {
-        if PortState::of(&old.namenode.service_address, RECONNECT_TIMEOUT).await == PortState::Open
-        {
-            let limit = self.namenodes.settings.transitions.graceful_fence_timeout;
-            sleep(limit.saturating_add(RECONNECT_TIMEOUT + RECONNECT_INTERVAL)).await;
         }
     }
 
@@ -232,6 +212,42 @@ impl Fencing {
         }
         Err(fault)
     }
+}
+
+async fn port_state(old: &OldActive) -> PortState {
+    PortState::of(&old.namenode.service_address, RECONNECT_TIMEOUT).await
+}
+
+/// The link between the repeated graceful step and the kill commands that wait for it.
+struct GracefulRetry {
+    timeout: Duration,
+    failures: Notify,
+}
+
+async fn await_permission_to_kill(old: &OldActive, retry: &GracefulRetry) {
+    let responded_at = Instant::now();
+    let kill = PendingKill { port: port_state(old).await, timeout: retry.timeout };
+    let mut failed_after = None;
+    while !kill.is_allowed(failed_after) {
+        retry.failures.notified().await;
+        failed_after = Some(responded_at.elapsed());
+    }
+}
+
+/// Returns an existing login to a silent host, if the host still responds through that login. This
+/// happens behind a firewall that allows only established connections. A kill command in a login
+/// that does not respond would be delivered as soon as a partition heals.
+async fn verify_login(
+    mut login: PreparedLogin,
+    old: &OldActive,
+    retry: &GracefulRetry,
+) -> Option<PreparedLogin> {
+    if timeout(LOGIN_PING_TIMEOUT, login.ping()).await != Ok(true) {
+        return None;
+    }
+    // The response may also mean that a partition has just healed.
+    await_permission_to_kill(old, retry).await;
+    Some(login)
 }
 
 fn is_host_silent(fault: &Fault) -> bool {
@@ -342,8 +358,7 @@ async fn log_in_when_back(
     target: &FenceTarget,
     old: &OldActive,
 ) -> Option<PreparedLogin> {
-    while PortState::of(&old.namenode.service_address, RECONNECT_TIMEOUT).await == PortState::Silent
-    {
+    while port_state(old).await == PortState::Silent {
         sleep(RECONNECT_INTERVAL).await;
     }
     let mut login = fencer.begin(target).await;

@@ -235,3 +235,15 @@ fn an_epoch_on_other_journalnodes_does_not_end_a_lease() {
         assert!(!world.nn1.is_active());
     });
 }
+
+#[test]
+fn a_slow_namenode_steps_down_when_its_partition_heals() {
+    scenario(async |world| {
+        let world = world.with_active_nn2().await.with_sshd();
+        world.leave_breadcrumb_of_nn2();
+        world.nn2.set_behaviour(Behaviour::Slow);
+        world.partition(NN2, Duration::from_secs(12));
+        world.run_until(NN1, "ACTIVE").await;
+        assert!(world.nn2.is_alive() && !world.nn2.is_active());
+    });
+}
