@@ -15,6 +15,7 @@ use super::ledger_writer;
 use super::namenodes::{NameNodes, PromotionError};
 use super::sessions::{LockTakeover, Sessions};
 use super::takeover_delay::TakeoverDelay;
+use crate::clock::since_boot;
 use crate::coordination::{LockService, LockSession};
 use crate::engine::{
     Answer, Call, CallId, Command, EngineInput, Event, LockError, Observed, Refusal, RequestId,
@@ -99,7 +100,9 @@ impl Executor {
             Call::Fence { node, force_starting } => {
                 let session = self.sessions.current();
                 let delay = self.takeover_delay.at(Instant::now());
-                let fencing = Fencing { namenodes, node, force_starting, session, delay };
+                let locked_at = since_boot();
+                let fencing =
+                    Fencing { namenodes, node, force_starting, session, locked_at, delay };
                 self.spawn(no, async move {
                     let (outcome, tried) = fencing.run().await;
                     (Answer::Fence(outcome), Some(tried))

@@ -54,6 +54,8 @@ pub(super) struct Fencing {
     pub(super) force_starting: bool,
     /// The session that holds the lock.
     pub(super) session: Option<Arc<dyn LockSession>>,
+    /// The time since boot at which the lock was taken.
+    pub(super) locked_at: Duration,
     /// How long outages have delayed the lock request.
     pub(super) delay: Duration,
 }
@@ -323,9 +325,16 @@ impl ForcedFencing {
             Err(died) => return (FenceOutcome::Failed(died.to_string()), String::new()),
         };
         let Ready { fencer, target, open_login, fresh_login, evidence } = ready;
-        let is_host_silent = is_host_silent(fault);
-        let (node, peer, delay) = (&target.node, self.peer.as_ref(), fencing.delay);
-        let expiry = LeaseExpiry { namenodes, session, node, peer, delay, is_host_silent };
+        let peer = self.peer.as_ref();
+        let expiry = LeaseExpiry {
+            namenodes,
+            session,
+            node: &target.node,
+            peer,
+            locked_at: fencing.locked_at,
+            delay: fencing.delay,
+            is_host_silent: is_host_silent(fault),
+        };
         let methods =
             fencing.run_methods(old, peer, (&fencer, &target), (open_login, fresh_login), fault);
         let Some(report) = expiry.fence_or_await_lease(methods).await else {

@@ -170,6 +170,11 @@ impl LeaseKeeper {
         {
             debug!("cannot register as a candidate for self-fencing: {problem}");
         }
+        if !election.is_active_holder()
+            && let Err(problem) = store.observe().await
+        {
+            debug!("cannot read the lease record: {problem}");
+        }
         let has_lease = self.enforcer.process().is_some();
         let obstacle = if election.is_paused && (has_lease || election.is_active_holder()) {
             Some(Obstacle::Unneeded("automatic failover is paused"))

@@ -27,6 +27,8 @@ pub(super) struct LeaseExpiry<'a> {
     pub(super) session: Option<&'a dyn LockSession>,
     pub(super) node: &'a ActiveNode,
     pub(super) peer: &'a Peer,
+    /// The time since boot at which the lock was taken.
+    pub(super) locked_at: Duration,
     /// How long outages have delayed the lock request.
     pub(super) delay: Duration,
     /// Whether the old active's host has neither accepted nor refused a connection.
@@ -81,7 +83,8 @@ impl LeaseExpiry<'_> {
         if !self.is_host_silent && self.peer.has_dead_controller(port).await {
             return Err("the NameNode's host is up, but its controller is not running".to_owned());
         }
-        let record = store.rely(self.node, self.delay).await.map_err(|error| error.to_string())?;
+        let record = store.rely(self.node, self.locked_at, self.delay).await;
+        let record = record.map_err(|error| error.to_string())?;
         let record =
             record.ok_or("the NameNode's controller has no current lease record in ZooKeeper")?;
         let nodes = record.terms.map(|terms| terms.journal_nodes).unwrap_or_default();

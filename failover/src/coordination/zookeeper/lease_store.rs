@@ -7,9 +7,10 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::{CreateMode, Znode, Znodes};
+use crate::clock::since_boot;
 use crate::coordination::LockError;
 use crate::coordination::ledger_api::LedgerError;
-use crate::types::{ActiveNode, NameNodeId, as_text};
+use crate::types::{ActiveNode, NameNodeId, as_text, locked};
 
 /// The renewal interval that is assumed if a lease record does not state one. Release 1aeaab30
 /// renews at this interval, but does not store it.
@@ -144,11 +145,12 @@ impl LeaseStore {
     }
 
     /// Marks the old active NameNode's lease record as relied on, and returns the record if it is
-    /// valid. The caller must hold the lock. `delay` is the time by which outages delayed the
-    /// caller's lock request.
+    /// valid. The caller must hold the lock. `locked_at` is the time since boot at which the caller
+    /// took the lock, and `delay` is the time by which outages delayed that.
     pub(crate) async fn rely(
         &self,
         old: &ActiveNode,
+        locked_at: Duration,
         delay: Duration,
     ) -> Result<Option<LeaseRecord>, LedgerError> {
         let Some((mut record, znode)) = self.find(old).await? else { return Ok(None) };
@@ -159,9 +161,9 @@ impl LeaseStore {
         if record.is_relied_on {
             return Ok(Some(record));
         }
-        // The age is computed from two ZooKeeper timestamps, so the local clock does not affect it.
         let Some(lock) = self.read(&self.znodes.paths().lock).await? else { return Ok(None) };
-        let age = Duration::from_millis(lock.mtime_ms.saturating_sub(znode.mtime_ms));
+        let by_stamps = Duration::from_millis(lock.mtime_ms.saturating_sub(znode.mtime_ms));
+        let age = locked(&self.znodes.sightings).age_at(locked_at, by_stamps);
         if age.saturating_sub(delay) > record.max_age(self.znodes.session_timeout()) {
             return Ok(None);
         }
@@ -200,8 +202,17 @@ impl LeaseStore {
         format!("{}/candidate-{}", self.znodes.paths().ledger(), namenode.namenode)
     }
 
+    /// Reads the lease record. Regular calls let [`Self::rely`] check the record's age.
+    pub(crate) async fn observe(&self) -> Result<Option<Znode>, LedgerError> {
+        let begun = since_boot();
+        let znode = self.read(&self.path).await?;
+        let mzxid = znode.as_ref().map(|znode| znode.mzxid);
+        locked(&self.znodes.sightings).record(mzxid, begun..since_boot());
+        Ok(znode)
+    }
+
     async fn find(&self, node: &ActiveNode) -> Result<Option<(LeaseRecord, Znode)>, LedgerError> {
-        let Some(znode) = self.read(&self.path).await? else { return Ok(None) };
+        let Some(znode) = self.observe().await? else { return Ok(None) };
         let record = serde_json::from_slice::<LeaseRecord>(&znode.data).ok();
         Ok(record.filter(|record| record.is_of(node)).map(|record| (record, znode)))
     }

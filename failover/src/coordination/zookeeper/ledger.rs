@@ -8,6 +8,7 @@ use tracing::warn;
 
 use super::lease_store::LeaseStore;
 use super::{CreateMode, Znode, Znodes};
+use crate::clock::since_boot;
 use crate::coordination::LockError;
 use crate::coordination::history::{FailoverRecord, History};
 use crate::coordination::ledger_api::{
@@ -285,7 +286,9 @@ impl Ledger for ZooKeeperLedger {
 
     fn rely_on_self_fencing(&self, old: &ActiveNode) -> BoxFuture<'_, Result<bool, LedgerError>> {
         let old = old.clone();
-        Box::pin(async move { Ok(self.leases.rely(&old, Duration::ZERO).await?.is_some()) })
+        Box::pin(async move {
+            Ok(self.leases.rely(&old, since_boot(), Duration::ZERO).await?.is_some())
+        })
     }
 
     fn changed(

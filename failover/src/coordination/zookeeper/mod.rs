@@ -6,6 +6,7 @@
 
 mod administration;
 mod client;
+mod lease_age;
 pub(crate) mod lease_store;
 pub(crate) mod ledger;
 mod sasl;
@@ -21,6 +22,7 @@ use std::time::Duration;
 use client::Transport;
 use futures_util::future::BoxFuture;
 use hadoop_ipc::net::{self, TcpStream};
+use lease_age::RecordSightings;
 use sasl::Sasl;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::mpsc;
@@ -47,6 +49,8 @@ pub struct Ensemble {
     /// Collects the servers' refusals until a session is open. If this is `None`, refusals are
     /// logged instead.
     refusals: Option<Refusals>,
+    /// The reads of the lease record, which all sessions share.
+    sightings: Arc<Mutex<RecordSightings>>,
 }
 
 /// The reasons why servers refused a session, for the error message if startup fails.
@@ -86,6 +90,7 @@ impl Ensemble {
             #[cfg(feature = "tls")]
             tls: settings.tls.as_ref().map(tls::Tls::read).transpose()?,
             refusals: None,
+            sightings: Arc::default(),
         })
     }
 

@@ -36,7 +36,7 @@ impl ZooKeeperSession {
         let _ = client.sync("/").await;
         let contact = AbortOnDropHandle::new(task::spawn(keep(Arc::clone(&client))));
         Ok(Self {
-            znodes: Znodes { client, paths, acl },
+            znodes: Znodes { client, paths, acl, sightings: Arc::clone(&ensemble.sightings) },
             events: Mutex::new(Some(events)),
             _contact: contact,
         })

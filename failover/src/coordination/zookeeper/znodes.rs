@@ -1,9 +1,10 @@
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
 
 use super::client::if_exists;
+use super::lease_age::RecordSightings;
 use super::{Client, CreateMode, Operation, Stat};
 use crate::coordination::{AclEntry, LockError, SessionId};
 
@@ -14,6 +15,7 @@ pub struct Znodes {
     pub(super) client: Arc<Client>,
     pub(super) paths: ElectionPaths,
     pub(super) acl: Vec<AclEntry>,
+    pub(super) sightings: Arc<Mutex<RecordSightings>>,
 }
 
 impl Znodes {
