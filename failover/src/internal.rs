@@ -9,7 +9,7 @@ use crate::self_fencing::watchdog;
 use crate::settings::StartFailure;
 use crate::tools::doctor::clients;
 
-pub use crate::simulation::{SimulatedHost, SimulatedLogin, SimulatedProcess};
+pub use crate::simulation::{ControllerEvent, SimulatedHost, SimulatedLogin, SimulatedProcess};
 
 /// Like [`crate::cli::run`], but also lets the controller start a second instance of this binary as
 /// its lease watchdog. `generic_options` are the options from which `conf` was read.

@@ -8,10 +8,39 @@ use futures_util::future::BoxFuture;
 use rustix::process::Signal;
 use tokio::sync::mpsc;
 
+/// A step of the controller that a simulation cannot see from the outside.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ControllerEvent {
+    /// A ZooKeeper session was opened.
+    SessionOpened,
+    /// The controller learned that it has created the lock.
+    LockCreated,
+    /// The controller checked the lock, and found that it is the holder.
+    LockConfirmed,
+    /// The controller found the lock free.
+    LockFree,
+    /// The periodic check found a change of the lock that ZooKeeper had not reported.
+    UnreportedLockChange,
+    /// The controller has raised the epoch, and waits for the old NameNode's lease to expire.
+    EpochRaised,
+    /// The controller decided to promote its NameNode.
+    PromotionDecided,
+}
+
+/// Reports an event, if this thread is part of a simulation.
+pub(crate) fn report(event: ControllerEvent) {
+    if let Some(host) = host() {
+        host.record(event);
+    }
+}
+
 /// The host of the simulated process whose task is running.
 pub trait SimulatedHost: Sync {
     /// Returns the IP address of the host. A simulated host has no name.
     fn address(&self) -> IpAddr;
+
+    /// Records a step of the controller.
+    fn record(&self, _event: ControllerEvent) {}
 
     /// Returns the time since boot.
     fn since_boot(&self) -> Duration;

@@ -3,6 +3,7 @@ use std::fmt::Display;
 use tracing::{Level, debug, error, info, warn};
 
 use crate::engine::{CallId, Note, Reason};
+use crate::simulation::{self, ControllerEvent};
 use crate::types::NameNodeId;
 
 /// Logs a decision as a single line. Every decision is logged with an identical set of fields.
@@ -13,6 +14,14 @@ pub(super) fn log_decision(
     reason: &Reason,
 ) {
     log(level(reason), own, session, call, reason);
+    simulation::report(match reason {
+        Reason::SessionOpened { .. } => ControllerEvent::SessionOpened,
+        Reason::LockTaken => ControllerEvent::LockCreated,
+        Reason::LockOurs => ControllerEvent::LockConfirmed,
+        Reason::LockFree => ControllerEvent::LockFree,
+        Reason::Activating => ControllerEvent::PromotionDecided,
+        _ => return,
+    });
 }
 
 /// Logs a decision that is not a [`Reason`], with the fields that `log_decision` uses.
@@ -30,6 +39,9 @@ pub(super) fn log_note(own: &NameNodeId, session: &dyn Display, note: &Note) {
         | Note::TakeoverPostponed(_) => Level::INFO,
     };
     log(level, own, session, None, note);
+    if matches!(note, Note::UnreportedLockChange) {
+        simulation::report(ControllerEvent::UnreportedLockChange);
+    }
 }
 
 fn log(

@@ -166,6 +166,10 @@ schedules! {
     controller_finds_the_lease_of_an_earlier_promotion:
         "idle; HadoopController(Active) 0..10; FailoverTo(Active) 8..8.5; NameNodeFrozen(Active) \
          10.3..13",
+    the_lost_host_also_runs_a_journalnode:
+        "idle; PowerLoss(Active) 0..60; JournalNodeDown(0, Crash) 0..60",
+    the_lost_host_also_runs_the_zookeeper_leader:
+        "idle; PowerLoss(Active) 5..60; ZooKeeperServerDown(0) 5..60",
     zookeeper_fails_during_a_reactivation:
         "idle; GcPause(Active) 0..15; Reconnection(Active) 1..2; ZooKeeperDown(Killed) 4..40",
     zookeeper_fails_during_a_slow_transition:

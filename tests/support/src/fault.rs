@@ -96,6 +96,9 @@ pub enum Fault {
     ZooKeeperDown(Outage),
     /// The ZooKeeper server with this index is killed, and started again afterwards.
     ZooKeeperServerDown(usize),
+    /// ZooKeeper loses all znodes and sessions. Afterwards, an operator formats ZooKeeper if no
+    /// controller has restored the znodes.
+    ZooKeeperDataLost,
     /// ZooKeeper expires the sessions of the host.
     SessionExpired(Role),
     /// ZooKeeper executes the host's next write, and closes the connection instead of responding.
@@ -128,6 +131,18 @@ pub enum Fault {
     NameNodeBusy(Role),
     /// The NameNode fails its health checks, as it does if its disk is full.
     NameNodeUnhealthy(Role),
+    /// The NameNode rejects transitions from standby to active.
+    PromotionFails(Role),
+    /// The NameNode rejects transitions from active to standby.
+    DemotionFails(Role),
+    /// The host's sshd is killed, and started again afterwards.
+    SshDown(Role),
+    /// An operator makes the NameNode an observer if it is a standby, and a standby afterwards.
+    Observer(Role),
+    /// An operator runs `hdfs haadmin -transitionToStandby --forcemanual`.
+    ManualDemotion(Role),
+    /// An operator runs `zkfc-rs confirm-fenced` if the NameNode in the breadcrumb is down.
+    FencingConfirmed,
     /// An operator puts the NameNode into safe mode.
     SafeMode(Role),
     /// The active NameNode is killed, and stays down.
@@ -145,7 +160,7 @@ pub enum Fault {
     /// All services on the host get SIGTERM together, and the power goes off 3 s later. The host
     /// boots afterwards.
     HostShutdown(Role),
-    /// An event that only the simulation of JournalNode restarts supports.
+    /// An event of the restart simulation. The cluster simulation supports only the partitions.
     Journal(JournalEvent),
 }
 
@@ -183,7 +198,8 @@ impl Fault {
     /// Returns every possible fault of a cluster whose NameNode hosts have these roles.
     pub fn all(roles: &[Role]) -> Vec<Self> {
         use JournalEvent::*;
-        let mut faults = vec![Self::ActiveKilled, Self::Paused];
+        let mut faults =
+            vec![Self::ActiveKilled, Self::Paused, Self::ZooKeeperDataLost, Self::FencingConfirmed];
         for outage in [Outage::Killed, Outage::Frozen] {
             faults.extend([Self::ZooKeeperDown(outage), Self::JournalNodesDown(outage)]);
         }
@@ -222,6 +238,11 @@ impl Fault {
             Self::NameNodeDown,
             Self::NameNodeBusy,
             Self::NameNodeUnhealthy,
+            Self::PromotionFails,
+            Self::DemotionFails,
+            Self::SshDown,
+            Self::Observer,
+            Self::ManualDemotion,
             Self::SafeMode,
             Self::FailoverTo,
             Self::SlowNetwork,

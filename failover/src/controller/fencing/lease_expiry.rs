@@ -13,6 +13,7 @@ use crate::coordination::LockSession;
 use crate::evidence::journal_of_lease;
 use crate::fence::FenceReport;
 use crate::self_fencing::expiry_wait;
+use crate::simulation::{self, ControllerEvent};
 use crate::types::ActiveNode;
 
 /// How long the fencing methods may run before the epoch is raised. If the host is up, the methods
@@ -93,6 +94,7 @@ impl LeaseExpiry<'_> {
         let journal = journal_of_lease(&journal, &nodes)
             .unwrap_or_else(|| SharedJournal::new(&settings.conf, journal));
         let promise = raise_epoch(self.namenodes, &journal, self.session).await?;
+        simulation::report(ControllerEvent::EpochRaised);
         info!(
             "waiting for the lease of {} to expire: a majority of JournalNodes has promised epoch {}",
             self.node, promise.epoch

@@ -10,8 +10,8 @@ use std::time::{Duration, Instant};
 
 use clap::Parser;
 use simulation::ha::{
-    Daemons, Record, RunPlan, Verdict, archive, capture_logs, generate, judge, restarts, run,
-    shrink,
+    Daemons, EXPECTED, Expected, Record, RunPlan, Verdict, archive, capture_logs, generate, judge,
+    restarts, run, shrink,
 };
 use test_support::schedule::Schedule;
 
@@ -43,7 +43,7 @@ struct Arguments {
     /// Runs this schedule. The seeds then determine only the order of tasks.
     #[arg(long)]
     schedule: Option<Schedule>,
-    /// Simulates restarts of JournalNodes in a cluster without controllers instead, and compares
+    /// Simulates restarts of JournalNodes instead, and compares
     /// them with JournalNodes that restart as Hadoop's do.
     #[arg(long)]
     restarts: bool,
@@ -58,14 +58,17 @@ struct Subject {
     generate: fn(u64) -> Schedule,
     run: fn(&RunPlan) -> Record,
     judge: fn(&Schedule, u64) -> Verdict,
+    expected: Expected,
 }
 
-const CONTROLLER: Subject = Subject { command: "cluster", generate, run, judge };
+const CONTROLLER: Subject =
+    Subject { command: "cluster", generate, run, judge, expected: EXPECTED };
 const RESTARTS: Subject = Subject {
     command: "restarts",
     generate: restarts::generate,
     run: restarts::run,
     judge: restarts::judge,
+    expected: restarts::EXPECTED,
 };
 
 const ARCHIVE: Subject = Subject {
@@ -73,6 +76,7 @@ const ARCHIVE: Subject = Subject {
     generate: |_| Schedule::default(),
     run: archive::run,
     judge: archive::judge,
+    expected: Expected { exceptions: &[], exercised: &[] },
 };
 
 impl Arguments {
@@ -95,6 +99,7 @@ struct Totals {
     failures: usize,
     simulated: Duration,
     exceptions: BTreeMap<&'static str, u64>,
+    exercised: BTreeMap<&'static str, u64>,
 }
 
 fn main() -> ExitCode {
@@ -132,15 +137,24 @@ fn explore(arguments: &Arguments) -> bool {
         check(arguments, arguments.first + offset, &totals);
     };
     thread::scope(|scope| (0..jobs).for_each(|_| drop(scope.spawn(work))));
-    let Totals { seeds, failures, simulated, exceptions } = totals.into_inner().unwrap();
-    for (name, count) in exceptions {
+    let Totals { seeds, failures, simulated, exceptions, exercised } = totals.into_inner().unwrap();
+    for (name, count) in &exercised {
+        println!("exercised in {count} seeds: {name}");
+    }
+    for (name, count) in &exceptions {
         println!("accepted difference in {count} seeds: {name}");
     }
     let (hours, seconds) = (simulated.as_secs_f64() / 3600.0, started.elapsed().as_secs_f64());
     println!(
         "{seeds} seeds, {failures} failed; {hours:.1} h simulated in {seconds:.1} s with {jobs} threads"
     );
-    failures == 0
+    // The expected counts hold only for random schedules.
+    let deviations = match arguments.schedule {
+        Some(_) => Vec::new(),
+        None => arguments.subject().expected.deviations(seeds, &exceptions, &exercised),
+    };
+    deviations.iter().for_each(|deviation| println!("violated: {deviation}"));
+    failures == 0 && deviations.is_empty()
 }
 
 fn check(arguments: &Arguments, seed: u64, totals: &Mutex<Totals>) {
@@ -151,6 +165,7 @@ fn check(arguments: &Arguments, seed: u64, totals: &Mutex<Totals>) {
         let mut totals = totals.lock().unwrap();
         totals.seeds += 1;
         totals.failures += usize::from(verdict.violation.is_some());
+        verdict.exercised.iter().for_each(|name| *totals.exercised.entry(name).or_default() += 1);
         totals.simulated += verdict.simulated;
         verdict.exceptions.iter().for_each(|name| *totals.exceptions.entry(name).or_default() += 1);
     }

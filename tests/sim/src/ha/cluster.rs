@@ -1,10 +1,12 @@
 //! The processes of the cluster. Like systemd, the cluster restarts a controller or a JournalNode
 //! that has exited. A NameNode is started again only if the schedule has stopped it.
 
+mod sampling;
+
 use std::time::Duration;
 
 use failover::daemon::Exit;
-use hadoop_ipc::net::listen;
+use hadoop_common::internal::task::simulated::Scheduled;
 use test_support::fault::{Fault, JournalEvent, Outage, Role, Shutdown};
 use test_support::schedule::Schedule;
 use test_support::zookeeper::SimulatedEnsemble;
@@ -14,18 +16,12 @@ use tokio::time::sleep;
 use super::hosts::journal_host::JournalHost;
 use super::hosts::namenode::{self, Conditions};
 use super::hosts::unit::Unit;
-use super::hosts::{controller, operator, ssh};
+use super::hosts::{controller, operator, ssh, zookeeper};
 use super::kernel::{self, Freeze, ProcessId};
-use super::record::{Sample, Service};
+use super::record::Event;
 use super::reference;
-use super::topology::{
-    self, Daemons, LOCK_ZNODE, NAMESERVICE, PARENT_ZNODE, ZOOKEEPER_PORT, any_address,
-    namenode_host, quorum_host, role_of,
-};
+use super::topology::{self, BREADCRUMB_ZNODE, Daemons, LOCK_ZNODE, NAMESERVICE, namenode_host};
 use crate::hosts::NODES;
-
-/// ZooKeeper's default `tickTime`.
-const ZOOKEEPER_TICK: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Copy, Default)]
 struct NameNodeHost {
@@ -36,11 +32,6 @@ struct NameNodeHost {
     sshd: Unit,
 }
 
-struct QuorumHost {
-    journalnode: JournalHost,
-    zookeeper: Unit,
-}
-
 pub(super) struct Cluster<'a> {
     schedule: &'a Schedule,
     /// `None` for a cluster with manual failover, which runs neither ZooKeeper nor sshd.
@@ -49,7 +40,8 @@ pub(super) struct Cluster<'a> {
     has_tailers: bool,
     pub(super) ensemble: SimulatedEnsemble,
     namenode_hosts: [NameNodeHost; 3],
-    quorum_hosts: Vec<QuorumHost>,
+    journalnodes: Vec<JournalHost>,
+    zookeeper: zookeeper::Servers,
     wants_pause: watch::Sender<bool>,
     /// The faults that are in effect.
     faults: Vec<Fault>,
@@ -74,13 +66,7 @@ impl<'a> Cluster<'a> {
         controllers: Option<Daemons>,
         restarts: Option<Daemons>,
     ) -> Self {
-        let ensemble = SimulatedEnsemble::new(ZOOKEEPER_TICK);
-        ensemble.put(PARENT_ZNODE, b"");
-        tokio::spawn(ensemble.clone().lead());
-        let quorum_host = |index| QuorumHost {
-            journalnode: JournalHost::new(index, schedule, restarts),
-            zookeeper: Unit::default(),
-        };
+        let ensemble = zookeeper::create();
         let has_tailers = restarts.is_some();
         let mut namenode_hosts = [NameNodeHost::default(); 3];
         for role in schedule.roles() {
@@ -96,44 +82,24 @@ impl<'a> Cluster<'a> {
             has_tailers,
             ensemble,
             namenode_hosts,
-            quorum_hosts: (0..NODES).map(quorum_host).collect(),
+            journalnodes: (0..NODES)
+                .map(|index| JournalHost::new(index, schedule, restarts))
+                .collect(),
+            zookeeper: zookeeper::Servers::default(),
             wants_pause: operator::start_pausing(topology::site(schedule, Role::Active)),
             faults: Vec::new(),
             transition_duration: Duration::ZERO,
         }
     }
 
-    pub(super) fn sample(&self, at: Duration) -> Sample {
-        let service = |host: NameNodeHost| {
-            let process = host.namenode.process?;
-            Some(namenode::in_process(process)?.service(process))
-        };
-        let services = self.namenode_hosts.map(|host| service(host).unwrap_or(Service::Down));
-        let watchers = self.ensemble.watchers(LOCK_ZNODE);
-        let mut lacks_watch = [false; 3];
-        for role in self.schedule.roles() {
-            let host = namenode_host(*role);
-            lacks_watch[*role as usize] = !watchers.contains(&host)
-                && self.ensemble.lost_notifications(host) == 0
-                && self.ensemble.owner(&topology::candidate_znode(*role)).is_some();
-        }
-        Sample {
-            at,
-            services,
-            lacks_watch,
-            lock_holder: self.ensemble.owner(LOCK_ZNODE).and_then(role_of),
-        }
-    }
-
     pub(super) fn journalnode(&self, index: usize) -> &JournalHost {
-        &self.quorum_hosts[index].journalnode
+        &self.journalnodes[index]
     }
 
     pub(super) fn namenode(&self, role: Role) -> Option<ProcessId> {
         self.host(role).namenode.alive()
     }
 
-    #[cfg(test)]
     pub(super) fn kill_sshd(&self, role: Role) {
         self.host(role).sshd.kill();
     }
@@ -142,35 +108,48 @@ impl<'a> Cluster<'a> {
         self.host(role).namenode.kill();
     }
 
+    /// Begins a fault. Call [`Cluster::supervise`] afterwards.
     pub(super) fn begin(&mut self, fault: Fault) {
+        use Fault::*;
         self.faults.push(fault);
         match fault {
-            Fault::ZooKeeperDown(Outage::Killed) => {
-                self.quorum_hosts.iter().for_each(|host| host.zookeeper.kill())
+            ZooKeeperDataLost => zookeeper::lose_data(),
+            SessionExpired(role) => self.ensemble.expire_sessions_of(namenode_host(role)),
+            Reconnection(role) => self.ensemble.disconnect(namenode_host(role)),
+            JournalNodesDown(Outage::Killed) => {
+                self.journalnodes.iter().for_each(JournalHost::kill)
             }
-            Fault::ZooKeeperServerDown(index) => self.quorum_hosts[index].zookeeper.kill(),
-            Fault::SessionExpired(role) => self.ensemble.expire_sessions_of(namenode_host(role)),
-            Fault::Reconnection(role) => self.ensemble.disconnect(namenode_host(role)),
-            Fault::JournalNodesDown(Outage::Killed) => {
-                self.quorum_hosts.iter().for_each(|host| host.journalnode.kill())
+            JournalNodeDown(index, Shutdown::Stop) => self.journalnodes[index].terminate(),
+            JournalNodeDown(index, _) => self.journalnodes[index].kill(),
+            ControllerDown(role, Shutdown::Crash) => self.host(role).controller.kill(),
+            ControllerDown(role, Shutdown::Stop) => self.signal_controller(role, Exit::Terminated),
+            ControllerDown(role, Shutdown::Reload) => self.signal_controller(role, Exit::Replaced),
+            NameNodeDown(role) => self.kill_namenode(role),
+            ActiveKilled => self.kill_namenode(Role::Active),
+            SshDown(role) => self.kill_sshd(role),
+            FailoverTo(_) if self.controllers.is_none() => {}
+            FailoverTo(role) => operator::fail_over_to(role),
+            ManualDemotion(role) => self.demote(role),
+            FencingConfirmed => self.confirm_fencing(),
+            PowerLoss(role) => kernel::power_off(namenode_host(role)),
+            HostShutdown(role) => self.terminate_services(role),
+            ResponseLost(_) | NotificationLost(_) | ControllerFrozen(_) | GcPause(_)
+            | NameNodeFrozen(_) | Reconfigured(..) | HadoopController(_) | Observer(_) | Paused => {
+                self.toggle(fault)
             }
-            Fault::JournalNodeDown(index, Shutdown::Stop) => {
-                self.quorum_hosts[index].journalnode.terminate()
-            }
-            Fault::JournalNodeDown(index, _) => self.quorum_hosts[index].journalnode.kill(),
-            Fault::ControllerDown(role, Shutdown::Crash) => self.host(role).controller.kill(),
-            Fault::ControllerDown(role, Shutdown::Stop) => {
-                self.signal_controller(role, Exit::Terminated)
-            }
-            Fault::ControllerDown(role, Shutdown::Reload) => {
-                self.signal_controller(role, Exit::Replaced)
-            }
-            Fault::NameNodeDown(role) => self.kill_namenode(role),
-            Fault::ActiveKilled => self.kill_namenode(Role::Active),
-            Fault::FailoverTo(role) if self.controllers.is_some() => operator::fail_over_to(role),
-            Fault::PowerLoss(role) => kernel::power_off(namenode_host(role)),
-            Fault::HostShutdown(role) => self.terminate_services(role),
-            _ => self.toggle(fault),
+            // `supervise` applies these conditions for as long as they last.
+            ZooKeeperDown(_)
+            | ZooKeeperServerDown(_)
+            | JournalNodesDown(Outage::Frozen)
+            | JournalNodeFrozen(_)
+            | NameNodeBusy(_)
+            | NameNodeUnhealthy(_)
+            | PromotionFails(_)
+            | DemotionFails(_)
+            | SafeMode(_)
+            | Journal(_) => {}
+            // `kernel::Routes` applies the faults of the network.
+            Partitioned(..) | SlowNetwork(_) => {}
         }
     }
 
@@ -183,8 +162,9 @@ impl<'a> Cluster<'a> {
                 self.namenode_hosts[role as usize].is_start_pending = true;
             }
             Fault::Journal(JournalEvent::DiskReverted(index)) => {
-                self.quorum_hosts[index].journalnode.revert_disk()
+                self.journalnodes[index].revert_disk()
             }
+            Fault::ZooKeeperDataLost => zookeeper::format(),
             _ => self.toggle(fault),
         }
     }
@@ -206,12 +186,33 @@ impl<'a> Cluster<'a> {
             Fault::NameNodeFrozen(role) => {
                 self.host(role).namenode.set_frozen(Freeze::Signal, is_on)
             }
+            Fault::Observer(role) => {
+                if let Some(namenode) = self.namenode(role).and_then(namenode::in_process) {
+                    namenode.set_observer(is_on);
+                }
+            }
             Fault::Reconfigured(role, _) => self.signal_controller(role, Exit::Replaced),
             Fault::HadoopController(role) => self.signal_controller(role, Exit::Terminated),
             Fault::Paused if *self.wants_pause.borrow() != is_on => {
                 self.wants_pause.send_replace(is_on);
             }
             _ => {}
+        }
+    }
+
+    fn demote(&self, role: Role) {
+        let process = self.namenode(role);
+        if let Some(namenode) = process.and_then(namenode::in_process) {
+            let cause = Some(Event::DemotedByOperator(role));
+            tokio::spawn(Scheduled::new(process, namenode.demote_for(cause)));
+        }
+    }
+
+    fn confirm_fencing(&self) {
+        if let Some(role) = zookeeper::breadcrumb().filter(|role| self.namenode(*role).is_none())
+            && let Some(breadcrumb) = self.ensemble.znode(BREADCRUMB_ZNODE)
+        {
+            operator::confirm_fenced(topology::site(self.schedule, role), role, &breadcrumb);
         }
     }
 
@@ -240,46 +241,35 @@ impl<'a> Cluster<'a> {
         &self.namenode_hosts[role as usize]
     }
 
+    fn is_up(&self, role: Role) -> bool {
+        !self.has(Fault::PowerLoss(role)) && !self.has(Fault::HostShutdown(role))
+    }
+
+    fn is_controller_stopped(&self, role: Role) -> bool {
+        self.faults.iter().any(|it| matches!(it, Fault::ControllerDown(down, _) if *down == role))
+    }
+
     fn has(&self, fault: Fault) -> bool {
         self.faults.contains(&fault)
     }
 
     /// Starts the processes that should be running, and applies the conditions of the current faults.
     pub(super) fn supervise(&mut self) {
-        (0..NODES).for_each(|index| self.supervise_quorum_host(index));
-        let servers = self.quorum_hosts.iter().filter_map(|host| host.zookeeper.alive());
-        self.ensemble
-            .set_quorum(servers.filter(|server| kernel::is_running(*server)).count() > NODES / 2);
+        if self.controllers.is_some() {
+            self.zookeeper.supervise(&self.faults);
+        }
+        self.journalnodes.iter_mut().for_each(|host| host.supervise(&self.faults));
         self.schedule.roles().iter().for_each(|role| self.supervise_namenode_host(*role));
-    }
-
-    fn supervise_quorum_host(&mut self, index: usize) {
-        let has = |fault| self.faults.contains(&fault);
-        let QuorumHost { journalnode, zookeeper } = &mut self.quorum_hosts[index];
-        let is_down =
-            has(Fault::ZooKeeperDown(Outage::Killed)) || has(Fault::ZooKeeperServerDown(index));
-        zookeeper.supervise(self.controllers.is_some() && !is_down, || {
-            let ensemble = self.ensemble.clone();
-            kernel::start(quorum_host(index), format!("zk{}", index + 1), async move {
-                let listener = listen(any_address(ZOOKEEPER_PORT), 1, true);
-                ensemble.serve(listener.expect("ZooKeeper's port is free")).await;
-            })
-        });
-        zookeeper.set_frozen(Freeze::Signal, has(Fault::ZooKeeperDown(Outage::Frozen)));
-        journalnode.supervise(&self.faults);
     }
 
     fn supervise_namenode_host(&mut self, role: Role) {
         let mut host = *self.host(role);
-        let is_up = !self.has(Fault::PowerLoss(role)) && !self.has(Fault::HostShutdown(role));
+        let is_up = self.is_up(role);
         let is_controlled = is_up && self.controllers.is_some();
-        host.sshd.supervise(is_controlled, || {
+        host.sshd.supervise(is_controlled && !self.has(Fault::SshDown(role)), || {
             kernel::start(namenode_host(role), "sshd".to_owned(), ssh::run_sshd())
         });
-        let is_stopped = self
-            .faults
-            .iter()
-            .any(|fault| matches!(fault, Fault::ControllerDown(down, _) if *down == role));
+        let is_stopped = self.is_controller_stopped(role);
         host.controller.supervise(is_controlled && !is_stopped, || self.start_controller(role));
         let is_wanted = is_up && host.is_start_pending && !self.has(Fault::NameNodeDown(role));
         host.namenode.supervise(is_wanted, || {
@@ -297,6 +287,8 @@ impl<'a> Cluster<'a> {
                 is_overloaded: self.has(Fault::NameNodeBusy(role)),
                 is_unhealthy: self.has(Fault::NameNodeUnhealthy(role)),
                 is_in_safe_mode: self.has(Fault::SafeMode(role)),
+                rejects_promotion: self.has(Fault::PromotionFails(role)),
+                rejects_demotion: self.has(Fault::DemotionFails(role)),
                 is_terminating: !is_up,
                 rejects_half_of_calls: self.has(Fault::Journal(JournalEvent::Backoff)),
                 denied_nodes: std::array::from_fn(|node| {

@@ -6,9 +6,10 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use test_support::fault::{Fault, Outage, Packets, Peers, Role, Setting, Shutdown};
+use test_support::fault::{Fault, JournalEvent, Outage, Packets, Peers, Role, Setting, Shutdown};
 use test_support::schedule::{Schedule, TimedFault};
 
+use super::fault_traits::{Length, traits};
 use crate::seed::Seed;
 
 /// Produces a fault of one kind, for the given host if the kind needs one.
@@ -17,7 +18,7 @@ type Kind = fn(&mut Seed, Role) -> Fault;
 const OUTAGES: [Outage; 2] = [Outage::Killed, Outage::Frozen];
 
 /// The kinds of faults, each with its weight.
-const KINDS: [(usize, Kind); 28] = [
+const KINDS: [(usize, Kind); 35] = [
     (5, |_, _| Fault::Paused),
     (5, |_, role| Fault::ControllerDown(role, Shutdown::Reload)),
     (4, |_, role| Fault::ControllerDown(role, Shutdown::Stop)),
@@ -46,6 +47,13 @@ const KINDS: [(usize, Kind); 28] = [
     (2, |_, role| Fault::NotificationLost(role)),
     (2, |seed, _| Fault::JournalNodesDown(seed.pick(&OUTAGES))),
     (1, journalnode_fault),
+    (1, isolation),
+    (1, |_, role| Fault::PromotionFails(role)),
+    (1, |_, role| Fault::DemotionFails(role)),
+    (1, |_, role| Fault::SshDown(role)),
+    (1, |_, role| Fault::Observer(role)),
+    (1, |_, role| Fault::ManualDemotion(role)),
+    (1, |_, _| Fault::ZooKeeperDataLost),
 ];
 
 /// The kinds of faults during maintenance, which runs while automatic failover is paused.
@@ -68,6 +76,62 @@ const RACING_KINDS: [(usize, Kind); 5] = [
     (1, |_, role| Fault::SessionExpired(role)),
 ];
 
+/// The failures after which a standby must take over.
+const FAILURES: [Kind; 10] = [
+    |_, role| Fault::PowerLoss(role),
+    |_, role| Fault::PowerLoss(role),
+    |_, role| Fault::HostShutdown(role),
+    |_, role| Fault::Partitioned(role, Peers::All, Packets::Dropped),
+    isolation,
+    isolation,
+    |_, role| Fault::NameNodeDown(role),
+    |_, role| Fault::NameNodeUnhealthy(role),
+    |_, role| Fault::NameNodeFrozen(role),
+    |_, role| Fault::GcPause(role),
+];
+
+/// The kinds of faults that obstruct a failover, or that have the same cause as the failure.
+const OBSTRUCTING_KINDS: [(usize, Kind); 12] = [
+    (3, |seed, _| Fault::ZooKeeperServerDown(seed.index(3))),
+    (1, |seed, _| Fault::ZooKeeperDown(seed.pick(&OUTAGES))),
+    (2, journalnode_fault),
+    (2, |_, role| Fault::PromotionFails(role)),
+    (1, |_, role| Fault::DemotionFails(role)),
+    (2, |_, role| Fault::SshDown(role)),
+    (2, |_, role| Fault::Observer(role)),
+    (2, |_, role| Fault::SafeMode(role)),
+    (1, |_, role| Fault::FailoverTo(role)),
+    (2, |_, role| Fault::ControllerDown(role, Shutdown::Crash)),
+    (1, |_, role| Fault::ControllerFrozen(role)),
+    (1, |_, role| Fault::SessionExpired(role)),
+];
+
+/// The kinds of faults that expire a lease without a failover, and that then change its enforcer.
+const SUSPENDING_KINDS: [(usize, Kind); 6] = [
+    (4, |seed, _| Fault::JournalNodesDown(seed.pick(&OUTAGES))),
+    (2, |_, role| Fault::Partitioned(role, Peers::JournalNodes, Packets::Dropped)),
+    (2, |_, role| Fault::ControllerDown(role, Shutdown::Crash)),
+    (2, |_, role| Fault::ControllerDown(role, Shutdown::Reload)),
+    (1, |_, role| Fault::ControllerDown(role, Shutdown::Stop)),
+    (1, |_, role| Fault::NameNodeFrozen(role)),
+];
+
+/// The kinds of faults for which the manual promises a particular outcome if they occur alone.
+const SINGLE_KINDS: [Kind; 12] = [
+    |_, role| Fault::FailoverTo(role),
+    |_, role| Fault::FailoverTo(role),
+    |_, role| Fault::FailoverTo(role),
+    |_, role| Fault::ControllerDown(role, Shutdown::Stop),
+    |_, role| Fault::ControllerDown(role, Shutdown::Stop),
+    |_, role| Fault::NameNodeDown(role),
+    |_, role| Fault::NameNodeUnhealthy(role),
+    |_, role| Fault::NameNodeFrozen(role),
+    |_, role| Fault::PowerLoss(role),
+    |_, role| Fault::Partitioned(role, Peers::All, Packets::Dropped),
+    |seed, _| Fault::ZooKeeperDown(seed.pick(&OUTAGES)),
+    |_, _| Fault::ZooKeeperDataLost,
+];
+
 /// Returns the fault schedule of a seed.
 pub fn generate(seed: u64) -> Schedule {
     let seed = &mut Seed::new(seed, 21);
@@ -78,9 +142,43 @@ pub fn generate(seed: u64) -> Schedule {
         transition_seconds: if seed.percent(12) { seed.pick(&[3, 3, 20, 50, 70]) } else { 0 },
         ..Schedule::default()
     };
-    let (kinds, background): (&[_], _) = match seed.index(8) {
+    if seed.percent(15) {
+        add_single_faults(seed, &mut schedule);
+    } else {
+        add_overlapping_faults(seed, &mut schedule);
+    }
+    schedule.faults.sort_by_key(|timed| timed.1.start);
+    schedule
+}
+
+/// Adds faults between which the cluster has time to settle.
+fn add_single_faults(seed: &mut Seed, schedule: &mut Schedule) {
+    schedule.has_third_namenode |= seed.percent(30);
+    let mut start = seed.millis(2000, 12_000);
+    for _ in 0..=seed.index(2) {
+        let role = seed.pick(schedule.roles());
+        let fault = seed.pick(&SINGLE_KINDS)(seed, role);
+        schedule.faults.push(TimedFault(fault, start..start + length(seed, fault)));
+        start = schedule.end() + seed.millis(15_000, 25_000);
+    }
+    let role = seed.pick(schedule.roles());
+    let background = match seed.index(8) {
+        0 | 1 => Fault::Paused,
+        2 | 3 => Fault::SafeMode(role),
+        4 => Fault::Observer(role),
+        _ => return,
+    };
+    let end = schedule.end() + Duration::from_secs(5);
+    schedule.faults.push(TimedFault(background, Duration::ZERO..end));
+}
+
+fn add_overlapping_faults(seed: &mut Seed, schedule: &mut Schedule) {
+    let theme = seed.index(12);
+    let (kinds, background): (&[_], _) = match theme {
         0 => (&MAINTENANCE_KINDS, Some(Fault::Paused)),
         1 => (&RACING_KINDS, Some(Fault::SlowNetwork(seed.pick(schedule.roles())))),
+        2 => (&SUSPENDING_KINDS, Some(Fault::ZooKeeperDown(seed.pick(&OUTAGES)))),
+        3 | 4 => (&OBSTRUCTING_KINDS, None),
         _ => (&KINDS, None),
     };
     let weighted: Vec<Kind> =
@@ -89,14 +187,44 @@ pub fn generate(seed: u64) -> Schedule {
         (0..seed.pick(&[1, 2, 2, 3, 3, 3, 4])).map(|_| seed.pick(&weighted)).collect();
     for index in 0..enabled.len() + seed.index(3) {
         let kind = enabled.get(index).copied().unwrap_or_else(|| seed.pick(&enabled));
-        add_fault(seed, kind, &mut schedule);
+        add_fault(seed, kind, schedule);
     }
     if let Some(fault) = background {
         let start = seed.millis(0, 500) * seed.pick(&[0, 1]);
         schedule.faults.push(TimedFault(fault, start..schedule.end() + seed.millis(500, 15_000)));
     }
-    schedule.faults.sort_by_key(|timed| timed.1.start);
-    schedule
+    if matches!(theme, 3 | 4) || seed.percent(20) {
+        add_lasting_failure(seed, schedule);
+    }
+}
+
+/// Adds a failure that outlasts the deadline of its failover.
+fn add_lasting_failure(seed: &mut Seed, schedule: &mut Schedule) {
+    let role = if seed.percent(65) { Role::Active } else { seed.pick(schedule.roles()) };
+    let fault = seed.pick(&FAILURES)(seed, role);
+    let start = match seed.index(3) {
+        // A late failure shows whether the earlier faults have left a controller in a wrong state.
+        0 => schedule.end() + seed.millis(5000, 20_000),
+        1 => span(seed, fault, &schedule.faults).start,
+        _ => {
+            let delay = seed.millis(0, 16_000);
+            for TimedFault(_, span) in &mut schedule.faults {
+                *span = span.start + delay..span.end + delay;
+            }
+            Duration::ZERO
+        }
+    };
+    let mut end = start + Duration::from_secs(if fault == Fault::GcPause(role) { 105 } else { 50 });
+    if seed.percent(15) {
+        let confirmed = start + seed.millis(5000, 30_000);
+        schedule.faults.push(TimedFault(Fault::FencingConfirmed, confirmed..end));
+        end += Duration::from_secs(15);
+    }
+    schedule.faults.push(TimedFault(fault, start..end));
+}
+
+fn isolation(seed: &mut Seed, _: Role) -> Fault {
+    Fault::Journal(JournalEvent::IsolatedWithActive(seed.index(3)))
 }
 
 fn add_fault(seed: &mut Seed, kind: Kind, schedule: &mut Schedule) {
@@ -135,15 +263,11 @@ fn span(seed: &mut Seed, fault: Fault, earlier: &[TimedFault]) -> Range<Duration
 }
 
 fn length(seed: &mut Seed, fault: Fault) -> Duration {
-    let (shortest_ms, longest_ms) = match fault {
-        Fault::ControllerDown(_, Shutdown::Reload)
-        | Fault::FailoverTo(_)
-        | Fault::ActiveKilled
-        | Fault::SessionExpired(_)
-        | Fault::Reconnection(_) => (500, 501),
-        Fault::PowerLoss(_) | Fault::HostShutdown(_) => (10_000, 60_000),
-        Fault::NameNodeBusy(_) => seed.pick(&[(20, 300), (20, 300), (300, 15_000)]),
-        _ => seed.pick(&[
+    let (shortest_ms, longest_ms) = match traits(fault).length {
+        Length::Moment | Length::Restart => (500, 501),
+        Length::Reboot => (10_000, 60_000),
+        Length::Burst => seed.pick(&[(20, 300), (20, 300), (300, 15_000)]),
+        Length::Any => seed.pick(&[
             (50, 3000),
             (3000, 12_000),
             (8000, 20_000),
@@ -184,4 +308,19 @@ fn journalnode_fault(seed: &mut Seed, _: Role) -> Fault {
         Fault::JournalNodeDown(index, Shutdown::Crash),
         Fault::JournalNodeFrozen(index),
     ])
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::HashSet;
+    use std::mem::discriminant;
+
+    use super::*;
+
+    #[test]
+    fn the_seeds_produce_every_kind_of_fault_that_a_schedule_can_name() {
+        let generated = (0..2000).flat_map(|seed| generate(seed).faults);
+        let generated: HashSet<_> = generated.map(|timed| discriminant(&timed.0)).collect();
+        assert_eq!(generated, Fault::all(&Role::ALL).iter().map(discriminant).collect());
+    }
 }

@@ -3,31 +3,16 @@
 use std::fmt::{Debug, Write};
 
 use hadoop_common::internal::task::simulated::current_process;
-use test_support::fault::Role;
 use tracing::Subscriber;
 use tracing::field::{Field, Visit};
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::{Context, Layer, SubscriberExt};
 use tracing_subscriber::util::SubscriberInitExt;
 
-use super::record::{self, Event};
-use super::{kernel, topology};
+use super::record;
 
 const TARGETS: &str = "failover=info,journalnode::restart=info,journalnode::archive=info,\
     journalnode::tools=info,journalnode::simulation=info";
-
-type HostEvent = fn(Role) -> Event;
-
-/// The beginnings of the log messages that the checks need. If a message is reworded and this table
-/// is not, a bug in `scripts/mutants` escapes.
-const LOGGED_EVENTS: [(&str, HostEvent); 6] = [
-    ("waiting for the lease of", Event::EpochRaised),
-    ("ZooKeeper did not report", Event::UnreportedLockChange),
-    ("acquired the lock", Event::LockCreated),
-    ("this node holds the lock", Event::LockConfirmed),
-    ("the lock is free", Event::LockFree),
-    ("opened ZooKeeper session", Event::SessionOpened),
-];
 
 /// Starts copying the logs of the simulated components, and any logs that `RUST_LOG` selects.
 pub fn capture_logs() {
@@ -50,11 +35,6 @@ impl<S: Subscriber> Layer<S> for TraceLayer {
         let mut message = Message::default();
         event.record(&mut message);
         record::note(&message.0);
-        if let Some((_, event)) = LOGGED_EVENTS.iter().find(|(text, _)| message.0.starts_with(text))
-            && let Some(role) = topology::role_of(kernel::current_host())
-        {
-            record::silent_event(event(role));
-        }
     }
 }
 

@@ -8,6 +8,7 @@
 pub mod archive;
 mod checks;
 mod cluster;
+mod fault_traits;
 mod generator;
 mod hosts;
 mod kernel;
@@ -21,7 +22,7 @@ mod scenarios;
 mod shrink;
 mod topology;
 
-pub use checks::{Verdict, judge};
+pub use checks::{EXPECTED, Expected, Verdict, judge};
 pub use generator::generate;
 pub use log::capture_logs;
 pub use record::Record;

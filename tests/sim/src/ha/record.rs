@@ -2,16 +2,20 @@
 
 use std::cell::RefCell;
 use std::fmt::Display;
+use std::ops::Range;
 use std::time::Duration;
 
+use failover::internal::ControllerEvent;
 use test_support::fault::Role;
 use tokio::time::Instant;
 
-use super::kernel;
+use super::kernel::{self, ProcessId};
 use crate::Violation;
 
 /// The interval at which the state of the cluster is sampled.
 pub(super) const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
+
+const MAX_TRACE_LINES: usize = 100_000;
 
 thread_local! {
     static RECORD: RefCell<Record> = RefCell::default();
@@ -38,10 +42,14 @@ pub(super) enum Event {
     Promoted(Role),
     /// An active NameNode began its transition to standby.
     Demoting(Role),
+    /// The transition to standby that begins now was forced by an operator.
+    DemotedByOperator(Role),
     /// A NameNode completed its transition to standby.
     Demoted(Role),
     /// Self-fencing suspended a NameNode.
     Suspended(Role),
+    /// Self-fencing resumed a NameNode.
+    Continued(Role),
     Lost(Role, Loss),
     /// An operator started `zkfc-rs pause`.
     PauseRequested,
@@ -53,17 +61,13 @@ pub(super) enum Event {
     Resumed,
     FailoverRequested,
     FailoverReturned,
-    /// A controller's periodic check found a change of the lock that ZooKeeper had not reported.
-    UnreportedLockChange(Role),
-    /// A controller learned that it has created the lock.
-    LockCreated(Role),
-    /// A controller checked the lock, and found that it is the holder.
-    LockConfirmed(Role),
-    /// A controller found the lock free.
-    LockFree(Role),
-    SessionOpened(Role),
-    /// A controller has raised the epoch, and waits for the old active NameNode's lease to expire.
-    EpochRaised(Role),
+    /// `hdfs haadmin -failover` reported success.
+    FailoverSucceeded(Role),
+    /// `zkfc-rs confirm-fenced` reported success.
+    FencingConfirmed(Role),
+    Controller(Role, ControllerEvent),
+    /// A controller decided on a promotion although the lock or the breadcrumb was not its own.
+    PromotionWithoutLock(Role),
     /// The active NameNode began to roll its edit log.
     Rolling {
         /// The JournalNode that requested the roll.
@@ -100,7 +104,7 @@ pub(super) enum Service {
     Changing,
     /// The NameNode is active, but its process is not running.
     Frozen,
-    /// The NameNode serves reads, but a write is waiting for the JournalNodes.
+    /// The NameNode serves reads, but its disk is full or a write is waiting for the JournalNodes.
     ReadsOnly,
     Serving,
 }
@@ -111,18 +115,77 @@ impl Service {
     }
 }
 
+/// How a NameNode responds to health checks.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Health {
+    #[default]
+    Down,
+    /// SIGSTOP has suspended the process.
+    Stopped,
+    /// The JVM is at a safepoint.
+    Hung,
+    /// The NameNode is starting, or rejects calls because it is overloaded.
+    Busy,
+    Unhealthy,
+    Healthy,
+}
+
+/// The true state of a NameNode's host. No field depends on what a controller believes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct HostState {
+    /// Whether the host has power, and is not shutting down.
+    pub(super) is_up: bool,
+    pub(super) health: Health,
+    pub(super) is_in_safe_mode: bool,
+    pub(super) accepts_promotion: bool,
+    pub(super) accepts_demotion: bool,
+    pub(super) has_sshd: bool,
+    /// The controller's process, unless it is down or frozen.
+    pub(super) controller: Option<ProcessId>,
+    /// Whether the controller is `zkfc-rs`, and has not been asked to stop.
+    pub(super) runs_zkfc_rs: bool,
+    /// Whether self-fencing is enabled, and all NameNodes are configured.
+    pub(super) supports_leases: bool,
+    pub(super) reaches_zookeeper: bool,
+    /// Whether a majority of JournalNodes is running and reachable.
+    pub(super) reaches_journal: bool,
+    pub(super) reaches_host: [bool; 3],
+}
+
+impl HostState {
+    /// Whether the controller has every reason to take part in the election.
+    pub(super) fn is_candidate(&self) -> bool {
+        self.runs_zkfc_rs && self.health == Health::Healthy && self.accepts_promotion
+    }
+
+    pub(super) fn can_become_active(&self) -> bool {
+        self.is_candidate() && self.reaches_zookeeper && self.reaches_journal
+    }
+}
+
 /// The state of the cluster at one time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Sample {
     pub(super) at: Duration,
     pub(super) services: [Service; 3],
+    pub(super) hosts: [HostState; 3],
     pub(super) lock_holder: Option<Role>,
+    pub(super) breadcrumb: Option<Role>,
+    pub(super) is_formatted: bool,
     /// For each host, whether its controller is in the election without a watch on the lock, although
     /// no notification was lost.
     pub(super) lacks_watch: [bool; 3],
 }
 
 impl Sample {
+    pub(super) fn host(&self, role: Role) -> &HostState {
+        &self.hosts[role as usize]
+    }
+
+    pub(super) fn service(&self, role: Role) -> Service {
+        self.services[role as usize]
+    }
+
     pub(super) fn is_available(&self) -> bool {
         self.services.contains(&Service::Serving)
     }
@@ -162,6 +225,39 @@ impl Record {
         self.samples.iter().rfind(|sample| sample.at < time)
     }
 
+    pub(super) fn samples_in(&self, period: Range<Duration>) -> &[Sample] {
+        let index = |time| self.samples.partition_point(|sample| sample.at < time);
+        self.samples.get(index(period.start)..index(period.end)).unwrap_or_default()
+    }
+
+    /// Returns the samples of this many seconds, up to and including `end`.
+    pub(super) fn recent_samples(&self, end: Duration, seconds: u64) -> &[Sample] {
+        self.samples_in(end.saturating_sub(Duration::from_secs(seconds))..end + SAMPLE_INTERVAL)
+    }
+
+    /// Returns the last time, up to and including `until`, at which an event occurred.
+    pub(super) fn last(&self, event: Event, until: Duration) -> Option<Duration> {
+        self.times(|other| other == event).filter(|at| *at <= until).last()
+    }
+
+    /// Whether `start` has occurred more often than `end` by this time.
+    pub(super) fn is_between(&self, start: Event, end: Event, at: Duration) -> bool {
+        let count = |event| self.times(move |it| it == event).filter(|time| *time <= at).count();
+        count(start) > count(end)
+    }
+
+    /// Whether a pause is in effect, or an operator is starting or ending one.
+    pub(super) fn may_be_paused(&self, at: Duration) -> bool {
+        self.last(Event::PauseRequested, at)
+            >= self.last(Event::Resumed, at).or(Some(Duration::ZERO))
+    }
+
+    /// Whether self-fencing has sent SIGSTOP to the NameNode, and no SIGCONT since.
+    pub(super) fn is_suspended(&self, role: Role, at: Duration) -> bool {
+        let last = |event: fn(Role) -> Event| self.last(event(role), at);
+        last(Event::Suspended) > last(Event::Continued).max(last(Event::Promoting))
+    }
+
     /// Returns the times of the events that match.
     pub(super) fn times(&self, matches: impl Fn(Event) -> bool) -> impl Iterator<Item = Duration> {
         self.events.iter().filter(move |(_, event)| matches(*event)).map(|(at, _)| *at)
@@ -176,6 +272,7 @@ pub(super) fn with<T>(access: impl FnOnce(&mut Record) -> T) -> T {
 pub(super) fn note(text: impl Display) {
     let process = kernel::current_name().unwrap_or_else(|| "*".to_owned());
     with(|record| {
+        assert!(record.trace.len() < MAX_TRACE_LINES, "{process} is in a busy loop: {text}");
         record.trace.push(match record.start {
             Some(start) => format!("{:8.3} {process}: {text}", start.elapsed().as_secs_f64()),
             None => format!("   setup {process}: {text}"),

@@ -4,7 +4,8 @@ use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
-use test_support::fault::{Fault, Role, Setting, Shutdown};
+use failover::internal::ControllerEvent::UnreportedLockChange;
+use test_support::fault::{Fault, Role, Shutdown};
 use test_support::schedule::{Schedule, TimedFault};
 use tokio::runtime::Builder;
 use tokio::task::LocalSet;
@@ -12,10 +13,11 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use super::cluster::Cluster;
 use super::hosts::{controller, edits, journal_host, namenode};
-use super::kernel::{self, Routes, SHUTDOWN_DURATION};
+use super::kernel::{self, Clock, Routes, SHUTDOWN_DURATION};
 use super::record::{self, Event, Record, SAMPLE_INTERVAL, Sample, Service};
 use super::topology::{
-    Daemons, LOCK_ZNODE, namenode_host, namenode_id, operator_host, session_timeout,
+    Daemons, LOCK_ZNODE, longest_session_timeout, namenode_host, namenode_id, operator_host,
+    quorum_host,
 };
 use crate::seed::Seed;
 use crate::{Violation, hosts, process};
@@ -87,6 +89,9 @@ pub(super) fn run_simulation(order: u64, main: impl Future<Output = ()>) -> Reco
 
 async fn simulate(plan: &RunPlan) {
     let schedule = &plan.schedule;
+    let mut clocks = Seed::new(plan.order, 23);
+    let servers = (0..hosts::NODES).map(quorum_host).chain(Role::ALL.map(namenode_host));
+    servers.chain([operator_host()]).for_each(|host| Clock::skew(host, &mut clocks));
     let mut cluster = Cluster::new(schedule, plan.daemons);
     set_up(plan, &mut cluster).await;
     let start = Instant::now();
@@ -94,8 +99,10 @@ async fn simulate(plan: &RunPlan) {
     kernel::set_routes(Routes { start, faults: schedule.faults.clone() });
     let mut actions = actions(schedule);
     let deadline = schedule.end() + RECOVERY_TIMEOUT + cluster.transition_duration * 3;
-    let (mut now, mut quiet_since, settle_time) =
-        (Duration::ZERO, schedule.end(), settle_time(schedule));
+    // An abandoned session expires while the cluster must stay settled.
+    let settle_time = longest_session_timeout(schedule) + Duration::from_secs(4);
+    let mut quiet_since = schedule.end();
+    let mut now = Duration::ZERO;
     while now < quiet_since + settle_time {
         while let Some((at, action)) = actions.pop_front_if(|(at, _)| *at <= now) {
             sleep_until(start + at).await;
@@ -171,16 +178,6 @@ pub(super) fn apply(cluster: &mut Cluster<'_>, action: Action) {
     cluster.supervise();
 }
 
-/// Returns how long the cluster must stay settled. An abandoned session expires within this time.
-fn settle_time(schedule: &Schedule) -> Duration {
-    let is_long =
-        |timed: &TimedFault| matches!(timed.0, Fault::Reconfigured(_, Setting::LongSession));
-    let has_long_sessions = schedule.faults.iter().any(is_long);
-    let timeout =
-        if has_long_sessions { Duration::from_secs(20) } else { session_timeout(schedule) };
-    timeout + Duration::from_secs(4)
-}
-
 /// Returns the reason why a cluster without faults has not settled yet.
 fn unsettled(cluster: &Cluster<'_>, sample: &Sample, daemons: Daemons) -> Option<String> {
     let alive =
@@ -203,7 +200,7 @@ fn unsettled(cluster: &Cluster<'_>, sample: &Sample, daemons: Daemons) -> Option
 fn check_notifications(cluster: &Cluster<'_>) {
     for role in Role::ALL {
         let found = record::with(|record| {
-            record.times(|event| event == Event::UnreportedLockChange(role)).count()
+            record.times(|event| event == Event::Controller(role, UnreportedLockChange)).count()
         });
         if found > cluster.ensemble.lost_notifications(namenode_host(role)) {
             let detail = format!("the controller of {} missed a change", namenode_id(role));

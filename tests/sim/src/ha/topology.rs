@@ -4,7 +4,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use hadoop_common::conf::{Configuration, Environment};
-use test_support::fault::Role;
+use test_support::fault::{Fault, Role, Setting};
 use test_support::schedule::Schedule;
 
 use crate::hosts::{Host, JOURNAL, NODES, RPC_PORT};
@@ -12,6 +12,7 @@ use crate::hosts::{Host, JOURNAL, NODES, RPC_PORT};
 pub(super) const NAMESERVICE: &str = "ns1";
 pub(super) const PARENT_ZNODE: &str = "/hadoop-ha/ns1";
 pub(super) const LOCK_ZNODE: &str = "/hadoop-ha/ns1/ActiveStandbyElectorLock";
+pub(super) const BREADCRUMB_ZNODE: &str = "/hadoop-ha/ns1/ActiveBreadCrumb";
 
 pub(super) const SSH_PORT: u16 = 22;
 pub(super) const ZOOKEEPER_PORT: u16 = 2181;
@@ -67,6 +68,13 @@ pub(super) fn any_address(port: u16) -> SocketAddr {
 
 pub(super) fn session_timeout(schedule: &Schedule) -> Duration {
     Duration::from_secs(if schedule.has_short_sessions { 5 } else { 10 })
+}
+
+/// Returns the longest session timeout that any controller has during a schedule.
+pub(super) fn longest_session_timeout(schedule: &Schedule) -> Duration {
+    let is_long = |fault| matches!(fault, Fault::Reconfigured(_, Setting::LongSession));
+    let has_long_sessions = schedule.faults.iter().any(|timed| is_long(timed.0));
+    if has_long_sessions { Duration::from_secs(20) } else { session_timeout(schedule) }
 }
 
 /// Returns the site files of a NameNode's host.

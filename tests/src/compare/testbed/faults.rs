@@ -74,22 +74,38 @@ struct HeapDump {
 impl Testbed {
     /// Fails if the schedule needs something that only the simulation can do.
     pub fn ensure_supported(schedule: &Schedule) -> Result<()> {
-        use Fault::{
-            NameNodeBusy, NameNodeUnhealthy, NotificationLost, ResponseLost, SessionExpired,
-        };
+        use Fault::*;
         const REASON: &str = "only the simulation supports it; remove it from the schedule";
         ensure!(!schedule.has_third_namenode, "cannot replay \"three NameNodes\": {REASON}");
         ensure!(!schedule.tails_in_progress, "cannot replay \"in-progress tailing\": {REASON}");
         for TimedFault(fault, _) in &schedule.faults {
-            let is_simulated = matches!(
-                fault,
-                SessionExpired(_)
-                    | ResponseLost(_)
-                    | NotificationLost(_)
-                    | NameNodeBusy(_)
-                    | NameNodeUnhealthy(_)
-                    | Fault::Journal(_)
-            );
+            let is_simulated = match fault {
+                SessionExpired(_) | ResponseLost(_) | NotificationLost(_) | NameNodeBusy(_)
+                | NameNodeUnhealthy(_) | ZooKeeperDataLost | PromotionFails(_)
+                | DemotionFails(_) | SshDown(_) | Observer(_) | ManualDemotion(_)
+                | FencingConfirmed | Journal(_) => true,
+                ZooKeeperDown(_)
+                | ZooKeeperServerDown(_)
+                | Reconnection(_)
+                | JournalNodesDown(_)
+                | JournalNodeDown(..)
+                | JournalNodeFrozen(_)
+                | ControllerDown(..)
+                | ControllerFrozen(_)
+                | Reconfigured(..)
+                | HadoopController(_)
+                | GcPause(_)
+                | NameNodeFrozen(_)
+                | NameNodeDown(_)
+                | SafeMode(_)
+                | ActiveKilled
+                | FailoverTo(_)
+                | Paused
+                | Partitioned(..)
+                | SlowNetwork(_)
+                | PowerLoss(_)
+                | HostShutdown(_) => false,
+            };
             ensure!(!is_simulated, "cannot replay {fault:?}: {REASON}");
         }
         Ok(())

@@ -47,6 +47,9 @@ pub(super) struct EnsembleState {
     /// The time since the leader started, as of the leader's latest step.
     pub(super) now: Duration,
     pub(super) has_quorum: bool,
+    pub(super) is_frozen: bool,
+    /// How far the current leader's clock is ahead.
+    pub(super) clock_offset: Duration,
     pub(super) tree: Tree,
     pub(super) sessions: BTreeMap<i64, Session>,
     pub(super) connections: BTreeMap<ConnectionId, ClientConnection>,
@@ -64,6 +67,8 @@ impl EnsembleState {
             tick,
             now: Duration::ZERO,
             has_quorum: true,
+            is_frozen: false,
+            clock_offset: Duration::ZERO,
             tree: Tree::new(),
             sessions: BTreeMap::new(),
             connections: BTreeMap::new(),
@@ -93,6 +98,14 @@ impl EnsembleState {
     /// Executes the waiting requests and expires sessions. Returns the time of the next tick.
     pub(super) fn step(&mut self, now: Duration) -> Duration {
         self.now = now;
+        let last_tick = self.tick * (now.as_nanos() / self.tick.as_nanos()) as u32;
+        if self.is_frozen {
+            return last_tick + self.tick;
+        }
+        // After a freeze, overdue sessions expire before the leader reads their waiting pings.
+        if self.has_quorum {
+            self.expire(|session| session.deadline.is_some_and(|deadline| deadline < last_tick));
+        }
         for (id, frame) in std::mem::take(&mut self.inbox) {
             let result = frame.map(|frame| self.handle(id, Decoder(frame)));
             if result != Some(Ok(())) {
@@ -101,10 +114,6 @@ impl EnsembleState {
         }
         for session in self.sessions.values_mut() {
             session.deadline.get_or_insert(now + session.timeout);
-        }
-        let last_tick = self.tick * (now.as_nanos() / self.tick.as_nanos()) as u32;
-        if self.has_quorum {
-            self.expire(|session| session.deadline.is_some_and(|deadline| deadline < last_tick));
         }
         last_tick + self.tick
     }
@@ -142,8 +151,9 @@ impl EnsembleState {
 
     pub(super) fn expire(&mut self, is_expired: impl Fn(&Session) -> bool) {
         while let Some((&id, _)) = self.sessions.iter().find(|(_, session)| is_expired(session)) {
-            self.connections.retain(|_, connection| connection.session != Some(id));
+            // The session's own watches fire before its connection is closed.
             self.close_session(id);
+            self.connections.retain(|_, connection| connection.session != Some(id));
         }
     }
 
@@ -154,7 +164,7 @@ impl EnsembleState {
 
     /// Changes the tree in one transaction, and fires the watches.
     pub(super) fn transact<T>(&mut self, change: impl FnOnce(&mut Tree) -> T) -> T {
-        self.tree.begin(EPOCH_MILLIS + self.now.as_millis() as i64);
+        self.tree.begin(EPOCH_MILLIS + (self.now + self.clock_offset).as_millis() as i64);
         let result = change(&mut self.tree);
         for (event, path) in std::mem::take(&mut self.tree.events) {
             self.fire_watches(event, &path);

@@ -89,6 +89,27 @@ impl SimulatedEnsemble {
         }
     }
 
+    /// A frozen leader does nothing, but time passes. When the leader runs again, it expires all
+    /// overdue sessions.
+    pub fn set_frozen(&self, is_frozen: bool) {
+        if std::mem::replace(&mut self.state().is_frozen, is_frozen) != is_frozen {
+            self.leader.notify_one();
+        }
+    }
+
+    /// Whether the ensemble responds to requests.
+    pub fn is_serving(&self) -> bool {
+        let state = self.state();
+        state.has_quorum && !state.is_frozen
+    }
+
+    /// Replaces the leader with a server whose clock is ahead by `clock_offset`.
+    pub fn elect_leader(&self, clock_offset: Duration) {
+        self.set_quorum(false);
+        self.state().clock_offset = clock_offset;
+        self.set_quorum(true);
+    }
+
     /// Expires the host's sessions immediately.
     pub fn expire_sessions_of(&self, host: IpAddr) {
         self.state().expire(|session| session.host == host);

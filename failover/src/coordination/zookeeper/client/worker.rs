@@ -167,7 +167,7 @@ impl Worker {
         &mut self,
         connection: &mut Connection,
         sent: &mut VecDeque<Sent>,
-        mut request: Request,
+        request: Request,
     ) -> Result<(), ServerRefusal> {
         // Skip a request from an earlier connection if its caller is no longer waiting.
         if request.answer.is_closed() {

@@ -6,8 +6,6 @@ mod checks;
 mod namenode;
 mod operator;
 
-use std::collections::BTreeSet;
-
 use test_support::schedule::Schedule;
 
 use super::run::run_simulation;
@@ -29,9 +27,5 @@ pub fn run(plan: &RunPlan) -> Record {
 pub fn judge(schedule: &Schedule, order: u64) -> Verdict {
     let record = run(&RunPlan::new(schedule, Daemons::Shipped, order));
     let simulated = record.duration();
-    Verdict {
-        violation: record.violations.into_iter().next(),
-        exceptions: BTreeSet::new(),
-        simulated,
-    }
+    Verdict { violation: record.violations.into_iter().next(), simulated, ..Verdict::default() }
 }

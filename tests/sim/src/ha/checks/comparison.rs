@@ -1,27 +1,32 @@
 //! Compares a run of `zkfc-rs` with runs of the reference.
 //!
-//! Both implementations have races, so harm counts only if the reference avoids it under many orders
-//! of tasks, and also in the [variants](super::variants) of the schedule that take away its luck.
+//! Both implementations have races, so the comparison counts how often each suffers a harm under the
+//! same orders of tasks. The reference also runs the [variants](super::variants) of the schedule that
+//! take away its luck.
 
+use std::ops::Range;
 use std::time::Duration;
 
-use test_support::fault::{Fault, Setting};
 use test_support::schedule::Schedule;
 
 use super::exceptions::{self, Exceptions};
-use super::variants;
-use crate::Violation;
+use super::{Run, Verdict, seconds, variants};
 use crate::ha::record::{Event, Record, SAMPLE_INTERVAL, Service};
 use crate::ha::run::{RunPlan, run};
-use crate::ha::topology::Daemons;
+use crate::ha::topology::{Daemons, longest_session_timeout};
 
-/// The number of task orders under which the reference must avoid the harm.
-const REFERENCE_ORDERS: u64 = 40;
+pub(super) const NO_LOSS: &str = "no NameNode is lost that Hadoop's ZKFC keeps";
+pub(super) const NO_DEMOTION: &str = "no NameNode is demoted that Hadoop's ZKFC keeps active";
+pub(super) const NO_DOWNTIME: &str = "HDFS is not down much longer than with Hadoop's ZKFC";
+
+/// The number of task orders over which the rates are compared.
+const ORDERS: u64 = 40;
+
+const ALWAYS: Range<Duration> = Duration::ZERO..Duration::MAX;
 
 /// Returns by how much downtime may exceed the reference's: one session timeout, and at least 10 s.
 fn downtime_tolerance(schedule: &Schedule) -> Duration {
-    let is_long = |fault| matches!(fault, Fault::Reconfigured(_, Setting::LongSession));
-    Duration::from_secs(if schedule.faults.iter().any(|timed| is_long(timed.0)) { 20 } else { 10 })
+    longest_session_timeout(schedule).max(seconds(10))
 }
 
 /// The harm that a cluster has suffered during a period.
@@ -36,7 +41,7 @@ impl Harm {
     /// Adds up the harm during a period. If `excuses` is given, accepted differences do not count.
     fn of(
         record: &Record,
-        period: std::ops::Range<Duration>,
+        period: Range<Duration>,
         mut excuses: Option<(&Schedule, &mut Exceptions)>,
     ) -> Self {
         let mut harm = Self::default();
@@ -48,7 +53,7 @@ impl Harm {
         };
         for (at, event) in record.events.iter().filter(|(at, _)| period.contains(at)) {
             if matches!(event, Event::Lost(..) | Event::Demoting(_))
-                && counts(&|schedule| exceptions::for_event(schedule, record, *at, *event))
+                && counts(&|schedule| exceptions::for_event(Run { schedule, record }, *at, *event))
             {
                 harm.lost_namenodes += usize::from(matches!(event, Event::Lost(..)));
                 harm.has_lost_active_role = true;
@@ -60,7 +65,7 @@ impl Harm {
         let samples = &record.samples[..last_alive.map_or(0, |index| index + 1)];
         for sample in samples.iter().filter(|sample| period.contains(&sample.at)) {
             if !sample.is_available()
-                && counts(&|schedule| exceptions::for_downtime(schedule, record, sample))
+                && counts(&|schedule| exceptions::for_downtime(Run { schedule, record }, sample))
             {
                 harm.downtime += SAMPLE_INTERVAL;
             }
@@ -87,70 +92,127 @@ impl Harm {
     /// Returns the property that is violated if the reference has suffered at most `reference`.
     fn excess_over(self, reference: Self, schedule: &Schedule) -> Option<&'static str> {
         if self.lost_namenodes > reference.lost_namenodes {
-            Some("no NameNode is lost that Hadoop's ZKFC keeps")
+            Some(NO_LOSS)
         } else if self.lost_namenodes < reference.lost_namenodes {
             // Keeping a NameNode alive is worth a longer wait.
             None
         } else if self.has_lost_active_role && !reference.has_lost_active_role {
-            Some("no NameNode is demoted that Hadoop's ZKFC keeps active")
+            Some(NO_DEMOTION)
         } else if self.downtime > reference.downtime + downtime_tolerance(schedule) {
-            Some("HDFS is not down much longer than with Hadoop's ZKFC")
+            Some(NO_DOWNTIME)
         } else {
             None
         }
     }
 }
 
-pub(super) fn check(
-    schedule: &Schedule,
-    order: u64,
-    shipped: &Record,
-    used: &mut Exceptions,
-) -> Option<Violation> {
-    let always = Duration::ZERO..Duration::MAX;
+/// How often each implementation has suffered a harm.
+#[derive(Clone, Copy, Debug, Default)]
+struct Tally {
+    orders: u64,
+    shipped: u64,
+    reference: u64,
+}
+
+impl Tally {
+    /// Whether the harm counts as Hadoop's too. The reference must have suffered it, and at a rate
+    /// that is not far below the rate of `zkfc-rs`. A small sample must show closer rates.
+    fn is_comparable(self) -> bool {
+        let allowed = if self.orders < ORDERS { self.orders / 3 } else { ORDERS * 2 / 3 };
+        self.reference > 0 && self.shipped <= self.reference + allowed
+    }
+}
+
+pub(super) fn check(first: Run<'_>, order: u64, verdict: &mut Verdict) {
+    let schedule = first.schedule;
+    let gross = Harm::of(first.record, ALWAYS, None);
+    let Some(mut property) = gross.excess_over(Harm::default(), schedule) else { return };
     let mut applicable = Exceptions::new();
-    let harm = Harm::of(shipped, always.clone(), Some((schedule, &mut applicable)));
+    let harm = Harm::of(first.record, ALWAYS, Some((schedule, &mut applicable)));
+    let is_as_bad = |other: Harm| harm.excess_over(other, schedule).is_none();
+    let mut tally = Tally::default();
     let mut worst = Harm::default();
-    for round in 0..REFERENCE_ORDERS {
-        let plan = RunPlan::new(
-            &variants::for_round(schedule, round),
-            Daemons::Reference,
-            order ^ (round << 48),
-        );
-        let reference = run(&plan);
-        worst = worst.worst(Harm::of(&reference, always.clone(), None));
-        let variants = variants::from_diverged_positions(&plan, shipped, &reference);
-        // For each variant, the worst harm of this round up to the time at which the variant begins.
-        let mut before: Vec<_> = variants
-            .iter()
-            .map(|variant| Harm::of(&reference, Duration::ZERO..variant.diverged_at, None))
-            .collect();
-        for (index, variant) in variants.iter().enumerate() {
-            if harm.excess_over(worst, schedule).is_none() {
+    while tally.orders < ORDERS && !tally.is_comparable() {
+        let order = order ^ (tally.orders << 48);
+        let mut reference = Harm::default();
+        for schedule in variants::for_reference(schedule) {
+            let plan = RunPlan::new(&schedule, Daemons::Reference, order);
+            reference = reference.worst(harm_to_reference(&plan, first.record, is_as_bad));
+            if is_as_bad(reference) {
                 break;
             }
-            let (record, earlier) = (run(&variant.plan), before[index]);
-            let until = |end: Duration| {
-                let end =
-                    variant.counts_from.saturating_add(end.saturating_sub(variant.diverged_at));
-                earlier.plus(Harm::of(&record, variant.counts_from..end, None))
-            };
-            worst = worst.worst(until(Duration::MAX));
-            for (later, before) in variants.iter().zip(&mut before) {
-                if later.diverged_at > variant.diverged_at {
-                    *before = before.worst(until(later.diverged_at));
-                }
-            }
         }
-        if harm.excess_over(worst, schedule).is_none() {
-            if Harm::of(shipped, always, None).excess_over(worst, schedule).is_some() {
-                used.append(&mut applicable);
+        let repeats_harm = || {
+            let record = run(&RunPlan::new(schedule, Daemons::Shipped, order));
+            is_as_bad(Harm::of(&record, ALWAYS, Some((schedule, &mut Exceptions::new()))))
+        };
+        tally.shipped += u64::from(tally.orders == 0 || repeats_harm());
+        tally.reference += u64::from(is_as_bad(reference));
+        tally.orders += 1;
+        property = harm.excess_over(reference, schedule).unwrap_or(property);
+        worst = worst.worst(reference);
+    }
+    if gross.excess_over(worst, schedule).is_some() {
+        verdict.exceptions.append(&mut applicable);
+    }
+    let detail = || format!("{harm:?}, {tally:?}; the reference had at most {worst:?}");
+    verdict.require(property, tally.is_comparable(), detail);
+}
+
+/// Returns the worst harm to the reference under one order of tasks. Once that harm `is_enough`, the
+/// remaining variants are skipped.
+fn harm_to_reference(plan: &RunPlan, shipped: &Record, is_enough: impl Fn(Harm) -> bool) -> Harm {
+    let reference = run(plan);
+    let mut worst = Harm::of(&reference, ALWAYS, None);
+    let variants = variants::from_diverged_positions(plan, shipped, &reference);
+    // For each variant, the worst harm up to the time at which the variant begins.
+    let mut before: Vec<_> = variants
+        .iter()
+        .map(|variant| Harm::of(&reference, Duration::ZERO..variant.diverged_at, None))
+        .collect();
+    for (index, variant) in variants.iter().enumerate() {
+        if is_enough(worst) {
+            break;
+        }
+        let record = run(&variant.plan);
+        let earlier = before[index];
+        let until = |end: Duration| {
+            let end = variant.counts_from.saturating_add(end.saturating_sub(variant.diverged_at));
+            earlier.plus(Harm::of(&record, variant.counts_from..end, None))
+        };
+        worst = worst.worst(until(Duration::MAX));
+        for (later, before) in variants.iter().zip(&mut before) {
+            if later.diverged_at > variant.diverged_at {
+                *before = before.worst(until(later.diverged_at));
             }
-            return None;
         }
     }
-    Some(Violation::new(
-        harm.excess_over(worst, schedule)?,
-        format!("{harm:?}, but at most {worst:?}"),
-    ))
+    worst
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::seed::Seed;
+
+    /// Returns the percentage of seeds that pass, for these percentages of harmed runs.
+    fn passing(shipped: u32, reference: u32) -> usize {
+        let mut seed = Seed::new(0, 0);
+        let passes = |_: &usize| {
+            let mut tally = Tally::default();
+            while tally.orders < ORDERS && !tally.is_comparable() {
+                tally.shipped += u64::from(tally.orders == 0 || seed.percent(shipped));
+                tally.reference += u64::from(seed.percent(reference));
+                tally.orders += 1;
+            }
+            tally.is_comparable()
+        };
+        (0..1000).filter(passes).count() / 10
+    }
+
+    #[test]
+    fn a_rare_harm_to_the_reference_does_not_excuse_a_regular_harm() {
+        assert!(passing(100, 5) < 10);
+        assert_eq!(passing(50, 50), 100);
+    }
 }

@@ -4,54 +4,95 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use failover::internal::ControllerEvent::{EpochRaised, PromotionDecided, SessionOpened};
 use test_support::fault::{Fault, Role, Shutdown};
-use test_support::schedule::Schedule;
 
-use super::reachability::Period;
-use crate::ha::record::{Event, Loss, Record, SAMPLE_INTERVAL, Sample, Service};
+use super::deadlines::{FAILOVER_TIMEOUT, HANG_TIMEOUT};
+use super::{Run, seconds};
+use crate::ha::record::{Event, Health, HostState, Loss, SAMPLE_INTERVAL, Sample, Service};
 use crate::ha::topology::session_timeout;
 
 /// The names of the exceptions that a run needed.
 pub(super) type Exceptions = BTreeSet<&'static str>;
 
-const PARTITIONED_HOST: &str = "a partitioned host is replaced";
-const EXPIRED_LEASE: &str = "a NameNode without a lease serves no reads";
-const UNENFORCED_LEASE: &str = "nothing can enforce the lease";
-const STOPPED_PROCESS: &str = "a stopped process counts as hung";
-const REQUESTED_FAILOVER: &str = "a requested failover takes place";
-const STARTUP_RACE: &str = "sshfence races with a starting NameNode";
-const PAUSE: &str = "a pause prevents failovers";
+pub(super) const PARTITIONED_HOST: &str = "a partitioned host is replaced";
+pub(super) const EXPIRED_LEASE: &str = "a NameNode without a lease serves no reads";
+pub(super) const UNENFORCED_LEASE: &str = "nothing can enforce the lease";
+pub(super) const STOPPED_PROCESS: &str = "a stopped process counts as hung";
+pub(super) const REQUESTED_FAILOVER: &str = "a requested failover takes place";
+pub(super) const STARTUP_RACE: &str = "sshfence races with a starting NameNode";
+pub(super) const PAUSE: &str = "a pause prevents failovers";
+pub(super) const SILENT_NAMENODE: &str = "a new session waits for its silent NameNode";
+pub(super) const STALLED_PROMOTION: &str = "a promotion is undone after a stall";
+pub(super) const INTERRUPTED: &str = "a later fault interrupts an accepted failover";
+pub(super) const LOST_BREADCRUMB: &str = "ZooKeeper has lost the breadcrumb";
 
 /// Returns the exception that allows a superseded NameNode to serve reads.
-pub(super) fn for_stale_reads(
-    schedule: &Schedule,
-    role: Role,
-    at: Duration,
-) -> Option<&'static str> {
-    let is_controller_frozen = Period::before(schedule, at, 1).has(Fault::ControllerFrozen(role))
-        && Period::new(schedule, Duration::ZERO..at).lacks_zookeeper(role);
-    let is_resumed_by_operator =
-        Period::new(schedule, Duration::ZERO..at).has(Fault::NameNodeFrozen(role));
-    (is_controller_frozen || is_resumed_by_operator).then_some(UNENFORCED_LEASE)
+pub(super) fn for_stale_reads(run: Run<'_>, role: Role, at: Duration) -> Option<&'static str> {
+    let record = run.record;
+    // The watchdog of a hung controller can only withdraw the lease, which needs ZooKeeper.
+    let is_controller_hung = run.spans(Fault::ControllerFrozen(role)).any(|span| {
+        (span.start..span.end + seconds(1)).contains(&at)
+            && record.samples_in(span.start..at).iter().any(|it| !it.host(role).reaches_zookeeper)
+    });
+    // SIGCONT has undone the current suspension, and the controller has not yet had the chance to
+    // learn of the new epoch.
+    let is_informed =
+        |it: &Sample| it.host(role).reaches_journal && it.host(role).health == Health::Healthy;
+    let is_resumed_by_operator = record.is_suspended(role, at)
+        && run.spans(Fault::NameNodeFrozen(role)).any(|span| {
+            span.end <= at && record.last(Event::Suspended(role), at) <= Some(span.end)
+        })
+        && !record.recent_samples(at, 5).iter().all(is_informed);
+    if is_controller_hung || is_resumed_by_operator {
+        return Some(UNENFORCED_LEASE);
+    }
+    was_forgotten(run, role, at).then_some(LOST_BREADCRUMB)
+}
+
+/// Whether ZooKeeper has lost the breadcrumb of an active NameNode, and another NameNode was
+/// promoted while the active NameNode could not respond to its query.
+fn was_forgotten(run: Run<'_>, role: Role, at: Duration) -> bool {
+    let earlier = run.record.samples_in(Duration::ZERO..at);
+    let named_at = earlier.iter().rfind(|it| it.breadcrumb == Some(role)).map(|it| it.at);
+    let named_at = named_at.unwrap_or_default();
+    let was_silent = |&(time, event): &(Duration, Event)| {
+        let Event::Promoting(other) = event else { return false };
+        (named_at..at).contains(&time)
+            && run.record.recent_samples(time, 6).iter().any(|it| {
+                // Hadoop's ZKFC sends no query.
+                !it.host(other).runs_zkfc_rs
+                    || !it.host(other).reaches_host[role as usize]
+                    || it.host(role).health != Health::Healthy
+                    || it.service(role) == Service::Changing
+            })
+    };
+    run.faults_in(named_at..named_at + SAMPLE_INTERVAL).any(|it| it == Fault::ZooKeeperDataLost)
+        && run.record.events.iter().any(was_silent)
 }
 
 /// Returns the exception that allows a NameNode to lose its process or the active role.
-pub(super) fn for_event(
-    schedule: &Schedule,
-    record: &Record,
-    at: Duration,
-    event: Event,
-) -> Option<&'static str> {
+pub(super) fn for_event(run: Run<'_>, at: Duration, event: Event) -> Option<&'static str> {
     let (Event::Lost(role, _) | Event::Demoting(role)) = event else { return None };
-    if matches!(event, Event::Demoting(_)) && is_requested(schedule, record, role, at) {
+    if matches!(event, Event::Demoting(_)) && is_requested(run, role, at) {
         return Some(REQUESTED_FAILOVER);
+    }
+    let decided_at = run.record.last(Event::Controller(role, PromotionDecided), at);
+    let promoted_at = run.record.last(Event::Promoted(role), at).unwrap_or_default();
+    let has_stalled_promotion = run.spans(Fault::ControllerFrozen(role)).any(|span| {
+        let noticed_at = span.end.max(promoted_at);
+        decided_at.is_some_and(|decided| (decided..=promoted_at).contains(&span.start))
+            && (noticed_at..noticed_at + seconds(1)).contains(&at)
+    });
+    if has_stalled_promotion {
+        return Some(STALLED_PROMOTION);
     }
     if event == Event::Lost(role, Loss::KilledAtStartup) {
         return Some(STARTUP_RACE);
     }
     let is_stopped = |seconds_ago: u64| {
-        at.checked_sub(Duration::from_secs(seconds_ago)).is_some_and(|time| {
-            schedule.faults_at(time).any(|fault| fault == Fault::NameNodeFrozen(role))
+        at.checked_sub(seconds(seconds_ago)).is_some_and(|time| {
+            run.schedule.faults_at(time).any(|fault| fault == Fault::NameNodeFrozen(role))
         })
     };
     // The process was stopped for seven seconds, until at most ten seconds ago.
@@ -59,75 +100,144 @@ pub(super) fn for_event(
     if was_stopped {
         return Some(STOPPED_PROCESS);
     }
-    (event != Event::Lost(role, Loss::NoQuorum) && looked_powered_off(schedule, record, role, at))
+    (event != Event::Lost(role, Loss::NoQuorum) && looked_powered_off(run, role, at))
         .then_some(PARTITIONED_HOST)
 }
 
 /// Whether an operator has asked a NameNode to step down, with a command or with SIGTERM.
-fn is_requested(schedule: &Schedule, record: &Record, role: Role, at: Duration) -> bool {
-    let count =
-        |wanted| record.times(move |event| event == wanted).filter(|time| *time <= at).count();
+fn is_requested(run: Run<'_>, role: Role, at: Duration) -> bool {
     let stops = [
         Fault::ControllerDown(role, Shutdown::Stop),
         Fault::HostShutdown(role),
         Fault::HadoopController(role),
     ];
-    count(Event::FailoverRequested) > count(Event::FailoverReturned)
-        || Period::before(schedule, at, 4).any(|fault| stops.contains(&fault))
+    // A frozen successor executes the request of a stopping controller when it runs again.
+    let is_delayed =
+        Role::ALL.into_iter().flat_map(|it| run.spans(Fault::ControllerFrozen(it))).any(|span| {
+            (span.end..span.end + seconds(1)).contains(&at)
+                && run.faults_in(span.clone()).any(|fault| stops.contains(&fault))
+        });
+    is_delayed
+        || run.record.is_between(Event::FailoverRequested, Event::FailoverReturned, at)
+        || run.record.events.contains(&(at, Event::DemotedByOperator(role)))
+        || run.recent_faults(at, 4).any(|fault| stops.contains(&fault))
 }
 
-/// Whether another controller relied on the NameNode's lease because it could not reach the host,
-/// although that controller had not just been partitioned itself.
-fn looked_powered_off(schedule: &Schedule, record: &Record, role: Role, until: Duration) -> bool {
-    record.events.iter().filter(|(at, _)| *at <= until).any(|(at, event)| {
-        let Event::EpochRaised(holder) = *event else { return false };
-        Period::before(schedule, *at, 1).separates(role, holder)
-            && !was_partitioned(schedule, holder, *at)
+/// Whether another controller relied on the NameNode's current lease because it could not reach the
+/// host, although that controller had not just been partitioned itself.
+fn looked_powered_off(run: Run<'_>, role: Role, until: Duration) -> bool {
+    let term = run.record.last(Event::Promoting(role), until).unwrap_or_default()..=until;
+    run.record.events.iter().filter(|(at, _)| term.contains(at)).any(|&(at, event)| {
+        let Event::Controller(holder, EpochRaised) = event else { return false };
+        let is_cut =
+            |it: &Sample| it.host(role).is_up && !it.host(holder).reaches_host[role as usize];
+        run.record.recent_samples(at, 1).iter().any(is_cut) && !was_partitioned(run, holder, at)
     })
 }
 
 /// Whether a host lacked ZooKeeper for two thirds of a session timeout, until less than one session
 /// timeout ago. A shorter gap is no more than a move to another server.
-fn was_partitioned(schedule: &Schedule, role: Role, at: Duration) -> bool {
-    let timeout = (session_timeout(schedule).as_millis() / SAMPLE_INTERVAL.as_millis()) as u32;
-    let lacks_zookeeper = |samples_ago: u32| {
-        at.checked_sub(SAMPLE_INTERVAL * samples_ago)
-            .is_some_and(|time| Period::before(schedule, time, 0).lacks_zookeeper(role))
-    };
-    (0..timeout).any(|ended| (ended..=ended + timeout * 2 / 3 + 1).all(lacks_zookeeper))
+fn was_partitioned(run: Run<'_>, role: Role, at: Duration) -> bool {
+    let timeout = session_timeout(run.schedule);
+    let gap = timeout * 2 / 3;
+    let samples = run.record.samples_in(at.saturating_sub(timeout + gap)..at);
+    // A new process knows nothing of an earlier gap.
+    let process = samples.last().and_then(|sample| sample.host(role).controller);
+    let mut gaps =
+        samples.split(|it| it.host(role).reaches_zookeeper || it.host(role).controller != process);
+    gaps.any(|samples| SAMPLE_INTERVAL * samples.len().saturating_sub(2) as u32 > gap)
 }
 
 /// Returns the exception that allows HDFS to be unavailable at the time of a sample.
-pub(super) fn for_downtime(
-    schedule: &Schedule,
-    record: &Record,
-    sample: &Sample,
-) -> Option<&'static str> {
-    let count =
-        |wanted| record.times(move |event| event == wanted).filter(|at| *at <= sample.at).count();
-    if count(Event::PauseRequested) > count(Event::Resumed) {
+pub(super) fn for_downtime(run: Run<'_>, sample: &Sample) -> Option<&'static str> {
+    if is_failover_prevented_by_pause(run, sample) {
         return Some(PAUSE);
     }
     if sample.services.contains(&Service::Changing) {
         // The transition to active is part of the failover that an exception has allowed.
-        let cause = record.events.iter().rfind(|(at, event)| {
+        let cause = run.record.events.iter().rfind(|(at, event)| {
             *at <= sample.at
                 && matches!(
                     event,
                     Event::Lost(..) | Event::Demoting(_) | Event::Suspended(_) | Event::Promoted(_)
                 )
         });
-        if let Some(exception) =
-            cause.and_then(|(at, event)| for_event(schedule, record, *at, *event))
-        {
+        if let Some(exception) = cause.and_then(|(at, event)| for_event(run, *at, *event)) {
             return Some(exception);
         }
     }
-    let period = Period::before(schedule, sample.at, 2);
+    if let Some(holder) = sample.lock_holder
+        && sample.service(holder) == Service::Frozen
+        && let Some(opened) = run.record.last(Event::Controller(holder, SessionOpened), sample.at)
+        // A new process also checks whether the NameNode is working on a transition.
+        && sample.at < opened + HANG_TIMEOUT + FAILOVER_TIMEOUT
+        && run
+            .record
+            .samples_in(opened..sample.at)
+            .iter()
+            .all(|it| it.host(holder).health == Health::Hung)
+    {
+        return Some(SILENT_NAMENODE);
+    }
+    let recent = run.record.recent_samples(sample.at, 2);
     let lacks_lease = |role: Role| {
-        sample.services[role as usize] == Service::Frozen
-            && period.lacks_journal_quorum(role)
-            && period.lacks_zookeeper(role)
+        sample.service(role) == Service::Frozen
+            && recent.iter().any(|it| !it.host(role).reaches_journal)
+            && recent.iter().any(|it| !it.host(role).reaches_zookeeper)
     };
-    Role::ALL.into_iter().any(lacks_lease).then_some(EXPIRED_LEASE)
+    if Role::ALL.into_iter().any(lacks_lease) {
+        return Some(EXPIRED_LEASE);
+    }
+    is_interrupted(run, sample).then_some(INTERRUPTED)
+}
+
+/// Returns the time of the last sample before the outage.
+fn served_at(run: Run<'_>, sample: &Sample) -> Duration {
+    let earlier = run.record.samples_in(Duration::ZERO..sample.at);
+    earlier.iter().rfind(|it| it.is_available()).map_or(Duration::ZERO, |it| it.at)
+}
+
+/// Whether the outage includes an accepted failover that had a successor when it began, and no
+/// NameNode can become active now.
+fn is_interrupted(run: Run<'_>, sample: &Sample) -> bool {
+    if sample.hosts.iter().any(HostState::can_become_active) {
+        return false;
+    }
+    let served_at = served_at(run, sample);
+    let mut events =
+        run.record.events.iter().filter(|(at, _)| (served_at..=sample.at).contains(at));
+    events.any(|&(at, event)| {
+        let (Event::Lost(role, _) | Event::Demoting(role)) = event else { return false };
+        let has_successor = |it: &Sample| {
+            Role::ALL.into_iter().any(|other| other != role && it.host(other).can_become_active())
+        };
+        // Several controllers can be stopped at once, and must then agree not to fail over.
+        let is_stop =
+            |fault| matches!(fault, Fault::ControllerDown(other, Shutdown::Stop) if other != role);
+        for_event(run, at, event).is_some()
+            && run.record.samples_in(served_at..at).iter().any(has_successor)
+            && !run.recent_faults(at, 0).any(is_stop)
+    })
+}
+
+/// Whether a pause prolongs an outage that no paused controller has caused.
+fn is_failover_prevented_by_pause(run: Run<'_>, sample: &Sample) -> bool {
+    let record = run.record;
+    if !record.may_be_paused(sample.at) {
+        return false;
+    }
+    let served_at = served_at(run, sample);
+    // A step that follows the pause within a second was decided before the pause.
+    let was_paused =
+        record.last(Event::Paused, sample.at).is_some_and(|at| at + seconds(1) < served_at);
+    let has_caused = |&(at, event): &(Duration, Event)| {
+        (served_at..=served_at + SAMPLE_INTERVAL).contains(&at)
+            && match event {
+                Event::Demoting(role) => !is_requested(run, role, at),
+                Event::Lost(_, loss) => loss != Loss::NoQuorum,
+                Event::Suspended(role) => sample.service(role) == Service::Frozen,
+                _ => false,
+            }
+    };
+    !(was_paused && record.events.iter().any(has_caused))
 }

@@ -1,36 +1,101 @@
 //! Decides whether a schedule has shown a bug in `zkfc-rs`.
 
 mod comparison;
+mod deadlines;
 mod exceptions;
+mod expected;
+mod leases;
+mod outcomes;
 mod properties;
-mod reachability;
 mod variants;
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::time::Duration;
 
+use test_support::fault::Fault;
 use test_support::schedule::Schedule;
 
+use super::record::Record;
 use super::run::{RunPlan, run};
 use super::topology::Daemons;
 use crate::Violation;
 
+pub use expected::{EXPECTED, Expected};
+
 /// The result of checking one schedule.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Verdict {
     /// The first violated property, if there is one.
     pub violation: Option<Violation>,
     /// The names of the accepted differences from Hadoop without which the schedule would fail.
     pub exceptions: BTreeSet<&'static str>,
+    /// The properties whose precondition occurred, so that the run could have violated them.
+    pub exercised: BTreeSet<&'static str>,
     /// The simulated time of the run with `zkfc-rs`.
     pub simulated: Duration,
+}
+
+impl Verdict {
+    /// Records that the precondition of a property has occurred, and whether the property held.
+    fn require(&mut self, property: &'static str, holds: bool, detail: impl FnOnce() -> String) {
+        self.exercised.insert(property);
+        if !holds && self.violation.is_none() {
+            self.violation = Some(Violation::new(property, detail()));
+        }
+    }
 }
 
 /// Runs a schedule with `zkfc-rs` and with the reference, and checks all properties.
 pub fn judge(schedule: &Schedule, order: u64) -> Verdict {
     let record = run(&RunPlan::new(schedule, Daemons::Shipped, order));
-    let mut exceptions = BTreeSet::new();
-    let violation = properties::check(schedule, &record, &mut exceptions)
-        .or_else(|| comparison::check(schedule, order, &record, &mut exceptions));
-    Verdict { violation, exceptions, simulated: record.duration() }
+    let mut verdict = Verdict { simulated: record.duration(), ..Verdict::default() };
+    let run = Run { schedule, record: &record };
+    for check in [properties::check, leases::check, outcomes::check, deadlines::check] {
+        check(run, &mut verdict);
+    }
+    verdict.violation = verdict.violation.or_else(|| record.violations.first().cloned());
+    if verdict.violation.is_none() {
+        comparison::check(run, order, &mut verdict);
+    }
+    verdict
+}
+
+/// A schedule, and what happened when it ran.
+#[derive(Clone, Copy)]
+struct Run<'a> {
+    schedule: &'a Schedule,
+    record: &'a Record,
+}
+
+impl Run<'_> {
+    /// Returns the periods in which a fault was in effect. Overlapping occurrences are merged.
+    fn spans(self, fault: Fault) -> impl Iterator<Item = Range<Duration>> {
+        let occurrences = self.schedule.faults.iter().filter(|timed| timed.0 == fault);
+        let mut spans: Vec<_> = occurrences.map(|timed| timed.1.clone()).collect();
+        spans.sort_by_key(|span| span.start);
+        spans.dedup_by(|later, earlier| {
+            let overlaps = later.start < earlier.end;
+            if overlaps {
+                earlier.end = earlier.end.max(later.end);
+            }
+            overlaps
+        });
+        spans.into_iter()
+    }
+
+    /// Returns the faults that were in effect at any time during a period.
+    fn faults_in(self, period: Range<Duration>) -> impl Iterator<Item = Fault> {
+        let faults = self.schedule.faults.iter();
+        faults.filter(move |it| it.1.start <= period.end && period.start < it.1.end).map(|it| it.0)
+    }
+
+    /// Returns the faults that were in effect during this many seconds before `end`.
+    fn recent_faults(self, end: Duration, length: u64) -> impl Iterator<Item = Fault> {
+        self.faults_in(end.saturating_sub(seconds(length))..end)
+    }
+}
+
+const fn seconds(count: u64) -> Duration {
+    Duration::from_secs(count)
 }

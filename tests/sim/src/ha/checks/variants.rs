@@ -6,9 +6,10 @@
 
 use std::time::Duration;
 
-use test_support::fault::{Fault, Role, Shutdown};
+use test_support::fault::{Fault, Role};
 use test_support::schedule::{Schedule, TimedFault};
 
+use crate::ha::fault_traits::{Length, traits};
 use crate::ha::record::{Event, Record, Service};
 use crate::ha::run::RunPlan;
 use crate::seed::Seed;
@@ -29,21 +30,18 @@ pub(super) struct Variant {
     pub(super) counts_from: Duration,
 }
 
-/// Returns the schedule for one round of the comparison. Every second round omits the faults that
-/// change the course of the reference but not of `zkfc-rs`: Hadoop's ZKFC never notices a lost
-/// notification, and it fails over instead of reloading.
-pub(super) fn for_round(schedule: &Schedule, round: u64) -> Schedule {
-    let mut schedule = schedule.clone();
-    let affects_only_reference = |fault| {
-        matches!(
-            fault,
-            Fault::NotificationLost(_)
-                | Fault::ControllerDown(_, Shutdown::Reload)
-                | Fault::Reconfigured(..)
-        )
-    };
-    schedule.faults.retain(|timed| round.is_multiple_of(2) || !affects_only_reference(timed.0));
-    schedule
+/// Returns the schedule, and also a version whose faults affect both implementations alike.
+pub(super) fn for_reference(schedule: &Schedule) -> Vec<Schedule> {
+    let mut schedules = vec![schedule.clone(); 2];
+    schedules[1].faults.retain(|timed| !traits(timed.0).affects_only_reference);
+    // Hadoop's ZKFC rarely writes, so it would escape the closed connection of a lost response.
+    for TimedFault(fault, _) in &mut schedules[1].faults {
+        if let Fault::ResponseLost(role) = *fault {
+            *fault = Fault::Reconnection(role);
+        }
+    }
+    schedules.dedup();
+    schedules
 }
 
 /// Returns a variant for each fault at whose beginning the two clusters differed.
@@ -54,7 +52,7 @@ pub(super) fn from_diverged_positions(
 ) -> Vec<Variant> {
     let variant = |at| {
         let is_trigger = |timed: &TimedFault| {
-            can_start_failover(timed.0) && (at..at + DECISION_DELAY).contains(&timed.1.start)
+            traits(timed.0).can_start_failover && (at..at + DECISION_DELAY).contains(&timed.1.start)
         };
         let decided_until =
             if plan.schedule.faults.iter().any(is_trigger) { at } else { at + DECISION_DELAY };
@@ -121,7 +119,9 @@ impl Position {
         let mut plan = plan.clone();
         let counts_from = LEAD_TIME + at.saturating_sub(self.failover_began.unwrap_or(at));
         let faults = &mut plan.schedule.faults;
-        faults.retain(|timed| timed.1.end > at && (timed.1.start >= at || !is_momentary(timed.0)));
+        faults.retain(|timed| {
+            timed.1.end > at && (timed.1.start >= at || traits(timed.0).length != Length::Moment)
+        });
         for TimedFault(_, span) in faults.iter_mut() {
             *span = counts_from + span.start.saturating_sub(at)..counts_from + (span.end - at);
         }
@@ -147,22 +147,4 @@ impl Position {
 
 fn other_than(role: Role) -> Role {
     if role == Role::Active { Role::Standby } else { Role::Active }
-}
-
-/// Whether a fault has its whole effect at its beginning.
-fn is_momentary(fault: Fault) -> bool {
-    matches!(fault, Fault::FailoverTo(_) | Fault::SessionExpired(_) | Fault::Reconnection(_))
-}
-
-fn can_start_failover(fault: Fault) -> bool {
-    use Fault::*;
-    matches!(
-        fault,
-        ControllerDown(_, Shutdown::Stop)
-            | HostShutdown(_)
-            | HadoopController(_)
-            | FailoverTo(_)
-            | SessionExpired(_)
-            | Reconnection(_)
-    )
 }

@@ -7,20 +7,17 @@ use std::time::Duration;
 
 use failover::daemon::Exit;
 use failover::internal::simulated::{install_host, run_controller, run_watchdog};
-use failover::internal::{SimulatedHost, SimulatedLogin, SimulatedProcess};
+use failover::internal::{ControllerEvent, SimulatedHost, SimulatedLogin, SimulatedProcess};
 use futures_util::future::BoxFuture;
 use hadoop_common::conf::Configuration;
 use rustix::process::Signal;
 use test_support::fault::Role;
 use tokio::sync::mpsc;
 
-use super::{namenode, ssh};
-use crate::ha::kernel::{self, Freeze, ProcessId};
+use super::{namenode, ssh, zookeeper};
+use crate::ha::kernel::{self, Clock, Freeze, ProcessId};
 use crate::ha::record::{self, Event, Loss};
-use crate::ha::topology::{namenode_host, namenode_id};
-
-/// The time for which the hosts have been up when a run begins.
-const INITIAL_UPTIME: Duration = Duration::from_secs(3600);
+use crate::ha::topology::{namenode_host, namenode_id, role_of};
 
 /// The channels of the controllers and the watchdogs, by process.
 #[derive(Default)]
@@ -87,8 +84,16 @@ impl SimulatedHost for Host {
         kernel::current_host()
     }
 
+    fn record(&self, event: ControllerEvent) {
+        let role = role_of(kernel::current_host()).expect("controllers run on NameNode hosts");
+        record::silent_event(Event::Controller(role, event));
+        if event == ControllerEvent::PromotionDecided && !zookeeper::allows_promotion_of(role) {
+            record::event(Event::PromotionWithoutLock(role));
+        }
+    }
+
     fn since_boot(&self) -> Duration {
-        INITIAL_UPTIME + kernel::uptime()
+        Clock::of(kernel::current_host()).since_boot()
     }
 
     fn namenode_at(&self, port: u16) -> Option<i32> {
@@ -109,7 +114,10 @@ impl SimulatedHost for Host {
                 record::event(Event::Suspended(namenode.role()));
                 kernel::set_frozen(process, Freeze::Signal, true);
             }
-            _ => kernel::set_frozen(process, Freeze::Signal, false),
+            _ => {
+                record::silent_event(Event::Continued(namenode.role()));
+                kernel::set_frozen(process, Freeze::Signal, false);
+            }
         }
     }
 

@@ -99,6 +99,10 @@ impl JournalHost {
         self.signal.is_some() && self.unit.alive().is_some()
     }
 
+    pub(in crate::ha) fn is_running(&self) -> bool {
+        self.unit.process.is_some_and(kernel::is_running)
+    }
+
     /// Whether the node has a segment open, and its disk would take a batch.
     pub(in crate::ha) fn can_append(&self) -> bool {
         self.stall.is_none() && self.status().is_some_and(|status| status.open_segment.is_some())

@@ -11,3 +11,4 @@ pub(super) mod operator;
 pub(super) mod script;
 pub(super) mod ssh;
 pub(super) mod unit;
+pub(super) mod zookeeper;

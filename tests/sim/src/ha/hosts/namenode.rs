@@ -32,7 +32,7 @@ use tokio::time::{Instant, sleep};
 
 use super::edit_log::{self, EditLog};
 use crate::ha::kernel::{self, Freeze, Link, ProcessId};
-use crate::ha::record::{self, Event, Loss, Service};
+use crate::ha::record::{self, Event, Health, Loss, Service};
 use crate::ha::topology::{
     NAMENODE_HTTP_PORT, NAMENODE_PORT, any_address, journalnode_address, namenode_host, namenode_id,
 };
@@ -100,6 +100,8 @@ pub(in crate::ha) struct Conditions {
     pub(in crate::ha) denied_nodes: [bool; NODES],
     pub(in crate::ha) is_unhealthy: bool,
     pub(in crate::ha) is_in_safe_mode: bool,
+    pub(in crate::ha) rejects_promotion: bool,
+    pub(in crate::ha) rejects_demotion: bool,
     /// Whether the process has received SIGTERM.
     pub(in crate::ha) is_terminating: bool,
 }
@@ -107,9 +109,10 @@ pub(in crate::ha) struct Conditions {
 #[derive(Default)]
 struct State {
     conditions: Conditions,
-    /// The time at which the ports were opened, or `None` for a NameNode that started long ago.
+    /// The time at which the ports open, or `None` for a NameNode that started long ago.
     listening_since: Option<Instant>,
     is_active: bool,
+    is_observer: bool,
     is_in_transition: bool,
     writing_since: Option<Instant>,
     cpu_time: Duration,
@@ -131,9 +134,10 @@ pub(in crate::ha) struct NameNode {
 
 /// Starts a NameNode. A warm NameNode is a ready standby at once.
 pub(in crate::ha) fn start(role: Role, is_warm: bool) -> ProcessId {
+    let listening_since = (!is_warm).then(|| Instant::now() + JVM_START_DURATION);
     let namenode = Arc::new(NameNode {
         role,
-        state: Mutex::default(),
+        state: Mutex::new(State { listening_since, ..State::default() }),
         monitor: Default::default(),
         edit_log: Default::default(),
         tailer: OnceLock::new(),
@@ -161,11 +165,40 @@ impl NameNode {
             _ if state.is_in_transition => Service::Changing,
             false => Service::Standby,
             true if !kernel::is_running(process) => Service::Frozen,
+            // A NameNode whose disk is full enters safe mode.
+            true if state.conditions.is_unhealthy => Service::ReadsOnly,
             true if state.writing_since.is_some_and(|since| since.elapsed() > WRITE_INTERVAL) => {
                 Service::ReadsOnly
             }
             true => Service::Serving,
         }
+    }
+
+    pub(in crate::ha) fn health(&self, process: ProcessId) -> Health {
+        let is_starting = !self.has_listened_for(STARTING_DURATION);
+        let conditions = self.state().conditions;
+        if kernel::is_frozen_by(process, Freeze::Signal) {
+            Health::Stopped
+        } else if !kernel::is_running(process) {
+            Health::Hung
+        } else if is_starting || conditions.is_overloaded {
+            Health::Busy
+        } else if conditions.is_unhealthy {
+            Health::Unhealthy
+        } else {
+            Health::Healthy
+        }
+    }
+
+    pub(in crate::ha) fn accepts_promotion(&self) -> bool {
+        let state = self.state();
+        state.is_active || !state.is_observer && !state.conditions.rejects_promotion
+    }
+
+    /// Makes a standby an observer, or an observer a standby.
+    pub(in crate::ha) fn set_observer(&self, is_observer: bool) {
+        let mut state = self.state();
+        state.is_observer = is_observer && !state.is_active && !state.is_in_transition;
     }
 
     pub(super) fn as_process(&self, process: ProcessId) -> SimulatedProcess {
@@ -181,7 +214,7 @@ impl NameNode {
         self.state().listening_since.is_none_or(|since| since.elapsed() >= duration)
     }
 
-    fn is_in_safe_mode(&self) -> bool {
+    pub(in crate::ha) fn is_in_safe_mode(&self) -> bool {
         !self.has_listened_for(SAFE_MODE_EXTENSION) || self.state().conditions.is_in_safe_mode
     }
 
@@ -252,6 +285,12 @@ impl NameNode {
                 );
             }
             "monitorHealth" => drop(self.monitor.lock().await),
+            "transitionToActive" if !self.accepts_promotion() => {
+                return throw(class_name::SERVICE_FAILED, "Cannot become active");
+            }
+            "transitionToStandby" if conditions.rejects_demotion && self.state().is_active => {
+                return throw(class_name::SERVICE_FAILED, "Cannot become standby");
+            }
             // A transition continues even if its caller disconnects.
             "transitionToActive" => drop(task::spawn(self.promote()).await),
             "transitionToStandby" => drop(task::spawn(self.demote()).await),
@@ -268,8 +307,13 @@ impl NameNode {
         let _monitor = self.monitor.lock().await;
         let is_active = self.state().is_active;
         let is_ready = is_active || !self.is_in_safe_mode();
-        let state =
-            if is_active { HaServiceStateProto::Active } else { HaServiceStateProto::Standby };
+        let state = if is_active {
+            HaServiceStateProto::Active
+        } else if self.state().is_observer {
+            HaServiceStateProto::Observer
+        } else {
+            HaServiceStateProto::Standby
+        };
         GetServiceStatusResponseProto {
             state: state as i32,
             ready_to_become_active: Some(is_ready),
@@ -317,10 +361,16 @@ impl NameNode {
     }
 
     pub(in crate::ha) async fn demote(self: Arc<Self>) {
+        self.demote_for(None).await;
+    }
+
+    /// Like `demote`, but also records the cause if a transition begins.
+    pub(in crate::ha) async fn demote_for(self: Arc<Self>, cause: Option<Event>) {
         let _monitor = self.monitor.lock().await;
         if !self.state().is_active {
             return;
         }
+        cause.into_iter().for_each(record::event);
         record::event(Event::Demoting(self.role));
         self.state().is_in_transition = true;
         sleep(kernel::choose(|seed| seed.millis(0, 100))).await;

@@ -4,21 +4,25 @@ use std::error::Error;
 use std::time::Duration;
 
 use failover::coordination::LockSession;
-use failover::coordination::ledger::Pause;
-use failover::coordination::zookeeper::ZooKeeperLock;
+use failover::coordination::ledger::{Confirmation, Pause};
+use failover::coordination::zookeeper::{ZooKeeperLock, ZooKeeperSession};
 use failover::namenode::CallOptions;
 use failover::rpc::PeerController;
 use failover::settings::ControllerSettings;
+use failover::types::NameNodeId;
 use hadoop_common::conf::Configuration;
 use hadoop_common::tools::time::now_ms;
 use hadoop_ipc::client::Target;
 use test_support::fault::Role;
+use test_support::zookeeper::ZnodeSnapshot;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
 use crate::ha::kernel;
 use crate::ha::record::{self, Event};
-use crate::ha::topology::{CONTROLLER_PORT, USER, namenode_host, operator_host};
+use crate::ha::topology::{
+    CONTROLLER_PORT, NAMESERVICE, USER, namenode_host, namenode_id, operator_host,
+};
 
 /// The timeout of `hdfs haadmin -failover`.
 const FAILOVER_TIMEOUT: Duration = Duration::from_secs(60);
@@ -30,11 +34,36 @@ pub(in crate::ha) fn fail_over_to(role: Role) {
         let target = Target::new(namenode_host(role).to_string(), CONTROLLER_PORT);
         let controller = PeerController::new(target, &CallOptions::new(Some(USER.to_owned())));
         record::event(Event::FailoverRequested);
-        if let Err(fault) = controller.graceful_failover(FAILOVER_TIMEOUT).await {
-            record::note(fault);
+        match controller.graceful_failover(FAILOVER_TIMEOUT).await {
+            Ok(()) => record::event(Event::FailoverSucceeded(role)),
+            Err(fault) => record::note(fault),
         }
         record::event(Event::FailoverReturned);
     });
+}
+
+/// Runs `zkfc-rs confirm-fenced` in the background.
+pub(in crate::ha) fn confirm_fenced(conf: Configuration, role: Role, breadcrumb: &ZnodeSnapshot) {
+    let confirmation = Confirmation {
+        by: USER.to_owned(),
+        at_ms: now_ms(),
+        why: String::new(),
+        namenode: NameNodeId::new(NAMESERVICE, namenode_id(role)),
+        breadcrumb_version: breadcrumb.version,
+        breadcrumb_mzxid: breadcrumb.mzxid,
+    };
+    kernel::start(operator_host(), "confirm-fenced".to_owned(), async move {
+        let Ok(session) = open_session(&conf).await else { return };
+        if session.ledger().confirm_fenced(confirmation).await.is_ok() {
+            record::event(Event::FencingConfirmed(role));
+        }
+        session.close().await;
+    });
+}
+
+async fn open_session(conf: &Configuration) -> Result<ZooKeeperSession, Box<dyn Error>> {
+    let zookeeper = ControllerSettings::from_conf(conf)?.zookeeper;
+    Ok(ZooKeeperLock::new(&zookeeper)?.session().await?)
 }
 
 /// Starts an operator who pauses or resumes automatic failover whenever the returned value
@@ -55,8 +84,7 @@ pub(in crate::ha) fn start_pausing(conf: Configuration) -> watch::Sender<bool> {
 }
 
 async fn set_paused(conf: &Configuration, is_pause: bool) -> Result<(), Box<dyn Error>> {
-    let settings = ControllerSettings::from_conf(conf)?;
-    let session = ZooKeeperLock::new(&settings.zookeeper)?.session().await?;
+    let session = open_session(conf).await?;
     if is_pause {
         session
             .ledger()

@@ -7,6 +7,7 @@
 //! A task runs only while its process is running. The tasks of a killed process are never polled
 //! again and are not dropped, because SIGKILL runs no destructors.
 
+mod clock;
 mod routes;
 mod socket;
 mod state;
@@ -22,8 +23,9 @@ use tokio::time::{Instant, sleep};
 
 use crate::seed::Seed;
 
+pub(super) use clock::Clock;
 pub(super) use hadoop_common::internal::task::simulated::ProcessId;
-pub(super) use routes::{Routes, SHUTDOWN_DURATION, is_between};
+pub(super) use routes::{Routes, SHUTDOWN_DURATION};
 pub(super) use tcp::Link;
 
 /// The wall-clock time at which a run begins: the start of 2025.
@@ -47,6 +49,16 @@ pub(super) fn boot(seed: Seed) {
 
 pub(super) fn set_routes(routes: Routes) {
     with(|kernel| kernel.tcp.routes = routes);
+}
+
+/// Whether packets currently travel in both directions between a host and a server.
+pub(super) fn has_route(host: IpAddr, server: SocketAddr, now: Instant) -> bool {
+    let client = (host, 0).into();
+    with(|kernel| {
+        let routes = &kernel.tcp.routes;
+        routes.fate(client, server, now).max(routes.fate(server, client, now))
+            <= routes::Fate::Delayed
+    })
 }
 
 /// Makes a choice with the seed of the run.
@@ -181,6 +193,7 @@ impl Scheduler for SeededScheduler {
     }
 
     fn wall_clock(&self) -> SystemTime {
-        SystemTime::UNIX_EPOCH + EPOCH + uptime()
+        let offset = simulated::current_process().map(|_| Clock::of(current_host()).offset);
+        SystemTime::UNIX_EPOCH + EPOCH + uptime() + offset.unwrap_or_default()
     }
 }

@@ -93,7 +93,7 @@ fn drops(event: JournalEvent, near: SocketAddr, far: SocketAddr) -> bool {
 }
 
 /// Whether a partition of `host` from `peers` lies between the host `near` and the socket `far`.
-pub(in crate::ha) fn is_between(host: IpAddr, peers: Peers, near: IpAddr, far: SocketAddr) -> bool {
+fn is_between(host: IpAddr, peers: Peers, near: IpAddr, far: SocketAddr) -> bool {
     near == host
         && match peers {
             Peers::All => far.ip() != operator_host(),

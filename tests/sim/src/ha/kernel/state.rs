@@ -2,12 +2,14 @@
 
 use std::any::Any;
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::task::Waker;
 
 use hadoop_common::internal::task::simulated::{ProcessId, current_process};
 use tokio::time::Instant;
 
+use super::Clock;
 use super::tcp::Tcp;
 use crate::seed::Seed;
 
@@ -22,6 +24,7 @@ pub(super) struct Kernel {
     pub(super) deferral_percent: u32,
     pub(super) processes: Vec<Process>,
     pub(super) tcp: Tcp,
+    pub(super) clocks: BTreeMap<IpAddr, Clock>,
 }
 
 impl Kernel {
@@ -31,6 +34,7 @@ impl Kernel {
             deferral_percent: seed.pick(&[0, 5, 15, 30]),
             processes: Vec::new(),
             tcp: Tcp::new(Seed::new(seed.within(0, u64::MAX), 0)),
+            clocks: BTreeMap::new(),
             seed,
         }
     }

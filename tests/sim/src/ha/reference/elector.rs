@@ -137,6 +137,10 @@ impl Elector {
     async fn handle_call(&mut self, (request, reply): Call) -> Result<Step, String> {
         match request {
             Request::HealthChanged { is_healthy } => self.is_healthy = is_healthy,
+            Request::Reported(ServiceState::Observer) => {
+                self.quit().await;
+                self.expected_state = ServiceState::Observer;
+            }
             Request::Reported(state) => {
                 let is_mismatch =
                     ![ServiceState::Initializing, state].contains(&self.expected_state);
@@ -170,7 +174,8 @@ impl Elector {
             self.quit().await;
             self.expected_state = ServiceState::Initializing;
         }
-        if self.is_healthy && !self.is_in_election { Step::Join } else { Step::Idle }
+        let is_electable = self.is_healthy && self.expected_state != ServiceState::Observer;
+        if is_electable && !self.is_in_election { Step::Join } else { Step::Idle }
     }
 
     async fn execute(&mut self, step: Step) -> Result<Step, String> {

@@ -9,7 +9,7 @@ use test_support::schedule::{Schedule, TimedFault};
 use super::cluster::run;
 use crate::Violation;
 use crate::ha::record::{Event, Record, SAMPLE_INTERVAL, Service};
-use crate::ha::{Daemons, RunPlan, Verdict};
+use crate::ha::{Daemons, Expected, RunPlan, Verdict};
 use crate::hosts::NODES;
 
 /// The number of task orders under which the reference must avoid an abort.
@@ -29,6 +29,22 @@ const FAULT_DURING_ROLL: &str = "a fault begins during a requested roll";
 const STALE_TAILER_CONNECTION: &str = "a promotion reuses connections from before a restart";
 const UNINFORMED_NODE: &str = "a node that has not heard of the new writer serves its cache";
 const REVERTED_EDIT: &str = "a reverted disk leaves an edit on a minority";
+
+const NO_ABORT: &str = "restarts alone never abort a NameNode";
+const NO_HARM: &str = "no NameNode aborts that Hadoop's JournalNodes keep";
+const TRUE_YES: &str = "ok-to-stop never says yes wrongly";
+
+/// The usual counts of the restart simulation.
+pub const EXPECTED: Expected = Expected {
+    exceptions: &[
+        (DELAYED_RECONNECTION, 1),
+        (FAULT_DURING_ROLL, 1),
+        (STALE_TAILER_CONNECTION, 1),
+        (UNINFORMED_NODE, 1),
+        (REVERTED_EDIT, 1),
+    ],
+    exercised: &[(NO_ABORT, 1), (NO_HARM, 1), (TRUE_YES, 1)],
+};
 
 /// Runs a schedule with the shipped settings and with the reference, and checks all properties.
 pub fn judge(schedule: &Schedule, order: u64) -> Verdict {
@@ -50,7 +66,7 @@ pub fn judge(schedule: &Schedule, order: u64) -> Verdict {
             exceptions.insert(STALE_TAILER_CONNECTION);
             return None;
         } else if schedule.faults.iter().all(is_routine) {
-            "restarts alone never abort a NameNode"
+            NO_ABORT
         } else if !(0..REFERENCE_ORDERS).all(survives) {
             return None;
         } else if has_fault_during_roll(schedule, &record, at) {
@@ -60,7 +76,7 @@ pub fn judge(schedule: &Schedule, order: u64) -> Verdict {
             exceptions.insert(DELAYED_RECONNECTION);
             return None;
         } else {
-            "no NameNode aborts that Hadoop's JournalNodes keep"
+            NO_HARM
         };
         Some(Violation::new(property, format!("a NameNode aborted at {at:?}")))
     });
@@ -71,7 +87,17 @@ pub fn judge(schedule: &Schedule, order: u64) -> Verdict {
         .or(harm)
         .or_else(|| wrong_yes(schedule, &record))
         .or_else(|| split_brain(schedule, &record));
-    Verdict { violation, exceptions, simulated: SAMPLE_INTERVAL * record.usable_nodes.len() as u32 }
+    let simulated = SAMPLE_INTERVAL * record.usable_nodes.len() as u32;
+    Verdict { violation, exceptions, exercised: exercised(schedule, &record), simulated }
+}
+
+fn exercised(schedule: &Schedule, record: &Record) -> BTreeSet<&'static str> {
+    let properties = record.events.iter().filter_map(|(_, event)| match event {
+        Event::StopAllowed { .. } => Some(TRUE_YES),
+        Event::Rolling { requester: Some(_) } | Event::Reading => Some(NO_HARM),
+        _ => None,
+    });
+    properties.chain(schedule.faults.iter().all(is_routine).then_some(NO_ABORT)).collect()
 }
 
 fn first_abort(record: &Record) -> Option<Duration> {
@@ -187,6 +213,6 @@ fn wrong_yes(schedule: &Schedule, record: &Record) -> Option<Violation> {
                 || has_first_writer && is_partitioned(*other)
         })?;
         let detail = format!("yes for node {node} at {at:?}, although node {other} was unusable");
-        Some(Violation::new("ok-to-stop never says yes wrongly", detail))
+        Some(Violation::new(TRUE_YES, detail))
     })
 }

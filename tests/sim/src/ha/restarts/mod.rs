@@ -7,6 +7,6 @@ mod checks;
 mod cluster;
 mod generator;
 
-pub use checks::judge;
+pub use checks::{EXPECTED, judge};
 pub use cluster::run;
 pub use generator::generate;

@@ -14,9 +14,7 @@ use super::*;
 use crate::ha::cluster::Cluster;
 use crate::ha::hosts::{controller, ssh};
 use crate::ha::kernel::Routes;
-use crate::ha::topology::{CONTROLLER_PORT, Daemons, LOCK_ZNODE, site};
-
-const BREADCRUMB_ZNODE: &str = "/hadoop-ha/ns1/ActiveBreadCrumb";
+use crate::ha::topology::{BREADCRUMB_ZNODE, CONTROLLER_PORT, Daemons, LOCK_ZNODE, site};
 
 static NO_FAULTS: LazyLock<Schedule> = LazyLock::new(Schedule::default);
 

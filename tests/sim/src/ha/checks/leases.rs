@@ -1,0 +1,134 @@
+//! The properties of self-fencing. Whether a NameNode must have a lease follows from the state of
+//! the cluster, so a controller that never offers one cannot pass.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use failover::internal::ControllerEvent::EpochRaised;
+use test_support::fault::{Fault, Role};
+
+use super::{Run, Verdict, seconds};
+use crate::ha::fault_traits::traits;
+use crate::ha::record::{Event, Health, Sample, Service};
+use crate::ha::topology::longest_session_timeout;
+
+pub(super) const EXPIRES: &str = "an isolated NameNode is suspended in time";
+pub(super) const RENEWED: &str = "a NameNode is not suspended while its lease can be renewed";
+pub(super) const NOT_PAUSED: &str = "no NameNode is suspended during a pause";
+
+/// The time that a healthy cluster may take to set up or withdraw a lease.
+const SETUP_SECONDS: u64 = 8;
+
+/// A period in which a NameNode has a lease that its controller cannot withdraw, because the host
+/// is down or does not reach ZooKeeper.
+pub(super) struct BindingLease {
+    pub(super) holder: Role,
+    pub(super) period: Range<Duration>,
+}
+
+pub(super) fn binding_leases(run: Run<'_>) -> Vec<BindingLease> {
+    let mut leases = Vec::new();
+    for &holder in run.schedule.roles() {
+        let is_cut = |it: &Sample| !it.host(holder).is_up || !it.host(holder).reaches_zookeeper;
+        for part in run.record.samples.chunk_by(|one, next| is_cut(one) == is_cut(next)) {
+            if is_cut(&part[0]) && must_have_lease(run, holder, part[0].at) {
+                leases.push(BindingLease { holder, period: part[0].at..part[part.len() - 1].at });
+            }
+        }
+    }
+    leases
+}
+
+fn must_have_lease(run: Run<'_>, holder: Role, at: Duration) -> bool {
+    let before = run.record.samples_in(at.saturating_sub(seconds(SETUP_SECONDS))..at);
+    let supports = |role: Role| {
+        before.iter().all(|it| it.host(role).can_become_active() && it.host(role).supports_leases)
+    };
+    // The samples can miss a fault that takes effect just before the loss.
+    let interferes = |fault| match fault {
+        Fault::HostShutdown(_) => false,
+        Fault::ControllerDown(..)
+        | Fault::Reconfigured(..)
+        | Fault::ResponseLost(_)
+        | Fault::ZooKeeperDataLost
+        | Fault::Paused => true,
+        other => traits(other).can_start_failover,
+    };
+    let is_serving = |it: &Sample| {
+        it.lock_holder == Some(holder) && it.is_settled() && !run.record.may_be_paused(it.at)
+    };
+    (holder == Role::Active || !before.is_empty())
+        && before.iter().all(is_serving)
+        && supports(holder)
+        && run.schedule.roles().iter().any(|role| *role != holder && supports(*role))
+        && !run.recent_faults(at, SETUP_SECONDS).any(interferes)
+}
+
+pub(super) fn check(run: Run<'_>, verdict: &mut Verdict) {
+    binding_leases(run).iter().for_each(|lease| check_expiry(run, lease, verdict));
+    for &role in run.schedule.roles() {
+        check_renewal(run, role, verdict);
+        check_withdrawal(run, role, verdict);
+    }
+}
+
+fn check_expiry(run: Run<'_>, lease: &BindingLease, verdict: &mut Verdict) {
+    let role = lease.holder;
+    let limit = longest_session_timeout(run.schedule).as_secs() / 2 + 4;
+    for sample in run.record.samples_in(lease.period.start + seconds(limit)..lease.period.end) {
+        let is_isolated = |it: &Sample| it.host(role).is_up && !it.host(role).reaches_journal;
+        // The split-brain check has narrower exceptions for these two faults.
+        let signals = [Fault::ControllerFrozen(role), Fault::NameNodeFrozen(role)];
+        if run.record.recent_samples(sample.at, limit).iter().all(is_isolated)
+            && !run.faults_in(lease.period.start..sample.at).any(|fault| signals.contains(&fault))
+        {
+            let detail = || format!("{role:?} serves at {:?}", sample.at);
+            verdict.require(EXPIRES, !sample.service(role).serves_reads(), detail);
+        }
+    }
+}
+
+fn check_renewal(run: Run<'_>, role: Role, verdict: &mut Verdict) {
+    let record = run.record;
+    let is_rival = |event| match event {
+        Event::Controller(other, EpochRaised) | Event::Promoting(other) => other != role,
+        _ => false,
+    };
+    let needs_renewal = |it: &&Sample| {
+        it.service(role) == Service::Frozen
+            || it.service(role).serves_reads() && !it.host(role).reaches_zookeeper
+    };
+    for sample in record.samples.iter().filter(needs_renewal) {
+        let promoted_at = record.last(Event::Promoting(role), sample.at).unwrap_or_default();
+        // Another lock holder may have raised the epoch on a minority of the JournalNodes.
+        let is_contested = |it: &Sample| it.lock_holder.is_some_and(|holder| holder != role);
+        if record.recent_samples(sample.at, 6).iter().all(|it| it.host(role).reaches_journal)
+            && !run.recent_faults(sample.at, 6).any(|fault| fault == Fault::ControllerFrozen(role))
+            && !record.times(is_rival).any(|at| (promoted_at..sample.at).contains(&at))
+        {
+            let is_wrong = sample.host(role).health == Health::Stopped
+                && record.is_suspended(role, sample.at)
+                && !record.samples_in(promoted_at..sample.at).iter().any(is_contested);
+            verdict.require(RENEWED, !is_wrong, || format!("{role:?} at {:?}", sample.at));
+        }
+    }
+}
+
+fn check_withdrawal(run: Run<'_>, role: Role, verdict: &mut Verdict) {
+    let record = run.record;
+    for paused_at in record.times(|event| event == Event::Paused) {
+        let withdrawn_at = paused_at + seconds(SETUP_SECONDS);
+        let mut resumes = record.times(|event| event == Event::ResumeRequested);
+        let pause = withdrawn_at..resumes.find(|at| *at >= paused_at).unwrap_or(Duration::MAX);
+        let can_withdraw =
+            |it: &Sample| it.lock_holder == Some(role) && it.host(role).can_become_active();
+        if record.samples_in(paused_at..withdrawn_at).iter().all(can_withdraw)
+            && record.samples_in(pause.clone()).iter().any(|it| !it.host(role).reaches_zookeeper)
+            && !run.faults_in(paused_at..pause.end).any(|fault| fault == Fault::ZooKeeperDataLost)
+        {
+            let found =
+                record.times(|it| it == Event::Suspended(role)).find(|at| pause.contains(at));
+            verdict.require(NOT_PAUSED, found.is_none(), || format!("{role:?} at {found:?}"));
+        }
+    }
+}

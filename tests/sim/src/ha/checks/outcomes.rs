@@ -1,0 +1,147 @@
+//! Checks what the manual promises for a single fault or command in a settled cluster. Without
+//! other faults, the deadlines are much shorter than in [`super::deadlines`].
+
+use std::time::Duration;
+
+use test_support::fault::{Fault, Role, Shutdown};
+use test_support::schedule::TimedFault;
+
+use super::{Run, Verdict, seconds};
+use crate::ha::record::{Event, Sample, Service};
+use crate::ha::topology::longest_session_timeout;
+
+pub(super) const PLANNED: &str = "a planned failover reaches its target";
+pub(super) const PROMPT: &str = "a ready standby takes over promptly";
+pub(super) const KEPT: &str = "a fault of ZooKeeper leaves the active NameNode alone";
+pub(super) const EXITS: &str = "a controller exits soon after a signal";
+pub(super) const TRUE_SUCCESS: &str = "a planned failover reports success only for the lock holder";
+
+/// The time after which an earlier fault no longer delays anything.
+const AFTERMATH: Duration = seconds(15);
+
+pub(super) fn check(run: Run<'_>, verdict: &mut Verdict) {
+    for timed in &run.schedule.faults {
+        let active = match run.record.sample_before(timed.1.start) {
+            Some(sample) => sample.lock_holder.filter(|_| sample.is_settled()),
+            None => Some(Role::Active),
+        };
+        if let Some(active) = active {
+            Trigger { run, timed, active }.check(verdict);
+        }
+        check_exit(run, timed, verdict);
+    }
+    for &(at, event) in &run.record.events {
+        let Event::FailoverSucceeded(target) = event else { continue };
+        let requests = run.schedule.faults.iter().filter(|it| it.0 == Fault::FailoverTo(target));
+        let since = requests.map(|timed| timed.1.start).min().unwrap_or_default();
+        let samples = run.record.samples_in(since.saturating_sub(seconds(1))..at + seconds(1));
+        let has_held = samples.iter().any(|sample| sample.lock_holder == Some(target))
+            || run.record.last(Event::Promoted(target), at) >= Some(since);
+        verdict.require(TRUE_SUCCESS, has_held, || format!("{target:?} at {at:?}"));
+    }
+}
+
+fn check_exit(run: Run<'_>, TimedFault(fault, span): &TimedFault, verdict: &mut Verdict) {
+    let Fault::ControllerDown(role, _) = *fault else { return };
+    let deadline = span.start + seconds(6);
+    let process = |at| run.record.sample_before(at)?.host(role).controller;
+    if let Some(signalled) = process(span.start)
+        && !run.faults_in(span.start..deadline).any(|other| other == Fault::ControllerFrozen(role))
+    {
+        let detail = || format!("{role:?} still runs at {deadline:?}");
+        verdict.require(EXITS, process(deadline) != Some(signalled), detail);
+    }
+}
+
+/// A fault that begins while `active` serves and holds the lock.
+struct Trigger<'a> {
+    run: Run<'a>,
+    timed: &'a TimedFault,
+    active: Role,
+}
+
+impl Trigger<'_> {
+    fn check(&self, verdict: &mut Verdict) {
+        use Fault::*;
+        let session_timeout = longest_session_timeout(self.run.schedule);
+        let (role, limit) = match self.timed.0 {
+            FailoverTo(target) => return self.check_planned_failover(target, verdict),
+            ZooKeeperDown(_) | ZooKeeperServerDown(_) | ZooKeeperDataLost => {
+                return self.check_no_failover(session_timeout, verdict);
+            }
+            ControllerDown(role, Shutdown::Stop) | NameNodeDown(role) => (role, seconds(2)),
+            NameNodeUnhealthy(role) => (role, seconds(3)),
+            NameNodeFrozen(role) => (role, seconds(17)),
+            PowerLoss(role) => (role, session_timeout + seconds(9)),
+            _ => return,
+        };
+        let deadline = self.timed.1.start + limit;
+        let successors = self.ready_standbys(deadline);
+        if role == self.active
+            && deadline < self.timed.1.end
+            && !successors.is_empty()
+            && self.others(deadline).next().is_none()
+        {
+            let is_ready =
+                |role| self.samples(deadline).iter().any(|it| !it.host(role).is_in_safe_mode);
+            let is_promoted = |role| is_ready(role) && self.has(Event::Promoting(role), deadline);
+            verdict.require(PROMPT, Role::ALL.into_iter().any(is_promoted), || self.detail());
+        }
+    }
+
+    fn check_planned_failover(&self, target: Role, verdict: &mut Verdict) {
+        let transition = self.run.schedule.transition_seconds;
+        let deadline = self.timed.1.start + seconds(transition + 3);
+        if (target == self.active || self.ready_standbys(deadline).contains(&target))
+            && self.others(deadline).all(|fault| fault == Fault::Paused)
+        {
+            // `hdfs haadmin` gives up after a minute.
+            let is_reported =
+                transition > 55 || self.has(Event::FailoverSucceeded(target), deadline);
+            let service = self.run.record.sample_before(deadline).map(|it| it.service(target));
+            let is_needless = target == self.active && self.has(Event::Demoting(target), deadline);
+            let holds = is_reported && service == Some(Service::Serving) && !is_needless;
+            verdict.require(PLANNED, holds, || self.detail());
+        }
+    }
+
+    fn check_no_failover(&self, session_timeout: Duration, verdict: &mut Verdict) {
+        let end = self.timed.1.end + session_timeout * 2;
+        if self.others(end).all(|fault| fault == Fault::Paused) {
+            let is_serving = |sample: &Sample| sample.service(self.active) == Service::Serving;
+            let samples = self.run.record.samples_in(self.timed.1.start..end);
+            verdict.require(KEPT, samples.iter().all(is_serving), || self.detail());
+        }
+    }
+
+    /// Returns the other faults that may affect the outcome until `end`.
+    fn others(&self, end: Duration) -> impl Iterator<Item = Fault> {
+        let start = self.timed.1.start.saturating_sub(AFTERMATH);
+        let others = self.run.schedule.faults.iter().filter(|it| !std::ptr::eq(*it, self.timed));
+        others
+            .filter(move |other| other.1.start <= end && start < other.1.end)
+            .map(|other| other.0)
+            // These only limit the choice of a standby, which the samples show.
+            .filter(|fault| !matches!(fault, Fault::SafeMode(_) | Fault::FencingConfirmed))
+    }
+
+    fn samples(&self, end: Duration) -> &[Sample] {
+        self.run.record.samples_in(self.timed.1.start.saturating_sub(seconds(1))..end)
+    }
+
+    fn ready_standbys(&self, end: Duration) -> Vec<Role> {
+        let is_ready = |role: Role| {
+            let mut hosts = self.samples(end).iter().map(|sample| sample.host(role));
+            hosts.all(|host| host.can_become_active() && !host.is_in_safe_mode)
+        };
+        Role::ALL.into_iter().filter(|role| *role != self.active && is_ready(*role)).collect()
+    }
+
+    fn has(&self, event: Event, deadline: Duration) -> bool {
+        self.run.record.last(event, deadline) >= Some(self.timed.1.start)
+    }
+
+    fn detail(&self) -> String {
+        format!("{:?} at {:?}", self.timed.0, self.timed.1.start)
+    }
+}
