@@ -1,56 +1,60 @@
 use std::fs;
-use std::path::Path;
 
 use failover::engine::Stop;
 use failover::ledger::Outcome;
+use tempfile::TempDir;
 
 use crate::{LONG_SESSION_TIMEOUT, Node, World, until};
 
-/// Returns a controller whose fencing process never exits, and the PID of that process.
-async fn fencing(world: &World, pid: &Path) -> (Node, u32) {
-    world.leave_breadcrumb_of_nn2();
-    world.nn2.kill().await;
-    let node = world.run("nn1").await;
-    let read = || fs::read_to_string(pid).ok()?.trim().parse().ok();
-    until("fencing runs", || read().is_some()).await;
-    (node, read().unwrap())
-}
+/// A fencing script that switches the power off, and on again when the test allows it.
+struct PowerCycle(TempDir);
 
-fn endless(pid: &Path) -> String {
-    format!("shell(echo $$ > {}; exec sleep 600)", pid.display())
-}
+impl PowerCycle {
+    /// Starts a controller, and waits until its script has switched the power off.
+    async fn begin() -> (Self, World, Node) {
+        let script = Self(tempfile::tempdir().unwrap());
+        fs::write(script.0.path().join("hold"), "").unwrap();
+        let method = format!(
+            "shell(cd {}; echo off >> log; while [ -e hold ]; do sleep 0.1; done; echo on >> log)",
+            script.0.path().display()
+        );
+        let world = World::new(LONG_SESSION_TIMEOUT).await.set("dfs.ha.fencing.methods", method);
+        world.leave_breadcrumb_of_nn2();
+        world.nn2.kill().await;
+        let node = world.run("nn1").await;
+        script.await_log("off\n").await;
+        (script, world, node)
+    }
 
-fn runs(pid: u32) -> bool {
-    // A zombie that has not been reaped yet counts as exited.
-    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
-    stat.rsplit(')').next().is_some_and(|rest| !rest.trim_start().starts_with('Z'))
-        && !stat.is_empty()
+    fn release(&self) {
+        fs::remove_file(self.0.path().join("hold")).unwrap();
+    }
+
+    async fn await_log(&self, expected: &str) {
+        let log = self.0.path().join("log");
+        until(expected, || fs::read_to_string(&log).is_ok_and(|text| text == expected)).await;
+    }
 }
 
 #[tokio::test]
-async fn lost_session_aborts_fencing_and_kills_its_processes() {
-    let dir = tempfile::tempdir().unwrap();
-    let pid_file = dir.path().join("pid");
-    let world =
-        World::new(LONG_SESSION_TIMEOUT).await.set("dfs.ha.fencing.methods", endless(&pid_file));
-    let (node, pid) = fencing(&world, &pid_file).await;
+async fn lost_session_aborts_fencing_and_the_next_attempt_waits_for_the_script() {
+    let (script, world, node) = PowerCycle::begin().await;
     let (session, _) = world.ensemble.lock().unwrap();
     world.ensemble.expire(session);
-    until("the process has ended", || !runs(pid)).await;
     let timeline = node.failover().await;
     assert!(matches!(timeline.outcome, Outcome::Failed(_)), "{timeline:?}");
+    until("the lock is taken again", || world.ensemble.lock().is_some()).await;
     assert!(!world.nn1.is_active());
+    script.release();
+    script.await_log("off\non\noff\non\n").await;
 }
 
 #[tokio::test]
-async fn shutdown_aborts_fencing_and_kills_its_processes_immediately() {
-    let dir = tempfile::tempdir().unwrap();
-    let pid_file = dir.path().join("pid");
-    let world =
-        World::new(LONG_SESSION_TIMEOUT).await.set("dfs.ha.fencing.methods", endless(&pid_file));
-    let (mut node, pid) = fencing(&world, &pid_file).await;
+async fn shutdown_neither_waits_for_a_script_nor_kills_it() {
+    let (script, world, mut node) = PowerCycle::begin().await;
     node.handle.stop(Stop::HandOver);
     assert_eq!(node.ended().await.code, 0);
-    until("the process has ended", || !runs(pid)).await;
     assert_eq!(world.ensemble.lock(), None);
+    script.release();
+    script.await_log("off\non\n").await;
 }
