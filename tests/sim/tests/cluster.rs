@@ -170,6 +170,8 @@ schedules! {
         "idle; PowerLoss(Active) 0..60; JournalNodeDown(0, Crash) 0..60",
     the_lost_host_also_runs_the_zookeeper_leader:
         "idle; PowerLoss(Active) 5..60; ZooKeeperServerDown(0) 5..60",
+    session_expires_during_a_slow_transition:
+        "idle; transitions of 20 s; ActiveKilled 0..1; ZooKeeperDown(Frozen) 4..18",
     zookeeper_fails_during_a_reactivation:
         "idle; GcPause(Active) 0..15; Reconnection(Active) 1..2; ZooKeeperDown(Killed) 4..40",
     zookeeper_fails_during_a_slow_transition:

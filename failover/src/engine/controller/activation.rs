@@ -231,7 +231,7 @@ impl Controller {
     fn promoted(&mut self, activation: &Activation, result: Result<(), String>) {
         self.namenode.responsive_from = self.out.now;
         match result {
-            Ok(()) if self.holds_lease(activation) || self.is_only_disconnected(activation) => {
+            Ok(()) if self.holds_lease(activation) || self.has_only_lost_zookeeper(activation) => {
                 self.activated(activation);
             }
             Ok(()) => {
@@ -291,7 +291,7 @@ impl Controller {
         self.out.explain(Reason::Activated { took });
         self.namenode.service_state = ServiceState::Active;
         self.namenode.mismatched = false;
-        let connected = self.elector.open().is_some_and(|open| open.connected);
+        let connected = self.is_connected(activation);
         self.elector.state = if connected { ElectorState::Active } else { ElectorState::Neutral };
         if self.graceful.is_none() {
             let (now, window) = (self.out.now, self.settings.flap_guard.window);
@@ -312,12 +312,16 @@ impl Controller {
             && self.elector.open().is_some_and(|open| open.holds_lease(self.out.now))
     }
 
-    /// Whether nothing but a lost connection casts doubt on the lock. Without a stall, the promotion
-    /// began while the lease was valid, so a later lock holder fences the NameNode as usual.
-    fn is_only_disconnected(&self, activation: &Activation) -> bool {
+    /// Whether nothing but a lost connection or session casts doubt on the lock. Without a stall, the
+    /// promotion began while the lease was valid, so a later lock holder fences the NameNode as usual.
+    fn has_only_lost_zookeeper(&self, activation: &Activation) -> bool {
+        !self.is_connected(activation) && !activation.has_stalled
+    }
+
+    /// Whether the session in which the activation began is connected.
+    fn is_connected(&self, activation: &Activation) -> bool {
         self.elector.open_no() == Some(activation.session)
-            && self.elector.open().is_some_and(|open| !open.connected)
-            && !activation.has_stalled
+            && self.elector.open().is_some_and(|open| open.connected)
     }
 
     fn abort_for_expired_lease(&mut self) {

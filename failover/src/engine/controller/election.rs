@@ -10,6 +10,10 @@ use crate::engine::{
 };
 use crate::types::ServiceState;
 
+/// The longest wait between two attempts to open a session. Hadoop's ZKFC waits this long too, and a
+/// longer wait would delay a failover after an outage.
+const MAX_REOPEN_INTERVAL: Duration = Duration::from_secs(5);
+
 /// This node's election state. It corresponds to the fields of Hadoop's `ActiveStandbyElector`.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Elector {
@@ -401,7 +405,7 @@ impl Controller {
         // only one session timeout for it to reacquire the lock.
         let again_in = match self.namenode.service_state {
             ServiceState::Active => BackOff::FIRST,
-            _ => self.elector.reopen.next(),
+            _ => self.elector.reopen.next().min(MAX_REOPEN_INTERVAL),
         };
         self.out.explain(Reason::SessionNotOpened { fault, again_in });
         if self.elector.want || self.lifecycle.paused {

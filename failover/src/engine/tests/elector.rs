@@ -168,7 +168,7 @@ fn fc_031_expired_before_the_first_join_stays_out() {
 fn fc_019_zookeeper_outage_is_retried_with_backoff() {
     let mut sim = Sim::standby();
     sim.session(SessionEvent::Expired);
-    for (seconds, session) in [(1, 2), (2, 3), (4, 4), (8, 5), (16, 6), (30, 7), (30, 8)] {
+    for (seconds, session) in [(1, 2), (2, 3), (4, 4), (5, 5), (5, 6)] {
         sim.not_opened().does([&format!("Reopen in {seconds}000 ms")]);
         sim.logs("staying out of the election and retrying");
         sim.fires(Timer::Reopen, Duration::from_secs(seconds)).does([&format!("open {session}")]);

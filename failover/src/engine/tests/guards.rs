@@ -46,14 +46,13 @@ fn lease_expiry_during_promotion_undoes_the_promotion() {
 }
 
 #[test]
-fn session_loss_during_promotion_undoes_the_promotion() {
+fn session_loss_during_promotion_undoes_it_only_if_another_node_has_the_lock() {
     let mut sim = Sim::promoting();
     sim.session(SessionEvent::Expired).does(["close 0", "open 1"]);
     sim.opened(false).does(["create"]);
     sim.created(Err(LockError::NodeExists)).does([]);
-    sim.answer_active(Ok(())).does(["to standby", "stat"]);
-    sim.transitioned(Ok(()));
-    sim.does(["to standby"]).is(ElectorState::Standby);
+    sim.answer_active(Ok(())).does(["stat"]).is(ElectorState::Neutral);
+    sim.owner(Ok(Some(OTHER))).does(["to standby"]).is(ElectorState::Standby);
 }
 
 #[test]
