@@ -1,4 +1,5 @@
 use std::fs;
+use std::time::Duration;
 
 use failover::engine::Stop;
 use failover::ledger::Outcome;
@@ -11,14 +12,14 @@ struct PowerCycle(TempDir);
 
 impl PowerCycle {
     /// Starts a controller, and waits until its script has switched the power off.
-    async fn begin() -> (Self, World, Node) {
+    async fn begin(session_timeout: Duration) -> (Self, World, Node) {
         let script = Self(tempfile::tempdir().unwrap());
         fs::write(script.0.path().join("hold"), "").unwrap();
         let method = format!(
             "shell(cd {}; echo off >> log; while [ -e hold ]; do sleep 0.1; done; echo on >> log)",
             script.0.path().display()
         );
-        let world = World::new(LONG_SESSION_TIMEOUT).await.set("dfs.ha.fencing.methods", method);
+        let world = World::new(session_timeout).await.set("dfs.ha.fencing.methods", method);
         world.leave_breadcrumb_of_nn2();
         world.nn2.kill().await;
         let node = world.run("nn1").await;
@@ -38,7 +39,8 @@ impl PowerCycle {
 
 #[tokio::test]
 async fn lost_session_aborts_fencing_and_the_next_attempt_waits_for_the_script() {
-    let (script, world, node) = PowerCycle::begin().await;
+    // After an expiry, the controller leaves the lock to the old NameNode for one session timeout.
+    let (script, world, node) = PowerCycle::begin(Duration::from_secs(10)).await;
     let (session, _) = world.ensemble.lock().unwrap();
     world.ensemble.expire(session);
     let timeline = node.failover().await;
@@ -51,7 +53,7 @@ async fn lost_session_aborts_fencing_and_the_next_attempt_waits_for_the_script()
 
 #[tokio::test]
 async fn shutdown_neither_waits_for_a_script_nor_kills_it() {
-    let (script, world, mut node) = PowerCycle::begin().await;
+    let (script, world, mut node) = PowerCycle::begin(LONG_SESSION_TIMEOUT).await;
     node.handle.stop(Stop::HandOver);
     assert_eq!(node.ended().await.code, 0);
     assert_eq!(world.ensemble.lock(), None);
