@@ -60,9 +60,12 @@ impl Journal {
     /// `max_idle` is the time for which the writer keeps an unused connection open.
     #[doc(hidden)]
     pub async fn close_resumably(&self, max_idle: Duration) {
+        // A call that has outlasted the RPC server may still reach the disk. The writer gets no
+        // response and excludes this node, although the node has every edit.
+        let has_abandoned_call = self.writer_watch().has_pending_request();
         let mut frozen = self.freeze().await;
         let claim = match frozen.settle() {
-            _ if self.out_of_step.load(Relaxed) => None,
+            _ if has_abandoned_call || self.out_of_step.load(Relaxed) => None,
             Ok(Some((memory, Some(segment)))) => Some(SegmentClaim { memory, segment }),
             Ok(Some((_, None))) => self.claim.send_replace(None),
             // A failure has been logged, and only means that the next process needs a new segment.

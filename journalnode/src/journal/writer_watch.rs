@@ -127,6 +127,10 @@ impl WriterWatch {
         self.answered = (self.waiting == 0).then_some(now);
     }
 
+    pub(super) fn has_pending_request(&self) -> bool {
+        self.waiting > 0
+    }
+
     /// Records an effect that became durable.
     pub(super) fn note(&mut self, effect: &Effect, now: Instant) {
         use Effect::{AbortSegment, Append, CloseSegment, OpenSegment};

@@ -275,6 +275,11 @@ mod restarts {
     }
 
     #[test]
+    fn a_write_outlasts_the_shutdown_of_the_rpc_server() {
+        check("Journal(DiskStalled(2)) 0..19; Journal(Write) 1..2; JournalNodeDown(2, Stop) 5..6");
+    }
+
+    #[test]
     fn the_writer_cancels_its_call_to_the_slowest_node() {
         check("in-progress tailing; JournalNodeDown(2, Crash) 1..2");
         let schedule = "in-progress tailing; Journal(OkToStop(0)) 1..2";
