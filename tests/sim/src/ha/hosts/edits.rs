@@ -55,6 +55,10 @@ struct History {
     applied: Vec<(Edit, EditSource)>,
     /// The highest epoch in which a NameNode has completed a recovery.
     latest_epoch: Epoch,
+    /// The edits that a reverted disk has left on a minority of the disks.
+    reverted: Vec<Edit>,
+    /// Whether a reverted disk has left the promise of the latest epoch on a minority.
+    is_epoch_forgotten: bool,
 }
 
 thread_local! {
@@ -73,9 +77,15 @@ pub(in crate::ha) fn latest_epoch() -> Epoch {
 /// Records a recovery after which the log continues at `next`. `known_end` is the result of
 /// [`committed_end`] from before the recovery.
 pub(super) fn record_recovery(epoch: Epoch, next: TxId, known_end: TxId) {
-    HISTORY.with_borrow_mut(|history| history.latest_epoch = history.latest_epoch.max(epoch));
+    // A majority that has forgotten the latest writer may grant a lower epoch, and may not know of
+    // that writer's recovery. `record_committed` still reports any edit that is then overwritten.
+    let is_uninformed = HISTORY.with_borrow_mut(|history| {
+        let is_uninformed = std::mem::take(&mut history.is_epoch_forgotten);
+        history.latest_epoch = if is_uninformed { epoch } else { history.latest_epoch.max(epoch) };
+        is_uninformed
+    });
     // A disk may have been reverted during the recovery.
-    if next < known_end.min(committed_end()) {
+    if next < known_end.min(committed_end()) && !is_uninformed {
         record::violation(NO_LOSS, format!("the log continues at {next} instead of {known_end}"));
     }
 }
@@ -105,7 +115,7 @@ pub(super) fn record_applied(edit: Edit, source: EditSource) {
 /// protocol can guarantee that such an edit survives.
 pub(super) fn record_reverted(edit: Edit) {
     HISTORY.with_borrow_mut(|history| {
-        history.applied.retain(|(applied, _)| *applied != edit);
+        history.reverted.push(edit);
         if history.committed.get(&edit.txid) == Some(&edit) {
             history.committed.remove(&edit.txid);
             record::silent_event(Event::RevertedAcknowledgedEdit);
@@ -113,9 +123,15 @@ pub(super) fn record_reverted(edit: Edit) {
     });
 }
 
+/// Records the epoch that a majority of the disks has promised after one disk was reverted.
+pub(super) fn record_promise_of_majority(epoch: Epoch) {
+    HISTORY.with_borrow_mut(|history| history.is_epoch_forgotten |= epoch < history.latest_epoch);
+}
+
 /// Compares the edits that the standbys have applied with the final history.
 pub(in crate::ha) fn check_applied() {
-    let History { committed, applied, .. } = HISTORY.take();
+    let History { committed, mut applied, reverted, .. } = HISTORY.take();
+    applied.retain(|(edit, _)| !reverted.contains(edit));
     for (edit, source) in applied {
         match committed.get(&edit.txid).filter(|kept| **kept != edit) {
             None => {}

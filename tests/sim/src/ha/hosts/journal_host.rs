@@ -13,7 +13,7 @@ use journalnode::journal::JournalStatus;
 use journalnode::storage::JournalFiles;
 use journalnode::storage::disk::faulty::FaultyDisk;
 use journalnode::storage::disk::{Disk, EntryKind, OpenMode};
-use journalnode::types::{SegmentFile, TxId};
+use journalnode::types::{Epoch, SegmentFile, TxId};
 use test_support::fault::{Fault, JournalEvent, Outage, Role};
 use test_support::schedule::Schedule;
 use tokio::sync::oneshot;
@@ -103,9 +103,13 @@ impl JournalHost {
         self.unit.process.is_some_and(kernel::is_running)
     }
 
-    /// Whether the node has a segment open, and its disk would take a batch.
-    pub(in crate::ha) fn can_append(&self) -> bool {
-        self.stall.is_none() && self.status().is_some_and(|status| status.open_segment.is_some())
+    /// Whether the node has a segment open, still has what it has `acknowledged`, and has a disk
+    /// that would take a batch.
+    pub(in crate::ha) fn can_append(&self, acknowledged: Option<TxId>) -> bool {
+        self.stall.is_none()
+            && self.status().is_some_and(|status| {
+                status.open_segment.is_some() && Some(status.highest_written) >= acknowledged
+            })
     }
 
     pub(in crate::ha) fn status(&self) -> Option<JournalStatus> {
@@ -226,6 +230,10 @@ impl JournalHost {
             restored.expect("the disk works");
         }
         let after: Vec<_> = (0..NODES).map(|index| stored_edits(&node(index).disk)).collect();
+        let mut promised: Vec<_> =
+            (0..NODES).map(|index| promised_epoch(&node(index).disk)).collect();
+        promised.sort();
+        edits::record_promise_of_majority(promised[NODES / 2]);
         for edit in before {
             if after.iter().filter(|stored| stored.contains(&edit)).count() <= NODES / 2 {
                 edits::record_reverted(edit);
@@ -270,4 +278,11 @@ pub(super) fn read_segment(disk: &FaultyDisk, file: SegmentFile) -> Vec<Edit> {
 
 fn stored_edits(disk: &FaultyDisk) -> Vec<Edit> {
     segments(disk).into_iter().flat_map(|file| read_segment(disk, file)).collect()
+}
+
+fn promised_epoch(disk: &FaultyDisk) -> Epoch {
+    let mut files = snapshot(disk, ROOT.into()).into_iter();
+    let file = files.find(|(path, _)| path.ends_with("last-promised-epoch"));
+    let text = String::from_utf8(file.and_then(|(_, content)| content).unwrap_or_default());
+    Epoch(text.unwrap_or_default().trim().parse().unwrap_or(0))
 }

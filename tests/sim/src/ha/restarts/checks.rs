@@ -37,13 +37,13 @@ const TRUE_YES: &str = "ok-to-stop never says yes wrongly";
 /// The usual counts of the restart simulation.
 pub const EXPECTED: Expected = Expected {
     exceptions: &[
-        (DELAYED_RECONNECTION, 1),
-        (FAULT_DURING_ROLL, 1),
-        (STALE_TAILER_CONNECTION, 1),
-        (UNINFORMED_NODE, 1),
-        (REVERTED_EDIT, 1),
+        (DELAYED_RECONNECTION, 2),
+        (FAULT_DURING_ROLL, 2),
+        (STALE_TAILER_CONNECTION, 150),
+        (UNINFORMED_NODE, 35),
+        (REVERTED_EDIT, 250),
     ],
-    exercised: &[(NO_ABORT, 1), (NO_HARM, 1), (TRUE_YES, 1)],
+    exercised: &[(NO_ABORT, 640), (NO_HARM, 7500), (TRUE_YES, 4100)],
 };
 
 /// Runs a schedule with the shipped settings and with the reference, and checks all properties.
@@ -59,7 +59,8 @@ pub fn judge(schedule: &Schedule, order: u64) -> Verdict {
     }
     let harm = first_abort(&record).and_then(|at| {
         let survives = |round: u64| {
-            let plan = RunPlan::new(schedule, Daemons::Reference, order ^ (round << 48));
+            let slower = with_later_exits(schedule, Duration::from_millis(round * 5));
+            let plan = RunPlan::new(&slower, Daemons::Reference, order ^ (round << 48));
             keeps_namenodes(schedule, &run(&plan))
         };
         let property = if record.events.contains(&(at, Event::AbortedOnStaleConnection)) {
@@ -98,6 +99,18 @@ fn exercised(schedule: &Schedule, record: &Record) -> BTreeSet<&'static str> {
         _ => None,
     });
     properties.chain(schedule.faults.iter().all(is_routine).then_some(NO_ABORT)).collect()
+}
+
+/// Delays each clean stop. No JVM exits in the instant of its signal, so a call that the reference
+/// escapes by a few milliseconds is luck.
+fn with_later_exits(schedule: &Schedule, delay: Duration) -> Schedule {
+    let mut schedule = schedule.clone();
+    for TimedFault(fault, span) in &mut schedule.faults {
+        if matches!(fault, Fault::JournalNodeDown(_, Shutdown::Stop)) {
+            span.start = (span.start + delay).min(span.end);
+        }
+    }
+    schedule
 }
 
 fn first_abort(record: &Record) -> Option<Duration> {

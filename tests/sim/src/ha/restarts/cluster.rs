@@ -124,7 +124,7 @@ impl RestartRun<'_> {
     fn is_usable(&self, index: usize) -> bool {
         let Some((_, process, writer)) = self.writer() else { return true };
         writer.nodes[index].in_sync
-            && self.cluster.journalnode(index).can_append()
+            && self.cluster.journalnode(index).can_append(writer.nodes[index].acked)
             && kernel::link(process, journalnode_address(index)) != Link::Stale
     }
 
@@ -145,12 +145,14 @@ impl RestartRun<'_> {
 }
 
 /// Whether a node may need the next write to recover from a fault. That write tells a partitioned
-/// node that it is excluded, and makes a node repeat a roll request that was denied.
+/// node that it is excluded, and makes a node repeat a roll request that was denied. A node with a
+/// reverted disk does not know of the writer's last connection, on which a write may fail.
 fn lasts_until_next_write(TimedFault(fault, _): &TimedFault) -> bool {
-    use JournalEvent::{IsolatedWithActive, NotSuperuser};
+    use JournalEvent::{DiskReverted, IsolatedWithActive, NotSuperuser};
     matches!(
         fault,
-        Fault::Partitioned(..) | Fault::Journal(IsolatedWithActive(_) | NotSuperuser(_))
+        Fault::Partitioned(..)
+            | Fault::Journal(IsolatedWithActive(_) | NotSuperuser(_) | DiskReverted(_))
     )
 }
 
