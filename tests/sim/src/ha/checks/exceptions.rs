@@ -197,8 +197,8 @@ fn served_at(run: Run<'_>, sample: &Sample) -> Duration {
     earlier.iter().rfind(|it| it.is_available()).map_or(Duration::ZERO, |it| it.at)
 }
 
-/// Whether the outage includes an accepted failover that had a successor when it began, and no
-/// NameNode can become active now.
+/// Whether the outage includes an accepted failover that had a successor when it began, has not
+/// completed, and cannot complete now.
 fn is_interrupted(run: Run<'_>, sample: &Sample) -> bool {
     if sample.hosts.iter().any(HostState::can_become_active) {
         return false;
@@ -206,7 +206,8 @@ fn is_interrupted(run: Run<'_>, sample: &Sample) -> bool {
     let served_at = served_at(run, sample);
     let mut events =
         run.record.events.iter().filter(|(at, _)| (served_at..=sample.at).contains(at));
-    events.any(|&(at, event)| {
+    let has_completed = events.clone().any(|(_, event)| matches!(event, Event::Promoted(_)));
+    !has_completed && events.any(|&(at, event)| {
         let (Event::Lost(role, _) | Event::Demoting(role)) = event else { return false };
         let has_successor = |it: &Sample| {
             Role::ALL.into_iter().any(|other| other != role && it.host(other).can_become_active())
