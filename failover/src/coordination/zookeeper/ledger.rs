@@ -59,7 +59,8 @@ impl ZooKeeperLedger {
     }
 
     /// Adds the failure report of the old active NameNode's controller, if there is a report. The
-    /// elapsed time is computed from ZooKeeper timestamps, because the hosts' clocks may differ.
+    /// elapsed time is computed from ZooKeeper timestamps, because the hosts' clocks may differ. The
+    /// clocks of two ZooKeeper leaders may differ too, so a report is ignored after a leader change.
     async fn explained(&self, mut failover: FailoverRecord) -> FailoverRecord {
         let noted = self.read(&self.failed_path).await.ok().flatten();
         let Some(noted) = noted else { return failover };
@@ -67,6 +68,7 @@ impl ZooKeeperLedger {
         // Hadoop's ZKFC leaves the report in place, so it may be about an earlier active NameNode.
         let failure = failure.filter(|failure| failover.from.as_ref() == Some(&failure.namenode));
         let breadcrumb = self.read(&self.znodes.paths().breadcrumb).await.ok().flatten();
+        let breadcrumb = breadcrumb.filter(|znode| znode.leader_epoch() == noted.leader_epoch());
         if let (Some(failure), Some(breadcrumb)) = (failure, breadcrumb) {
             let until_breadcrumb_ms = breadcrumb.mtime_ms.saturating_sub(noted.mtime_ms);
             let after_ms = failover.phases.transition_ms.unwrap_or(0);

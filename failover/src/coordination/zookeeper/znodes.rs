@@ -142,6 +142,11 @@ impl Znode {
             owner: (stat.ephemeral_owner != 0).then_some(SessionId(stat.ephemeral_owner)),
         }
     }
+
+    /// Returns the epoch of the leader that assigned `mtime_ms`, which is the upper half of a zxid.
+    pub(super) fn leader_epoch(&self) -> i64 {
+        self.mzxid >> 32
+    }
 }
 
 /// The paths of an election in ZooKeeper (`ActiveStandbyElector`).

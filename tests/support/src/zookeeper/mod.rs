@@ -107,6 +107,7 @@ impl SimulatedEnsemble {
     pub fn elect_leader(&self, clock_offset: Duration) {
         self.set_quorum(false);
         self.state().clock_offset = clock_offset;
+        self.state().tree.begin_epoch();
         self.set_quorum(true);
     }
 

@@ -74,6 +74,11 @@ impl Tree {
         (self.zxid, self.time) = (self.zxid + 1, time);
     }
 
+    /// Starts the epoch of a new leader, which is the upper half of each zxid.
+    pub(super) fn begin_epoch(&mut self) {
+        self.zxid = ((self.zxid >> 32) + 1) << 32;
+    }
+
     /// Applies the operation, and returns the body of its response. A failure changes nothing.
     pub(super) fn apply(&mut self, path: &str, operation: Operation) -> Result<Encoder, ErrorCode> {
         let (zxid, time, body) = (self.zxid, self.time, Encoder::default());
