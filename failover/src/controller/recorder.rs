@@ -173,6 +173,8 @@ impl Recorder {
             Reason::WritingBreadcrumb => running.fenced = Some(now),
             Reason::Activating => running.written = Some(now),
             Reason::Activated { .. } => return self.end(now, unix_time_ms, Outcome::Activated),
+            // A transition continues without the session, and its result ends the attempt.
+            Reason::Stalled { .. } | Reason::Expired if running.written.is_some() => {}
             Reason::BadBreadcrumb { .. }
             | Reason::UnreadableBreadcrumb { .. }
             | Reason::OtherActive { .. }
@@ -182,7 +184,6 @@ impl Recorder {
             | Reason::BreadcrumbFailed(_)
             | Reason::LeaseOut
             | Reason::ActivationFailed(_)
-            | Reason::LostWhileActivating
             | Reason::Stalled { .. }
             | Reason::Expired
             | Reason::Fatal(_) => {
@@ -320,6 +321,20 @@ mod tests {
             recorder.note_with(at(*ms), *ms, reason, |_| ());
         }
         recorder.timelines
+    }
+
+    #[test]
+    fn a_promotion_that_outlasts_its_session_is_recorded_as_successful() {
+        for interruption in [Reason::Expired, Reason::Stalled { gap: Duration::from_secs(4) }] {
+            let timelines = timelines_of(&[
+                (0, Reason::LockTaken),
+                (10, Reason::Activating),
+                (5000, interruption),
+                (9000, Reason::Activated { took: Duration::ZERO }),
+            ]);
+            let outcomes: Vec<_> = timelines.into_iter().map(|it| it.record.outcome).collect();
+            assert_eq!(outcomes, [Outcome::Activated]);
+        }
     }
 
     #[test]

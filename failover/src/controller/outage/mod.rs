@@ -119,10 +119,7 @@ impl OutageTracker {
             Reason::Activated { .. }
             | Reason::Demoting
             | Reason::StaleAnswer(_)
-            | Reason::ActivationFailed(_)
-            | Reason::LostWhileActivating => {
-                self.is_promoting = false;
-            }
+            | Reason::ActivationFailed(_) => self.is_promoting = false,
             Reason::Demoted => self.own_activity.observe(now, Observation::Inactive),
             Reason::FailoverAsked { .. } => self.requested_at = Some(now),
             Reason::FailoverEnded(_) => self.requested_at = None,
