@@ -3,6 +3,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use hadoop_common::internal::task;
+use hadoop_ipc::call::class_name;
 use hadoop_ipc::client::Target;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -245,13 +246,20 @@ impl NameNodes {
         }
     }
 
-    /// Asks another controller to leave the election, or to rejoin it.
+    /// Asks another controller to leave the election, or to rejoin it. No controller is asked to leave
+    /// unless this host reaches the JournalNodes, because no NameNode would be active afterwards.
     pub(super) async fn ask_to_cede(
         &self,
         peer: &NameNodeId,
         zkfc_port: Option<i32>,
         period_ms: i32,
     ) -> Answer {
+        if period_ms > 0
+            && let Err(message) = self.check_journal_quorum().await
+        {
+            let java_class = class_name::SERVICE_FAILED.to_owned();
+            return Answer::Ceded(Err(Fault { java_class, message }));
+        }
         Answer::Ceded(match self.controller_address(peer, zkfc_port) {
             Ok(address) => {
                 let controller = PeerController::new(address, &self.options);
