@@ -11,7 +11,7 @@ use hadoop_common::internal::task;
 use lease_expiry::LeaseExpiry;
 use old_active::OldActive;
 use pending_kill::PendingKill;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::{info, warn};
@@ -158,7 +158,7 @@ impl Fencing {
         let is_host_silent = is_host_silent(fault);
         let was_unreachable = is_host_silent || fault.kind == FaultKind::Refused;
         let limit = self.namenodes.settings.transitions.graceful_fence_timeout;
-        let retry = GracefulRetry { timeout: limit, failures: Notify::new() };
+        let retry = GracefulRetry { timeout: limit, failures: watch::Sender::new(Instant::now()) };
         let fresh_login = Box::pin(async {
             let mut login = tokio::select! {
                 login = fresh_login => login.unwrap_or_default(),
@@ -192,6 +192,7 @@ impl Fencing {
     ) -> FenceReport {
         let begun = Instant::now();
         loop {
+            let step_began = Instant::now();
             if port_state(old).await == PortState::Open
                 && let Ok(outcome @ (FenceOutcome::Fenced { .. } | FenceOutcome::Harmless(_))) =
                     self.run_graceful_step(old, peer).await
@@ -201,7 +202,7 @@ impl Fencing {
                 let attempts = vec![MethodAttempt { method, outcome, took: begun.elapsed() }];
                 return FenceReport { fenced_by: Some(GRACEFUL_STEP_NAME.to_owned()), attempts };
             }
-            retry.failures.notify_waiters();
+            retry.failures.send_replace(step_began);
             sleep(RECONNECT_INTERVAL).await;
         }
     }
@@ -223,16 +224,19 @@ async fn port_state(old: &OldActive) -> PortState {
 /// The link between the repeated graceful step and the kill commands that wait for it.
 struct GracefulRetry {
     timeout: Duration,
-    failures: Notify,
+    /// The start of the latest step that has failed.
+    failures: watch::Sender<Instant>,
 }
 
 async fn await_permission_to_kill(old: &OldActive, retry: &GracefulRetry) {
     let responded_at = Instant::now();
     let kill = PendingKill { port: port_state(old).await, timeout: retry.timeout };
+    let mut failures = retry.failures.subscribe();
     let mut failed_after = None;
     while !kill.is_allowed(failed_after) {
-        retry.failures.notified().await;
-        failed_after = Some(responded_at.elapsed());
+        // `retry` owns the sender, so the channel stays open.
+        let _ = failures.changed().await;
+        failed_after = Some(responded_at.min(*failures.borrow()).elapsed());
     }
 }
 
