@@ -83,7 +83,8 @@ impl Settings {
 /// other nodes a head start. The wait is `first_wait`, and doubles with each further activation up
 /// to `longest_wait`. A first failover is never delayed, and neither are nodes that alternate. If
 /// no other node takes the lock, this node takes it after the wait, so the lock never stays free. A
-/// graceful failover is requested by an operator, so it does not wait and is not counted.
+/// graceful failover is requested by an operator, so it does not wait and is not counted. Neither
+/// is the reactivation of a NameNode that has stayed active and healthy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct FlapGuard {
     /// The maximum number of recent activations that does not delay taking the lock.

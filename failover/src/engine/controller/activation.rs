@@ -25,8 +25,6 @@ pub(super) struct Activation {
     was_last_active: bool,
     /// Whether the NameNode was already active when the activation began.
     was_active: bool,
-    /// Whether this process has stalled since the activation began.
-    pub(super) has_stalled: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -94,7 +92,6 @@ impl Controller {
             written: false,
             was_last_active: false,
             was_active: self.is_still_active(),
-            has_stalled: false,
         }));
     }
 
@@ -231,16 +228,7 @@ impl Controller {
     fn promoted(&mut self, activation: &Activation, result: Result<(), String>) {
         self.namenode.responsive_from = self.out.now;
         match result {
-            Ok(()) if self.holds_lease(activation) || self.has_only_lost_zookeeper(activation) => {
-                self.activated(activation);
-            }
-            Ok(()) => {
-                self.out.explain(Reason::LostWhileActivating);
-                self.attempt_ended(Err("the lock was lost during the transition".to_owned()));
-                self.elector.state = ElectorState::Neutral;
-                self.demote();
-                self.monitor();
-            }
+            Ok(()) => self.activated(activation),
             Err(why) => {
                 // Release the lock before the demotion, because that call may hang and other nodes
                 // must not wait for it. The demotion is needed because the NameNode may have become
@@ -286,18 +274,23 @@ impl Controller {
         }
     }
 
+    /// Keeps the NameNode active, even if the lock may have been lost during the transition. Only a
+    /// check that finds another holder undoes the promotion, as in Hadoop's ZKFC.
     fn activated(&mut self, activation: &Activation) {
         let took = self.out.now.since(activation.begun);
         self.out.explain(Reason::Activated { took });
-        self.namenode.service_state = ServiceState::Active;
-        self.namenode.mismatched = false;
-        let connected = self.is_connected(activation);
-        self.elector.state = if connected { ElectorState::Active } else { ElectorState::Neutral };
-        if self.graceful.is_none() {
+        if self.graceful.is_none() && !self.takes_lock_back() {
             let (now, window) = (self.out.now, self.settings.flap_guard.window);
             self.elector.activations.retain(|at| now.since(*at) < window);
             self.elector.activations.push_back(now);
         }
+        self.namenode.service_state = ServiceState::Active;
+        self.namenode.mismatched = false;
+        let is_connected = self.elector.open().is_some_and(|open| open.connected);
+        self.elector.state = match is_connected && self.holds_lease(activation) {
+            true => ElectorState::Active,
+            false => ElectorState::Neutral,
+        };
         self.attempt_ended(Ok(()));
         self.monitor();
     }
@@ -310,18 +303,6 @@ impl Controller {
     fn holds_lease(&self, activation: &Activation) -> bool {
         self.elector.open_no() == Some(activation.session)
             && self.elector.open().is_some_and(|open| open.holds_lease(self.out.now))
-    }
-
-    /// Whether nothing but a lost connection or session casts doubt on the lock. Without a stall, the
-    /// promotion began while the lease was valid, so a later lock holder fences the NameNode as usual.
-    fn has_only_lost_zookeeper(&self, activation: &Activation) -> bool {
-        !self.is_connected(activation) && !activation.has_stalled
-    }
-
-    /// Whether the session in which the activation began is connected.
-    fn is_connected(&self, activation: &Activation) -> bool {
-        self.elector.open_no() == Some(activation.session)
-            && self.elector.open().is_some_and(|open| open.connected)
     }
 
     fn abort_for_expired_lease(&mut self) {
@@ -387,7 +368,7 @@ impl Controller {
         }
     }
 
-    fn is_this_node(&self, node: &ActiveNode) -> bool {
+    pub(super) fn is_this_node(&self, node: &ActiveNode) -> bool {
         let own = &self.settings.own;
         node.id == own.id && node.hostname == own.hostname
     }
@@ -466,18 +447,13 @@ impl Controller {
 
     /// Aborts the running fencing attempt and continues the activation without its result.
     pub(super) fn activate_without_fencing(&mut self) {
-        match self.work.task.take() {
-            Some(Task::Activate(activation)) if activation.fencing().is_some() => {
-                let version = activation.fencing().map(|(_, _, breadcrumb)| breadcrumb.version);
-                // The reason was logged already; this is not a failed failover.
-                if let Some((call, ..)) = activation.fencing() {
-                    self.out.emit(Command::AbortFence(call));
-                }
-                self.fencing.succeeded();
-                self.write_breadcrumb(activation, version);
-            }
-            other => self.work.task = other,
-        }
+        let Some(Task::Activate(activation)) = self.work.task.clone() else { return };
+        let Some((call, _, &Breadcrumb { version, .. })) = activation.fencing() else { return };
+        self.work.task = None;
+        // The reason was logged already; this is not a failed failover.
+        self.out.emit(Command::AbortFence(call));
+        self.fencing.succeeded();
+        self.write_breadcrumb(activation, Some(version));
     }
 
     fn breadcrumb_mismatched(&mut self, mismatch: String) {

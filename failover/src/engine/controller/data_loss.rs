@@ -1,7 +1,13 @@
+use std::time::Duration;
+
 use super::Controller;
 use super::activation::Activation;
 use crate::engine::{Call, Reason, Timer};
 use crate::types::{Health, NameNodeId, ServiceState};
+
+/// The longest time for which a controller leaves the election because another NameNode is active.
+/// If that NameNode fails meanwhile, the failover waits for the rest of this time.
+const MAX_YIELD_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Recovery after ZooKeeper has lost its data, or an operator has cleared it. The breadcrumb is
 /// lost too, so the active NameNode can only be found by querying the NameNodes.
@@ -45,7 +51,7 @@ impl Controller {
         other: Option<&NameNodeId>,
     ) {
         let Some(node) = other.cloned() else { return self.no_node_to_fence(activation) };
-        let again_in = self.fencing.mismatched();
+        let again_in = self.fencing.mismatched().min(MAX_YIELD_INTERVAL);
         let why = format!("{node} reports that it is active");
         self.out.explain(Reason::OtherActive { node, again_in });
         self.give_up(why, again_in);

@@ -483,9 +483,6 @@ impl Controller {
             return;
         }
         self.out.explain(Reason::Stalled { gap });
-        if let Some(Task::Activate(activation)) = &mut self.work.task {
-            activation.has_stalled = true;
-        }
         if self.elector.state != ElectorState::Init {
             self.elector.state = ElectorState::Neutral;
         }
@@ -496,7 +493,7 @@ impl Controller {
     }
 
     /// Cancels an activation, unless `transitionToActive` is in progress. In that case the engine
-    /// waits for the response, and the next step depends on the lease.
+    /// waits for the response, and then checks who holds the lock.
     pub(super) fn stop_activation(&mut self) {
         match self.work.task.take() {
             Some(Task::Activate(activation)) if !activation.is_promoting() => {

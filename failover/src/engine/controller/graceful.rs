@@ -157,7 +157,7 @@ impl Controller {
         };
         match decoded {
             Err(refusal) => self.end_failover(Err(refusal)),
-            Ok(node) if node.id == self.settings.own.id => {
+            Ok(node) if self.is_this_node(&node) => {
                 // A paused controller keeps the lock of a NameNode that was restarted.
                 if self.lifecycle.paused && self.namenode.reported != Some(ServiceState::Active) {
                     return self.end_failover(Err(Refusal::Paused(node.id)));

@@ -35,8 +35,8 @@ use crate::types::{Health, NameNodeId, ServiceState};
 ///
 /// A task has exclusive use of the elector. While a task runs, the events that would wait for the
 /// elector's mutex in Hadoop's ZKFC are queued in order. The loss of the session is not queued: it
-/// aborts fencing immediately, and a NameNode that is becoming active is transitioned to standby as
-/// soon as it responds.
+/// aborts fencing immediately. A NameNode that is becoming active completes its transition, and is
+/// demoted if another node then holds the lock.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Controller {
     settings: Arc<Settings>,

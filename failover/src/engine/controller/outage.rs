@@ -43,10 +43,10 @@ impl Controller {
         ended.is_some_and(|ended| self.out.now.since(ended) < timeout * 2)
     }
 
-    /// Whether the NameNode has been active throughout, and this node only needs to reacquire the
-    /// lock. Reacquiring it does not count as flapping, however often ZooKeeper fails.
+    /// Whether the NameNode has been active and healthy since this controller promoted it. Reacquiring
+    /// the lock then does not count as flapping, however often ZooKeeper fails.
     pub(super) fn takes_lock_back(&self) -> bool {
-        self.is_still_active() && self.is_after_outage()
+        self.namenode.service_state == ServiceState::Active
     }
 
     /// Whether the local NameNode was active when it last responded.

@@ -151,7 +151,7 @@ impl Controller {
     }
 
     /// Leaves the election as usual if the NameNode has failed its health check during the shutdown.
-    fn apply_deferred_health(&mut self) {
+    pub(super) fn apply_deferred_health(&mut self) {
         let health = self.work.deferred.iter().rfind(|event| matches!(event, Event::Health(_)));
         if let (Some(Event::Health(health)), None) = (health, &self.work.task) {
             self.take_health(*health);

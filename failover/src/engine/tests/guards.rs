@@ -38,11 +38,11 @@ fn long_fencing_keeps_the_lease_while_the_ensemble_answers() {
 }
 
 #[test]
-fn lease_expiry_during_promotion_undoes_the_promotion() {
+fn lease_expiry_during_promotion_undoes_it_only_if_another_node_has_the_lock() {
     let mut sim = Sim::promoting();
     sim.is_cut_off(seconds(9));
-    sim.transitioned(Ok(())).does(["to standby", "stat"]).logs("the lock was lost while");
-    sim.is(ElectorState::Neutral);
+    sim.transitioned(Ok(())).does(["stat"]).is(ElectorState::Neutral);
+    sim.owner(Ok(Some(OTHER))).does(["to standby"]).is(ElectorState::Standby);
 }
 
 #[test]
@@ -182,7 +182,9 @@ fn a_flapping_node_lets_others_go_first_for_a_limited_time() {
     sim.does(["FlapGuard in 5000 ms"]).logs("flapping (recent activations: 4)");
     sim.fires(Timer::FlapGuard, seconds(5)).does(["create"]);
     sim.activates();
-    sim.session(SessionEvent::LockDeleted).does(["FlapGuard in 10000 ms"]);
+    sim.on(Event::Health(Health::Unhealthy));
+    sim.on(Event::Health(Health::Healthy));
+    sim.opened(false).does(["FlapGuard in 10000 ms"]);
     sim.passes(seconds(600)).session(SessionEvent::LockDeleted);
     sim.on(Event::Timer(Timer::FlapGuard)).does(["create"]);
     sim.created(Ok(()));
@@ -298,6 +300,7 @@ fn a_namenode_that_stayed_active_gets_its_lock_back_at_once_however_often_zookee
         sim.opened(false).does(["create"]);
         sim.activates();
     }
+    assert_eq!(sim.controller.status().recent_activations, 1);
 }
 
 #[test]

@@ -70,6 +70,11 @@ fn the_lock_is_released_if_the_namenode_fails_during_the_shutdown() {
     let mut sim = awaiting_successor();
     sim.on(cede(10_000)).on(Event::Health(Health::NotResponding));
     sim.transitioned(Err("refused")).does(["close 0", "reply", "exit 0"]);
+
+    let mut sim = awaiting_successor();
+    sim.on(cede(10_000)).transitioned(Err("the connection was lost")).does([]);
+    sim.on(Event::Health(Health::NotResponding));
+    sim.does(["dump stacks", "close 0", "reply", "exit 0"]);
 }
 
 #[test]
