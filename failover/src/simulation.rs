@@ -1,12 +1,15 @@
 //! The interface through which a simulation replaces the controller's host: its boot clock, its
 //! processes and its SSH client. Everything else in the controller runs unchanged.
 
+use std::mem::Discriminant;
 use std::net::IpAddr;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use rustix::process::Signal;
 use tokio::sync::mpsc;
+
+use crate::engine::Reason;
 
 /// A step of the controller that a simulation cannot see from the outside.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,10 +24,16 @@ pub enum ControllerEvent {
     LockFree,
     /// The periodic check found a change of the lock that ZooKeeper had not reported.
     UnreportedLockChange,
-    /// The controller has raised the epoch, and waits for the old NameNode's lease to expire.
+    /// The controller has marked the old NameNode's lease record as relied on.
+    LeaseReliedOn,
+    /// The controller has raised the epoch, in order to rely on a lease or on evidence.
     EpochRaised,
     /// The controller decided to promote its NameNode.
     PromotionDecided,
+    /// The controller accepted evidence instead of fencing.
+    EvidenceAccepted,
+    /// The controller made any other decision.
+    Other(Discriminant<Reason>),
 }
 
 /// Reports an event, if this thread is part of a simulation.

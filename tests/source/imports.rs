@@ -31,7 +31,7 @@ pub(super) const ORDER: [(&str, &str); 5] = [
     ),
     (
         "failover/src",
-        "types simulation clock engine settings coordination namenode rpc fence daemon_settings http evidence \
+        "types engine simulation clock settings coordination namenode rpc fence daemon_settings http evidence \
          self_fencing cluster controller overview logging daemon cli tools internal compat",
     ),
 ];

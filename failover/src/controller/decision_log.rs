@@ -20,7 +20,8 @@ pub(super) fn log_decision(
         Reason::LockOurs => ControllerEvent::LockConfirmed,
         Reason::LockFree => ControllerEvent::LockFree,
         Reason::Activating => ControllerEvent::PromotionDecided,
-        _ => return,
+        Reason::Evident { .. } => ControllerEvent::EvidenceAccepted,
+        other => ControllerEvent::Other(std::mem::discriminant(other)),
     });
 }
 
@@ -88,7 +89,6 @@ fn level(reason: &Reason) -> Level {
         | Reason::BreadcrumbFailed(_)
         | Reason::ActivationFailed(_)
         | Reason::LeaseOut
-        | Reason::LostWhileActivating
         | Reason::NotDemoted(_)
         | Reason::Stalled { .. }
         | Reason::Mismatch { .. }

@@ -147,7 +147,7 @@ impl LeaseEnforcer {
         match state.leased.as_mut().filter(|leased| leased.process == process) {
             Some(leased) => {
                 leased.journal_nodes = journal_nodes;
-                leased.lease.learn_epochs(epochs, true);
+                leased.lease.learn_epochs(epochs);
             }
             None => {
                 state.end("the NameNode was restarted");

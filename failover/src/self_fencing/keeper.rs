@@ -255,7 +255,8 @@ impl LeaseKeeper {
         let epochs = journal.promised_epochs(CALL_TIMEOUT, |_| {}).await;
         let read_moved = async || {
             let uri =
-                SharedJournal::new(&self.settings.conf, self.settings.site_files.journal().await?);
+                self.settings.site_files.journal().await.filter(|uri| uri != journal.uri())?;
+            let uri = SharedJournal::new(&self.settings.conf, uri);
             let moved =
                 journal.relocated(uri).await.filter(|moved| moved.nodes() != journal.nodes())?;
             Some((moved.promised_epochs(MOVE_TIMEOUT / 2, |_| {}).await, moved))

@@ -11,9 +11,8 @@ pub(super) const LEASE_TTL: Duration = Duration::from_secs(3);
 
 /// The time that another controller waits after it has raised the epoch: the lease TTL, plus 10%
 /// for clock drift, plus one second in case the enforcer runs late.
-pub(crate) fn expiry_wait() -> Duration {
-    LEASE_TTL * 11 / 10 + Duration::from_secs(1)
-}
+pub(crate) const EXPIRY_WAIT: Duration =
+    Duration::from_millis(LEASE_TTL.as_millis() as u64 * 11 / 10 + 1000);
 
 /// The promised epoch of each JournalNode; `None` if the node did not respond.
 pub(super) type Epochs = Vec<Option<u64>>;
@@ -87,12 +86,10 @@ impl Lease {
         Self { phase: Phase::Suspended, ..Self::new(Duration::ZERO, epochs) }
     }
 
-    /// Replaces the epochs that count as this NameNode's own. Epochs that were read without the
-    /// lock are ignored, because they could include another controller's epoch.
-    pub(super) fn learn_epochs(&mut self, epochs: Epochs, holds_lock: bool) {
-        if holds_lock {
-            self.own_epochs = fill_in_missing(epochs);
-        }
+    /// Replaces the epochs that count as this NameNode's own. The controller must have held the lock
+    /// while it read them, or else they could include another controller's epoch.
+    pub(super) fn learn_epochs(&mut self, epochs: Epochs) {
+        self.own_epochs = fill_in_missing(epochs);
     }
 
     /// Renews the lease, because this controller holds the lock and no other NameNode was active.

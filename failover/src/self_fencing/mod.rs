@@ -14,7 +14,7 @@
 //!   because a JournalNode whose disk was reverted has forgotten its promise.
 //!
 //! The other controller takes the lock, makes a majority of JournalNodes promise a higher epoch,
-//! waits for [`expiry_wait`], and checks that it still holds the lock. Any two majorities share a
+//! waits for [`EXPIRY_WAIT`], and checks that it still holds the lock. Any two majorities share a
 //! node, so no renewal is more recent than that promise, and the old active NameNode is suspended
 //! by the end of the wait. This does not depend on the session timeout.
 //!
@@ -35,4 +35,4 @@ pub(crate) mod watchdog;
 
 pub(crate) use enforcer::{ElectionState, LeaseEnforcer};
 pub(crate) use keeper::{LeaseKeeper, RunningKeeper};
-pub(crate) use lease::expiry_wait;
+pub(crate) use lease::EXPIRY_WAIT;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use stateright::{Checker, Model, Property};
 
-use super::expiry_wait;
+use super::EXPIRY_WAIT;
 use super::lease::{Lease, LeaseAction};
 
 const STEP_MS: u64 = 1000;
@@ -136,7 +136,7 @@ impl Model for PowerCut {
                         actions.push(Action::OtherEnds);
                     }
                 }
-                Other::Waiting(since) if world.now - since >= steps(expiry_wait()) => {
+                Other::Waiting(since) if world.now - since >= steps(EXPIRY_WAIT) => {
                     actions.push(Action::OtherRelies);
                 }
                 Other::Waiting(_) | Other::Active => {}
@@ -225,7 +225,10 @@ impl World {
             }
             Action::Learn => {
                 let read = self.read.take().unwrap();
-                self.lease.learn_epochs(read.to_vec(), self.has_lock);
+                // `LeaseEnforcer::grant` makes this check.
+                if self.has_lock {
+                    self.lease.learn_epochs(read.to_vec());
+                }
             }
             Action::Ask => self.pending_poll = Some((self.now, None)),
             Action::Answer(without) => {

@@ -10,6 +10,7 @@ use crate::engine::Evidence;
 use crate::evidence::{EpochPromise, HostWatch, JournalQuorum, Silence, namespace_info};
 use crate::fence::Fencer;
 use crate::settings::{EvidenceSettings, NameNodeSettings};
+use crate::simulation::{self, ControllerEvent};
 
 /// Collects evidence that an old active NameNode is down, if this is configured.
 ///
@@ -73,7 +74,9 @@ pub(super) async fn raise_epoch(
         Some(session) if !session.lease_left().is_zero() => Ok(()),
         _ => Err("ZooKeeper has not confirmed the session recently enough".to_owned()),
     };
-    quorum.promise(&namespace, holds_lock).await
+    let promise = quorum.promise(&namespace, holds_lock).await?;
+    simulation::report(ControllerEvent::EpochRaised);
+    Ok(promise)
 }
 
 fn not_silent(silence: &Silence, needed: Duration) -> String {

@@ -12,7 +12,7 @@ use super::evidence::raise_epoch;
 use crate::coordination::LockSession;
 use crate::evidence::journal_of_lease;
 use crate::fence::FenceReport;
-use crate::self_fencing::expiry_wait;
+use crate::self_fencing::EXPIRY_WAIT;
 use crate::simulation::{self, ControllerEvent};
 use crate::types::ActiveNode;
 
@@ -56,7 +56,7 @@ impl LeaseExpiry<'_> {
             };
             match promise {
                 Ok(()) if !is_fenced(&methods) => {
-                    let stopped = Instant::now() + expiry_wait();
+                    let stopped = Instant::now() + EXPIRY_WAIT;
                     let _ = timeout_at(stopped, methods.as_mut()).await;
                     if !is_fenced(&methods) {
                         sleep_until(stopped).await;
@@ -88,13 +88,13 @@ impl LeaseExpiry<'_> {
         let record = record.map_err(|error| error.to_string())?;
         let record =
             record.ok_or("the NameNode's controller has no current lease record in ZooKeeper")?;
+        simulation::report(ControllerEvent::LeaseReliedOn);
         let nodes = record.terms.map(|terms| terms.journal_nodes).unwrap_or_default();
         // While the list of JournalNodes is being changed, a majority of this controller's own list
         // need not overlap with a majority of the nodes that renew the lease.
         let journal = journal_of_lease(&journal, &nodes)
             .unwrap_or_else(|| SharedJournal::new(&settings.conf, journal));
         let promise = raise_epoch(self.namenodes, &journal, self.session).await?;
-        simulation::report(ControllerEvent::EpochRaised);
         info!(
             "waiting for the lease of {} to expire: a majority of JournalNodes has promised epoch {}",
             self.node, promise.epoch
