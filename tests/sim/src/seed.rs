@@ -37,6 +37,12 @@ impl Seed {
         choices[self.index(choices.len())]
     }
 
+    /// Returns one of the choices, with a probability that is proportional to its weight.
+    pub(crate) fn pick_weighted<T: Copy>(&mut self, choices: &[(usize, T)]) -> T {
+        let repeated = choices.iter().flat_map(|(weight, choice)| vec![*choice; *weight]);
+        self.pick(&repeated.collect::<Vec<_>>())
+    }
+
     /// True with this probability, in percent.
     pub(crate) fn percent(&mut self, percent: u32) -> bool {
         self.0.random_ratio(percent, 100)

@@ -174,6 +174,28 @@ schedules! {
         "idle; transitions of 20 s; ActiveKilled 0..1; ZooKeeperDown(Frozen) 4..18",
     zookeeper_fails_during_a_reactivation:
         "idle; GcPause(Active) 0..15; Reconnection(Active) 1..2; ZooKeeperDown(Killed) 4..40",
+    controller_stalls_during_a_promotion:
+        "idle; transitions of 3 s; NameNodeUnhealthy(Active) 0..50; ControllerFrozen(Standby) 2..28; \
+         JournalNodeDown(1, Crash) 6..7; JournalNodeDown(2, Crash) 8..9",
+    namenode_restarts_after_many_reconnections:
+        "idle; NameNodeDown(Standby) 0..90; Reconnection(Active) 1..2; Reconnection(Active) 4..5; \
+         Reconnection(Active) 7..8; Reconnection(Active) 10..11; Reconnection(Active) 13..14; \
+         NameNodeDown(Active) 20..21",
+    zookeeper_elects_a_leader_during_an_outage:
+        "idle; ControllerDown(Standby, Crash) 0..12; NameNodeDown(Active) 1..30; \
+         ZooKeeperDown(Killed) 5..8",
+    partitioned_host_still_reaches_the_journalnodes:
+        "idle; Partitioned(Active, ZooKeeper, Dropped) 0..30; Partitioned(Active, NameNodeHosts, \
+         Dropped) 0..30",
+    namenode_aborts_when_it_steps_down_at_sigterm:
+        "idle; JournalNodesDown(Killed) 0..1; ControllerDown(Active, Stop) 13..30",
+    planned_failover_to_a_namesake:
+        "idle; Renamed(Standby) 0..10; FailoverTo(Standby) 2..3",
+    active_controller_returns_long_after_zookeeper_has_lost_its_data:
+        "idle; Partitioned(Active, ZooKeeper, Dropped) 1..45; ZooKeeperDataLost 2..3; \
+         Reconfigured(Standby, NoKeptLogin) 90..91",
+    sigterm_while_the_standby_cannot_reach_the_journalnodes:
+        "idle; Partitioned(Standby, JournalNodes, Dropped) 0..40; ControllerDown(Active, Stop) 6..60",
     zookeeper_fails_during_a_slow_transition:
         "idle; transitions of 20 s; FailoverTo(Standby) 0..1; ZooKeeperDown(Killed) 5..50",
 }

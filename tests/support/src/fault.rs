@@ -75,6 +75,8 @@ pub enum Setting {
     LongSession,
     /// The third NameNode is not configured, as if it were being added or removed.
     NoThirdNameNode,
+    /// A host that has been silent for 20 s counts as fenced.
+    Evidence,
 }
 
 impl Setting {
@@ -85,6 +87,7 @@ impl Setting {
             Self::NoKeptLogin => ("dfs.ha.zkfc.rs.fencing.ssh.keep-login".to_owned(), "false"),
             Self::LongSession => ("ha.zookeeper.session-timeout.ms".to_owned(), "20000"),
             Self::NoThirdNameNode => (format!("dfs.ha.namenodes.{nameservice}"), "nn1,nn2"),
+            Self::Evidence => ("dfs.ha.zkfc.rs.fencing.evidence.silence".to_owned(), "20s"),
         }
     }
 }
@@ -101,6 +104,9 @@ pub enum Fault {
     ZooKeeperDataLost,
     /// ZooKeeper expires the sessions of the host.
     SessionExpired(Role),
+    /// ZooKeeper reports the sessions of the host as expired, but keeps their znodes until the
+    /// sessions time out. A leader does this if it loses its quorum during the expiry.
+    FalseExpiry(Role),
     /// ZooKeeper executes the host's next write, and closes the connection instead of responding.
     ResponseLost(Role),
     /// The host's connections to ZooKeeper are closed once. The sessions survive.
@@ -117,6 +123,11 @@ pub enum Fault {
     ControllerDown(Role, Shutdown),
     /// The controller gets SIGSTOP.
     ControllerFrozen(Role),
+    /// The controller is the main process of a container, so its watchdog dies when it exits.
+    Containerized(Role),
+    /// The controller is reloaded with site files that swap the IDs of the first two NameNodes. The
+    /// new files stay in place.
+    Renamed(Role),
     /// The controller is reloaded with a changed setting, and afterwards with the original setting.
     Reconfigured(Role, Setting),
     /// The controller is replaced by Hadoop's ZKFC, and is put back afterwards.
@@ -133,6 +144,8 @@ pub enum Fault {
     NameNodeUnhealthy(Role),
     /// The NameNode rejects transitions from standby to active.
     PromotionFails(Role),
+    /// A transition from standby to active hangs without using the CPU.
+    PromotionHangs(Role),
     /// The NameNode rejects transitions from active to standby.
     DemotionFails(Role),
     /// The host's sshd is killed, and started again afterwards.
@@ -160,7 +173,8 @@ pub enum Fault {
     /// All services on the host get SIGTERM together, and the power goes off 3 s later. The host
     /// boots afterwards.
     HostShutdown(Role),
-    /// An event of the restart simulation. The cluster simulation supports only the partitions.
+    /// An event of the restart simulation. The cluster simulation supports only the partitions and
+    /// the reverted disk.
     Journal(JournalEvent),
 }
 
@@ -228,6 +242,10 @@ impl Fault {
         use {Packets::*, Peers::*, Setting::*};
         let simple = [
             Self::SessionExpired,
+            Self::FalseExpiry,
+            Self::Containerized,
+            Self::Renamed,
+            Self::PromotionHangs,
             Self::ResponseLost,
             Self::Reconnection,
             Self::NotificationLost,
@@ -252,7 +270,8 @@ impl Fault {
         let mut faults = simple.map(|fault| fault(role)).to_vec();
         let shutdowns = [Shutdown::Stop, Shutdown::Crash, Shutdown::Reload];
         faults.extend(shutdowns.map(|shutdown| Self::ControllerDown(role, shutdown)));
-        let settings = [NoSelfFencing, NoKeptLogin, LongSession, NoThirdNameNode].into_iter();
+        let settings =
+            [NoSelfFencing, NoKeptLogin, LongSession, NoThirdNameNode, Evidence].into_iter();
         let settings =
             settings.filter(|setting| (role, *setting) != (Role::Third, NoThirdNameNode));
         faults.extend(settings.map(|setting| Self::Reconfigured(role, setting)));

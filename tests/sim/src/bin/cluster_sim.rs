@@ -10,8 +10,8 @@ use std::time::{Duration, Instant};
 
 use clap::Parser;
 use simulation::ha::{
-    Daemons, EXPECTED, Expected, Record, RunPlan, Verdict, archive, capture_logs, generate, judge,
-    restarts, run, shrink,
+    Daemons, EXPECTED, Expected, Impact, Record, RunPlan, Verdict, archive, capture_logs, generate,
+    judge, rejudge, restarts, run, shrink,
 };
 use test_support::schedule::Schedule;
 
@@ -43,6 +43,13 @@ struct Arguments {
     /// Runs this schedule. The seeds then determine only the order of tasks.
     #[arg(long)]
     schedule: Option<Schedule>,
+    /// Prints each seed with its impact, as input for --recheck.
+    #[arg(long)]
+    print_impact: bool,
+    /// Runs these seeds again until one fails, and reports each impact that has grown. The reference
+    /// runs only for those seeds. `scripts/mutants` uses this option.
+    #[arg(long, value_name = "SEED:IMPACT", num_args = 1.., value_parser = parse_baseline)]
+    recheck: Vec<(u64, Impact)>,
     /// Simulates restarts of JournalNodes instead, and compares
     /// them with JournalNodes that restart as Hadoop's do.
     #[arg(long)]
@@ -50,6 +57,11 @@ struct Arguments {
     /// Simulates archivers and interrupted restores instead.
     #[arg(long, conflicts_with_all = ["restarts", "schedule", "reference"])]
     archive: bool,
+}
+
+fn parse_baseline(text: &str) -> Result<(u64, Impact), String> {
+    let parsed = text.split_once(':').and_then(|(seed, it)| seed.parse().ok().zip(it.parse().ok()));
+    parsed.ok_or_else(|| "use the values that --print-impact prints".to_owned())
 }
 
 /// The daemon that is being tested.
@@ -111,7 +123,8 @@ fn main() -> ExitCode {
     capture_logs();
     let has_passed = match arguments.seed {
         Some(seed) => trace(&arguments, seed),
-        None => explore(&arguments),
+        None if arguments.recheck.is_empty() => explore(&arguments),
+        None => recheck(&arguments),
     };
     if has_passed { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
@@ -123,6 +136,25 @@ fn trace(arguments: &Arguments, seed: u64) -> bool {
     println!("{schedule}\n{}", run(&RunPlan::new(&schedule, daemons, seed)).trace.join("\n"));
     let violation = judge(&schedule, seed).violation;
     violation.inspect(|violation| println!("violated: {violation}")).is_none()
+}
+
+fn recheck(arguments: &Arguments) -> bool {
+    for &(seed, passed) in &arguments.recheck {
+        println!("seed {seed}");
+        let schedule = arguments.schedule_of(seed);
+        let verdict = match arguments.restarts || arguments.archive {
+            true => (arguments.subject().judge)(&schedule, seed),
+            false => rejudge(&schedule, seed, Some(passed)),
+        };
+        if let Some(violation) = verdict.violation {
+            println!("violated: {violation}");
+            return false;
+        }
+        for (measure, excess) in verdict.impact.excess_over(passed) {
+            println!("worse: {excess} more {measure} in seed {seed}");
+        }
+    }
+    true
 }
 
 fn explore(arguments: &Arguments) -> bool {
@@ -161,6 +193,9 @@ fn check(arguments: &Arguments, seed: u64, totals: &Mutex<Totals>) {
     let schedule = arguments.schedule_of(seed);
     let Subject { command, judge, .. } = arguments.subject();
     let verdict = judge(&schedule, seed);
+    if arguments.print_impact {
+        println!("impact {seed}:{}", verdict.impact);
+    }
     {
         let mut totals = totals.lock().unwrap();
         totals.seeds += 1;

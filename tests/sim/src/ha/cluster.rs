@@ -115,6 +115,7 @@ impl<'a> Cluster<'a> {
         match fault {
             ZooKeeperDataLost => zookeeper::lose_data(),
             SessionExpired(role) => self.ensemble.expire_sessions_of(namenode_host(role)),
+            FalseExpiry(role) => self.ensemble.report_expiry_to(namenode_host(role)),
             Reconnection(role) => self.ensemble.disconnect(namenode_host(role)),
             JournalNodesDown(Outage::Killed) => {
                 self.journalnodes.iter().for_each(JournalHost::kill)
@@ -134,9 +135,8 @@ impl<'a> Cluster<'a> {
             PowerLoss(role) => kernel::power_off(namenode_host(role)),
             HostShutdown(role) => self.terminate_services(role),
             ResponseLost(_) | NotificationLost(_) | ControllerFrozen(_) | GcPause(_)
-            | NameNodeFrozen(_) | Reconfigured(..) | HadoopController(_) | Observer(_) | Paused => {
-                self.toggle(fault)
-            }
+            | NameNodeFrozen(_) | Reconfigured(..) | Renamed(_) | HadoopController(_)
+            | Observer(_) | Paused => self.toggle(fault),
             // `supervise` applies these conditions for as long as they last.
             ZooKeeperDown(_)
             | ZooKeeperServerDown(_)
@@ -145,6 +145,8 @@ impl<'a> Cluster<'a> {
             | NameNodeBusy(_)
             | NameNodeUnhealthy(_)
             | PromotionFails(_)
+            | PromotionHangs(_)
+            | Containerized(_)
             | DemotionFails(_)
             | SafeMode(_)
             | Journal(_) => {}
@@ -154,6 +156,9 @@ impl<'a> Cluster<'a> {
     }
 
     pub(super) fn end(&mut self, fault: Fault) {
+        if matches!(fault, Fault::Renamed(_)) {
+            return;
+        }
         if let Some(index) = self.faults.iter().position(|current| *current == fault) {
             self.faults.remove(index);
         }
@@ -191,7 +196,9 @@ impl<'a> Cluster<'a> {
                     namenode.set_observer(is_on);
                 }
             }
-            Fault::Reconfigured(role, _) => self.signal_controller(role, Exit::Replaced),
+            Fault::Reconfigured(role, _) | Fault::Renamed(role) => {
+                self.signal_controller(role, Exit::Replaced)
+            }
             Fault::HadoopController(role) => self.signal_controller(role, Exit::Terminated),
             Fault::Paused if *self.wants_pause.borrow() != is_on => {
                 self.wants_pause.send_replace(is_on);
@@ -269,6 +276,9 @@ impl<'a> Cluster<'a> {
         host.sshd.supervise(is_controlled && !self.has(Fault::SshDown(role)), || {
             kernel::start(namenode_host(role), "sshd".to_owned(), ssh::run_sshd())
         });
+        if self.has(Fault::Containerized(role)) && host.controller.alive().is_none() {
+            host.controller.process.into_iter().for_each(controller::kill_watchdog_of);
+        }
         let is_stopped = self.is_controller_stopped(role);
         host.controller.supervise(is_controlled && !is_stopped, || self.start_controller(role));
         let is_wanted = is_up && host.is_start_pending && !self.has(Fault::NameNodeDown(role));
@@ -288,6 +298,7 @@ impl<'a> Cluster<'a> {
                 is_unhealthy: self.has(Fault::NameNodeUnhealthy(role)),
                 is_in_safe_mode: self.has(Fault::SafeMode(role)),
                 rejects_promotion: self.has(Fault::PromotionFails(role)),
+                hangs_in_promotion: self.has(Fault::PromotionHangs(role)),
                 rejects_demotion: self.has(Fault::DemotionFails(role)),
                 is_terminating: !is_up,
                 rejects_half_of_calls: self.has(Fault::Journal(JournalEvent::Backoff)),
@@ -300,7 +311,10 @@ impl<'a> Cluster<'a> {
     }
 
     fn start_controller(&self, role: Role) -> ProcessId {
-        let mut conf = topology::site(self.schedule, role);
+        let mut conf = match self.has(Fault::Renamed(role)) {
+            true => topology::renamed_site(self.schedule, role),
+            false => topology::site(self.schedule, role),
+        };
         for fault in &self.faults {
             if let Fault::Reconfigured(changed, setting) = fault
                 && *changed == role

@@ -39,7 +39,7 @@ pub(super) fn traits(fault: Fault) -> FaultTraits {
     let trigger = |length, base| FaultTraits { length, can_start_failover: true, ..base };
     match fault {
         Paused | SafeMode(_) | ResponseLost(_) | SshDown(_) | Observer(_) | PromotionFails(_)
-        | DemotionFails(_) => routine,
+        | PromotionHangs(_) | DemotionFails(_) | Containerized(_) => routine,
         FencingConfirmed => FaultTraits { length: Moment, ..routine },
         NotificationLost(_) | Reconfigured(..) => {
             FaultTraits { affects_only_reference: true, ..routine }
@@ -59,10 +59,12 @@ pub(super) fn traits(fault: Fault) -> FaultTraits {
         NameNodeBusy(role) => FaultTraits { length: Burst, ..of_host(role) },
         PowerLoss(role) => FaultTraits { length: Reboot, ..of_host(role) },
         HostShutdown(role) => trigger(Reboot, of_host(role)),
-        SessionExpired(role) | ManualDemotion(role) => trigger(Moment, of_host(role)),
+        SessionExpired(role) | FalseExpiry(role) | ManualDemotion(role) => {
+            trigger(Moment, of_host(role))
+        }
         Reconnection(_) => trigger(Moment, routine),
         FailoverTo(_) => trigger(Moment, serious),
-        HadoopController(_) => trigger(Any, serious),
+        HadoopController(_) | Renamed(_) => trigger(Any, serious),
         ZooKeeperDataLost => FaultTraits { affects_only_reference: true, ..serious },
         ActiveKilled => FaultTraits { length: Restart, ..serious },
         ZooKeeperDown(_)

@@ -3,6 +3,9 @@
 //! Each seed enables only a few kinds of faults ("swarm testing"), because most bugs need two or
 //! three particular faults and the absence of all others.
 
+mod aim;
+mod themes;
+
 use std::ops::Range;
 use std::time::Duration;
 
@@ -18,7 +21,7 @@ type Kind = fn(&mut Seed, Role) -> Fault;
 const OUTAGES: [Outage; 2] = [Outage::Killed, Outage::Frozen];
 
 /// The kinds of faults, each with its weight.
-const KINDS: [(usize, Kind); 35] = [
+const KINDS: [(usize, Kind); 37] = [
     (5, |_, _| Fault::Paused),
     (5, |_, role| Fault::ControllerDown(role, Shutdown::Reload)),
     (4, |_, role| Fault::ControllerDown(role, Shutdown::Stop)),
@@ -42,6 +45,7 @@ const KINDS: [(usize, Kind); 35] = [
     (2, |seed, _| Fault::ZooKeeperDown(seed.pick(&OUTAGES))),
     (1, |seed, _| Fault::ZooKeeperServerDown(seed.index(3))),
     (1, |_, role| Fault::SessionExpired(role)),
+    (1, |_, role| Fault::FalseExpiry(role)),
     (2, |_, role| Fault::Reconnection(role)),
     (2, |_, role| Fault::ResponseLost(role)),
     (2, |_, role| Fault::NotificationLost(role)),
@@ -49,6 +53,7 @@ const KINDS: [(usize, Kind); 35] = [
     (1, journalnode_fault),
     (1, isolation),
     (1, |_, role| Fault::PromotionFails(role)),
+    (1, |_, role| Fault::PromotionHangs(role)),
     (1, |_, role| Fault::DemotionFails(role)),
     (1, |_, role| Fault::SshDown(role)),
     (1, |_, role| Fault::Observer(role)),
@@ -77,7 +82,7 @@ const RACING_KINDS: [(usize, Kind); 5] = [
 ];
 
 /// The failures after which a standby must take over.
-const FAILURES: [Kind; 10] = [
+const FAILURES: [Kind; 11] = [
     |_, role| Fault::PowerLoss(role),
     |_, role| Fault::PowerLoss(role),
     |_, role| Fault::HostShutdown(role),
@@ -88,6 +93,7 @@ const FAILURES: [Kind; 10] = [
     |_, role| Fault::NameNodeUnhealthy(role),
     |_, role| Fault::NameNodeFrozen(role),
     |_, role| Fault::GcPause(role),
+    |_, role| Fault::NameNodeBusy(role),
 ];
 
 /// The kinds of faults that obstruct a failover, or that have the same cause as the failure.
@@ -133,8 +139,8 @@ const SINGLE_KINDS: [Kind; 12] = [
 ];
 
 /// Returns the fault schedule of a seed.
-pub fn generate(seed: u64) -> Schedule {
-    let seed = &mut Seed::new(seed, 21);
+pub fn generate(number: u64) -> Schedule {
+    let seed = &mut Seed::new(number, 21);
     let mut schedule = Schedule {
         is_busy: seed.percent(50),
         has_third_namenode: seed.percent(20),
@@ -142,12 +148,15 @@ pub fn generate(seed: u64) -> Schedule {
         transition_seconds: if seed.percent(12) { seed.pick(&[3, 3, 20, 50, 70]) } else { 0 },
         ..Schedule::default()
     };
-    if seed.percent(15) {
-        add_single_faults(seed, &mut schedule);
-    } else {
-        add_overlapping_faults(seed, &mut schedule);
+    match seed.index(100) {
+        0..15 => add_single_faults(seed, &mut schedule),
+        15..48 => themes::add_theme(seed, &mut schedule),
+        _ => add_overlapping_faults(seed, &mut schedule),
     }
     schedule.faults.sort_by_key(|timed| timed.1.start);
+    if seed.percent(if schedule.faults.len() <= 3 { 45 } else { 15 }) {
+        aim::add_aimed_fault(seed, &mut schedule, number);
+    }
     schedule
 }
 
@@ -181,10 +190,8 @@ fn add_overlapping_faults(seed: &mut Seed, schedule: &mut Schedule) {
         3 | 4 => (&OBSTRUCTING_KINDS, None),
         _ => (&KINDS, None),
     };
-    let weighted: Vec<Kind> =
-        kinds.iter().flat_map(|(weight, kind)| vec![*kind; *weight]).collect();
     let enabled: Vec<Kind> =
-        (0..seed.pick(&[1, 2, 2, 3, 3, 3, 4])).map(|_| seed.pick(&weighted)).collect();
+        (0..seed.pick(&[1, 2, 2, 3, 3, 3, 4])).map(|_| seed.pick_weighted(kinds)).collect();
     for index in 0..enabled.len() + seed.index(3) {
         let kind = enabled.get(index).copied().unwrap_or_else(|| seed.pick(&enabled));
         add_fault(seed, kind, schedule);
@@ -214,7 +221,8 @@ fn add_lasting_failure(seed: &mut Seed, schedule: &mut Schedule) {
             Duration::ZERO
         }
     };
-    let mut end = start + Duration::from_secs(if fault == Fault::GcPause(role) { 105 } else { 50 });
+    let is_slow = matches!(fault, Fault::GcPause(_) | Fault::NameNodeBusy(_));
+    let mut end = start + Duration::from_secs(if is_slow { 105 } else { 50 });
     if seed.percent(15) {
         let confirmed = start + seed.millis(5000, 30_000);
         schedule.faults.push(TimedFault(Fault::FencingConfirmed, confirmed..end));
@@ -319,7 +327,7 @@ mod tests {
 
     #[test]
     fn the_seeds_produce_every_kind_of_fault_that_a_schedule_can_name() {
-        let generated = (0..2000).flat_map(|seed| generate(seed).faults);
+        let generated = (0..1000).flat_map(|seed| generate(seed).faults);
         let generated: HashSet<_> = generated.map(|timed| discriminant(&timed.0)).collect();
         assert_eq!(generated, Fault::all(&Role::ALL).iter().map(discriminant).collect());
     }

@@ -11,6 +11,7 @@ mod cluster;
 mod fault_traits;
 mod generator;
 mod hosts;
+mod impact;
 mod kernel;
 mod log;
 mod record;
@@ -22,8 +23,9 @@ mod scenarios;
 mod shrink;
 mod topology;
 
-pub use checks::{EXPECTED, Expected, Verdict, judge};
+pub use checks::{EXPECTED, Expected, Verdict, judge, rejudge};
 pub use generator::generate;
+pub use impact::Impact;
 pub use log::capture_logs;
 pub use record::Record;
 pub use run::{RunPlan, run};

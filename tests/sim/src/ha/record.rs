@@ -51,6 +51,10 @@ pub(super) enum Event {
     /// Self-fencing resumed a NameNode.
     Continued(Role),
     Lost(Role, Loss),
+    /// The controller of this host sends a kill command through SSH.
+    KillSent(Role),
+    /// Self-fencing is about to kill a NameNode that is standby, or that can still write.
+    KilledWithoutRival(Role),
     /// An operator started `zkfc-rs pause`.
     PauseRequested,
     /// `zkfc-rs pause` reported success.
@@ -86,7 +90,12 @@ pub(super) enum Event {
     AppliedFromUninformedNode,
     /// A reverted disk has left an acknowledged edit on fewer than a majority of the disks.
     RevertedAcknowledgedEdit,
-    StopRefused,
+    /// A JournalNode exited after a signal.
+    JournalNodeExited(usize),
+    /// `journalnode ok-to-stop` said no, after running for this long.
+    StopRefused {
+        took: Duration,
+    },
     /// `journalnode ok-to-stop` said yes, after running for this long.
     StopAllowed {
         node: usize,
@@ -137,6 +146,7 @@ pub(super) struct HostState {
     pub(super) is_up: bool,
     pub(super) health: Health,
     pub(super) is_in_safe_mode: bool,
+    pub(super) is_observer: bool,
     pub(super) accepts_promotion: bool,
     pub(super) accepts_demotion: bool,
     pub(super) has_sshd: bool,
@@ -146,6 +156,9 @@ pub(super) struct HostState {
     pub(super) runs_zkfc_rs: bool,
     /// Whether self-fencing is enabled, and all NameNodes are configured.
     pub(super) supports_leases: bool,
+    /// Whether fencing by evidence is enabled.
+    pub(super) uses_evidence: bool,
+    pub(super) watches_lock: bool,
     pub(super) reaches_zookeeper: bool,
     /// Whether a majority of JournalNodes is running and reachable.
     pub(super) reaches_journal: bool,
@@ -208,6 +221,10 @@ pub struct Record {
     /// For each sample interval of a restart simulation, the JournalNodes that would accept the
     /// writer's next batch if it reached them. Without a writer, all nodes count.
     pub(super) usable_nodes: Vec<[bool; 3]>,
+    /// Like `usable_nodes`, without the nodes that are frozen or partitioned from the writer.
+    pub(super) writable_nodes: Vec<[bool; 3]>,
+    /// The longest outage that the failover history in ZooKeeper reports at the end of the run.
+    pub(super) longest_recorded_outage: Option<Duration>,
     /// The violations that were noticed during the run.
     pub(super) violations: Vec<Violation>,
     /// The faults, the events and the daemons' logs, line by line.

@@ -12,7 +12,7 @@ use tokio::task::LocalSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::cluster::Cluster;
-use super::hosts::{controller, edits, journal_host, namenode};
+use super::hosts::{controller, edits, journal_host, namenode, zookeeper};
 use super::kernel::{self, Clock, Routes, SHUTDOWN_DURATION};
 use super::record::{self, Event, Record, SAMPLE_INTERVAL, Sample, Service};
 use super::topology::{
@@ -38,6 +38,8 @@ pub struct RunPlan {
     pub(super) first_active: Role,
     /// The NameNodes that are down when the schedule begins.
     pub(super) dead: Vec<Role>,
+    /// The time at which the run ends even if the cluster has not settled.
+    pub(super) cutoff: Duration,
 }
 
 impl RunPlan {
@@ -49,6 +51,7 @@ impl RunPlan {
             order,
             first_active: Role::Active,
             dead: Vec::new(),
+            cutoff: Duration::MAX,
         }
     }
 }
@@ -63,6 +66,7 @@ pub(super) fn run_simulation(order: u64, main: impl Future<Output = ()>) -> Reco
     let main = async {
         kernel::boot(Seed::new(order, 20));
         main.await;
+        assert!(!kernel::has_busy_loop(), "a task is in a busy loop");
         record::with(|record| record.uptime = kernel::uptime());
     };
     process::watch();
@@ -103,7 +107,7 @@ async fn simulate(plan: &RunPlan) {
     let settle_time = longest_session_timeout(schedule) + Duration::from_secs(4);
     let mut quiet_since = schedule.end();
     let mut now = Duration::ZERO;
-    while now < quiet_since + settle_time {
+    while now < plan.cutoff.min(quiet_since + settle_time) {
         while let Some((at, action)) = actions.pop_front_if(|(at, _)| *at <= now) {
             sleep_until(start + at).await;
             apply(&mut cluster, action);
@@ -123,6 +127,7 @@ async fn simulate(plan: &RunPlan) {
         now += SAMPLE_INTERVAL;
     }
     check_notifications(&cluster);
+    record::with(|record| record.longest_recorded_outage = zookeeper::longest_recorded_outage());
 }
 
 /// Formats the journal, and waits until the controllers have made a NameNode active.

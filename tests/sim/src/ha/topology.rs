@@ -13,6 +13,7 @@ pub(super) const NAMESERVICE: &str = "ns1";
 pub(super) const PARENT_ZNODE: &str = "/hadoop-ha/ns1";
 pub(super) const LOCK_ZNODE: &str = "/hadoop-ha/ns1/ActiveStandbyElectorLock";
 pub(super) const BREADCRUMB_ZNODE: &str = "/hadoop-ha/ns1/ActiveBreadCrumb";
+pub(super) const HISTORY_ZNODE: &str = "/hadoop-ha/ns1/zkfc-rs/history";
 
 pub(super) const SSH_PORT: u16 = 22;
 pub(super) const ZOOKEEPER_PORT: u16 = 2181;
@@ -79,6 +80,20 @@ pub(super) fn longest_session_timeout(schedule: &Schedule) -> Duration {
 
 /// Returns the site files of a NameNode's host.
 pub(super) fn site(schedule: &Schedule, local: Role) -> Configuration {
+    site_with_ids(schedule, local, namenode_id)
+}
+
+/// Returns site files in which the first two NameNodes have swapped their IDs.
+pub(super) fn renamed_site(schedule: &Schedule, local: Role) -> Configuration {
+    let swapped = |role| match role {
+        Role::Active => namenode_id(Role::Standby),
+        Role::Standby => namenode_id(Role::Active),
+        Role::Third => namenode_id(role),
+    };
+    site_with_ids(schedule, local, swapped)
+}
+
+fn site_with_ids(schedule: &Schedule, local: Role, id_of: fn(Role) -> String) -> Configuration {
     let mut conf =
         Configuration::empty(Environment::empty().with_variable("HADOOP_USER_NAME", USER));
     let mut set = |key: &str, value: &str| conf.set(key, value, "simulation");
@@ -86,10 +101,10 @@ pub(super) fn site(schedule: &Schedule, local: Role) -> Configuration {
         let servers = (0..NODES).map(|index| format!("{}:{port}", quorum_host(index)));
         servers.collect::<Vec<_>>().join(separator)
     };
-    let ids: Vec<_> = schedule.roles().iter().map(|role| namenode_id(*role)).collect();
+    let ids: Vec<_> = schedule.roles().iter().map(|role| id_of(*role)).collect();
     set("dfs.nameservices", NAMESERVICE);
     set(&format!("dfs.ha.namenodes.{NAMESERVICE}"), &ids.join(","));
-    set("dfs.ha.namenode.id", &namenode_id(local));
+    set("dfs.ha.namenode.id", &id_of(local));
     for (role, id) in schedule.roles().iter().zip(&ids) {
         for (kind, port) in [("rpc", NAMENODE_PORT), ("http", NAMENODE_HTTP_PORT)] {
             let address = format!("{}:{port}", namenode_host(*role));

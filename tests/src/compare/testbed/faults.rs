@@ -83,7 +83,8 @@ impl Testbed {
                 SessionExpired(_) | ResponseLost(_) | NotificationLost(_) | NameNodeBusy(_)
                 | NameNodeUnhealthy(_) | ZooKeeperDataLost | PromotionFails(_)
                 | DemotionFails(_) | SshDown(_) | Observer(_) | ManualDemotion(_)
-                | FencingConfirmed | Journal(_) => true,
+                | FencingConfirmed | FalseExpiry(_) | Containerized(_) | Renamed(_)
+                | PromotionHangs(_) | Journal(_) => true,
                 ZooKeeperDown(_)
                 | ZooKeeperServerDown(_)
                 | Reconnection(_)

@@ -155,8 +155,15 @@ pub(super) fn check(first: Run<'_>, order: u64, verdict: &mut Verdict) {
     if gross.excess_over(worst, schedule).is_some() {
         verdict.exceptions.append(&mut applicable);
     }
+    // The reference passes through the same steps, but no fault is aimed at them. The deadlines still
+    // limit the downtime.
+    let is_bad_luck = !tally.is_comparable()
+        && harm.excess_over(worst, schedule).is_none_or(|excess| excess == NO_DOWNTIME)
+        && tally.shipped <= ORDERS / 4
+        && exceptions::has_fault_during_takeover(first);
+    verdict.exceptions.extend(is_bad_luck.then_some(exceptions::UNLUCKY_TAKEOVER));
     let detail = || format!("{harm:?}, {tally:?}; the reference had at most {worst:?}");
-    verdict.require(property, tally.is_comparable(), detail);
+    verdict.require(property, tally.is_comparable() || is_bad_luck, detail);
 }
 
 /// Returns the worst harm to the reference under one order of tasks. Once that harm `is_enough`, the

@@ -4,9 +4,11 @@
 use std::time::Duration;
 
 use failover::internal::ControllerEvent::{PromotionDecided, SessionOpened};
-use test_support::fault::Role;
+use test_support::fault::{Fault, Role};
 
-use super::leases::{BindingLease, binding_leases};
+use super::actions::{EVIDENCE_SECONDS, SPARED_SECONDS, is_silent_host};
+use super::exceptions::is_flapping;
+use super::leases::{BindingLease, binding_leases, must_have_lease};
 use super::{Run, Verdict, seconds};
 use crate::ha::record::{Event, Health, SAMPLE_INTERVAL, Sample, Service};
 use crate::ha::topology::longest_session_timeout;
@@ -34,7 +36,7 @@ pub(super) fn check(run: Run<'_>, verdict: &mut Verdict) {
         let mut waited = Duration::ZERO;
         let mut detection = Duration::ZERO;
         for sample in &run.record.samples {
-            if sample.is_available() || !takeover.is_possible(sample) {
+            if serves_clients(sample) || !takeover.is_possible(sample) {
                 waited = Duration::ZERO;
                 detection = Duration::ZERO;
             } else if !sample.services.contains(&Service::Changing) {
@@ -80,6 +82,7 @@ impl Takeover<'_> {
             // A write of an active candidate may be waiting for TCP after a partition.
             && sample.service(self.candidate) != Service::ReadsOnly
             && sample.is_formatted
+            && !is_flapping(self.run, self.candidate, sample.at)
             && !self.run.record.may_be_paused(sample.at)
             && sample.lock_holder.filter(is_other).is_none_or(|holder| must_yield(sample, holder))
             && match sample.breadcrumb {
@@ -104,14 +107,61 @@ impl Takeover<'_> {
         }
         if !sample.host(self.candidate).reaches_host[old as usize] {
             let mut leases = self.leases.iter().filter(|lease| lease.holder == old);
-            return leases.any(|lease| self.can_rely_on(lease, sample.at));
+            let has_evidence = |it: &Sample| {
+                it.host(self.candidate).uses_evidence
+                    && is_silent_host(self.run, it, self.candidate, old)
+            };
+            // Evidence counts only after SSH has timed out.
+            return leases.any(|lease| self.can_rely_on(lease, sample.at))
+                || self.has_witnessed(sample, EVIDENCE_SECONDS + 15, has_evidence);
         }
         match host.health {
-            // The fencing methods spare a starting or busy NameNode for a minute.
-            Health::Busy => false,
+            Health::Busy => {
+                let is_waiting = |it: &Sample| {
+                    it.host(old).health == Health::Busy
+                        && it.host(self.candidate).reaches_host[old as usize]
+                        && it.lock_holder != Some(old)
+                        && !self.run.record.may_be_paused(it.at)
+                };
+                host.has_sshd && self.has_witnessed(sample, SPARED_SECONDS, is_waiting)
+            }
             Health::Healthy | Health::Unhealthy => host.has_sshd || host.accepts_demotion,
-            Health::Down | Health::Stopped | Health::Hung => host.has_sshd,
+            Health::Down => host.has_sshd,
+            Health::Stopped | Health::Hung => {
+                host.has_sshd || self.has_hung_with_lease(sample, old)
+            }
         }
+    }
+
+    /// Whether a NameNode had a lease when it stopped responding, and nothing else has failed since.
+    fn has_hung_with_lease(&self, now: &Sample, old: Role) -> bool {
+        let earlier = self.run.record.samples_in(Duration::ZERO..now.at);
+        let healthy = earlier.iter().rfind(|it| it.host(old).health == Health::Healthy);
+        healthy.is_some_and(|healthy| {
+            let is_only_obstacle = |fault| {
+                [Fault::SshDown(old), Fault::GcPause(old), Fault::NameNodeFrozen(old)]
+                    .contains(&fault)
+            };
+            self.run.faults_in(healthy.at..now.at).all(is_only_obstacle)
+                && must_have_lease(self.run, old, healthy.at)
+                && self
+                    .run
+                    .record
+                    .samples_in(healthy.at..now.at)
+                    .iter()
+                    .all(|it| it.host(self.candidate).is_candidate())
+        })
+    }
+
+    /// Whether a condition has held for this many seconds, throughout which one process of the
+    /// candidate's controller could have taken over.
+    fn has_witnessed(&self, now: &Sample, length: u64, holds: impl Fn(&Sample) -> bool) -> bool {
+        let process = now.host(self.candidate).controller;
+        now.at >= seconds(length)
+            && self.run.record.recent_samples(now.at, length).iter().rev().all(|sample| {
+                let host = sample.host(self.candidate);
+                holds(sample) && host.can_become_active() && host.controller == process
+            })
     }
 
     /// Whether the candidate has witnessed the loss. A controller that joins later cannot tell
@@ -140,9 +190,9 @@ impl Takeover<'_> {
         match sample.host(old).health {
             _ if !sample.host(self.candidate).reaches_host[old as usize] => LOST_HOST,
             Health::Down => CRASHED,
-            Health::Unhealthy => UNHEALTHY,
+            Health::Unhealthy | Health::Busy => UNHEALTHY,
             Health::Hung | Health::Stopped => HUNG,
-            Health::Healthy | Health::Busy => VACANT,
+            Health::Healthy => VACANT,
         }
     }
 }
@@ -153,4 +203,10 @@ fn must_yield(sample: &Sample, holder: Role) -> bool {
     host.controller.is_none()
         || !host.reaches_zookeeper
         || host.runs_zkfc_rs && !host.is_candidate()
+}
+
+/// Whether a NameNode is active, and does not reject its clients because it is overloaded.
+fn serves_clients(sample: &Sample) -> bool {
+    let serves = |role| sample.service(role) == Service::Serving;
+    Role::ALL.into_iter().any(|role| serves(role) && sample.host(role).health != Health::Busy)
 }

@@ -2,15 +2,18 @@
 //! `docs/simulation.md`, and is only as wide as its reason.
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use failover::internal::ControllerEvent::{EpochRaised, PromotionDecided, SessionOpened};
+use failover::internal::ControllerEvent::{
+    EpochRaised, EvidenceAccepted, LockCreated, SessionOpened,
+};
 use test_support::fault::{Fault, Role, Shutdown};
 
 use super::deadlines::{FAILOVER_TIMEOUT, HANG_TIMEOUT};
 use super::{Run, seconds};
 use crate::ha::record::{Event, Health, HostState, Loss, SAMPLE_INTERVAL, Sample, Service};
-use crate::ha::topology::session_timeout;
+use crate::ha::topology::{longest_session_timeout, session_timeout};
 
 /// The names of the exceptions that a run needed.
 pub(super) type Exceptions = BTreeSet<&'static str>;
@@ -23,7 +26,11 @@ pub(super) const REQUESTED_FAILOVER: &str = "a requested failover takes place";
 pub(super) const STARTUP_RACE: &str = "sshfence races with a starting NameNode";
 pub(super) const PAUSE: &str = "a pause prevents failovers";
 pub(super) const SILENT_NAMENODE: &str = "a new session waits for its silent NameNode";
-pub(super) const STALLED_PROMOTION: &str = "a promotion is undone after a stall";
+pub(super) const EVIDENCE: &str = "evidence replaces fencing";
+pub(super) const AWAITED_QUORUM: &str = "a takeover waits for a journal quorum";
+pub(super) const UNLUCKY_TAKEOVER: &str = "a fault hits a short step of a takeover";
+pub(super) const HUNG_PROMOTION: &str = "a hung promotion is abandoned";
+pub(super) const FLAPPING: &str = "a flapping NameNode waits";
 pub(super) const INTERRUPTED: &str = "a later fault interrupts an accepted failover";
 pub(super) const LOST_BREADCRUMB: &str = "ZooKeeper has lost the breadcrumb";
 
@@ -44,10 +51,70 @@ pub(super) fn for_stale_reads(run: Run<'_>, role: Role, at: Duration) -> Option<
             span.end <= at && record.last(Event::Suspended(role), at) <= Some(span.end)
         })
         && !record.recent_samples(at, 5).iter().all(is_informed);
-    if is_controller_hung || is_resumed_by_operator {
+    if is_controller_hung || is_resumed_by_operator || has_lost_watchdog(run, role, at) {
         return Some(UNENFORCED_LEASE);
     }
+    // The controller of the stale NameNode learns of the failover only from ZooKeeper.
+    let can_learn = |it: &Sample| it.host(role).is_candidate() && it.host(role).reaches_zookeeper;
+    let evidence = |event| matches!(event, Event::Controller(_, EvidenceAccepted));
+    if record.times(evidence).any(|accepted| term(run, role, at).contains(&accepted))
+        && !record.recent_samples(at, 20).iter().all(can_learn)
+    {
+        return Some(EVIDENCE);
+    }
     was_forgotten(run, role, at).then_some(LOST_BREADCRUMB)
+}
+
+/// Returns the time from the last promotion of a NameNode until `until`.
+fn term(run: Run<'_>, role: Role, until: Duration) -> RangeInclusive<Duration> {
+    run.record.last(Event::Promoting(role), until).unwrap_or_default()..=until
+}
+
+/// Whether a controller has died together with its watchdog, and no other controller could notice
+/// that before it relied on the lease record, which was still recent.
+fn has_lost_watchdog(run: Run<'_>, role: Role, at: Duration) -> bool {
+    let record = run.record;
+    let is_relying = |event| matches!(event, Event::Controller(_, EpochRaised));
+    let mut raised = record.times(is_relying).filter(|time| term(run, role, at).contains(time));
+    raised.any(|raised_at| {
+        let is_enforced =
+            |it: &&Sample| it.host(role).runs_zkfc_rs && it.host(role).reaches_zookeeper;
+        let enforced = record.samples_in(Duration::ZERO..raised_at).iter().rfind(is_enforced);
+        let enforced_at = enforced.map_or(Duration::ZERO, |sample| sample.at);
+        // The age of the record does not include the time in which a candidate could not take over.
+        let is_obstructed = |host: &HostState| host.is_candidate() && !host.can_become_active();
+        let unenforced = record.samples_in(enforced_at..raised_at);
+        let age = unenforced.iter().filter(|it| !it.hosts.iter().any(is_obstructed)).count();
+        // A controller that is asked to stop withdraws the record itself, if it reaches ZooKeeper.
+        let exit = enforced_at..enforced_at + seconds(4);
+        let is_abrupt = |fault| {
+            matches!(fault, Fault::ControllerDown(_, Shutdown::Crash) | Fault::ControllerFrozen(_))
+        };
+        let has_left_record = run.faults_in(exit.clone()).any(is_abrupt)
+            || record.samples_in(exit).iter().any(|it| !it.host(role).reaches_zookeeper);
+        run.faults_in(enforced_at..at).any(|fault| fault == Fault::Containerized(role))
+            && has_left_record
+            && SAMPLE_INTERVAL * age as u32
+                <= longest_session_timeout(run.schedule) * 3 / 2 + seconds(10)
+            && !record.recent_samples(at, 20).iter().all(|it| is_enforced(&it))
+    })
+}
+
+/// Whether a controller may still wait because its NameNode has failed and recovered more than three
+/// times, with no other lock holder in between. The wait starts at 5 s, and doubles each time.
+pub(super) fn is_flapping(run: Run<'_>, role: Role, at: Duration) -> bool {
+    let failures = [Fault::NameNodeDown(role), Fault::NameNodeUnhealthy(role)];
+    if run.faults_in(Duration::ZERO..at).filter(|fault| failures.contains(fault)).count() <= 3 {
+        return false;
+    }
+    let earlier = run.record.samples_in(Duration::ZERO..at + SAMPLE_INTERVAL);
+    let mut terms = earlier.rsplit(|it| it.lock_holder.is_some_and(|holder| holder != role));
+    let is_healthy = |sample: &Sample| sample.host(role).health == Health::Healthy;
+    let pairs = terms.next().unwrap_or_default().windows(2);
+    let recoveries: Vec<_> = pairs.filter(|it| !is_healthy(&it[0]) && is_healthy(&it[1])).collect();
+    let doublings = recoveries.len().checked_sub(4);
+    let last = recoveries.last().zip(doublings);
+    last.is_some_and(|(pair, doublings)| at < pair[1].at + seconds(2 + (5 << doublings.min(4))))
 }
 
 /// Whether ZooKeeper has lost the breadcrumb of an active NameNode, and another NameNode was
@@ -77,18 +144,15 @@ pub(super) fn for_event(run: Run<'_>, at: Duration, event: Event) -> Option<&'st
     if matches!(event, Event::Demoting(_)) && is_requested(run, role, at) {
         return Some(REQUESTED_FAILOVER);
     }
-    let decided_at = run.record.last(Event::Controller(role, PromotionDecided), at);
-    let promoted_at = run.record.last(Event::Promoted(role), at).unwrap_or_default();
-    let has_stalled_promotion = run.spans(Fault::ControllerFrozen(role)).any(|span| {
-        let noticed_at = span.end.max(promoted_at);
-        decided_at.is_some_and(|decided| (decided..=promoted_at).contains(&span.start))
-            && (noticed_at..noticed_at + seconds(1)).contains(&at)
-    });
-    if has_stalled_promotion {
-        return Some(STALLED_PROMOTION);
-    }
     if event == Event::Lost(role, Loss::KilledAtStartup) {
         return Some(STARTUP_RACE);
+    }
+    let promoting_since = run.record.last(Event::Promoting(role), at);
+    if promoting_since > run.record.last(Event::Promoted(role), at.saturating_sub(seconds(1)))
+        && promoting_since.is_some_and(|since| since + seconds(60) <= at)
+        && run.recent_faults(at, 1).any(|fault| fault == Fault::PromotionHangs(role))
+    {
+        return Some(HUNG_PROMOTION);
     }
     let is_stopped = |seconds_ago: u64| {
         at.checked_sub(seconds(seconds_ago)).is_some_and(|time| {
@@ -105,7 +169,7 @@ pub(super) fn for_event(run: Run<'_>, at: Duration, event: Event) -> Option<&'st
 }
 
 /// Whether an operator has asked a NameNode to step down, with a command or with SIGTERM.
-fn is_requested(run: Run<'_>, role: Role, at: Duration) -> bool {
+pub(super) fn is_requested(run: Run<'_>, role: Role, at: Duration) -> bool {
     let stops = [
         Fault::ControllerDown(role, Shutdown::Stop),
         Fault::HostShutdown(role),
@@ -123,14 +187,19 @@ fn is_requested(run: Run<'_>, role: Role, at: Duration) -> bool {
         || run.recent_faults(at, 4).any(|fault| stops.contains(&fault))
 }
 
-/// Whether another controller relied on the NameNode's current lease because it could not reach the
-/// host, although that controller had not just been partitioned itself.
+/// Whether another controller relied on the NameNode's current lease because it could not reach or
+/// fence the host, although that controller had not just been partitioned itself.
 fn looked_powered_off(run: Run<'_>, role: Role, until: Duration) -> bool {
-    let term = run.record.last(Event::Promoting(role), until).unwrap_or_default()..=until;
+    let term = term(run, role, until);
     run.record.events.iter().filter(|(at, _)| term.contains(at)).any(|&(at, event)| {
         let Event::Controller(holder, EpochRaised) = event else { return false };
-        let is_cut =
-            |it: &Sample| it.host(role).is_up && !it.host(holder).reaches_host[role as usize];
+        let is_cut = |it: &Sample| {
+            let host = it.host(role);
+            let steps_down = host.accepts_demotion && host.health == Health::Healthy;
+            let has_failed = !host.reaches_zookeeper || host.health != Health::Healthy;
+            let is_unfenceable = !host.has_sshd && !steps_down && has_failed;
+            host.is_up && (is_unfenceable || !it.host(holder).reaches_host[role as usize])
+        };
         run.record.recent_samples(at, 1).iter().any(is_cut) && !was_partitioned(run, holder, at)
     })
 }
@@ -188,6 +257,12 @@ pub(super) fn for_downtime(run: Run<'_>, sample: &Sample) -> Option<&'static str
     if Role::ALL.into_iter().any(lacks_lease) {
         return Some(EXPIRED_LEASE);
     }
+    if Role::ALL.into_iter().any(|role| is_flapping(run, role, sample.at)) {
+        return Some(FLAPPING);
+    }
+    if has_missed_quorum(run, sample) {
+        return Some(AWAITED_QUORUM);
+    }
     is_interrupted(run, sample).then_some(INTERRUPTED)
 }
 
@@ -197,20 +272,35 @@ fn served_at(run: Run<'_>, sample: &Sample) -> Duration {
     earlier.iter().rfind(|it| it.is_available()).map_or(Duration::ZERO, |it| it.at)
 }
 
+/// Whether the last candidate has failed within two seconds after the JournalNodes returned, so that
+/// its controller had no time to take over. Hadoop's ZKFC promotes without a quorum, and the NameNode
+/// survives that if the JournalNodes return within ten seconds.
+fn has_missed_quorum(run: Run<'_>, sample: &Sample) -> bool {
+    let outage = run.record.samples_in(served_at(run, sample)..sample.at + SAMPLE_INTERVAL);
+    let is_waiting = |host: &HostState| host.is_candidate() && !host.reaches_journal;
+    let Some(waited) = outage.iter().rposition(|it| it.hosts.iter().any(is_waiting)) else {
+        return false;
+    };
+    let has_candidate = |it: &&Sample| it.hosts.iter().any(HostState::can_become_active);
+    let chance = SAMPLE_INTERVAL * outage[waited..].iter().filter(has_candidate).count() as u32;
+    !has_candidate(&sample) && !chance.is_zero() && chance < seconds(2)
+}
+
 /// Whether the outage includes an accepted failover that had a successor when it began, has not
 /// completed, and cannot complete now.
 fn is_interrupted(run: Run<'_>, sample: &Sample) -> bool {
-    if sample.hosts.iter().any(HostState::can_become_active) {
+    let served_at = served_at(run, sample);
+    if sample.hosts.iter().any(HostState::can_become_active) && !is_repeating_takeover(run, sample)
+    {
         return false;
     }
-    let served_at = served_at(run, sample);
     let mut events =
         run.record.events.iter().filter(|(at, _)| (served_at..=sample.at).contains(at));
     let has_completed = events.clone().any(|(_, event)| matches!(event, Event::Promoted(_)));
     !has_completed && events.any(|&(at, event)| {
         let (Event::Lost(role, _) | Event::Demoting(role)) = event else { return false };
         let has_successor = |it: &Sample| {
-            Role::ALL.into_iter().any(|other| other != role && it.host(other).can_become_active())
+            Role::ALL.into_iter().any(|other| other != role && looks_ready(it.host(other)))
         };
         // Several controllers can be stopped at once, and must then agree not to fail over.
         let is_stop =
@@ -218,6 +308,44 @@ fn is_interrupted(run: Run<'_>, sample: &Sample) -> bool {
         for_event(run, at, event).is_some()
             && run.record.samples_in(served_at..at).iter().any(has_successor)
             && !run.recent_faults(at, 0).any(is_stop)
+    })
+}
+
+/// Whether a controller has lost its session after it had raised the epoch. It then waits for one
+/// session timeout, and for the lease again.
+fn is_repeating_takeover(run: Run<'_>, sample: &Sample) -> bool {
+    let wait = longest_session_timeout(run.schedule) + seconds(6);
+    Role::ALL.into_iter().any(|role| {
+        let last = |event| run.record.last(event, sample.at);
+        let opened_at = last(Event::Controller(role, SessionOpened));
+        let mut raised = run.record.times(|event| event == Event::Controller(role, EpochRaised));
+        raised.any(|at| Some(at) < opened_at && Some(at) > last(Event::Promoted(role)))
+            && opened_at.is_some_and(|at| sample.at < at + wait)
+    })
+}
+
+/// Whether a standby could become active, as far as a controller can know before the promotion.
+fn looks_ready(host: &HostState) -> bool {
+    HostState { accepts_promotion: !host.is_observer, ..*host }.can_become_active()
+}
+
+/// Whether a fault began after a controller had taken the lock, and before its NameNode was active.
+pub(super) fn has_fault_during_takeover(run: Run<'_>) -> bool {
+    let record = run.record;
+    let mut starts = run.schedule.faults.iter().map(|timed| timed.1.start);
+    starts.any(|start| {
+        // The response to the request for the lock may have been on its way.
+        let locked_at =
+            |role| record.last(Event::Controller(role, LockCreated), start + SAMPLE_INTERVAL);
+        let is_holder = |role| {
+            record
+                .samples_in(start..start + SAMPLE_INTERVAL * 2)
+                .iter()
+                .any(|it| it.lock_holder == Some(role) && !it.is_settled())
+        };
+        let is_taking_over =
+            |role| locked_at(role) > record.last(Event::Promoted(role), start) || is_holder(role);
+        !start.is_zero() && Role::ALL.into_iter().any(is_taking_over)
     })
 }
 

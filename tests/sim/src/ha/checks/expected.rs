@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{comparison, deadlines, exceptions, leases, outcomes, properties};
+use super::{actions, comparison, deadlines, election, exceptions, leases, outcomes, properties};
 
 /// The usual counts in 10,000 random seeds.
 #[derive(Clone, Copy, Debug)]
@@ -25,7 +25,11 @@ pub const EXPECTED: Expected = Expected {
         (exceptions::STARTUP_RACE, 2),
         (exceptions::PAUSE, 240),
         (exceptions::SILENT_NAMENODE, 5),
-        (exceptions::STALLED_PROMOTION, 5),
+        (exceptions::EVIDENCE, 5000),
+        (exceptions::FLAPPING, 5000),
+        (exceptions::HUNG_PROMOTION, 5000),
+        (exceptions::UNLUCKY_TAKEOVER, 5000),
+        (exceptions::AWAITED_QUORUM, 5000),
         (exceptions::INTERRUPTED, 40),
         (exceptions::LOST_BREADCRUMB, 2),
     ],
@@ -38,6 +42,22 @@ pub const EXPECTED: Expected = Expected {
         (properties::SAFE_STOPS, 260),
         (properties::IN_ORDER, 7600),
         (properties::WATCHED, 490),
+        (actions::GRACEFUL_FIRST, 1),
+        (actions::SPARED, 1),
+        (actions::SUPERSEDED, 1),
+        (actions::ELIGIBLE, 1),
+        (actions::SUCCESSOR, 1),
+        (actions::BREADCRUMB_KEPT, 1),
+        (actions::SILENCE_FIRST, 1),
+        (actions::CALM, 1),
+        (outcomes::TRUE_HISTORY, 1),
+        (leases::NEEDED, 1),
+        (election::LOCK_KEPT, 1),
+        (election::RECLAIMS, 1),
+        (election::DEMOTES, 1),
+        (election::JOINS, 1),
+        (actions::KILL_HELPS, 1),
+        (actions::ONLY_ACTIVE, 1),
         (leases::EXPIRES, 950),
         (leases::RENEWED, 2400),
         (leases::NOT_PAUSED, 55),

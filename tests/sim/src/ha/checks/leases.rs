@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use failover::internal::ControllerEvent::EpochRaised;
-use test_support::fault::{Fault, Role};
+use test_support::fault::{Fault, Role, Setting};
 
 use super::{Run, Verdict, seconds};
 use crate::ha::fault_traits::traits;
@@ -15,6 +15,7 @@ use crate::ha::topology::longest_session_timeout;
 pub(super) const EXPIRES: &str = "an isolated NameNode is suspended in time";
 pub(super) const RENEWED: &str = "a NameNode is not suspended while its lease can be renewed";
 pub(super) const NOT_PAUSED: &str = "no NameNode is suspended during a pause";
+pub(super) const NEEDED: &str = "no NameNode is suspended for a lease that cannot help";
 
 /// The time that a healthy cluster may take to set up or withdraw a lease.
 const SETUP_SECONDS: u64 = 8;
@@ -39,7 +40,7 @@ pub(super) fn binding_leases(run: Run<'_>) -> Vec<BindingLease> {
     leases
 }
 
-fn must_have_lease(run: Run<'_>, holder: Role, at: Duration) -> bool {
+pub(super) fn must_have_lease(run: Run<'_>, holder: Role, at: Duration) -> bool {
     let before = run.record.samples_in(at.saturating_sub(seconds(SETUP_SECONDS))..at);
     let supports = |role: Role| {
         before.iter().all(|it| it.host(role).can_become_active() && it.host(role).supports_leases)
@@ -49,6 +50,7 @@ fn must_have_lease(run: Run<'_>, holder: Role, at: Duration) -> bool {
         Fault::HostShutdown(_) => false,
         Fault::ControllerDown(..)
         | Fault::Reconfigured(..)
+        | Fault::Renamed(_)
         | Fault::ResponseLost(_)
         | Fault::ZooKeeperDataLost
         | Fault::Paused => true,
@@ -69,6 +71,7 @@ pub(super) fn check(run: Run<'_>, verdict: &mut Verdict) {
     for &role in run.schedule.roles() {
         check_renewal(run, role, verdict);
         check_withdrawal(run, role, verdict);
+        check_need(run, role, verdict);
     }
 }
 
@@ -77,10 +80,14 @@ fn check_expiry(run: Run<'_>, lease: &BindingLease, verdict: &mut Verdict) {
     let limit = longest_session_timeout(run.schedule).as_secs() / 2 + 4;
     for sample in run.record.samples_in(lease.period.start + seconds(limit)..lease.period.end) {
         let is_isolated = |it: &Sample| it.host(role).is_up && !it.host(role).reaches_journal;
-        // The split-brain check has narrower exceptions for these two faults.
-        let signals = [Fault::ControllerFrozen(role), Fault::NameNodeFrozen(role)];
+        // The split-brain check has narrower exceptions for these faults.
+        let obstacles = [
+            Fault::ControllerFrozen(role),
+            Fault::NameNodeFrozen(role),
+            Fault::Containerized(role),
+        ];
         if run.record.recent_samples(sample.at, limit).iter().all(is_isolated)
-            && !run.faults_in(lease.period.start..sample.at).any(|fault| signals.contains(&fault))
+            && !run.faults_in(lease.period.start..sample.at).any(|fault| obstacles.contains(&fault))
         {
             let detail = || format!("{role:?} serves at {:?}", sample.at);
             verdict.require(EXPIRES, !sample.service(role).serves_reads(), detail);
@@ -129,6 +136,42 @@ fn check_withdrawal(run: Run<'_>, role: Role, verdict: &mut Verdict) {
             let found =
                 record.times(|it| it == Event::Suspended(role)).find(|at| pause.contains(at));
             verdict.require(NOT_PAUSED, found.is_none(), || format!("{role:?} at {found:?}"));
+        }
+    }
+}
+
+/// Checks the outages of ZooKeeper before which the controller had a reason to withdraw the lease,
+/// and the time to do so.
+fn check_need(run: Run<'_>, role: Role, verdict: &mut Verdict) {
+    let is_cut = |it: &Sample| !it.host(role).reaches_zookeeper;
+    let could_rely = |it: &Sample, other: Role| {
+        let host = it.host(other);
+        other != role && host.runs_zkfc_rs && host.health != Health::Down && !host.is_observer
+    };
+    let reasons: [&dyn Fn(&Sample) -> bool; 3] = [
+        &|it| !Role::ALL.into_iter().any(|other| could_rely(it, other)),
+        &|it| !it.host(role).reaches_journal,
+        &|it| {
+            let disabled = Fault::Reconfigured(role, Setting::NoSelfFencing);
+            run.schedule.faults_at(it.at).any(|fault| fault == disabled)
+        },
+    ];
+    let notice = longest_session_timeout(run.schedule).max(seconds(10)) + seconds(5);
+    for part in run.record.samples.chunk_by(|one, next| is_cut(one) == is_cut(next)) {
+        let outage = part[0].at..part[part.len() - 1].at;
+        let Some(since) = outage.start.checked_sub(notice) else { continue };
+        let before = run.record.samples_in(since..outage.start);
+        let can_withdraw =
+            |it: &Sample| it.lock_holder == Some(role) && it.is_settled() && !is_cut(it);
+        let runs = |it: &Sample| it.host(role).is_candidate();
+        if is_cut(&part[0])
+            && before.iter().all(can_withdraw)
+            && run.record.recent_samples(outage.start, SETUP_SECONDS).iter().all(runs)
+            && reasons.iter().any(|reason| before.iter().all(reason))
+        {
+            let mut suspensions = run.record.times(|event| event == Event::Suspended(role));
+            let found = suspensions.find(|at| outage.contains(at));
+            verdict.require(NEEDED, found.is_none(), || format!("{role:?} at {found:?}"));
         }
     }
 }

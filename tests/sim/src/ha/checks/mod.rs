@@ -1,7 +1,9 @@
 //! Decides whether a schedule has shown a bug in `zkfc-rs`.
 
+mod actions;
 mod comparison;
 mod deadlines;
+mod election;
 mod exceptions;
 mod expected;
 mod leases;
@@ -16,6 +18,7 @@ use std::time::Duration;
 use test_support::fault::Fault;
 use test_support::schedule::Schedule;
 
+use super::impact::Impact;
 use super::record::Record;
 use super::run::{RunPlan, run};
 use super::topology::Daemons;
@@ -34,11 +37,18 @@ pub struct Verdict {
     pub exercised: BTreeSet<&'static str>,
     /// The simulated time of the run with `zkfc-rs`.
     pub simulated: Duration,
+    /// What the faults have cost in that run.
+    pub impact: Impact,
 }
 
 impl Verdict {
     /// Records that the precondition of a property has occurred, and whether the property held.
-    fn require(&mut self, property: &'static str, holds: bool, detail: impl FnOnce() -> String) {
+    pub(super) fn require(
+        &mut self,
+        property: &'static str,
+        holds: bool,
+        detail: impl FnOnce() -> String,
+    ) {
         self.exercised.insert(property);
         if !holds && self.violation.is_none() {
             self.violation = Some(Violation::new(property, detail()));
@@ -48,14 +58,30 @@ impl Verdict {
 
 /// Runs a schedule with `zkfc-rs` and with the reference, and checks all properties.
 pub fn judge(schedule: &Schedule, order: u64) -> Verdict {
+    rejudge(schedule, order, None)
+}
+
+/// Like [`judge`]. If an earlier run with the impact `passed` has passed, and this run is no worse,
+/// then the reference is not run again.
+pub fn rejudge(schedule: &Schedule, order: u64, passed: Option<Impact>) -> Verdict {
     let record = run(&RunPlan::new(schedule, Daemons::Shipped, order));
-    let mut verdict = Verdict { simulated: record.duration(), ..Verdict::default() };
+    let impact = Impact::of(&record);
+    let mut verdict = Verdict { simulated: record.duration(), impact, ..Verdict::default() };
     let run = Run { schedule, record: &record };
-    for check in [properties::check, leases::check, outcomes::check, deadlines::check] {
+    let checks = [
+        properties::check,
+        actions::check,
+        election::check,
+        leases::check,
+        outcomes::check,
+        deadlines::check,
+    ];
+    for check in checks {
         check(run, &mut verdict);
     }
     verdict.violation = verdict.violation.or_else(|| record.violations.first().cloned());
-    if verdict.violation.is_none() {
+    let may_be_worse = passed.is_none_or(|passed| impact.excess_over(passed).next().is_some());
+    if verdict.violation.is_none() && may_be_worse {
         comparison::check(run, order, &mut verdict);
     }
     verdict

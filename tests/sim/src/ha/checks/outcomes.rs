@@ -15,6 +15,7 @@ pub(super) const PROMPT: &str = "a ready standby takes over promptly";
 pub(super) const KEPT: &str = "a fault of ZooKeeper leaves the active NameNode alone";
 pub(super) const EXITS: &str = "a controller exits soon after a signal";
 pub(super) const TRUE_SUCCESS: &str = "a planned failover reports success only for the lock holder";
+pub(super) const TRUE_HISTORY: &str = "the history reports no outage that is longer than the run";
 
 /// The time after which an earlier fault no longer delays anything.
 const AFTERMATH: Duration = seconds(15);
@@ -38,6 +39,11 @@ pub(super) fn check(run: Run<'_>, verdict: &mut Verdict) {
         let has_held = samples.iter().any(|sample| sample.lock_holder == Some(target))
             || run.record.last(Event::Promoted(target), at) >= Some(since);
         verdict.require(TRUE_SUCCESS, has_held, || format!("{target:?} at {at:?}"));
+    }
+    if let Some(outage) = run.record.longest_recorded_outage {
+        // Only the promotion during the setup precedes the schedule.
+        let holds = outage <= run.record.duration();
+        verdict.require(TRUE_HISTORY, holds, || format!("an outage of {outage:?}"));
     }
 }
 
@@ -98,9 +104,24 @@ impl Trigger<'_> {
             // `hdfs haadmin` gives up after a minute.
             let is_reported =
                 transition > 55 || self.has(Event::FailoverSucceeded(target), deadline);
-            let service = self.run.record.sample_before(deadline).map(|it| it.service(target));
+            let sample = self.run.record.sample_before(deadline);
+            let service = sample.map(|it| it.service(target));
+            // The controllers that have ceded must be ready for the next failover. The controller of a
+            // NameNode in safe mode first gives the others a head start.
+            let has_rejoined = |it: &Sample| {
+                it.hosts.iter().all(|host| host.watches_lock || !host.is_candidate())
+                    || self.others(deadline).next().is_some()
+                    || self
+                        .samples(deadline)
+                        .iter()
+                        .flat_map(|it| it.hosts)
+                        .any(|host| host.is_in_safe_mode)
+            };
             let is_needless = target == self.active && self.has(Event::Demoting(target), deadline);
-            let holds = is_reported && service == Some(Service::Serving) && !is_needless;
+            let holds = is_reported
+                && service == Some(Service::Serving)
+                && !is_needless
+                && sample.is_some_and(has_rejoined);
             verdict.require(PLANNED, holds, || self.detail());
         }
     }

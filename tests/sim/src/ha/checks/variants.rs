@@ -21,6 +21,9 @@ const DECISION_DELAY: Duration = Duration::from_millis(30);
 /// The time that a variant allows for reaching its position.
 const LEAD_TIME: Duration = Duration::from_secs(1);
 
+/// The time by which Hadoop's ZKFC may begin a promotion later than `zkfc-rs` does.
+const LATER_PROMOTION: Duration = Duration::from_secs(4);
+
 /// A run of the reference from the position of `zkfc-rs`.
 pub(super) struct Variant {
     pub(super) plan: RunPlan,
@@ -34,10 +37,13 @@ pub(super) struct Variant {
 pub(super) fn for_reference(schedule: &Schedule) -> Vec<Schedule> {
     let mut schedules = vec![schedule.clone(); 2];
     schedules[1].faults.retain(|timed| !traits(timed.0).affects_only_reference);
-    // Hadoop's ZKFC rarely writes, so it would escape the closed connection of a lost response.
-    for TimedFault(fault, _) in &mut schedules[1].faults {
-        if let Fault::ResponseLost(role) = *fault {
-            *fault = Fault::Reconnection(role);
+    for TimedFault(fault, span) in &mut schedules[1].faults {
+        match *fault {
+            // Hadoop's ZKFC rarely writes, so it would escape the closed connection.
+            Fault::ResponseLost(role) => *fault = Fault::Reconnection(role),
+            // A promotion that begins later must hang for as long.
+            Fault::PromotionHangs(_) => span.end += LATER_PROMOTION,
+            _ => {}
         }
     }
     schedules.dedup();

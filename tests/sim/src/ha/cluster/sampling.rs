@@ -35,11 +35,13 @@ impl Cluster<'_> {
                 sample.services[role as usize] = namenode.service(process);
                 host.health = namenode.health(process);
                 host.is_in_safe_mode = namenode.is_in_safe_mode();
+                host.is_observer = namenode.is_observer();
                 host.accepts_promotion = namenode.accepts_promotion();
             }
+            host.watches_lock = watchers.contains(&namenode_host(role));
             sample.hosts[role as usize] = host;
             sample.lacks_watch[role as usize] = host.controller.is_some()
-                && !watchers.contains(&namenode_host(role))
+                && !host.watches_lock
                 && self.ensemble.lost_notifications(namenode_host(role)) == 0
                 && self.ensemble.owner(&candidate_znode(role)).is_some();
         }
@@ -65,7 +67,9 @@ impl Cluster<'_> {
                 && !self.is_controller_stopped(role)
                 && !self.has(Fault::HadoopController(role)),
             supports_leases: !self.has(Fault::Reconfigured(role, Setting::NoSelfFencing))
-                && !self.has(Fault::Reconfigured(role, Setting::NoThirdNameNode)),
+                && !self.has(Fault::Reconfigured(role, Setting::NoThirdNameNode))
+                && !self.has(Fault::Renamed(role)),
+            uses_evidence: self.has(Fault::Reconfigured(role, Setting::Evidence)),
             reaches_zookeeper: self.ensemble.is_serving() && (0..NODES).any(reaches_server),
             reaches_journal: (0..NODES).filter(reaches_node).count() > NODES / 2,
             reaches_host: Role::ALL.map(|other| reaches(namenode_host(other), NAMENODE_PORT)),

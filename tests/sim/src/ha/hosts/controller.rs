@@ -23,6 +23,7 @@ use crate::ha::topology::{namenode_host, namenode_id, role_of};
 #[derive(Default)]
 struct Channels {
     signal_handlers: BTreeMap<ProcessId, mpsc::UnboundedSender<Exit>>,
+    watchdogs: BTreeMap<ProcessId, ProcessId>,
     to_watchdog: BTreeMap<ProcessId, mpsc::WeakUnboundedSender<String>>,
     from_controller: BTreeMap<ProcessId, mpsc::UnboundedReceiver<String>>,
 }
@@ -62,10 +63,17 @@ fn start_watchdog(role: Role, conf: Configuration) {
         kernel::start(namenode_host(role), name, async move { drop(run_watchdog(&conf).await) });
     let (pipe, input) = mpsc::unbounded_channel();
     CHANNELS.with_borrow_mut(|all| {
+        all.watchdogs.insert(kernel::current(), watchdog);
         all.to_watchdog.insert(kernel::current(), pipe.downgrade());
         all.from_controller.insert(watchdog, input);
     });
     kernel::hold_until_exit(pipe);
+}
+
+pub(in crate::ha) fn kill_watchdog_of(controller: ProcessId) {
+    if let Some(watchdog) = CHANNELS.with_borrow_mut(|all| all.watchdogs.remove(&controller)) {
+        kernel::kill(watchdog);
+    }
 }
 
 /// Sends a stop signal to a controller. The signal kills a process that has no handler for it, such
@@ -109,7 +117,12 @@ impl SimulatedHost for Host {
         let process = ProcessId(pid as usize);
         let Some(namenode) = namenode::in_process(process) else { return };
         match signal {
-            Signal::KILL => namenode::lose(process, Loss::KilledByOwnController),
+            Signal::KILL => {
+                if !namenode.is_superseded() {
+                    record::event(Event::KilledWithoutRival(namenode.role()));
+                }
+                namenode::lose(process, Loss::KilledByOwnController);
+            }
             Signal::STOP => {
                 record::event(Event::Suspended(namenode.role()));
                 kernel::set_frozen(process, Freeze::Signal, true);

@@ -22,7 +22,7 @@ use tokio::task::{AbortHandle, spawn_local};
 use super::edits::{self, EDIT_BYTES, Edit};
 use super::unit::Unit;
 use crate::ha::kernel::{self, Freeze};
-use crate::ha::record;
+use crate::ha::record::{self, Event};
 use crate::ha::topology::{self, Daemons, quorum_host};
 use crate::hosts::{EDITS, NODES, Node, ROOT};
 
@@ -64,6 +64,9 @@ pub(in crate::ha) struct JournalHost {
     snapshot: Option<Snapshot>,
     /// The first transaction of the segment that has lost a block.
     damaged_segment: Option<TxId>,
+    /// The last segment on the disk when the process started, and the epoch that a majority had
+    /// promised by then.
+    inherited_segment: Option<(TxId, Epoch)>,
 }
 
 impl JournalHost {
@@ -91,6 +94,7 @@ impl JournalHost {
             stall: None,
             snapshot: None,
             damaged_segment: None,
+            inherited_segment: None,
         }
     }
 
@@ -145,6 +149,10 @@ impl JournalHost {
             if has(Fault::Journal(JournalEvent::DiskReverted(index))) {
                 self.snapshot.get_or_insert_with(|| snapshot(&self.node.disk, ROOT.into()));
             }
+            if self.unit.process.is_some() {
+                let last = segments(&self.node.disk).pop();
+                self.inherited_segment = last.map(|file| (file.first, promise_of_majority()));
+            }
             self.start()
         });
         self.unit = unit;
@@ -153,6 +161,13 @@ impl JournalHost {
         self.unit.set_frozen(Freeze::Signal, is_frozen);
         self.set_stalled(is_stalled);
         self.check_damaged_segment();
+        // A peer whose disk is reverted forgets its promise, and can then confirm an old epoch.
+        if (0..NODES)
+            .any(|peer| peer != index && has(Fault::Journal(JournalEvent::DiskReverted(peer))))
+        {
+            self.inherited_segment = None;
+        }
+        self.check_inherited_segment();
     }
 
     fn start(&mut self) -> kernel::ProcessId {
@@ -160,14 +175,15 @@ impl JournalHost {
         self.signal = Some(sender);
         let node = Rc::clone(&self.node);
         let conf = self.conf.clone();
-        kernel::start(quorum_host(node.index), format!("jn{}", node.index + 1), async {
+        let index = node.index;
+        kernel::start(quorum_host(index), format!("jn{}", index + 1), async move {
             record::note("** started");
             let served = match conf {
                 Some(conf) => node.serve_until(conf, receiver.map(drop)).await,
                 None => node.serve_with_default_timeouts().await,
             };
             served.expect("the JournalNode starts");
-            record::note("** exited");
+            record::event(Event::JournalNodeExited(index));
         })
     }
 
@@ -213,6 +229,18 @@ impl JournalHost {
         }
     }
 
+    fn check_inherited_segment(&mut self) {
+        let Some((first, promised)) = self.inherited_segment else { return };
+        if self
+            .status()
+            .is_some_and(|it| it.open_segment == Some(first) && it.last_writer_epoch < promised)
+        {
+            self.inherited_segment = None;
+            let detail = format!("node {} has segment {first} open", self.node.index);
+            record::violation("no node resumes the segment of a superseded writer", detail);
+        }
+    }
+
     pub(in crate::ha) fn revert_disk(&mut self) {
         let Some(snapshot) = self.snapshot.take() else { return };
         self.kill();
@@ -230,10 +258,7 @@ impl JournalHost {
             restored.expect("the disk works");
         }
         let after: Vec<_> = (0..NODES).map(|index| stored_edits(&node(index).disk)).collect();
-        let mut promised: Vec<_> =
-            (0..NODES).map(|index| promised_epoch(&node(index).disk)).collect();
-        promised.sort();
-        edits::record_promise_of_majority(promised[NODES / 2]);
+        edits::record_promise_of_majority(promise_of_majority());
         for edit in before {
             if after.iter().filter(|stored| stored.contains(&edit)).count() <= NODES / 2 {
                 edits::record_reverted(edit);
@@ -278,6 +303,13 @@ pub(super) fn read_segment(disk: &FaultyDisk, file: SegmentFile) -> Vec<Edit> {
 
 fn stored_edits(disk: &FaultyDisk) -> Vec<Edit> {
     segments(disk).into_iter().flat_map(|file| read_segment(disk, file)).collect()
+}
+
+/// Returns the highest epoch that a majority of the disks has promised.
+pub(super) fn promise_of_majority() -> Epoch {
+    let mut promised: Vec<_> = (0..NODES).map(|index| promised_epoch(&node(index).disk)).collect();
+    promised.sort();
+    promised[NODES / 2]
 }
 
 fn promised_epoch(disk: &FaultyDisk) -> Epoch {

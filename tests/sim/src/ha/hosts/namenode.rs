@@ -31,8 +31,9 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{Instant, sleep};
 
 use super::edit_log::{self, EditLog};
+use super::journal_host::promise_of_majority;
 use crate::ha::kernel::{self, Freeze, Link, ProcessId};
-use crate::ha::record::{self, Event, Health, Loss, Service};
+use crate::ha::record::{self, Event, Health, Loss, SAMPLE_INTERVAL, Service};
 use crate::ha::topology::{
     NAMENODE_HTTP_PORT, NAMENODE_PORT, any_address, journalnode_address, namenode_host, namenode_id,
 };
@@ -101,6 +102,7 @@ pub(in crate::ha) struct Conditions {
     pub(in crate::ha) is_unhealthy: bool,
     pub(in crate::ha) is_in_safe_mode: bool,
     pub(in crate::ha) rejects_promotion: bool,
+    pub(in crate::ha) hangs_in_promotion: bool,
     pub(in crate::ha) rejects_demotion: bool,
     /// Whether the process has received SIGTERM.
     pub(in crate::ha) is_terminating: bool,
@@ -193,6 +195,15 @@ impl NameNode {
     pub(in crate::ha) fn accepts_promotion(&self) -> bool {
         let state = self.state();
         state.is_active || !state.is_observer && !state.conditions.rejects_promotion
+    }
+
+    pub(in crate::ha) fn is_observer(&self) -> bool {
+        self.state().is_observer
+    }
+
+    /// Whether the NameNode is active, but a majority of the JournalNodes rejects its epoch.
+    pub(super) fn is_superseded(&self) -> bool {
+        self.writer().is_some_and(|writer| writer.status().epoch < Some(promise_of_majority()))
     }
 
     /// Makes a standby an observer, or an observer a standby.
@@ -334,6 +345,9 @@ impl NameNode {
         for _ in 0..duration.as_secs() {
             sleep(Duration::from_secs(1)).await;
             self.state().cpu_time += Duration::from_secs(1);
+        }
+        while self.state().conditions.hangs_in_promotion {
+            sleep(SAMPLE_INTERVAL).await;
         }
         sleep(kernel::choose(|seed| seed.millis(0, 300))).await;
         or_abort(log.start_segment().await).await;

@@ -17,8 +17,8 @@ use tokio::time::{sleep, timeout};
 
 use super::namenode;
 use crate::ha::kernel::{self, ProcessId};
-use crate::ha::record::Loss;
-use crate::ha::topology::{SSH_PORT, any_address};
+use crate::ha::record::{self, Event, Loss};
+use crate::ha::topology::{SSH_PORT, any_address, role_of};
 
 const KEEP_ALIVE: u16 = 0;
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(5);
@@ -126,6 +126,9 @@ impl SimulatedLogin for Login {
 
     fn kill(mut self: Box<Self>, port: u16) -> BoxFuture<'static, Result<String, String>> {
         Box::pin(async move {
+            if let Some(role) = role_of(kernel::current_host()).filter(|_| self.is_open()) {
+                record::silent_event(Event::KillSent(role));
+            }
             // If the client has exited, its result explains why.
             let _ = self.command.take().map(|command| command.send(port));
             let result = (&mut self.client).await.map_err(|error| error.to_string())?;

@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 use std::time::Duration;
 
+use failover::coordination::ledger::History;
 use failover::types::ActiveNode;
 use hadoop_ipc::net::listen;
 use test_support::fault::{Fault, Outage, Role};
@@ -11,8 +12,8 @@ use test_support::zookeeper::SimulatedEnsemble;
 use super::unit::Unit;
 use crate::ha::kernel::{self, Clock, Freeze};
 use crate::ha::topology::{
-    BREADCRUMB_ZNODE, LOCK_ZNODE, PARENT_ZNODE, ZOOKEEPER_PORT, any_address, namenode_host,
-    quorum_host, role_of,
+    BREADCRUMB_ZNODE, HISTORY_ZNODE, LOCK_ZNODE, PARENT_ZNODE, ZOOKEEPER_PORT, any_address,
+    namenode_host, quorum_host, role_of,
 };
 use crate::hosts::NODES;
 
@@ -54,6 +55,12 @@ pub(in crate::ha) fn lock_holder() -> Option<Role> {
 pub(in crate::ha) fn breadcrumb() -> Option<Role> {
     let node = ActiveNode::decode(&ensemble().data(BREADCRUMB_ZNODE)?).ok()?;
     role_of(node.hostname.parse().ok()?)
+}
+
+/// Returns the longest outage in the failover history.
+pub(in crate::ha) fn longest_recorded_outage() -> Option<Duration> {
+    let history = History::read(&ensemble().data(HISTORY_ZNODE)?).latest_first();
+    history.iter().map(|record| Duration::from_millis(record.phases.total_ms)).max()
 }
 
 pub(super) fn allows_promotion_of(role: Role) -> bool {

@@ -31,6 +31,10 @@ pub(super) use tcp::Link;
 /// The wall-clock time at which a run begins: the start of 2025.
 const EPOCH: Duration = Duration::from_secs(1_735_689_600);
 
+/// The number of polls after which no task runs any more. A busy loop would otherwise keep the
+/// simulated time from advancing. The longest runs need a fraction of this number.
+const MAX_POLLS: u64 = 3_000_000;
+
 /// The reason why a process that is alive does not run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Freeze {
@@ -64,6 +68,10 @@ pub(super) fn has_route(host: IpAddr, server: SocketAddr, now: Instant) -> bool 
 /// Makes a choice with the seed of the run.
 pub(super) fn choose<T>(choose: impl FnOnce(&mut Seed) -> T) -> T {
     with(|kernel| choose(&mut kernel.seed))
+}
+
+pub(super) fn has_busy_loop() -> bool {
+    with(|kernel| kernel.polls > MAX_POLLS)
 }
 
 pub(super) fn uptime() -> Duration {
@@ -170,7 +178,8 @@ impl Scheduler for SeededScheduler {
     fn poll_turn(&self, process: ProcessId, cx: &mut Context<'_>) -> Poll<()> {
         with(|kernel| {
             let process = &mut kernel.processes[process.0];
-            if !process.is_running() {
+            kernel.polls += 1;
+            if !process.is_running() || kernel.polls > MAX_POLLS {
                 process.waiting.push(cx.waker().clone());
             } else if !kernel.seed.percent(kernel.deferral_percent) {
                 return Poll::Ready(());

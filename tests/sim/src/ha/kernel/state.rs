@@ -22,6 +22,8 @@ pub(super) struct Kernel {
     pub(super) booted: Instant,
     /// The probability that a ready task has to let other tasks run first.
     pub(super) deferral_percent: u32,
+    /// The number of times that any task was polled.
+    pub(super) polls: u64,
     pub(super) processes: Vec<Process>,
     pub(super) tcp: Tcp,
     pub(super) clocks: BTreeMap<IpAddr, Clock>,
@@ -32,6 +34,7 @@ impl Kernel {
         Self {
             booted: Instant::now(),
             deferral_percent: seed.pick(&[0, 5, 15, 30]),
+            polls: 0,
             processes: Vec::new(),
             tcp: Tcp::new(Seed::new(seed.within(0, u64::MAX), 0)),
             clocks: BTreeMap::new(),

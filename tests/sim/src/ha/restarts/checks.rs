@@ -7,9 +7,10 @@ use test_support::fault::{Fault, JournalEvent, Peers, Role, Shutdown};
 use test_support::schedule::{Schedule, TimedFault};
 
 use super::cluster::run;
+use super::outcomes;
 use crate::Violation;
 use crate::ha::record::{Event, Record, SAMPLE_INTERVAL, Service};
-use crate::ha::{Daemons, Expected, RunPlan, Verdict};
+use crate::ha::{Daemons, Expected, Impact, RunPlan, Verdict};
 use crate::hosts::NODES;
 
 /// The number of task orders under which the reference must avoid an abort.
@@ -43,7 +44,19 @@ pub const EXPECTED: Expected = Expected {
         (UNINFORMED_NODE, 35),
         (REVERTED_EDIT, 250),
     ],
-    exercised: &[(NO_ABORT, 640), (NO_HARM, 7500), (TRUE_YES, 4100)],
+    exercised: &[
+        (NO_ABORT, 640),
+        (NO_HARM, 7500),
+        (TRUE_YES, 4100),
+        (outcomes::WAITS, 1),
+        (outcomes::EXITS, 1),
+        (outcomes::REJOINS, 1),
+        (outcomes::TRUE_NO, 1),
+        (outcomes::NEEDED_ROLL, 1),
+        (outcomes::SAFE_ROLL, 1),
+        (outcomes::RESUMES, 1),
+        (outcomes::STAYING, 1),
+    ],
 };
 
 /// Runs a schedule with the shipped settings and with the reference, and checks all properties.
@@ -89,7 +102,11 @@ pub fn judge(schedule: &Schedule, order: u64) -> Verdict {
         .or_else(|| wrong_yes(schedule, &record))
         .or_else(|| split_brain(schedule, &record));
     let simulated = SAMPLE_INTERVAL * record.usable_nodes.len() as u32;
-    Verdict { violation, exceptions, exercised: exercised(schedule, &record), simulated }
+    let impact = Impact::of(&record);
+    let exercised = exercised(schedule, &record);
+    let mut verdict = Verdict { violation, exceptions, exercised, simulated, impact };
+    outcomes::check(schedule, &record, &mut verdict);
+    verdict
 }
 
 fn exercised(schedule: &Schedule, record: &Record) -> BTreeSet<&'static str> {

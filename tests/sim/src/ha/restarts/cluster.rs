@@ -88,9 +88,11 @@ impl RestartRun<'_> {
                 call_namenodes("mkdirs");
             }
             let usable = [0, 1, 2].map(|index| self.is_usable(index));
+            let writable = [0, 1, 2].map(|index| usable[index] && self.is_reached(index));
             let sample = self.cluster.sample(now);
             record::with(|record| {
                 record.usable_nodes.push(usable);
+                record.writable_nodes.push(writable);
                 record.samples.push(sample);
             });
             if now.checked_sub(schedule.end()).is_some_and(|quiet| self.has_settled(quiet, usable))
@@ -128,6 +130,12 @@ impl RestartRun<'_> {
             && kernel::link(process, journalnode_address(index)) != Link::Stale
     }
 
+    fn is_reached(&self, index: usize) -> bool {
+        let Some((role, ..)) = self.writer() else { return true };
+        self.cluster.journalnode(index).is_running()
+            && kernel::has_route(namenode_host(role), journalnode_address(index), Instant::now())
+    }
+
     fn apply(&mut self, action: Action) {
         apply(&mut self.cluster, action);
         let Action::Begin(fault) = action else { return };
@@ -163,7 +171,7 @@ fn run_ok_to_stop(conf: Configuration, node: usize) -> ProcessId {
         if is_ok_to_stop(&conf, address).await.expect("the site files are valid") {
             record::event(Event::StopAllowed { node, took: begun.elapsed() });
         } else {
-            record::event(Event::StopRefused);
+            record::event(Event::StopRefused { took: begun.elapsed() });
         }
     })
 }

@@ -37,7 +37,10 @@ const FIRST_RESTART: Duration = Duration::from_secs(5);
 /// Returns the schedule of a seed.
 pub fn generate(seed: u64) -> Schedule {
     let seed = &mut Seed::new(seed, 22);
-    let loses_host = seed.percent(25);
+    if seed.percent(40) {
+        return single_decision(seed);
+    }
+    let loses_host = seed.percent(30);
     let has_controllers = seed.percent(if loses_host { 50 } else { 15 });
     let mut faults = restarts(seed);
     let first_restart = faults[0].clone();
@@ -46,9 +49,8 @@ pub fn generate(seed: u64) -> Schedule {
         faults.extend(lost_host(seed, first_restart.1.end, has_controllers));
     }
     faults.extend(disk_fault(seed, &first_restart, &faults));
-    let kinds: Vec<Kind> = KINDS.iter().flat_map(|(weight, kind)| vec![*kind; *weight]).collect();
     let mut enabled: Vec<_> =
-        (0..seed.pick(&[0, 1, 1, 2, 2, 3, 4])).map(|_| seed.pick(&kinds)).collect();
+        (0..seed.pick(&[0, 1, 1, 2, 2, 3, 4])).map(|_| seed.pick_weighted(&KINDS)).collect();
     enabled.extend(vec![(|_, node| Fault::Journal(OkToStop(node))) as Kind; seed.index(4)]);
     for kind in enabled {
         let (node, other) = (seed.index(3), faults[seed.index(faults.len())].1.clone());
@@ -65,6 +67,50 @@ pub fn generate(seed: u64) -> Schedule {
     Schedule {
         is_busy: seed.percent(35),
         has_controllers,
+        tails_in_progress: seed.percent(50),
+        faults,
+        ..Schedule::default()
+    }
+}
+
+/// Returns a schedule with one restart or one `ok-to-stop`, next to at most one fault of a peer. In
+/// such a schedule, the checks know the right decision.
+fn single_decision(seed: &mut Seed) -> Schedule {
+    let node = seed.index(3);
+    let peer = (node + 1 + seed.index(2)) % 3;
+    let at = FIRST_RESTART + seed.millis(0, 6000);
+    let action = seed.pick(&[
+        Fault::JournalNodeDown(node, Shutdown::Stop),
+        Fault::JournalNodeDown(node, Shutdown::Crash),
+        Fault::Journal(OkToStop(node)),
+    ]);
+    let mut faults = vec![TimedFault(action, at..at + seed.millis(500, 2000))];
+    let mut add = |seed: &mut Seed, fault, percent| {
+        let span = seed.millis(100, 1500)..at + seed.millis(5000, 30_000);
+        faults.extend(seed.percent(percent).then_some(TimedFault(fault, span)));
+    };
+    let partitioned = partition(seed, peer);
+    let peer_fault = seed.pick(&[
+        Fault::JournalNodeDown(peer, Shutdown::Crash),
+        Fault::JournalNodeDown(peer, Shutdown::Crash),
+        Fault::Journal(DiskStalled(peer)),
+        partitioned,
+        partitioned,
+    ]);
+    add(seed, peer_fault, 70);
+    let writer_fault = seed.pick(&[
+        Fault::SafeMode(Role::Active),
+        Fault::GcPause(Role::Active),
+        Fault::NameNodeBusy(Role::Active),
+        Fault::Journal(NameNodesUnreachable(node)),
+    ]);
+    add(seed, writer_fault, 25);
+    if seed.percent(50) {
+        faults.push(TimedFault(Fault::Journal(Write), Duration::ZERO..Duration::from_millis(100)));
+    }
+    faults.sort_by_key(|timed| timed.1.start);
+    Schedule {
+        is_busy: seed.percent(25),
         tails_in_progress: seed.percent(50),
         faults,
         ..Schedule::default()

@@ -6,6 +6,7 @@
 mod checks;
 mod cluster;
 mod generator;
+mod outcomes;
 
 pub use checks::{EXPECTED, judge};
 pub use cluster::run;

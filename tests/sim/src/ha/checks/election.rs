@@ -1,0 +1,138 @@
+//! Checks that each controller has the place in the election that its NameNode's state requires. A
+//! wrong place does harm only together with a later fault, so the outcome alone rarely shows it.
+
+use std::time::Duration;
+
+use failover::internal::ControllerEvent::LockCreated;
+use test_support::fault::{Fault, Role};
+
+use super::exceptions::is_flapping;
+use super::properties::PAUSE_HOLDS;
+use super::{Run, Verdict, seconds};
+use crate::ha::record::{Event, Health, SAMPLE_INTERVAL, Sample, Service};
+use crate::ha::topology::{longest_session_timeout, session_timeout};
+
+pub(super) const LOCK_KEPT: &str = "a controller keeps the lock of its healthy active NameNode";
+pub(super) const RECLAIMS: &str = "the controller of the active NameNode takes a free lock";
+pub(super) const DEMOTES: &str = "a controller demotes its NameNode if another holds the lock";
+pub(super) const JOINS: &str = "the controller of a healthy standby is in the election";
+
+/// The time in which a controller reconnects, and in which the delay after a failover ends.
+const REACTION_SECONDS: u64 = 16;
+
+pub(super) fn check(run: Run<'_>, verdict: &mut Verdict) {
+    for pair in run.record.samples.windows(2) {
+        if let Some(role) =
+            pair[0].lock_holder.filter(|_| pair[1].lock_holder != pair[0].lock_holder)
+        {
+            check_loss_of_lock(run, role, &pair[1], verdict);
+        }
+    }
+    for &role in run.schedule.roles() {
+        check_position(run, role, verdict);
+        for at in run.record.times(|event| event == Event::Controller(role, LockCreated)) {
+            check_pause(run, role, at, verdict);
+        }
+    }
+}
+
+fn check_loss_of_lock(run: Run<'_>, role: Role, now: &Sample, verdict: &mut Verdict) {
+    let record = run.record;
+    let last = |event: fn(Role) -> Event| record.last(event(role), now.at);
+    let is_active = !matches!(now.service(role), Service::Down | Service::Standby)
+        && last(Event::Demoting) <= last(Event::Promoting);
+    let length = longest_session_timeout(run.schedule).as_secs() + 5;
+    let recent = record.recent_samples(now.at, length);
+    if !is_active || recent.iter().any(|it| !it.host(role).reaches_zookeeper) {
+        return;
+    }
+    let has_failed = |it: &Sample| matches!(it.host(role).health, Health::Unhealthy | Health::Busy);
+    let is_hung = |it: &&Sample| it.host(role).health == Health::Hung;
+    let hung = record.recent_samples(now.at, 70).iter().filter(is_hung).count();
+    // The session of a process that has exited lasts for at least two thirds of its timeout.
+    let expiry = session_timeout(run.schedule) * 3 / 5;
+    let has_expired = recent.iter().any(|it| {
+        it.at + expiry <= now.at
+            && (!it.host(role).runs_zkfc_rs || it.host(role).controller.is_none())
+    });
+    let is_reason = |fault| {
+        use Fault::*;
+        match fault {
+            SessionExpired(host)
+            | FalseExpiry(host)
+            | ControllerFrozen(host)
+            | NameNodeFrozen(host)
+            | HadoopController(host)
+            | PromotionHangs(host)
+            | ManualDemotion(host)
+            | Partitioned(host, ..)
+            | NameNodeBusy(host) => host == role,
+            ZooKeeperDataLost | ZooKeeperServerDown(_) | Journal(_) => true,
+            _ => false,
+        }
+    };
+    // A controller that is asked to cede releases the lock even if its NameNode does not step down.
+    let is_request = |fault| matches!(fault, Fault::FailoverTo(target) if target != role);
+    let has_reason = recent.iter().any(has_failed)
+        || SAMPLE_INTERVAL * hung as u32 >= seconds(44)
+        || has_expired
+        || run.recent_faults(now.at, length + run.schedule.transition_seconds).any(is_reason)
+        || run.recent_faults(now.at, 60).any(is_request)
+            && recent.iter().any(|it| {
+                is_hung(&it) || !it.host(role).accepts_demotion || !it.host(role).reaches_journal
+            })
+        || recent.iter().all(|it| it.breadcrumb != Some(role) || it.lock_holder != Some(role));
+    verdict.require(LOCK_KEPT, has_reason, || format!("{role:?} has lost it at {:?}", now.at));
+}
+
+fn check_position(run: Run<'_>, role: Role, verdict: &mut Verdict) {
+    let wrong_position = |it: &Sample| {
+        let host = it.host(role);
+        if !host.is_candidate() || !host.reaches_zookeeper || !it.is_formatted {
+            return None;
+        }
+        let is_other = it.lock_holder.is_some_and(|holder| holder != role);
+        match it.service(role) {
+            Service::Serving if it.lock_holder.is_none() && it.breadcrumb == Some(role) => {
+                (!is_flapping(run, role, it.at)).then_some(RECLAIMS)
+            }
+            Service::Serving if is_other && host.accepts_demotion => Some(DEMOTES),
+            Service::Standby if is_other && !host.watches_lock => Some(JOINS),
+            _ => None,
+        }
+        .filter(|property| *property == RECLAIMS || !run.record.may_be_paused(it.at))
+        .map(|property| (property, host.controller))
+    };
+    let mut since: Option<(_, Duration)> = None;
+    for sample in &run.record.samples {
+        since = wrong_position(sample).map(|position| match since {
+            Some((earlier, at)) if earlier == position => (position, at),
+            _ => (position, sample.at),
+        });
+        if let Some(((property, _), at)) = since {
+            let holds = sample.at < at + seconds(REACTION_SECONDS);
+            verdict.require(property, holds, || format!("{role:?} since {at:?}"));
+        }
+    }
+}
+
+fn check_pause(run: Run<'_>, role: Role, at: Duration, verdict: &mut Verdict) {
+    let record = run.record;
+    let is_standby = |it: &Sample| {
+        let host = it.host(role);
+        it.service(role) == Service::Standby && host.runs_zkfc_rs && host.reaches_zookeeper
+    };
+    // A request can wait in a frozen controller or in a partition for a long time.
+    let is_void = |fault| {
+        matches!(fault, Fault::ZooKeeperDataLost | Fault::HadoopController(_))
+            || fault == Fault::FailoverTo(role)
+    };
+    if let Some(paused_at) = record.last(Event::Paused, at)
+        && paused_at + seconds(4) < at
+        && record.last(Event::ResumeRequested, at) < Some(paused_at)
+        && record.recent_samples(at, 4).iter().all(|it| it.at > at || is_standby(it))
+        && !run.faults_in(Duration::ZERO..at).any(is_void)
+    {
+        verdict.require(PAUSE_HOLDS, false, || format!("{role:?} has taken the lock at {at:?}"));
+    }
+}

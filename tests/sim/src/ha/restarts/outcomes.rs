@@ -1,0 +1,211 @@
+//! Checks what the manual promises for each restart. The comparison with Hadoop's JournalNodes cannot
+//! do this, because they neither delay a shutdown nor get back in sync by themselves.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use test_support::fault::JournalEvent::{
+    Backoff, DiskReverted, DiskStalled, IsolatedWithActive, NameNodesUnreachable, OkToStop, Roll,
+    Write,
+};
+use test_support::fault::{Fault, Packets, Shutdown};
+use test_support::schedule::{Schedule, TimedFault};
+
+use crate::ha::Verdict;
+use crate::ha::record::{Event, Record, SAMPLE_INTERVAL};
+use crate::hosts::NODES;
+
+pub(super) const WAITS: &str = "a node that the quorum needs delays its shutdown";
+pub(super) const EXITS: &str = "a node that the quorum does not need exits at once";
+pub(super) const REJOINS: &str = "a restarted node is in sync within seconds";
+pub(super) const TRUE_NO: &str = "ok-to-stop says yes in a healthy cluster";
+pub(super) const NEEDED_ROLL: &str = "a roll is requested only for a node that needs it";
+pub(super) const SAFE_ROLL: &str = "a roll is requested only if the writer can use a majority";
+pub(super) const RESUMES: &str = "a node that has missed nothing resumes without a roll";
+pub(super) const STAYING: &str = "ok-to-stop does not count on a node that is shutting down";
+
+/// `dfs.journalnode.restart.shutdown-wait`.
+const SHUTDOWN_WAIT: Duration = Duration::from_secs(20);
+
+/// The time within which a node has noticed the state of its peers.
+const NOTICE_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The time that a test of an idle writer takes, and after which an earlier fault has no effect.
+const TEST_DURATION: Duration = Duration::from_secs(16);
+
+pub(super) fn check(schedule: &Schedule, record: &Record, verdict: &mut Verdict) {
+    let run = Run { schedule, record };
+    for timed in &schedule.faults {
+        if let Fault::JournalNodeDown(node, _) = timed.0 {
+            run.check_restart(timed, node, verdict);
+        }
+    }
+    for &(at, event) in &record.events {
+        match event {
+            Event::JournalNodeExited(node) => run.check_exit(node, at, verdict),
+            Event::StopRefused { took } => {
+                run.check_answer(at.saturating_sub(took)..at, false, verdict)
+            }
+            Event::StopAllowed { node, took } => {
+                run.check_answer(at.saturating_sub(took)..at, true, verdict);
+                run.check_stopping_peers(node, at, verdict);
+            }
+            Event::Rolling { requester: Some(node) } => run.check_roll(node, at, verdict),
+            _ => {}
+        }
+    }
+}
+
+#[derive(Clone, Copy)]
+struct Run<'a> {
+    schedule: &'a Schedule,
+    record: &'a Record,
+}
+
+impl<'a> Run<'a> {
+    /// Returns the faults that were in effect during a period, without the harmless commands.
+    fn faults_in(self, period: Range<Duration>) -> impl Iterator<Item = &'a TimedFault> {
+        self.schedule.faults.iter().filter(move |TimedFault(fault, span)| {
+            !matches!(fault, Fault::Journal(Write | Roll | OkToStop(_)))
+                && span.start <= period.end
+                && period.start < span.end
+        })
+    }
+
+    fn usable_in(self, period: Range<Duration>) -> &'a [[bool; NODES]] {
+        samples_in(&self.record.usable_nodes, period)
+    }
+
+    fn is_whole(self, period: Range<Duration>) -> bool {
+        self.usable_in(period).iter().all(|usable| !usable.contains(&false))
+    }
+
+    fn check_answer(self, run_time: Range<Duration>, is_yes: bool, verdict: &mut Verdict) {
+        let period = run_time.start.saturating_sub(TEST_DURATION)..run_time.end;
+        if self.faults_in(period.clone()).next().is_none() && self.is_whole(period) {
+            verdict.require(TRUE_NO, is_yes, || format!("it said no at {:?}", run_time.end));
+        }
+    }
+
+    fn check_stopping_peers(self, node: usize, at: Duration, verdict: &mut Verdict) {
+        let is_stopping = |TimedFault(fault, span): &TimedFault| {
+            matches!(fault, Fault::JournalNodeDown(other, Shutdown::Stop) if *other != node)
+                && (span.start + NOTICE_TIMEOUT..span.end).contains(&at)
+        };
+        let holds = !self.schedule.faults.iter().any(is_stopping);
+        verdict.require(STAYING, holds, || format!("yes for node {node} at {at:?}"));
+    }
+
+    fn check_roll(self, node: usize, at: Duration, verdict: &mut Verdict) {
+        let detail = || format!("node {node} at {at:?}");
+        let recently = at.saturating_sub(NOTICE_TIMEOUT)..at;
+        let is_restart = |it: &TimedFault| matches!(it.0, Fault::JournalNodeDown(..));
+        if self.faults_in(Duration::ZERO..at).all(is_restart) {
+            verdict.require(NEEDED_ROLL, !self.is_whole(recently.clone()), detail);
+        }
+        // These faults delay a request after the decision to send it.
+        let is_delay = |TimedFault(fault, _): &TimedFault| match fault {
+            Fault::GcPause(_) | Fault::NameNodeBusy(_) | Fault::Journal(Backoff) => true,
+            Fault::JournalNodeFrozen(other) | Fault::Journal(NameNodesUnreachable(other)) => {
+                *other == node
+            }
+            _ => false,
+        };
+        let samples = samples_in(&self.record.writable_nodes, recently.start..at + SAMPLE_INTERVAL);
+        if !samples.is_empty()
+            && !self.faults_in(at.saturating_sub(TEST_DURATION)..at).any(is_delay)
+        {
+            verdict.require(SAFE_ROLL, samples.iter().any(is_majority), detail);
+        }
+    }
+
+    fn check_restart(self, timed: &TimedFault, node: usize, verdict: &mut Verdict) {
+        let TimedFault(fault, span) = timed;
+        let before = span.start.saturating_sub(TEST_DURATION);
+        let is_alone = |end| self.faults_in(before..end).all(|other| std::ptr::eq(other, timed));
+        if !self.is_whole(span.start.saturating_sub(NOTICE_TIMEOUT)..span.start) {
+            return;
+        }
+        let detail = || format!("{fault:?} at {:?}", span.start);
+        let deadline = span.start + Duration::from_secs(1);
+        if *fault == Fault::JournalNodeDown(node, Shutdown::Stop) && is_alone(deadline) {
+            let exited_at = self.record.last(Event::JournalNodeExited(node), deadline);
+            verdict.require(EXITS, exited_at >= Some(span.start), detail);
+        }
+        let deadline = span.end + TEST_DURATION;
+        if is_alone(deadline) {
+            verdict.require(REJOINS, self.is_whole(deadline..deadline + SAMPLE_INTERVAL), detail);
+        }
+        let is_write = |it: &TimedFault| matches!(it.0, Fault::Journal(Write | Roll));
+        let is_safe_mode = |it: &TimedFault| matches!(it.0, Fault::SafeMode(_));
+        if *fault == Fault::JournalNodeDown(node, Shutdown::Stop)
+            && !self.schedule.is_busy
+            && !self.schedule.faults.iter().any(|it| {
+                is_write(it)
+                    && (span.start.saturating_sub(NOTICE_TIMEOUT)..deadline).contains(&it.1.start)
+            })
+            && self
+                .faults_in(before..deadline)
+                .all(|it| std::ptr::eq(it, timed) || is_safe_mode(it))
+        {
+            let is_roll = |event| matches!(event, Event::Rolling { .. });
+            let has_rolled =
+                self.record.times(is_roll).any(|at| (span.start..deadline).contains(&at));
+            let soon = span.end + NOTICE_TIMEOUT;
+            verdict.require(
+                RESUMES,
+                !has_rolled && self.is_whole(soon..soon + SAMPLE_INTERVAL),
+                detail,
+            );
+        }
+    }
+
+    fn check_exit(self, node: usize, at: Duration, verdict: &mut Verdict) {
+        let stop = Fault::JournalNodeDown(node, Shutdown::Stop);
+        let previous_exit =
+            self.record.last(Event::JournalNodeExited(node), at - Duration::from_nanos(1));
+        let signals = self.schedule.faults.iter().filter(|it| it.0 == stop).map(|it| it.1.start);
+        let Some(signalled_at) = signals.filter(|it| Some(*it) > previous_exit).min() else {
+            return;
+        };
+        // The shutdown delay tests neither the disks nor the connections of a silent writer.
+        let is_hidden = |TimedFault(fault, _): &TimedFault| {
+            matches!(
+                fault,
+                Fault::Partitioned(..)
+                    | Fault::GcPause(_)
+                    | Fault::Journal(DiskStalled(_) | DiskReverted(_) | IsolatedWithActive(_))
+            )
+        };
+        let samples =
+            self.usable_in(at.saturating_sub(NOTICE_TIMEOUT)..at.saturating_sub(SAMPLE_INTERVAL));
+        let is_needed = |usable: &[bool; NODES]| usable[node] && usable.contains(&false);
+        let is_peer_down = self.schedule.faults.iter().any(|TimedFault(fault, span)| {
+            matches!(fault, Fault::JournalNodeDown(_, Shutdown::Crash))
+                && (span.start + NOTICE_TIMEOUT..span.end).contains(&at)
+        });
+        // A writer that refuses connections looks like a stopped NameNode.
+        let is_refusal =
+            |it: &TimedFault| matches!(it.0, Fault::Partitioned(_, _, Packets::Rejected));
+        let faults = || self.faults_in(Duration::ZERO..at);
+        if !samples.is_empty()
+            && samples.iter().all(is_needed)
+            && !self.usable_in(at..at + SAMPLE_INTERVAL * 3).iter().any(is_majority)
+            && !(faults().any(is_refusal) || faults().any(is_hidden) && !is_peer_down)
+        {
+            let holds = at >= signalled_at + SHUTDOWN_WAIT;
+            verdict.require(WAITS, holds, || format!("node {node} exited at {at:?}"));
+        }
+    }
+}
+
+/// Returns the samples of a period. The samples end once a run has settled.
+fn samples_in(all: &[[bool; NODES]], period: Range<Duration>) -> &[[bool; NODES]] {
+    let index =
+        |at: Duration| all.len().min(at.as_millis().div_ceil(SAMPLE_INTERVAL.as_millis()) as usize);
+    &all[index(period.start)..index(period.end)]
+}
+
+fn is_majority(nodes: &[bool; NODES]) -> bool {
+    nodes.iter().filter(|is_counted| **is_counted).count() > NODES / 2
+}
