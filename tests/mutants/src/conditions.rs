@@ -11,7 +11,7 @@ use syn::visit::{self, Visit};
 use syn::{Attribute, BinOp, Expr, Signature, UnOp};
 
 use crate::copy;
-use crate::edit::Edit;
+use crate::edit::{self, Edit};
 
 /// The prefixes of the paths of the decision code.
 const DECISION_CODE: [&str; 8] = [
@@ -24,6 +24,10 @@ const DECISION_CODE: [&str; 8] = [
     "failover/src/fence/fencer.rs",
     "journalnode/src/restart/",
 ];
+
+/// The call that tells a simulation from a real host. A mutant of such a condition would start real
+/// processes, each of which would run the simulation again, so these conditions are never mutated.
+const HOST_CHECK: &str = "simulation::host()";
 
 /// The methods that take a predicate, but do not return its value.
 const FILTERS: [&str; 5] = ["filter", "find", "position", "retain", "take_if"];
@@ -66,6 +70,20 @@ impl Condition {
     }
 }
 
+/// Returns the file and the edit that run each step of the election engine as a pure step.
+pub(crate) fn engine_edit() -> Result<(String, Edit)> {
+    const FILE: &str = "failover/src/engine/controller/mod.rs";
+    const SIGNATURE: &str = "(&mut self, now: Time, input: EngineInput) -> EngineOutput {";
+    let found = edit::find(&copy::read(FILE)?, &format!("fn handle{SIGNATURE}")).pop();
+    let range =
+        found.with_context(|| format!("cannot find `handle` in {FILE}; update this tool"))?;
+    let after = format!(
+        "hadoop_common::mutant::pure_step(self, |it| it.handle_once(now, input.clone())) }} \
+         fn handle_once{SIGNATURE}"
+    );
+    Ok((FILE.to_owned(), Edit { range, before: String::new(), after }))
+}
+
 /// Returns all conditions of the decision code.
 pub(crate) fn all() -> Result<Vec<Condition>> {
     let mut conditions = Vec::new();
@@ -100,7 +118,9 @@ impl Finder<'_> {
             _ => {}
         }
         let range = expr.span().byte_range();
-        if self.found.iter().any(|known| known.range == range) {
+        if self.found.iter().any(|known| known.range == range)
+            || self.source[range.clone()].contains(HOST_CHECK)
+        {
             return;
         }
         let words: Vec<_> = self.source[range.clone()].split_whitespace().collect();
@@ -192,13 +212,24 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_engine_still_has_its_pure_step() {
+        engine_edit().unwrap();
+    }
+
+    #[test]
+    fn no_mutant_can_leave_the_simulation() {
+        let source = "fn f() { if let Some(host) = simulation::host() { return; } }";
+        assert!(find("f.rs", source).unwrap().is_empty());
+    }
+
+    #[test]
     fn each_operand_gets_one_switch_and_tests_get_none() {
         let source = "fn f() { if !(a || b < 1) && let Some(c) = d && a {} } \
                       #[cfg(test)] fn g() { if a {} }";
         let found = find("f.rs", source).unwrap();
         let edits = found.iter().map(|condition| condition.edit(0)).collect();
         assert_eq!(
-            crate::edit::apply(source, edits).replace("hadoop_common::mutant::condition(0, ", "s("),
+            edit::apply(source, edits).replace("hadoop_common::mutant::condition(0, ", "s("),
             "fn f() { if !(s(a) || s(b < 1)) && let Some(c) = d && s(true) && s(a) {} } \
              #[cfg(test)] fn g() { if a {} }"
         );

@@ -49,6 +49,8 @@ impl SourceCopy {
         for (index, condition) in conditions::all()?.iter().enumerate() {
             edits.entry(condition.file.clone()).or_default().push(condition.edit(index));
         }
+        let (file, edit) = conditions::engine_edit()?;
+        edits.entry(file).or_default().push(edit);
         for file in files()? {
             let content = match edits.remove(&file) {
                 Some(edits) => edit::apply(&read(&file)?, edits).into_bytes(),

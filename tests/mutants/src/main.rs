@@ -6,6 +6,7 @@ mod conditions;
 mod copy;
 mod edit;
 mod seeds;
+mod simulation;
 mod survivors;
 #[expect(dead_code, unreachable_pub, reason = "the copy uses this file as a public module")]
 mod switches;

@@ -1,5 +1,7 @@
 //! The mutants that the random seeds are known not to catch, each with the reason.
 
+use std::collections::BTreeMap;
+
 use anyhow::{Context, Result};
 use serde::Deserialize;
 
@@ -15,9 +17,13 @@ pub(crate) struct Survivors {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Group {
-    file: String,
+    /// Whether some of these mutants can cause a split-brain, an outage, a missed failover or a
+    /// needless kill. If so, the group describes a gap in the simulation.
+    can_harm: bool,
+    #[expect(dead_code, reason = "the reason is required, but only people read it")]
     reason: String,
-    mutants: Vec<String>,
+    /// The names of the mutants, by file.
+    mutants: BTreeMap<String, Vec<String>>,
 }
 
 impl Survivors {
@@ -25,10 +31,15 @@ impl Survivors {
         toml::from_str(&copy::read(FILE)?).context(FILE)
     }
 
-    /// Returns the reason why a mutant survives, if the mutant is listed.
-    pub(crate) fn reason(&self, file: &str, name: &str) -> Option<&str> {
-        let mut groups = self.survivor.iter().filter(|group| group.file == file);
-        Some(&groups.find(|group| group.mutants.iter().any(|listed| listed == name))?.reason)
+    pub(crate) fn contains(&self, file: &str, name: &str) -> bool {
+        let mut lists = self.survivor.iter().filter_map(|group| group.mutants.get(file));
+        lists.any(|names| names.iter().any(|listed| listed == name))
+    }
+
+    /// Returns the number of listed mutants that can, or cannot, do harm.
+    pub(crate) fn count(&self, can_harm: bool) -> usize {
+        let groups = self.survivor.iter().filter(|group| group.can_harm == can_harm);
+        groups.flat_map(|group| group.mutants.values()).map(Vec::len).sum()
     }
 }
 
@@ -39,7 +50,8 @@ mod tests {
     #[test]
     fn every_listed_survivor_still_exists() {
         let conditions = crate::conditions::all().unwrap();
-        for Group { file, mutants, .. } in Survivors::read().unwrap().survivor {
+        let groups = Survivors::read().unwrap().survivor;
+        for (file, mutants) in groups.into_iter().flat_map(|group| group.mutants) {
             let names: Vec<_> = conditions
                 .iter()
                 .filter(|condition| condition.file == file)
