@@ -146,6 +146,9 @@ impl EventLoop {
                 {
                     self.executor.calls.remove(call);
                 }
+                if matches!(input, EngineInput::Suspended | EngineInput::SuspensionEnded) {
+                    self.outage.note_suspension(Instant::now(), input == EngineInput::Suspended);
+                }
                 self.handle(input);
             }
             Input::CheckTimedOut(check) => self.check_timed_out(check),
@@ -293,10 +296,13 @@ impl EventLoop {
         }
         let instant = Instant::now();
         self.outage.note_decision(instant, reason);
+        let unix_time_ms = now_ms();
         let complete = |record: &mut FailoverRecord| {
-            self.outage.complete(instant, &self.executor.namenodes.activities(), record);
+            let age = Duration::from_millis(unix_time_ms.saturating_sub(record.at_ms));
+            let ended = instant.checked_sub(age).unwrap_or(instant);
+            self.outage.complete(ended, &self.executor.namenodes.activities(), record);
         };
-        let Some(timeline) = self.recorder.note_with(now, now_ms(), reason, complete) else {
+        let Some(timeline) = self.recorder.note_with(now, unix_time_ms, reason, complete) else {
             return;
         };
         info!(namenode = %self.own.id, "{timeline}");

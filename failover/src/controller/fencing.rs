@@ -343,10 +343,9 @@ impl ForcedFencing {
             fencing.run_methods(old, peer, (&fencer, &target), (open_login, fresh_login), fault);
         let Some(report) = expiry.fence_or_await_lease(methods).await else {
             self.peer.stop_watching_host();
-            let text =
-                "the lease has expired, so the old active NameNode has been suspended by its \
-                 controller"
-                    .to_owned();
+            let text = "the lease has expired before any fencing method succeeded, so the old \
+                        active NameNode no longer serves; a script that has started continues"
+                .to_owned();
             return (FenceOutcome::Fenced { by: "self-fencing".to_owned() }, text);
         };
         let text = report.to_string();

@@ -1,4 +1,5 @@
 use std::fmt;
+use std::time::Duration;
 
 use hadoop_common::overview::{self, OngoingFailover};
 
@@ -37,6 +38,8 @@ struct Running {
     from: Option<NameNodeId>,
     fenced: Option<Time>,
     written: Option<Time>,
+    /// The time for which this process has stalled during the transition.
+    stalled: Duration,
     fencing: Option<String>,
     fenced_by: Option<String>,
 }
@@ -96,6 +99,9 @@ impl Recorder {
     ) -> Option<Timeline> {
         let mut timeline = self.note(now, unix_time_ms, reason)?;
         complete(&mut timeline.record);
+        if timeline.record.at_ms < unix_time_ms && !timeline.record.is_lower_bound() {
+            timeline.record.mark_as_lower_bound();
+        }
         if self.timelines.len() == MAX_TIMELINES {
             self.timelines.remove(0);
         }
@@ -174,7 +180,8 @@ impl Recorder {
             Reason::Activating => running.written = Some(now),
             Reason::Activated { .. } => return self.end(now, unix_time_ms, Outcome::Activated),
             // A transition continues without the session, and its result ends the attempt.
-            Reason::Stalled { .. } | Reason::Expired if running.written.is_some() => {}
+            Reason::Expired if running.written.is_some() => {}
+            Reason::Stalled { gap } if running.written.is_some() => running.stalled += *gap,
             Reason::BadBreadcrumb { .. }
             | Reason::UnreadableBreadcrumb { .. }
             | Reason::OtherActive { .. }
@@ -196,6 +203,9 @@ impl Recorder {
 
     fn end(&mut self, now: Time, unix_time_ms: u64, outcome: Outcome) -> Option<Timeline> {
         let running = self.running.take()?;
+        // The transition may have ended at any time during a stall, so the stall is not counted.
+        let now = Time::from_start(now.since(Time::default()).saturating_sub(running.stalled));
+        let unix_time_ms = unix_time_ms.saturating_sub(running.stalled.as_millis() as u64);
         let part = |from: Option<Time>, to: Option<Time>| Some(millis(from?, to.unwrap_or(now)));
         let record = FailoverRecord {
             at_ms: unix_time_ms,
@@ -301,8 +311,6 @@ impl fmt::Display for Timeline {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
     use crate::types::ActiveNode;
 
@@ -335,6 +343,19 @@ mod tests {
             let outcomes: Vec<_> = timelines.into_iter().map(|it| it.record.outcome).collect();
             assert_eq!(outcomes, [Outcome::Activated]);
         }
+    }
+
+    #[test]
+    fn a_stall_during_the_transition_is_not_recorded_as_an_outage() {
+        let timelines = timelines_of(&[
+            (0, Reason::LockTaken),
+            (100, Reason::Activating),
+            (19_200, Reason::Stalled { gap: Duration::from_secs(19) }),
+            (19_200, Reason::Activated { took: Duration::ZERO }),
+        ]);
+        let record = &timelines[0].record;
+        assert_eq!((record.at_ms, record.phases.total_ms), (200, 200));
+        assert!(record.is_lower_bound());
     }
 
     #[test]

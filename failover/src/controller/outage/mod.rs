@@ -62,6 +62,8 @@ pub(super) struct OutageTracker {
     /// The time at which the current planned failover was requested.
     requested_at: Option<Instant>,
     is_promoting: bool,
+    /// The start and the end of a suspension by self-fencing that no record covers yet.
+    suspension: Option<(Instant, Option<Instant>)>,
 }
 
 /// The NameNode that was seen active most recently.
@@ -85,6 +87,7 @@ impl OutageTracker {
             failed_attempts: None,
             requested_at: None,
             is_promoting: false,
+            suspension: None,
         }
     }
 
@@ -131,6 +134,14 @@ impl OutageTracker {
     pub(super) fn note_other_holder(&mut self) {
         self.vacancy.note_other_holder();
         self.awaits_quorum = false;
+    }
+
+    /// Records that self-fencing has suspended the local NameNode, or that the suspension has ended.
+    pub(super) fn note_suspension(&mut self, now: Instant, is_suspended: bool) {
+        self.suspension = match is_suspended {
+            true => Some((now, None)),
+            false => self.suspension.map(|(since, _)| (since, Some(now))),
+        };
     }
 
     /// Records that the takeover waits for a quorum of JournalNodes.
@@ -208,12 +219,27 @@ impl OutageTracker {
             self.describe(now, start, last, record);
         }
         if record.outcome.is_activated() {
+            self.add_suspension(now, record);
             self.own_activity.observe(now, Observation::Active);
             self.failed_attempts = None;
         } else if let Some(start) = start {
             let earlier = self.failed_attempts.filter(|(first, _)| *first >= start);
             let (first, count) = earlier.unwrap_or((now, 0));
             self.failed_attempts = Some((first, count.saturating_add(1)));
+        }
+    }
+
+    /// Extends a reactivation to the suspension that has preceded it. Clients could not write before
+    /// the suspension either, so the result is a lower bound.
+    fn add_suspension(&mut self, now: Instant, record: &mut FailoverRecord) {
+        let Some((since, until)) = self.suspension.take().filter(|_| record.is_own()) else {
+            return;
+        };
+        let suspended_ms = millis(until.unwrap_or(now).duration_since(since));
+        if suspended_ms > record.phases.total_ms {
+            record.why = format!("self-fencing had suspended {}", self.own.id.namenode);
+            record.extend_to(suspended_ms);
+            record.mark_as_lower_bound();
         }
     }
 

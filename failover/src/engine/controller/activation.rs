@@ -291,7 +291,12 @@ impl Controller {
             true => ElectorState::Active,
             false => ElectorState::Neutral,
         };
-        self.attempt_ended(Ok(()));
+        self.attempt_ended(match self.holds_lease(activation) {
+            true => Ok(()),
+            false => Err("the transition has ended, but another node may have taken the lock \
+                          meanwhile; run `zkfc-rs status`"
+                .to_owned()),
+        });
         self.monitor();
     }
 

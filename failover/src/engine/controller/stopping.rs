@@ -41,7 +41,10 @@ impl Controller {
     pub(super) fn begin_stop(&mut self, stop: Stop) {
         let hand_over = stop == Stop::HandOver && self.may_hand_over();
         self.out.explain(Reason::Stopping { hand_over });
-        self.lifecycle.stopping = Some(stop);
+        // The next process can take over only the lock of an active NameNode. Any other lock would
+        // block the failover until the session expires.
+        let must_release = self.is_before_promotion() && self.namenode.has_stepped_down;
+        self.lifecycle.stopping = Some(if must_release { Stop::HandOver } else { stop });
         self.end_failover(Err(Refusal::Stopping(self.settings.own.id.clone())));
         self.stop_activation();
     }

@@ -111,3 +111,22 @@ fn a_request_to_cede_during_the_survey_is_handled_afterwards() {
     sim.on(SIGTERM).on(cede(10_000)).surveyed(Survey::healthy(node("nn2").id));
     sim.transitioned(Ok(())).does(["read crumb"]);
 }
+
+#[test]
+fn a_reload_during_fencing_releases_the_lock() {
+    let mut sim = Sim::standby();
+    sim.session(SessionEvent::LockDeleted).created(Ok(()));
+    sim.crumb(Ok(Some(crumb(&node("nn2"), 4))));
+    sim.on(Event::Stop(Stop::Detach));
+    sim.does(["abort fence", "Stop in 4000 ms", "close 0", "exit 0"]);
+}
+
+#[test]
+fn a_planned_failover_reports_no_success_after_the_lock_may_have_been_lost() {
+    let mut sim = Sim::standby().failing_over();
+    sim.ceded("nn2", Ok(())).session(SessionEvent::LockDeleted).created(Ok(()));
+    sim.crumb(Ok(None)).wrote(Ok(())).does(["to active"]);
+    sim.now = sim.now.after(SECOND * 14);
+    sim.transitioned(Ok(()));
+    assert!(sim.replies[0].1.as_ref().unwrap_err().contains("may have taken the lock"));
+}
