@@ -168,7 +168,7 @@ fn add_single_faults(seed: &mut Seed, schedule: &mut Schedule) {
         let role = seed.pick(schedule.roles());
         let fault = seed.pick(&SINGLE_KINDS)(seed, role);
         schedule.faults.push(TimedFault(fault, start..start + length(seed, fault)));
-        start = schedule.end() + seed.millis(15_000, 25_000);
+        start = schedule.end() + seed.millis(26_000, 30_000);
     }
     let role = seed.pick(schedule.roles());
     let background = match seed.index(8) {

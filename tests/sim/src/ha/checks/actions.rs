@@ -51,7 +51,12 @@ pub(super) fn check(run: Run<'_>, verdict: &mut Verdict) {
                 let is_standby = |it: &Sample| {
                     it.service(role) == Service::Standby && it.host(role).health == Health::Healthy
                 };
-                let holds = !action.has_held(2, is_standby) || action.may_be_outdated(2);
+                // A new process that cannot withdraw an old lease record has to enforce the lease.
+                let is_restart =
+                    |fault| matches!(fault, Fault::ControllerDown(host, _) if host == role);
+                let holds = !action.has_held(2, is_standby)
+                    || action.may_be_outdated(2)
+                    || run.recent_faults(at, 15).any(is_restart);
                 verdict.require(ONLY_ACTIVE, holds, || action.detail(role));
             }
             Event::Controller(role, LockCreated) => action.check_lock(role, verdict),
@@ -162,9 +167,11 @@ impl Action<'_> {
         // A partition delays the news of a lost lock, and separates the login from the quorum check.
         let is_partition = |fault| matches!(fault, Fault::Partitioned(..) | Fault::Journal(_));
         let is_informed = !self.run.recent_faults(self.at, 30).any(is_partition);
+        let locked_at = self.run.record.last(Event::Controller(killer, LockCreated), self.at);
+        let has_lost_lock =
+            self.still_holds(3, lacks_lock) && locked_at.is_none_or(|at| at + seconds(3) < self.at);
         let is_needless = self.has_held(2, is_observer)
-            || is_informed
-                && (self.still_holds(3, lacks_lock) || self.still_holds(3, lacks_quorum));
+            || is_informed && (has_lost_lock || self.still_holds(3, lacks_quorum));
         verdict.require(KILL_HELPS, !is_needless, || self.detail(killer));
     }
 
@@ -211,14 +218,20 @@ impl Action<'_> {
             let host = it.host(other);
             other != role
                 && host.controller.is_some()
-                && (host.reaches_journal || !host.runs_zkfc_rs)
-                && !host.is_observer
+                // A silent NameNode cannot report that it has become an observer.
+                && !(host.is_observer && host.health == Health::Healthy)
                 && (is_planned || !host.is_in_safe_mode)
                 && !matches!(host.health, Health::Down | Health::Unhealthy)
         };
         let lacks_successor = |it: &Sample| !Role::ALL.into_iter().any(|other| is_fit(it, other));
         let lacks_quorum = |it: &Sample| !it.host(role).reaches_journal;
-        let holds = !self.still_holds(4, lacks_successor) && !self.still_holds(4, lacks_quorum);
+        let successors_lack_quorum = |it: &Sample| {
+            let mut others = self.run.schedule.roles().iter().filter(|other| **other != role);
+            others.all(|other| it.host(*other).runs_zkfc_rs && !it.host(*other).reaches_journal)
+        };
+        let holds = !self.still_holds(4, lacks_successor)
+            && !self.still_holds(4, lacks_quorum)
+            && !self.still_holds(4, successors_lack_quorum);
         verdict.require(SUCCESSOR, holds, || self.detail(role));
     }
 

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use failover::internal::ControllerEvent::{PromotionDecided, SessionOpened};
+use failover::internal::ControllerEvent::{LockCreated, PromotionDecided, SessionOpened};
 use test_support::fault::{Fault, Role};
 
 use super::actions::{EVIDENCE_SECONDS, SPARED_SECONDS, is_silent_host};
@@ -82,6 +82,7 @@ impl Takeover<'_> {
             // A write of an active candidate may be waiting for TCP after a partition.
             && sample.service(self.candidate) != Service::ReadsOnly
             && sample.is_formatted
+            && !self.is_blocked_by_own_session(sample)
             && !is_flapping(self.run, self.candidate, sample.at)
             && !self.run.record.may_be_paused(sample.at)
             && sample.lock_holder.filter(is_other).is_none_or(|holder| must_yield(sample, holder))
@@ -91,11 +92,21 @@ impl Takeover<'_> {
             }
     }
 
+    /// Whether the lock belongs to a session that ZooKeeper has wrongly reported as expired.
+    fn is_blocked_by_own_session(&self, sample: &Sample) -> bool {
+        let length = longest_session_timeout(self.run.schedule).as_secs() + 2;
+        let mut faults = self.run.recent_faults(sample.at, length);
+        sample.lock_holder == Some(self.candidate)
+            && faults.any(|fault| fault == Fault::FalseExpiry(self.candidate))
+    }
+
     fn can_fence(&self, sample: &Sample, old: Role) -> bool {
         let host = sample.host(old);
         let last = |event| self.run.record.last(event, sample.at);
         if host.health == Health::Down
             && let Some(at) = last(Event::FencingConfirmed(old))
+            // A confirmation is used after the first attempt, which may wait for SSH's timeout.
+            && (at + seconds(15) <= sample.at || sample.host(self.candidate).reaches_host[old as usize])
             && self
                 .run
                 .record
@@ -179,8 +190,35 @@ impl Takeover<'_> {
         lease.period.contains(&at)
             && hosts().all(|host| host.is_candidate() && host.supports_leases)
             && outage() < MAX_ZOOKEEPER_OUTAGE
+            && !self.was_disturbed(lease, at)
             && !since.iter().any(survives_shutdown)
             && record.last(Event::PauseRequested, at) < Some(lease.period.start)
+    }
+
+    /// Whether a later fault has hit a standby's session, or has delayed the lock until the lease
+    /// record looked too old. The controller then waits for a fencing method, as Hadoop's ZKFC does.
+    fn was_disturbed(&self, lease: &BindingLease, at: Duration) -> bool {
+        use Fault::*;
+        let begun = lease.period.start;
+        let max_age = longest_session_timeout(self.run.schedule) * 3 / 2 + seconds(2);
+        let mut locks =
+            self.run.record.times(|it| it == Event::Controller(self.candidate, LockCreated));
+        let is_late = locks.find(|time| *time >= begun).is_some_and(|time| time > begun + max_age);
+        let later = self
+            .run
+            .schedule
+            .faults
+            .iter()
+            .filter(|it| (begun + seconds(3)..at).contains(&it.1.start));
+        later.map(|timed| timed.0).any(|fault| match fault {
+            SessionExpired(role)
+            | FalseExpiry(role)
+            | ResponseLost(role)
+            | Reconnection(role)
+            | ControllerFrozen(role) => role != lease.holder,
+            ZooKeeperDown(_) | ZooKeeperServerDown(_) => is_late,
+            _ => false,
+        })
     }
 
     fn property(&self, sample: &Sample) -> &'static str {

@@ -6,9 +6,10 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use failover::internal::ControllerEvent::{
-    EpochRaised, EvidenceAccepted, LockCreated, SessionOpened,
+    EpochRaised, EvidenceAccepted, LockCreated, PromotionDecided, SessionOpened,
 };
 use test_support::fault::{Fault, Role, Shutdown};
+use test_support::schedule::TimedFault;
 
 use super::deadlines::{FAILOVER_TIMEOUT, HANG_TIMEOUT};
 use super::{Run, seconds};
@@ -30,6 +31,7 @@ pub(super) const EVIDENCE: &str = "evidence replaces fencing";
 pub(super) const AWAITED_QUORUM: &str = "a takeover waits for a journal quorum";
 pub(super) const UNLUCKY_TAKEOVER: &str = "a fault hits a short step of a takeover";
 pub(super) const HUNG_PROMOTION: &str = "a hung promotion is abandoned";
+pub(super) const EARLY_RETRY: &str = "a stopped standby releases the lock at once";
 pub(super) const FLAPPING: &str = "a flapping NameNode waits";
 pub(super) const INTERRUPTED: &str = "a later fault interrupts an accepted failover";
 pub(super) const LOST_BREADCRUMB: &str = "ZooKeeper has lost the breadcrumb";
@@ -147,6 +149,11 @@ pub(super) fn for_event(run: Run<'_>, at: Duration, event: Event) -> Option<&'st
     if event == Event::Lost(role, Loss::KilledAtStartup) {
         return Some(STARTUP_RACE);
     }
+    if event == Event::Lost(role, Loss::KilledOverSsh)
+        && let Some(exception) = for_kill(run, role, at)
+    {
+        return Some(exception);
+    }
     let promoting_since = run.record.last(Event::Promoting(role), at);
     if promoting_since > run.record.last(Event::Promoted(role), at.saturating_sub(seconds(1)))
         && promoting_since.is_some_and(|since| since + seconds(60) <= at)
@@ -166,6 +173,49 @@ pub(super) fn for_event(run: Run<'_>, at: Duration, event: Event) -> Option<&'st
     }
     (event != Event::Lost(role, Loss::NoQuorum) && looked_powered_off(run, role, at))
         .then_some(PARTITIONED_HOST)
+}
+
+/// Returns the exception that allows SSH to kill a NameNode.
+fn for_kill(run: Run<'_>, role: Role, at: Duration) -> Option<&'static str> {
+    let record = run.record;
+    let sample = record.sample_before(at)?;
+    let host = sample.host(role);
+    if record.is_suspended(role, at) && !(host.runs_zkfc_rs && host.controller.is_some()) {
+        Some(EXPIRED_LEASE)
+    } else if !host.accepts_demotion
+        && record.is_between(Event::FailoverRequested, Event::FailoverReturned, at)
+    {
+        Some(REQUESTED_FAILOVER)
+    } else if has_only_breadcrumb(run, role, sample) && host.health != Health::Healthy {
+        Some(UNLUCKY_TAKEOVER)
+    } else {
+        is_early_retry(run, role, at).then_some(EARLY_RETRY)
+    }
+}
+
+/// Whether a standby's controller has written the breadcrumb, but the transition has not begun.
+fn has_only_breadcrumb(run: Run<'_>, role: Role, sample: &Sample) -> bool {
+    let last = |event| run.record.last(event, sample.at);
+    sample.service(role) == Service::Standby
+        && last(Event::Controller(role, PromotionDecided)) > last(Event::Promoting(role))
+}
+
+/// Whether a hung NameNode had the whole timeout of the graceful step, in an attempt that began while
+/// the lock of a stopped standby would still have existed with Hadoop's ZKFC, or that
+/// a stop would have interrupted during the slower SSH login of Hadoop's ZKFC.
+fn is_early_retry(run: Run<'_>, role: Role, at: Duration) -> bool {
+    let is_hung = |it: &Sample| matches!(it.host(role).health, Health::Hung | Health::Stopped);
+    let recently =
+        at.saturating_sub(longest_session_timeout(run.schedule) + seconds(7))..at + seconds(1) / 2;
+    let was_stopped_while_fencing = |TimedFault(fault, span): &TimedFault| {
+        let Fault::ControllerDown(other, Shutdown::Stop | Shutdown::Reload) = *fault else {
+            return false;
+        };
+        let holder = run.record.sample_before(span.start).and_then(|it| it.lock_holder);
+        other != role && holder == Some(other) && recently.contains(&span.start)
+    };
+    run.schedule.faults.iter().any(was_stopped_while_fencing)
+        && run.record.samples_in(at.saturating_sub(seconds(5))..at).iter().all(is_hung)
 }
 
 /// Whether an operator has asked a NameNode to step down, with a command or with SIGTERM.
@@ -260,6 +310,12 @@ pub(super) fn for_downtime(run: Run<'_>, sample: &Sample) -> Option<&'static str
     if Role::ALL.into_iter().any(|role| is_flapping(run, role, sample.at)) {
         return Some(FLAPPING);
     }
+    // The fencing methods spare a busy NameNode, which Hadoop's ZKFC would kill.
+    if sample.breadcrumb.is_some_and(|role| {
+        sample.host(role).health == Health::Busy && has_only_breadcrumb(run, role, sample)
+    }) {
+        return Some(UNLUCKY_TAKEOVER);
+    }
     if has_missed_quorum(run, sample) {
         return Some(AWAITED_QUORUM);
     }
@@ -290,10 +346,13 @@ fn has_missed_quorum(run: Run<'_>, sample: &Sample) -> bool {
 /// completed, and cannot complete now.
 fn is_interrupted(run: Run<'_>, sample: &Sample) -> bool {
     let served_at = served_at(run, sample);
-    if sample.hosts.iter().any(HostState::can_become_active) && !is_repeating_takeover(run, sample)
-    {
-        return false;
-    }
+    let is_stuck = !sample.hosts.iter().any(HostState::can_become_active)
+        || is_repeating_takeover(run, sample);
+    // The other controllers have ceded, or wait for the session of the failed successor to expire.
+    let is_recovering = |since: Duration| {
+        let recently = since.max(sample.at.saturating_sub(recovery_time(run)))..sample.at;
+        run.schedule.faults.iter().any(|it| it.1.start > since && recently.contains(&it.1.start))
+    };
     let mut events =
         run.record.events.iter().filter(|(at, _)| (served_at..=sample.at).contains(at));
     let has_completed = events.clone().any(|(_, event)| matches!(event, Event::Promoted(_)));
@@ -305,22 +364,27 @@ fn is_interrupted(run: Run<'_>, sample: &Sample) -> bool {
         // Several controllers can be stopped at once, and must then agree not to fail over.
         let is_stop =
             |fault| matches!(fault, Fault::ControllerDown(other, Shutdown::Stop) if other != role);
-        for_event(run, at, event).is_some()
+        (is_stuck || is_recovering(at))
+            && for_event(run, at, event).is_some()
             && run.record.samples_in(served_at..at).iter().any(has_successor)
             && !run.recent_faults(at, 0).any(is_stop)
     })
 }
 
+/// Returns the time in which another attempt follows an interrupted takeover.
+fn recovery_time(run: Run<'_>) -> Duration {
+    longest_session_timeout(run.schedule).max(seconds(10)) + seconds(6)
+}
+
 /// Whether a controller has lost its session after it had raised the epoch. It then waits for one
 /// session timeout, and for the lease again.
 fn is_repeating_takeover(run: Run<'_>, sample: &Sample) -> bool {
-    let wait = longest_session_timeout(run.schedule) + seconds(6);
     Role::ALL.into_iter().any(|role| {
         let last = |event| run.record.last(event, sample.at);
         let opened_at = last(Event::Controller(role, SessionOpened));
         let mut raised = run.record.times(|event| event == Event::Controller(role, EpochRaised));
         raised.any(|at| Some(at) < opened_at && Some(at) > last(Event::Promoted(role)))
-            && opened_at.is_some_and(|at| sample.at < at + wait)
+            && opened_at.is_some_and(|at| sample.at < at + recovery_time(run))
     })
 }
 

@@ -27,6 +27,7 @@ pub const EXPECTED: Expected = Expected {
         (exceptions::SILENT_NAMENODE, 5),
         (exceptions::EVIDENCE, 5000),
         (exceptions::FLAPPING, 5000),
+        (exceptions::EARLY_RETRY, 5000),
         (exceptions::HUNG_PROMOTION, 5000),
         (exceptions::UNLUCKY_TAKEOVER, 5000),
         (exceptions::AWAITED_QUORUM, 5000),

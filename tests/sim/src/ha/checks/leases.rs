@@ -4,7 +4,8 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use failover::internal::ControllerEvent::EpochRaised;
+use failover::internal::ControllerEvent::{EpochRaised, SessionOpened};
+use test_support::fault::JournalEvent::IsolatedWithActive;
 use test_support::fault::{Fault, Role, Setting};
 
 use super::{Run, Verdict, seconds};
@@ -59,7 +60,16 @@ pub(super) fn must_have_lease(run: Run<'_>, holder: Role, at: Duration) -> bool 
     let is_serving = |it: &Sample| {
         it.lock_holder == Some(holder) && it.is_settled() && !run.record.may_be_paused(it.at)
     };
+    // A standby's registration disappears for a moment when its earlier session expires.
+    let is_new_session =
+        |event| matches!(event, Event::Controller(role, SessionOpened) if role != holder);
+    let expiry = longest_session_timeout(run.schedule);
+    let has_gap = run
+        .record
+        .times(is_new_session)
+        .any(|opened| (opened + expiry / 2..opened + expiry + seconds(7)).contains(&at));
     (holder == Role::Active || !before.is_empty())
+        && !has_gap
         && before.iter().all(is_serving)
         && supports(holder)
         && run.schedule.roles().iter().any(|role| *role != holder && supports(*role))
@@ -88,6 +98,8 @@ fn check_expiry(run: Run<'_>, lease: &BindingLease, verdict: &mut Verdict) {
         ];
         if run.record.recent_samples(sample.at, limit).iter().all(is_isolated)
             && !run.faults_in(lease.period.start..sample.at).any(|fault| obstacles.contains(&fault))
+            // The host can reach one JournalNode after another within a single poll.
+            && run.recent_faults(sample.at, limit).filter(|it| matches!(it, Fault::Journal(IsolatedWithActive(_)))).count() < 2
         {
             let detail = || format!("{role:?} serves at {:?}", sample.at);
             verdict.require(EXPIRES, !sample.service(role).serves_reads(), detail);
@@ -115,6 +127,9 @@ fn check_renewal(run: Run<'_>, role: Role, verdict: &mut Verdict) {
         {
             let is_wrong = sample.host(role).health == Health::Stopped
                 && record.is_suspended(role, sample.at)
+                && !run
+                    .recent_faults(sample.at, 0)
+                    .any(|fault| fault == Fault::NameNodeFrozen(role))
                 && !record.samples_in(promoted_at..sample.at).iter().any(is_contested);
             verdict.require(RENEWED, !is_wrong, || format!("{role:?} at {:?}", sample.at));
         }

@@ -17,8 +17,9 @@ pub(super) const EXITS: &str = "a controller exits soon after a signal";
 pub(super) const TRUE_SUCCESS: &str = "a planned failover reports success only for the lock holder";
 pub(super) const TRUE_HISTORY: &str = "the history reports no outage that is longer than the run";
 
-/// The time after which an earlier fault no longer delays anything.
-const AFTERMATH: Duration = seconds(15);
+/// The time after which an earlier fault no longer delays anything. For two session timeouts after a
+/// reconnection, a controller leaves a free lock to an active NameNode.
+const AFTERMATH: Duration = seconds(26);
 
 pub(super) fn check(run: Run<'_>, verdict: &mut Verdict) {
     for timed in &run.schedule.faults {

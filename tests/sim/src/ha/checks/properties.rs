@@ -84,6 +84,12 @@ fn is_intervention(run: Run<'_>, at: Duration, event: Event) -> bool {
     }
 }
 
+/// Whether a NameNode is demoted that an earlier failover has replaced.
+fn is_superseded_demotion(run: Run<'_>, at: Duration, event: Event) -> bool {
+    let Event::Demoting(role) = event else { return false };
+    run.record.sample_before(at).and_then(|it| it.breadcrumb).is_some_and(|named| named != role)
+}
+
 fn check_pauses(run: Run<'_>, verdict: &mut Verdict) {
     let Run { schedule, record } = run;
     for paused_at in record.times(|event| event == Event::Paused) {
@@ -107,6 +113,7 @@ fn check_pauses(run: Run<'_>, verdict: &mut Verdict) {
             pause.contains(&at)
                 && is_intervention(run, at, event)
                 && !is_planned
+                && !is_superseded_demotion(run, at, event)
                 && !run.faults_in(paused_at.saturating_sub(seconds(1))..at).any(is_void)
                 && record.samples_in(since..at).iter().any(Sample::is_settled)
         });
