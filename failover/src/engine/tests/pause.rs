@@ -55,3 +55,11 @@ fn an_elected_namenode_is_demoted_during_a_pause_if_another_node_holds_the_lock(
     sim.on(Event::Reported(ServiceState::Active)).pauses();
     sim.session(SessionEvent::LockChanged).owner(Ok(Some(OTHER))).does(["to standby"]);
 }
+
+#[test]
+fn a_namenode_that_has_become_an_observer_during_the_pause_leaves_the_election_afterwards() {
+    let mut sim = Sim::standby();
+    sim.pauses().on(Event::Reported(ServiceState::Observer));
+    assert!(sim.resumes().did.contains(&"close 0".to_owned()), "{:?}", sim.did);
+    sim.logs("is an observer");
+}

@@ -25,7 +25,8 @@ pub(super) struct FaultTraits {
     /// Whether a transition can follow within milliseconds of the fault's beginning.
     pub(super) can_start_failover: bool,
     /// Whether the fault changes the course of the reference but not of `zkfc-rs`. Hadoop's ZKFC
-    /// never notices a lost notification, fails over instead of reloading, and does not restore a
+    /// never notices a lost notification, fails over instead of reloading, takes the lock of a
+    /// falsely expired session for another node's, and does not restore a
     /// lost breadcrumb.
     pub(super) affects_only_reference: bool,
 }
@@ -59,9 +60,10 @@ pub(super) fn traits(fault: Fault) -> FaultTraits {
         NameNodeBusy(role) => FaultTraits { length: Burst, ..of_host(role) },
         PowerLoss(role) => FaultTraits { length: Reboot, ..of_host(role) },
         HostShutdown(role) => trigger(Reboot, of_host(role)),
-        SessionExpired(role) | FalseExpiry(role) | ManualDemotion(role) => {
-            trigger(Moment, of_host(role))
+        FalseExpiry(role) => {
+            FaultTraits { affects_only_reference: true, ..trigger(Moment, of_host(role)) }
         }
+        SessionExpired(role) | ManualDemotion(role) => trigger(Moment, of_host(role)),
         Reconnection(_) => trigger(Moment, routine),
         FailoverTo(_) => trigger(Moment, serious),
         HadoopController(_) | Renamed(_) => trigger(Any, serious),

@@ -168,7 +168,9 @@ impl Takeover<'_> {
     /// candidate's controller could have taken over.
     fn has_witnessed(&self, now: &Sample, length: u64, holds: impl Fn(&Sample) -> bool) -> bool {
         let process = now.host(self.candidate).controller;
+        let expiries = [Fault::SessionExpired(self.candidate), Fault::FalseExpiry(self.candidate)];
         now.at >= seconds(length)
+            && !self.run.recent_faults(now.at, length).any(|fault| expiries.contains(&fault))
             && self.run.record.recent_samples(now.at, length).iter().rev().all(|sample| {
                 let host = sample.host(self.candidate);
                 holds(sample) && host.can_become_active() && host.controller == process
@@ -191,8 +193,19 @@ impl Takeover<'_> {
             && hosts().all(|host| host.is_candidate() && host.supports_leases)
             && outage() < MAX_ZOOKEEPER_OUTAGE
             && !self.was_disturbed(lease, at)
+            // The watchdog withdraws the lease if the controller hangs during the shutdown of its host.
+            && !since.iter().any(|it| self.hangs_in_shutdown(it, lease.holder))
             && !since.iter().any(survives_shutdown)
             && record.last(Event::PauseRequested, at) < Some(lease.period.start)
+    }
+
+    fn hangs_in_shutdown(&self, sample: &Sample, role: Role) -> bool {
+        let has = |fault| self.run.schedule.faults_at(sample.at).any(|it| it == fault);
+        let began = self
+            .run
+            .spans(Fault::HostShutdown(role))
+            .any(|span| (span.start..span.start + seconds(1)).contains(&sample.at));
+        began && has(Fault::ControllerFrozen(role))
     }
 
     /// Whether a later fault has hit a standby's session, or has delayed the lock until the lease
@@ -209,13 +222,14 @@ impl Takeover<'_> {
             .schedule
             .faults
             .iter()
-            .filter(|it| (begun + seconds(3)..at).contains(&it.1.start));
+            .filter(|it| (begun + seconds(1)..at).contains(&it.1.start));
         later.map(|timed| timed.0).any(|fault| match fault {
             SessionExpired(role)
             | FalseExpiry(role)
             | ResponseLost(role)
             | Reconnection(role)
             | ControllerFrozen(role) => role != lease.holder,
+            Partitioned(role, ..) => role != lease.holder && is_late,
             ZooKeeperDown(_) | ZooKeeperServerDown(_) => is_late,
             _ => false,
         })

@@ -97,7 +97,11 @@ fn check_position(run: Run<'_>, role: Role, verdict: &mut Verdict) {
                 (!is_flapping(run, role, it.at)).then_some(RECLAIMS)
             }
             Service::Serving if is_other && host.accepts_demotion => Some(DEMOTES),
-            Service::Standby if is_other && !host.watches_lock => Some(JOINS),
+            // While its znode is missing, a controller retries at intervals of up to 30 s.
+            Service::Standby if is_other && !host.watches_lock => {
+                let is_loss = |fault| fault == Fault::ZooKeeperDataLost;
+                (!run.recent_faults(it.at, 15).any(is_loss)).then_some(JOINS)
+            }
             _ => None,
         }
         .filter(|property| *property == RECLAIMS || !run.record.may_be_paused(it.at))

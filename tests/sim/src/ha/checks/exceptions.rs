@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use failover::internal::ControllerEvent::{
-    EpochRaised, EvidenceAccepted, LockCreated, PromotionDecided, SessionOpened,
+    EpochRaised, EvidenceAccepted, LeaseReliedOn, LockCreated, PromotionDecided, SessionOpened,
 };
 use test_support::fault::{Fault, Role, Shutdown};
 use test_support::schedule::TimedFault;
@@ -32,6 +32,7 @@ pub(super) const AWAITED_QUORUM: &str = "a takeover waits for a journal quorum";
 pub(super) const UNLUCKY_TAKEOVER: &str = "a fault hits a short step of a takeover";
 pub(super) const HUNG_PROMOTION: &str = "a hung promotion is abandoned";
 pub(super) const EARLY_RETRY: &str = "a stopped standby releases the lock at once";
+pub(super) const LOST_RELEASE: &str = "the release of the lock is lost in a partition";
 pub(super) const FLAPPING: &str = "a flapping NameNode waits";
 pub(super) const INTERRUPTED: &str = "a later fault interrupts an accepted failover";
 pub(super) const LOST_BREADCRUMB: &str = "ZooKeeper has lost the breadcrumb";
@@ -155,6 +156,13 @@ pub(super) fn for_event(run: Run<'_>, at: Duration, event: Event) -> Option<&'st
         return Some(exception);
     }
     let promoting_since = run.record.last(Event::Promoting(role), at);
+    let has_failed_in_promotion = run.spans(Fault::NameNodeUnhealthy(role)).any(|span| {
+        promoting_since.is_some_and(|since| since.abs_diff(span.start) < seconds(1) / 2)
+            && (span.start..span.start + seconds(2)).contains(&at)
+    });
+    if event == Event::Demoting(role) && has_failed_in_promotion {
+        return Some(UNLUCKY_TAKEOVER);
+    }
     if promoting_since > run.record.last(Event::Promoted(role), at.saturating_sub(seconds(1)))
         && promoting_since.is_some_and(|since| since + seconds(60) <= at)
         && run.recent_faults(at, 1).any(|fault| fault == Fault::PromotionHangs(role))
@@ -166,8 +174,11 @@ pub(super) fn for_event(run: Run<'_>, at: Duration, event: Event) -> Option<&'st
             run.schedule.faults_at(time).any(|fault| fault == Fault::NameNodeFrozen(role))
         })
     };
-    // The process was stopped for seven seconds, until at most ten seconds ago.
-    let was_stopped = (0..=10).any(|ended| (ended..ended + 7).all(is_stopped));
+    // The process was stopped for seven seconds, and has responded for at most ten seconds since.
+    let earlier = run.record.samples_in(Duration::ZERO..at);
+    let responded = earlier.iter().rfind(|it| it.host(role).health == Health::Healthy);
+    let silence = responded.map_or(at, |sample| at - sample.at).as_secs();
+    let was_stopped = (0..=silence.max(10)).any(|ended| (ended..ended + 7).all(is_stopped));
     if was_stopped {
         return Some(STOPPED_PROCESS);
     }
@@ -196,8 +207,18 @@ fn for_kill(run: Run<'_>, role: Role, at: Duration) -> Option<&'static str> {
 /// Whether a standby's controller has written the breadcrumb, but the transition has not begun.
 fn has_only_breadcrumb(run: Run<'_>, role: Role, sample: &Sample) -> bool {
     let last = |event| run.record.last(event, sample.at);
-    sample.service(role) == Service::Standby
+    matches!(sample.service(role), Service::Standby | Service::Down)
         && last(Event::Controller(role, PromotionDecided)) > last(Event::Promoting(role))
+        && !was_active(run, role, sample.at)
+}
+
+/// Whether a NameNode was already active when its controller last decided on a promotion.
+fn was_active(run: Run<'_>, role: Role, at: Duration) -> bool {
+    let decided_at = run.record.last(Event::Controller(role, PromotionDecided), at);
+    let sample = decided_at.and_then(|at| run.record.sample_before(at));
+    sample.map_or(role == Role::Active, |it| {
+        !matches!(it.service(role), Service::Standby | Service::Down)
+    })
 }
 
 /// Whether a hung NameNode had the whole timeout of the graceful step, in an attempt that began while
@@ -242,7 +263,7 @@ pub(super) fn is_requested(run: Run<'_>, role: Role, at: Duration) -> bool {
 fn looked_powered_off(run: Run<'_>, role: Role, until: Duration) -> bool {
     let term = term(run, role, until);
     run.record.events.iter().filter(|(at, _)| term.contains(at)).any(|&(at, event)| {
-        let Event::Controller(holder, EpochRaised) = event else { return false };
+        let Event::Controller(holder, LeaseReliedOn | EpochRaised) = event else { return false };
         let is_cut = |it: &Sample| {
             let host = it.host(role);
             let steps_down = host.accepts_demotion && host.health == Health::Healthy;
@@ -310,11 +331,15 @@ pub(super) fn for_downtime(run: Run<'_>, sample: &Sample) -> Option<&'static str
     if Role::ALL.into_iter().any(|role| is_flapping(run, role, sample.at)) {
         return Some(FLAPPING);
     }
-    // The fencing methods spare a busy NameNode, which Hadoop's ZKFC would kill.
+    // The fencing methods spare a busy NameNode, and cannot reach a host without power.
     if sample.breadcrumb.is_some_and(|role| {
-        sample.host(role).health == Health::Busy && has_only_breadcrumb(run, role, sample)
+        let host = sample.host(role);
+        (host.health == Health::Busy || !host.is_up) && has_only_breadcrumb(run, role, sample)
     }) {
         return Some(UNLUCKY_TAKEOVER);
+    }
+    if has_lost_release(run, sample) {
+        return Some(LOST_RELEASE);
     }
     if has_missed_quorum(run, sample) {
         return Some(AWAITED_QUORUM);
@@ -326,6 +351,21 @@ pub(super) fn for_downtime(run: Run<'_>, sample: &Sample) -> Option<&'static str
 fn served_at(run: Run<'_>, sample: &Sample) -> Duration {
     let earlier = run.record.samples_in(Duration::ZERO..sample.at);
     earlier.iter().rfind(|it| it.is_available()).map_or(Duration::ZERO, |it| it.at)
+}
+
+/// Whether the lock belongs to a NameNode that has exited during a partition from ZooKeeper.
+fn has_lost_release(run: Run<'_>, sample: &Sample) -> bool {
+    let Some(holder) = sample.lock_holder else { return false };
+    let recent =
+        run.record.recent_samples(sample.at, longest_session_timeout(run.schedule).as_secs() * 2);
+    let has_exited = |pair: &[Sample]| {
+        let host = pair[1].host(holder);
+        pair[0].service(holder) != Service::Down
+            && pair[1].service(holder) == Service::Down
+            && host.runs_zkfc_rs
+            && !host.reaches_zookeeper
+    };
+    sample.service(holder) == Service::Down && recent.windows(2).any(has_exited)
 }
 
 /// Whether the last candidate has failed within two seconds after the JournalNodes returned, so that
@@ -346,12 +386,18 @@ fn has_missed_quorum(run: Run<'_>, sample: &Sample) -> bool {
 /// completed, and cannot complete now.
 fn is_interrupted(run: Run<'_>, sample: &Sample) -> bool {
     let served_at = served_at(run, sample);
-    let is_stuck = !sample.hosts.iter().any(HostState::can_become_active)
-        || is_repeating_takeover(run, sample);
-    // The other controllers have ceded, or wait for the session of the failed successor to expire.
-    let is_recovering = |since: Duration| {
-        let recently = since.max(sample.at.saturating_sub(recovery_time(run)))..sample.at;
-        run.schedule.faults.iter().any(|it| it.1.start > since && recently.contains(&it.1.start))
+    let is_stuck = !sample.hosts.iter().any(HostState::can_become_active);
+    // The other controllers have ceded, or wait for a session to expire. The failover began with the
+    // accepted event, or when a controller relied on the lease.
+    let is_recovering = |accepted_at: Duration| {
+        let mut relied = run.record.times(|it| matches!(it, Event::Controller(_, LeaseReliedOn)));
+        let since = relied
+            .find(|at| *at >= served_at.saturating_sub(seconds(5)))
+            .map_or(accepted_at, |at| at.min(accepted_at));
+        run.schedule.faults.iter().any(|TimedFault(_, span)| {
+            let is_recent = |at| (at..at + recovery_time(run)).contains(&sample.at);
+            span.start > since && (is_recent(span.start) || is_recent(span.end))
+        })
     };
     let mut events =
         run.record.events.iter().filter(|(at, _)| (served_at..=sample.at).contains(at));
@@ -374,18 +420,6 @@ fn is_interrupted(run: Run<'_>, sample: &Sample) -> bool {
 /// Returns the time in which another attempt follows an interrupted takeover.
 fn recovery_time(run: Run<'_>) -> Duration {
     longest_session_timeout(run.schedule).max(seconds(10)) + seconds(6)
-}
-
-/// Whether a controller has lost its session after it had raised the epoch. It then waits for one
-/// session timeout, and for the lease again.
-fn is_repeating_takeover(run: Run<'_>, sample: &Sample) -> bool {
-    Role::ALL.into_iter().any(|role| {
-        let last = |event| run.record.last(event, sample.at);
-        let opened_at = last(Event::Controller(role, SessionOpened));
-        let mut raised = run.record.times(|event| event == Event::Controller(role, EpochRaised));
-        raised.any(|at| Some(at) < opened_at && Some(at) > last(Event::Promoted(role)))
-            && opened_at.is_some_and(|at| sample.at < at + recovery_time(run))
-    })
 }
 
 /// Whether a standby could become active, as far as a controller can know before the promotion.
@@ -416,10 +450,16 @@ pub(super) fn has_fault_during_takeover(run: Run<'_>) -> bool {
 /// Whether a pause prolongs an outage that no paused controller has caused.
 fn is_failover_prevented_by_pause(run: Run<'_>, sample: &Sample) -> bool {
     let record = run.record;
-    if !record.may_be_paused(sample.at) {
+    let served_at = served_at(run, sample);
+    // The pause has also prevented the failover if no controller could take over after its end.
+    let outage = record.samples_in(served_at..sample.at + SAMPLE_INTERVAL);
+    let had_chance = |it: &&Sample| it.hosts.iter().any(HostState::can_become_active);
+    let mut chances = outage.iter().skip(1).filter(had_chance);
+    let is_prevented = record.may_be_paused(sample.at)
+        || chances.clone().next().is_some() && chances.all(|it| record.may_be_paused(it.at));
+    if !is_prevented {
         return false;
     }
-    let served_at = served_at(run, sample);
     // A step that follows the pause within a second was decided before the pause.
     let was_paused =
         record.last(Event::Paused, sample.at).is_some_and(|at| at + seconds(1) < served_at);
