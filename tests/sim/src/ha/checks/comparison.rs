@@ -159,7 +159,7 @@ pub(super) fn check(first: Run<'_>, order: u64, verdict: &mut Verdict) {
     // limit the downtime.
     let is_bad_luck = !tally.is_comparable()
         && harm.excess_over(worst, schedule).is_none_or(|excess| excess == NO_DOWNTIME)
-        && tally.shipped <= tally.reference + ORDERS * 2 / 3
+        && tally.shipped <= ORDERS / 4
         && exceptions::has_fault_during_takeover(first);
     verdict.exceptions.extend(is_bad_luck.then_some(exceptions::UNLUCKY_TAKEOVER));
     let detail = || format!("{harm:?}, {tally:?}; the reference had at most {worst:?}");

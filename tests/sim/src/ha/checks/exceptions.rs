@@ -388,10 +388,10 @@ fn is_interrupted(run: Run<'_>, sample: &Sample) -> bool {
     let served_at = served_at(run, sample);
     let is_stuck = !sample.hosts.iter().any(HostState::can_become_active);
     // The other controllers have ceded, or wait for a session to expire. The failover began with the
-    // accepted event, or when a controller relied on the lease.
+    // accepted event, or when a controller took the lock.
     let is_recovering = |accepted_at: Duration| {
-        let mut relied = run.record.times(|it| matches!(it, Event::Controller(_, LeaseReliedOn)));
-        let since = relied
+        let mut locked = run.record.times(|it| matches!(it, Event::Controller(_, LockCreated)));
+        let since = locked
             .find(|at| *at >= served_at.saturating_sub(seconds(5)))
             .map_or(accepted_at, |at| at.min(accepted_at));
         run.schedule.faults.iter().any(|TimedFault(_, span)| {

@@ -188,10 +188,11 @@ impl<'a> Run<'a> {
         let is_refusal =
             |it: &TimedFault| matches!(it.0, Fault::Partitioned(_, _, Packets::Rejected));
         let faults = || self.faults_in(Duration::ZERO..at);
+        let is_excused = faults().any(is_refusal) || faults().any(is_hidden) && !is_peer_down;
         if !samples.is_empty()
             && samples.iter().all(is_needed)
             && !self.usable_in(at..at + SAMPLE_INTERVAL * 3).iter().any(is_majority)
-            && !(faults().any(is_refusal) || faults().any(is_hidden) && !is_peer_down)
+            && !is_excused
         {
             let holds = at >= signalled_at + SHUTDOWN_WAIT;
             verdict.require(WAITS, holds, || format!("node {node} exited at {at:?}"));
