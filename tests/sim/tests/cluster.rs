@@ -177,13 +177,14 @@ schedules! {
     controller_stalls_during_a_promotion:
         "idle; transitions of 3 s; NameNodeUnhealthy(Active) 0..50; ControllerFrozen(Standby) 2..28; \
          JournalNodeDown(1, Crash) 6..7; JournalNodeDown(2, Crash) 8..9",
-    namenode_restarts_after_many_reconnections:
+    namenode_recovers_after_many_reconnections:
         "idle; NameNodeDown(Standby) 0..90; Reconnection(Active) 1..2; Reconnection(Active) 4..5; \
          Reconnection(Active) 7..8; Reconnection(Active) 10..11; Reconnection(Active) 13..14; \
-         NameNodeDown(Active) 20..21",
+         Reconnection(Active) 16..17; Reconnection(Active) 19..20; Reconnection(Active) 22..23; \
+         NameNodeUnhealthy(Active) 25..28",
     zookeeper_elects_a_leader_during_an_outage:
         "idle; ControllerDown(Standby, Crash) 0..12; NameNodeDown(Active) 1..30; \
-         ZooKeeperDown(Killed) 5..8",
+         ZooKeeperServerDown(0) 3..4; ZooKeeperServerDown(1) 6..7; ZooKeeperServerDown(2) 8..9",
     partitioned_host_still_reaches_the_journalnodes:
         "idle; Partitioned(Active, ZooKeeper, Dropped) 0..30; Partitioned(Active, NameNodeHosts, \
          Dropped) 0..30",
