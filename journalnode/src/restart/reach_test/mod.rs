@@ -175,10 +175,15 @@ impl<'a> ReachTest<'a> {
     }
 
     /// Whether an event is recent enough to count. A read may wait for many seconds, and an event from
-    /// its start is then no evidence.
+    /// its start is then no evidence. The operator who plans a stop is told about the present, so an
+    /// event from before the test does not count for a stop.
     fn is_recent(&self, age: Option<Duration>, now: Duration) -> bool {
         let reading_for = now.saturating_sub(self.first_read_at.unwrap_or(now)).min(REACH_TIMEOUT);
-        age.is_some_and(|age| age <= reading_for + IDLE_GAP)
+        let max_age = match self.purpose {
+            Purpose::Stop(_) => now.min(reading_for + IDLE_GAP),
+            Purpose::Roll | Purpose::Resume(_) => reading_for + IDLE_GAP,
+        };
+        age.is_some_and(|age| age <= max_age)
     }
 
     /// Whether new edits have shown that the writer reaches every node that is still in sync.

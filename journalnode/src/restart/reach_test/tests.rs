@@ -86,6 +86,13 @@ fn a_connection_from_the_start_of_a_slow_read_is_no_evidence() {
 }
 
 #[test]
+fn a_connection_from_before_the_test_is_no_evidence_for_a_stop() {
+    let earlier = poll([Some((1, 1)); 2]);
+    follow(Purpose::Stop("jn0"), &[(0, &earlier, AwaitClosedConnections)]);
+    follow(Purpose::Roll, &[(0, &earlier, Done)]);
+}
+
+#[test]
 fn connections_that_never_close_end_the_test_without_a_yes() {
     let open = poll([OPEN; 2]);
     let test =
