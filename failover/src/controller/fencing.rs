@@ -19,7 +19,7 @@ use tracing::{info, warn};
 use super::namenodes::NameNodes;
 use super::peer::{Peer, PortState};
 use crate::coordination::LockSession;
-use crate::engine::{Evidence, FenceOutcome};
+use crate::engine::{Evidence, FenceOutcome, Settings};
 use crate::fence::{FenceReport, FenceTarget, Fencer, MethodAttempt, Outcome, PreparedLogin};
 use crate::namenode::{Fault, FaultKind};
 use crate::settings::NameNodeSettings;
@@ -183,7 +183,8 @@ impl Fencing {
         }
     }
 
-    /// Repeats the graceful step until it succeeds, and reports each failure to `retry`.
+    /// Repeats the graceful step until it succeeds, and reports each failure to `retry`. A NameNode
+    /// that is starting or busy is spared for as long as after a first step with that result.
     async fn retry_when_reachable(
         &self,
         old: &OldActive,
@@ -193,16 +194,21 @@ impl Fencing {
         let begun = Instant::now();
         loop {
             let step_began = Instant::now();
-            if port_state(old).await == PortState::Open
-                && let Ok(outcome @ (FenceOutcome::Fenced { .. } | FenceOutcome::Harmless(_))) =
-                    self.run_graceful_step(old, peer).await
-            {
-                let method = GRACEFUL_STEP_NAME.to_owned();
-                let outcome = Outcome::Fenced(describe(&outcome));
-                let attempts = vec![MethodAttempt { method, outcome, took: begun.elapsed() }];
-                return FenceReport { fenced_by: Some(GRACEFUL_STEP_NAME.to_owned()), attempts };
+            let outcome = match port_state(old).await {
+                PortState::Open => self.run_graceful_step(old, peer).await.ok(),
+                _ => None,
+            };
+            match outcome {
+                Some(outcome @ (FenceOutcome::Fenced { .. } | FenceOutcome::Harmless(_))) => {
+                    let method = GRACEFUL_STEP_NAME.to_owned();
+                    let outcome = Outcome::Fenced(describe(&outcome));
+                    let attempts = vec![MethodAttempt { method, outcome, took: begun.elapsed() }];
+                    let fenced_by = Some(GRACEFUL_STEP_NAME.to_owned());
+                    return FenceReport { fenced_by, attempts };
+                }
+                Some(FenceOutcome::StillStarting) if begun.elapsed() < Settings::START_TIMEOUT => {}
+                _ => drop(retry.failures.send_replace(step_began)),
             }
-            retry.failures.send_replace(step_began);
             sleep(RECONNECT_INTERVAL).await;
         }
     }

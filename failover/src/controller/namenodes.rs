@@ -33,6 +33,9 @@ pub struct NameNodes {
     pub(super) settings: Arc<DaemonSettings>,
     pub(super) options: CallOptions,
     own: NameNode,
+    /// A second client for the local NameNode. A call that times out closes its connection, so a slow
+    /// promotion must not share a connection with calls that have shorter timeouts.
+    promoted: NameNode,
     peers: Peers,
     /// The NameNodes that a breadcrumb has named but that are not in the configuration.
     former: Mutex<Vec<Arc<Peer>>>,
@@ -87,14 +90,15 @@ impl NameNodes {
         // Refused connections are not retried: a NameNode that refuses connections is not active,
         // and the health monitor checks it again.
         let once = options.clone().without_retries();
-        let own = NameNode::new(local.id.clone(), rpc_target(&local.service_address), &once);
+        let own = || NameNode::new(local.id.clone(), rpc_target(&local.service_address), &once);
         let peers = settings.peers.iter().map(|peer| Peer::new(&settings, peer.clone(), &options));
         Self {
             peers: Peers(peers.collect()),
             quorum: QuorumCheck::new(&settings, &options),
+            own: own(),
+            promoted: own(),
             settings,
             options,
-            own,
             former: Mutex::default(),
             enforcer: LeaseEnforcer::default(),
         }
@@ -170,7 +174,7 @@ impl NameNodes {
         session: Option<Arc<dyn LockSession>>,
         limit: Duration,
     ) -> Result<(), PromotionError> {
-        let status = self.own.get_service_status(limit).await;
+        let status = self.promoted.get_service_status(limit).await;
         if status.map_err(|fault| PromotionError::NotSent(fault.to_string()))?.state
             != ServiceState::Active
         {
@@ -181,7 +185,7 @@ impl NameNodes {
                        session recently enough";
             return Err(PromotionError::NotSent(why.to_owned()));
         }
-        Ok(self.own.transition_to_active(limit).await?)
+        Ok(self.promoted.transition_to_active(limit).await?)
     }
 
     /// Calls `transitionToStandby` on the local NameNode.

@@ -51,6 +51,9 @@ pub struct EvidencePolicy {
 }
 
 impl Settings {
+    /// The default of [`Self::start_patience`], which no configuration key changes.
+    pub(crate) const START_TIMEOUT: Duration = Duration::from_secs(60);
+
     /// Returns the defaults of Hadoop's ZKFC, and this project's defaults for settings that Hadoop
     /// does not have.
     pub fn new(own: ActiveNode, peers: Vec<NameNodeId>) -> Self {
@@ -61,7 +64,7 @@ impl Settings {
             graceful_fence_timeout: Duration::from_secs(5),
             new_active_timeout: Duration::from_secs(60),
             stop_timeout: Duration::from_secs(4),
-            start_patience: Duration::from_secs(60),
+            start_patience: Self::START_TIMEOUT,
             stuck_after: 3,
             flap_guard: FlapGuard::default(),
             evidence: None,

@@ -274,3 +274,20 @@ fn the_time_without_an_active_namenode_is_known_from_the_failure_to_the_promotio
     nn1.take_lock(breadcrumb("nn2", 4)).promote();
     assert_eq!(nn1.at(130).no_active_for(), None);
 }
+
+#[test]
+fn a_reactivation_covers_the_suspension_before_it() {
+    let mut harness = Harness::new(&["nn2"]);
+    harness.take_lock(None).promote();
+    for (second, is_suspended) in [(100, true), (120, false)] {
+        let now = harness.at(second).now();
+        harness.tracker.note_suspension(now, is_suspended);
+    }
+    let timeline = harness.take_lock(breadcrumb("nn1", 1)).promote();
+    assert_outage(
+        &timeline,
+        20,
+        "self-fencing had suspended nn1; the outage may have begun earlier",
+    );
+    assert_lower_bound(&timeline, 20);
+}

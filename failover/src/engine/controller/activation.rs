@@ -159,6 +159,7 @@ impl Controller {
 
     pub(super) fn write_breadcrumb(&mut self, mut activation: Activation, expected: Option<i32>) {
         activation.cleared = true;
+        self.elector.outage.has_fenced = true;
         if !self.holds_lease(&activation) {
             return self.abort_for_expired_lease();
         }
@@ -285,13 +286,16 @@ impl Controller {
             self.elector.activations.push_back(now);
         }
         self.namenode.service_state = ServiceState::Active;
+        self.namenode.reported = Some(ServiceState::Active);
         self.namenode.mismatched = false;
+        self.elector.outage.has_fenced = false;
         let is_connected = self.elector.open().is_some_and(|open| open.connected);
-        self.elector.state = match is_connected && self.holds_lease(activation) {
+        let holds_lease = self.holds_lease(activation);
+        self.elector.state = match is_connected && holds_lease {
             true => ElectorState::Active,
             false => ElectorState::Neutral,
         };
-        self.attempt_ended(match self.holds_lease(activation) {
+        self.attempt_ended(match holds_lease {
             true => Ok(()),
             false => Err("the transition has ended, but another node may have taken the lock \
                           meanwhile; run `zkfc-rs status`"

@@ -324,6 +324,7 @@ impl Controller {
         self.elector.activations.clear();
         self.elector.parent_retry.reset();
         self.elector.outage.waits_until = None;
+        self.elector.outage.has_fenced = false;
         self.elector.checks = TakeoverChecks::default();
         // During a pause, an operator may have made this NameNode active manually.
         let is_operators_choice = self.is_failover_paused()

@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::Controller;
+use super::{Controller, Task};
 use crate::engine::{Answer, Call, CallId, Fault, LockError, Reason, Refusal, RequestId, Timer};
 use crate::types::{ActiveNode, Health, NameNodeId, ServiceState};
 
@@ -157,20 +157,32 @@ impl Controller {
         };
         match decoded {
             Err(refusal) => self.end_failover(Err(refusal)),
-            Ok(node) if self.is_this_node(&node) => {
-                // A paused controller keeps the lock of a NameNode that was restarted.
-                if self.lifecycle.paused && self.namenode.reported != Some(ServiceState::Active) {
-                    return self.end_failover(Err(Refusal::Paused(node.id)));
-                }
-                self.out.explain(Reason::FailoverNotNeeded);
-                self.end_failover(Ok(()));
-            }
+            Ok(node) if self.is_this_node(&node) => self.already_holds_lock(node.id),
             Ok(node) if !self.settings.peers.contains(&node.id) => {
                 let text = format!("{node} is not configured");
                 self.end_failover(Err(Refusal::BadLock(text)));
             }
             Ok(active) => self.ask_peers_to_cede(active),
         }
+    }
+
+    /// Handles a failover to the node that holds the lock. Unlike Hadoop's ZKFC, this controller
+    /// reports success only if the NameNode is active too.
+    fn already_holds_lock(&mut self, node: NameNodeId) {
+        // A paused controller keeps the lock of a NameNode that was restarted.
+        if self.lifecycle.paused && self.namenode.reported != Some(ServiceState::Active) {
+            return self.end_failover(Err(Refusal::Paused(node)));
+        }
+        if matches!(self.work.task, Some(Task::Activate(_))) && !self.lifecycle.paused {
+            return self.set_phase(Phase::Waiting);
+        }
+        if self.namenode.is_suspended || !self.is_still_active() {
+            let why =
+                "this node holds the lock, but its NameNode is not serving; run `zkfc-rs status`";
+            return self.end_failover(Err(Refusal::NotActivated { node, why: why.to_owned() }));
+        }
+        self.out.explain(Reason::FailoverNotNeeded);
+        self.end_failover(Ok(()));
     }
 
     /// Asks all other controllers to cede. Hadoop's ZKFC asks them one after another, and gives up

@@ -55,11 +55,7 @@ impl Controller {
         match self.namenode.reported {
             None => self.out.explain(Reason::StateUnknown),
             // A NameNode can become an observer during a pause, when reports are only recorded.
-            Some(ServiceState::Observer) if self.elector.want => self.become_observer(),
-            Some(ServiceState::Observer) => {
-                self.namenode.service_state = ServiceState::Observer;
-                self.out.explain(Reason::ObserverStaysOut);
-            }
+            Some(ServiceState::Observer) => self.become_observer(),
             Some(_) => {
                 self.namenode.quit_on_bad_state = false;
                 self.join_election();

@@ -24,6 +24,9 @@ pub(super) struct Outage {
     pub(super) active_query: Option<CallId>,
     /// The deadline for the active NameNode's controller to reacquire the lock.
     pub(super) waits_until: Option<Time>,
+    /// Whether this node has fenced the old active NameNode in a takeover that it could not finish,
+    /// and has seen no other lock holder since. The fenced NameNode is expected to be silent.
+    pub(super) has_fenced: bool,
 }
 
 impl Controller {
@@ -91,6 +94,7 @@ impl Controller {
         let until = match found {
             Observed::Known(Some(_)) => Some(outage.waits_until.unwrap_or(now)),
             Observed::Known(None) => None,
+            Observed::Unknown if outage.has_fenced => None,
             // Whatever has partitioned this host may still affect the active NameNode's host.
             Observed::Unknown => {
                 outage.partition_ended.map(|at| at.after(timeout)).filter(|until| now < *until)

@@ -4,7 +4,7 @@ use bytes::Bytes;
 
 use super::{Sim, node};
 use crate::engine::{
-    ElectorState, Event, Fault, LockError, RequestId, SessionEvent, Settings, Timer,
+    ElectorState, Event, Fault, FenceOutcome, LockError, RequestId, SessionEvent, Settings, Timer,
 };
 use crate::types::{Health, ServiceState};
 
@@ -228,4 +228,19 @@ fn peers_rejoin_even_if_the_graceful_step_has_no_timeout() {
     let mut settings = Settings::new(node("nn1"), Vec::new());
     settings.graceful_fence_timeout = Duration::from_millis(i32::MAX as u64);
     assert_eq!(settings.cede_period(), Duration::from_secs(120));
+}
+
+#[test]
+fn a_node_that_is_still_fencing_reports_the_result_of_its_takeover() {
+    let mut sim = Sim::fencing();
+    sim.on(failover_request(1)).lock_data(Ok(Some(data("nn1")))).does([]);
+    sim.fenced(FenceOutcome::Failed("no route".to_owned()));
+    assert!(matches!(&sim.replies[..], [(_, Err(why))] if why.contains("could not become active")));
+}
+
+#[test]
+fn a_lock_that_names_a_standby_is_no_successful_failover() {
+    let mut sim = Sim::standby();
+    sim.on(failover_request(1)).lock_data(Ok(Some(data("nn1"))));
+    assert!(matches!(&sim.replies[..], [(_, Err(why))] if why.contains("could not become active")));
 }

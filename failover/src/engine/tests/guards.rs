@@ -200,8 +200,7 @@ fn alternating_nodes_never_count_as_flapping() {
         sim.on(Event::Health(Health::Unhealthy));
         sim.on(Event::Health(Health::Healthy));
         sim.opened(false).does(["create"]);
-        sim.created(Err(LockError::NodeExists)).transitioned(Ok(()));
-        sim.owner(Ok(Some(OTHER)));
+        sim.created(Err(LockError::NodeExists)).owner(Ok(Some(OTHER))).transitioned(Ok(()));
         sim.session(SessionEvent::LockDeleted).does(["create"]);
     }
 }

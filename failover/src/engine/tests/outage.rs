@@ -62,3 +62,12 @@ fn a_conflict_after_a_lost_response_is_resolved_by_reading_the_breadcrumb() {
         }
     }
 }
+
+#[test]
+fn a_node_that_has_fenced_the_old_namenode_does_not_wait_for_it_after_an_expiry() {
+    let mut sim = Sim::fencing();
+    sim.knows_active = true;
+    sim.fenced(FenceOutcome::Fenced { by: "sshfence".to_owned() });
+    sim.session(SessionEvent::Expired).opened(false);
+    sim.found_silence().does(["create"]);
+}

@@ -63,3 +63,10 @@ fn a_namenode_that_has_become_an_observer_during_the_pause_leaves_the_election_a
     assert!(sim.resumes().did.contains(&"close 0".to_owned()), "{:?}", sim.did);
     sim.logs("is an observer");
 }
+
+#[test]
+fn the_lock_is_reclaimed_during_a_pause_before_the_first_report_after_the_promotion() {
+    let mut sim = Sim::promoting();
+    sim.pauses().transitioned(Ok(()));
+    sim.session(SessionEvent::Expired).opened(false).does(["create"]);
+}
