@@ -205,6 +205,10 @@ impl Controller {
                 "refusing to promote the NameNode, because an invariant is violated: {broken}"
             ));
         }
+        // A transition would undo a demotion that an operator has just begun.
+        if activation.was_active && activation.was_last_active && self.is_failover_paused() {
+            return self.activated(&activation);
+        }
         self.out.explain(Reason::Activating);
         self.namenode.has_stepped_down = false;
         let call = self.out.call(Call::TransitionToActive);

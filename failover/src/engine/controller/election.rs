@@ -471,8 +471,6 @@ impl Controller {
         self.abort_release();
         if self.elector.joined_before && !self.out.has_timer(Timer::Rejoin) {
             self.join();
-        } else if self.lifecycle.paused {
-            self.stay_paused();
         }
     }
 

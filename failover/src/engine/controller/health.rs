@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use super::{Controller, Task};
-use crate::engine::{Answer, Call, ElectorState, LeaveReason, Reason, Timer};
+use crate::engine::{Answer, Call, ElectorState, LeaveReason, Reason, Refusal, Timer};
 use crate::types::{Health, ServiceState};
 
 /// The delay before a node rejoins after its NameNode reported an unexpected state.
@@ -101,6 +101,7 @@ impl Controller {
     }
 
     fn become_observer(&mut self) {
+        self.end_failover(Err(Refusal::Observer(self.settings.own.id.clone())));
         self.quit(LeaveReason::Observer);
         self.namenode.service_state = ServiceState::Observer;
         self.namenode.mismatched = false;

@@ -135,6 +135,7 @@ impl Controller {
             EngineInput::TakeoverRefused(call, why) => self.takeover_refused(call, why),
         }
         self.run_deferred();
+        self.keep_session_during_pause();
         mem::take(&mut self.out.output)
     }
 

@@ -41,11 +41,16 @@ impl Controller {
         self.stay_paused();
     }
 
-    /// Takes no action, but keeps a session open in order to detect the end of the pause.
     pub(super) fn stay_paused(&mut self) {
         self.out.explain(Reason::IdleWhilePaused);
-        if self.elector.session.is_none() && self.lifecycle.stopping.is_none() {
-            self.out.cancel_timer(Timer::Reopen);
+    }
+
+    /// Opens a session if a paused controller has none, because only a session can report the end of
+    /// the pause. This runs after every step, since many steps close the session.
+    pub(super) fn keep_session_during_pause(&mut self) {
+        let is_running = self.lifecycle.stopping.is_none() && !self.lifecycle.exited;
+        let has_session = self.elector.session.is_some() || self.out.has_timer(Timer::Reopen);
+        if self.lifecycle.paused && is_running && !has_session {
             self.open_session();
         }
     }

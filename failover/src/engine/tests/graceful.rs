@@ -103,7 +103,7 @@ fn a_pause_allows_a_planned_failover_and_nothing_after_it() {
 fn a_paused_node_that_has_ceded_still_learns_of_the_end_of_the_pause() {
     let mut sim = paused(Sim::standby());
     sim.on(Event::CedeActive { request: RequestId(1), period_ms: 500, caller: "nn2".to_owned() });
-    sim.transitioned(Ok(())).does(["close 0", "open 1", "reply"]);
+    sim.transitioned(Ok(())).does(["close 0", "reply", "open 1"]);
     sim.opened(false).does([]);
 }
 

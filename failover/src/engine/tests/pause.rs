@@ -15,7 +15,7 @@ fn reclaiming() -> Sim {
 fn the_controller_of_the_active_namenode_takes_its_lock_back_during_a_pause() {
     let mut sim = reclaiming();
     sim.crumb(Ok(Some(crumb(&node("nn1"), 2)))).does(["write crumb 2"]);
-    sim.wrote(Ok(())).transitioned(Ok(())).is(ElectorState::Active);
+    sim.wrote(Ok(())).does(["stat"]).is(ElectorState::Active);
 }
 
 #[test]
@@ -69,4 +69,11 @@ fn the_lock_is_reclaimed_during_a_pause_before_the_first_report_after_the_promot
     let mut sim = Sim::promoting();
     sim.pauses().transitioned(Ok(()));
     sim.session(SessionEvent::Expired).opened(false).does(["create"]);
+}
+
+#[test]
+fn a_paused_controller_whose_namenode_becomes_an_observer_keeps_a_session() {
+    let mut sim = Sim::fencing();
+    sim.pauses().on(Event::Reported(ServiceState::Observer));
+    assert_eq!(sim.did.last().unwrap(), "open 1");
 }
