@@ -70,6 +70,14 @@ fn a_namenode_at_a_safepoint_is_not_killed() {
 }
 
 #[test]
+fn a_slow_promotion_outlasts_its_session() {
+    assert_survived(
+        "transitions of 50 s; NameNodeDown(Active) 0..90; SessionExpired(Standby) 1..2",
+        &[("** Promoting(Standby)", 1), ("** Demoting", 0)],
+    );
+}
+
+#[test]
 fn partition_heals_during_fencing() {
     let partition = "Partitioned(Active, All, Dropped) 3..18";
     assert_survived(
@@ -190,6 +198,19 @@ schedules! {
          Dropped) 0..30",
     namenode_aborts_when_it_steps_down_at_sigterm:
         "idle; JournalNodesDown(Killed) 0..1; ControllerDown(Active, Stop) 13..30",
+    planned_failover_to_a_node_that_is_still_fencing:
+        "idle; ControllerDown(Active, Crash) 0..20; GcPause(Active) 0..20; \
+         SessionExpired(Active) 0.02..1; FailoverTo(Standby) 1..2",
+    partition_heals_while_the_old_namenode_is_busy:
+        "busy; NameNodeBusy(Active) 0..105; ControllerDown(Active, Stop) 14..41; \
+         Partitioned(Active, NameNodeHosts, InboundDropped) 26..39",
+    session_expires_just_after_a_promotion_during_a_pause:
+        "idle; NameNodeDown(Active) 0..10; Paused 0..26; SessionExpired(Standby) 0.33..0.8",
+    target_becomes_an_observer_during_a_pause:
+        "busy; Paused 0..31; FailoverTo(Standby) 5.926..6.426; Observer(Standby) 5.929..8",
+    session_expires_while_an_operator_demotes_during_a_pause:
+        "busy; Paused 0..10; ManualDemotion(Active) 2.693..4; SessionExpired(Active) 2.706..3; \
+         NameNodeFrozen(Active) 2.711..3.753",
     planned_failover_to_a_namesake:
         "idle; Renamed(Standby) 0..10; FailoverTo(Standby) 2..3",
     active_controller_returns_long_after_zookeeper_has_lost_its_data:

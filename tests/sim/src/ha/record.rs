@@ -70,6 +70,8 @@ pub(super) enum Event {
     /// `zkfc-rs confirm-fenced` reported success.
     FencingConfirmed(Role),
     Controller(Role, ControllerEvent),
+    /// The model of Hadoop's ZKFC begins an activation.
+    ReferenceHoldsLock(Role),
     /// A controller decided on a promotion although the lock or the breadcrumb was not its own.
     PromotionWithoutLock(Role),
     /// The active NameNode began to roll its edit log.
@@ -245,6 +247,15 @@ impl Record {
     pub(super) fn samples_in(&self, period: Range<Duration>) -> &[Sample] {
         let index = |time| self.samples.partition_point(|sample| sample.at < time);
         self.samples.get(index(period.start)..index(period.end)).unwrap_or_default()
+    }
+
+    /// Whether a condition holds in all samples of a period.
+    pub(super) fn holds_in(
+        &self,
+        period: Range<Duration>,
+        holds: impl Fn(&Sample) -> bool,
+    ) -> bool {
+        self.samples_in(period).iter().all(holds)
     }
 
     /// Returns the samples of this many seconds, up to and including `end`.

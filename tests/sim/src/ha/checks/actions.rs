@@ -5,7 +5,9 @@
 
 use std::time::Duration;
 
-use failover::internal::ControllerEvent::{EvidenceAccepted, LockCreated};
+use failover::internal::ControllerEvent::{
+    EpochRaised, EvidenceAccepted, LeaseReliedOn, LockCreated, PromotionDecided,
+};
 use test_support::fault::{Fault, Packets, Role};
 
 use super::exceptions::is_requested;
@@ -21,6 +23,8 @@ pub(super) const ELIGIBLE: &str = "the lock is taken only for a NameNode that co
 pub(super) const SUCCESSOR: &str = "a requested step-down needs a successor and a journal quorum";
 pub(super) const BREADCRUMB_KEPT: &str = "the breadcrumb is deleted only after a step-down";
 pub(super) const SILENCE_FIRST: &str = "evidence needs a host that has been silent";
+pub(super) const UP_TO_DATE: &str =
+    "a superseded NameNode is not promoted while it is still active";
 pub(super) const CALM: &str = "a controller does not repeat its steps without a delay";
 
 /// The time for which the fencing methods spare a starting or busy NameNode.
@@ -28,6 +32,9 @@ pub(super) const SPARED_SECONDS: u64 = 60;
 
 /// The silence that `Setting::Evidence` requires.
 pub(super) const EVIDENCE_SECONDS: u64 = 20;
+
+/// The time for which a host must respond so that the probes for evidence cannot miss it.
+const PROBE_GAP: Duration = Duration::from_millis(4800);
 
 /// The timeout of the graceful step, plus the time of an SSH login.
 const GRACEFUL_SECONDS: u64 = 7;
@@ -59,7 +66,16 @@ pub(super) fn check(run: Run<'_>, verdict: &mut Verdict) {
                     || run.recent_faults(at, 15).any(is_restart);
                 verdict.require(ONLY_ACTIVE, holds, || action.detail(role));
             }
-            Event::Controller(role, LockCreated) => action.check_lock(role, verdict),
+            Event::Controller(role, LockCreated) => {
+                action.check_lock(role, verdict);
+                action.check_superseded(role, verdict);
+            }
+            Event::Controller(role, EpochRaised) => {
+                let last = |step| run.record.last(Event::Controller(role, step), at);
+                if last(LeaseReliedOn) < last(LockCreated) {
+                    action.check_evidence(role, verdict);
+                }
+            }
             Event::Controller(role, EvidenceAccepted) => action.check_evidence(role, verdict),
             Event::Demoting(role) => action.check_step_down(role, verdict),
             _ => {}
@@ -106,7 +122,7 @@ impl Action<'_> {
     /// Whether a condition held in all samples of this many seconds before the step.
     fn has_held(self, length: u64, holds: impl Fn(&Sample) -> bool) -> bool {
         let since = self.at.checked_sub(seconds(length));
-        since.is_some_and(|since| self.run.record.samples_in(since..self.at).iter().all(holds))
+        since.is_some_and(|since| self.run.record.holds_in(since..self.at, holds))
     }
 
     /// Like [`Self::has_held`], including the sample after the step. The condition may otherwise have
@@ -141,13 +157,11 @@ impl Action<'_> {
         verdict.require(GRACEFUL_FIRST, !is_needless, || self.detail(role));
         let is_busy = |it: &Sample| it.host(role).health == Health::Busy;
         if self.has_held(GRACEFUL_SECONDS, is_busy) {
-            let mut busy = self
-                .run
-                .record
-                .samples
-                .iter()
-                .filter(|it| it.hosts.iter().any(|host| host.health == Health::Busy));
-            let holds = busy.any(|it| it.at + seconds(SPARED_SECONDS) <= self.at);
+            // A controller counts from the first busy NameNode that it had to fence.
+            let was_spared =
+                |it: &Sample| it.breadcrumb.is_some_and(|old| it.host(old).health == Health::Busy);
+            let early = Duration::ZERO..self.at.saturating_sub(seconds(SPARED_SECONDS));
+            let holds = self.run.record.samples_in(early).iter().any(was_spared);
             verdict.require(SPARED, holds, || self.detail(role));
         }
     }
@@ -187,14 +201,47 @@ impl Action<'_> {
         verdict.require(ELIGIBLE, !self.still_holds(4, is_unfit), || self.detail(role));
     }
 
+    /// Checks a lock that was taken for an active NameNode which has missed the edits of another.
+    /// The controller knows that if it has promoted the NameNode, and has seen it stay active.
+    fn check_superseded(self, role: Role, verdict: &mut Verdict) {
+        let record = self.run.record;
+        let promoting_at = |role| record.last(Event::Promoting(role), self.at);
+        let term = record.last(Event::Promoted(role), self.at).unwrap_or_default()..self.at;
+        let has_stayed_active = |it: &Sample| {
+            let is_suspended = record.is_suspended(role, it.at);
+            (it.service(role).serves_reads() && it.host(role).health == Health::Healthy
+                || is_suspended)
+                && it.host(role).accepts_demotion
+                && it.host(role).runs_zkfc_rs
+        };
+        let named = record.sample_before(self.at).and_then(|sample| sample.breadcrumb);
+        let is_void = |fault| fault == Fault::NameNodeFrozen(role) || fault == Fault::Renamed(role);
+        if named.is_some_and(|other| promoting_at(other) > promoting_at(role))
+            && record.holds_in(term.clone(), has_stayed_active)
+            && self.run.keeps_process(role, term.clone())
+            && !self.run.faults_in(term).any(is_void)
+        {
+            let decided = record.times(|it| it == Event::Controller(role, PromotionDecided));
+            let found = decided.filter(|at| *at >= self.at).find(|at| {
+                let is_active = |it: &Sample| {
+                    it.service(role).serves_reads() || it.service(role) == Service::Frozen
+                };
+                record.holds_in(self.at..*at + SAMPLE_INTERVAL, is_active)
+                    && self.run.keeps_process(role, self.at..*at + SAMPLE_INTERVAL)
+                    && !self.run.faults_in(self.at..*at).any(|it| it == Fault::ZooKeeperDataLost)
+            });
+            verdict.require(UP_TO_DATE, found.is_none(), || format!("{role:?} at {found:?}"));
+        }
+    }
+
     fn check_evidence(self, role: Role, verdict: &mut Verdict) {
         let Some(old) = self.run.record.sample_before(self.at).and_then(|it| it.breadcrumb) else {
             return;
         };
-        // The probes miss a host that responds for less than their timeout and interval.
         let samples = self.run.record.recent_samples(self.at, EVIDENCE_SECONDS);
         let responds = |it: &Sample| !is_silent_host(self.run, it, role, old);
-        let holds = !samples.windows(48).any(|window| window.iter().all(responds));
+        let gap = PROBE_GAP.div_duration_f64(SAMPLE_INTERVAL).round() as usize;
+        let holds = !samples.windows(gap).any(|window| window.iter().all(responds));
         verdict.require(SILENCE_FIRST, holds || self.may_be_outdated(1), || self.detail(old));
     }
 

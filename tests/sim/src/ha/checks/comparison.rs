@@ -155,8 +155,8 @@ pub(super) fn check(first: Run<'_>, order: u64, verdict: &mut Verdict) {
     if gross.excess_over(worst, schedule).is_some() {
         verdict.exceptions.append(&mut applicable);
     }
-    // The reference passes through the same steps, but no fault is aimed at them. The deadlines still
-    // limit the downtime.
+    // The reference passes through the same steps, but the variants hit only some of them. The
+    // deadlines still limit the downtime.
     let is_bad_luck = !tally.is_comparable()
         && harm.excess_over(worst, schedule).is_none_or(|excess| excess == NO_DOWNTIME)
         && tally.shipped <= ORDERS / 4
@@ -171,6 +171,9 @@ pub(super) fn check(first: Run<'_>, order: u64, verdict: &mut Verdict) {
 fn harm_to_reference(plan: &RunPlan, shipped: &Record, is_enough: impl Fn(Harm) -> bool) -> Harm {
     let reference = run(plan);
     let mut worst = Harm::of(&reference, ALWAYS, None);
+    if is_enough(worst) {
+        return worst;
+    }
     let variants = variants::from_diverged_positions(plan, shipped, &reference);
     // For each variant, the worst harm up to the time at which the variant begins.
     let mut before: Vec<_> = variants
@@ -193,6 +196,12 @@ fn harm_to_reference(plan: &RunPlan, shipped: &Record, is_enough: impl Fn(Harm) 
                 *before = before.worst(until(later.diverged_at));
             }
         }
+    }
+    let mut moved = variants::with_moved_faults(plan, shipped);
+    while !is_enough(worst)
+        && let Some(plan) = moved.next()
+    {
+        worst = worst.worst(Harm::of(&run(&plan), ALWAYS, None));
     }
     worst
 }

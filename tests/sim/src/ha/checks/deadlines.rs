@@ -1,6 +1,7 @@
 //! Checks that an outage ends in time whenever the state of the cluster makes a failover possible.
 //! The comparison cannot do this, because Hadoop's ZKFC never replaces a lost host.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use failover::internal::ControllerEvent::{LockCreated, PromotionDecided, SessionOpened};
@@ -105,6 +106,7 @@ impl Takeover<'_> {
         let last = |event| self.run.record.last(event, sample.at);
         if host.health == Health::Down
             && let Some(at) = last(Event::FencingConfirmed(old))
+            && self.can_use_confirmation(at..sample.at)
             // A confirmation is used after the first attempt, which may wait for SSH's timeout.
             && (at + seconds(15) <= sample.at || sample.host(self.candidate).reaches_host[old as usize])
             && self
@@ -142,6 +144,22 @@ impl Takeover<'_> {
                 host.has_sshd || self.has_hung_with_lease(sample, old)
             }
         }
+    }
+
+    /// Whether no controller can have claimed a confirmation, which is used only once, and have lost
+    /// its session or its process before it wrote the breadcrumb.
+    fn can_use_confirmation(&self, period: Range<Duration>) -> bool {
+        let is_undisturbed = |role: Role| {
+            let locked_at = self.run.record.last(Event::Controller(role, LockCreated), period.end);
+            locked_at.is_none()
+                || self.run.keeps_process(role, period.clone())
+                    && self.run.is_connected(role, period.clone())
+                    && !self
+                        .run
+                        .has_new_fault(period.clone(), |it| it == Fault::SessionExpired(role))
+        };
+        let old = self.run.record.sample_before(period.end).and_then(|it| it.breadcrumb);
+        Role::ALL.into_iter().filter(|role| Some(*role) != old).all(is_undisturbed)
     }
 
     /// Whether a NameNode had a lease when it stopped responding, and nothing else has failed since.

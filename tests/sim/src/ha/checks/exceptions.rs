@@ -31,6 +31,7 @@ pub(super) const EVIDENCE: &str = "evidence replaces fencing";
 pub(super) const AWAITED_QUORUM: &str = "a takeover waits for a journal quorum";
 pub(super) const UNLUCKY_TAKEOVER: &str = "a fault hits a short step of a takeover";
 pub(super) const HUNG_PROMOTION: &str = "a hung promotion is abandoned";
+pub(super) const LONG_HANG: &str = "a hang is noticed despite a reconnection";
 pub(super) const EARLY_RETRY: &str = "a stopped standby releases the lock at once";
 pub(super) const LOST_RELEASE: &str = "the release of the lock is lost in a partition";
 pub(super) const FLAPPING: &str = "a flapping NameNode waits";
@@ -199,9 +200,19 @@ fn for_kill(run: Run<'_>, role: Role, at: Duration) -> Option<&'static str> {
         Some(REQUESTED_FAILOVER)
     } else if has_only_breadcrumb(run, role, sample) && host.health != Health::Healthy {
         Some(UNLUCKY_TAKEOVER)
+    } else if has_hung_across_reconnection(run, role, at) {
+        Some(LONG_HANG)
     } else {
         is_early_retry(run, role, at).then_some(EARLY_RETRY)
     }
+}
+
+/// Whether a NameNode has hung for the whole timeout, during which its controller has reconnected.
+fn has_hung_across_reconnection(run: Run<'_>, role: Role, at: Duration) -> bool {
+    at.checked_sub(HANG_TIMEOUT).is_some_and(|since| {
+        run.record.holds_in(since..at, |it| it.host(role).health == Health::Hung)
+            && !run.record.holds_in(since..at, |it| it.host(role).reaches_zookeeper)
+    })
 }
 
 /// Whether a standby's controller has written the breadcrumb, but the transition has not begun.
@@ -410,9 +421,14 @@ fn is_interrupted(run: Run<'_>, sample: &Sample) -> bool {
         // Several controllers can be stopped at once, and must then agree not to fail over.
         let is_stop =
             |fault| matches!(fault, Fault::ControllerDown(other, Shutdown::Stop) if other != role);
+        // A takeover that relies on the lease begins while the old NameNode still serves.
+        let mut relied = run.record.times(|it| matches!(it, Event::Controller(_, LeaseReliedOn)));
+        let relied_at = relied.find(|time| term(run, role, at).contains(time));
+        let began =
+            relied_at.map_or(served_at, |time| served_at.min(time.saturating_sub(SAMPLE_INTERVAL)));
         (is_stuck || is_recovering(at))
             && for_event(run, at, event).is_some()
-            && run.record.samples_in(served_at..at).iter().any(has_successor)
+            && run.record.samples_in(began..at).iter().any(has_successor)
             && !run.recent_faults(at, 0).any(is_stop)
     })
 }

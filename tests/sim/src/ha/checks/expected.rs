@@ -3,7 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use super::{actions, comparison, deadlines, election, exceptions, leases, outcomes, properties};
+use super::{
+    actions, comparison, deadlines, election, exceptions, leases, lock, outcomes, properties,
+};
 
 /// The usual counts in 10,000 random seeds.
 #[derive(Clone, Copy, Debug)]
@@ -30,6 +32,7 @@ pub const EXPECTED: Expected = Expected {
         (exceptions::LOST_RELEASE, 2),
         (exceptions::EARLY_RETRY, 5),
         (exceptions::HUNG_PROMOTION, 12),
+        (exceptions::LONG_HANG, 2),
         (exceptions::UNLUCKY_TAKEOVER, 3),
         (exceptions::AWAITED_QUORUM, 3),
         (exceptions::INTERRUPTED, 140),
@@ -53,6 +56,11 @@ pub const EXPECTED: Expected = Expected {
         (actions::SILENCE_FIRST, 160),
         (actions::CALM, 10000),
         (outcomes::TRUE_HISTORY, 10000),
+        (actions::UP_TO_DATE, 10),
+        (outcomes::HANDED_OVER, 10),
+        (lock::ACTIVE_FIRST, 10),
+        (lock::READY_FIRST, 10),
+        (lock::RELEASED, 10),
         (leases::NEEDED, 210),
         (election::LOCK_KEPT, 1800),
         (election::RECLAIMS, 470),

@@ -4,13 +4,13 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use failover::internal::ControllerEvent::{EpochRaised, SessionOpened};
+use failover::internal::ControllerEvent::{EpochRaised, PromotionDecided, SessionOpened};
 use test_support::fault::JournalEvent::IsolatedWithActive;
 use test_support::fault::{Fault, Role, Setting};
 
 use super::{Run, Verdict, seconds};
 use crate::ha::fault_traits::traits;
-use crate::ha::record::{Event, Health, Sample, Service};
+use crate::ha::record::{Event, Health, SAMPLE_INTERVAL, Sample, Service};
 use crate::ha::topology::longest_session_timeout;
 
 pub(super) const EXPIRES: &str = "an isolated NameNode is suspended in time";
@@ -68,7 +68,10 @@ pub(super) fn must_have_lease(run: Run<'_>, holder: Role, at: Duration) -> bool 
         .record
         .times(is_new_session)
         .any(|opened| (opened + expiry / 2..opened + expiry + seconds(7)).contains(&at));
+    // A reactivation writes a new breadcrumb, and the lease record follows a few milliseconds later.
+    let reactivated_at = run.record.last(Event::Controller(holder, PromotionDecided), at);
     (holder == Role::Active || !before.is_empty())
+        && reactivated_at.is_none_or(|time| time + SAMPLE_INTERVAL * 2 < at)
         && !has_gap
         && before.iter().all(is_serving)
         && supports(holder)

@@ -7,6 +7,7 @@ mod election;
 mod exceptions;
 mod expected;
 mod leases;
+mod lock;
 mod outcomes;
 mod properties;
 mod variants;
@@ -15,7 +16,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
-use test_support::fault::Fault;
+use test_support::fault::{Fault, Role};
 use test_support::schedule::Schedule;
 
 use super::impact::Impact;
@@ -25,6 +26,9 @@ use super::topology::Daemons;
 use crate::Violation;
 
 pub use expected::{EXPECTED, Expected};
+
+/// The time within which a controller is connected again after a fault has ended.
+const RECONNECT_TIMEOUT: Duration = seconds(12);
 
 /// The result of checking one schedule.
 #[derive(Debug, Default)]
@@ -72,6 +76,7 @@ pub fn rejudge(schedule: &Schedule, order: u64, passed: Option<Impact>) -> Verdi
         properties::check,
         actions::check,
         election::check,
+        lock::check,
         leases::check,
         outcomes::check,
         deadlines::check,
@@ -119,6 +124,32 @@ impl Run<'_> {
     /// Returns the faults that were in effect during this many seconds before `end`.
     fn recent_faults(self, end: Duration, length: u64) -> impl Iterator<Item = Fault> {
         self.faults_in(end.saturating_sub(seconds(length))..end)
+    }
+
+    /// Whether a fault that matches begins during a period.
+    fn has_new_fault(self, period: Range<Duration>, matches: impl Fn(Fault) -> bool) -> bool {
+        self.schedule.faults.iter().any(|it| period.contains(&it.1.start) && matches(it.0))
+    }
+
+    /// Whether one controller process has run on a host throughout a period.
+    fn keeps_process(self, role: Role, period: Range<Duration>) -> bool {
+        let first = self.record.samples_in(period.clone()).first();
+        let process = first.and_then(|sample| sample.host(role).controller);
+        process.is_some() && self.record.holds_in(period, |it| it.host(role).controller == process)
+    }
+
+    /// Whether ZooKeeper receives a host's requests promptly throughout a period. After a fault of
+    /// the connection, TCP or the client may wait for several seconds.
+    fn is_connected(self, role: Role, period: Range<Duration>) -> bool {
+        use Fault::*;
+        let period = period.start.saturating_sub(RECONNECT_TIMEOUT)..period.end;
+        let is_disturbing = |fault| match fault {
+            Partitioned(host, ..) | Reconnection(host) | ResponseLost(host) => host == role,
+            FalseExpiry(host) | SlowNetwork(host) | NotificationLost(host) => host == role,
+            ZooKeeperDown(_) | ZooKeeperServerDown(_) | ZooKeeperDataLost | Journal(_) => true,
+            _ => false,
+        };
+        !self.faults_in(period).any(is_disturbing)
     }
 }
 

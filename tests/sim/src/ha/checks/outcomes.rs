@@ -6,15 +6,18 @@ use std::time::Duration;
 use test_support::fault::{Fault, Role, Shutdown};
 use test_support::schedule::TimedFault;
 
+use super::exceptions::is_requested;
 use super::{Run, Verdict, seconds};
 use crate::ha::record::{Event, Sample, Service};
 use crate::ha::topology::longest_session_timeout;
 
 pub(super) const PLANNED: &str = "a planned failover reaches its target";
 pub(super) const PROMPT: &str = "a ready standby takes over promptly";
+pub(super) const HANDED_OVER: &str = "a promotion follows a requested step-down at once";
 pub(super) const KEPT: &str = "a fault of ZooKeeper leaves the active NameNode alone";
 pub(super) const EXITS: &str = "a controller exits soon after a signal";
-pub(super) const TRUE_SUCCESS: &str = "a planned failover reports success only for the lock holder";
+pub(super) const TRUE_SUCCESS: &str =
+    "a planned failover reports success only for an active NameNode";
 pub(super) const TRUE_HISTORY: &str = "the history reports no outage that is longer than the run";
 
 /// The time after which an earlier fault no longer delays anything. For two session timeouts after a
@@ -33,11 +36,19 @@ pub(super) fn check(run: Run<'_>, verdict: &mut Verdict) {
         check_exit(run, timed, verdict);
     }
     for &(at, event) in &run.record.events {
+        if let Event::Demoted(role) = event {
+            check_successor(run, role, at, verdict);
+        }
         let Event::FailoverSucceeded(target) = event else { continue };
         let requests = run.schedule.faults.iter().filter(|it| it.0 == Fault::FailoverTo(target));
         let since = requests.map(|timed| timed.1.start).min().unwrap_or_default();
         let samples = run.record.samples_in(since.saturating_sub(seconds(1))..at + seconds(1));
-        let has_held = samples.iter().any(|sample| sample.lock_holder == Some(target))
+        let is_active = |it: &Sample| {
+            it.lock_holder == Some(target)
+                && (!matches!(it.service(target), Service::Down | Service::Standby)
+                    || !it.host(target).runs_zkfc_rs)
+        };
+        let has_held = samples.iter().any(is_active)
             || run.record.last(Event::Promoted(target), at) >= Some(since);
         verdict.require(TRUE_SUCCESS, has_held, || format!("{target:?} at {at:?}"));
     }
@@ -45,6 +56,37 @@ pub(super) fn check(run: Run<'_>, verdict: &mut Verdict) {
         // Only the promotion during the setup precedes the schedule.
         let holds = outage <= run.record.duration();
         verdict.require(TRUE_HISTORY, holds, || format!("an outage of {outage:?}"));
+    }
+}
+
+/// Checks a step-down on request while all other NameNodes could take over. Unlike the other checks
+/// in this file, it allows earlier faults and requests, whose delays must not apply.
+fn check_successor(run: Run<'_>, role: Role, demoted_at: Duration, verdict: &mut Verdict) {
+    let record = run.record;
+    let Some(began) = record.last(Event::Demoting(role), demoted_at) else { return };
+    let before = began.saturating_sub(seconds(2))..began;
+    let period = before.start..demoted_at + seconds(3);
+    let is_ready = |other: Role| {
+        run.keeps_process(other, period.clone())
+            && record.holds_in(period.clone(), |it| {
+                it.host(other).can_become_active() && it.host(other).supports_leases
+            })
+    };
+    let is_request = |fault| matches!(fault, Fault::FailoverTo(_) | Fault::ControllerDown(..));
+    let requests = run.recent_faults(began, 0).filter(|fault| is_request(*fault)).count();
+    if is_requested(run, role, began)
+        && requests == 1
+        && !record.events.contains(&(began, Event::DemotedByOperator(role)))
+        && record.holds_in(before.clone(), |it| it.lock_holder == Some(role))
+        && run.keeps_process(role, before)
+        && !run.has_new_fault(began..period.end, |_| true)
+        && !run.faults_in(period.clone()).any(|fault| fault == Fault::HadoopController(role))
+        && run.schedule.roles().iter().all(|it| run.is_connected(*it, period.clone()))
+        && run.schedule.roles().iter().all(|it| *it == role || is_ready(*it))
+    {
+        let mut promotions = record.times(|event| matches!(event, Event::Promoting(_)));
+        let holds = promotions.any(|at| (began..period.end).contains(&at));
+        verdict.require(HANDED_OVER, holds, || format!("{role:?} at {demoted_at:?}"));
     }
 }
 

@@ -182,7 +182,10 @@ fn check_watches(run: Run<'_>, verdict: &mut Verdict) {
                 // The session of the previous process still looks like a member of the election.
                 ControllerDown(other, _) => other == role && is_recent(fault, 14),
                 SessionExpired(other) | Reconnection(other) | ResponseLost(other) => {
-                    other == role && is_recent(fault, 6)
+                    // After an outage, a standby polls the lock while it leaves it to the active
+                    // NameNode. On a slow network, a poll takes more than a second.
+                    let length = if is_recent(SlowNetwork(role), 2) { 26 } else { 6 };
+                    other == role && is_recent(fault, length)
                 }
                 other => !matches!(other, FailoverTo(_) | SlowNetwork(_)),
             };

@@ -6,12 +6,14 @@
 
 use std::time::Duration;
 
+use failover::internal::ControllerEvent::{LockCreated, PromotionDecided};
 use test_support::fault::{Fault, Role};
 use test_support::schedule::{Schedule, TimedFault};
 
 use crate::ha::fault_traits::{Length, traits};
-use crate::ha::record::{Event, Record, Service};
-use crate::ha::run::RunPlan;
+use crate::ha::record::{Event, Loss, Record, Sample, Service};
+use crate::ha::run::{RunPlan, run};
+use crate::ha::topology::longest_session_timeout;
 use crate::seed::Seed;
 
 /// A transition that begins within this time after a fault was decided before the fault, unless the
@@ -23,6 +25,9 @@ const LEAD_TIME: Duration = Duration::from_secs(1);
 
 /// The time by which Hadoop's ZKFC may begin a promotion later than `zkfc-rs` does.
 const LATER_PROMOTION: Duration = Duration::from_secs(4);
+
+/// The time by which a fault may be moved. It is half of the downtime that `zkfc-rs` may add anyway.
+const MAX_SHIFT: Duration = Duration::from_secs(5);
 
 /// A run of the reference from the position of `zkfc-rs`.
 pub(super) struct Variant {
@@ -64,15 +69,92 @@ pub(super) fn from_diverged_positions(
             if plan.schedule.faults.iter().any(is_trigger) { at } else { at + DECISION_DELAY };
         let position = Position::of(shipped, at, decided_until);
         let is_diverged = position.failover_began.is_some()
-            || position != Position::of(reference, at, decided_until);
+            || position != Position::of(reference, at, decided_until)
+            || has_orphaned_lock(plan, reference, at);
         is_diverged.then(|| position.variant(plan, at))
     };
-    plan.schedule
-        .faults
-        .iter()
-        .filter(|timed| !timed.1.start.is_zero())
-        .filter_map(|timed| variant(timed.1.start))
-        .collect()
+    later_starts(plan).filter_map(variant).collect()
+}
+
+fn later_starts(plan: &RunPlan) -> impl Iterator<Item = Duration> {
+    plan.schedule.faults.iter().map(|timed| timed.1.start).filter(|at| !at.is_zero())
+}
+
+/// Whether the lock belongs to a process that has exited. A failover is then on its way, and may
+/// happen to move the active role away from the next fault.
+fn has_orphaned_lock(plan: &RunPlan, reference: &Record, at: Duration) -> bool {
+    let since = at.saturating_sub(longest_session_timeout(&plan.schedule));
+    let Some(now) = reference.sample_before(at) else { return false };
+    now.lock_holder.is_some_and(|holder| {
+        !reference
+            .holds_in(since..at, |it| it.host(holder).controller == now.host(holder).controller)
+    })
+}
+
+/// For each fault that has hit `zkfc-rs` on its way to a promotion, returns a plan in which that
+/// fault hits the reference at the same step. The later faults move with it.
+pub(super) fn with_moved_faults(plan: &RunPlan, shipped: &Record) -> impl Iterator<Item = RunPlan> {
+    later_starts(plan).filter_map(move |at| {
+        let step = Step::of(shipped, at)?;
+        let mut pilot = RunPlan { cutoff: at + MAX_SHIFT, ..plan.clone() };
+        pilot.schedule.faults.retain(|timed| timed.1.start < at);
+        let start = step.time_in(&run(&pilot), at).filter(|it| it.abs_diff(at) <= MAX_SHIFT)?;
+        let mut moved = plan.clone();
+        for TimedFault(_, span) in moved.schedule.faults.iter_mut().filter(|it| it.1.start >= at) {
+            *span = span.start + start - at..span.end + start - at;
+        }
+        Some(moved)
+    })
+}
+
+/// The point that a failover has reached before the promotion.
+#[derive(Clone, Copy)]
+enum Step {
+    /// No NameNode is active, and no controller has taken the lock yet.
+    Vacancy,
+    /// A controller has taken the lock, or has killed the old NameNode, this long ago. The event is
+    /// the one that marks this step in a run of the reference.
+    After(Event, Duration),
+}
+
+impl Step {
+    fn of(record: &Record, at: Duration) -> Option<Self> {
+        let is_step = |event| {
+            matches!(
+                event,
+                Event::Controller(_, LockCreated)
+                    | Event::Lost(_, Loss::KilledOverSsh)
+                    | Event::Controller(_, PromotionDecided)
+            )
+        };
+        let last = record.events.iter().rfind(|(time, event)| *time <= at && is_step(*event));
+        match last {
+            Some((_, Event::Controller(_, PromotionDecided))) | None => {
+                record.sample_before(at).filter(|it| is_vacant(it)).map(|_| Self::Vacancy)
+            }
+            Some(&(time, Event::Controller(role, _))) => {
+                Some(Self::After(Event::ReferenceHoldsLock(role), at - time))
+            }
+            Some(&(time, event)) => Some(Self::After(event, at - time)),
+        }
+    }
+
+    /// Returns the time at which another run is at this step, choosing the occurrence next to `at`.
+    fn time_in(self, record: &Record, at: Duration) -> Option<Duration> {
+        let times: Vec<_> = match self {
+            Self::Vacancy => {
+                record.samples.iter().filter(|it| is_vacant(it)).map(|it| it.at).collect()
+            }
+            Self::After(step, delay) => {
+                record.times(|event| event == step).map(|time| time + delay).collect()
+            }
+        };
+        times.into_iter().min_by_key(|time| time.abs_diff(at))
+    }
+}
+
+fn is_vacant(sample: &Sample) -> bool {
+    !sample.is_available() && !sample.services.contains(&Service::Changing)
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -91,6 +173,7 @@ impl Position {
         let (mut active, mut previous, mut failover_began) = (Role::Active, Role::Active, None);
         for (time, event) in record.events.iter().take_while(|(time, _)| *time < decided_until) {
             match *event {
+                Event::Demoting(role) if is_demoted_at_restart(record, role, *time) => {}
                 Event::Demoting(_) if at < *time + Duration::from_secs(5) => {
                     (active, failover_began) = (other_than(previous), Some(*time))
                 }
@@ -141,7 +224,13 @@ impl Position {
         // A NameNode that is needed to reach the position goes down afterwards.
         let end = plan.schedule.end().max(counts_from) + LEAD_TIME;
         for role in self.down.iter().copied().filter(|role| *role != self.active) {
-            if role == plan.first_active {
+            let stays_down = |TimedFault(fault, span): &TimedFault| {
+                span.start == counts_from
+                    && [Fault::PowerLoss(role), Fault::NameNodeDown(role)].contains(fault)
+            };
+            if plan.schedule.faults.iter().any(stays_down) {
+                // The fault that has stopped the NameNode continues, and restarts it at its end.
+            } else if role == plan.first_active {
                 plan.schedule.faults.push(TimedFault(Fault::NameNodeDown(role), counts_from..end));
             } else if plan.schedule.roles().contains(&role) {
                 plan.dead.push(role);
@@ -149,6 +238,16 @@ impl Position {
         }
         Variant { plan, diverged_at: at, counts_from }
     }
+}
+
+/// Whether Hadoop's ZKFC has demoted its NameNode because it found the lock of the previous process.
+/// No failover begins until that lock expires.
+fn is_demoted_at_restart(record: &Record, role: Role, at: Duration) -> bool {
+    let is_restarted = record
+        .samples_in(at..at + Duration::from_secs(1))
+        .iter()
+        .all(|it| it.lock_holder == Some(role) && it.host(role).controller.is_some());
+    is_restarted && record.sample_before(at).is_some_and(|it| !it.host(role).runs_zkfc_rs)
 }
 
 fn other_than(role: Role) -> Role {

@@ -12,7 +12,7 @@ use crate::seed::Seed;
 type Theme = fn(&mut Seed, &mut Schedule);
 
 /// The themes, each with its weight.
-const THEMES: [(usize, Theme); 12] = [
+const THEMES: [(usize, Theme); 19] = [
     (8, split_links),
     (6, lost_enforcer),
     (5, obstructed_request),
@@ -25,6 +25,13 @@ const THEMES: [(usize, Theme); 12] = [
     (2, renamed_namenodes),
     (1, hung_without_ssh),
     (1, reverted_disk),
+    (2, lost_data),
+    (2, paused_holder),
+    (2, paused_successor),
+    (3, uneven_return),
+    (1, standby_in_safe_mode),
+    (1, confirmation),
+    (1, hadoop_successor),
 ];
 
 const ISOLATED: Fault = partition(Peers::All);
@@ -325,4 +332,91 @@ fn reverted_disk(seed: &mut Seed, schedule: &mut Schedule) {
         let fault = Fault::Partitioned(*role, Peers::QuorumHost(0), Packets::Rejected);
         add(schedule, fault, start + healed, length - healed);
     }
+}
+
+/// ZooKeeper loses its data while the active NameNode's controller cannot restore the znodes.
+fn lost_data(seed: &mut Seed, schedule: &mut Schedule) {
+    let obstacle = seed.pick(&[
+        Fault::ControllerDown(Role::Active, Shutdown::Crash),
+        Fault::ControllerFrozen(Role::Active),
+        partition(Peers::ZooKeeper),
+    ]);
+    add(schedule, obstacle, Duration::ZERO, seed.millis(10_000, 40_000));
+    add(schedule, Fault::ZooKeeperDataLost, seed.millis(1, 2000), seed.millis(500, 20_000));
+}
+
+/// During a pause, the lock's holder has to check or retake its lock, after its NameNode may have
+/// lost the active role.
+fn paused_holder(seed: &mut Seed, schedule: &mut Schedule) {
+    use Fault::*;
+    let role = Role::Active;
+    let changed = seed.millis(2000, 4000);
+    let change = seed.pick(&[ManualDemotion(role), NameNodeDown(role), NameNodeUnhealthy(role)]);
+    add(schedule, change, changed, seed.millis(500, 3000));
+    let fault = seed.pick(&[
+        SessionExpired(role),
+        Reconnection(role),
+        ControllerDown(role, Shutdown::Reload),
+        FailoverTo(role),
+    ]);
+    let longest_ms = seed.pick(&[1000, 10_000]);
+    add(schedule, fault, changed + seed.millis(0, longest_ms), length(seed, fault));
+    let length = schedule.end() + seed.millis(3000, 10_000);
+    add(schedule, Paused, Duration::ZERO, length);
+}
+
+/// During a pause, an operator requests a failover to a standby that may have left the election.
+fn paused_successor(seed: &mut Seed, schedule: &mut Schedule) {
+    use Fault::*;
+    let role = Role::Standby;
+    let fault = seed.pick(&[
+        Observer(role),
+        SessionExpired(role),
+        ControllerDown(role, Shutdown::Reload),
+        NameNodeDown(role),
+    ]);
+    let length = seed.millis(500, 12_000);
+    add(schedule, fault, seed.millis(1000, 2000), length);
+    add(schedule, FailoverTo(role), seed.millis(7000, 12_000), Duration::from_secs(1));
+    let length = schedule.end() + seed.millis(5000, 25_000);
+    add(schedule, Paused, Duration::ZERO, length);
+}
+
+/// All sessions expire in a partition, which ends for the standbys before it ends for the active
+/// NameNode's host.
+fn uneven_return(seed: &mut Seed, schedule: &mut Schedule) {
+    let length = seed.millis(12_000, 25_000);
+    for role in &schedule.roles()[1..] {
+        let fault = Fault::Partitioned(*role, Peers::ZooKeeper, Packets::Dropped);
+        add(schedule, fault, Duration::ZERO, length);
+    }
+    let length = length + seed.millis(1000, 14_000);
+    add(schedule, partition(Peers::ZooKeeper), Duration::ZERO, length);
+    if seed.percent(40) {
+        add(schedule, partition(Peers::NameNodeHosts), Duration::ZERO, length);
+    }
+}
+
+/// The active NameNode fails while only one of two standbys could accept writes.
+fn standby_in_safe_mode(seed: &mut Seed, schedule: &mut Schedule) {
+    schedule.has_third_namenode = true;
+    let fault = seed.pick(&FAILURES)(seed, Role::Active);
+    add(schedule, fault, seed.millis(5000, 7000), seed.millis(15_000, 30_000));
+    add_background(schedule, Fault::SafeMode(seed.pick(&[Role::Standby, Role::Third])));
+}
+
+/// Only an operator's confirmation allows a failover. It comes during an attempt or between two.
+fn confirmation(seed: &mut Seed, schedule: &mut Schedule) {
+    add(schedule, Fault::PowerLoss(Role::Active), seed.millis(4000, 6000), Duration::from_secs(95));
+    add(schedule, Fault::FencingConfirmed, seed.millis(5000, 45_000), Duration::from_secs(1));
+    add_background(schedule, Fault::Reconfigured(Role::Active, Setting::NoSelfFencing));
+}
+
+/// A stopping controller asks Hadoop's ZKFC to take over, which gives up if a controller is down.
+fn hadoop_successor(seed: &mut Seed, schedule: &mut Schedule) {
+    schedule.has_third_namenode = true;
+    let stop = Fault::ControllerDown(Role::Active, Shutdown::Stop);
+    add(schedule, stop, seed.millis(6000, 8000), seed.millis(5000, 20_000));
+    add_background(schedule, Fault::HadoopController(Role::Standby));
+    add_background(schedule, Fault::ControllerDown(Role::Third, Shutdown::Crash));
 }

@@ -13,8 +13,9 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::calls::{self, PROMOTION_TIMEOUT};
-use crate::ha::record;
-use crate::ha::topology::CONTROLLER_PORT;
+use crate::ha::kernel;
+use crate::ha::record::{self, Event};
+use crate::ha::topology::{CONTROLLER_PORT, role_of};
 
 const RETRIES: u32 = 3;
 const REJOIN_DELAY: Duration = Duration::from_secs(1);
@@ -213,6 +214,9 @@ impl Elector {
     }
 
     async fn become_active(&mut self) -> Step {
+        if let Some(role) = role_of(kernel::current_host()) {
+            record::silent_event(Event::ReferenceHoldsLock(role));
+        }
         let result = self.fence_and_promote().await;
         record::note(format_args!("activation: {result:?}"));
         self.attempts.send_replace(result.is_ok());

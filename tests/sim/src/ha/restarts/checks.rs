@@ -19,6 +19,9 @@ const REFERENCE_ORDERS: u64 = 12;
 /// The time for which a call from the writer counts as evidence that the writer reaches a node.
 const EVIDENCE_TTL: Duration = Duration::from_millis(1200);
 
+/// The longest time for which a packet is on its way.
+const MAX_LATENCY: Duration = Duration::from_millis(200);
+
 /// The time for which the writer keeps an unused connection.
 const MAX_IDLE: Duration = Duration::from_secs(11);
 
@@ -218,7 +221,8 @@ fn split_brain(schedule: &Schedule, record: &Record) -> Option<Violation> {
     Some(Violation::new("two NameNodes never serve", format!("both serve at {:?}", sample.at)))
 }
 
-/// Finds a yes from `ok-to-stop` although another node was unusable throughout its last poll.
+/// Finds a yes from `ok-to-stop` although another node was unusable throughout its last poll, or was
+/// already partitioned from the writer when the command began.
 fn wrong_yes(schedule: &Schedule, record: &Record) -> Option<Violation> {
     let sample = |at: Duration| (at.as_millis() / SAMPLE_INTERVAL.as_millis()) as usize;
     let is_role_change =
@@ -234,7 +238,7 @@ fn wrong_yes(schedule: &Schedule, record: &Record) -> Option<Violation> {
         let is_partitioned = |other| {
             schedule.faults.iter().any(|TimedFault(fault, span)| {
                 separates_first_writer(*fault, other)
-                    && span.start + EVIDENCE_TTL < begun
+                    && (span.start + EVIDENCE_TTL < begun || span.start + MAX_LATENCY + took < *at)
                     && *at < span.end
             })
         };
