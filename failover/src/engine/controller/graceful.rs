@@ -169,14 +169,15 @@ impl Controller {
     /// Handles a failover to the node that holds the lock. Unlike Hadoop's ZKFC, this controller
     /// reports success only if the NameNode is active too.
     fn already_holds_lock(&mut self, node: NameNodeId) {
+        let is_active = self.namenode.reported == Some(ServiceState::Active);
         // A paused controller keeps the lock of a NameNode that was restarted.
-        if self.lifecycle.paused && self.namenode.reported != Some(ServiceState::Active) {
+        if self.lifecycle.paused && !is_active {
             return self.end_failover(Err(Refusal::Paused(node)));
         }
         if matches!(self.work.task, Some(Task::Activate(_))) && !self.lifecycle.paused {
             return self.set_phase(Phase::Waiting);
         }
-        if self.namenode.is_suspended || !self.is_still_active() {
+        if self.namenode.is_suspended || !is_active {
             let why =
                 "this node holds the lock, but its NameNode is not serving; run `zkfc-rs status`";
             return self.end_failover(Err(Refusal::NotActivated { node, why: why.to_owned() }));
