@@ -211,6 +211,8 @@ schedules! {
     session_expires_while_an_operator_demotes_during_a_pause:
         "busy; Paused 0..10; ManualDemotion(Active) 2.693..4; SessionExpired(Active) 2.706..3; \
          NameNodeFrozen(Active) 2.711..3.753",
+    planned_failover_to_a_restarted_namenode_just_after_a_pause:
+        "idle; Paused 0..22.525; NameNodeDown(Active) 6..17; FailoverTo(Active) 22.545..23",
     planned_failover_to_a_namesake:
         "idle; Renamed(Standby) 0..10; FailoverTo(Standby) 2..3",
     active_controller_returns_long_after_zookeeper_has_lost_its_data:

@@ -415,8 +415,14 @@ fn is_interrupted(run: Run<'_>, sample: &Sample) -> bool {
     let has_completed = events.clone().any(|(_, event)| matches!(event, Event::Promoted(_)));
     !has_completed && events.any(|&(at, event)| {
         let (Event::Lost(role, _) | Event::Demoting(role)) = event else { return false };
+        // A frozen successor may have run again between the last sample and the step-down.
+        let next = run.record.samples_in(at..at + SAMPLE_INTERVAL).first();
         let has_successor = |it: &Sample| {
-            Role::ALL.into_iter().any(|other| other != role && looks_ready(it.host(other)))
+            Role::ALL.into_iter().filter(|other| *other != role).any(|other| {
+                let host = it.host(other);
+                let runs_next = next.is_some_and(|next| next.host(other).runs_zkfc_rs);
+                looks_ready(&HostState { runs_zkfc_rs: host.runs_zkfc_rs || runs_next, ..*host })
+            })
         };
         // Several controllers can be stopped at once, and must then agree not to fail over.
         let is_stop =
