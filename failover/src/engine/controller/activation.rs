@@ -233,7 +233,10 @@ impl Controller {
     fn promoted(&mut self, activation: &Activation, result: Result<(), String>) {
         self.namenode.responsive_from = self.out.now;
         match result {
-            Ok(()) => self.activated(activation),
+            Ok(()) => {
+                self.namenode.reported = Some(ServiceState::Active);
+                self.activated(activation);
+            }
             Err(why) => {
                 // Release the lock before the demotion, because that call may hang and other nodes
                 // must not wait for it. The demotion is needed because the NameNode may have become
@@ -290,7 +293,6 @@ impl Controller {
             self.elector.activations.push_back(now);
         }
         self.namenode.service_state = ServiceState::Active;
-        self.namenode.reported = Some(ServiceState::Active);
         self.namenode.mismatched = false;
         self.elector.outage.has_fenced = false;
         let is_connected = self.elector.open().is_some_and(|open| open.connected);

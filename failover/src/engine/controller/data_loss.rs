@@ -38,9 +38,8 @@ impl Controller {
     /// Handles a missing breadcrumb. Either no NameNode was active, or ZooKeeper was cleared.
     pub(super) fn no_breadcrumb(&mut self, activation: Activation) {
         // If two NameNodes are active, their controllers must not both yield the lock to each
-        // other. The NameNode without the lock becomes standby. The last report may be older than a
-        // confirmed demotion.
-        if self.namenode.reported == Some(ServiceState::Active) && self.is_still_active() {
+        // other. The NameNode without the lock becomes standby.
+        if self.namenode.reported == Some(ServiceState::Active) {
             return self.no_node_to_fence(activation);
         }
         self.find_active(activation);

@@ -158,7 +158,7 @@ impl Controller {
             return;
         }
         if self.is_held_by_pause() {
-            return self.stay_paused();
+            return self.out.explain(Reason::IdleWhilePaused);
         }
         self.elector.want = true;
         self.elector.joined_before = true;

@@ -27,7 +27,7 @@ impl Controller {
     /// Joins or leaves the election, depending on the health (`recheckElectability`).
     pub(super) fn recheck(&mut self) {
         if self.is_held_by_pause() {
-            return self.stay_paused();
+            return self.out.explain(Reason::IdleWhilePaused);
         }
         if let Some(until) = self.elector.delay_until.filter(|until| self.out.now < *until) {
             if self.namenode.health == Health::Healthy {
@@ -155,6 +155,7 @@ impl Controller {
 
     pub(super) fn report_demotion(&mut self, result: &Result<(), String>) {
         if result.is_ok() {
+            self.namenode.reported = Some(ServiceState::Standby);
             self.note_confirmed_state(ServiceState::Standby);
         }
         self.out.explain(match result {

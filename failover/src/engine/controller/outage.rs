@@ -24,8 +24,9 @@ pub(super) struct Outage {
     pub(super) active_query: Option<CallId>,
     /// The deadline for the active NameNode's controller to reacquire the lock.
     pub(super) waits_until: Option<Time>,
-    /// Whether this node has fenced the old active NameNode in a takeover that it could not finish,
-    /// and has seen no other lock holder since. The fenced NameNode is expected to be silent.
+    /// Whether an activation that this node could not finish has made sure that no other NameNode
+    /// is active, and no other lock holder has appeared since. A silent NameNode is then no reason
+    /// to wait.
     pub(super) has_fenced: bool,
 }
 

@@ -38,10 +38,6 @@ impl Controller {
         self.out.note(Note::NotReclaimingDuringPause);
         self.lifecycle.has_failed_to_reclaim = true;
         self.reset();
-        self.stay_paused();
-    }
-
-    pub(super) fn stay_paused(&mut self) {
         self.out.explain(Reason::IdleWhilePaused);
     }
 

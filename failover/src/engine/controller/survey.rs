@@ -94,7 +94,7 @@ impl Controller {
         }
         // A pause may have begun during the survey.
         if self.is_held_by_pause() {
-            return self.stay_paused();
+            return self.out.explain(Reason::IdleWhilePaused);
         }
         self.create_lock();
     }
