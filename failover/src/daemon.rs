@@ -382,9 +382,9 @@ async fn bind_rpc(
     let protocol = ZkfcProtocol::new(Arc::new(handle.clone()), admins);
     let reporter = Arc::clone(reports);
     let protocol = protocol.reporting(Arc::clone(reports) as Arc<dyn Reports>);
-    let protocol: Arc<dyn Protocol> = Arc::new(protocol.with_report_additions(move || {
+    let protocol: Arc<dyn Protocol> = Arc::new(protocol.with_report_additions(move |wants_test| {
         let reporter = Arc::clone(&reporter);
-        Box::pin(async move { reporter.additions().await })
+        Box::pin(async move { reporter.additions(wants_test).await })
     }));
     let address = resolve(&settings.rpc_bind, ZKFC_PORT).await?;
     let bound = Server::bind(address, options, vec![protocol]).await;

@@ -1,7 +1,7 @@
 use futures_util::future::join_all;
 use hadoop_common::conf::Configuration;
 
-use crate::fence::{CheckResult, CheckState, FenceTarget, Fencer};
+use crate::fence::{CheckResult, CheckState, FenceTarget, Fencer, OPTIONAL_TOOL};
 use crate::settings::{NameNodeSettings, NameserviceSettings};
 use crate::types::NameNodeId;
 
@@ -20,15 +20,31 @@ impl TargetCheck {
         self.working_method().is_some()
     }
 
-    /// Returns the first method that would work.
+    /// Returns the first method without a failed check.
     pub(crate) fn working_method(&self) -> Option<&str> {
+        self.first_method_without(|row| row.state == CheckState::Bad)
+    }
+
+    /// Returns the first method for which every check was run and has passed.
+    pub(crate) fn verified_method(&self) -> Option<&str> {
+        self.first_method_without(is_unverified)
+    }
+
+    /// Returns the check that could not be run, if no method is known to work or to fail.
+    pub(crate) fn open_question(&self) -> Option<&CheckResult> {
+        let method = self.working_method().filter(|_| self.verified_method().is_none())?;
+        self.rows.iter().flatten().find(|row| row.method == method && is_unverified(row))
+    }
+
+    fn first_method_without(&self, has_fault: fn(&CheckResult) -> bool) -> Option<&str> {
         let rows = self.rows.as_ref().ok()?;
-        let is_good = |method: &str| {
-            let mut of_method = rows.iter().filter(|row| row.method == method);
-            of_method.all(|row| row.state != CheckState::Bad)
-        };
+        let is_good = |method: &str| !rows.iter().any(|row| row.method == method && has_fault(row));
         rows.iter().map(|row| row.method.as_str()).find(|method| is_good(method))
     }
+}
+
+fn is_unverified(row: &CheckResult) -> bool {
+    row.state != CheckState::Good && row.subject != OPTIONAL_TOOL
 }
 
 /// Checks the fencing methods for every NameNode of a nameservice except the local NameNode.

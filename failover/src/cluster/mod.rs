@@ -2,6 +2,8 @@
 //! and their controllers, and whether a NameNode could be fenced.
 
 mod fencing;
+mod local_host;
+mod name_directories;
 #[cfg(test)]
 pub(crate) mod tests;
 mod view;
@@ -21,6 +23,8 @@ use crate::coordination::{LockError, LockSession};
 use crate::settings::{NameserviceSettings, StartFailure};
 
 pub use fencing::{TargetCheck, check_fencing};
+pub(crate) use local_host::LocalHost;
+pub(crate) use name_directories::NameDirectories;
 pub use view::{ElectionView, Member, MemberFault, Members, NodeRecord, Role, Version, servers_of};
 pub(crate) use view::{NameserviceSnapshot, count};
 

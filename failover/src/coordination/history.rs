@@ -64,7 +64,18 @@ impl History {
 
     /// Returns the failovers that can be parsed, newest first.
     pub fn latest_first(&self) -> Vec<FailoverRecord> {
-        self.lines.iter().rev().filter_map(|line| serde_json::from_str(line).ok()).collect()
+        let mut records: Vec<FailoverRecord> = Vec::new();
+        for record in self.lines.iter().filter_map(|line| serde_json::from_str(line).ok()) {
+            // A failed attempt is stored only when its controller has a session again. A successful
+            // one is stored by the lock holder, so its place is right even if the clocks differ.
+            let FailoverRecord { outcome, at_ms, .. } = &record;
+            let is_later = |stored: &&FailoverRecord| {
+                matches!(outcome, Outcome::Failed(_)) && stored.at_ms > *at_ms
+            };
+            let later = records.iter().take_while(is_later).count();
+            records.insert(later, record);
+        }
+        records
     }
 
     fn len_bytes(&self) -> usize {
@@ -248,6 +259,16 @@ mod tests {
         assert!(history.add(record(1)) && history.add(failed.clone()));
         let read = History::read(history.text().as_bytes());
         assert_eq!(read.latest_first(), [failed, record(1)]);
+    }
+
+    #[test]
+    fn a_failed_attempt_that_was_stored_late_does_not_hide_a_later_promotion() {
+        let failed = FailoverRecord { outcome: Outcome::Failed("no".to_owned()), ..record(2) };
+        let mut history = History::default();
+        for record in [record(1), record(3), failed.clone()] {
+            history.add(record);
+        }
+        assert_eq!(history.latest_first(), [record(3), failed, record(1)]);
     }
 
     #[test]

@@ -37,6 +37,7 @@ mod options;
 mod process;
 mod report;
 mod shell;
+mod shell_check;
 mod ssh;
 
 pub use fencer::{Fencer, PreparedLogin};
@@ -44,8 +45,8 @@ pub use options::{FenceConfigError, FenceOptions};
 pub use report::{CheckResult, CheckState, FenceReport, FenceTarget, MethodAttempt, Outcome};
 pub(crate) use shell::ScriptLock;
 pub use shell::{CommaRule, ShellOptions};
-pub(crate) use ssh::is_plain_host;
 pub use ssh::{KnownHosts, SshOptions};
+pub(crate) use ssh::{OPTIONAL_TOOL, is_plain_host};
 
 // Deprecated aliases.
 pub use self::PreparedLogin as HeadStart;

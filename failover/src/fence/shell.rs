@@ -16,6 +16,7 @@ use tokio::sync::Mutex;
 use tokio::time::timeout;
 
 use super::process::{LogLevel, OutputLog, ProcessGroup};
+use super::shell_check::CommandCheck;
 use super::{CheckResult, FenceTarget, Outcome};
 
 /// How long output is still read after the command has exited. A background child may hold the
@@ -55,15 +56,17 @@ impl ShellMethod<'_> {
                 return vec![CheckResult::bad(method, "command", found, remedy)];
             }
         };
-        let mut rows = vec![syntax(method, command).await];
-        rows.extend(program(method, command));
         let environment = Environment::new(target, self.options.export_secrets);
-        rows.extend(environment.too_large().into_iter().map(|name| {
+        let too_large = environment.too_large().into_iter().map(|name| {
             let found =
                 format!("{name} is longer than {MAX_STRING_BYTES} bytes, so bash cannot start");
             CheckResult::bad(method, "environment", found, "shorten the value of that property")
-        }));
-        rows
+        });
+        let too_large: Vec<_> = too_large.collect();
+        if !too_large.is_empty() {
+            return too_large;
+        }
+        CommandCheck { method, command, variables: &environment.variables }.run().await
     }
 
     async fn run(self, target: &FenceTarget) -> Result<(), String> {
@@ -141,49 +144,6 @@ async fn drive<T>(main: impl Future<Output = T>, mut side: impl Future + Unpin) 
         }
         _ = &mut side => main.await,
     }
-}
-
-/// The timeout for checking the syntax of a command.
-const SYNTAX_CHECK_TIMEOUT: Duration = Duration::from_secs(10);
-
-async fn syntax(method: &str, command: &str) -> CheckResult {
-    let mut bash = Command::new("bash");
-    bash.args(["-n", "-c", command]).stdin(Stdio::null()).kill_on_drop(true);
-    match timeout(SYNTAX_CHECK_TIMEOUT, bash.output()).await {
-        Ok(Ok(output)) if output.status.success() => {
-            let found = format!("the syntax is valid; the command was not run: {command}");
-            CheckResult::good(method, "command", found)
-        }
-        Ok(Ok(output)) => {
-            let message = String::from_utf8_lossy(&output.stderr).trim().to_owned();
-            CheckResult::bad(method, "command", message, "correct the command")
-        }
-        Ok(Err(error)) => {
-            let found = format!("cannot start bash: {error}");
-            CheckResult::bad(method, "command", found, "install bash on this host")
-        }
-        Err(_) => CheckResult::doubtful(
-            method,
-            "command",
-            "the syntax check timed out",
-            "check the load on this host",
-        ),
-    }
-}
-
-/// Checks the program that the command runs, if the command starts with a path.
-fn program(method: &str, command: &str) -> Option<CheckResult> {
-    let path = command.split_whitespace().next().filter(|word| word.starts_with('/'))?;
-    if path.contains(['$', '"', '\'', '*', '{', ';', '&', '|']) {
-        return None;
-    }
-    Some(match rustix::fs::access(path, rustix::fs::Access::EXEC_OK) {
-        Ok(()) => CheckResult::good(method, "program", format!("{path} is executable")),
-        Err(error) => {
-            let remedy = "install the program on this host and make it executable by this user";
-            CheckResult::bad(method, "program", format!("{path}: {error}"), remedy)
-        }
-    })
 }
 
 /// The meaning of a comma in `shell(…)`.

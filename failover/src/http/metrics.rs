@@ -1,6 +1,6 @@
 use hadoop_common::internal::cluster::{
-    ClusterInfo, ControllerReport, Margins, NameNodeInfo, NameNodeState, NameserviceInfo,
-    PollError, snapshot_failure,
+    ClusterInfo, Condition, ControllerReport, Margins, NameNodeInfo, NameNodeState,
+    NameserviceInfo, PollError,
 };
 use hadoop_common::prometheus::{Exposition, Labels};
 
@@ -152,9 +152,11 @@ impl Page {
         }
         for (namenode, test) in &report.fencing {
             let labels = [("namenode", &**namenode)];
-            let help =
-                "1 if the last fencing test found that this controller can fence the NameNode.";
-            self.gauge("fencing_test_ok", help, &labels, bit(test.ok == Some(true)));
+            let help = "1 if the last fencing test found that this controller can fence the NameNode; \
+                 missing if the test could check no method completely.";
+            if let Some(is_ok) = test.ok {
+                self.gauge("fencing_test_ok", help, &labels, bit(is_ok));
+            }
             let tested = test.tested_ms.unwrap_or(0) as f64 / 1e3;
             let help = "Time of the last fencing test, as Unix time.";
             self.gauge("fencing_test_timestamp_seconds", help, &labels, tested);
@@ -181,7 +183,7 @@ impl Page {
                     "backup_snapshot_failing",
                     help,
                     &labels,
-                    f64::from(snapshot_failure(archive).is_some()),
+                    f64::from(nameservice.journal.snapshot_failure.is_some()),
                 );
             }
             let verdict = &nameservice.verdict;
@@ -244,6 +246,10 @@ impl Page {
             let seconds = node.stall().map_or(0.0, |stall| stall.duration_ms as f64 / 1e3);
             self.gauge("namenode_stalled_seconds", help, &labels[..2], seconds);
         }
+        let help =
+            "1 if the NameNode's process is suspended, by self-fencing or by another program.";
+        let is_suspended = matches!(node.condition, Some(Condition::Suspended(_)));
+        self.gauge("namenode_suspended", help, &labels[..2], bit(is_suspended));
         let progress = node.known_progress();
         if let Some(lag) = progress.lag_txns {
             let help = "Lag of a standby or observer NameNode, in transactions.";

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use futures_util::FutureExt;
 use futures_util::future::join_all;
 use hadoop_cluster::internal::{
-    ClusterAccess, NameservicePoller, Reader, judge_cluster, needs_another_poll,
+    ClusterAccess, NameservicePoller, Reader, confirmation_time, judge_cluster,
 };
 use hadoop_cluster::journal::Caller;
 use hadoop_cluster::web::Credentials;
@@ -32,9 +32,6 @@ const MAX_HEALTH_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 /// How long a standby under Hadoop's ZKFC may take to become active after its ZKFC has taken the
 /// lock.
 const TAKEOVER_TIMEOUT_MS: u64 = 60_000;
-
-/// How long a tool keeps polling to confirm a suspected NameNode stall.
-const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(20);
 
 const CONFIRMATION_INTERVAL: Duration = Duration::from_millis(300);
 
@@ -110,13 +107,13 @@ impl Collector {
         ClusterSnapshot { nameservices: judged.collect(), cluster }
     }
 
-    /// Polls until each suspected NameNode stall is confirmed or cleared. A tool needs this
+    /// Polls until each fault that may be transient is confirmed or cleared. A tool needs this
     /// because, unlike a daemon, it has no earlier polls to compare with.
     pub(crate) async fn poll_until_certain(&self) -> ClusterSnapshot {
         let begun = Instant::now();
         loop {
             let snapshot = self.poll().await;
-            if !needs_another_poll(&snapshot.cluster) || begun.elapsed() >= CONFIRMATION_TIMEOUT {
+            if begun.elapsed() >= confirmation_time(&snapshot.cluster) {
                 return snapshot;
             }
             sleep(CONFIRMATION_INTERVAL).await;

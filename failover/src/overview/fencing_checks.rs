@@ -98,16 +98,18 @@ impl FencingTests {
         let test = result(check, now_ms());
         let name: Text = check.id.namenode.as_str().into();
         let mut tests = locked(&self.0.latest);
-        let was = tests.insert(name, test.clone()).and_then(|test| test.ok);
-        if test.ok == was {
+        if tests.insert(name, test.clone()).is_some_and(|was| was.ok == test.ok) {
             return;
         }
-        match &test.found {
-            None => info!("fencing test passed: {} can be fenced", check.id),
-            Some(found) => warn!(
-                "fencing test failed: {} CANNOT be fenced: {found}; run `zkfc-rs check-fence` for \
-                 details",
-                check.id
+        let (id, found) = (&check.id, test.found.unwrap_or_default());
+        match test.ok {
+            Some(true) => info!("fencing test passed: {id} can be fenced"),
+            None => {
+                info!("fencing test incomplete: it is unknown whether {id} can be fenced: {found}")
+            }
+            Some(false) => warn!(
+                "fencing test failed: {id} CANNOT be fenced: {found}; run `zkfc-rs check-fence` for \
+                 details"
             ),
         }
     }
@@ -136,14 +138,16 @@ fn result(check: &TargetCheck, tested_ms: u64) -> FencingTest {
             return FencingTest { found: Some(why.as_str().into()), remedy, ..test };
         }
     };
-    if let Some(method) = check.working_method() {
+    if let Some(method) = check.verified_method() {
         return FencingTest { method: Some(method.into()), ..test };
     }
-    let Some(obstacle) = rows.iter().find(|row| row.state == CheckState::Bad) else {
+    let failed = || rows.iter().find(|row| row.state == CheckState::Bad);
+    let Some(obstacle) = check.open_question().or_else(failed) else {
         return FencingTest { found: Some("no fencing method is configured".into()), ..test };
     };
     let found = format!("{}: {}", obstacle.subject, obstacle.found);
     FencingTest {
+        ok: (!check.works()).then_some(false),
         method: Some(obstacle.method.as_str().into()),
         found: Some(without_error_codes(&found).into()),
         remedy: obstacle.remedy.as_deref().map(Into::into),
@@ -191,6 +195,12 @@ mod tests {
         let works = tested(&[("sshfence", good), ("sshfence", bad), ("shell(x)", good)]);
         assert_eq!((works.ok, works.found), (Some(true), None));
         assert_eq!(works.method.as_deref(), Some("shell(x)"));
+    }
+
+    #[test]
+    fn a_method_that_was_checked_only_in_part_has_not_passed() {
+        let partial = tested(&[("sshfence", CheckState::Bad), ("shell(x)", CheckState::Doubtful)]);
+        assert_eq!((partial.ok, partial.method.as_deref()), (None, Some("shell(x)")));
     }
 
     #[test]

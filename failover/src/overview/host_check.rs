@@ -1,113 +1,134 @@
-//! Looks for faults that would prevent a takeover, and that other hosts cannot see.
+//! Reports the faults that would prevent a takeover, and that other hosts cannot see. A check may take
+//! longer than a report, so it runs in a task of its own, and reports share its result.
 
-use std::io::ErrorKind;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::StreamExt;
-use futures_util::future::join_all;
-use futures_util::stream::FuturesUnordered;
-use hadoop_common::conf::HostPort;
-use hadoop_common::internal::cluster::{HostFaults, Text};
-use hadoop_common::internal::keys::NAMENODE_NAME_DIR;
-use hadoop_common::internal::{storage_directories, task};
+use hadoop_cluster::web::Credentials;
+use hadoop_common::internal::cluster::{AccessResult, HostFaults, Text};
+use hadoop_common::internal::task;
 use hadoop_common::journal_nodes::SharedJournal;
-use hadoop_ipc::net::{connect_within, resolve};
-use tokio::sync::Mutex;
-use tokio::time::timeout;
+use tokio::sync::watch;
+use tokio::time::{Instant, timeout};
 
+use crate::cluster::{LocalHost, NameDirectories};
 use crate::daemon_settings::DaemonSettings;
 use crate::http::ControllerStatus;
+use crate::namenode::CallOptions;
 use crate::settings::SiteFiles;
 use crate::types::{Health, ServiceState};
 
-/// A check that takes longer finds nothing. An overview page waits 2 s for the whole report.
-const CHECK_TIMEOUT: Duration = Duration::from_millis(1500);
+/// How long a report waits for a check. An overview page waits 2 s for the whole report.
+const WAIT_TIMEOUT: Duration = Duration::from_millis(1500);
 
-/// Long enough for one retransmission of a lost SYN.
-const CONNECT_TIMEOUT: Duration = Duration::from_millis(1200);
+/// How long the pages reuse a result without a fault. Each check costs every JournalNode a request.
+const CLEAN_RESULT_TTL: Duration = Duration::from_secs(15);
+
+/// The age up to which a result is reported while the next check runs.
+const PREVIOUS_RESULT_TTL: Duration = Duration::from_secs(180);
 
 pub(super) struct HostCheck {
+    host: Arc<LocalHost>,
     journal: Option<SharedJournal>,
-    /// The lock limits a hung disk to one blocked thread.
-    storage: Arc<Mutex<Storage>>,
+    site_files: Arc<SiteFiles>,
+    state: watch::Sender<CheckState>,
 }
 
-struct Storage {
-    directories: Vec<PathBuf>,
-    /// Whether a namespace has been seen. A controller in a container may never see the directories.
-    was_formatted: bool,
+#[derive(Default)]
+struct CheckState {
+    is_running: bool,
+    last: Option<FinishedCheck>,
+}
+
+struct FinishedCheck {
+    faults: HostFaults,
+    ended: Instant,
+    took: Duration,
+}
+
+impl FinishedCheck {
+    /// A slow result is kept for as long as it took, so that a tool's next poll finds it.
+    fn is_current(&self) -> bool {
+        let is_clean = self.faults.with_result(AccessResult::Works).count()
+            == self.faults.journalnodes.len()
+            && self.faults.start_obstacle(None).is_none()
+            && !self.faults.lacks_namespace;
+        self.ended.elapsed() < if is_clean { CLEAN_RESULT_TTL } else { self.took }
+    }
 }
 
 impl HostCheck {
-    pub(super) fn new(settings: &DaemonSettings) -> Self {
-        let (conf, journal) = (&settings.conf, settings.journal.clone());
-        let directories = storage_directories(conf, NAMENODE_NAME_DIR).unwrap_or_default();
-        let storage = Arc::new(Mutex::new(Storage { directories, was_formatted: false }));
+    pub(super) fn new(
+        settings: &DaemonSettings,
+        calls: &CallOptions,
+        credentials: &Credentials,
+    ) -> Self {
+        let directories = NameDirectories::from_conf(&settings.conf);
+        let nameservice = &settings.local.id.nameservice;
+        let host = Arc::new(LocalHost::new(nameservice, directories, calls, credentials));
         if crate::simulation::host().is_none() {
-            task::spawn(lacks_namespace(Arc::clone(&storage), false));
+            // Later checks compare the directories with their state at startup.
+            let host = Arc::clone(&host);
+            task::spawn(async move { host.read_directories(false).await });
         }
-        Self { journal: journal.map(|uri| SharedJournal::new(conf, uri)), storage }
+        Self {
+            host,
+            journal: settings.journal.clone().map(|uri| SharedJournal::new(&settings.conf, uri)),
+            site_files: Arc::clone(&settings.site_files),
+            state: watch::Sender::default(),
+        }
     }
 
-    pub(super) async fn run(
-        &self,
-        status: &ControllerStatus,
-        site_files: &SiteFiles,
-    ) -> HostFaults {
+    /// Returns the faults. With `wants_test`, a result from before this call is not reused.
+    pub(super) async fn run(&self, status: &ControllerStatus, wants_test: bool) -> HostFaults {
         let is_down = status.health == Health::NotResponding;
         if status.reported_state == Some(ServiceState::Active) && !is_down {
+            self.state.send_modify(|state| state.last = None);
             return HostFaults::default();
         }
-        let network = async {
-            let mut journal = self.journal.clone()?;
-            journal.written = site_files.moved_journal().await.unwrap_or(journal.written);
-            let nodes = journal.resolve_apart().await.ok()?.journal_nodes;
-            Some(tokio::join!(lacks_majority(&nodes), unresolved_name(&nodes)))
-        };
-        let storage = lacks_namespace(Arc::clone(&self.storage), is_down);
-        let (network, storage) =
-            tokio::join!(timeout(CHECK_TIMEOUT, network), timeout(CHECK_TIMEOUT, storage));
-        let (lacks_journalnodes, unresolved_name) = network.ok().flatten().unwrap_or_default();
+        self.state.send_modify(|state| {
+            let is_current = state.last.as_ref().is_some_and(FinishedCheck::is_current);
+            if !state.is_running && (wants_test || !is_current) {
+                state.is_running = true;
+                self.start(is_down);
+            }
+        });
+        let mut updates = self.state.subscribe();
+        drop(timeout(WAIT_TIMEOUT, updates.wait_for(|state| !state.is_running)).await);
+        let state = self.state.borrow();
+        let last = state.last.as_ref().filter(|last| last.ended.elapsed() < PREVIOUS_RESULT_TTL);
         let has_session =
             status.session.as_ref().is_some_and(|session| session.lease_remaining_seconds > 0.0);
         HostFaults {
+            is_checking: state.is_running,
             lacks_zookeeper: status.in_election && !has_session,
-            lacks_journalnodes,
-            unresolved_name,
-            lacks_namespace: storage == Ok(true),
+            absence: absence(status),
+            ..last.map(|last| last.faults.clone()).unwrap_or_default()
         }
+    }
+
+    fn start(&self, is_down: bool) {
+        let host = Arc::clone(&self.host);
+        let site_files = Arc::clone(&self.site_files);
+        let mut journal = self.journal.clone();
+        let state = self.state.clone();
+        task::spawn(async move {
+            let begun = Instant::now();
+            if let (Some(journal), Some(moved)) = (&mut journal, site_files.moved_journal().await) {
+                journal.written = moved;
+            }
+            let faults = host.check(journal, is_down).await;
+            let last = Some(FinishedCheck { faults, ended: Instant::now(), took: begun.elapsed() });
+            state.send_replace(CheckState { is_running: false, last });
+        });
     }
 }
 
-/// Whether the namespace has disappeared, or a NameNode that is down has only empty directories.
-async fn lacks_namespace(storage: Arc<Mutex<Storage>>, is_down: bool) -> bool {
-    let mut storage = storage.lock_owned().await;
-    let check = task::spawn_blocking(move || {
-        let versions =
-            storage.directories.iter().map(|path| path.join("current/VERSION").try_exists().ok());
-        let versions: Vec<_> = versions.collect();
-        storage.was_formatted |= versions.contains(&Some(true));
-        let is_visible = storage.was_formatted
-            || is_down && storage.directories.iter().any(|path| path.is_dir());
-        is_visible && versions.iter().all(|exists| *exists == Some(false))
-    });
-    check.await.unwrap_or_default()
-}
-
-async fn lacks_majority(nodes: &[HostPort]) -> bool {
-    let attempts: FuturesUnordered<_> =
-        nodes.iter().map(|node| connect_within(CONNECT_TIMEOUT, &node.host, node.port)).collect();
-    let needed = nodes.len() / 2 + 1;
-    attempts.filter(|attempt| std::future::ready(attempt.is_ok())).take(needed).count().await
-        < needed
-}
-
-async fn unresolved_name(nodes: &[HostPort]) -> Option<Text> {
-    let lookups = join_all(nodes.iter().map(|node| resolve(&node.host, node.port))).await;
-    let missing = lookups.iter().position(|lookup| {
-        lookup.as_ref().is_err_and(|error| error.kind() == ErrorKind::NotFound)
-    })?;
-    Some(nodes[missing].host.as_str().into())
+fn absence(status: &ControllerStatus) -> Option<Text> {
+    let reason = match status.health {
+        Health::Healthy => "it has not joined yet".to_owned(),
+        _ if status.health_reason.is_empty() => "no health check has passed yet".to_owned(),
+        _ => format!("its health checks fail ({})", status.health_reason),
+    };
+    (!status.in_election && status.delay_remaining_seconds <= 0.0).then(|| reason.into())
 }

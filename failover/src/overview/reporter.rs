@@ -68,13 +68,13 @@ impl Reporter {
             collector,
             probe,
             site_files,
-            host_check: HostCheck::new(settings),
+            host_check: HostCheck::new(settings, calls, credentials),
             latest: PollCache::default(),
         }
     }
 
     /// Returns the parts of the report that the public [`ControllerReport`] has no fields for.
-    pub(crate) async fn additions(&self) -> FullControllerReport {
+    pub(crate) async fn additions(&self, wants_test: bool) -> FullControllerReport {
         let status = self.controller.status();
         let service_check = async {
             match (&self.probe, status.reported_state) {
@@ -89,7 +89,7 @@ impl Reporter {
         let (service_check, changed_keys, host_faults) = tokio::join!(
             service_check,
             self.site_files.changed_keys(),
-            self.host_check.run(&status, &self.site_files)
+            self.host_check.run(&status, wants_test)
         );
         FullControllerReport {
             host_faults,

@@ -41,7 +41,7 @@ pub struct ZkfcProtocol {
     admins: Arc<Admins>,
     graceful_failovers: Semaphore,
     reports: Option<Arc<dyn Reports>>,
-    additions: Box<dyn Fn() -> BoxFuture<'static, FullControllerReport> + Send + Sync>,
+    additions: Box<dyn Fn(bool) -> BoxFuture<'static, FullControllerReport> + Send + Sync>,
 }
 
 impl Protocol for ZkfcProtocol {
@@ -76,7 +76,7 @@ impl ZkfcProtocol {
             admins,
             graceful_failovers,
             reports: None,
-            additions: Box::new(|| async { FullControllerReport::default() }.boxed()),
+            additions: Box::new(|_| async { FullControllerReport::default() }.boxed()),
         }
     }
 
@@ -87,10 +87,11 @@ impl ZkfcProtocol {
         Self { reports: Some(reports), ..self }
     }
 
-    /// Extends the controller's report with the fields that [`Reports`] cannot provide.
+    /// Extends the controller's report with the fields that [`Reports`] cannot provide. The argument of
+    /// `additions` is whether the caller has requested new tests.
     pub(crate) fn with_report_additions(
         self,
-        additions: impl Fn() -> BoxFuture<'static, FullControllerReport> + Send + Sync + 'static,
+        additions: impl Fn(bool) -> BoxFuture<'static, FullControllerReport> + Send + Sync + 'static,
     ) -> Self {
         Self { additions: Box::new(additions), ..self }
     }
@@ -104,7 +105,7 @@ impl ZkfcProtocol {
                 let report = async {
                     if wants_test { reports.tested_report().await } else { reports.report() }
                 };
-                let (report, additions) = tokio::join!(report, (self.additions)());
+                let (report, additions) = tokio::join!(report, (self.additions)(wants_test));
                 let report = FullControllerReport { report, ..additions };
                 // Serialization cannot fail, because a report contains only strings and numbers.
                 serde_json::to_string(&report).unwrap_or_default()

@@ -22,7 +22,7 @@ pub use crate::cluster::{TargetCheck, check_fencing as check};
 /// kill any process or run any fencing script. Run it on each controller host, as the controller's
 /// user.
 ///
-/// Exit status: 0 if every other NameNode can be fenced, 1 if at least one cannot, 2 if there is no
+/// Exit status: 0 if no fault was found, 1 if at least one NameNode cannot be fenced, 2 if there is no
 /// NameNode to check.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
@@ -73,6 +73,9 @@ fn render(checks: &[TargetCheck], style: OutputStyle) -> String {
     let mut text = String::new();
     for check in checks {
         let (verdict, tone) = match check.works() {
+            true if check.open_question().is_some() => {
+                ("could not be checked completely", Tone::Warning)
+            }
             true => ("can be fenced", Tone::Good),
             false => ("CANNOT BE FENCED", Tone::Bad),
         };
@@ -123,6 +126,7 @@ fn check_json(check: &TargetCheck) -> Value {
     json!({
         "namenode": check.id.to_string(),
         "works": check.works(),
+        "verified": check.verified_method().is_some(),
         "checks": rows.ok().map(|rows| rows.iter().map(row).collect::<Vec<_>>()),
         "error": rows.err(),
     })

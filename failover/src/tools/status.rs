@@ -100,17 +100,20 @@ fn render(snapshot: &NameserviceSnapshot, now_ms: u64, style: OutputStyle) -> St
     let holds_lock =
         |node: &NameNodeInfo| holder.is_some_and(|holder| *holder.id.namenode == *node.id);
     let rows: Vec<_> =
-        info.namenodes.iter().map(|node| namenode_row(node, holds_lock(node))).collect();
+        info.namenodes.iter().map(|node| namenode_row(info, node, holds_lock(node))).collect();
     let head = ["NAMENODE", "ADDRESS", "STATE", "HEALTH", "READY", "BEHIND", "CONTROLLER", "LOCK"];
     text += &table::render(2, head, &rows, style);
-    if let Ok(election) = election {
+    let is_automatic = !info.has_manual_failover();
+    if let (Ok(election), true) = (election, is_automatic) {
         text.extend(election_lines(election, now_ms).iter().map(line));
         let has_hadoop_zkfc = info.namenodes.iter().any(|node| node.controller.is_hadoop());
         if election.last_failover.is_some() && has_hadoop_zkfc {
             text += &line("                (failovers by Hadoop's ZKFC are not recorded)");
         }
     }
-    text += &line(members(ensemble));
+    if is_automatic {
+        text += &line(members(ensemble));
+    }
     if let Some(Archive { at_ms, last_txid, place, .. }) = &info.journal.archive {
         let (age, last) = (ago(*at_ms, now_ms), last_txid.unwrap_or(0));
         text += &line(format_args!(
@@ -148,24 +151,26 @@ fn health_error(node: &NameNodeInfo) -> Option<&str> {
 fn not_ready_reason(node: &NameNodeInfo) -> Option<&str> {
     match &node.readiness {
         Ok(Readiness::NotReady(why)) => Some(why),
-        _ => None,
+        Ok(Readiness::Ready) => node.obstacle.as_deref(),
+        Err(_) => None,
     }
 }
 
 /// Returns the error messages of the servers, which are printed below the table.
 fn errors(snapshot: &NameserviceSnapshot) -> Vec<String> {
     let NameserviceSnapshot { info, members, .. } = snapshot;
-    let mut errors: Vec<_> = fault(&info.election).iter().map(ToString::to_string).collect();
+    let is_automatic = !info.has_manual_failover();
+    let election = fault(&info.election).filter(|_| is_automatic);
+    let mut errors: Vec<_> = election.iter().map(ToString::to_string).collect();
     for node in &info.namenodes {
         let id = &node.id;
         let failure = fault(&node.role).map(|error| &*error.message).or(health_error(node));
         let not_ready = not_ready_reason(node).map(|why| format!("{id} is not ready: {why}"));
         errors.extend(failure.map(|why| format!("{id}: {why}")).or(not_ready));
-        errors.extend(
-            fault(&node.controller.listens).map(|why| format!("controller of {id}: {why}")),
-        );
+        let controller = fault(&node.controller.listens).filter(|_| is_automatic);
+        errors.extend(controller.map(|why| format!("controller of {id}: {why}")));
     }
-    errors.extend(members.faults());
+    errors.extend(members.faults().filter(|_| is_automatic));
     errors.extend(info.namenodes.iter().filter_map(|node| {
         Some(format!(
             "self-fencing is off for {}: {}",
@@ -176,7 +181,7 @@ fn errors(snapshot: &NameserviceSnapshot) -> Vec<String> {
     errors
 }
 
-fn namenode_row(node: &NameNodeInfo, holds_lock: bool) -> [Cell; 8] {
+fn namenode_row(info: &NameserviceInfo, node: &NameNodeInfo, holds_lock: bool) -> [Cell; 8] {
     let state = match (&node.condition, &node.role) {
         (Some(Condition::Suspended(_)), _) => Cell::state("SUSPENDED", Tone::Bad),
         (Some(Condition::BecomingActive { .. }), _) => {
@@ -187,6 +192,7 @@ fn namenode_row(node: &NameNodeInfo, holds_lock: bool) -> [Cell; 8] {
     };
     let health = match &node.health {
         _ if node.condition.is_some() => "-".into(),
+        _ if node.is_hidden() => "not checked".into(),
         _ if health_error(node).is_some() => Cell::state("UNHEALTHY", Tone::Bad),
         _ if node.stall().is_some() => Cell::state("STALLED", Tone::Bad),
         _ if node.is_active() && node.known_safe_mode().is_some() => {
@@ -197,6 +203,7 @@ fn namenode_row(node: &NameNodeInfo, holds_lock: bool) -> [Cell; 8] {
     };
     let readiness = match &node.readiness {
         _ if node.has_diverged => Cell::state("DIVERGED", Tone::Bad),
+        Ok(Readiness::Ready) if node.obstacle.is_some() => Cell::state("NO", Tone::Bad),
         Ok(Readiness::Ready) => "yes".into(),
         Ok(_) if node.known_safe_mode().is_some() => Cell::state("safe mode", Tone::Warning),
         Ok(_) => Cell::state("no", Tone::Warning),
@@ -211,6 +218,7 @@ fn namenode_row(node: &NameNodeInfo, holds_lock: bool) -> [Cell; 8] {
         shown(node.known_progress().lag_txns).into(),
         match node.controller.listens {
             Ok(()) => Cell::state("listening", Tone::Good),
+            Err(_) if info.has_manual_failover() => "-".into(),
             Err(_) => Cell::state("UNREACHABLE", Tone::Bad),
         },
         if holds_lock { "held" } else { "" }.into(),
@@ -303,7 +311,7 @@ fn namenode(node: &NameNodeInfo) -> Value {
         "address": node.address,
         "state": node.role.as_ref().ok(),
         "state_error": node.role.as_ref().err().map(|error| &error.message),
-        "ready": node.readiness.as_ref().ok().map(|readiness| *readiness == Readiness::Ready),
+        "ready": node.readiness.is_ok().then(|| not_ready_reason(node).is_none()),
         "not_ready_reason": not_ready_reason(node),
         "safe_mode": node.known_safe_mode().map(|_| true),
         "stalled_ms": node.stall().map(|stall| stall.duration_ms),

@@ -4,6 +4,7 @@
 use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use hadoop_common::internal::cluster::WithSnapshotFailure;
 use hadoop_common::overview::Archive;
 use tracing::{debug, warn};
 
@@ -21,7 +22,7 @@ pub(super) struct BackupReports(Mutex<Reports>);
 
 #[derive(Debug, Default)]
 struct Reports {
-    newest: Option<Archive>,
+    newest: Option<WithSnapshotFailure<Archive>>,
     /// The timestamp of the report that was last written to disk.
     stored_ms: Option<u64>,
     was_file_read: bool,
@@ -35,19 +36,19 @@ impl BackupReports {
 
 impl Journal {
     /// Records the report of an archiver.
-    pub(crate) async fn record_backup(&self, report: Archive) {
+    pub(crate) async fn record_backup(&self, status: WithSnapshotFailure<Archive>) {
         {
             let mut reports = self.backup.lock();
-            reports.newest = Some(report.clone());
+            reports.newest = Some(status.clone());
             if reports
                 .stored_ms
-                .is_some_and(|at_ms| report.at_ms.abs_diff(at_ms) < STORE_INTERVAL_MS)
+                .is_some_and(|at_ms| status.report.at_ms.abs_diff(at_ms) < STORE_INTERVAL_MS)
             {
                 return;
             }
-            reports.stored_ms = Some(report.at_ms);
+            reports.stored_ms = Some(status.report.at_ms);
         }
-        let content = serde_json::to_vec_pretty(&report).unwrap_or_default();
+        let content = serde_json::to_vec_pretty(&status).unwrap_or_default();
         let files = self.files.clone();
         let write = self.options.blocking.run_apart(move || files.write_backup_report(&content));
         if let Ok(Err(error)) = write.await {
@@ -56,7 +57,7 @@ impl Journal {
     }
 
     /// Returns the last report of an archiver.
-    pub(crate) fn backup(&self) -> Option<Archive> {
+    pub(crate) fn backup(&self) -> Option<WithSnapshotFailure<Archive>> {
         if !self.backup.lock().was_file_read {
             let content = self.files.backup_report().ok().flatten();
             let stored = content.and_then(|content| serde_json::from_slice(&content).ok());

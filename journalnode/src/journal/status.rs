@@ -2,6 +2,7 @@ use std::path::PathBuf;
 use std::sync::PoisonError;
 use std::time::{Duration, Instant, SystemTime};
 
+use hadoop_common::internal::cluster::FinalizedSegment;
 use hadoop_common::overview;
 use tokio::sync::watch;
 
@@ -189,6 +190,18 @@ impl Journal {
     /// Returns the edits files, oldest first.
     pub(crate) fn segments(&self) -> Vec<SegmentFile> {
         self.state().segments.iter().copied().collect()
+    }
+
+    /// Returns the newest finalized segment, with the age of its file. This call may block.
+    pub(crate) fn last_finalized(&self) -> Option<FinalizedSegment> {
+        let file = self.state().segments.iter().rfind(|file| !file.is_in_progress()).copied()?;
+        let path = self.status().directory.join("current").join(file.to_string());
+        let written = path.metadata().and_then(|metadata| metadata.modified()).ok();
+        Some(FinalizedSegment {
+            first_txid: u64::try_from(file.first.0).ok()?,
+            last_txid: u64::try_from(file.last?.0).ok()?,
+            age_ms: written.and_then(|at| u64::try_from(at.elapsed().ok()?.as_millis()).ok()),
+        })
     }
 
     /// Returns the namespace; `None` if the journal is not formatted.

@@ -160,7 +160,7 @@ pub(crate) fn report(journal: &Journal) -> JournalReport {
             ..JournalNode::default()
         },
         hours: metrics.hours(),
-        archive: journal.backup(),
+        archive: journal.backup().map(|status| status.report),
     }
 }
 

@@ -138,9 +138,14 @@ async fn journal_report(
     journal.detect_changes().await;
     // Building the report queries the free space, which may block if the disk hangs.
     let reported = Arc::clone(&journal);
-    let mut report = spawn_blocking(move || report(&reported)).await.unwrap_or_default();
+    let read = move || {
+        let snapshot_failure = reported.backup().and_then(|status| status.snapshot_failure);
+        (report(&reported), reported.last_finalized(), snapshot_failure)
+    };
+    let (mut report, last_finalized, snapshot_failure) =
+        spawn_blocking(read).await.unwrap_or_default();
     report.node.web_address = Some(http.url.as_str().into());
-    let namespace_id = journal.status().info.map(|info| info.namespace_id.into());
+    let status = journal.status();
     let (silence, connection_age) = journal.writer_watch().ages(Instant::now()).unzip();
     let millis = |age: Duration| age.as_millis().try_into().unwrap_or(u32::MAX);
     let restart = Some(RestartReport {
@@ -153,10 +158,15 @@ async fn journal_report(
         // appear to be in sync and serving.
         shutdown: node.shutdown_phase(),
     });
-    JsonProto {
-        json: serde_json::to_string(&FullJournalReport { report, restart, namespace_id })
-            .unwrap_or_default(),
-    }
+    let report = FullJournalReport {
+        report,
+        restart,
+        namespace_id: status.info.map(|info| info.namespace_id.into()),
+        last_finalized,
+        damaged_segments: Some(status.damaged_segments.len() as u64),
+        snapshot_failure,
+    };
+    JsonProto { json: serde_json::to_string(&report).unwrap_or_default() }
 }
 
 /// The address at which this node serves segments, as reported to peers. Peers use its scheme and

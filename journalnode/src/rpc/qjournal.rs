@@ -4,6 +4,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use hadoop_common::internal::cluster::WithSnapshotFailure;
 use hadoop_common::internal::{KEEP_JOURNAL_METHOD, KeepJournalRequest};
 use hadoop_common::overview::ArchiveReport;
 use hadoop_ipc::call::{RpcException, class_name};
@@ -305,15 +306,18 @@ impl QJournalProtocol {
 
     /// Stores an archiver's backup status, so that it can be shown in the cluster overview.
     async fn report_archive(&self, request: JsonProto) -> Result<JsonProto, CallError> {
-        let report: ArchiveReport = serde_json::from_str(&request.json).map_err(|error| {
-            RpcException::new(
-                class_name::ILLEGAL_ARGUMENT,
-                format!("invalid backup report: {error}"),
-            )
-        })?;
+        let WithSnapshotFailure::<ArchiveReport> { report, snapshot_failure } =
+            serde_json::from_str(&request.json).map_err(|error| {
+                RpcException::new(
+                    class_name::ILLEGAL_ARGUMENT,
+                    format!("invalid backup report: {error}"),
+                )
+            })?;
         let journal = JournalIdProto { identifier: report.journal };
         let journal = self.find(&journal, report.nameservice.as_deref()).await?;
-        journal.record_backup(report.archive).await;
+        journal
+            .record_backup(WithSnapshotFailure { report: report.archive, snapshot_failure })
+            .await;
         Ok(JsonProto::default())
     }
 

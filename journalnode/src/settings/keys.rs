@@ -26,7 +26,7 @@ pub(super) const HANDLER_COUNT: &str = "dfs.journalnode.handler.count";
 pub(super) const CACHE_SIZE: &str = "dfs.journalnode.edit-cache-size.bytes";
 pub(super) const CACHE_FRACTION: &str = "dfs.journalnode.edit-cache-size.fraction";
 /// The interval at which a standby polls for edits. This is a NameNode key in the same site file.
-pub(super) const TAIL_PERIOD: &str = "dfs.ha.tail-edits.period";
+pub(super) const TAIL_PERIOD: &str = shared::HA_TAIL_EDITS_PERIOD;
 pub(super) const TAIL_IN_PROGRESS: &str = shared::HA_TAIL_EDITS_IN_PROGRESS;
 pub(super) const NO_CHANNEL_FLUSH: &str = "dfs.namenode.edits.noeditlogchannelflush";
 pub(super) const TRANSFER_TIMEOUT: &str = "dfs.image.transfer.timeout";

@@ -2,6 +2,7 @@ use std::path::PathBuf;
 
 use hadoop_cluster::journal::Caller;
 use hadoop_common::conf::Configuration;
+use hadoop_common::internal::simple_user;
 use hadoop_common::security::{Authentication, HostNames, PrincipalPattern, SecurityError};
 use hadoop_ipc::client::Identity;
 use hadoop_ipc::kerberos::{KerberosOptions, Login};
@@ -44,13 +45,13 @@ pub(crate) fn node_access(
     login: Option<&Login>,
 ) -> Result<(ClusterAccess, String), SettingsError> {
     let identity = Identity::of(conf, login.cloned(), keys::PRINCIPAL)?;
-    let user = login.map(Login::principal).or_else(|| conf.environment().property("user.name"));
+    let user = login.map(|login| login.principal().to_owned()).or_else(|| simple_user(conf));
     let access = ClusterAccess {
         to_namenodes: to_namenodes(conf, login, &identity),
         to_journalnodes: (Caller::JournalNode, identity),
         credentials: credentials.clone(),
     };
-    Ok((access, user.unwrap_or_default().to_owned()))
+    Ok((access, user.unwrap_or_default()))
 }
 
 /// Returns the identities with which a tool's user calls the JournalNodes and the NameNodes.

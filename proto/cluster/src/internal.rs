@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use hadoop_common::internal::cluster::{Archive, WithSnapshotFailure};
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
 use hadoop_proto::internal::EmptyProto;
 
@@ -10,10 +11,11 @@ use crate::journal_client::JournalNodeClient;
 use crate::namenode::{NameNodeFigures, NameNodePages};
 
 pub use crate::file_system::{CLIENT_PROTOCOL, DirectoryEntry, FileSystemClient, HOLD_FILE_PREFIX};
+pub use crate::journal_client::test_access;
 pub use crate::poll::{
     ClusterAccess, ControllerPoller, DenialCache, HA_PROTOCOL, HadoopDaemonCache, JournalPoller,
-    NameNodeAddresses, NameservicePoller, PolledJournal, Reader, ServiceProbe, judge_cluster,
-    needs_another_poll,
+    NameNodeAddresses, NameservicePoller, PolledJournal, Reader, ServiceProbe, confirmation_time,
+    judge_cluster,
 };
 pub use crate::poll_error::is_access_denied;
 pub use crate::refusal::{is_busy, is_busy_message, is_not_active, retry_while_busy};
@@ -39,6 +41,14 @@ pub async fn keep_journal(
     restore_ms: u64,
 ) -> Result<Option<String>, ClientError> {
     node.keep_journal(restore_ms).await
+}
+
+/// Reports the state of a backup and of its snapshots to a `journalnode`.
+pub async fn report_archive(
+    node: &JournalNodeClient,
+    status: &WithSnapshotFailure<Archive>,
+) -> Result<(), ClientError> {
+    node.report_archive_with(&status.report, status.snapshot_failure.clone()).await
 }
 
 /// Returns a NameNode's safe mode message.

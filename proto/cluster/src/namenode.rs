@@ -16,7 +16,14 @@ const LAST_CHECKPOINT: &str = "FSNamesystem::LastCheckpointTime";
 const STATE: &str = "NameNodeStatus::State";
 const CLUSTER_ID: &str = "NameNodeInfo::ClusterId";
 const VERSION: &str = "NameNodeInfo::SoftwareVersion";
+const BLOCK_POOL_ID: &str = "NameNodeInfo::BlockPoolId";
+const SINCE_LAST_LOAD: &str = "FSNamesystem::MillisSinceLastLoadedEdits";
+const LIVE_NODES: &str = "NameNodeInfo::LiveNodes";
 const SAFE_MODE: &str = "NameNodeInfo::Safemode";
+
+/// A DataNode that has sent no heartbeat for this long does not report to the NameNode. Hadoop calls it
+/// live for ten minutes. A standby handles no heartbeats while it loads edits, which can take a minute.
+const HEARTBEAT_TIMEOUT_SECONDS: u64 = 180;
 
 /// A client for the web server of one NameNode.
 pub struct NameNodePages {
@@ -33,6 +40,16 @@ pub struct NameNodeFigures {
     pub(crate) last_txid: Option<u64>,
     pub(crate) checkpoint_txid: Option<u64>,
     pub(crate) checkpoint_ms: Option<u64>,
+}
+
+/// The values that each poll reads.
+#[derive(Clone, Debug)]
+pub(crate) struct PolledPages {
+    pub(crate) figures: NameNodeFigures,
+    /// The safe mode message, which is empty outside safe mode.
+    pub(crate) safe_mode: Option<String>,
+    pub(crate) block_pool_id: Option<Text>,
+    pub(crate) idle_ms: Option<u64>,
 }
 
 /// The values that do not change while a NameNode runs.
@@ -53,10 +70,27 @@ impl NameNodePages {
         self.poll_figures().await.map_err(|error| error.to_string())
     }
 
-    /// Reads the metrics and the safe mode message, which is empty outside safe mode.
-    pub(crate) async fn poll(&self) -> Polled<(NameNodeFigures, Option<String>)> {
-        let (figures, safe_mode) = tokio::join!(self.poll_figures(), self.text(SAFE_MODE));
-        Ok((figures?, safe_mode.ok().flatten()))
+    pub(crate) async fn poll(&self) -> Polled<PolledPages> {
+        let (figures, safe_mode, block_pool_id, idle) = tokio::join!(
+            self.poll_figures(),
+            self.text(SAFE_MODE),
+            self.text(BLOCK_POOL_ID),
+            self.figure(SINCE_LAST_LOAD),
+        );
+        Ok(PolledPages {
+            figures: figures?,
+            safe_mode: safe_mode.ok().flatten(),
+            block_pool_id: block_pool_id?.map(Into::into),
+            idle_ms: idle?.and_then(|idle| idle.as_u64()),
+        })
+    }
+
+    /// Counts the DataNodes that send heartbeats. The response has an entry for each DataNode.
+    pub(crate) async fn datanodes(&self) -> Option<u64> {
+        let nodes: Value = serde_json::from_str(&self.text(LIVE_NODES).await.ok()??).ok()?;
+        let reports =
+            |node: &&Value| node["lastContact"].as_u64() < Some(HEARTBEAT_TIMEOUT_SECONDS);
+        Some(nodes.as_object()?.values().filter(reports).count() as u64)
     }
 
     pub(crate) async fn role(&self) -> Polled<Option<NameNodeState>> {

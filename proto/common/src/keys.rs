@@ -5,6 +5,7 @@ pub const HA_LOG_ROLL_PERIOD: &str = "dfs.ha.log-roll.period";
 pub const HA_NAMENODE_ID: &str = "dfs.ha.namenode.id";
 pub const HA_NAMENODES: &str = "dfs.ha.namenodes";
 pub const HA_TAIL_EDITS_IN_PROGRESS: &str = "dfs.ha.tail-edits.in-progress";
+pub const HA_TAIL_EDITS_PERIOD: &str = "dfs.ha.tail-edits.period";
 pub const HA_ZKFC_PORT: &str = "dfs.ha.zkfc.port";
 pub const HTTP_POLICY: &str = "dfs.http.policy";
 pub const INTERNAL_NAMESERVICES: &str = "dfs.internal.nameservices";

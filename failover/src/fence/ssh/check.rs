@@ -2,12 +2,22 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use tokio::time::sleep;
+
 use super::connection::{CommandResult, Connection};
 use super::control_master::ControlDir;
 use super::kill::owners;
 use super::private_key::public_key;
 use super::probe::{Listening, Probe, SBIN, owners_in_list};
 use crate::fence::CheckResult;
+
+/// How long a port without a visible owner gets to be closed.
+const EXIT_DELAY: Duration = Duration::from_secs(2);
+
+const CHECK_AGAIN: &str = "check again while the NameNode is running";
+
+/// The subject of the only doubtful result that leaves nothing unchecked.
+pub(crate) const OPTIONAL_TOOL: &str = "fuser";
 
 /// The dry run of `sshfence`. It checks everything that the method depends on, and kills nothing.
 #[derive(Debug)]
@@ -30,7 +40,14 @@ impl Check {
             let subject = format!("key {}", file.display());
             match public_key(file).await {
                 Ok(public) => self.good(&subject, public.split(' ').next().unwrap_or_default()),
-                Err(why) => self.bad(&subject, &why, "fix this key file, or configure another key"),
+                Err(why) => {
+                    let file = file.display();
+                    self.bad(
+                        &subject,
+                        &why,
+                        &format!("fix the key file {file}, or configure another key"),
+                    );
+                }
             }
         }
     }
@@ -78,6 +95,14 @@ impl Check {
             }
         }
         let seen = self.fuser(connection, probe.port).await;
+        // A process that is exiting loses its file descriptors before its socket is closed.
+        let listening = match (&seen, listening) {
+            (None, Listening::Yes(_)) => {
+                sleep(EXIT_DELAY).await;
+                probe.check_port(connection).await
+            }
+            (_, listening) => listening,
+        };
         self.permission(connection, probe.port, user, &listening, seen).await;
     }
 
@@ -86,13 +111,13 @@ impl Check {
         let remote = connection.run(&format!("{SBIN} fuser -n tcp {port}")).await;
         match remote {
             CommandResult::Exited { status: 0 | 1, ref stdout, .. } => {
-                self.good("fuser", "installed");
+                self.good(OPTIONAL_TOOL, "installed");
                 owners_in_list(stdout)
             }
             other => {
                 let remedy = "install psmisc on the target";
                 let found = format!("{}; ss -ltnp or lsof will be used instead", other.summary());
-                self.doubtful("fuser", &found, remedy);
+                self.doubtful(OPTIONAL_TOOL, &found, remedy);
                 owners(connection, port).await.map(|(owners, _)| owners)
             }
         }
@@ -120,6 +145,10 @@ impl Check {
                             ),
                         );
                     }
+                    other if other.summary().contains("No such process") => {
+                        let found = format!("the process on port {port} has just exited");
+                        self.doubtful("permission", &found, CHECK_AGAIN);
+                    }
                     other => {
                         let found = format!("kill -0 {list}: {}", other.summary());
                         self.bad("permission", &found, remedy);
@@ -134,8 +163,7 @@ impl Check {
             }
             (None, _) => {
                 let found = format!("no process appears to be listening on port {port}");
-                let remedy = "check again while the NameNode is running";
-                self.doubtful("permission", &found, remedy);
+                self.doubtful("permission", &found, CHECK_AGAIN);
             }
         }
     }

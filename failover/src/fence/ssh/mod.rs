@@ -24,6 +24,7 @@ use super::{CheckResult, FenceTarget, Outcome};
 use crate::simulation::{self, SimulatedLogin};
 
 pub use super::options::{KnownHosts, SshOptions};
+pub(crate) use check::OPTIONAL_TOOL;
 pub(super) use control_master::ControlDir;
 
 /// How long an existing login may keep trying to fence a host that new logins cannot reach,
@@ -198,7 +199,10 @@ impl SshMethod<'_> {
         } else if why.contains("Host key verification failed") {
             format!("check whether {host} has a new host key, and update known_hosts on this host")
         } else {
-            format!("check that {host} is up and that its sshd is listening on port {port}")
+            format!(
+                "check that {host} is up, that its sshd is listening on port {port}, and that no \
+ firewall blocks that port"
+            )
         };
         format!(
             "{what}. To test the login, run the following command on this host as the same user: \

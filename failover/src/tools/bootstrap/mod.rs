@@ -7,6 +7,7 @@
 mod directories;
 mod federation;
 mod plan;
+mod start_check;
 mod survey;
 
 use std::path::PathBuf;
@@ -43,14 +44,15 @@ const ATTEMPTS: u32 = 3;
 /// it creates the znodes, one NameNode formats the namespace, and the other NameNodes copy the
 /// fsimage. The command waits for the servers that it needs. It does not change a NameNode that has
 /// a namespace, and never formats storage that contains data. If it is killed, the next run
-/// completes the work.
+/// completes the work. Finally, the command checks that the NameNode can write to its directories
+/// and that its namespace fits the journal.
 ///
 /// In a federation, a new nameservice adopts the cluster ID of the other nameservices. If all
 /// nameservices are new, they agree on one cluster ID through ZooKeeper.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Exit status:
-  0  The NameNode can start
+  0  Nothing is known to keep the NameNode from starting
   2  The NameNode cannot start; the last line of output gives the reason
 
 Examples:
@@ -118,11 +120,19 @@ pub(super) async fn run(
     let hadoop = Hadoop { program: &options.hdfs, settings: &settings, generic };
     let federation = Federation { context, survey: &survey, requested: options.cluster_id.clone() };
     obtain_namespace(&survey, &federation, &directories, &hadoop).await?;
+    let (spent, is_confirmed) = tokio::join!(
+        survey.lock(LockChange::Spend),
+        start_check::check(&survey, context.credentials())
+    );
     // A ZooKeeper outage must not keep a NameNode from starting.
-    if let Err(error) = survey.lock(LockChange::Spend).await {
+    if let Err(error) = spent {
         log(format_args!("skipping the znode check: {error:#}"));
     }
-    println!("{} has a namespace and is ready to start", settings.local.id);
+    let state = match is_confirmed? {
+        true => " and is ready to start",
+        false => ", but too few JournalNodes could confirm that it fits the journal",
+    };
+    println!("{} has a namespace{state}", settings.local.id);
     Ok(ToolExit::Clean)
 }
 

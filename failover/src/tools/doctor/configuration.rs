@@ -1,3 +1,4 @@
+use hadoop_common::conf::Configuration;
 use hadoop_common::conf::nameservices::shared_journal;
 use hadoop_common::internal::keys::HA_ZOOKEEPER_QUORUM;
 use hadoop_common::tools::names::Hosts;
@@ -6,7 +7,7 @@ use tokio::task::spawn_blocking;
 use super::Finding;
 use crate::cluster::TOOL_REQUEST_TIMEOUT;
 use crate::settings::keys::AUTOMATIC_FAILOVER;
-use crate::settings::{NameserviceSettings, ZooKeeperSettings};
+use crate::settings::{NameNodeSettings, NameserviceSettings, ZooKeeperSettings};
 use crate::tools::Context;
 use crate::tools::cluster::servers_of;
 use crate::types::NameNodeId;
@@ -21,8 +22,31 @@ pub(super) fn check_configuration(
     let mut findings = vec![check_this_host(settings, local)];
     findings.push(automatic_failover(settings));
     findings.extend(namenodes(settings));
+    findings.extend(missing_fencing_methods(settings));
     findings.extend(zookeeper(settings));
     findings
+}
+
+/// Checks the configuration of a nameservice without controllers.
+pub(super) fn check_manual_failover(
+    conf: &Configuration,
+    settings: &NameserviceSettings,
+    local: Option<&NameNodeId>,
+) -> Vec<Finding> {
+    let found = "not true, so failover is manual";
+    let has_ensemble =
+        conf.trimmed(HA_ZOOKEEPER_QUORUM).is_ok_and(|set| set.is_some_and(|set| !set.is_empty()));
+    let switch = match has_ensemble {
+        true => Finding::doubtful(
+            AREA,
+            AUTOMATIC_FAILOVER,
+            format!("{found}, although {HA_ZOOKEEPER_QUORUM} is set"),
+            "for automatic failover, set this key to true in hdfs-site.xml on all NameNode hosts, \
+             restart the NameNodes, and start the controllers",
+        ),
+        false => Finding::good(AREA, AUTOMATIC_FAILOVER, found),
+    };
+    [vec![check_this_host(settings, local), switch], namenodes(settings)].concat()
 }
 
 fn check_this_host(settings: &NameserviceSettings, local: Option<&NameNodeId>) -> Finding {
@@ -59,31 +83,26 @@ fn automatic_failover(settings: &NameserviceSettings) -> Finding {
 }
 
 fn namenodes(settings: &NameserviceSettings) -> Vec<Finding> {
-    let mut findings = Vec::new();
-    for (id, namenode) in &settings.namenodes {
-        match namenode {
-            Err(error) => findings.push(Finding::bad(
+    let remedy = "correct the value in the site files, which all NameNodes and controllers share";
+    let check = |(id, namenode): &(NameNodeId, Result<NameNodeSettings, _>)| match namenode {
+        Ok(namenode) => Finding::good(AREA, id, format!("at {}", namenode.service_address)),
+        Err(error) => Finding::bad(AREA, id, error, remedy),
+    };
+    settings.namenodes.iter().map(check).collect()
+}
+
+fn missing_fencing_methods(settings: &NameserviceSettings) -> impl Iterator<Item = Finding> {
+    settings.good_namenodes().filter(|namenode| namenode.fencing_methods.is_none()).map(
+        |namenode| {
+            Finding::bad(
                 AREA,
-                id,
-                error,
-                "correct the value in the site files, which all NameNodes and controllers share",
-            )),
-            Ok(namenode) => {
-                findings.push(Finding::good(AREA, id, format!("at {}", namenode.service_address)));
-                if namenode.fencing_methods.is_none() {
-                    findings.push(Finding::bad(
-                        AREA,
-                        format!("dfs.ha.fencing.methods of {}", id.namenode),
-                        "not set",
-                        "configure a fencing method, for example sshfence with \
-                         dfs.ha.fencing.ssh.private-key-files; the controller will not start \
-                         without one",
-                    ));
-                }
-            }
-        }
-    }
-    findings
+                format!("dfs.ha.fencing.methods of {}", namenode.id.namenode),
+                "not set",
+                "configure a fencing method, for example sshfence with \
+             dfs.ha.fencing.ssh.private-key-files; the controller will not start without one",
+            )
+        },
+    )
 }
 
 /// Checks that all controllers use the same lock.

@@ -10,7 +10,7 @@ use hadoop_cluster::namenode::NameNodePages;
 use hadoop_cluster::reason;
 use hadoop_cluster::web::Credentials;
 use hadoop_common::conf::Configuration;
-use hadoop_common::internal::cluster::{NameserviceInfo, snapshot_failure};
+use hadoop_common::internal::cluster::NameserviceInfo;
 use hadoop_common::tools::time::{ago, now_ms};
 use hadoop_ipc::client::{ClientError, Identity};
 
@@ -58,8 +58,7 @@ pub(super) async fn check(
     let pages = NameNodePages::new(addresses.web_servers, CALL_TIMEOUT, credentials);
     match tokio::join!(read(conf, &client), software_version(&pages)) {
         (Ok(protections), hadoop_version) => {
-            let archiver_failure =
-                info.journal.archive.as_ref().and_then(snapshot_failure).map(str::to_owned);
+            let archiver_failure = info.journal.snapshot_failure.as_deref().map(str::to_owned);
             Protections { archiver_failure, hadoop_version, ..protections }
                 .judge(&info.name, now_ms())
         }

@@ -1,16 +1,56 @@
 use std::time::Duration;
 
-use super::Finding;
+use hadoop_common::internal::cluster::{FencingTest, NameserviceInfo};
+
+use super::{Finding, SEE_STATUS, Verdict};
 use crate::fence::{CheckResult, CheckState};
 use crate::settings::NameserviceSettings;
 use crate::settings::keys::EVIDENCE_SILENCE;
 use crate::tools::check_fence::TargetCheck;
+use crate::types::NameNodeId;
 
 pub(super) const AREA: &str = "fencing";
 
+/// Checks the fencing of each NameNode. The controller's own test has the last word, because this
+/// command may run as another user and with other environment variables.
+pub(super) fn check_all(
+    checks: &[TargetCheck],
+    info: &NameserviceInfo,
+    local: Option<&NameNodeId>,
+) -> Vec<Finding> {
+    let judge = |check: &TargetCheck| {
+        let own = check_fencing(check);
+        let tests = info.namenode(&check.id.namenode).into_iter().flat_map(|node| &node.fencing);
+        let is_local = |test: &&FencingTest| {
+            local.is_some_and(|id| *id.nameservice == *info.name && *id.namenode == *test.by)
+        };
+        match tests.into_iter().find(is_local) {
+            // Only `hdfs haadmin -failover` fences in such a cluster.
+            _ if info.has_manual_failover() => own.at_most(Verdict::Doubtful),
+            Some(test) if test.ok == Some(false) && check.works() => Finding::bad(
+                AREA,
+                &check.id,
+                format!(
+                    "the controller's test has failed: {}",
+                    test.found.clone().unwrap_or_default()
+                ),
+                test.remedy.as_deref().unwrap_or(SEE_STATUS),
+            ),
+            Some(test) if test.ok == Some(true) && !check.works() => Finding::doubtful(
+                AREA,
+                &check.id,
+                format!("the controller's test has passed, but not this command's: {}", own.found),
+                "run this command as the controller's user, and with its environment variables",
+            ),
+            _ => own,
+        }
+    };
+    checks.iter().map(judge).collect()
+}
+
 /// Summarizes in one finding whether this host can fence a NameNode. `check-fence` shows the
 /// details.
-pub(super) fn check_fencing(check: &TargetCheck) -> Finding {
+fn check_fencing(check: &TargetCheck) -> Finding {
     let rows = match &check.rows {
         Ok(rows) => rows,
         Err(why) => {
@@ -27,7 +67,11 @@ pub(super) fn check_fencing(check: &TargetCheck) -> Finding {
         _ if rows.iter().any(|row| row.method.starts_with("sshfence")) => {
             Finding::good(AREA, &check.id, "the login, tool and permission checks passed")
         }
-        _ => Finding::good(AREA, &check.id, "the shell command is valid; it was not run"),
+        _ => Finding::good(
+            AREA,
+            &check.id,
+            "the shell command is valid, and its program exists; it was not run",
+        ),
     }
 }
 
@@ -80,7 +124,6 @@ fn described(silence: Option<Duration>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tools::doctor::Verdict;
     use crate::tools::doctor::tests::nameservice;
 
     fn finding(more: &[(&str, &str)]) -> Option<Finding> {

@@ -91,7 +91,7 @@ fn check_node(node: &JournalNodeInfo, newest: Option<u64>) -> Finding {
                 "check that the JournalNode's disk is mounted, and run `journalnode status`";
             doubtful(format!("not formatted{how}"), remedy)
         }
-        _ if node.has_foreign_namespace() => doubtful(why(), SEE_STATUS),
+        _ if node.has_foreign_namespace => doubtful(why(), SEE_STATUS),
         (Ok(SyncState::OutOfService), _) => doubtful(
             why(),
             "repair the JournalNode's disk or free up space; see `journalnode status`",

@@ -64,6 +64,12 @@ pub(super) async fn run(context: &Context, options: &DoctorArgs) -> anyhow::Resu
     let examinations = join_all(examinations).await.concat();
     let foreign = snapshot.cluster.foreign.iter();
     let foreign = foreign.map(|one| Finding::unknown(site_files::AREA, &one.name, one)).collect();
+    // A cluster with manual failover has no controller to start.
+    let is_manual = |view: &NameserviceSnapshot| view.info.has_manual_failover();
+    let local = context.local().map(|local| local.nameservice);
+    let mut own =
+        snapshot.nameservices.iter().filter(|view| local.as_deref() == Some(&view.info.name));
+    let start = if own.any(is_manual) { Vec::new() } else { start };
     let findings = [site_files::check(&context.conf), start, foreign, examinations].concat();
     Ok(finding::report("zkfc-rs", &findings, options.json))
 }
@@ -84,12 +90,18 @@ async fn examine(
         clocks::measure(settings, &overview.journal, &credentials),
         zookeeper::data_dirs(settings, view),
     );
-    let mut findings = configuration::check_configuration(settings, local.as_ref());
+    let is_manual = overview.has_manual_failover();
+    let mut findings = match is_manual {
+        true => configuration::check_manual_failover(&context.conf, settings, local.as_ref()),
+        false => configuration::check_configuration(settings, local.as_ref()),
+    };
     findings.extend(names);
-    findings.extend(zookeeper::check_ensemble(settings, view));
-    findings.extend(zookeeper::check_data_dirs(&data_dirs));
-    findings.extend(zookeeper::check_znodes(view));
-    findings.extend(zookeeper::check_breadcrumb(settings, view));
+    if !is_manual {
+        findings.extend(zookeeper::check_ensemble(settings, view));
+        findings.extend(zookeeper::check_data_dirs(&data_dirs));
+        findings.extend(zookeeper::check_znodes(view));
+        findings.extend(zookeeper::check_breadcrumb(settings, view));
+    }
     let calls = context.calls();
     let login = calls.as_ref().map(drop);
     findings.extend(journals::check(&context.conf, &settings.name, login, &overview.journal));
@@ -97,10 +109,11 @@ async fn examine(
     findings.extend(namenodes::check_service(overview));
     findings.extend(namenodes::check_controllers(overview));
     findings.extend(namenodes::check_lag(overview));
+    findings.extend(namenodes::check_hosts(overview));
     findings.extend(clocks::check(&clocks));
-    findings.extend(fences.iter().map(fencing::check_fencing));
+    findings.extend(fencing::check_all(&fences, overview, local.as_ref()));
     findings.extend(prediction::check(settings, overview, ensemble));
-    findings.extend(fencing::check_evidence(settings));
+    findings.extend(fencing::check_evidence(settings).filter(|_| !is_manual));
     findings.extend(clients::check(&context.conf, settings, &credentials).await);
     if let Ok(calls) = calls {
         findings

@@ -1,4 +1,4 @@
-use hadoop_common::internal::cluster::{Condition, NameNodeState, NameserviceInfo};
+use hadoop_common::internal::cluster::{AccessResult, Condition, NameNodeState, NameserviceInfo};
 
 use super::{Finding, SEE_STATUS};
 
@@ -45,6 +45,20 @@ pub(super) fn check_controllers(info: &NameserviceInfo) -> impl Iterator<Item = 
             node.controller.changed_keys.first()?
         );
         Some(Finding::doubtful(AREA, format!("{}/{}", info.name, node.id), found, SEE_STATUS))
+    })
+}
+
+/// Reports what the controllers have found on the way from their hosts to the JournalNodes.
+pub(super) fn check_hosts(info: &NameserviceInfo) -> impl Iterator<Item = Finding> {
+    info.namenodes.iter().filter_map(|node| {
+        let results = &node.controller.host_faults.journalnodes;
+        let failed = results.iter().find(|access| access.result != AccessResult::Works)?;
+        let subject = format!("{}/{}", info.name, node.id);
+        let found = format!("a test download on its host has failed: {}", failed.error);
+        Some(match failed.result {
+            AccessResult::Unknown => Finding::unknown(AREA, subject, found),
+            _ => Finding::doubtful(AREA, subject, found, SEE_STATUS),
+        })
     })
 }
 

@@ -2,7 +2,8 @@
 
 use hadoop_common::conf::HostPort;
 use hadoop_common::internal::cluster::{
-    EnsembleInfo, NameNodeInfo, NameNodeState, NameserviceInfo, Readiness, ZooKeeperRole,
+    AccessResult, EnsembleInfo, JournalNodeInfo, NameNodeInfo, NameNodeState, NameserviceInfo,
+    PollErrorKind, Readiness, ZooKeeperRole,
 };
 
 use super::fencing::AREA;
@@ -16,6 +17,9 @@ pub(super) fn check(
     ensemble: &EnsembleInfo,
 ) -> Vec<Finding> {
     let Some(active) = info.active() else { return Vec::new() };
+    if info.has_manual_failover() {
+        return vec![manual_failover(info, active)];
+    }
     let crash = after_crash(info, active);
     let subject = format!("{}'s host", crash.subject);
     let power_cut = match lost_with_host(info, ensemble, active) {
@@ -32,6 +36,20 @@ pub(super) fn check(
     vec![crash, if inherited.verdict > power_cut.verdict { inherited } else { power_cut }]
 }
 
+fn manual_failover(info: &NameserviceInfo, active: &NameNodeInfo) -> Finding {
+    let subject = format!("failure of {}", active.id);
+    let margin = &info.verdict.margins.namenodes;
+    match (has_journal_quorum(info, |_| true), margin.spare) {
+        (Some(true), Some(1..)) => {
+            Finding::good(AREA, subject, "failover is manual; a standby is ready to be made active")
+        }
+        (Some(false), _) | (_, Some(..1)) => {
+            Finding::bad(AREA, subject, &info.verdict.sentence, SEE_STATUS)
+        }
+        _ => Finding::unknown(AREA, subject, &margin.detail),
+    }
+}
+
 fn standbys(info: &NameserviceInfo) -> impl Iterator<Item = &NameNodeInfo> {
     info.namenodes
         .iter()
@@ -43,36 +61,63 @@ fn after_crash(info: &NameserviceInfo, active: &NameNodeInfo) -> Finding {
     let is_paused = info.election.as_ref().is_ok_and(|election| election.paused.is_some());
     let is_starting =
         standbys(info).any(|node| matches!(node.readiness, Ok(Readiness::NotReady(_))));
-    let is_tested =
-        !active.fencing.is_empty() || active.controller.has_self_fencing() == Some(true);
-    match margin.spare {
-        _ if !has_journal_quorum(info, |_| true) => Finding::bad(
+    let unknown = |found: &str| Finding::unknown(AREA, &subject, found);
+    match (has_journal_quorum(info, |_| true), margin.spare) {
+        (Some(false), _) => Finding::bad(
             AREA,
             subject,
             "no standby would take over, because too few JournalNodes work",
             SEE_STATUS,
         ),
-        Some(1..) if is_tested => Finding::good(AREA, subject, "a standby would take over"),
-        Some(1..) => Finding::unknown(
-            AREA,
-            subject,
-            "a standby would take over if fencing works, but its controller reports no fencing test",
-        ),
-        Some(_) if is_paused || is_starting => {
+        (_, Some(..1)) if is_paused || is_starting => {
             Finding::doubtful(AREA, subject, &info.verdict.sentence, SEE_STATUS)
         }
-        Some(_) => Finding::bad(AREA, subject, &info.verdict.sentence, SEE_STATUS),
-        None => Finding::unknown(AREA, subject, &margin.detail),
+        (_, Some(..1)) => Finding::bad(AREA, subject, &info.verdict.sentence, SEE_STATUS),
+        (_, None) => unknown(&margin.detail),
+        (None, _) => unknown("the state of too many JournalNodes is unknown"),
+        _ => match unchecked_condition(info, active) {
+            Some(condition) => unknown(&format!("a standby would take over if {condition}")),
+            None => Finding::good(AREA, subject, "a standby would take over"),
+        },
     }
 }
 
-/// Whether a new writer may find a quorum among the JournalNodes whose addresses remain.
-fn has_journal_quorum(info: &NameserviceInfo, remains: impl Fn(&str) -> bool) -> bool {
+/// Names a condition for a takeover that nobody has checked.
+fn unchecked_condition(info: &NameserviceInfo, active: &NameNodeInfo) -> Option<&'static str> {
+    let can_fence = active.fencing.iter().any(|test| test.ok == Some(true))
+        || active.controller.has_self_fencing() == Some(true);
+    if !can_fence {
+        Some("fencing works, but its controller reports no complete fencing test")
+    } else if !standbys(info).any(|node| node.progress.is_ok()) {
+        Some("it follows the edit log, but its web server could not be read")
+    } else {
+        info.election.is_err().then_some("automatic failover is not paused, which is unknown")
+    }
+}
+
+/// Whether a new writer finds a quorum among the JournalNodes whose addresses remain; `None` if that
+/// is unknown.
+fn has_journal_quorum(info: &NameserviceInfo, remains: impl Fn(&str) -> bool) -> Option<bool> {
     let nodes = info.journal.nodes.iter().filter(|node| remains(&node.address));
-    let usable = nodes.filter(|node| {
-        node.is_available() || node.state.as_ref().is_err_and(|error| !error.is_fault())
-    });
-    usable.count() as u64 >= info.journal.needed.unwrap_or(0)
+    let states: Vec<_> = nodes.map(|node| is_usable(info, node)).collect();
+    let count = |state| states.iter().filter(|one| **one == state).count() as u64;
+    let needed = info.journal.needed.unwrap_or(0);
+    match count(Some(true)) {
+        usable if usable >= needed => Some(true),
+        usable => (usable + count(None) < needed).then_some(false),
+    }
+}
+
+/// If a JournalNode does not report its state to this host, the standbys' hosts may know it.
+fn is_usable(info: &NameserviceInfo, node: &JournalNodeInfo) -> Option<bool> {
+    let Err(error) = &node.state else { return Some(node.is_available()) };
+    let results =
+        standbys(info).filter_map(|one| one.controller.host_faults.result_for(&node.address));
+    match results.max_by_key(|result| *result == AccessResult::Works) {
+        Some(AccessResult::Works) => Some(true),
+        Some(AccessResult::NoRpc) => Some(false),
+        _ => (error.kind == PollErrorKind::Refused).then_some(false),
+    }
 }
 
 /// Names what a failover needs and the loss of the active NameNode's host would take away.
@@ -88,7 +133,8 @@ fn lost_with_host(
             && matches!(&server.role, ZooKeeperRole::Serving(mode) if **mode != *"observer")
     });
     let local_voters = local_voters.count() as i64;
-    if has_journal_quorum(info, |_| true) && !has_journal_quorum(info, remains) {
+    let is_quorum_lost = has_journal_quorum(info, remains) != Some(true);
+    if has_journal_quorum(info, |_| true) == Some(true) && is_quorum_lost {
         Some("the quorum of JournalNodes")
     } else if info
         .verdict
@@ -160,7 +206,7 @@ fn fencing_without_power(
 #[cfg(test)]
 mod tests {
     use hadoop_common::internal::cluster::{
-        ClusterInfo, Implementation, PollError, PollErrorKind, SelfFencing, SyncState,
+        ClusterInfo, Implementation, PollError, SelfFencing, SyncState,
     };
     use hadoop_common::overview::Overview;
 

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
+use hadoop_common::internal::cluster::{Text, WithSnapshotFailure};
 use hadoop_common::internal::{task, without_error_codes};
 use hadoop_common::overview::Archive;
 use hadoop_common::tools::time::now_ms;
@@ -119,7 +120,10 @@ impl Archiver {
         snapshot_failure: Option<String>,
     ) {
         let error = done.as_ref().err().map(|error| format!("{error:#}"));
-        let error = error.or(snapshot_failure).map(|text| without_error_codes(&text).into());
+        let readable = |text: String| Text::from(without_error_codes(&text));
+        let snapshot_failure = snapshot_failure.filter(|_| done.is_ok()).map(readable);
+        // Version 0.1.2 finds a snapshot failure only in the error.
+        let error = error.map(readable).or_else(|| snapshot_failure.clone());
         let has_changed = error != self.shown.error;
         self.shown.error = error;
         if let Ok(progress) = done {
@@ -130,7 +134,8 @@ impl Archiver {
         // The age of the archive is unknown until the first pass succeeds.
         if self.shown.at_ms > 0 && (has_changed || is_due) {
             self.announced = Some(Instant::now());
-            self.journal.announce(&self.shown).await;
+            let status = WithSnapshotFailure { report: self.shown.clone(), snapshot_failure };
+            self.journal.announce(&status).await;
         }
     }
 

@@ -1,7 +1,9 @@
 use std::time::Duration;
 
 use hadoop_common::conf::HostPort;
-use hadoop_common::internal::cluster::{PollError, PollErrorKind, Polled};
+use hadoop_common::internal::cluster::{
+    PollError, PollErrorKind, Polled, Text, WithSnapshotFailure,
+};
 use hadoop_common::internal::{KEEP_JOURNAL_METHOD, KeepJournalRequest};
 use hadoop_common::overview::{Archive, ArchiveReport, JournalReport};
 use hadoop_ipc::call::class_name::{AUTHORIZATION, RPC_NO_SUCH_PROTOCOL};
@@ -89,6 +91,10 @@ impl JournalNodeClient {
         &self.target
     }
 
+    pub(super) fn journal_id(&self) -> &str {
+        &self.journal.identifier
+    }
+
     /// Whether the journal is formatted on this JournalNode.
     pub async fn is_formatted(&self) -> Result<bool, ClientError> {
         let request = IsFormattedRequestProto {
@@ -130,11 +136,20 @@ impl JournalNodeClient {
     /// Reports the state of a backup to a `journalnode`. Hadoop's JournalNode does not have this
     /// method.
     pub async fn report_archive(&self, archive: &Archive) -> Result<(), ClientError> {
+        self.report_archive_with(archive, None).await
+    }
+
+    pub(crate) async fn report_archive_with(
+        &self,
+        archive: &Archive,
+        snapshot_failure: Option<Text>,
+    ) -> Result<(), ClientError> {
         let report = ArchiveReport {
             journal: self.journal.identifier.clone(),
             nameservice: self.nameservice.clone(),
             archive: archive.clone(),
         };
+        let report = WithSnapshotFailure { report, snapshot_failure };
         let request = JsonProto { json: serde_json::to_string(&report).unwrap_or_default() };
         self.writers.call::<_, JsonProto>(ArchiveReport::METHOD, &request).await.map(drop)
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use hadoop_common::conf::HostPort;
 use hadoop_common::internal::cluster::{
-    ControllerInfo, ControllerReport, FullControllerReport, Implementation, PollError,
+    ControllerInfo, ControllerReport, FullControllerReport, Health, Implementation, PollError,
     PollErrorKind, Polled, SelfFencing, Sources, record_poll,
 };
 use hadoop_common::overview::Overview;
@@ -105,6 +105,8 @@ impl ControllerPoller {
         let host_faults =
             report.as_ref().map(|report| report.host_faults.clone()).unwrap_or_default();
         let changed_keys = report.iter().flat_map(|report| report.changed_keys.clone()).collect();
+        let finds_namenode_healthy =
+            report.as_ref().is_some_and(|report| report.health == Some(Health::Healthy));
         PolledController {
             info: ControllerInfo {
                 listens,
@@ -112,6 +114,7 @@ impl ControllerPoller {
                 self_fencing,
                 changed_keys,
                 host_faults,
+                finds_namenode_healthy,
             },
             report,
             outdated_report,

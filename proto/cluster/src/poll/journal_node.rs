@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use hadoop_common::conf::HostPort;
 use hadoop_common::internal::cluster::{
-    FullJournalReport, Implementation, JournalNodeInfo, PollError, PollErrorKind, Polled, Sources,
-    SyncState, record_poll,
+    FinalizedSegment, FullJournalReport, Implementation, JournalNodeInfo, PollError, PollErrorKind,
+    Polled, Sources, SyncState, record_poll,
 };
 use hadoop_common::overview::JournalReport;
 use hadoop_common::tools::time::now_ms;
@@ -110,6 +110,7 @@ impl JournalNodePoller {
                     lag_txns: None,
                     as_of_ms,
                     archive: None,
+                    snapshot_failure: None,
                     ..outdated
                 }
             }
@@ -134,6 +135,12 @@ impl JournalNodePoller {
         if let Some(details) = &mut node.details
             && let Ok(listed) = self.client.manifest(0, false).await
         {
+            let last = listed.manifest.logs.iter().max_by_key(|log| log.end_tx_id);
+            node.last_finalized = last.map(|log| FinalizedSegment {
+                first_txid: log.start_tx_id,
+                last_txid: log.end_tx_id,
+                age_ms: None,
+            });
             details.finalized = Some(
                 listed.manifest.logs.iter().map(|log| log.start_tx_id..=log.end_tx_id).collect(),
             );
@@ -145,7 +152,11 @@ impl JournalNodePoller {
             return Ok(node);
         }
         Ok(match self.report(sources).await {
-            Ok(Some(reported)) => JournalNodeInfo { details: node.details, ..reported },
+            Ok(Some(reported)) => JournalNodeInfo {
+                details: node.details,
+                last_finalized: reported.last_finalized.or(node.last_finalized),
+                ..reported
+            },
             _ => node,
         })
     }
@@ -160,20 +171,25 @@ impl JournalNodePoller {
             self.hadoop.remember(self.client.target(), self.timeout).await;
             return Ok(None);
         };
-        let FullJournalReport::<JournalReport> { report, restart, namespace_id } =
+        let full: FullJournalReport<JournalReport> =
             serde_json::from_str(&json).unwrap_or_default();
+        let FullJournalReport { report, restart, .. } = full;
         let accepts_edits = restart.map(|restart| restart.accepts_edits);
         if report.at_ms > 0 {
             sources.note_clock(&self.address.to_string(), report.at_ms, sent_ms);
         }
         let web_address = report.node.web_address.as_deref();
         let web_address = web_address.map(|own| self.client.web_address(Some(own), 0).into());
+        let released = JournalNodeInfo::from(report);
         Ok(Some(JournalNodeInfo {
             accepts_edits,
             restart,
-            namespace_id,
+            namespace_id: full.namespace_id,
+            last_finalized: full.last_finalized,
+            damaged_segments: full.damaged_segments,
+            snapshot_failure: full.snapshot_failure.or(released.snapshot_failure),
             web_address,
-            ..report.into()
+            ..released
         }))
     }
 

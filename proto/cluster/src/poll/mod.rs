@@ -3,6 +3,7 @@
 //! A poller retains its connections and cached state between polls. `zkfc-rs` adds the state of
 //! ZooKeeper to the poller's results.
 
+mod confirmation;
 mod controller;
 mod denial;
 mod hadoop_daemon;
@@ -11,6 +12,7 @@ mod journal_node;
 mod namenode;
 mod nameservice;
 mod service_probe;
+mod tailing;
 mod unsynced_edits;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -22,12 +24,13 @@ use hadoop_ipc::client::{Client, ClientOptions, Identity, Target};
 use crate::journal_client::Caller;
 use crate::web::Credentials;
 
+pub use confirmation::confirmation_time;
 pub use controller::ControllerPoller;
 pub use denial::DenialCache;
 pub use hadoop_daemon::HadoopDaemonCache;
 pub use journal::{JournalPoller, PolledJournal};
 pub use namenode::NameNodeAddresses;
-pub use nameservice::{NameservicePoller, judge_cluster, needs_another_poll};
+pub use nameservice::{NameservicePoller, judge_cluster};
 pub use service_probe::ServiceProbe;
 
 /// The RPC protocol that reports the HA state and the health of a NameNode.

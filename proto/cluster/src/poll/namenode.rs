@@ -25,7 +25,7 @@ use super::controller::{ControllerPoller, PolledController};
 use super::denial::DenialCache;
 use super::{ClusterAccess, HA_PROTOCOL, Reader, ServiceProbe, locked, rpc_client};
 use crate::file_system::FileSystemClient;
-use crate::namenode::{NameNodeIdentity, NameNodePages};
+use crate::namenode::{NameNodeIdentity, NameNodePages, PolledPages};
 use crate::poll_error::of_call;
 use crate::reason;
 use crate::refusal::retry_while_busy;
@@ -71,6 +71,7 @@ impl NameNodeAddresses {
 /// The clients for one NameNode.
 pub(super) struct NameNodePoller {
     pub(super) id: String,
+    reader: Reader,
     address: HostPort,
     service: Client,
     lifeline: Option<Client>,
@@ -99,7 +100,6 @@ pub(super) struct PolledNameNode {
     pub(super) controller: PolledController,
     pub(super) checkpoint_txid: Option<u64>,
     pub(super) synced_txid: Option<u64>,
-    pub(super) major_version: Option<u32>,
 }
 
 type Status = (NameNodeState, Polled<Readiness>);
@@ -115,6 +115,7 @@ impl NameNodePoller {
         let client = |address| rpc_client(HA_PROTOCOL, address, identity, timeout);
         Self {
             id,
+            reader,
             service: client(&addresses.service),
             lifeline: addresses.lifeline.as_ref().map(client),
             file_system: FileSystemClient::new(&addresses.client, identity.clone(), timeout),
@@ -162,22 +163,40 @@ impl NameNodePoller {
             &if is_up { web.clone().map(drop) } else { Ok(()) },
         );
         let synced_txid = self.check_service(&mut info, report).await;
-        let explanation = web.as_ref().ok().and_then(|(_, explanation)| explanation.as_deref());
+        let explanation = web.as_ref().ok().and_then(|pages| pages.safe_mode.as_deref());
         self.add_safe_mode(&mut info, explanation).await;
         explain_silence(&mut info, report);
         self.record_role(&info, sources);
-        let NameNodeIdentity { cluster_id, major_version } =
-            self.identity(web.is_ok()).await.unwrap_or_default();
-        let checkpoint_txid = web.as_ref().ok().and_then(|(figures, _)| figures.checkpoint_txid);
-        info.progress = web.map(|(figures, _)| NameNodeProgress {
+        let checkpoint_txid = web.as_ref().ok().and_then(|pages| pages.figures.checkpoint_txid);
+        info.progress = self.progress(web).await;
+        info.controller = controller.info.clone();
+        info.discount_replaced_directory();
+        PolledNameNode { info, controller, checkpoint_txid, synced_txid }
+    }
+
+    async fn progress(&self, web: Polled<PolledPages>) -> Polled<NameNodeProgress> {
+        let datanodes = async {
+            if web.is_ok() && self.reader == Reader::Tool {
+                self.pages.datanodes().await
+            } else {
+                None
+            }
+        };
+        let (identity, datanodes) = tokio::join!(self.identity(web.is_ok()), datanodes);
+        let NameNodeIdentity { cluster_id, major_version } = identity.unwrap_or_default();
+        let PolledPages { figures, block_pool_id, idle_ms, .. } = web?;
+        Ok(NameNodeProgress {
             since_ms: figures.since_ms,
             last_txid: figures.last_txid,
             checkpoint_ms: figures.checkpoint_ms,
+            own_checkpoint: figures.checkpoint_txid.zip(figures.checkpoint_ms),
             cluster_id,
+            block_pool_id,
+            major_version,
+            idle_ms,
+            datanodes,
             ..NameNodeProgress::default()
-        });
-        info.controller = controller.info.clone();
-        PolledNameNode { info, controller, checkpoint_txid, synced_txid, major_version }
+        })
     }
 
     /// Reads the last transaction that the NameNode has written or applied.

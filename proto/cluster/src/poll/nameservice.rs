@@ -8,7 +8,7 @@ use hadoop_common::conf::Configuration;
 use hadoop_common::conf::nameservices::namenode_ids;
 use hadoop_common::internal::cluster::{
     ClusterInfo, EnsembleInfo, FencingTest, JournalInfo, NameNodeInfo, NameNodeState,
-    NameserviceInfo, ServiceCheck, Sources, Stall, Text,
+    NameserviceInfo, ServiceCheck, Sources, Stall, TailingPolicy, Text,
 };
 use hadoop_common::internal::keys::INTERNAL_NAMESERVICES;
 use hadoop_common::internal::own_journal;
@@ -16,12 +16,10 @@ use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_common::tools::time::now_ms;
 
 use super::namenode::{NameNodeAddresses, NameNodePoller, PolledNameNode};
+use super::tailing::tailing_policy;
 use super::unsynced_edits::{SyncPolicy, UnsyncedEditsWatch};
 use super::{ClusterAccess, ControllerPoller, JournalPoller, PolledJournal, Reader, locked};
 use crate::poll_error::of_call;
-
-/// The maximum time that a tool waits to confirm a suspected stall.
-const MAX_CONFIRMATION_MS: u64 = 20_000;
 
 /// The maximum gap between two polls for an outage to count as continuous.
 const MAX_POLL_GAP_MS: u64 = 90_000;
@@ -34,6 +32,7 @@ pub struct NameservicePoller {
     namenodes: Vec<NameNodePoller>,
     journal: Result<JournalPoller, Text>,
     sync_policy: SyncPolicy,
+    tailing: TailingPolicy,
     history: Mutex<EarlierPolls>,
     sources: Sources,
 }
@@ -70,6 +69,7 @@ impl NameservicePoller {
             namenodes: namenodes.collect(),
             journal,
             sync_policy: SyncPolicy::from_conf(conf),
+            tailing: tailing_policy(conf),
             history: Mutex::default(),
             sources: Sources::default(),
         }
@@ -111,6 +111,7 @@ impl NameservicePoller {
         let mut reports = polled.iter().filter_map(|one| one.controller.report.as_ref());
         let mut nameservice = NameserviceInfo {
             is_declared_internal: self.is_declared_internal,
+            tailing: self.tailing,
             namenodes: polled.iter().map(|one| combine(one, &polled)).collect(),
             failover: reports.find_map(|report| report.report.failover.clone()),
             journal: JournalInfo { configuration_error, ..journal.compare(active.is_some()) },
@@ -121,6 +122,7 @@ impl NameservicePoller {
             None => locked(&self.history).unsynced_edits = UnsyncedEditsWatch::default(),
         }
         self.check_divergence(&mut nameservice, active).await;
+        self.add_finalized_segments(&mut nameservice).await;
         self.add_down_since(&mut nameservice, &polled);
         nameservice
     }
@@ -134,7 +136,7 @@ impl NameservicePoller {
         let active = &mut nameservice.namenodes[index];
         let (own_txid, threshold_ms) = (
             active.known_progress().last_txid,
-            self.sync_policy.threshold_ms(polled.major_version),
+            self.sync_policy.threshold_ms(active.known_progress().major_version),
         );
         let earlier = locked(&self.history).unsynced_edits;
         let observe = |journal: &JournalInfo| {
@@ -190,6 +192,23 @@ impl NameservicePoller {
                 && poller.is_standby_or_observer().await
             {
                 (node.has_diverged, progress.lag_txns) = (true, None);
+            }
+        }
+    }
+
+    /// Lists the segments of Hadoop's JournalNodes if a NameNode may have stopped following the edit
+    /// log. Web pages do not list them at every poll, because that loads those nodes.
+    async fn add_finalized_segments(&self, nameservice: &mut NameserviceInfo) {
+        let has_missed_roll =
+            |node: &NameNodeInfo| self.tailing.has_missed_roll(&node.known_progress());
+        if let (Reader::Page, Ok(journal)) = (self.reader, &self.journal)
+            && nameservice.journal.last_finalized().is_none()
+            && nameservice.namenodes.iter().any(has_missed_roll)
+            && nameservice.could_roll(now_ms())
+        {
+            let listed = journal.poll_for(Reader::Tool, &self.sources).await.compare(true);
+            for (node, listed) in nameservice.journal.nodes.iter_mut().zip(listed.nodes) {
+                node.last_finalized = listed.last_finalized;
             }
         }
     }
@@ -297,13 +316,4 @@ pub fn judge_cluster<'a>(
     cluster.silent.sort_by(|one, other| one.source.cmp(&other.source));
     cluster.silent.dedup_by(|one, other| one.source == other.source);
     cluster
-}
-
-/// Whether a tool should poll again to confirm or rule out a suspected stall.
-pub fn needs_another_poll(cluster: &ClusterInfo) -> bool {
-    let mut namenodes = cluster.nameservices.iter().flat_map(|nameservice| &nameservice.namenodes);
-    namenodes.any(|node| {
-        node.stall().is_none()
-            && node.stall_signs().any(|sign| sign.threshold_ms <= MAX_CONFIRMATION_MS)
-    })
 }

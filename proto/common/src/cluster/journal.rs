@@ -8,6 +8,7 @@ use super::hours::Hours;
 use super::namenode::Implementation;
 use super::poll_error::{PollError, PollErrorKind, Polled, error_kind};
 use super::restart::RestartReport;
+use super::tailing::FinalizedSegment;
 use super::text::Text;
 
 /// The idle time after which a Hadoop JournalNode is assumed to have no writer. Even an idle
@@ -30,17 +31,15 @@ pub struct JournalInfo {
     pub configuration_error: Option<Text>,
     /// The latest report from an archiver.
     pub archive: Option<Archive>,
+    /// The directories that the archiver cannot snapshot, with the reasons.
+    pub snapshot_failure: Option<Text>,
     /// The merged metric history of all nodes.
     pub hours: Option<Hours>,
 }
 
-/// The start of [`Archive::error`] if the edits are archived, but snapshots are failing.
+/// The start of [`Archive::error`] if the edits are archived, but snapshots are failing. Version
+/// 0.1.2 reports and recognizes a snapshot failure only by this text.
 pub const SNAPSHOT_FAILURE: &str = "cannot keep snapshots";
-
-/// Returns the directories that the archiver cannot snapshot, with the reasons.
-pub fn snapshot_failure(archive: &Archive) -> Option<&str> {
-    archive.error.as_deref().filter(|error| error.starts_with(SNAPSHOT_FAILURE))
-}
 
 /// The backup of a namespace, as `journalnode archive` reports it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -72,6 +71,8 @@ pub struct JournalNodeInfo {
     pub restart: Option<RestartReport>,
     /// The ID of the namespace for which the journal is formatted. Only `journalnode` reports it.
     pub namespace_id: Option<i64>,
+    /// Whether the node's journal belongs to another namespace than the majority's.
+    pub has_foreign_namespace: bool,
     /// Whether the node is `journalnode` or Hadoop's JournalNode.
     pub implementation: Option<Implementation>,
     /// The node's last transaction.
@@ -103,6 +104,12 @@ pub struct JournalNodeInfo {
     pub hours: Option<Hours>,
     /// The last report that the node has received from an archiver.
     pub archive: Option<Archive>,
+    /// The snapshot failure in that report.
+    pub snapshot_failure: Option<Text>,
+    /// The node's newest finalized segment.
+    pub last_finalized: Option<FinalizedSegment>,
+    /// The number of finalized segments that are damaged. Only `journalnode` reports it.
+    pub damaged_segments: Option<u64>,
     /// The values that only `journalnode status` shows.
     pub details: Option<JournalNodeDetails>,
 }
@@ -218,6 +225,7 @@ impl Default for JournalNodeInfo {
             accepts_edits: None,
             restart: None,
             namespace_id: None,
+            has_foreign_namespace: false,
             implementation: None,
             last_txid: None,
             is_txid_cached: false,
@@ -233,6 +241,9 @@ impl Default for JournalNodeInfo {
             web_address: None,
             hours: None,
             archive: None,
+            snapshot_failure: None,
+            last_finalized: None,
+            damaged_segments: None,
             details: None,
         }
     }
@@ -255,11 +266,6 @@ impl JournalNodeInfo {
     /// Returns a "disk full" message if the node has no room for another segment.
     pub fn full_disk(&self) -> Option<String> {
         full_disk(self.free_bytes, self.reserve_bytes)
-    }
-
-    /// Whether the node's journal belongs to another namespace than the majority's.
-    pub fn has_foreign_namespace(&self) -> bool {
-        self.reason.as_deref() == Some(FOREIGN_NAMESPACE)
     }
 
     /// Whether the node may continue its segment after a restart, but is not dependable yet.
@@ -345,8 +351,10 @@ impl JournalInfo {
         let newest = LogEnd { txid: newest.txid.filter(|_| has_active_namenode), ..newest };
         let responsive = || nodes.iter().filter(|node| node.state.is_ok());
         let has_writer = has_active_namenode || responsive().any(|node| node.has_writer(now_ms));
-        let archives = nodes.iter().filter_map(|node| node.archive.as_ref());
-        let archive = archives.max_by_key(|archive| archive.at_ms).cloned();
+        let archived_ms = |node: &&JournalNodeInfo| node.archive.as_ref().map(|one| one.at_ms);
+        let reporter = nodes.iter().max_by_key(archived_ms);
+        let archive = reporter.and_then(|node| node.archive.clone());
+        let snapshot_failure = reporter.and_then(|node| node.snapshot_failure.clone());
         let samples: Vec<_> =
             nodes.iter().map(|node| (&node.address, node.hours.as_ref())).collect();
         let hours = Hours::merge(&samples);
@@ -354,7 +362,15 @@ impl JournalInfo {
             node.compare(committed_txid.unwrap_or(0), newest, has_writer);
         }
         let needed = (!nodes.is_empty()).then_some(nodes.len() as u64 / 2 + 1);
-        Self { needed, committed_txid, nodes, configuration_error: None, archive, hours }
+        Self {
+            needed,
+            committed_txid,
+            nodes,
+            configuration_error: None,
+            archive,
+            snapshot_failure,
+            hours,
+        }
     }
 
     /// Returns the number of nodes that are in sync.
@@ -449,6 +465,12 @@ impl JournalInfo {
         ends.filter(|end| (1..txid).contains(end)).count() > self.nodes.len() / 2
     }
 
+    /// Returns the newest finalized segment of any node.
+    pub fn last_finalized(&self) -> Option<FinalizedSegment> {
+        let responsive = self.nodes.iter().filter(|node| node.is_available());
+        responsive.filter_map(|node| node.last_finalized).max()
+    }
+
     /// Returns the time of the latest write to any node.
     pub fn last_write_ms(&self) -> Option<u64> {
         self.nodes.iter().filter_map(|node| node.last_write_ms).max()
@@ -466,6 +488,7 @@ pub fn set_aside_foreign_nodes(nodes: &mut [JournalNodeInfo]) {
             address: node.address.clone(),
             state: Ok(SyncState::OutOfService),
             reason: Some(FOREIGN_NAMESPACE.into()),
+            has_foreign_namespace: true,
             implementation: node.implementation,
             restart: node.restart,
             ..JournalNodeInfo::default()

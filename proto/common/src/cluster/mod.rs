@@ -9,6 +9,7 @@
 //! 1970. The other `…_ms` values are durations.
 
 mod election;
+mod host;
 mod hours;
 mod journal;
 mod namenode;
@@ -19,6 +20,7 @@ mod restart;
 mod rules;
 mod sources;
 mod suspension;
+mod tailing;
 mod text;
 mod verdict;
 mod zookeeper;
@@ -26,23 +28,24 @@ mod zookeeper;
 pub use election::{
     Election, Failover, FencingTest, Lock, OngoingFailover, Outcome, Pause, Phases,
 };
+pub use host::{AccessResult, HostFaults, JournalAccess, StartObstacle, StoredNamespace};
 pub use hours::{Hours, JournalNodeHours};
 pub use journal::{
     Archive, ExpectedTxids, IndexProgress, JournalInfo, JournalNodeDetails, JournalNodeInfo,
     LogEnd, SNAPSHOT_FAILURE, Standing, SyncState, full_disk, set_aside_foreign_nodes,
-    snapshot_failure,
 };
 pub use namenode::{
-    Condition, ControllerInfo, Health, HostFaults, Implementation, NameNodeInfo, NameNodeProgress,
+    Condition, ControllerInfo, Health, Implementation, NameNodeInfo, NameNodeProgress,
     NameNodeState, Readiness, SafeMode, SafeModeCause, SelfFencing, ServiceCheck, Stall, StallSign,
 };
 pub use nameservice::{ClusterInfo, ForeignKind, ForeignNameservice, NameserviceInfo};
 pub(crate) use poll_error::is_restricted;
 pub use poll_error::{PollError, PollErrorKind, Polled};
-pub use reports::{ArchiveReport, ControllerReport, FullControllerReport};
+pub use reports::{ArchiveReport, ControllerReport, FullControllerReport, WithSnapshotFailure};
 pub use restart::{FullJournalReport, RestartReport, ShutdownPhase};
 pub use sources::{SilentSource, Sources, record_poll};
 pub use suspension::Suspension;
+pub use tailing::{FinalizedSegment, TailingDelay, TailingPolicy};
 pub use text::{Text, without_code};
 pub use verdict::{Level, Margin, Margins, Step, Verdict};
 pub use zookeeper::{EnsembleInfo, ZooKeeperRole, ZooKeeperServerInfo};

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::election::FencingTest;
+use super::host::{AccessResult, HostFaults};
 use super::poll_error::{PollError, PollErrorKind, Polled, error_kind};
 use super::suspension::Suspension;
 use super::text::Text;
@@ -28,6 +29,9 @@ pub struct NameNodeInfo {
     pub unsynced_edits: Option<Stall>,
     /// Whether a standby has applied transactions that the journal and any active NameNode lack.
     pub has_diverged: bool,
+    /// Why a standby that reports that it is ready could not take over. Set by
+    /// [`ClusterInfo::judge`](super::ClusterInfo::judge).
+    pub obstacle: Option<Text>,
     /// Why the NameNode does not respond, if the reason is known.
     pub condition: Option<Condition>,
     /// The values from the NameNode's web server.
@@ -51,6 +55,7 @@ impl NameNodeInfo {
             service_check: Err(PollError::not_polled()),
             unsynced_edits: None,
             has_diverged: false,
+            obstacle: None,
             condition: None,
             progress: Err(PollError::not_polled()),
             controller: ControllerInfo::default(),
@@ -70,7 +75,15 @@ impl NameNodeInfo {
 
     /// Whether the NameNode is known not to be running.
     pub fn is_stopped(&self) -> bool {
-        error_kind(&self.role) == Some(PollErrorKind::Refused)
+        error_kind(&self.role) == Some(PollErrorKind::Refused) && !self.is_hidden()
+    }
+
+    /// Whether the NameNode does not respond to the poller, although it passes the health checks of
+    /// its controller. Either a firewall is in the way, or the NameNode has only just failed.
+    pub fn is_hidden(&self) -> bool {
+        self.role.as_ref().is_err_and(PollError::is_fault)
+            && self.condition.is_none()
+            && self.controller.finds_namenode_healthy
     }
 
     /// Whether the poll timed out without a response, or the NameNode's host is unreachable.
@@ -100,6 +113,23 @@ impl NameNodeInfo {
     /// not respond.
     pub fn known_progress(&self) -> NameNodeProgress {
         self.progress.clone().unwrap_or_default()
+    }
+
+    /// Whether the directory that the controller sees has another namespace than the running process.
+    pub fn has_replaced_directory(&self) -> bool {
+        let stored = self.controller.host_faults.namespace.as_ref();
+        let stored = stored.and_then(|stored| stored.block_pool_id.as_ref());
+        stored.zip(self.known_progress().block_pool_id).is_some_and(|(stored, own)| *stored != own)
+    }
+
+    /// Drops the refusals of a namespace that the running NameNode does not use.
+    pub fn discount_replaced_directory(&mut self) {
+        if self.has_replaced_directory() {
+            let results = self.controller.host_faults.journalnodes.iter_mut();
+            for access in results.filter(|access| access.result == AccessResult::OtherNamespace) {
+                access.result = AccessResult::Unknown;
+            }
+        }
     }
 
     /// Returns all symptoms of a NameNode stall, including unconfirmed ones.
@@ -268,6 +298,16 @@ pub struct NameNodeProgress {
     pub txns_since_checkpoint: Option<u64>,
     /// The ID of the cluster that the NameNode belongs to.
     pub cluster_id: Option<Text>,
+    /// The ID of the block pool, which is unique to a namespace.
+    pub block_pool_id: Option<Text>,
+    /// The major version of Hadoop.
+    pub major_version: Option<u32>,
+    /// The time since a standby or an observer last loaded an edit.
+    pub idle_ms: Option<u64>,
+    /// The last transaction and the time of the NameNode's own newest fsimage.
+    pub own_checkpoint: Option<(u64, u64)>,
+    /// The number of DataNodes that have sent a heartbeat lately. Only the tools read it.
+    pub datanodes: Option<u64>,
 }
 
 /// The implementation of a JournalNode or a controller.
@@ -292,20 +332,8 @@ pub struct ControllerInfo {
     pub changed_keys: Vec<Text>,
     /// What the controller has found wrong on its own host.
     pub host_faults: HostFaults,
-}
-
-/// The faults that would prevent a takeover, and that are visible only on the NameNode's own host.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct HostFaults {
-    /// Whether the controller is in the election, but has no live ZooKeeper session.
-    pub lacks_zookeeper: bool,
-    /// Whether connecting to a majority of JournalNodes fails.
-    pub lacks_journalnodes: bool,
-    /// A JournalNode's host name that does not exist for this host.
-    pub unresolved_name: Option<Text>,
-    /// Whether none of the NameNode's directories contains a namespace.
-    pub lacks_namespace: bool,
+    /// Whether the controller's last health check of its NameNode has passed.
+    pub finds_namenode_healthy: bool,
 }
 
 impl Default for ControllerInfo {
@@ -318,6 +346,7 @@ impl Default for ControllerInfo {
             self_fencing: None,
             changed_keys: Vec::new(),
             host_faults: HostFaults::default(),
+            finds_namenode_healthy: false,
         }
     }
 }

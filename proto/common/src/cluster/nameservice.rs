@@ -9,6 +9,7 @@ use super::journal::{JournalInfo, SyncState};
 use super::namenode::{Health, NameNodeInfo, NameNodeState};
 use super::poll_error::{PollError, Polled};
 use super::sources::SilentSource;
+use super::tailing::TailingPolicy;
 use super::text::Text;
 use super::verdict::Verdict;
 use super::zookeeper::EnsembleInfo;
@@ -50,6 +51,8 @@ pub struct NameserviceInfo {
     pub namenodes: Vec<NameNodeInfo>,
     /// The timeout of the controllers' health checks.
     pub health_timeout_ms: Option<u64>,
+    /// The settings that decide how often a standby loads edits.
+    pub tailing: TailingPolicy,
     /// The failover that is in progress.
     pub failover: Option<OngoingFailover>,
     /// Past failovers, most recent first.
@@ -90,10 +93,34 @@ impl NameserviceInfo {
                 || self.namenodes.iter().any(|node| first_needed(node) <= Some(*gap.end()))
         };
         self.journal.gap().filter(is_needed).or_else(|| {
-            let needed = self.namenodes.iter().filter_map(first_needed).min()?;
+            let running = self.namenodes.iter().filter_map(first_needed).min();
+            let needed = running.or_else(|| self.newest_image_txid()?.checked_add(1))?;
             let first = self.journal.first_txid().filter(|_| !self.has_unfinished_restore)?;
             (needed < first).then(|| needed..=first - 1)
         })
+    }
+
+    /// Returns the last transaction of the newest fsimage, if every NameNode's fsimage is known.
+    pub fn newest_image_txid(&self) -> Option<u64> {
+        let images = self.namenodes.iter().map(|node| node.controller.host_faults.image_txid());
+        images.collect::<Option<Vec<_>>>()?.into_iter().max()
+    }
+
+    /// Whether the operator chooses the active NameNode. A running controller or a held lock shows
+    /// that only the poller's site files lack the setting for automatic failover.
+    pub fn has_manual_failover(&self) -> bool {
+        self.is_failover_manual
+            && self.namenodes.iter().all(|node| node.controller.is_down())
+            && !self.election.as_ref().is_ok_and(|election| election.lock.is_some())
+    }
+
+    /// Returns the numbers of DataNodes that report to a standby and to the active NameNode, if the
+    /// standby lacks most of them. A standby in safe mode is known to wait for its DataNodes.
+    pub fn missing_datanodes(&self, node: &NameNodeInfo) -> Option<(u64, u64)> {
+        let of_active = self.active()?.known_progress().datanodes?;
+        let own = node.known_progress().datanodes?;
+        let is_ready = node.is(NameNodeState::Standby) && node.known_safe_mode().is_none();
+        (is_ready && own.saturating_mul(2) < of_active).then_some((own, of_active))
     }
 
     /// Creates the entry for a nameservice that has not been polled yet.
@@ -106,6 +133,7 @@ impl NameserviceInfo {
             to_be_fenced: None,
             namenodes: Vec::new(),
             health_timeout_ms: None,
+            tailing: TailingPolicy::default(),
             failover: None,
             failovers: Vec::new(),
             journal: JournalInfo::default(),

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::election::{FencingTest, OngoingFailover};
+use super::host::HostFaults;
 use super::journal::Archive;
-use super::namenode::{Health, HostFaults, ServiceCheck};
+use super::namenode::{Health, ServiceCheck};
 use super::suspension::Suspension;
 use super::text::Text;
 
@@ -31,7 +32,7 @@ impl ControllerReport {
     /// The method of `ZKFCProtocol` that returns the report. Hadoop's ZKFC does not have it.
     pub const METHOD: &'static str = "getControllerReport";
 
-    /// Asks the controller to run a new fencing test before it reports. Earlier releases ignore
+    /// Asks the controller to test fencing and its own host anew before it reports. Earlier releases ignore
     /// this request.
     pub const TEST_FENCING: &'static str = "test-fencing";
 }
@@ -82,6 +83,17 @@ impl ArchiveReport {
     /// The method of `QJournalProtocol` that receives the report. Hadoop's JournalNode does not
     /// have it.
     pub const METHOD: &'static str = "reportArchive";
+}
+
+/// The wire and file format of a report on an archive: the released report, and a newer field.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct WithSnapshotFailure<R> {
+    /// The fields that every release sends.
+    #[serde(flatten)]
+    pub report: R,
+    /// The directories that the archiver cannot snapshot, with the reasons.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub snapshot_failure: Option<Text>,
 }
 
 #[cfg(test)]

@@ -2,6 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::tailing::FinalizedSegment;
+use super::text::Text;
+
 /// The shutdown phase of a JournalNode, as reported to its peers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -44,4 +47,10 @@ pub struct FullJournalReport<R> {
     pub restart: Option<RestartReport>,
     /// The ID of the namespace for which the journal is formatted.
     pub namespace_id: Option<i64>,
+    /// The node's newest finalized segment.
+    pub last_finalized: Option<FinalizedSegment>,
+    /// The number of finalized segments that are damaged.
+    pub damaged_segments: Option<u64>,
+    /// The directories that the archiver cannot snapshot, with the reasons.
+    pub snapshot_failure: Option<Text>,
 }

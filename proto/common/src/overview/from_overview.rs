@@ -1,9 +1,10 @@
 //! Converts the public overview types to the cluster model.
 
 use crate::cluster::{
-    ClusterInfo, ControllerInfo, EnsembleInfo, Health, Implementation, JournalInfo,
+    Archive, ClusterInfo, ControllerInfo, EnsembleInfo, Health, Implementation, JournalInfo,
     JournalNodeInfo, NameNodeInfo, NameNodeProgress, NameserviceInfo, PollError, PollErrorKind,
-    Polled, Readiness, SelfFencing, Standing, SyncState, Text, ZooKeeperRole, ZooKeeperServerInfo,
+    Polled, Readiness, SNAPSHOT_FAILURE, SelfFencing, Standing, SyncState, Text, ZooKeeperRole,
+    ZooKeeperServerInfo,
 };
 use crate::overview::{
     JournalNode, JournalNodeState, JournalReport, NameNode, Nameservice, Overview, ZooKeeper,
@@ -53,6 +54,7 @@ fn nameservice(ns: &Nameservice) -> NameserviceInfo {
         nodes: ns.journal.nodes.iter().cloned().map(journalnode).collect(),
         configuration_error: None,
         archive: ns.journal.archive.clone(),
+        snapshot_failure: snapshot_failure(ns.journal.archive.as_ref()),
         hours: ns.hours.clone(),
     };
     NameserviceInfo {
@@ -66,6 +68,11 @@ fn nameservice(ns: &Nameservice) -> NameserviceInfo {
         verdict: ns.verdict.clone().unwrap_or_default(),
         ..NameserviceInfo::new(ns.nameservice.clone())
     }
+}
+
+/// Recognizes a snapshot failure in a report that has no field for it.
+fn snapshot_failure(archive: Option<&Archive>) -> Option<Text> {
+    archive?.error.clone().filter(|error| error.starts_with(SNAPSHOT_FAILURE))
 }
 
 fn error(kind: PollErrorKind, message: Option<&Text>) -> PollError {
@@ -100,7 +107,7 @@ fn namenode(node: &NameNode) -> NameNodeInfo {
         lag_txns,
         checkpoint_ms,
         txns_since_checkpoint,
-        cluster_id: None,
+        ..NameNodeProgress::default()
     };
     NameNodeInfo {
         role,
@@ -117,6 +124,7 @@ fn controller(node: &NameNode) -> ControllerInfo {
     ControllerInfo {
         changed_keys: Vec::new(),
         host_faults: Default::default(),
+        finds_namenode_healthy: false,
         listens: match node.controller_listens {
             Some(true) => Ok(()),
             Some(false) => Err(error(PollErrorKind::Failed, node.controller_error.as_ref())),
@@ -136,7 +144,8 @@ impl From<JournalReport> for JournalNodeInfo {
         let JournalReport { committed_txid, node, hours, archive, .. } = report;
         // Whether the node is excluded is determined later, by comparing it with the other nodes.
         let state = reported_state(&node);
-        Self { state, committed_txid, hours, archive, ..journalnode(node) }
+        let snapshot_failure = snapshot_failure(archive.as_ref());
+        Self { state, committed_txid, hours, archive, snapshot_failure, ..journalnode(node) }
     }
 }
 

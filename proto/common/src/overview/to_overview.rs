@@ -75,7 +75,7 @@ fn namenode(node: &NameNodeInfo) -> NameNode {
         }
     };
     let (ready, not_ready_reason) = match &node.readiness {
-        Ok(Readiness::Ready) => (Some(true), None),
+        Ok(Readiness::Ready) => (Some(node.obstacle.is_none()), node.obstacle.clone()),
         Ok(Readiness::NotReady(why)) => (Some(false), non_empty(why)),
         Err(_) => (None, None),
     };

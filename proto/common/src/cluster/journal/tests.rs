@@ -89,5 +89,5 @@ fn a_node_of_another_namespace_does_not_count_and_makes_no_other_node_lag() {
     set_aside_foreign_nodes(&mut nodes);
     let committed = ExpectedTxids::of(&nodes).committed(&nodes);
     let journal = JournalInfo::compare(nodes.into(), committed, true, 0);
-    assert!(journal.in_sync() == 2 && journal.nodes[2].has_foreign_namespace());
+    assert!(journal.in_sync() == 2 && journal.nodes[2].has_foreign_namespace);
 }

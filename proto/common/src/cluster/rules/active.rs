@@ -1,7 +1,7 @@
 //! The rules for a nameservice with exactly one active NameNode.
 
 use super::names::{brief, list};
-use super::{Opinion, Situation, steps, takeover};
+use super::{Opinion, Situation, edit_log, steps, takeover};
 use crate::cluster::journal::SyncState;
 use crate::cluster::namenode::{Health, NameNodeInfo, NameNodeState};
 use crate::cluster::poll_error::is_restricted;
@@ -12,13 +12,17 @@ pub(super) fn judge(situation: &Situation<'_>, active: &NameNodeInfo) -> Opinion
     let (namenodes, obstacles) = takeover::of_namenodes(situation, active);
     let mut findings = Findings::default();
     health(active, &mut findings);
-    lock(situation, active, &mut findings);
+    let is_automatic = !situation.ns.has_manual_failover();
+    if is_automatic {
+        lock(situation, active, &mut findings);
+    }
     journal(situation, &mut findings);
     let why: Vec<_> = obstacles.into_iter().map(|obstacle| obstacle.why).collect();
     // A standby in safe mode does take over if no other standby is ready.
     let is_in_safe_mode =
         |node: &NameNodeInfo| node.is(NameNodeState::Standby) && node.known_safe_mode().is_some();
-    let ability = if situation.ns.namenodes.iter().any(|node| node.has_diverged) {
+    let is_diverged = |node| edit_log::is_diverged(situation, node);
+    let ability = if situation.ns.namenodes.iter().any(is_diverged) {
         "take over without losing data"
     } else if situation.ns.namenodes.iter().any(is_in_safe_mode) {
         "accept writes"
@@ -33,8 +37,10 @@ pub(super) fn judge(situation: &Situation<'_>, active: &NameNodeInfo) -> Opinion
         Some(_) => {}
         None => findings.missing.extend(why),
     }
-    slow_fencing(situation, active, &mut findings);
-    zookeeper(situation, &mut findings);
+    if is_automatic {
+        slow_fencing(situation, active, &mut findings);
+        zookeeper(situation, &mut findings);
+    }
 
     let mut steps = steps::repairs(situation, active);
     let is_broken = !steps.is_empty();
@@ -213,7 +219,11 @@ fn survival(situation: &Situation<'_>, namenodes: &Margin) -> String {
         _ => least.to_string(),
     };
     let servers = list(&weakest, "or");
-    let sentence = format!("HDFS can tolerate the loss of {number} more {servers}.");
+    let mut sentence = format!("HDFS can tolerate the loss of {number} more {servers}.");
+    if situation.ns.has_manual_failover() {
+        sentence += " Failover is manual: if the active NameNode fails, HDFS is down until you make \
+                     a standby active.";
+    }
     match situation.is_complete {
         true => sentence,
         false => format!("Based on the checks that could be run, {sentence}"),

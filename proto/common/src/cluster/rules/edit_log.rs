@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::names::{advice, brief, distinct, host, step};
-use super::{Opinion, Situation};
+use super::{Opinion, Situation, namespace};
 use crate::cluster::journal::{JournalNodeInfo, SyncState};
 use crate::cluster::namenode::{NameNodeInfo, NameNodeState};
 use crate::cluster::verdict::Step;
@@ -51,31 +51,51 @@ pub(super) fn gap(situation: &Situation<'_>) -> Option<Step> {
     )))
 }
 
-/// Returns the step for a NameNode that fails to start. Only an active NameNode's checkpoint shows
+/// Returns the step for a NameNode that fails to start. Only the NameNodes' fsimages show
 /// whether the segments before the journal's first one were purged or lost.
 pub(super) fn unknown_beginning(situation: &Situation<'_>) -> Option<Step> {
     let first = situation.ns.journal.first_txid().filter(|first| *first > 1)?;
-    situation.ns.namenodes.iter().all(NameNodeInfo::is_stopped).then(|| advice(format!(
-        "The journal begins at transaction {first} on the JournalNodes. If a NameNode exits and logs a \
-         gap in the edit log, follow \"Fill a gap in the journal\" in docs/recovery.md."
-    )))
+    let is_unknown = situation.ns.namenodes.iter().all(NameNodeInfo::is_stopped)
+        && situation.ns.newest_image_txid().is_none();
+    let text = format!(
+        "The journal begins at transaction {first} on the JournalNodes. If a NameNode exits and \
+         logs a gap in the edit log, follow \"Fill a gap in the journal\" in docs/recovery.md."
+    );
+    is_unknown.then(|| advice(text))
 }
 
 /// Returns the step for a standby that has transactions beyond the end of the edit log.
-pub(super) fn diverged(node: &NameNodeInfo) -> Option<Step> {
+pub(super) fn diverged(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
+    let id = brief(&node.id);
+    let image_txid = node.controller.host_faults.image_txid();
+    let is_image_ahead = image_txid.is_some_and(|txid| situation.ns.journal.ends_before(txid))
+        && situation.ns.active().is_some()
+        && namespace::foreign(situation, node).is_none();
+    if node.is_stopped() && is_image_ahead {
+        return Some(advice(format!(
+            "Do not start {id}, because its fsimage has transactions that the journal lacks. It may \
+             have missed a rollback. Follow \"Repair a diverged standby\" in docs/hdfs-upgrade.md."
+        )));
+    }
     let text = format!(
-        "{} has diverged from the active NameNode, and a failover to it would lose data. It may have \
-         missed a rollback. Stop it now, and then follow \"Repair a diverged standby\" in \
-         docs/hdfs-upgrade.md:",
-        brief(&node.id)
+        "{id} has diverged from the active NameNode, and a failover to it would lose data. It may \
+         have missed a rollback. Stop it now, and then follow \"Repair a diverged standby\" in \
+         docs/hdfs-upgrade.md:"
     );
-    node.has_diverged.then(|| step(text, "hdfs --daemon stop namenode", Some(host(&node.address))))
+    let stop = || step(text, situation.daemon("stop", "namenode"), Some(host(&node.address)));
+    is_diverged(situation, node).then(stop)
+}
+
+/// Whether a standby has transactions that the journal lacks, although it has the same namespace.
+pub(super) fn is_diverged(situation: &Situation<'_>, node: &NameNodeInfo) -> bool {
+    node.has_diverged && namespace::foreign(situation, node).is_none()
 }
 
 /// Replaces the steps if a standby has diverged while no NameNode is active. The usual steps would
 /// promote that standby. Only the operator knows whether the standby or the journal is right.
 pub(super) fn overrule_without_active(situation: &Situation<'_>, opinion: Opinion) -> Opinion {
-    let diverged: Vec<_> = situation.ns.namenodes.iter().filter(|node| node.has_diverged).collect();
+    let diverged: Vec<_> =
+        situation.ns.namenodes.iter().filter(|node| is_diverged(situation, node)).collect();
     if diverged.is_empty() {
         return opinion;
     }
@@ -86,7 +106,7 @@ pub(super) fn overrule_without_active(situation: &Situation<'_>, opinion: Opinio
              diverged standby\" in docs/hdfs-upgrade.md before you start it again:",
             id = brief(&node.id)
         );
-        step(text, "hdfs --daemon stop namenode", Some(host(&node.address)))
+        step(text, situation.daemon("stop", "namenode"), Some(host(&node.address)))
     };
     let lost = advice(
         "If there was no rollback, the journal is incomplete. Follow \"Recover from the loss of a \

@@ -81,6 +81,11 @@ pub(super) fn of_zookeeper(zookeeper: &EnsembleInfo, was_read: bool) -> Margin {
     margin
 }
 
+/// Returns the margin of the ensemble for a nameservice with manual failover.
+pub(super) fn of_unused_zookeeper() -> Margin {
+    Margin { summary: "Not used".into(), detail: "failover is manual".into(), ..Margin::default() }
+}
+
 /// Computes the `spare` and `summary` fields from the server counts.
 fn complete(margin: Margin, detail: String) -> Margin {
     // If no server responds, the fault may be on the polling host.

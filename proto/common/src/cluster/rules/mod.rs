@@ -5,10 +5,14 @@
 mod active;
 #[cfg(test)]
 mod alerts;
+mod commands;
 mod edit_log;
+mod following;
 mod foreign;
+mod host;
 mod margins;
 mod names;
+mod namespace;
 mod none_active;
 mod not_serving;
 mod steps;
@@ -37,14 +41,29 @@ impl ClusterInfo {
     pub(crate) fn judge_all(mut self) -> Self {
         let verdicts: Vec<_> = self.nameservices.iter().map(|ns| judge(&self, ns)).collect();
         for (nameservice, judged) in self.nameservices.iter_mut().zip(verdicts) {
-            (nameservice.verdict, nameservice.unchecked) = judged;
+            nameservice.verdict = judged.verdict;
+            nameservice.unchecked = judged.unchecked;
+            for (node, obstacle) in nameservice.namenodes.iter_mut().zip(judged.obstacles) {
+                node.obstacle = obstacle;
+            }
         }
         self
     }
 }
 
-fn judge(cluster: &ClusterInfo, ns: &NameserviceInfo) -> (Verdict, Vec<Text>) {
-    let zookeeper = margins::of_zookeeper(&cluster.zookeeper, ns.election.is_ok());
+/// The result of the rules for one nameservice.
+struct Judgement {
+    verdict: Verdict,
+    unchecked: Vec<Text>,
+    /// An entry for each NameNode.
+    obstacles: Vec<Option<Text>>,
+}
+
+fn judge(cluster: &ClusterInfo, ns: &NameserviceInfo) -> Judgement {
+    let zookeeper = match ns.has_manual_failover() {
+        true => margins::of_unused_zookeeper(),
+        false => margins::of_zookeeper(&cluster.zookeeper, ns.election.is_ok()),
+    };
     let unchecked = unchecked::list_all(cluster, ns);
     let journal = margins::of_journalnodes(ns);
     let situation =
@@ -55,7 +74,11 @@ fn judge(cluster: &ClusterInfo, ns: &NameserviceInfo) -> (Verdict, Vec<Text>) {
         [one] => not_serving::overrule(&situation, one, active::judge(&situation, one)),
         several => several_active(&situation, several),
     };
-    (opinion.verdict(situation), unchecked)
+    let obstacles = ns.namenodes.iter().map(|node| {
+        let found = takeover::own_obstacle(&situation, node).filter(|found| found.is_known);
+        found.filter(|_| node.is(NameNodeState::Standby)).map(|found| found.why.into())
+    });
+    Judgement { obstacles: obstacles.collect(), verdict: opinion.verdict(situation), unchecked }
 }
 
 /// The input to the rules.
@@ -84,12 +107,6 @@ impl<'a> Situation<'a> {
     /// controllers instead.
     fn has_asked_zookeeper(&self) -> bool {
         !self.cluster.zookeeper.servers.is_empty()
-    }
-
-    /// Whether automatic failover is disabled. A running controller shows that only the poller's site
-    /// files lack the setting.
-    fn lacks_automatic_failover(&self) -> bool {
-        self.ns.is_failover_manual && self.ns.namenodes.iter().all(|node| node.controller.is_down())
     }
 
     /// The host of a NameNode.
@@ -188,7 +205,7 @@ fn several_active(situation: &Situation<'_>, active: &[&NameNodeInfo]) -> Opinio
     };
     let stop = |node: &&NameNodeInfo| {
         let text = format!("Stop {}:", brief(&node.id));
-        step(text, "hdfs --daemon stop namenode", Some(host(&node.address)))
+        step(text, situation.daemon("stop", "namenode"), Some(host(&node.address)))
     };
     let steps = match holder {
         Some(holder) => active.iter().filter(|node| *node.id != *holder).map(stop).collect(),

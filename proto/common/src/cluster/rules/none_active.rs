@@ -1,7 +1,7 @@
 //! The rules for a nameservice in which no NameNode reports that it is active.
 
 use super::names::{advice, argument, brief, list, namenode, step};
-use super::{Opinion, Situation, not_serving, steps, takeover};
+use super::{Opinion, Situation, host, not_serving, steps, takeover};
 use crate::cluster::election::{Failover, OngoingFailover, Outcome};
 use crate::cluster::namenode::{Health, NameNodeInfo, NameNodeState};
 use crate::cluster::poll_error::{PollError, is_restricted};
@@ -173,6 +173,7 @@ fn outlook(situation: &Situation<'_>, holder: &str) -> String {
 /// Reports that the NameNodes in `who` are unresponsive but may still be active.
 fn maybe(situation: &Situation<'_>, who: String, why: String) -> Opinion {
     let mut steps = vec![elsewhere(situation)];
+    steps.extend(situation.ns.namenodes.iter().filter_map(|node| steps::hidden(situation, node)));
     steps.extend(steps::servers(situation, None));
     Opinion {
         level: Some(Level::Warning),
@@ -217,10 +218,15 @@ fn down(
         (Some(old), Some(run)) if is_stuck => stuck(situation, old, run),
         _ => (cause(situation, silent, run, old), Vec::new()),
     };
-    // If no standby is healthy, also include the repair steps for the old active NameNode.
+    // If no standby can take over, also include the repair steps for the old active NameNode.
+    let is_unusable = |node: &NameNodeInfo| {
+        node.is_stopped() || Some(&*node.id) != old && host::fault(situation, node).is_some()
+    };
     let skips_old_active = !situation.ns.is_every_standby_unhealthy()
-        && !situation.ns.namenodes.iter().all(NameNodeInfo::is_stopped);
+        && !situation.ns.has_manual_failover()
+        && !situation.ns.namenodes.iter().all(is_unusable);
     steps.extend(steps::repairs_without_active(situation, skips_old_active));
+    steps.extend(manual_transition(situation));
     if steps.is_empty() && !is_stuck {
         steps = steps::repairs_without_active(situation, false);
         steps.extend(hung_hadoop_controller(situation));
@@ -235,6 +241,31 @@ fn down(
     }
 }
 
+/// Returns the step that makes a NameNode active if failover is manual.
+fn manual_transition(situation: &Situation<'_>) -> Option<Step> {
+    let ns = situation.ns;
+    let is_ready = |node: &&NameNodeInfo| takeover::readiness(situation, node).is_none();
+    let ready = not_serving::candidates(situation).find(is_ready)?;
+    let force = match ns.namenodes.iter().all(|node| node.role.is_ok()) {
+        true => "",
+        false => {
+            " If another NameNode cannot be started, make sure that it is down, and add \
+                  --forceactive."
+        }
+    };
+    let command = format!(
+        "hdfs haadmin{} -transitionToActive {}",
+        situation.option("-ns "),
+        argument(&ready.id, "NAMENODE")
+    );
+    let text = format!(
+        "Failover is manual, because dfs.ha.automatic-failover.enabled is not true.{force} Make a \
+         NameNode active:"
+    );
+    let has_quorum = situation.journal.spare.is_none_or(|spare| spare >= 0);
+    (ns.has_manual_failover() && has_quorum).then(|| step(text, command, None))
+}
+
 /// Returns the step for a ZKFC of Hadoop that has held the lock for too long without a promotion. Its
 /// sshfence can hang forever.
 fn hung_hadoop_controller(situation: &Situation<'_>) -> Option<Step> {
@@ -244,7 +275,7 @@ fn hung_hadoop_controller(situation: &Situation<'_>) -> Option<Step> {
          progress, restart it:",
         brief(&holder.id)
     );
-    let command = "hdfs --daemon stop zkfc && hdfs --daemon start zkfc";
+    let command = situation.restart("zkfc");
     (holder.controller.is_hadoop() && holder.is(NameNodeState::Standby))
         .then(|| step(text, command, situation.host_of(&holder.id)))
 }
@@ -277,7 +308,7 @@ fn stuck(situation: &Situation<'_>, old: &str, run: &OngoingFailover) -> (String
                 steps.push(step(text, "zkfc-rs check-fence", situation.host_of(next)));
             }
             let text = format!("Alternatively, make sure that {name} is not running:");
-            steps.push(step(text, "hdfs --daemon stop namenode", situation.host_of(old)));
+            steps.push(step(text, situation.daemon("stop", "namenode"), situation.host_of(old)));
         } else {
             let off = format!("Power off {host} to make sure that it is down.");
             steps.push(advice(off));
@@ -314,6 +345,9 @@ fn cause(
     if situation.journal.spare.is_some_and(|spare| spare < 0) {
         return format!("No NameNode can become active: {}.", situation.quorum());
     }
+    if situation.ns.has_manual_failover() {
+        return "Failover is manual, so no standby takes over by itself.".to_owned();
+    }
     if election.is_some_and(|election| election.paused.is_some()) {
         return "Automatic failover is paused, so no standby will take over.".to_owned();
     }
@@ -330,10 +364,10 @@ fn cause(
     if let Some(why) = election_fault(situation) {
         return why.to_owned();
     }
-    if let Some(why) =
-        not_serving::candidates(situation).find_map(|node| takeover::host_fault(situation, node))
+    if let Some(fault) =
+        not_serving::candidates(situation).find_map(|node| host::fault(situation, node))
     {
-        return format!("No standby has taken over: {why}.");
+        return format!("No standby has taken over: {}.", fault.why);
     }
     if let Some(old) = old {
         let old = brief(old);
@@ -372,7 +406,7 @@ fn election_fault(situation: &Situation<'_>) -> Option<&'static str> {
 fn margin(situation: &Situation<'_>, spare: Option<i64>) -> Margin {
     let nodes = situation.ns.namenodes.iter();
     let is_ready = |node: &&NameNodeInfo| {
-        node.is(NameNodeState::Standby) && takeover::readiness(node).is_none()
+        node.is(NameNodeState::Standby) && takeover::readiness(situation, node).is_none()
     };
     let ready: Vec<_> = nodes.clone().filter(is_ready).map(|node| brief(&node.id)).collect();
     let are = if ready.len() == 1 { "is" } else { "are" };

@@ -98,7 +98,7 @@ fn stalled(
         ),
     };
     let stop = format!("If {id} does not recover, stop it so that a standby can take over:");
-    let mut steps = vec![check, step(stop, "hdfs --daemon stop namenode", at)];
+    let mut steps = vec![check, step(stop, situation.daemon("stop", "namenode"), at)];
     steps.extend(usual.steps);
     Opinion {
         level: Some(Level::Trouble),

@@ -3,16 +3,17 @@
 use std::time::Duration;
 
 use super::names::{advice, argument, brief, distinct, host, list, step};
-use super::{Situation, edit_log, takeover};
+use super::{Situation, edit_log, following, namespace, takeover};
 use crate::cluster::election::FencingTest;
-use crate::cluster::journal::{JournalNodeInfo, SyncState, snapshot_failure};
+use crate::cluster::host::AccessResult;
+use crate::cluster::journal::{JournalNodeInfo, SyncState};
 use crate::cluster::namenode::{
     Health, Implementation, NameNodeInfo, NameNodeState, Readiness, SafeMode, SafeModeCause,
 };
 use crate::cluster::poll_error::PollErrorKind;
 use crate::cluster::verdict::Step;
 use crate::cluster::zookeeper::ZooKeeperRole;
-use crate::keys::HA_ZOOKEEPER_QUORUM;
+use crate::keys::{HA_ZKFC_PORT, HA_ZOOKEEPER_QUORUM};
 use crate::tools::shell::quote;
 use crate::tools::time::{span, utc};
 
@@ -62,8 +63,10 @@ pub(super) fn repairs_without_active(
 /// Returns the repair steps for everything except the NameNodes and their controllers.
 pub(super) fn servers(situation: &Situation<'_>, active: Option<&NameNodeInfo>) -> Vec<Step> {
     let mut steps = journalnodes(situation, active);
-    steps.extend(election(situation));
-    steps.extend(zookeeper(situation));
+    if !situation.ns.has_manual_failover() {
+        steps.extend(election(situation));
+        steps.extend(zookeeper(situation));
+    }
     steps.extend(backup(situation));
     steps
 }
@@ -77,7 +80,7 @@ fn backup(situation: &Situation<'_>) -> Option<Step> {
     let old_ms = situation.cluster.at_ms.saturating_sub(archive.at_ms);
     if old_ms <= OLD_BACKUP_MS {
         // A snapshot error is the only error that does not stop the archiving of edits.
-        let why = snapshot_failure(archive)?;
+        let why = situation.ns.journal.snapshot_failure.as_ref()?;
         let text = format!(
             "The archiver {}. List the snapshottable directories:",
             why.trim_end_matches('.')
@@ -107,7 +110,8 @@ fn journalnodes(situation: &Situation<'_>, active: Option<&NameNodeInfo>) -> Vec
         .iter()
         .zip(&names)
         .filter(|(node, _)| !(has_empty_majority && node.is(SyncState::NotFormatted)));
-    let mut steps: Vec<_> = others.filter_map(|(node, name)| journalnode(node, name)).collect();
+    let mut steps: Vec<_> =
+        others.filter_map(|(node, name)| journalnode(situation, node, name)).collect();
     // The recovery of a majority needs the other nodes, so they are repaired first.
     if has_empty_majority {
         steps.extend(edit_log::empty_majority(situation));
@@ -118,6 +122,7 @@ fn journalnodes(situation: &Situation<'_>, active: Option<&NameNodeInfo>) -> Vec
         steps.extend(nodes.iter().zip(&names).filter_map(|(node, name)| lagging(node, name)));
     }
     steps.extend(nodes.iter().zip(&names).flat_map(|(node, name)| disk(node, name)));
+    steps.extend(nodes.iter().zip(&names).filter_map(|(node, name)| damage(node, name)));
     steps
 }
 
@@ -132,8 +137,7 @@ fn excluded(situation: &Situation<'_>, active: &NameNodeInfo, names: &[String]) 
              running, and restart this NameNode, which also ends a manual safe mode:",
             brief(&active.id)
         );
-        let command = "hdfs --daemon stop namenode && hdfs --daemon start namenode";
-        return vec![step(text, command, Some(host(&active.address)))];
+        return vec![step(text, situation.restart("namenode"), Some(host(&active.address)))];
     }
     // No segment can start in safe mode, which has its own step.
     let nodes = journal.nodes.iter().zip(names).filter(|_| active.known_safe_mode().is_none());
@@ -174,22 +178,22 @@ fn lagging(node: &JournalNodeInfo, name: &str) -> Option<Step> {
     })
 }
 
-fn journalnode(node: &JournalNodeInfo, name: &str) -> Option<Step> {
+fn journalnode(situation: &Situation<'_>, node: &JournalNodeInfo, name: &str) -> Option<Step> {
     let at = Some(host(&node.address));
     let is_java = node.implementation == Some(Implementation::Hadoop);
+    if namespace::is_foreign_journal(situation, node) {
+        let text = format!(
+            "The journal on {name} belongs to another namespace. If the right disk is mounted, \
+             stop the JournalNode, move the journal's directory elsewhere, and start the \
+             JournalNode. Check the disk:"
+        );
+        return Some(step(text, "df -h", at));
+    }
     match &node.state {
         Err(error) if error.kind == PollErrorKind::Unresolved => Some(restore_name(node, name)),
-        Err(error) if error.is_fault() => {
-            let command = match is_java {
-                true => "hdfs --daemon status journalnode",
-                false => "systemctl status journalnode",
-            };
-            Some(step(
-                format!("{name} is not responding. Check whether the JournalNode is running:"),
-                command,
-                at,
-            ))
-        }
+        Err(error) if error.is_fault() => Some(unresponsive_journalnode(situation, node, name)),
+        // The node has the NameNodes' namespace, and the majority is at fault.
+        _ if node.has_foreign_namespace => None,
         Ok(SyncState::Resuming) => Some(step(
             format!(
                 "{name} has restarted, and continues its segment once the other JournalNodes \
@@ -220,15 +224,38 @@ fn journalnode(node: &JournalNodeInfo, name: &str) -> Option<Step> {
     }
 }
 
+fn unresponsive_journalnode(situation: &Situation<'_>, node: &JournalNodeInfo, name: &str) -> Step {
+    let reaches = |namenode: &&NameNodeInfo| {
+        namenode.controller.host_faults.result_for(&node.address) == Some(AccessResult::Works)
+    };
+    if let Some(witness) = situation.ns.namenodes.iter().find(reaches) {
+        let (witness, by) = (brief(&witness.id), brief(&situation.cluster.by));
+        return advice(format!(
+            "{name} responds to the host of {witness}, but not to {by}. Check that no firewall \
+             blocks {}.",
+            brief(&node.address)
+        ));
+    }
+    let command = match node.implementation {
+        Some(Implementation::Hadoop) => situation.daemon_status("journalnode"),
+        _ => "systemctl status journalnode".to_owned(),
+    };
+    let text = format!("{name} is not responding. Check whether the JournalNode is running:");
+    step(text, command, Some(host(&node.address)))
+}
+
+fn damage(node: &JournalNodeInfo, name: &str) -> Option<Step> {
+    let text = format!(
+        "{name} has a damaged segment. The JournalNode replaces it automatically if another node \
+         has an intact copy. Otherwise, its log names the segment:"
+    );
+    let step = step(text, "journalctl -u journalnode", Some(host(&node.address)));
+    (node.state.is_ok() && node.damaged_segments > Some(0)).then_some(step)
+}
+
 fn out_of_service(node: &JournalNodeInfo, name: &str) -> Step {
     let at = Some(host(&node.address));
-    if node.has_foreign_namespace() {
-        let text = format!(
-            "The journal on {name} belongs to another namespace. If the right disk is mounted, stop the \
-             JournalNode, move the journal's directory elsewhere, and start the JournalNode. Check the disk:"
-        );
-        step(text, "df -h", at)
-    } else if node.full_disk().is_some() {
+    if node.full_disk().is_some() {
         free_up_space(node, name)
     } else {
         step(format!("The disk on {name} has failed. Check the kernel log:"), "dmesg", at)
@@ -277,13 +304,6 @@ fn disk(node: &JournalNodeInfo, name: &str) -> Vec<Step> {
 }
 
 fn election(situation: &Situation<'_>) -> Vec<Step> {
-    if situation.lacks_automatic_failover() {
-        return vec![advice(
-            "No controller can start, because dfs.ha.automatic-failover.enabled is not true in this \
-             host's site files. Enable that key on the NameNode hosts and restart the NameNodes, or \
-             choose the active NameNode manually with `hdfs haadmin`.",
-        )];
-    }
     let Some(election) = situation.election() else { return Vec::new() };
     let format = (election.formatted == Some(false)).then(|| {
         let foreign =
@@ -320,8 +340,10 @@ fn zookeeper(situation: &Situation<'_>) -> Vec<Step> {
     let broken = servers.iter().zip(&names).filter_map(|(server, name)| {
         let error = server.error.as_ref().filter(|_| server.role != ZooKeeperRole::Restricted)?;
         let text = format!(
-            "ZooKeeper server {name} has a problem: {}. Check its status:",
-            error.trim_end_matches('.')
+            "ZooKeeper server {name} has a problem: {}. If the server is running, check that no \
+             firewall blocks {} or the ports in the server.N lines of zoo.cfg. Check its status:",
+            error.trim_end_matches('.'),
+            brief(&server.address)
         );
         Some(step(text, "zkServer.sh status", Some(host(&server.address))))
     });
@@ -330,34 +352,79 @@ fn zookeeper(situation: &Situation<'_>) -> Vec<Step> {
 
 /// Returns the steps for a NameNode. Its host comes first, because the NameNode would fail again.
 fn namenode_and_host(situation: &Situation<'_>, node: &NameNodeInfo) -> impl Iterator<Item = Step> {
-    let repair = takeover::host_fault(situation, node).map(|why| {
-        let (remedy, command) = match node.controller.host_faults.lacks_namespace {
-            true => (
-                "Check that the disk is mounted. If the directory is lost, stop this NameNode, and copy \
-                 the namespace from the active NameNode",
-                "zkfc-rs bootstrap",
-            ),
-            false => ("Check DNS and the firewall on that host", "zkfc-rs doctor"),
+    let (repair, replaces_start) = super::host::steps(situation, node);
+    let repair = repair.or_else(|| following::repair(situation, node));
+    repair.into_iter().chain(namenode(situation, node).filter(|_| !replaces_start))
+}
+
+/// Returns the step for a NameNode that responds to its controller, but not to the poller.
+pub(super) fn hidden(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
+    let text = format!(
+        "{} does not respond to {}, but has passed the last health check of its controller. If \
+         that does not change within a minute, check that no firewall blocks {}.",
+        brief(&node.id),
+        brief(&situation.cluster.by),
+        brief(&node.address)
+    );
+    node.is_hidden().then(|| advice(text))
+}
+
+fn start_namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Step {
+    let id = brief(&node.id);
+    let is_checked = node.controller.host_faults.namespace.is_some();
+    let if_it_exits = match is_checked || situation.ns.has_manual_failover() {
+        true => "If it exits after a start, the end of its log gives the reason.",
+        false => {
+            "If it exits after a start, run `zkfc-rs bootstrap` on its host to find the reason."
+        }
+    };
+    let text = match node.is_stopped() {
+        // A NameNode that missed a rollback may start with the discarded history.
+        true if situation.ns.active().is_some() => format!(
+            "{id} is not running. {if_it_exits} Start it, unless it has missed the rollback of an \
+             HDFS upgrade (see docs/hdfs-upgrade.md):"
+        ),
+        true => format!("{id} is not running. {if_it_exits} Start it:"),
+        false => format!("{id} is not responding. If it is not running, start it:"),
+    };
+    step(text, situation.daemon("start", "namenode"), Some(host(&node.address)))
+}
+
+fn start_controller(situation: &Situation<'_>, node: &NameNodeInfo) -> Step {
+    let (id, at) = (brief(&node.id), Some(host(&node.address)));
+    // If the controller has never responded, infer its implementation from the other controllers.
+    let others = situation.ns.namenodes.iter();
+    let mut controllers = [node].into_iter().chain(others).map(|node| &node.controller);
+    let known = controllers.find(|controller| controller.implementation.is_ok());
+    let is_hadoop = known.is_some_and(|controller| controller.is_hadoop());
+    let port = format!("its port ({HA_ZKFC_PORT}, by default port 8019)");
+    if takeover::may_controller_run(situation, node) {
+        let state = match situation.holder() == Some(&*node.id) {
+            true => "holds the election lock, but is unreachable",
+            false => "is unreachable",
         };
-        step(format!("{} cannot become active, because {why}. {remedy}:", brief(&node.id)), command, Some(host(&node.address)))
-    });
-    repair.into_iter().chain(edit_log::diverged(node).or_else(|| namenode(situation, node)))
+        let text = format!(
+            "The failover controller for {id} {state}. Planned failovers need {port}, so check that \
+             no firewall blocks it. Check whether the controller is running:"
+        );
+        return step(text, "pgrep -af 'zkfc-rs|proc_zkfc'", at);
+    }
+    let command = match is_hadoop {
+        true => situation.daemon("start", "zkfc"),
+        false => "systemctl start zkfc-rs".to_owned(),
+    };
+    let text = format!(
+        "The failover controller for {id} is not responding. If it is running, a firewall blocks \
+         {port}. Otherwise, start the controller:"
+    );
+    step(text, command, at)
 }
 
 /// Returns the step for the first problem of a NameNode or its controller.
 fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
     let (id, at) = (brief(&node.id), Some(host(&node.address)));
     if node.role.as_ref().is_err_and(|error| error.is_fault()) {
-        let text = match node.is_stopped() {
-            // A NameNode that missed a rollback may start with the discarded history.
-            true if situation.ns.active().is_some() => format!(
-                "{id} is not running. Start it, unless it has missed the rollback of an HDFS \
-                 upgrade (see docs/hdfs-upgrade.md):"
-            ),
-            true => format!("{id} is not running. Start it:"),
-            false => format!("{id} is not responding. If it is not running, start it:"),
-        };
-        return Some(step(text, "hdfs --daemon start namenode", at));
+        return hidden(situation, node).or_else(|| Some(start_namenode(situation, node)));
     }
     if let Ok(Health::Unhealthy(why)) = &node.health {
         if let Some(safe_mode) = node.known_safe_mode() {
@@ -366,19 +433,8 @@ fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
         let text = format!("{id} is unhealthy: {}. Check its disks:", stated_reason(why));
         return Some(step(text, "df -h", at));
     }
-    if node.controller.is_down() && !situation.lacks_automatic_failover() {
-        // If the controller has never responded, infer its implementation from the other
-        // controllers.
-        let others = situation.ns.namenodes.iter();
-        let mut controllers = [node].into_iter().chain(others).map(|node| &node.controller);
-        let known = controllers.find(|controller| controller.implementation.is_ok());
-        let command = match known.is_some_and(|controller| controller.is_hadoop()) {
-            true => "hdfs --daemon start zkfc",
-            false => "systemctl start zkfc-rs",
-        };
-        let text =
-            format!("The failover controller for {id} is not responding. Start the controller:");
-        return Some(step(text, command, at));
+    if node.controller.is_down() && !situation.ns.has_manual_failover() {
+        return Some(start_controller(situation, node));
     }
     match &node.readiness {
         Ok(Readiness::NotReady(why)) if node.is(NameNodeState::Standby) => {
@@ -424,9 +480,11 @@ pub(super) fn leave_safe_mode(
         SafeModeCause::MissingBlocks => {
             let text = format!(
                 "{id} will leave safe mode once the DataNodes have reported their blocks. If this \
-                 takes too long, check that the DataNodes are running:"
+                 takes too long, check that no firewall keeps the DataNodes from {}, and that they \
+                 are running:",
+                brief(&node.address)
             );
-            step(text, "hdfs --daemon status datanode", Some("each DataNode host"))
+            step(text, situation.daemon_status("datanode"), Some("each DataNode host"))
         }
         SafeModeCause::Unknown => {
             let text = format!(

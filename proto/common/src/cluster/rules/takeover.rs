@@ -2,9 +2,9 @@
 
 use super::margins::summary;
 use super::names::{brief, host, list};
-use super::{Situation, margins};
+use super::{Situation, edit_log, following, margins};
 use crate::cluster::namenode::{Health, NameNodeInfo, NameNodeState, Readiness, SelfFencing};
-use crate::cluster::poll_error::{Polled, is_restricted};
+use crate::cluster::poll_error::{PollErrorKind, Polled, error_kind, is_restricted};
 use crate::cluster::verdict::Margin;
 
 /// How long the result of a fencing test is trusted. Controllers repeat the test every few minutes.
@@ -18,11 +18,11 @@ pub(super) struct Obstacle {
 }
 
 impl Obstacle {
-    fn known(why: impl Into<String>) -> Self {
+    pub(super) fn known(why: impl Into<String>) -> Self {
         Self { why: why.into(), is_known: true }
     }
 
-    fn missing(why: impl Into<String>) -> Self {
+    pub(super) fn missing(why: impl Into<String>) -> Self {
         Self { why: why.into(), is_known: false }
     }
 }
@@ -78,6 +78,9 @@ fn nameservice_obstacle(situation: &Situation<'_>) -> Option<Obstacle> {
         let name = host(&node.address);
         return Some(Obstacle::known(format!("the name of JournalNode {name} does not resolve")));
     }
+    if situation.ns.has_manual_failover() {
+        return None;
+    }
     let Some(election) = situation.election() else {
         let is_fault = !is_restricted(&situation.ns.election);
         return is_fault
@@ -95,42 +98,42 @@ fn obstacle(
     active: &NameNodeInfo,
     other: &NameNodeInfo,
 ) -> Option<Obstacle> {
-    let can_wait = waits_for_self_fencing(active, other);
-    divergence(other)
-        .or_else(|| readiness(other))
-        .or_else(|| host_fault(situation, other).map(Obstacle::known))
-        .or_else(|| missing_edits(situation, other))
-        .or_else(|| fencing(situation, active, other).filter(|_| !can_wait))
+    let needs_fencing_test =
+        !waits_for_self_fencing(active, other) && !situation.ns.has_manual_failover();
+    let found = [
+        divergence(situation, other),
+        readiness(situation, other),
+        own_obstacle(situation, other),
+        unfinished_host_check(other),
+        fencing(situation, active, other).filter(|_| needs_fencing_test),
+    ];
+    // Missing information must not hide a confirmed fault.
+    found.into_iter().flatten().min_by_key(|obstacle| !obstacle.is_known)
 }
 
-/// Describes a fault on a NameNode's own host. Faults that the poller sees too have rules of their own.
-pub(super) fn host_fault(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<String> {
-    let (id, faults, journal) =
-        (brief(&node.id), &node.controller.host_faults, &situation.ns.journal);
-    let responding = journal.nodes.iter().filter(|node| node.state.is_ok()).count();
-    if faults.lacks_namespace {
-        Some(format!("the controller for {id} finds no namespace in dfs.namenode.name.dir"))
-    } else if let Some(name) =
-        faults.unresolved_name.as_ref().filter(|_| journal.unresolved_node().is_none())
-    {
-        Some(format!(
-            "the name of JournalNode {} does not resolve on the host of {id}",
-            brief(name)
-        ))
-    } else if faults.lacks_journalnodes && responding > journal.nodes.len() / 2 {
-        Some(format!("the host of {id} cannot reach a majority of JournalNodes"))
-    } else {
-        (faults.lacks_zookeeper && situation.election().is_some())
-            .then(|| format!("the controller for {id} cannot reach ZooKeeper"))
+/// Returns an obstacle that lies with a standby, although the standby may call itself ready.
+pub(super) fn own_obstacle(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Obstacle> {
+    super::host::fault(situation, node)
+        .map(|fault| Obstacle::known(fault.why))
+        .or_else(|| missing_edits(situation, node))
+        .or_else(|| following::obstacle(situation, node))
+}
+
+fn unfinished_host_check(node: &NameNodeInfo) -> Option<Obstacle> {
+    let (id, faults) = (brief(&node.id), &node.controller.host_faults);
+    if faults.is_disk_silent {
+        return Some(Obstacle::missing(format!("the disk of {id} is not responding")));
     }
+    (faults.is_checking && faults.journalnodes.is_empty())
+        .then(|| Obstacle::missing(format!("the controller for {id} is still checking its host")))
 }
 
 /// A diverged standby does become active, but it skips the edits that have reused its transaction
 /// IDs.
-fn divergence(standby: &NameNodeInfo) -> Option<Obstacle> {
+fn divergence(situation: &Situation<'_>, standby: &NameNodeInfo) -> Option<Obstacle> {
     let id = brief(&standby.id);
     let why = format!("{id} has transactions that the active NameNode and the journal lack");
-    standby.has_diverged.then(|| Obstacle::known(why))
+    edit_log::is_diverged(situation, standby).then(|| Obstacle::known(why))
 }
 
 /// A standby that has not read past a gap aborts in its transition to active.
@@ -158,9 +161,13 @@ pub(super) fn waits_for_self_fencing(active: &NameNodeInfo, other: &NameNodeInfo
 }
 
 /// Returns the obstacle that keeps `node` from becoming active, apart from fencing.
-pub(super) fn readiness(node: &NameNodeInfo) -> Option<Obstacle> {
+pub(super) fn readiness(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Obstacle> {
     let id = brief(&node.id);
     match &node.role {
+        _ if node.is_hidden() => {
+            let by = brief(&situation.cluster.by);
+            return Some(Obstacle::missing(format!("{id} is not responding to {by}")));
+        }
         Err(error) if error.is_fault() => {
             return Some(Obstacle::known(format!("{id} is not responding")));
         }
@@ -182,15 +189,33 @@ pub(super) fn readiness(node: &NameNodeInfo) -> Option<Obstacle> {
         &Readiness::Ready,
         [format!("{id} is not ready"), format!("{id} has not reported whether it is ready")],
     );
-    let controller = check(
-        &node.controller.listens,
-        &(),
-        [
-            format!("the controller for {id} is not responding"),
-            format!("the controller for {id} has not been polled"),
-        ],
-    );
-    health.or(readiness).or(controller)
+    health.or(readiness).or_else(|| controller(situation, node))
+}
+
+/// The election runs through ZooKeeper, so a controller takes over even if its port is unreachable.
+fn controller(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Obstacle> {
+    let id = brief(&node.id);
+    let error = node.controller.listens.as_ref().err()?;
+    if error.is_restriction() || situation.ns.has_manual_failover() {
+        return None;
+    }
+    Some(match error.is_fault() {
+        true if may_controller_run(situation, node) => {
+            Obstacle::missing(format!("the controller for {id} is unreachable, but may be running"))
+        }
+        true => Obstacle::known(format!("the controller for {id} is not responding")),
+        false => Obstacle::missing(format!("the controller for {id} has not been polled")),
+    })
+}
+
+/// Whether a controller that does not respond may be running. A host refuses connections to a
+/// stopped controller, but some firewalls do so too. They are recognized if they also affect the
+/// lock holder, which is known to run.
+pub(super) fn may_controller_run(situation: &Situation<'_>, node: &NameNodeInfo) -> bool {
+    let is_silent = error_kind(&node.controller.listens) == Some(PollErrorKind::Silent);
+    let holder = situation.holder().and_then(|id| situation.ns.namenode(id));
+    node.role.is_ok() && is_silent
+        || holder.is_some_and(|holder| holder.is_active() && holder.controller.is_down())
 }
 
 /// Compares a polled value with `good`. Returns an obstacle with the text `bad` if the value
@@ -235,6 +260,8 @@ pub(super) fn fencing(
         Some(true) => Some(Obstacle::missing(format!(
             "{id} has not recently tested whether it can fence {active_id}"
         ))),
+        // The method has no known fault, and is listed as not checked.
+        None if test.method.is_some() => None,
         None => {
             Some(Obstacle::missing(format!("{id} could not test whether it can fence {active_id}")))
         }

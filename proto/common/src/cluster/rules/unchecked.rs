@@ -48,8 +48,10 @@ const LOG_IN: &str = "This check requires a Kerberos ticket. Run kinit to obtain
 
 pub(super) fn list_all(cluster: &ClusterInfo, ns: &NameserviceInfo) -> Vec<Text> {
     let namenodes = NAMENODE_FACTS.iter().filter_map(|fact| of_namenodes(ns, fact));
-    let all = namenodes.chain(fencing(ns)).chain(journalnodes(ns)).chain(election(ns));
-    all.chain(ensemble(cluster)).map(Text::from).collect()
+    let all = namenodes.chain(following(ns)).chain(fencing(ns)).chain(fencing_methods(ns));
+    let zookeeper = election(ns).into_iter().chain(ensemble(cluster));
+    let zookeeper = zookeeper.filter(|_| !ns.has_manual_failover());
+    all.chain(journalnodes(ns)).chain(zookeeper).map(Text::from).collect()
 }
 
 fn restriction<T>(fact: &Polled<T>) -> Option<&PollError> {
@@ -91,6 +93,24 @@ fn fencing(ns: &NameserviceInfo) -> Option<String> {
             list(&hosts, "and")
         )
     })
+}
+
+/// Lists a standby whose web server has failed, so that its progress is unknown.
+fn following(ns: &NameserviceInfo) -> Option<String> {
+    let mut standbys = ns.namenodes.iter().filter(|node| node.is(NameNodeState::Standby));
+    standbys.find_map(|node| {
+        let error = node.progress.as_ref().err().filter(|error| error.is_fault())?;
+        let id = brief(&node.id);
+        Some(format!("Whether {id} follows the edit log. Its web server has failed: {error}."))
+    })
+}
+
+/// Lists a fencing method that a controller could test only in part.
+fn fencing_methods(ns: &NameserviceInfo) -> Option<String> {
+    let active = ns.active()?;
+    let test = active.fencing.iter().find(|test| test.ok.is_none() && test.method.is_some())?;
+    let found = test.found.as_deref().unwrap_or("the test was inconclusive");
+    Some(format!("Whether {} can fence {}: {found}.", brief(&test.by), brief(&active.id)))
 }
 
 fn journalnodes(ns: &NameserviceInfo) -> Option<String> {

@@ -1,0 +1,49 @@
+//! Checks whether a NameNode that has a namespace can start with it.
+
+use anyhow::{Result, bail};
+use hadoop_cluster::internal::{ClusterAccess, JournalPoller, Reader};
+use hadoop_cluster::journal::Caller;
+use hadoop_cluster::web::Credentials;
+use hadoop_common::internal::cluster::{AccessResult, Sources, StartObstacle};
+
+use super::survey::Survey;
+use crate::cluster::{LocalHost, NameDirectories};
+
+/// Fails if the NameNode is known to be unable to start. Otherwise returns whether a majority of the
+/// JournalNodes has confirmed that it can; an outage of the journal must not prevent a start.
+pub(super) async fn check(survey: &Survey<'_>, credentials: Credentials) -> Result<bool> {
+    let id = &survey.settings.local.id;
+    let directories =
+        NameDirectories::from_conf(&survey.settings.conf).with_namenodes_permissions();
+    let host = LocalHost::new(&id.nameservice, directories, &survey.calls, &credentials);
+    let access = ClusterAccess {
+        to_journalnodes: (Caller::NameNode, survey.calls.to_journalnodes.clone()),
+        to_namenodes: survey.calls.identity.clone(),
+        credentials,
+    };
+    let poller =
+        JournalPoller::new(survey.journal.clone(), Some(&id.nameservice), &access, Reader::Tool);
+    let sources = Sources::default();
+    let (faults, journal) =
+        tokio::join!(host.check(Some(survey.journal.clone()), true), poller.poll(&sources));
+    let journal = journal.compare(false);
+    let needs_download = journal.last_finalized().map(|last| last.last_txid) > faults.image_txid();
+    let Some(obstacle) = faults.start_obstacle(journal.first_txid()) else {
+        return Ok(faults.has_majority(AccessResult::Works));
+    };
+    let remedy = match &obstacle {
+        StartObstacle::NoDownload(_) if !needs_download => return Ok(false),
+        StartObstacle::NoDownload(_) => {
+            "Check the firewalls between this host and the JournalNodes"
+        }
+        StartObstacle::ReadOnly(_) => "Make the directory writable for the NameNode's user",
+        StartObstacle::OtherNamespace => {
+            "Follow \"Repair a NameNode with another namespace\" in docs/recovery.md"
+        }
+        StartObstacle::Outdated { .. } => {
+            "If another NameNode is active, run `hdfs namenode -bootstrapStandby -force`. \
+             Otherwise, follow \"Fill a gap in the journal\" in docs/recovery.md"
+        }
+    };
+    bail!("{id} cannot start, because {obstacle}. {remedy}")
+}

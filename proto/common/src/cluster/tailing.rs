@@ -1,0 +1,126 @@
+//! Decides whether a standby or an observer follows the edit log.
+
+use serde::{Deserialize, Serialize};
+
+use super::namenode::{NameNodeInfo, NameNodeProgress, NameNodeState};
+use super::nameservice::NameserviceInfo;
+
+/// The number of tailing periods for which a NameNode may stay below a finalized segment.
+const TOLERATED_PERIODS: u64 = 3;
+
+/// The least delay that is tolerated. It covers a GC pause and Hadoop's cache of metrics.
+const MIN_TOLERANCE_MS: u64 = 30_000;
+
+/// A standby reads no edits while it writes a checkpoint. No checkpoint is assumed to take longer.
+const CHECKPOINT_TIMEOUT_MS: u64 = 1_800_000;
+
+/// The settings that decide how often a healthy standby loads edits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct TailingPolicy {
+    /// The longest sleep between two reads of the journal.
+    pub tail_period_ms: u64,
+    /// The interval at which a standby requests a roll; `None` if it never does.
+    pub roll_period_ms: Option<u64>,
+    /// The interval between checkpoints.
+    pub checkpoint_period_ms: u64,
+    /// The number of transactions that causes a checkpoint.
+    pub checkpoint_txns: u64,
+}
+
+impl Default for TailingPolicy {
+    fn default() -> Self {
+        Self {
+            tail_period_ms: 60_000,
+            roll_period_ms: Some(120_000),
+            checkpoint_period_ms: 3_600_000,
+            checkpoint_txns: 1_000_000,
+        }
+    }
+}
+
+/// The newest finalized segment of a JournalNode.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct FinalizedSegment {
+    /// The last transaction.
+    pub last_txid: u64,
+    /// The first transaction.
+    pub first_txid: u64,
+    /// The time since the segment was finalized. Hadoop's JournalNode does not report it.
+    pub age_ms: Option<u64>,
+}
+
+/// A NameNode that stays below a segment that it should have loaded by now.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct TailingDelay {
+    /// The time since the NameNode last loaded an edit.
+    pub idle_ms: u64,
+    /// The last transaction that the NameNode has applied.
+    pub own_txid: u64,
+    /// The last transaction that the NameNode could have applied.
+    pub finalized_txid: u64,
+    /// Whether a checkpoint would explain the delay. A failover cancels a checkpoint.
+    pub may_be_checkpointing: bool,
+}
+
+impl TailingPolicy {
+    fn tolerance_ms(self) -> u64 {
+        self.tail_period_ms.saturating_mul(TOLERATED_PERIODS).max(MIN_TOLERANCE_MS)
+    }
+
+    /// Whether a NameNode has loaded nothing for so long that it must have missed one of the rolls
+    /// that it requests itself.
+    pub fn has_missed_roll(self, progress: &NameNodeProgress) -> bool {
+        let limit_ms = self.roll_period_ms.map(|period| period.saturating_add(self.tolerance_ms()));
+        limit_ms.is_some() && progress.idle_ms > limit_ms
+    }
+
+    /// Whether a checkpoint is due, or has ended so recently that the standby may still be loading
+    /// the edits that have accumulated meanwhile.
+    fn is_near_checkpoint(self, progress: &NameNodeProgress, now_ms: u64) -> bool {
+        let Some((txid, at_ms)) = progress.own_checkpoint else { return false };
+        let age_ms = now_ms.saturating_sub(at_ms);
+        let txns = progress.last_txid.unwrap_or(0).saturating_sub(txid);
+        txns >= self.checkpoint_txns
+            || txns > 0 && age_ms >= self.checkpoint_period_ms
+            || age_ms < self.tolerance_ms()
+    }
+}
+
+impl NameserviceInfo {
+    /// Returns the delay of a standby or an observer that does not follow the edit log.
+    pub fn tailing_delay(&self, node: &NameNodeInfo, now_ms: u64) -> Option<TailingDelay> {
+        if !node.is(NameNodeState::Standby) && !node.is(NameNodeState::Observer) {
+            return None;
+        }
+        let progress = node.progress.as_ref().ok()?;
+        let own_txid = progress.last_txid?;
+        let tolerance_ms = self.tailing.tolerance_ms();
+        let idle_ms = progress.idle_ms.filter(|idle_ms| *idle_ms > tolerance_ms)?;
+        let segment = self.journal.last_finalized().filter(|last| last.last_txid > own_txid)?;
+        let is_overdue = match segment.age_ms {
+            Some(age_ms) if age_ms > tolerance_ms => true,
+            Some(_) if own_txid.saturating_add(1) >= segment.first_txid => false,
+            // The age of the first segment that the NameNode lacks is unknown.
+            _ => self.tailing.has_missed_roll(progress) && self.could_roll(now_ms),
+        };
+        let may_be_checkpointing = node.is(NameNodeState::Standby)
+            && idle_ms < CHECKPOINT_TIMEOUT_MS
+            && self.tailing.is_near_checkpoint(progress, now_ms);
+        let finalized_txid = segment.last_txid;
+        is_overdue.then_some(TailingDelay {
+            idle_ms,
+            own_txid,
+            finalized_txid,
+            may_be_checkpointing,
+        })
+    }
+
+    /// Whether a NameNode has been active for long enough to have served a request for a roll.
+    pub fn could_roll(&self, now_ms: u64) -> bool {
+        self.active().is_some_and(|active| {
+            let since_ms = active.known_progress().since_ms.unwrap_or(0);
+            active.known_safe_mode().is_none()
+                && now_ms.saturating_sub(since_ms) > self.tailing.tolerance_ms()
+        })
+    }
+}
