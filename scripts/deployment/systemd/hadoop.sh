@@ -93,8 +93,8 @@ EOF
 install_hadoop() {
   local root="$WORK/$1/root" daemon daemons=()
   mkdir -p "$root"{"$hadoop_home"/{bin,sbin,etc},"$conf_dir","$data_dir","$edits_dir","$log_dir"}
-  install "$parts/hdfs" "$root$hadoop_home/bin"
-  install "$parts/hadoop-daemon.sh" "$root$hadoop_home/sbin"
+  install "$repository/tests/hadoop/hdfs" "$root$hadoop_home/bin"
+  install "$repository/tests/hadoop/hadoop-daemon.sh" "$root$hadoop_home/sbin"
   write_configuration "$root$conf_dir"
   [ "$style" = bigtop ] || return 0
 
