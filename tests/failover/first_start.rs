@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::os::unix::fs::{PermissionsExt, symlink};
+use std::os::unix::fs::symlink;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -12,7 +12,7 @@ use anyhow::{Context, Result, ensure};
 use rustix::process::{Signal, kill_process_group};
 use system_tests::ha::HaCluster;
 use system_tests::hadoop::{
-    FailoverControllerKind, HdfsClient, NameNode, Release, http_body, java_words, write_log4j,
+    FailoverControllerKind, HdfsClient, NameNode, Release, http_body, install_hadoop, write_log4j,
     zookeeper,
 };
 use system_tests::lab::Lab;
@@ -86,7 +86,7 @@ fn a_failed_download_during_an_upgrade_is_an_error_and_can_be_repeated() {
         cluster.namenodes[0].start(&["-upgrade"])?;
         let (standby, closed_port) = (&cluster.namenodes[1], PortLease::take()?);
         fs::remove_dir_all(standby.name_dir())?;
-        let hdfs = write_hdfs_command(root, &standby.conf_dir())?;
+        let hdfs = install_hadoop(root, &standby.conf_dir(), "")?;
         let bootstrap = |options: &[&str]| {
             let mut command =
                 FailoverControllerKind::Rust.command(&Launcher::here(), &standby.conf_dir())?;
@@ -101,14 +101,6 @@ fn a_failed_download_during_an_upgrade_is_an_error_and_can_be_repeated() {
         ensure!(bootstrap(&[])?.success(), "the second run failed");
         cluster.namenodes[1].start(&[])
     });
-}
-
-/// Writes a script into `folder` that stands in for `hdfs namenode`, and returns its path.
-pub(crate) fn write_hdfs_command(folder: &Path, conf: &Path) -> Result<PathBuf> {
-    let (hdfs, java) = (folder.join("hdfs"), java_words(conf)?.join("' '"));
-    fs::write(&hdfs, format!("#!/bin/sh\nshift\nexec '{java}' {} \"$@\"\n", NameNode::CLASS))?;
-    fs::set_permissions(&hdfs, fs::Permissions::from_mode(0o755))?;
-    Ok(hdfs)
 }
 
 struct Containers {
@@ -135,7 +127,7 @@ impl Containers {
         }
         Release::of_this_run()?.write(&conf)?;
         write_log4j(&conf)?;
-        write_hdfs_command(&bin, &conf)?;
+        install_hadoop(&bin, &conf, "")?;
         for name in ["zkfc-rs", "journalnode"] {
             symlink(built_binary(name)?, bin.join(name))?;
         }

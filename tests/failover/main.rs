@@ -63,11 +63,13 @@ mod advice {
     mod broken_hadoop;
     mod console;
     mod faults;
+    mod following;
     mod hidden_faults;
     mod journal_procedures;
     mod model;
     mod namenode_procedures;
     mod operator;
+    mod outcomes;
     mod proof;
     mod repairs;
 }

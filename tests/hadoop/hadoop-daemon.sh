@@ -1,14 +1,21 @@
 #!/usr/bin/env bash
-# Imitates Hadoop's sbin/hadoop-daemon.sh on the test hosts. As in Hadoop, `start` returns before the port is open.
+# Imitates Hadoop's sbin/hadoop-daemon.sh. As in Hadoop, `start` returns before the port is open.
 #   hadoop-daemon.sh [--config DIR] start|stop DAEMON
+#   hadoop-daemon.sh [--config DIR] status DAEMON      only in Hadoop 3
 home="$(dirname "$(dirname "$(realpath "$0")")")"
 export HADOOP_CONF_DIR="${HADOOP_CONF_DIR:-$home/etc/hadoop}"
 if [ "$1" = --config ]; then HADOOP_CONF_DIR="$2"; shift 2; fi
 # These are Hadoop 2's variable names, on which hdfs-commands.sh relies.
 startStop="$1" command="$2"
 shift 2
+verbs='start|stop|status'
+if compgen -G "$home/lib/hadoop-hdfs-2.*" >/dev/null; then verbs='start|stop'; fi
+if [[ ! "$startStop" =~ ^($verbs)$ || -z "$command" ]]; then
+  echo "usage: hadoop-daemon.sh [--config DIR] $verbs DAEMON" >&2
+  exit 1
+fi
 # shellcheck source=/dev/null
-. "$HADOOP_CONF_DIR/hadoop-env.sh"
+[ ! -f "$HADOOP_CONF_DIR/hadoop-env.sh" ] || . "$HADOOP_CONF_DIR/hadoop-env.sh"
 export HADOOP_IDENT_STRING="${HADOOP_IDENT_STRING:-$USER}" HADOOP_LOG_DIR="${HADOOP_LOG_DIR:-$home/logs}"
 export HADOOP_ROOT_LOGGER=INFO,console
 pid_file="${HADOOP_PID_DIR:-/tmp}/hadoop-$HADOOP_IDENT_STRING-$command.pid"
@@ -30,5 +37,7 @@ case "$startStop" in
       echo "no $command to stop"
     fi
     rm -f "$pid_file" ;;
-  *) echo "usage: hadoop-daemon.sh [--config DIR] start|stop DAEMON" >&2; exit 1 ;;
+  status)
+    if ! kill -0 "$pid" 2>/dev/null; then echo "$command is stopped"; exit 3; fi
+    echo "$command is running as process $pid" ;;
 esac

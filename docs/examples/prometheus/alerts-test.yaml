@@ -463,3 +463,44 @@ tests:
               summary: The journal disk on jn1:8480 is slow
               description: The JournalNode's median sync latency is 1.5s. Check the disk with iostat -x 1.
               manual: docs/monitoring.md#alert-journalnodeslowdisk
+
+  - name: a damaged segment, and a segment that was replaced at once
+    interval: 1m
+    input_series:
+      - series: journalnode_damaged_segments{journal="j", instance="node1:8480"}
+        values: 0x9 1x20
+      - series: journalnode_segments_healed_total{journal="j", instance="node2:8480"}
+        values: 0x19 1x10
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="JournalNodeSegmentDamaged", alertstate="firing"})
+        eval_time: 12m
+        exp_samples: []
+      - expr: count(ALERTS{alertname="JournalNodeSegmentDamaged", alertstate="firing"})
+        eval_time: 16m
+        exp_samples: [{value: 1}]
+      - expr: count(ALERTS{alertname="JournalNodeSegmentDamaged", alertstate="firing"})
+        eval_time: 26m
+        exp_samples: [{value: 2}]
+
+  - name: a controller that flaps, and a controller with planned failovers
+    interval: 5m
+    input_series:
+      - series: zkfc_activations_total{instance="nn01:8029"}
+        values: 0 0 0 1 2 3 4
+      - series: zkfc_failed_activations_total{instance="nn01:8029"}
+        values: 0x6
+      - series: zkfc_graceful_failovers_total{instance="nn01:8029"}
+        values: 0x6
+      - series: zkfc_activations_total{instance="nn02:8029"}
+        values: 0 0 0 1 2 3 4
+      - series: zkfc_failed_activations_total{instance="nn02:8029"}
+        values: 0x6
+      - series: zkfc_graceful_failovers_total{instance="nn02:8029"}
+        values: 0 0 0 1 2 3 4
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="ControllerFlapping"})
+        eval_time: 20m
+        exp_samples: []
+      - expr: count by (instance) (ALERTS{alertname="ControllerFlapping"})
+        eval_time: 30m
+        exp_samples: [{labels: '{instance="nn01:8029"}', value: 1}]

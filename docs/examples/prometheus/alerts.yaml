@@ -110,6 +110,16 @@ groups:
             all. Run zkfc-rs check-fence on that controller's host.
           manual: docs/monitoring.md#alert-hdfsfencingwouldfail
 
+      - alert: ControllerFlapping
+        expr: >-
+          increase(zkfc_activations_total[30m]) + increase(zkfc_failed_activations_total[30m])
+          - increase(zkfc_graceful_failovers_total[30m]) > 3.5
+        labels: {severity: warning}
+        annotations:
+          summary: The controller at {{ $labels.instance }} keeps promoting its NameNode
+          description: The controller has tried at least four unplanned promotions in 30 minutes. Run zkfc-rs history for the reasons.
+          manual: docs/monitoring.md#alert-controllerflapping
+
       - alert: HdfsNoSpareServer
         expr: max by (nameservice, kind) (zkfc_spare_servers) == 0
         for: 10m
@@ -138,6 +148,15 @@ groups:
           summary: The active NameNode of {{ $labels.journal }} has excluded JournalNode {{ $labels.instance }}
           description: The JournalNode was unable to resynchronize automatically. Check its log for the reason.
           manual: docs/monitoring.md#alert-journalnodeleftout
+
+      - alert: JournalNodeSegmentDamaged
+        expr: journalnode_damaged_segments > 0 or increase(journalnode_segments_healed_total[1h]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: JournalNode {{ $labels.instance }} has found a damaged segment of {{ $labels.journal }}
+          description: The disk may be corrupting data. The JournalNode's log names the segment, and says whether it was replaced.
+          manual: docs/monitoring.md#alert-journalnodesegmentdamaged
 
       - alert: JournalNodeDiskFull
         expr: journalnode_free_space_bytes < journalnode_free_space_reserve_bytes

@@ -249,7 +249,9 @@ impl Page {
         let help =
             "1 if the NameNode's process is suspended, by self-fencing or by another program.";
         let is_suspended = matches!(node.condition, Some(Condition::Suspended(_)));
-        self.gauge("namenode_suspended", help, &labels[..2], bit(is_suspended));
+        if is_suspended || node.role.is_ok() {
+            self.gauge("namenode_suspended", help, &labels[..2], bit(is_suspended));
+        }
         let progress = node.known_progress();
         if let Some(lag) = progress.lag_txns {
             let help = "Lag of a standby or observer NameNode, in transactions.";

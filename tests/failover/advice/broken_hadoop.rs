@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use hadoop_common::internal::cluster::Verdict;
 use rand::SeedableRng;
 use rand::seq::SliceRandom;
@@ -117,7 +117,8 @@ impl Cluster for BrokenCluster {
 
     fn perform(&mut self, action: &Action) -> Result<()> {
         match action {
-            Action::Run { host, command } => self.console.run(host, command)?,
+            Action::Run { host, command } => self.console.run_as_printed(host, command)?,
+            Action::RemoveJournal { .. } => bail!("no journal is foreign"),
             Action::FreeUpSpace { host } => drop(self.console.in_edits_dir(host, "rm -f ballast")?),
             Action::RecoverMajority => self.console.recover_majority()?,
             Action::FillGap { first, last } => self.console.fill_gap(*first, *last)?,

@@ -32,6 +32,9 @@ pub(super) struct Console {
     pub(super) written: Vec<String>,
     /// The host that runs Hadoop's JournalNode, which cannot be reloaded.
     pub(super) hadoop_journalnode: Option<&'static str>,
+    /// The host on which the status is read.
+    pub(super) operator: &'static str,
+    pub(super) datanode: &'static str,
     attempts: usize,
 }
 
@@ -49,6 +52,8 @@ impl Console {
             nameservice: "nsd1907",
             written: Vec::new(),
             hadoop_journalnode: None,
+            operator: "client",
+            datanode: "node1",
             attempts: 0,
         })
     }
@@ -62,7 +67,7 @@ impl Console {
         self.run("nn01", "systemctl start zkfc-rs")?;
         self.hosts.await_state("nn1", "active")?;
         self.run("nn02", "systemctl start zkfc-rs")?;
-        self.hosts.start_datanode("node1")?;
+        self.hosts.start_datanode(self.datanode)?;
         (0..3).try_for_each(|_| self.write("nn01"))
     }
 
@@ -74,21 +79,35 @@ impl Console {
         hosts.iter().try_for_each(|host| self.run(host, line))
     }
 
-    /// Runs commands that are joined with `&&`. The harness performs those that manage a daemon.
+    /// Runs commands from the manual, which tells users of Hadoop 2 to replace `hdfs --daemon`.
     pub(super) fn run(&mut self, host: &str, line: &str) -> Result<()> {
+        match self.site.release()?.hadoop.0 {
+            2 => self.run_as_printed(host, &line.replace("hdfs --daemon", "hadoop-daemon.sh")),
+            _ => self.run_as_printed(host, line),
+        }
+    }
+
+    /// Runs commands that are joined with `&&`. The harness performs those that manage a daemon, once
+    /// Hadoop's script has accepted them.
+    pub(super) fn run_as_printed(&mut self, host: &str, line: &str) -> Result<()> {
         for command in line.split(" && ") {
             println!("{host}$ {command}");
-            match command.split(' ').collect::<Vec<_>>()[..] {
-                ["systemctl", verb, daemon] | ["hdfs", "--daemon", verb, daemon] => {
-                    self.manage(host, verb, daemon)?
-                }
-                _ => drop(self.shell(host, command)?),
+            let words = command.trim_start_matches("{ ");
+            if let Some(request) = words.strip_prefix("systemctl ") {
+                self.manage(host, request)?;
+            } else if words.starts_with("hdfs --daemon") || words.starts_with("hadoop-daemon.sh") {
+                let request =
+                    self.shell(host, &format!("export PRINT_DAEMON_REQUEST=1; {command}"))?;
+                self.manage(host, request.trim())?;
+            } else {
+                self.shell(host, command)?;
             }
         }
         Ok(())
     }
 
-    fn manage(&mut self, host: &str, verb: &str, daemon: &str) -> Result<()> {
+    fn manage(&mut self, host: &str, request: &str) -> Result<()> {
+        let (verb, daemon) = request.split_once(' ').context("no daemon is named")?;
         let (process, port) = match daemon {
             "journalnode" => (UserProcess::JournalNode, 8485),
             "zkfc-rs" => (UserProcess::Controller, 8019),
@@ -166,7 +185,7 @@ impl Console {
     /// Returns the nameservice's part of `zkfc-rs status --json`.
     pub(super) fn status(&self) -> Result<Value> {
         let status: Value = serde_json::from_str(&self.hosts.tool_output(
-            "client",
+            self.operator,
             "zkfc-rs",
             &["status", "--json"],
         )?)?;

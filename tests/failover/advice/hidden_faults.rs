@@ -33,7 +33,7 @@ fn faults_on_the_standbys_host_are_seen_from_other_hosts() {
         fs::write(&hosts_file, names)?;
 
         console.run("nn02", "rm -r /var/hadoop/dfs/name/current")?;
-        await_advice(console, "on nn02:  zkfc-rs bootstrap")?;
+        await_advice(console, "namenode && zkfc-rs bootstrap")?;
         console.run(
             "nn02",
             "hdfs --daemon stop namenode && zkfc-rs bootstrap && hdfs --daemon start namenode",

@@ -166,7 +166,8 @@ impl Model {
     }
 
     fn run(&mut self, host: &str, command: &str) -> Result<()> {
-        match command {
+        // The model's NameNodes do not report their release, so a step has the forms of both.
+        match command.split(" || ").next().unwrap_or(command) {
             "systemctl start journalnode" => {
                 self.journalnodes[position(&QUORUM, host)?].is_stopped = false
             }
@@ -296,6 +297,7 @@ impl Cluster for Model {
             Action::FreeUpSpace { host } => {
                 self.journalnodes[position(&QUORUM, host)?].is_full = false
             }
+            Action::RemoveJournal { .. } => bail!("no journal is foreign"),
             Action::FillGap { first, last } => (first / 10..last / 10)
                 .for_each(|segment| self.is_segment_missing[segment as usize] = false),
             Action::RecoverMajority => {

@@ -259,7 +259,7 @@ fn roll_back_by_hand() {
         console.hosts.kill_namenode(&active)?;
         // On a busy machine, Hadoop's sshfence sometimes hangs. `status` must then give the remedy.
         if console.ensure_all_files().is_err() {
-            console.run("client", "zkfc-rs status | grep 'nn01:  hdfs --daemon stop zkfc'")?;
+            console.run("client", "zkfc-rs status | grep 'nn01: .* stop zkfc'")?;
             console.run("nn01", "systemctl stop zkfc-rs")?;
             console.hosts.start_controller("nn01", FailoverControllerKind::Java)?;
             console.ensure_all_files()?;

@@ -11,6 +11,7 @@ const MAX_ROUNDS: usize = 5;
 pub(super) enum Action {
     Run { host: String, command: String },
     FreeUpSpace { host: String },
+    RemoveJournal { host: String },
     RecoverMajority,
     FillGap { first: u64, last: u64 },
 }
@@ -20,6 +21,14 @@ pub(super) trait Cluster {
     fn status(&mut self) -> Result<Verdict>;
     /// Fails if the action fails or does harm.
     fn perform(&mut self, action: &Action) -> Result<()>;
+    /// Looks for the firewall rule that a step suspects.
+    fn check_firewall(&mut self, _step: &str) -> Result<()> {
+        Ok(())
+    }
+    /// Runs a command that only shows a fault, and repairs what the command shows.
+    fn check_host(&mut self, _host: &str, _command: &str) -> Result<()> {
+        Ok(())
+    }
     /// Lets the daemons work, and fails if the operator has waited too long.
     fn wait(&mut self) -> Result<()>;
 }
@@ -33,6 +42,14 @@ pub(super) fn follow_advice(cluster: &mut impl Cluster) -> Result<()> {
             return Ok(());
         }
         let mut follow = || {
+            for Step { text, command, host } in &verdict.steps {
+                if text.contains("firewall") {
+                    cluster.check_firewall(text)?;
+                }
+                if let (Some(command), Some(host)) = (command, host) {
+                    cluster.check_host(host, command)?;
+                }
+            }
             let actions = verdict.steps.iter().filter_map(|step| understand(step).transpose());
             let actions = actions.collect::<Result<Vec<_>>>()?;
             rounds += usize::from(!actions.is_empty());
@@ -52,11 +69,12 @@ pub(super) fn follow_advice(cluster: &mut impl Cluster) -> Result<()> {
 
 /// Returns `None` for a step that changes nothing, or whose condition does not apply.
 fn understand(Step { text, command, host }: &Step) -> Result<Option<Action>> {
-    const CHECKS: [&str; 7] = [
+    const CHECKS: [&str; 8] = [
         "df",
         "journalctl",
         "iostat",
         "dmesg",
+        "pgrep",
         "zkfc-rs doctor",
         "zkfc-rs check-fence",
         "pkill -QUIT",
@@ -66,6 +84,9 @@ fn understand(Step { text, command, host }: &Step) -> Result<Option<Action>> {
     let has = |words| text.contains(words);
     let command = match command.as_deref() {
         _ if has("Free up disk space") => return Ok(Some(Action::FreeUpSpace { host })),
+        _ if has("move the journal's directory elsewhere") => {
+            return Ok(Some(Action::RemoveJournal { host }));
+        }
         _ if has("Recover from the loss of a majority") => {
             return Ok(Some(Action::RecoverMajority));
         }
@@ -85,6 +106,7 @@ fn understand(Step { text, command, host }: &Step) -> Result<Option<Action>> {
             return Ok(None);
         }
         Some(command) => command,
+        None if has("firewall") => return Ok(None),
         None => bail!("the operator does not understand: {text}"),
     };
     Ok(Some(Action::Run { host, command: command.to_owned() }))

@@ -9,13 +9,11 @@ use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use system_tests::hadoop::{
     FailoverController, FailoverControllerKind, HdfsClient, JournalNode, JournalNodeKind, NameNode,
-    Site, java, jmx_bean, router,
+    Site, install_hadoop, java, jmx_bean, router,
 };
 use system_tests::process::{Daemon, Launcher, PortLease, built_binary, wait_until};
 use system_tests::ssh::{KeyKind, KeyPair, Sshd};
 use system_tests::zookeeper::ZooKeeperEnsemble;
-
-use crate::first_start::write_hdfs_command;
 
 pub(super) const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
 pub(super) const SHARED_EDITS: &str = "dfs.namenode.shared.edits.dir";
@@ -38,7 +36,7 @@ impl Host {
 
     fn spawn_bootstrap(&self) -> Result<Daemon> {
         let conf = self.namenode.conf_dir();
-        let hdfs = write_hdfs_command(&conf, &conf)?;
+        let hdfs = install_hadoop(&conf, &conf, "")?;
         let mut command = FailoverControllerKind::Rust.command(&Launcher::here(), &conf)?;
         command.args(["bootstrap", "--hdfs"]).arg(hdfs);
         Daemon::spawn("bootstrap", command, &conf.with_file_name("bootstrap.log"))

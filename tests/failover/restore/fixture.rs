@@ -1,7 +1,6 @@
 //! A user's cluster with Hadoop's default settings and a running DataNode, and the commands of the manual.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
@@ -9,7 +8,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use system_tests::ha::{NAMENODES, UserHosts, UserProcess};
 use system_tests::hadoop::FailoverControllerKind::{self, Rust};
-use system_tests::hadoop::{JournalNodeKind, NameNode, Site, java_words};
+use system_tests::hadoop::{JournalNodeKind, Site, install_hadoop};
 use system_tests::process::{Daemon, built_binary, wait_until};
 use system_tests::ssh::KeyKind;
 
@@ -49,15 +48,7 @@ impl Accident {
 
     /// Writes an `hdfs` command for the present release.
     pub(super) fn install_commands(&self) -> Result<()> {
-        let (java, hdfs) = (java_words(self.hosts.conf())?.join("' '"), self.root.join("bin/hdfs"));
-        let classes =
-            format!("dfs) c=org.apache.hadoop.fs.FsShell;; namenode) c={};;", NameNode::CLASS);
-        fs::create_dir_all(self.root.join("bin"))?;
-        fs::write(
-            &hdfs,
-            format!("#!/bin/sh\ncase $1 in {classes} esac\nshift\nexec '{java}' $c \"$@\"\n"),
-        )?;
-        Ok(fs::set_permissions(hdfs, fs::Permissions::from_mode(0o755))?)
+        install_hadoop(&self.root.join("bin"), self.hosts.conf(), "").map(drop)
     }
 
     fn command(&self, host: &str, line: &str) -> Result<Command> {

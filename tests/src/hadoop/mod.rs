@@ -4,6 +4,7 @@
 mod class_path;
 mod client;
 mod failover_controller;
+mod installation;
 mod java;
 mod journal_node;
 mod key_stores;
@@ -14,6 +15,8 @@ mod site;
 pub use class_path::ClassPath;
 pub use client::{HdfsClient, http_body, jmx_bean};
 pub use failover_controller::{FENCE_BY_COMMAND, FailoverController, FailoverControllerKind};
+pub use installation::install_hadoop;
+pub(crate) use installation::{quoted, write_script};
 pub use java::{Jvm, java, java_on, java_words, junit_suite, router, throughput_driver, zookeeper};
 pub use journal_node::{JournalNode, JournalNodeKind};
 pub use key_stores::{KeyStores, StoreKind};

@@ -9,15 +9,13 @@ mod front;
 mod timeline;
 mod tour;
 
-use std::ffi::OsStr;
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 
 use crate::ha::UserHosts;
-use crate::hadoop::java_words;
+use crate::hadoop::{install_hadoop, quoted, write_script};
 use crate::lab::LabHost;
 use crate::process::built_binary;
 
@@ -25,17 +23,9 @@ pub use front::{Front, Owner};
 pub use timeline::Timeline;
 pub use tour::Tour;
 
-const HDFS: &str = include_str!("hdfs.sh");
+const HADOOP_ENV: &str = include_str!("hadoop-env.sh");
 
 const OURS: [&str; 2] = ["zkfc-rs", "journalnode"];
-
-/// A log4j configuration that keeps Hadoop's log lines from burying a tool's output.
-const QUIET: &str = "log4j.rootLogger=WARN,console\n\
-    log4j.appender.console=org.apache.log4j.ConsoleAppender\n\
-    log4j.appender.console.target=System.err\n\
-    log4j.appender.console.layout=org.apache.log4j.PatternLayout\n\
-    log4j.appender.console.layout.ConversionPattern=%p %c{2}: %m%n\n\
-    log4j.logger.org.apache.hadoop.util.NativeCodeLoader=ERROR\n";
 
 /// Commands to inspect a kept cluster: `bin/hdfs`, our tools, and one for each host that runs a
 /// command there.
@@ -52,22 +42,16 @@ impl<'a> Commands<'a> {
         for host in hosts.lab.hosts() {
             commands.script(host.name(), &commands.on_host(host))?;
         }
+        let on_client = format!(
+            "[ -n \"${{QUICKSTART_HOST:-}}\" ] || exec {}/client \"$0\" \"$@\"",
+            quoted(commands.bin())
+        );
         for name in OURS {
             let binary = quoted(built_binary(name)?);
-            let text = format!(
-                "[ -n \"${{QUICKSTART_HOST:-}}\" ] || exec {}/client \"$0\" \"$@\"\n\
-                 exec {binary} \"$@\"\n",
-                quoted(commands.bin())
-            );
-            commands.script(name, &format!("#!/bin/sh\n{text}"))?;
+            commands.script(name, &format!("#!/bin/sh\n{on_client}\nexec {binary} \"$@\"\n"))?;
         }
-        let words: Vec<_> = java_words(hosts.conf())?.iter().map(quoted).collect();
-        let quiet = commands.bin().join("log4j.properties");
-        fs::write(&quiet, QUIET)?;
-        let quiet = quoted(format!("-Dlog4j.configuration=file:{}", quiet.display()));
-        let tool = [&words[..1], &[quiet], &words[1..]].concat().join(" ");
-        let hdfs = HDFS.replace("@JAVA_TOOL@", &tool).replace("@JAVA@", &words.join(" "));
-        commands.script("hdfs", &hdfs)?;
+        install_hadoop(&commands.bin(), hosts.conf(), &on_client)?;
+        fs::write(hosts.conf().join("hadoop-env.sh"), HADOOP_ENV)?;
         Ok(commands)
     }
 
@@ -131,28 +115,10 @@ Logs are in HOST/PROCESS.log, and PIDs are in HOST/PROCESS.pid.",
     }
 
     fn script(&self, name: &str, text: &str) -> Result<()> {
-        let file = self.bin().join(name);
-        fs::write(&file, text)?;
-        Ok(fs::set_permissions(file, fs::Permissions::from_mode(0o755))?)
+        write_script(&self.bin().join(name), text)
     }
 
     fn bin(&self) -> PathBuf {
         self.folder.join("bin")
-    }
-}
-
-/// Quotes one word for a shell, whatever is in it.
-fn quoted(word: impl AsRef<OsStr>) -> String {
-    format!("'{}'", word.as_ref().to_string_lossy().replace('\'', r"'\''"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn quoted_text_is_one_shell_word() {
-        assert_eq!(quoted("a b$c"), "'a b$c'");
-        assert_eq!(quoted("it's"), r"'it'\''s'");
     }
 }

@@ -77,9 +77,8 @@ async fn connect(url: &Url, limit: Duration) -> Result<(), Failure> {
     let host = url.host_str().unwrap_or_default();
     let port = url.port_or_known_default().unwrap_or_default();
     let connection = connect_within(limit, host.trim_matches(['[', ']']), port).await;
-    connection
-        .map(drop)
-        .map_err(|error| (AccessResult::NoDownload, format!("{host}:{port}: {error}")))
+    let failure = |kind| (AccessResult::NoDownload, format!("{host}:{port}: {kind}"));
+    connection.map(drop).map_err(|error| failure(error.kind()))
 }
 
 async fn request(http: &HttpClient, url: &Url) -> Result<AccessResult, String> {

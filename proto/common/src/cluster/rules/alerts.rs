@@ -11,7 +11,8 @@ use crate::cluster::{
 const ALERTS: &str = include_str!("../../../../../docs/examples/prometheus/alerts.yaml");
 
 /// The alerts for which the verdict has no rule with the same condition, and why.
-const EXCEPTIONS: [(&str, &str); 8] = [
+const EXCEPTIONS: [(&str, &str); 9] = [
+    ("ControllerFlapping", "a poll has no trend; `zkfc-rs history` lists the failovers"),
     ("HdfsOverviewMissing", "it reports that there is no verdict"),
     ("JournalNodeDiskFills", "a poll has no trend; the verdict warns below 1 GiB"),
     ("JournalNodeSlowDisk", "a poll cannot wait ten minutes; the verdict warns at a p99 of 1 s"),
@@ -50,8 +51,8 @@ fn provoke(alert: &str, ns: &mut NameserviceInfo) {
             ns.journal.archive = Some(Archive { at_ms: now_ms - 900_001, ..Archive::default() });
         }
         "HdfsSnapshotsFailing" => {
-            let error = Some(SNAPSHOT_FAILURE.into());
-            ns.journal.archive = Some(Archive { at_ms: now_ms, error, ..Archive::default() });
+            ns.journal.archive = Some(Archive { at_ms: now_ms, ..Archive::default() });
+            ns.journal.snapshot_failure = Some(SNAPSHOT_FAILURE.into());
         }
         // The alert also covers standbys. The verdict does not, because it is about the next failure.
         "HdfsFencingWouldFail" => ns.namenodes[0].fencing[0].ok = Some(false),
@@ -60,6 +61,7 @@ fn provoke(alert: &str, ns: &mut NameserviceInfo) {
             ns.namenodes[0].controller.changed_keys.push("dfs.ha.fencing.methods".into());
         }
         "JournalNodeLeftOut" => ns.journal.nodes[0].state = Ok(SyncState::Excluded),
+        "JournalNodeSegmentDamaged" => ns.journal.nodes[0].damaged_segments = Some(1),
         "JournalNodeDiskFull" => ns.journal.nodes[0].state = Ok(SyncState::OutOfService),
         _ => panic!("add a rule for {alert}, or an exception with its reason"),
     }
@@ -96,8 +98,13 @@ fn rules_and_alerts_have_the_same_thresholds() {
 
 /// The inputs that only the tools poll, each with the file whose rule reads it. These rules raise no
 /// alert, because listing all segments at every scrape would load Hadoop's JournalNodes.
-const RULES_WITHOUT_ALERT: [&str; 3] =
-    ["edit_log.rs: .first_txid(", "edit_log.rs: gap()", "takeover.rs: gap()"];
+const RULES_WITHOUT_ALERT: [&str; 5] = [
+    "edit_log.rs: .first_txid(",
+    "edit_log.rs: gap()",
+    "namespace.rs: .first_txid(",
+    "namespace.rs: gap()",
+    "takeover.rs: gap()",
+];
 
 #[test]
 fn every_rule_raises_an_alert() {
@@ -124,7 +131,7 @@ fn every_rule_raises_an_alert() {
             [".details", ".first_txid(", "gap()"].into_iter().filter(|input| text.contains(input));
         found.extend(
             inputs
-                .filter(|_| name != "alerts.rs" && name != "tests.rs")
+                .filter(|_| name != "alerts.rs" && !name.ends_with("tests.rs"))
                 .map(|input| format!("{name}: {input}")),
         );
     }

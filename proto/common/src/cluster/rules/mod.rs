@@ -18,6 +18,8 @@ mod not_serving;
 mod steps;
 mod takeover;
 #[cfg(test)]
+mod takeover_tests;
+#[cfg(test)]
 mod tests;
 mod unchecked;
 

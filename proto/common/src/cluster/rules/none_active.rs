@@ -161,6 +161,10 @@ fn outlook(situation: &Situation<'_>, holder: &str) -> String {
              is paused."
                 .to_owned()
         }
+        Some(limit_ms) if holder.is_hidden() => format!(
+            " If the NameNode stops responding to its controller for {} s, a standby will take over.",
+            limit_ms.div_ceil(1000)
+        ),
         Some(limit_ms) => format!(
             " If the NameNode remains unresponsive for {} s, its controller will release the lock \
              and a standby will take over.",

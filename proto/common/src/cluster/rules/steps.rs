@@ -407,7 +407,7 @@ fn start_controller(situation: &Situation<'_>, node: &NameNodeInfo) -> Step {
             "The failover controller for {id} {state}. Planned failovers need {port}, so check that \
              no firewall blocks it. Check whether the controller is running:"
         );
-        return step(text, "pgrep -af 'zkfc-rs|proc_zkfc'", at);
+        return step(text, "pgrep -af zkfc", at);
     }
     let command = match is_hadoop {
         true => situation.daemon("start", "zkfc"),

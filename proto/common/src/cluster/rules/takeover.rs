@@ -3,6 +3,7 @@
 use super::margins::summary;
 use super::names::{brief, host, list};
 use super::{Situation, edit_log, following, margins};
+use crate::cluster::election::FencingTest;
 use crate::cluster::namenode::{Health, NameNodeInfo, NameNodeState, Readiness, SelfFencing};
 use crate::cluster::poll_error::{PollErrorKind, Polled, error_kind, is_restricted};
 use crate::cluster::verdict::Margin;
@@ -239,6 +240,11 @@ pub(super) fn is_fencing_unchecked(node: &NameNodeInfo) -> bool {
     node.controller.is_hadoop() || is_restricted(&node.controller.implementation)
 }
 
+/// Whether a test has found no fault in a method, but has left one of its checks out.
+pub(super) fn is_partial(test: &FencingTest) -> bool {
+    test.ok.is_none() && test.method.is_some() && test.found.is_some()
+}
+
 /// Returns the obstacle that keeps the controller of `other` from fencing `active`.
 pub(super) fn fencing(
     situation: &Situation<'_>,
@@ -261,7 +267,7 @@ pub(super) fn fencing(
             "{id} has not recently tested whether it can fence {active_id}"
         ))),
         // The method has no known fault, and is listed as not checked.
-        None if test.method.is_some() => None,
+        None if is_partial(test) => None,
         None => {
             Some(Obstacle::missing(format!("{id} could not test whether it can fence {active_id}")))
         }

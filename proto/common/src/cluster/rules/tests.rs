@@ -16,7 +16,11 @@ const MANUAL: &str = "Safe mode is ON. It was turned on manually.";
 pub(super) fn healthy() -> ClusterInfo {
     let overview: Overview =
         serde_json::from_str(include_str!("../../overview/testdata/all-well.json")).unwrap();
-    ClusterInfo::from(&overview)
+    let mut cluster = ClusterInfo::from(&overview);
+    for node in &mut cluster.nameservices[0].namenodes {
+        node.progress.as_mut().unwrap().major_version = Some(3);
+    }
+    cluster
 }
 
 pub(super) fn judged(change: impl FnOnce(&mut NameserviceInfo)) -> NameserviceInfo {
@@ -25,11 +29,11 @@ pub(super) fn judged(change: impl FnOnce(&mut NameserviceInfo)) -> NameserviceIn
     cluster.judge().nameservices.swap_remove(0)
 }
 
-fn failed<T>(kind: PollErrorKind) -> Polled<T> {
+pub(super) fn failed<T>(kind: PollErrorKind) -> Polled<T> {
     Err(PollError::new(kind, "the server's message"))
 }
 
-fn commands(verdict: &Verdict) -> Vec<&str> {
+pub(super) fn commands(verdict: &Verdict) -> Vec<&str> {
     verdict.steps.iter().filter_map(|step| step.command.as_deref()).collect()
 }
 
@@ -307,16 +311,6 @@ fn a_gap_is_reported_only_if_every_journalnode_is_known_to_have_it() {
     assert_eq!(gap([Some(&[1, 21]), Some(&[1, 21]), Some(&[11])]), None);
     assert_eq!(gap([Some(&[1, 21]), Some(&[1, 21]), None]), None);
     assert_eq!(gap([Some(&[1, 21]), Some(&[21]), Some(&[21])]), None, "a missed purge");
-}
-
-#[test]
-fn no_controller_is_to_be_started_without_automatic_failover() {
-    let NameserviceInfo { verdict, .. } = judged(|ns| {
-        ns.is_failover_manual = true;
-        ns.namenodes.iter_mut().for_each(|node| node.controller.listens = failed(Refused));
-    });
-    assert!(commands(&verdict).is_empty() && verdict.steps[0].text.contains("automatic-failover"));
-    assert_eq!(judged(|ns| ns.is_failover_manual = true).verdict.level, Some(Level::Ok));
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Lists the skipped checks and the users who can run them, grouped by kind of server.
 
 use super::names::{brief, distinct, host, list};
+use super::takeover;
 use crate::cluster::namenode::{NameNodeInfo, NameNodeState};
 use crate::cluster::nameservice::{ClusterInfo, NameserviceInfo};
 use crate::cluster::poll_error::{PollError, PollErrorKind, Polled};
@@ -108,8 +109,8 @@ fn following(ns: &NameserviceInfo) -> Option<String> {
 /// Lists a fencing method that a controller could test only in part.
 fn fencing_methods(ns: &NameserviceInfo) -> Option<String> {
     let active = ns.active()?;
-    let test = active.fencing.iter().find(|test| test.ok.is_none() && test.method.is_some())?;
-    let found = test.found.as_deref().unwrap_or("the test was inconclusive");
+    let test = active.fencing.iter().find(|test| takeover::is_partial(test))?;
+    let found = test.found.as_deref()?;
     Some(format!("Whether {} can fence {}: {found}.", brief(&test.by), brief(&active.id)))
 }
 

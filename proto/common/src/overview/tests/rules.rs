@@ -60,7 +60,7 @@ fn a_standby_that_cannot_take_over_is_no_margin() {
         format!("nn1 is active. If the active NameNode fails, no standby will take over: {why}.")
     };
     let dead = changed(ALL_WELL, |state| silence(namenode(state, 1)));
-    let start = "nn02: hdfs --daemon start namenode";
+    let start = "nn02: hdfs --daemon start namenode || hadoop-daemon.sh start namenode";
     expect(&dead, WARNING, &no_other("nn2 is not responding"), &[start]);
     let unwell = changed(ALL_WELL, |state| {
         namenode(state, 1).healthy = Some(false);
@@ -76,7 +76,7 @@ fn a_standby_that_cannot_take_over_is_no_margin() {
         namenode(state, 1).controller_listens = Some(false);
         namenode(state, 1).controller_java = Some(true);
     });
-    expect(&java, WARNING, &no_other(why), &["nn02: hdfs --daemon start zkfc"]);
+    expect(&java, WARNING, &no_other(why), &["nn02: hdfs --daemon start zkfc || hadoop-daemon.sh start zkfc"]);
     let observer =
         changed(ALL_WELL, |state| namenode(state, 1).state = Some(NameNodeState::Observer));
     expect(&observer, WARNING, &no_other("there is no standby"), &["any: zkfc-rs doctor"]);
@@ -229,7 +229,7 @@ fn too_few_journalnodes_cause_an_outage() {
     });
     let text = "nn1 is active. The active NameNode may be about to abort: 1 of 3 JournalNodes is \
          in sync, but a quorum requires 2.";
-    let commands = ["jn2: systemctl status journalnode", "jn3: hdfs --daemon status journalnode"];
+    let commands = ["jn2: systemctl status journalnode", "jn3: pgrep -af proc_journalnode"];
     expect(&silent, TROUBLE, text, &commands);
 }
 
@@ -315,7 +315,7 @@ fn of_two_actives_the_one_without_the_lock_is_stopped() {
     let both = changed(ALL_WELL, |state| namenode(state, 1).state = Some(NameNodeState::Active));
     let text = "nn1 and nn2 report that they are active (split-brain). nn1 holds the election \
          lock. Clients of the other NameNodes may get stale reads.";
-    expect(&both, TROUBLE, text, &["nn02: hdfs --daemon stop namenode"]);
+    expect(&both, TROUBLE, text, &["nn02: hdfs --daemon stop namenode || hadoop-daemon.sh stop namenode"]);
     let neither = changed(ALL_WELL, |state| {
         namenode(state, 1).state = Some(NameNodeState::Active);
         state.nameservices[0].election = None;
@@ -374,7 +374,7 @@ fn if_no_server_responds_the_poller_may_be_partitioned() {
         election(state).lock = None;
     });
     let text = "No NameNode is responding. All NameNodes are down or unreachable from nn01.";
-    let start = ["nn01: hdfs --daemon start namenode", "nn02: hdfs --daemon start namenode"];
+    let start = ["nn01: hdfs --daemon start namenode || hadoop-daemon.sh start namenode", "nn02: hdfs --daemon start namenode || hadoop-daemon.sh start namenode"];
     expect(&down, TROUBLE, text, &start);
     let cut_off = changed(ALL_WELL, |state| {
         (0..2).for_each(|at| silence(namenode(state, at)));
@@ -421,7 +421,7 @@ fn an_active_killed_during_a_pause_is_reported_as_down() {
     };
     let text = "No NameNode is active. Automatic failover is paused, so no standby will take over.";
     let verdict = changed(ALL_WELL, kill);
-    expect(&verdict, TROUBLE, text, &["any: zkfc-rs resume", "nn01: hdfs --daemon start namenode"]);
+    expect(&verdict, TROUBLE, text, &["any: zkfc-rs resume", "nn01: hdfs --daemon start namenode || hadoop-daemon.sh start namenode"]);
     assert_eq!(verdict.margins.namenodes.spare, Some(-1));
     let all = changed(ALL_WELL, |state| {
         kill(state);
@@ -458,7 +458,7 @@ fn a_host_that_refuses_the_login_is_not_to_be_switched_off() {
     });
     let commands = [
         "nn02: zkfc-rs check-fence",
-        "nn01: hdfs --daemon stop namenode",
+        "nn01: hdfs --daemon stop namenode || hadoop-daemon.sh stop namenode",
         "any: zkfc-rs confirm-fenced nn1",
     ];
     assert_eq!(outline(&verdict).2, commands);

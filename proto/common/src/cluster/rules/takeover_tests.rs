@@ -1,0 +1,229 @@
+//! Tests the prediction of a takeover, and the advice for a NameNode that could not take over.
+
+use super::tests::{commands, failed, healthy, judged};
+use crate::cluster::AccessResult::{NoDownload, NoRpc, OtherNamespace, Unknown, Works};
+use crate::cluster::PollErrorKind::{Failed, Refused, Silent};
+use crate::cluster::{
+    AccessResult, FinalizedSegment, JournalAccess, JournalNodeDetails, Level, NameNodeProgress,
+    NameNodeState, NameserviceInfo, StoredNamespace, Verdict,
+};
+
+const COPY: &str = "hdfs namenode -bootstrapStandby -force && hdfs --daemon start namenode";
+
+fn progress(ns: &mut NameserviceInfo, index: usize) -> &mut NameNodeProgress {
+    ns.namenodes[index].progress.as_mut().unwrap()
+}
+
+fn spare(change: impl FnOnce(&mut NameserviceInfo)) -> Option<i64> {
+    judged(change).verdict.margins.namenodes.spare
+}
+
+fn access(ns: &mut NameserviceInfo, index: usize, results: [AccessResult; 3]) {
+    let all = ns.journal.nodes.iter().zip(results).map(|(node, result)| JournalAccess {
+        address: node.address.clone(),
+        result,
+        error: "jn:8480: refused".into(),
+    });
+    ns.namenodes[index].controller.host_faults.journalnodes = all.collect();
+}
+
+/// Stops a NameNode whose controller finds an fsimage with this transaction.
+fn stop(ns: &mut NameserviceInfo, index: usize, image_txid: u64) {
+    let node = &mut ns.namenodes[index];
+    (node.role, node.progress) = (failed(Refused), failed(Refused));
+    node.controller.host_faults.namespace = Some(StoredNamespace {
+        layout_version: Some(-66),
+        image_txid: Some(image_txid),
+        ..StoredNamespace::default()
+    });
+}
+
+/// Leaves the standby at transaction 100, below a finalized segment.
+fn fall_behind(ns: &mut NameserviceInfo, first_txid: u64, age_s: Option<u64>, idle_s: u64) {
+    let segment = FinalizedSegment { first_txid, last_txid: 200, age_ms: age_s.map(|s| s * 1000) };
+    ns.journal.nodes.iter_mut().for_each(|node| node.last_finalized = Some(segment));
+    progress(ns, 0).since_ms = None;
+    let standby = progress(ns, 1);
+    (standby.last_txid, standby.idle_ms) = (Some(100), Some(idle_s * 1000));
+}
+
+#[test]
+fn a_standby_below_an_old_finalized_segment_cannot_take_over() {
+    for (first_txid, age_s, idle_s, expected) in [
+        (101, Some(181), 200, 0),
+        (101, Some(179), 4000, 1),
+        (101, Some(4000), 179, 1),
+        (150, Some(1), 301, 0),
+        (101, None, 299, 1),
+        (101, None, 301, 0),
+    ] {
+        let found = spare(|ns| fall_behind(ns, first_txid, age_s, idle_s));
+        assert_eq!(found, Some(expected), "{first_txid} {age_s:?} {idle_s}");
+    }
+    let ns = judged(|ns| fall_behind(ns, 101, Some(181), 200));
+    assert_eq!(ns.namenodes[1].obstacle.as_deref(), Some("nn2 is not following the edit log"));
+}
+
+#[test]
+fn a_standby_that_had_nothing_to_load_raises_no_alarm() {
+    let has_loaded_all = spare(|ns| {
+        fall_behind(ns, 101, Some(4000), 4000);
+        progress(ns, 1).last_txid = Some(200);
+    });
+    let after_outage = spare(|ns| {
+        fall_behind(ns, 101, None, 4000);
+        progress(ns, 0).since_ms = Some(healthy().at_ms - 50_000);
+    });
+    assert_eq!([has_loaded_all, after_outage], [Some(1); 2]);
+}
+
+#[test]
+fn a_long_checkpoint_is_no_alarm_and_no_promise() {
+    let verdict = |idle_s| {
+        let ns = judged(|ns| {
+            fall_behind(ns, 101, Some(idle_s), idle_s);
+            progress(ns, 1).own_checkpoint = Some((5, healthy().at_ms - 3_700_000));
+        });
+        (ns.verdict.level, ns.verdict.margins.namenodes.spare)
+    };
+    assert_eq!([verdict(900), verdict(1900)], [(None, None), (Some(Level::Warning), Some(0))]);
+}
+
+#[test]
+fn a_standby_needs_most_datanodes() {
+    let found = [0, 4, 5].map(|own| {
+        spare(|ns| (progress(ns, 0).datanodes, progress(ns, 1).datanodes) = (Some(10), Some(own)))
+    });
+    assert_eq!(found, [Some(0), Some(0), Some(1)]);
+}
+
+#[test]
+fn a_standbys_host_must_reach_a_majority_of_the_journalnodes() {
+    for (results, expected, level) in [
+        ([Works, Unknown, Unknown], 1, Level::Ok),
+        ([Works, Works, NoDownload], 1, Level::Warning),
+        ([Works, Works, OtherNamespace], 1, Level::Warning),
+        ([Works, NoDownload, NoDownload], 0, Level::Warning),
+        ([Works, NoRpc, OtherNamespace], 0, Level::Warning),
+    ] {
+        let Verdict { margins, level: found, .. } = judged(|ns| access(ns, 1, results)).verdict;
+        assert_eq!((margins.namenodes.spare, found), (Some(expected), Some(level)), "{results:?}");
+    }
+    let with_a_stopped_node = spare(|ns| {
+        access(ns, 1, [Works, NoRpc, NoRpc]);
+        ns.journal.nodes[2].state = failed(Refused);
+    });
+    assert_eq!(with_a_stopped_node, Some(0));
+    assert_eq!(spare(|ns| ns.namenodes[1].controller.host_faults.is_checking = true), None);
+}
+
+#[test]
+fn another_namespace_is_overwritten_only_if_it_has_less_history_than_the_active_one() {
+    let verdict = |image_txid, is_active_stopped| {
+        let ns = judged(|ns| {
+            stop(ns, 1, image_txid);
+            access(ns, 1, [OtherNamespace; 3]);
+            if is_active_stopped {
+                stop(ns, 0, 0);
+            }
+        });
+        ns.verdict
+    };
+    assert_eq!(commands(&verdict(0, false)), [COPY]);
+    assert_eq!(commands(&verdict(0, true)), ["hdfs --daemon start namenode", "zkfc-rs status"]);
+    let precious = verdict(u64::MAX / 2, false);
+    assert!(commands(&precious).is_empty() && precious.to_string().contains("Do not overwrite"));
+}
+
+#[test]
+fn the_block_pools_show_another_namespace_without_a_controllers_report() {
+    let ns = judged(|ns| {
+        progress(ns, 0).block_pool_id = Some("BP-1".into());
+        progress(ns, 1).block_pool_id = Some("BP-2".into());
+    });
+    assert_eq!(commands(&ns.verdict), [format!("hdfs --daemon stop namenode && {COPY}")]);
+}
+
+#[test]
+fn no_namenode_is_overwritten_if_the_journalnodes_are_foreign() {
+    let ns = judged(|ns| {
+        for index in 0..2 {
+            stop(ns, index, 0);
+            access(ns, index, [Works, OtherNamespace, OtherNamespace]);
+        }
+        ns.journal.nodes[0].has_foreign_namespace = true;
+    });
+    let hosts: Vec<_> = ns.verdict.steps.iter().filter_map(|step| step.host.as_deref()).collect();
+    assert_eq!(commands(&ns.verdict), ["df -h"; 2]);
+    assert!(hosts[0].starts_with("jn2") && hosts[1].starts_with("jn3"), "{hosts:?}");
+}
+
+#[test]
+fn a_namenode_that_cannot_start_is_not_simply_started() {
+    let verdict = |image_txid| {
+        let ns = judged(|ns| {
+            for node in &mut ns.journal.nodes {
+                let finalized = Some(vec![51..=60]);
+                node.details = Some(JournalNodeDetails { finalized, ..Default::default() });
+            }
+            progress(ns, 0).txns_since_checkpoint = Some(0);
+            stop(ns, 1, image_txid);
+        });
+        ns.verdict
+    };
+    assert_eq!(commands(&verdict(49)), [COPY]);
+    assert_eq!(commands(&verdict(50)), ["hdfs --daemon start namenode"]);
+    assert!(verdict(u64::MAX / 2).steps[0].text.starts_with("Do not start nn2"));
+}
+
+#[test]
+fn an_unreachable_server_is_not_taken_for_a_stopped_one() {
+    let dropped = judged(|ns| ns.namenodes[1].controller.listens = failed(Silent));
+    let rejected = judged(|ns| {
+        ns.namenodes.iter_mut().for_each(|node| node.controller.listens = failed(Refused));
+    });
+    let hidden = judged(|ns| {
+        ns.namenodes[1].role = failed(Refused);
+        ns.namenodes[1].controller.finds_namenode_healthy = true;
+    });
+    for NameserviceInfo { verdict, .. } in [dropped, rejected, hidden] {
+        assert_eq!(verdict.margins.namenodes.spare, None, "{verdict}");
+        assert!(verdict.asks_for_action() && !commands(&verdict).concat().contains("start"));
+    }
+    assert_eq!(spare(|ns| ns.namenodes[1].controller.listens = failed(Refused)), Some(0));
+}
+
+#[test]
+fn the_commands_are_those_of_the_clusters_release() {
+    let command = |major_version| {
+        let ns = judged(|ns| {
+            progress(ns, 0).major_version = major_version;
+            (ns.namenodes[1].role, ns.namenodes[1].progress) = (failed(Refused), failed(Refused));
+        });
+        commands(&ns.verdict).concat()
+    };
+    let (old, new) = ("hadoop-daemon.sh start namenode", "hdfs --daemon start namenode");
+    assert_eq!([Some(2), Some(3), None].map(command), [old, new, &format!("{new} || {old}")]);
+}
+
+#[test]
+fn a_cluster_with_manual_failover_can_be_healthy() {
+    let manual = |role| {
+        let ns = judged(|ns| {
+            (ns.is_failover_manual, ns.election) = (true, failed(Failed));
+            ns.namenodes.iter_mut().for_each(|node| node.controller.listens = failed(Refused));
+            ns.namenodes[0].role = Ok(role);
+            ns.namenodes[0].readiness = ns.namenodes[1].readiness.clone();
+            ns.namenodes[0].fencing.clear();
+        });
+        ns.verdict
+    };
+    let well = manual(NameNodeState::Active);
+    assert!(
+        well.level == Some(Level::Ok) && well.sentence.contains("Failover is manual"),
+        "{well}"
+    );
+    assert_eq!(commands(&manual(NameNodeState::Standby)), ["hdfs haadmin -transitionToActive nn1"]);
+    let with_controllers = judged(|ns| ns.is_failover_manual = true).verdict;
+    assert!(!with_controllers.sentence.contains("manual"));
+}
