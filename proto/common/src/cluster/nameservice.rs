@@ -88,9 +88,15 @@ impl NameserviceInfo {
             last.saturating_sub(progress.txns_since_checkpoint.unwrap_or(0)).checked_add(1)
         };
         let is_needed = |gap: &RangeInclusive<u64>| {
-            self.active().is_none()
-                || self.journal.count(SyncState::NotFormatted) > 0
-                || self.namenodes.iter().any(|node| first_needed(node) <= Some(*gap.end()))
+            let needs = |node: &NameNodeInfo| {
+                let image = || node.controller.host_faults.image_txid()?.checked_add(1);
+                first_needed(node).or_else(image).map(|first| first <= *gap.end())
+            };
+            // JournalNodes copy old segments from a node that has missed a purge, which leaves a gap
+            // before the checkpoint.
+            let may_be_needed = self.active().and_then(needs).unwrap_or(true);
+            self.journal.count(SyncState::NotFormatted) > 0
+                || self.namenodes.iter().any(|node| needs(node).unwrap_or(may_be_needed))
         };
         self.journal.gap().filter(is_needed).or_else(|| {
             let running = self.namenodes.iter().filter_map(first_needed).min();

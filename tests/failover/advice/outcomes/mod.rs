@@ -18,7 +18,7 @@ use system_tests::ha::UserProcess;
 use system_tests::process::{WorkDir, wait_until};
 
 use super::operator::{Cluster, follow_advice};
-use cases::Case;
+use cases::{Case, Directory, State};
 use testbed::{OPERATOR, Testbed};
 
 /// The number of clusters among which the cases are divided.
@@ -64,7 +64,7 @@ fn run(root: &Path, part: usize) -> Result<()> {
         // A failed case may leave its cluster broken.
         let mut testbed = match kept.take() {
             Some(testbed) => testbed,
-            None => Testbed::create(&root.join(failed.len().to_string()))?,
+            None => Testbed::create(&root.join(case.to_string()))?,
         };
         let begun = Instant::now();
         let result = run_case(&mut testbed, case, rejects);
@@ -73,10 +73,14 @@ fn run(root: &Path, part: usize) -> Result<()> {
         match result {
             Ok(summary) => {
                 println!("passed: {name}: {summary}\n{transcript}");
-                kept = Some(testbed);
+                // The JournalNodes copy the outdated segments, which leaves a gap until the next purge.
+                match case == Case::Directory(Directory::JournalNode, State::Outdated) {
+                    true => testbed.console.ensure_all_files()?,
+                    false => kept = Some(testbed),
+                }
             }
             Err(error) => {
-                println!("FAILED: {name} in {part}/{}: {error:#}\n{transcript}", failed.len());
+                println!("FAILED: {name} in part {part}: {error:#}\n{transcript}");
                 failed.push(case.to_string());
             }
         }

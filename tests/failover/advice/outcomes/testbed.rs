@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail, ensure};
 use hadoop_common::internal::cluster::Verdict;
 use system_tests::ha::{NAMENODES, QUORUM, UserProcess};
+use system_tests::process::wait_until;
 
 use super::super::console::{Console, WAIT_TIMEOUT};
 use super::super::operator::{Action, Cluster};
@@ -45,7 +46,7 @@ impl Testbed {
         console.set("dfs.datanode.http.address", "0.0.0.0:9864")?;
         // One checkpoint then purges the journal, which otherwise takes a million transactions.
         console.set("dfs.namenode.num.checkpoints.retained", "1")?;
-        console.set("dfs.namenode.num.extra.edits.retained", "0")?;
+        console.set("dfs.namenode.num.extra.edits.retained", "2")?;
         console.set_up(&QUORUM)?;
         console.run("nn02", "hdfs --daemon stop namenode")?;
         console.shell("nn02", &format!("cp -a {NAME_DIR} $COPIES/Outdated-name"))?;
@@ -58,9 +59,13 @@ impl Testbed {
              -D 'dfs.namenode.shared.edits.dir=qjournal://node3:8485/other' -format",
         )?;
         console.shell(VICTIM, "cp -a /var/hadoop/journal/other $COPIES/Foreign-nsd1907")?;
-        for words in ["-safemode enter", "-saveNamespace", "-safemode leave"] {
+        for words in ["-rollEdits", "-safemode enter", "-saveNamespace", "-safemode leave"] {
             console.dfsadmin("nn01", words)?;
         }
+        let first = format!("{JOURNAL_DIR}/current/edits_{:019}-*", 1);
+        wait_until("the purge of the journal", WAIT_TIMEOUT, || {
+            console.shell(VICTIM, &format!("! ls {first}")).map(Some)
+        })?;
         console.run(
             "nn02",
             "hdfs namenode -bootstrapStandby -force && hdfs --daemon start namenode",
@@ -223,7 +228,9 @@ impl Cluster for Testbed {
 
     fn check_host(&mut self, host: &str, command: &str) -> Result<()> {
         match command {
-            "dmesg" if self.read_only.is_some_and(|(broken, _)| broken == host) => {
+            "dmesg" | "journalctl -u journalnode"
+                if self.read_only.is_some_and(|(broken, _)| broken == host) =>
+            {
                 self.make_writable()
             }
             "zkServer.sh status" if host == VICTIM => self.rebuild_zookeeper(),
@@ -235,6 +242,8 @@ impl Cluster for Testbed {
         match action {
             Action::Run { host, command } => self.console.run_as_printed(host, command)?,
             Action::RemoveJournal { host } => self.console.empty_disk(host)?,
+            // The step applies only if a NameNode logs a gap, and the purged segments are gone.
+            Action::FillGap { first: 1, .. } => return Ok(()),
             _ => bail!("a single fault must not need this procedure"),
         }
         self.last_action = Instant::now();

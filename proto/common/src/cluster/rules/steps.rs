@@ -119,7 +119,9 @@ fn journalnodes(situation: &Situation<'_>, active: Option<&NameNodeInfo>) -> Vec
     steps.extend(edit_log::gap(situation));
     if let Some(active) = active.filter(|_| !has_empty_majority) {
         steps.extend(excluded(situation, active, &names));
-        steps.extend(nodes.iter().zip(&names).filter_map(|(node, name)| lagging(node, name)));
+        let epoch = nodes.iter().filter_map(|node| node.promised_epoch).max();
+        steps
+            .extend(nodes.iter().zip(&names).filter_map(|(node, name)| lagging(node, name, epoch)));
     }
     steps.extend(nodes.iter().zip(&names).flat_map(|(node, name)| disk(node, name)));
     steps.extend(nodes.iter().zip(&names).filter_map(|(node, name)| damage(node, name)));
@@ -170,12 +172,21 @@ fn excluded(situation: &Situation<'_>, active: &NameNodeInfo, names: &[String]) 
 }
 
 /// Returns the step for a lagging JournalNode, unless [`disk`] already reports a slow disk.
-fn lagging(node: &JournalNodeInfo, name: &str) -> Option<Step> {
-    (node.is(SyncState::Lagging) && node.sync_p99_micros < Some(SLOW_MICROS)).then(|| {
-        let text =
-            format!("{name} is lagging behind the active NameNode. Check its network and disk:");
-        step(text, "iostat -x 1", Some(host(&node.address)))
-    })
+fn lagging(node: &JournalNodeInfo, name: &str, newest_epoch: Option<u64>) -> Option<Step> {
+    if !node.is(SyncState::Lagging) || node.sync_p99_micros >= Some(SLOW_MICROS) {
+        return None;
+    }
+    let at = Some(host(&node.address));
+    let has_old_epoch = node.promised_epoch.is_some() && node.promised_epoch < newest_epoch;
+    if has_old_epoch && node.implementation == Some(Implementation::Rust) {
+        let text = format!(
+            "{name} has not accepted the epoch of the active NameNode. If its log shows no disk \
+             error, check its network:"
+        );
+        return Some(step(text, "journalctl -u journalnode", at));
+    }
+    let text = format!("{name} is lagging behind the active NameNode. Check its network and disk:");
+    Some(step(text, "iostat -x 1", at))
 }
 
 fn journalnode(situation: &Situation<'_>, node: &JournalNodeInfo, name: &str) -> Option<Step> {

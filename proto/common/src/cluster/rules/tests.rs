@@ -224,6 +224,13 @@ fn no_takeover_is_promised_while_health_checks_pass() {
 fn a_lagging_journalnode_is_not_called_excluded() {
     let ns = judged(|ns| ns.journal.nodes[2].state = Ok(SyncState::Lagging));
     assert_eq!(commands(&ns.verdict), ["iostat -x 1"]);
+    let refusing = judged(|ns| {
+        ns.journal.nodes[0].promised_epoch = Some(8);
+        let node = &mut ns.journal.nodes[2];
+        (node.state, node.promised_epoch) = (Ok(SyncState::Lagging), Some(7));
+        node.implementation = Some(Implementation::Rust);
+    });
+    assert_eq!(commands(&refusing.verdict), ["journalctl -u journalnode"]);
     let rejoining = judged(|ns| {
         let node = &mut ns.journal.nodes[2];
         (node.state, node.accepts_edits) = (Ok(SyncState::Excluded), Some(false));
@@ -311,6 +318,23 @@ fn a_gap_is_reported_only_if_every_journalnode_is_known_to_have_it() {
     assert_eq!(gap([Some(&[1, 21]), Some(&[1, 21]), Some(&[11])]), None);
     assert_eq!(gap([Some(&[1, 21]), Some(&[1, 21]), None]), None);
     assert_eq!(gap([Some(&[1, 21]), Some(&[21]), Some(&[21])]), None, "a missed purge");
+}
+
+#[test]
+fn a_gap_before_the_checkpoint_is_not_blamed_for_a_stopped_standby() {
+    for (txns_since_checkpoint, expected) in [(5, None), (25, Some(11..=20))] {
+        let ns = judged(|ns| {
+            for node in &mut ns.journal.nodes {
+                let details = node.details.get_or_insert_default();
+                (details.finalized, details.segment) = (Some(vec![1..=10, 21..=30]), Some(31));
+            }
+            let progress = ns.namenodes[0].progress.as_mut().unwrap();
+            (progress.last_txid, progress.txns_since_checkpoint) =
+                (Some(35), Some(txns_since_checkpoint));
+            ns.namenodes[1].role = failed(Refused);
+        });
+        assert_eq!(ns.needed_gap(), expected);
+    }
 }
 
 #[test]

@@ -76,7 +76,12 @@ fn a_standby_that_cannot_take_over_is_no_margin() {
         namenode(state, 1).controller_listens = Some(false);
         namenode(state, 1).controller_java = Some(true);
     });
-    expect(&java, WARNING, &no_other(why), &["nn02: hdfs --daemon start zkfc || hadoop-daemon.sh start zkfc"]);
+    expect(
+        &java,
+        WARNING,
+        &no_other(why),
+        &["nn02: hdfs --daemon start zkfc || hadoop-daemon.sh start zkfc"],
+    );
     let observer =
         changed(ALL_WELL, |state| namenode(state, 1).state = Some(NameNodeState::Observer));
     expect(&observer, WARNING, &no_other("there is no standby"), &["any: zkfc-rs doctor"]);
@@ -315,7 +320,12 @@ fn of_two_actives_the_one_without_the_lock_is_stopped() {
     let both = changed(ALL_WELL, |state| namenode(state, 1).state = Some(NameNodeState::Active));
     let text = "nn1 and nn2 report that they are active (split-brain). nn1 holds the election \
          lock. Clients of the other NameNodes may get stale reads.";
-    expect(&both, TROUBLE, text, &["nn02: hdfs --daemon stop namenode || hadoop-daemon.sh stop namenode"]);
+    expect(
+        &both,
+        TROUBLE,
+        text,
+        &["nn02: hdfs --daemon stop namenode || hadoop-daemon.sh stop namenode"],
+    );
     let neither = changed(ALL_WELL, |state| {
         namenode(state, 1).state = Some(NameNodeState::Active);
         state.nameservices[0].election = None;
@@ -374,7 +384,10 @@ fn if_no_server_responds_the_poller_may_be_partitioned() {
         election(state).lock = None;
     });
     let text = "No NameNode is responding. All NameNodes are down or unreachable from nn01.";
-    let start = ["nn01: hdfs --daemon start namenode || hadoop-daemon.sh start namenode", "nn02: hdfs --daemon start namenode || hadoop-daemon.sh start namenode"];
+    let start = [
+        "nn01: hdfs --daemon start namenode || hadoop-daemon.sh start namenode",
+        "nn02: hdfs --daemon start namenode || hadoop-daemon.sh start namenode",
+    ];
     expect(&down, TROUBLE, text, &start);
     let cut_off = changed(ALL_WELL, |state| {
         (0..2).for_each(|at| silence(namenode(state, at)));
@@ -421,7 +434,15 @@ fn an_active_killed_during_a_pause_is_reported_as_down() {
     };
     let text = "No NameNode is active. Automatic failover is paused, so no standby will take over.";
     let verdict = changed(ALL_WELL, kill);
-    expect(&verdict, TROUBLE, text, &["any: zkfc-rs resume", "nn01: hdfs --daemon start namenode || hadoop-daemon.sh start namenode"]);
+    expect(
+        &verdict,
+        TROUBLE,
+        text,
+        &[
+            "any: zkfc-rs resume",
+            "nn01: hdfs --daemon start namenode || hadoop-daemon.sh start namenode",
+        ],
+    );
     assert_eq!(verdict.margins.namenodes.spare, Some(-1));
     let all = changed(ALL_WELL, |state| {
         kill(state);
