@@ -38,7 +38,6 @@ mod restarts {
 
 /// The recovery of deleted files by an ordinary user, in a cluster with two nameservices.
 mod recovery {
-    mod federation;
     mod random_tree;
 }
 

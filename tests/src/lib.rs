@@ -7,6 +7,7 @@ pub mod bench;
 pub mod chaos;
 pub mod cluster;
 pub mod compare;
+pub mod federation;
 mod formatted;
 pub mod fuzz;
 pub mod ha;

@@ -15,7 +15,7 @@ use system_tests::hadoop::{Release, Site, Version};
 use system_tests::kerberos::{Kdc, REALM};
 use system_tests::process::{WorkDir, wait_until};
 
-use super::federation::{Federation, URI, WAIT_TIMEOUT};
+use system_tests::federation::{Federation, URI, WAIT_TIMEOUT};
 
 const RESTORE: &str = r#"journalnode restore --from "$PLACE""#;
 const ARCHIVE: &str = r#"journalnode archive --to "$PLACE""#;

@@ -9,21 +9,21 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use system_tests::hadoop::{
+use crate::hadoop::{
     HdfsClient, JournalNode, JournalNodeKind, NameNode, Site, add_tickets, java_words,
 };
-use system_tests::process::{Daemon, Launcher, PortLease, built_binary, wait_until};
+use crate::process::{Daemon, Launcher, PortLease, built_binary, wait_until};
 
-pub(super) const WAIT_TIMEOUT: Duration = Duration::from_secs(180);
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// The nameservice of the accidents. The default file system is `ns1`.
-pub(super) const URI: &str = "hdfs://ns2";
+pub const URI: &str = "hdfs://ns2";
 
 const HOSTS: [&str; 4] = ["ns1.nn1", "ns1.nn2", "ns2.nn1", "ns2.nn2"];
 
-pub(super) struct Federation {
-    pub(super) root: PathBuf,
-    pub(super) client: HdfsClient,
+pub struct Federation {
+    pub root: PathBuf,
+    pub client: HdfsClient,
     daemons: BTreeMap<String, Daemon>,
     _journalnodes: Vec<JournalNode>,
     _ports: Vec<PortLease>,
@@ -36,7 +36,7 @@ fn as_nobody() -> Launcher {
 
 impl Federation {
     /// Starts the first NameNode of each nameservice.
-    pub(super) fn start(root: &Path, mut site: Site) -> Result<Self> {
+    pub fn start(root: &Path, mut site: Site) -> Result<Self> {
         let node = |number| JournalNode::new(&format!("jn{number}"), JournalNodeKind::Rust, root);
         let mut journalnodes = (1..=3).map(node).collect::<Result<Vec<_>>>()?;
         let ports = configure(&mut site, root, &journalnodes)?;
@@ -83,26 +83,26 @@ impl Federation {
         Ok(cluster)
     }
 
-    pub(super) fn activate(&self, nameservice: &str) -> Result<()> {
+    pub fn activate(&self, nameservice: &str) -> Result<()> {
         let arguments = ["-ns", nameservice, "-transitionToActive", "--forceactive", "nn1"];
         wait_until("an active NameNode", WAIT_TIMEOUT, || {
             self.client.haadmin(&arguments).map(|_| Some(()))
         })
     }
 
-    pub(super) fn spawn(&mut self, name: &str, host: &str, line: &str) -> Result<()> {
+    pub fn spawn(&mut self, name: &str, host: &str, line: &str) -> Result<()> {
         let (command, log) =
             (self.command(host, &format!("exec {line}"))?, self.root.join(format!("{name}.log")));
         self.daemons.insert(name.to_owned(), Daemon::spawn(name, command, &log)?);
         Ok(())
     }
 
-    pub(super) fn kill(&mut self, name: &str) -> Result<()> {
+    pub fn kill(&mut self, name: &str) -> Result<()> {
         self.daemons.remove(name).context("no such process")?.kill()
     }
 
     /// Runs a line that must exit with this status and print this text.
-    pub(super) fn expect(&self, host: &str, line: &str, status: i32, text: &str) -> Result<String> {
+    pub fn expect(&self, host: &str, line: &str, status: i32, text: &str) -> Result<String> {
         let ended = self.command(host, &format!("exec 2>&1; {line}"))?.output()?;
         let output = String::from_utf8(ended.stdout)?;
         println!("{host}$ {line}\n{output}");
@@ -116,7 +116,7 @@ impl Federation {
     }
 
     /// Runs `hdfs dfs` in the nameservice of the accidents.
-    pub(super) fn dfs(&self, words: &str) -> Result<String> {
+    pub fn dfs(&self, words: &str) -> Result<String> {
         self.client.dfs(&["-fs", URI].into_iter().chain(words.split(' ')).collect::<Vec<_>>())
     }
 
