@@ -220,6 +220,26 @@ pub struct MkdirsRequest {
     pub creates_parents: bool,
 }
 
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct CreateRequest {
+    #[prost(string, required, tag = "1")]
+    pub path: String,
+    #[prost(message, required, tag = "2")]
+    pub permission: Permission,
+    #[prost(string, required, tag = "3")]
+    pub client_name: String,
+    #[prost(uint32, required, tag = "4")]
+    pub flags: u32,
+    #[prost(bool, required, tag = "5")]
+    pub creates_parents: bool,
+    #[prost(uint32, required, tag = "6")]
+    pub replication: u32,
+    #[prost(uint64, required, tag = "7")]
+    pub block_size: u64,
+    #[prost(int32, repeated, packed = "false", tag = "8")]
+    pub crypto_protocols: Vec<i32>,
+}
+
 /// The request of `rename2`.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct RenameRequest {

@@ -8,12 +8,13 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
 use crate::hadoop::{
     HdfsClient, JournalNode, JournalNodeKind, NameNode, Site, add_tickets, java_words,
 };
 use crate::process::{Daemon, Launcher, PortLease, built_binary, wait_until};
+use anyhow::{Context, Result, ensure};
 
+/// The timeout for any single wait.
 pub const WAIT_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// The nameservice of the accidents. The default file system is `ns1`.
@@ -21,8 +22,11 @@ pub const URI: &str = "hdfs://ns2";
 
 const HOSTS: [&str; 4] = ["ns1.nn1", "ns1.nn2", "ns2.nn1", "ns2.nn2"];
 
+/// The running cluster.
 pub struct Federation {
+    /// The working directory of all commands.
     pub root: PathBuf,
+    /// A client with the site files of the host `client`.
     pub client: HdfsClient,
     daemons: BTreeMap<String, Daemon>,
     _journalnodes: Vec<JournalNode>,
@@ -83,6 +87,7 @@ impl Federation {
         Ok(cluster)
     }
 
+    /// Makes the first NameNode of a nameservice active.
     pub fn activate(&self, nameservice: &str) -> Result<()> {
         let arguments = ["-ns", nameservice, "-transitionToActive", "--forceactive", "nn1"];
         wait_until("an active NameNode", WAIT_TIMEOUT, || {
@@ -90,6 +95,7 @@ impl Federation {
         })
     }
 
+    /// Starts a shell command in the background.
     pub fn spawn(&mut self, name: &str, host: &str, line: &str) -> Result<()> {
         let (command, log) =
             (self.command(host, &format!("exec {line}"))?, self.root.join(format!("{name}.log")));
@@ -97,6 +103,7 @@ impl Federation {
         Ok(())
     }
 
+    /// Kills a command that [`Self::spawn`] has started.
     pub fn kill(&mut self, name: &str) -> Result<()> {
         self.daemons.remove(name).context("no such process")?.kill()
     }
@@ -120,7 +127,8 @@ impl Federation {
         self.client.dfs(&["-fs", URI].into_iter().chain(words.split(' ')).collect::<Vec<_>>())
     }
 
-    fn command(&self, host: &str, line: &str) -> Result<Command> {
+    /// Returns a shell command with the environment of a host.
+    pub fn command(&self, host: &str, line: &str) -> Result<Command> {
         let (ours, conf) = (built_binary("journalnode")?.with_file_name(""), self.root.join(host));
         let path = format!("{}:{}:{}", ours.display(), conf.display(), std::env::var("PATH")?);
         let mut command = as_nobody().command("bash");

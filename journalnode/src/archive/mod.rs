@@ -23,6 +23,7 @@ mod archiver;
 mod catalog;
 mod cloud;
 mod cluster;
+mod edit;
 mod edits;
 #[cfg(feature = "testing")]
 mod fuzzing;
@@ -40,15 +41,17 @@ mod timeline;
 
 pub(crate) use archiver::{Archiver, ArchiverOptions, JournalSource, Progress};
 pub(crate) use cluster::{Cluster, ClusterNameNode};
+pub(crate) use edit::{Edit, Effect};
 #[cfg(feature = "testing")]
 pub use fuzzing::check_archive_input;
 pub(crate) use generation::{Generation, is_epoch_of_restore};
 pub(crate) use namespace::{Namespace, Owner};
-pub(crate) use operation::{AccessChange, Change, is_within, lineage, recovered_path, split_path};
+pub(crate) use operation::{
+    AccessChange, Change, common_ancestor, is_within, lineage, recovered_path, split_path,
+};
 pub(crate) use restorer::{
-    CURRENT, Disappearance, Hold, Loss, NameDirectory, PathQuery, RestorePlan, RestoreRequest,
-    Restorer, RollingUpgrade, STAGING_PREFIX, SearchEvent, SearchResult, SinceSnapshot, Target,
-    UNFINISHED, UndoRequest, ensure_free,
+    CURRENT, EditReader, Found, Hold, Loss, NameDirectory, PathMap, RestorePlan, RestoreRequest,
+    Restorer, RollingUpgrade, Target, UNFINISHED, UndoRequest, ensure_free,
 };
 pub(crate) use snapshots::{SnapshotFailures, SnapshotPolicy};
 pub(crate) use store::Store;

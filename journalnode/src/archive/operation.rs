@@ -37,30 +37,6 @@ impl Change {
             Self::Merged(paths, target) => paths.iter().chain([target]).collect(),
         }
     }
-
-    /// Whether the change removed or replaced `path` or one of its ancestors, or created or
-    /// truncated the file at `path`.
-    pub(crate) fn concerns(&self, path: &str) -> bool {
-        match self {
-            Self::Deleted(changed) | Self::SnapshotDeleted(changed) | Self::Renamed(changed, _) => {
-                is_within(path, changed)
-            }
-            Self::Replaced(from, to) => is_within(path, from) || is_within(path, to),
-            Self::Created(changed) | Self::Truncated(changed) => changed == path,
-            Self::Merged(changed, _) => changed.iter().any(|changed| changed == path),
-        }
-    }
-
-    /// Whether the change deleted an entry under `directory`, or moved an entry out of it.
-    pub(crate) fn takes_from(&self, directory: &str) -> bool {
-        match self {
-            Self::Deleted(path) | Self::SnapshotDeleted(path) => is_within(path, directory),
-            Self::Renamed(from, to) | Self::Replaced(from, to) => {
-                is_within(from, directory) && !is_within(to, directory)
-            }
-            Self::Created(_) | Self::Merged(..) | Self::Truncated(_) => false,
-        }
-    }
 }
 
 /// Whether `path` is equal to `other` or is below it.
@@ -77,6 +53,12 @@ pub(crate) fn split_path(path: &str) -> (&str, &str) {
 /// Returns the root directory, all other ancestors of `path`, and `path` itself, in that order.
 pub(crate) fn lineage(path: &str) -> impl DoubleEndedIterator<Item = &str> {
     path.match_indices('/').map(|(end, _)| &path[..end]).chain([path])
+}
+
+/// Returns the deepest directory that is at or above all of `paths`.
+pub(crate) fn common_ancestor<'a>(paths: impl Iterator<Item = &'a str>) -> &'a str {
+    let common = |one, other| lineage(one).rfind(|up| is_within(other, up)).unwrap_or_default();
+    paths.reduce(common).unwrap_or_default()
 }
 
 /// Returns the path next to `path` at which a file or directory is recovered if `path` is in use.
@@ -227,6 +209,7 @@ pub(super) const RENAME: u8 = 15;
 pub(super) const END_LOG_SEGMENT: u8 = 23;
 pub(super) const START_LOG_SEGMENT: u8 = 24;
 const CREATE_SNAPSHOT: u8 = 26;
+const RENAME_SNAPSHOT: u8 = 28;
 const ALLOW_SNAPSHOT: u8 = 29;
 const DISALLOW_SNAPSHOT: u8 = 30;
 pub(super) const SET_GENSTAMP_V2: u8 = 31;
@@ -246,6 +229,14 @@ pub(super) fn written_path(op: &Op) -> Option<String> {
         _ => return None,
     }
     fields.text()
+}
+
+/// Returns the old and the new path of a snapshot that an operation renamed.
+pub(super) fn renamed_snapshot(op: &Op) -> Option<(String, String)> {
+    let mut fields = Fields(body(op).filter(|_| opcode(op) == RENAME_SNAPSHOT)?);
+    let old = fields.snapshot_path()?;
+    let new = format!("{}/{}", split_path(&old).0, fields.text()?);
+    Some((old, new))
 }
 
 /// Returns the path of a `chown` that changes nothing. Only a restore writes such an operation.
@@ -422,19 +413,15 @@ mod tests {
         let at = 1_795_397_753_847_i64.to_be_bytes();
         let deleted = meaning(2, &[&text("/user/anna"), &at, &[0; 21]]);
         assert_eq!(deleted.at_ms, Some(1_795_397_753_847));
-        let change = deleted.change.unwrap();
-        assert_eq!(change, Change::Deleted("/user/anna".to_owned()));
-        assert!(change.concerns("/user/anna") && change.concerns("/user/anna/x"));
-        assert!(!change.concerns("/user") && !change.concerns("/user/anna2"));
-        assert!(Change::Deleted("/".to_owned()).concerns("/user"));
+        assert_eq!(deleted.change, Some(Change::Deleted("/user/anna".to_owned())));
         assert_eq!(deleted.made, None);
         let directory = meaning(3, &[&[0; 8], &text("/user/anna"), &at]);
         assert_eq!((directory.made.as_deref(), directory.change), (Some("/user/anna"), None));
         let moved = meaning(1, &[&text("/a"), &text("/user/x/.Trash/Current/a"), &at]);
-        assert!(moved.change.unwrap().concerns("/a/b"));
+        assert_eq!(moved.change.unwrap().paths(), ["/a", "/user/x/.Trash/Current/a"]);
         let merged =
             meaning(16, &[&text("/t"), &2_u32.to_be_bytes(), &text("/a"), &text("/b"), &at]);
-        assert!(merged.change.as_ref().unwrap().concerns("/b"));
+        assert_eq!(merged.change.unwrap().paths(), ["/a", "/b", "/t"]);
         assert_eq!(merged.at_ms, deleted.at_ms);
     }
 
@@ -448,30 +435,20 @@ mod tests {
             [(&[0][..], false), (&[2], false), (&[1], true), (&[2, 1], true)]
         {
             let change = rename(options);
-            assert!(change.concerns("/new") && !change.concerns("/a"), "{change}");
-            assert_eq!(change.concerns("/a/b"), overwrites, "{change}");
-            // If the rename overwrites its target, an earlier deletion that emptied the target
-            // cannot be omitted.
-            assert_eq!(change.concerns("/a/b/deleted"), overwrites, "{change}");
+            assert_eq!(change.paths(), ["/new", "/a/b"]);
+            assert_eq!(matches!(change, Change::Replaced(..)), overwrites, "{change}");
         }
     }
 
     #[test]
-    fn deleting_a_snapshot_removes_its_files() {
-        for (root, file) in [("/a", "/a/.snapshot/monday/b"), ("/", "/.snapshot/monday/b")] {
+    fn a_deleted_or_renamed_snapshot_is_named_by_its_path() {
+        for (root, path) in [("/a", "/a/.snapshot/monday"), ("/", "/.snapshot/monday")] {
             let change = meaning(27, &[&text(root), &text("monday"), &[0; 21]]).change.unwrap();
-            assert!(change.concerns(file) && !change.concerns("/a/b"), "{change}");
+            assert_eq!(change, Change::SnapshotDeleted(path.to_owned()));
+            let body = [text(root), text("monday"), text("sunday")].concat();
+            let op = Op { txid: TxId(7), bytes: encode_op(28, TxId(7), &body).into() };
+            assert_eq!(renamed_snapshot(&op), Some((path.into(), path.replace("mon", "sun"))));
         }
-    }
-
-    #[test]
-    fn deletions_and_moves_out_of_a_directory_are_recognized() {
-        let renamed = |from: &str, to: &str| Change::Renamed(from.to_owned(), to.to_owned());
-        assert!(Change::Deleted("/a/b/c".to_owned()).takes_from("/a"));
-        assert!(!Change::Deleted("/a2/b".to_owned()).takes_from("/a"));
-        assert!(renamed("/a/b", "/user/x/.Trash/Current/a/b").takes_from("/a"));
-        assert!(!renamed("/a/b._COPYING_", "/a/b").takes_from("/a"));
-        assert!(!Change::Created("/a/b".to_owned()).takes_from("/a"));
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Tests the archive operations on a directory that has the layout of a real archive.
 
-use std::collections::HashSet;
 use std::fs;
+use std::ops::ControlFlow;
 use std::path::Path;
 
 use hadoop_common::tools::time::now_ms;
@@ -15,8 +15,7 @@ use super::namespace::Namespace;
 use super::operation::{body, opcode};
 use super::reservation;
 use super::restorer::{
-    NameDirectory, PathQuery, RestoreRequest, Restorer, SearchEvent, Target, UndoRequest,
-    ensure_free,
+    Found, NameDirectory, RestoreRequest, Restorer, Target, UndoRequest, ensure_free,
 };
 use super::store::Store;
 use crate::editlog::{encode_header, encode_op, verify};
@@ -140,15 +139,17 @@ impl Restorer {
         Ok(Restored { timeline, last: plan.last, at_ms, warnings: plan.warnings })
     }
 
-    /// Returns the transactions that a search reports, with 0 for a damaged segment.
-    async fn reported(&self, path: &str, is_content: bool, is_exhaustive: bool) -> Vec<i64> {
-        let (query, mut txids) =
-            (PathQuery { path: path.to_owned(), is_content, txids: Vec::new() }, Vec::new());
-        let note = |event: SearchEvent<'_>| match event {
-            SearchEvent::Found(found) => txids.push(found.txid.0),
-            SearchEvent::Skipped(_) => txids.push(0),
+    /// Reads the edits backwards. Returns their transactions, with 0 for damage and -1 for a gap.
+    async fn read_backward(&self) -> Vec<i64> {
+        let mut txids = Vec::new();
+        let note = |found| {
+            txids.push(match found {
+                Found::Edit(edit) => edit.txid.0,
+                Found::Gap(damage) => i64::from(damage.is_some()) - 1,
+            });
+            ControlFlow::Continue(())
         };
-        self.search(&query, is_exhaustive, note).await.unwrap();
+        let _ = self.edit_readers().next().unwrap().backward(note).await.unwrap();
         txids
     }
 }
@@ -361,32 +362,25 @@ async fn part_replaced_during_a_restore_is_read_from_its_segment() {
 }
 
 #[tokio::test]
-async fn operation_that_removed_a_path_is_reported_once() {
+async fn each_edit_is_read_once_where_pieces_overlap() {
     let archive = Archive::whole().await;
     archive.add_edits(15, 25, false).await;
-    assert_eq!(archive.restorer().await.reported("/d/17", false, true).await, [17]);
+    let (restorer, mut forward) = (archive.restorer().await, Vec::new());
+    assert_eq!(restorer.read_backward().await, Vec::from_iter((11..=36).rev()));
+    let edits = restorer.edit_readers().next().unwrap();
+    edits.forward(TxId(17), |edit| forward.push(edit.txid.0)).await.unwrap();
+    assert_eq!(forward, Vec::from_iter(17..=36));
 }
 
 #[tokio::test]
-async fn wildcard_search_lists_the_latest_deletions_first() {
+async fn a_damaged_or_missing_segment_hides_no_other_edit() {
     let archive = Archive::whole().await;
     archive.add_image(500, b"later").await;
     archive.add_edits(501, 503, true).await;
-    let restorer = archive.restorer().await;
-    assert!(restorer.reported("/d", false, true).await.is_empty());
-    assert_eq!(restorer.reported("/d", true, false).await, [503, 502, 501]);
-    let all = restorer.reported("/d", true, true).await;
-    assert!(all.iter().copied().eq((11..=36).chain(501..=503).rev()), "{all:?}");
-}
-
-#[tokio::test]
-async fn a_damaged_segment_hides_no_other_deletion() {
-    let archive = Archive::whole().await;
     let name = format!("edits/{:020}-{:020}.zst", 21, 30);
     archive.timeline.put(&name, b"rotten".to_vec()).await.unwrap();
-    let restorer = archive.restorer().await;
-    assert_eq!(restorer.reported("/d/35", false, false).await, [35]);
-    assert_eq!(restorer.reported("/d/12", false, false).await, [0, 12]);
+    let expected = (11..=20).chain([0]).chain(31..=36).chain([-1]).chain(501..=503);
+    assert_eq!(archive.restorer().await.read_backward().await, Vec::from_iter(expected.rev()));
 }
 
 #[tokio::test]
@@ -506,44 +500,4 @@ async fn a_timeline_with_only_part_of_a_restore_is_reported_as_mixed() {
         assert_eq!(problems.len(), usize::from(is_mixed), "{scripts:?}: {problems:?}");
         assert!(problems.iter().all(|problem| problem.contains("timeline-1000 mixes")));
     }
-}
-
-#[tokio::test]
-async fn moved_paths_are_followed_to_their_last_location() {
-    let text = "mv /a /t/a; mv /b /t/b; mv /t /u; rm /u/b; mkdir /u/b";
-    let archive = Archive::of_scripts(&[text]).await;
-    let moved = [(TxId(1), "/t/a".to_owned()), (TxId(2), "/t/b".to_owned())];
-    let found = archive.restorer().await.follow(1000, &moved).await.unwrap();
-    assert_eq!(found, [Some("/u/a".to_owned()), None]);
-}
-
-#[tokio::test]
-async fn files_written_between_a_snapshot_and_the_deletion_are_named() {
-    let text = "put /d/a/old; snapshot /d s; put /d/a/tmp; mv /d/a/tmp /d/a/new; close /d/a/log; \
-        put /d/a/gone; rm /d/a/gone; put /d/b; rm /d/a; put /d/a";
-    let archive = Archive::of_scripts(&[text]).await;
-    let (restorer, removals) = (archive.restorer().await, [(TxId(9), "/d/a".to_owned())]);
-    let since = async |snapshot| {
-        restorer.since_snapshot(1000, snapshot, &removals, &HashSet::new()).await.unwrap()
-    };
-    assert_eq!(since("/d/.snapshot/s").await.unwrap().written[&TxId(9)], ["/d/a/log", "/d/a/new"]);
-    assert!(since("/d/.snapshot/older").await.is_none());
-}
-
-#[tokio::test]
-async fn renames_after_a_snapshot_lead_to_the_earlier_names() {
-    let text =
-        "snapshot /d s; mv /d/cur /d/prev; mv /d/next /d/cur; mv /d/x /d/cur/t/y; rm /d/cur/t";
-    let archive = Archive::of_scripts(&[text]).await;
-    let (restorer, removals) = (archive.restorer().await, [(TxId(5), "/d/cur/t".to_owned())]);
-    let since = restorer
-        .since_snapshot(1000, "/d/.snapshot/s", &removals, &HashSet::new())
-        .await
-        .unwrap()
-        .unwrap();
-    let expected = [("cur", "next"), ("cur/t", "next/t"), ("cur/t/y", "x")];
-    let expected =
-        expected.map(|(last, first)| (format!("/d/{last}"), format!("/d/.snapshot/s/{first}")));
-    assert_eq!(since.renamed[&TxId(5)], expected.into());
-    assert!(since.written[&TxId(5)].is_empty());
 }

@@ -70,6 +70,16 @@ impl Progress {
         });
     }
 
+    /// Shows how many items have passed a stage. `stage` follows the numbers, as in `files copied`.
+    pub(crate) fn counted(&self, done: usize, of: usize, stage: &str) {
+        let (done, of) = (done.min(of) as u64, of as u64);
+        self.draw(|| Work { done, of, amount: format!("{done} of {of} {stage}"), bytes: 0 });
+    }
+
+    pub(crate) fn is_shown(&self) -> bool {
+        self.shown
+    }
+
     fn draw(&self, work: impl FnOnce() -> Work) {
         if self.shown && self.drawn.get().is_none_or(|drawn| drawn.elapsed() >= REDRAW_INTERVAL) {
             self.drawn.set(Some(Instant::now()));
@@ -107,7 +117,8 @@ impl Work {
         let left = remaining(done, self.of, elapsed).filter(|_| is_known);
         let left = left.map(|left| format!("{} left", span(left)));
         let mib = self.bytes as f64 / f64::from(1 << 20);
-        let rate = is_known.then(|| format!("{:.1} MiB/s", mib / elapsed.as_secs_f64()));
+        let rate = (is_known && self.bytes > 0)
+            .then(|| format!("{:.1} MiB/s", mib / elapsed.as_secs_f64()));
         let mut line = format!("{:>3} %", share(100));
         for figure in left.into_iter().chain([self.amount.clone()]).chain(rate) {
             if line.len() + figure.len() + 2 < width {

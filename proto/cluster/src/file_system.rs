@@ -11,10 +11,10 @@ use hadoop_ipc::call::class_name::SERVICE_FAILED;
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
 use hadoop_proto::common::{GetServiceStatusResponseProto, HaServiceStateProto};
 use hadoop_proto::internal::{
-    BoolResponse, DeleteRequest, EmptyProto, EventsResponse, FileInfoResponse, FileStatus,
-    ListingRequest, ListingResponse, MkdirsRequest, PathRequest, Permission, RenameRequest,
-    SafeModeRequest, ServerDefaultsResponse, SnapshotRequest, SnapshottableListingResponse,
-    TxIdRequest, TxIdResponse,
+    BoolResponse, CreateRequest, DeleteRequest, EmptyProto, EventsResponse, FileInfoResponse,
+    FileStatus, ListingRequest, ListingResponse, MkdirsRequest, PathRequest, Permission,
+    RenameRequest, SafeModeRequest, ServerDefaultsResponse, SnapshotRequest,
+    SnapshottableListingResponse, TxIdRequest, TxIdResponse,
 };
 use hadoop_proto::{Message, Required};
 
@@ -30,6 +30,12 @@ pub const CLIENT_PROTOCOL: &str = "org.apache.hadoop.hdfs.protocol.ClientProtoco
 pub const HOLD_FILE_PREFIX: &str = "restore-in-progress-";
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// `CreateFlagProto`.
+const CREATE_OR_OVERWRITE: u32 = 3;
+
+/// `CryptoProtocolVersionProto`.
+const ENCRYPTION_ZONES: i32 = 2;
 
 /// `SafeModeActionProto`.
 const SAFEMODE_LEAVE: i32 = 1;
@@ -160,6 +166,26 @@ impl FileSystemClient {
         self.change("mkdirs", &MkdirsRequest { path, permission, creates_parents: false }).await
     }
 
+    /// Creates or overwrites an empty file with the block layout of `model`, and creates its parent
+    /// directories. The file stays open, so the caller must delete it.
+    pub async fn create_placeholder(
+        &self,
+        path: &str,
+        model: &FileStatus,
+    ) -> Result<(), ClientError> {
+        let request = CreateRequest {
+            path: path.to_owned(),
+            permission: Permission { bits: 0o600 },
+            client_name: "journalnode".to_owned(),
+            flags: CREATE_OR_OVERWRITE,
+            creates_parents: true,
+            replication: model.replication,
+            block_size: model.block_size,
+            crypto_protocols: vec![ENCRYPTION_ZONES],
+        };
+        self.change("create", &request).await
+    }
+
     /// Renames a path. Fails if the target exists.
     pub async fn rename(&self, from: &str, to: &str) -> Result<(), ClientError> {
         self.change(
@@ -214,6 +240,11 @@ impl FileSystemClient {
     pub async fn delete_file(&self, path: &str) -> Result<(), ClientError> {
         let request = DeleteRequest { path: path.to_owned(), recursive: false };
         self.change("delete", &request).await
+    }
+
+    /// Deletes a directory with everything in it.
+    pub async fn delete_tree(&self, path: &str) -> Result<(), ClientError> {
+        self.change("delete", &DeleteRequest { path: path.to_owned(), recursive: true }).await
     }
 
     /// Returns the snapshots of a directory; `None` if the directory is not snapshottable.

@@ -11,14 +11,16 @@ use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use regex::Regex;
+use system_tests::federation::{Federation, URI, WAIT_TIMEOUT};
 use system_tests::hadoop::{Release, Site, Version};
 use system_tests::kerberos::{Kdc, REALM};
 use system_tests::process::{WorkDir, wait_until};
 
-use system_tests::federation::{Federation, URI, WAIT_TIMEOUT};
-
 const RESTORE: &str = r#"journalnode restore --from "$PLACE""#;
 const ARCHIVE: &str = r#"journalnode archive --to "$PLACE""#;
+
+const HISTORIES: &str =
+    include_str!("../../../journalnode/src/tools/restore/deleted/planner/tests/replayed.txt");
 
 /// The description of each path.
 type Tree = BTreeMap<String, String>;
@@ -65,6 +67,8 @@ fn run(root: &Path, site: Site) -> Result<()> {
     scenario.delete_everything().context("rm /data/*")?;
     scenario.delete_random_parts().context("random parts")?;
     scenario.change_after_the_snapshot().context("changes after the snapshot")?;
+    scenario.replay_histories()?;
+    scenario.recover_partitions().context("partitions")?;
     scenario.undo_in_a_zone().context("--without")
 }
 
@@ -154,12 +158,14 @@ impl Scenario {
         self.cluster.dfs(&format!("-chown {} /data/.journalnode-*", owner.trim()))?;
         let jvms = self.cluster.root.join("jvms.log");
         fs::remove_file(&jvms)?;
-        self.cluster.expect("client", &apply, 0, "Recovered 103 paths")?;
-        ensure!(fs::read_to_string(jvms)?.lines().count() <= 7, "too many JVMs");
+        // The directory that is newer than the snapshot stays lost.
+        self.cluster.expect("client", &apply, 1, "Recovered 103 paths")?;
+        // Each encryption zone, block layout and storage policy takes a JVM, but a path does not.
+        ensure!(fs::read_to_string(jvms)?.lines().count() <= 20, "too many JVMs");
         ensure!(
             !self
                 .cluster
-                .expect("client", &apply, 0, "already been recovered")?
+                .expect("client", &apply, 1, "already been recovered")?
                 .contains("Copying")
         );
         let mut after = self.describe("/data")?;
@@ -237,25 +243,69 @@ impl Scenario {
         }
         self.await_archiver()?;
         let search = format!("{RESTORE} --journal ns2 --deleted");
-        let found = self.cluster.expect(
-            "client",
-            &format!("{search} '/work/*'"),
-            0,
-            "was moved to /done, and stays there",
-        )?;
-        let accident = found.lines().rfind(|line| line.ends_with("/work/live was deleted"));
-        let txid =
-            accident.and_then(|line| line.split([' ', ',']).nth(4)).context("no deletion")?;
-        let advice = self.cluster.expect(
-            "client",
-            &format!("{search} /work/live --only {txid}"),
-            0,
-            "were renamed later",
-        )?;
+        let question = format!("{search} '/work/*' --apply --yes");
+        let question = self.cluster.expect("client", &question, 1, "unclear which of them")?;
+        let (_, oldest) =
+            question.rsplit_once("# /work/live was deleted\n").context("no candidate")?;
+        let oldest = command_with(oldest, "--only")?;
+        let advice = self.cluster.expect("client", oldest, 0, "A snapshot contains /work/live")?;
         let apply = format!("{} --yes", command_with(&advice, "--apply")?);
         self.cluster.expect("client", &apply, 0, "Recovered 1 path")?;
         self.cluster.expect("client", &apply, 0, "already been recovered")?;
         ensure_equal(&before, &self.describe("/work/live")?)
+    }
+
+    /// Replays histories that the planner's tests have generated, and compares the result with their model.
+    fn replay_histories(&self) -> Result<()> {
+        let (client, label) = (&self.cluster.client, Regex::new(r"\.recovered-\d+")?);
+        for (number, lines) in Vec::from_iter(HISTORIES.lines()).chunks(3).enumerate() {
+            let (root, (pattern, status)) =
+                (format!("/history-{number}"), lines[0].split_once(' ').context("no status")?);
+            let accident = client.call(&["replay", URI, &root, lines[1]])?;
+            self.await_archiver()?;
+            let apply = format!(
+                "{RESTORE} --journal ns2 --deleted '{root}{pattern}' --only {accident} --apply --yes"
+            );
+            self.cluster.expect("client", &apply, status.parse()?, "Recovered")?;
+            let found = client.call(&["replay-describe", URI, &root])?;
+            let entries = |text: &str| {
+                text.split_whitespace()
+                    .filter_map(|entry| entry.split_once(':'))
+                    .map(|(path, facts)| (path.into(), facts.into()))
+                    .collect()
+            };
+            ensure_equal(&entries(lines[2]), &entries(&label.replace_all(&found, ".recovered")))
+                .context(root)?;
+        }
+        Ok(())
+    }
+
+    /// Recovers one entry of many directories with few JVMs. One file has the longest possible name,
+    /// and a job has moved another file.
+    fn recover_partitions(&self) -> Result<()> {
+        let (client, long) = (&self.cluster.client, "x".repeat(255));
+        let files = (0..20)
+            .flat_map(|day| [0, 1].map(|hour| format!("create /{day}/hour={hour}/part {day}")));
+        let script = format!(
+            "create /0/hour=0/{long} 1; create /0/log 1; snapshot /.snapshot/s; mv /0/log /../log"
+        );
+        client.call(&[
+            "replay",
+            URI,
+            "/clicks",
+            &files.chain([script]).collect::<Vec<_>>().join("; "),
+        ])?;
+        let before = client.call(&["replay-describe", URI, "/clicks"])?;
+        self.cluster.dfs("-rm -r -skipTrash /clicks/*/hour=0")?;
+        self.await_archiver()?;
+        let search = format!("{RESTORE} --journal ns2 --deleted '/clicks/*' --apply --yes");
+        let jvms = self.cluster.root.join("jvms.log");
+        fs::remove_file(&jvms)?;
+        let output = self.cluster.expect("client", &search, 0, "Recovered 20 paths")?;
+        ensure!(output.contains("was moved to /log, and stays there"));
+        ensure!(fs::read_to_string(jvms)?.lines().count() <= 7, "too many JVMs");
+        ensure!(client.call(&["replay-describe", URI, "/clicks"])? == before, "the trees differ");
+        Ok(())
     }
 
     /// Undoes a deletion in an encryption zone after a job has recreated the path.

@@ -50,11 +50,11 @@ fn from_a_snapshot(site: &Accident) -> Result<()> {
     await_archived(site)?;
     let advice = follow(site, "'/data/*'", "A snapshot contains")?;
     ensure!(!advice.contains(['\u{1b}']) && !advice.contains("GONE"), "{advice}");
-    site.ensure_content("/data/a/file", 1)?;
-    site.ensure_content("/data/b.recovered-*/file", 2)?;
+    site.ensure_content("/data.recovered-*/a/file", 1)?;
+    site.ensure_content("/data.recovered-*/b/file", 2)?;
     site.ensure_content("/data/b/new", 4)?;
     ensure!(
-        site.dfs("-ls /data")?.contains(ODD_NAME),
+        site.dfs("-ls /data.recovered-*")?.contains(ODD_NAME),
         "the directory with the odd name is missing"
     );
     Ok(())

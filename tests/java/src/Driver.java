@@ -165,6 +165,10 @@ public final class Driver {
       case "tree-build": return new RandomTree(at(args[0]))
           .build(args[1], Long.parseLong(args[2]), Integer.parseInt(args[3]), args.length > 4 ? args[4] : null);
       case "tree-describe": return new RandomTree(at(args[0])).describe(args[1], conf);
+      case "replay": return new Workloads(at(args[0]), args[1])
+          .replay(String.join(" ", Arrays.copyOfRange(args, 2, args.length)));
+      case "replay-describe": return new Workloads(at(args[0]), args[1]).describe("");
+      case "small-files": return new Workloads(at(args[0]), args[1]).writeSmallFiles(Integer.parseInt(args[2]));
       case "connect": new Socket(args[0], Integer.parseInt(args[1])).close(); return "";
       case "segment": return SegmentReader.read(args[0]);
       case "scan-folder": return SegmentScan.folder(args[0]);

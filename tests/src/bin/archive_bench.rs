@@ -1,6 +1,7 @@
-//! `scripts/bench archive`: measures the duration of a restore and the overhead of the archiver.
+//! `scripts/bench archive`: measures the duration of a recovery of deleted files and of a restore, and
+//! the overhead of the archiver.
 //!
-//! The edits are written directly to the JournalNodes, because a NameNode on the same cores would
+//! For a restore and for the archiver, the edits are written directly to the JournalNodes, because a NameNode on the same cores would
 //! take longer than everything that is measured.
 
 use std::fs;
@@ -17,11 +18,13 @@ use journalnode::editlog::encode_op;
 use journalnode::quorum::{NamespaceInfo, QuorumOptions, QuorumWriter};
 use journalnode::types::{JournalId, LayoutVersion, StorageInfo, TxId};
 use system_tests::cluster::{Cluster, NAMESERVICE};
-use system_tests::hadoop::{JournalNodeKind, Jvm, NameNode, jmx_bean};
+use system_tests::federation::{Federation, URI};
+use system_tests::hadoop::{JournalNodeKind, Jvm, NameNode, Site, jmx_bean};
 use system_tests::process::{Daemon, WorkDir, built_binary};
 use tokio::runtime::Runtime;
 
 const FILES: [u64; 2] = [100_000, 1_000_000];
+const SMALL_FILES: usize = 20_000;
 const FILES_PER_DIRECTORY: u64 = 1000;
 const TURN: Duration = Duration::from_secs(6);
 /// The default interval at which a standby triggers a log roll.
@@ -30,15 +33,51 @@ const SEGMENT: Duration = Duration::from_secs(120);
 const AROUND: Duration = Duration::from_millis(400);
 
 fn main() -> Result<()> {
-    let rounds = std::env::args().nth(1).map_or(Ok(1), |word| word.parse::<usize>());
-    let rounds = rounds
-        .ok()
-        .filter(|rounds| *rounds > 0)
-        .context("usage: scripts/bench archive [ROUNDS]")?;
+    let argument = std::env::args().nth(1);
+    if argument.as_deref().is_none_or(|word| word == "deleted") {
+        WorkDir::attempt("archive-bench", measure_recovery)?;
+    }
+    let rounds = match argument.as_deref() {
+        Some("deleted") => return Ok(()),
+        word => word.map_or(Ok(1), str::parse::<usize>).ok().filter(|rounds| *rounds > 0),
+    };
+    let rounds = rounds.context("usage: scripts/bench archive [ROUNDS | deleted]")?;
     WorkDir::attempt("archive-bench", measure_restores)?;
     for kind in [JournalNodeKind::Rust, JournalNodeKind::Java] {
         WorkDir::attempt("archive-bench", |root| measure_cost(root, kind, rounds))?;
     }
+    Ok(())
+}
+
+/// Compares `restore --deleted --apply` with a plain copy of the same snapshot.
+fn measure_recovery(root: &Path) -> Result<()> {
+    let files = std::env::var("SMALL_FILES").map_or(Ok(SMALL_FILES), |text| text.parse())?;
+    let cluster = Federation::start(root, Site::new())?;
+    let run = |line: &str| {
+        let (begun, output) = (Instant::now(), cluster.command("client", line)?.output()?);
+        ensure!(output.status.success(), "{line}: {output:?}");
+        Ok(begun.elapsed())
+    };
+    // A call to the client has a timeout.
+    for (part, first) in (0..files).step_by(1000).enumerate() {
+        let (directory, count) = (format!("/data/table/{part}"), (files - first).min(1000));
+        cluster.client.call(&["small-files", URI, &directory, &count.to_string()])?;
+    }
+    let archive = r#"journalnode archive --to "$PLACE" --journal ns2 --once"#;
+    run(&format!("{archive} --snapshot /data"))?;
+    cluster.dfs("-rm -r -skipTrash /data/table")?;
+    run(archive)?;
+    let restore = r#"journalnode restore --from "$PLACE" --journal ns2"#;
+    let recovered = run(&format!("{restore} --deleted /data/table --apply --yes"))?;
+    let count = cluster.dfs("-count /data/table")?;
+    ensure!(count.split_whitespace().nth(1) == Some(&files.to_string()), "{count}");
+    let copy = if cluster.dfs("-usage cp")?.contains("[-t ") { "-cp -t 16" } else { "-cp" };
+    let copied = run(&format!("hdfs dfs -fs {URI} {copy} '/data/.snapshot/*/table' /data/copy"))?;
+    println!(
+        "{files} small files: recovered in {recovered:.0?}, which is {:.2} times as long as `hdfs dfs \
+         {copy}` ({copied:.0?})",
+        recovered.div_duration_f64(copied)
+    );
     Ok(())
 }
 

@@ -1,9 +1,9 @@
 //! The restorer: lists and verifies an archive, and rebuilds a NameNode directory for a restore
 //! point.
 
+mod edit_reader;
 mod epilogue;
 mod fsimage;
-mod history;
 mod loss;
 mod lost_data;
 mod name_directory;
@@ -11,7 +11,6 @@ mod new_op;
 mod paths;
 mod plan;
 mod point_in_time;
-mod search;
 mod undo;
 mod verification;
 
@@ -24,16 +23,14 @@ use super::store::{Store, is_damage};
 use super::timeline::Timeline;
 use crate::types::TxId;
 
+pub(crate) use self::edit_reader::{EditReader, Found};
 pub(crate) use self::epilogue::Hold;
 #[cfg(feature = "testing")]
 pub(super) use self::fsimage::ImageFacts;
-pub(crate) use self::history::SinceSnapshot;
 pub(crate) use self::loss::Loss;
 pub(crate) use self::name_directory::{CURRENT, NameDirectory, UNFINISHED, ensure_free};
+pub(crate) use self::paths::PathMap;
 pub(crate) use self::plan::{RestorePlan, RestoreRequest, RollingUpgrade};
-pub(crate) use self::search::{
-    Disappearance, PathQuery, STAGING_PREFIX, SearchEvent, SearchResult,
-};
 pub(crate) use self::undo::UndoRequest;
 
 /// The requested restore point.

@@ -1,5 +1,6 @@
 //! Console output and confirmation prompts.
 
+use std::cell::Cell;
 use std::fmt::Display;
 use std::io::{self, IsTerminal, Write};
 use std::time::Duration;
@@ -18,7 +19,7 @@ const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 #[cfg(feature = "testing")]
 thread_local! {
     /// Whether the output goes to the trace of a simulation.
-    pub(super) static IS_SIMULATED: std::cell::Cell<bool> = const { std::cell::Cell::new(false) };
+    pub(super) static IS_SIMULATED: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Prints a line without control characters. Ignores errors, because a closed pipe must not abort a
@@ -88,5 +89,39 @@ pub(super) async fn with_progress<T>(
             return result;
         }
         progress.reached(store.downloaded_bytes() - before);
+    }
+}
+
+/// The progress bar for one pass over the files of a recovery. It is cleared when it is dropped.
+pub(super) struct Stage {
+    progress: Progress,
+    done: Cell<usize>,
+    total: usize,
+    label: &'static str,
+}
+
+impl Stage {
+    /// `label` follows the numbers, as in `files compared`.
+    pub(super) fn new(total: usize, label: &'static str) -> Self {
+        Self { progress: Progress::on_terminal(), done: Cell::new(0), total, label }
+    }
+
+    pub(super) fn is_shown(&self) -> bool {
+        self.progress.is_shown()
+    }
+
+    pub(super) fn advance(&self) {
+        self.reach(self.done.get() + 1);
+    }
+
+    pub(super) fn reach(&self, done: usize) {
+        self.done.set(done);
+        self.progress.counted(done, self.total, self.label);
+    }
+}
+
+impl Drop for Stage {
+    fn drop(&mut self) {
+        self.progress.clear();
     }
 }

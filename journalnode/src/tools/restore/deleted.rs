@@ -1,15 +1,18 @@
 //! `journalnode restore --deleted`: finds a deletion, and undoes it while HDFS keeps running.
 
 mod access;
+mod apply;
 mod capacity;
+mod copy_jobs;
 mod fs_shell;
 mod hdfs;
-mod plan;
+mod mirror;
+mod planner;
 mod report;
-mod sources;
+mod search;
 mod staging;
 
-use std::cell::RefCell;
+use std::collections::HashSet;
 use std::fs::File;
 use std::ops::RangeInclusive;
 use std::path::Path;
@@ -17,24 +20,18 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use hadoop_cluster::internal::is_access_denied;
-use hadoop_cluster::reason;
 use hadoop_common::internal::{counted, quote};
-use hadoop_common::tools::{ToolExit, report};
-use hadoop_ipc::client::ClientError;
-use itertools::Itertools;
+use hadoop_common::tools::ToolExit;
 use tokio::time::{Instant, sleep};
 
 use self::fs_shell::FsShell;
 use self::hdfs::{RunningHdfs, describe};
-use self::plan::{Action, Step};
-use self::sources::{SourceFinder, affected};
-use self::staging::Staging;
-use super::console::{Consent, say, time_and_age};
+use self::planner::{Listings, Pattern, Plan, Removal, RemovalKind, Step};
+use self::search::{Accident, search};
+use super::console::{Consent, say};
 use super::point::{RestorePoint, format_ranges};
 use super::site::Site;
-use crate::archive::{
-    Cluster, Disappearance, PathQuery, Restorer, SearchEvent, SearchResult, Store,
-};
+use crate::archive::{Cluster, Restorer, Store};
 use crate::types::TxId;
 
 /// How long to wait for a running archiver to copy the latest edits.
@@ -64,15 +61,12 @@ struct Connection<'a> {
 
 impl Recovery<'_> {
     pub(super) async fn run(&self) -> Result<ToolExit> {
-        let query = PathQuery { txids: self.only.to_vec(), ..parse_query(self.path)? };
+        let pattern = Pattern::parse(self.path)?;
         let mut restorer = self.point.open(&self.store, self.site).await?;
         let connection = self.connect(&mut restorer).await;
-        let found = search(&restorer, &query, self.is_exhaustive).await?;
-        if found.has_gaps {
-            say("Some edits are missing or damaged, so this search is incomplete.");
-        }
-        if found.accident.is_empty() {
-            report::print_no_match(&query, found.has_gaps);
+        let (found, has_gaps) = search(&restorer, &pattern, self.only, self.is_exhaustive).await?;
+        let Some((edits, mut choice)) = found else {
+            report::print_no_match(self.path, &pattern, has_gaps, !self.only.is_empty());
             if let Err(error) = connection {
                 say(format_args!(
                     "Not checked: whether the archive is up to date ({}).",
@@ -80,8 +74,20 @@ impl Recovery<'_> {
                 ));
             }
             return Ok(ToolExit::Found);
+        };
+        if choice.candidates.len() > 1 {
+            report::print_candidates(&choice.candidates, &self.search_command());
+            return Ok(ToolExit::Found);
         }
-        match async { self.recover(&connection?, &restorer, &query, &found).await }.await {
+        choice.left_out.iter().for_each(report::print_left_out);
+        let is_latest = edits.timeline() == restorer.end().0;
+        if !is_latest {
+            say("These operations are in an earlier timeline, so a restore may have undone them.");
+        }
+        let operations = choice.candidates.remove(0);
+        let accident =
+            Accident { pattern, operations, edits, has_all_edits: is_latest && !has_gaps };
+        match async { self.recover(&connection?, &accident).await }.await {
             Ok(exit) => Ok(exit),
             Err(error) if self.apply.is_some() => Err(anyhow!(describe(&error))),
             Err(error) => {
@@ -93,9 +99,9 @@ impl Recovery<'_> {
                     "The files may still be there. To find out, run this command as an HDFS superuser while",
                 );
                 say("HDFS is running. A path that was only moved needs no restore.");
-                let is_removed = |one: &&Disappearance| affected(&query, &one.change).1.is_none();
-                let removed: Vec<_> = found.accident.iter().rev().filter(is_removed).collect();
-                report::print_restore(&removed, &self.command());
+                self.print_restore(&accident, |one| {
+                    one.kind == RemovalKind::Overwritten || one.change.paths().len() == 1
+                });
                 Ok(ToolExit::Clean)
             }
         }
@@ -130,211 +136,125 @@ impl Recovery<'_> {
             }
             Some(_) => {}
         }
-        let hdfs =
-            RunningHdfs { client, is_superuser: last.is_some(), later_access: RefCell::default() };
+        let hdfs = RunningHdfs { client, is_superuser: last.is_some() };
         Ok(Connection { cluster, hdfs, is_archived: last.is_some_and(|last| last <= end) })
     }
 
     async fn recover(
         &self,
         connection: &Connection<'_>,
-        restorer: &Restorer,
-        query: &PathQuery,
-        found: &SearchResult,
+        accident: &Accident<'_>,
     ) -> Result<ToolExit> {
         let Connection { cluster, hdfs, is_archived } = connection;
+        let Accident { pattern, operations, edits, has_all_edits } = accident;
         // A copy that is still running would change the quota usage while the plan is being made.
         let lock = self.apply.map(|_| fs_shell::lock(hdfs.client.address())).transpose()?;
-        let mut finder = SourceFinder::new(hdfs, restorer, query, found).await?;
-        let (mut sources, remaining) = finder.find_all().await?;
-        // Next to deletions, a move is more likely the work of a job than part of the accident.
-        if self.only.is_empty() && sources.iter().any(|source| !source.is_plain_move()) {
-            sources
-                .extract_if(.., |source| source.is_plain_move())
-                .for_each(|source| report::print_kept_move(&source));
-        }
-        let mut steps = plan::plan(hdfs, &mut finder, &sources).await?;
-        steps.iter().for_each(report::print_step);
-        steps.retain(|step| step.action != Action::Nothing);
-        let timeline = found.accident[0].timeline;
-        report::print_snapshots(&finder, &sources);
-        if timeline != restorer.end().0 {
-            say("These operations are in an earlier timeline, so a restore may have undone them.");
-        }
-        if !remaining.is_empty() {
-            let is_certain = *is_archived && !found.has_gaps && timeline == restorer.end().0;
-            report::print_unrecoverable(query, &remaining, is_certain);
-            report::print_restore(&remaining, &self.command());
-        }
+        let (files, snapshots) = (Listings::new(hdfs), hdfs.snapshots(operations).await?);
+        let plan = planner::plan(edits, &files, &snapshots, pattern, operations).await?;
+        self.print_plan(&plan, accident, *is_archived && *has_all_edits);
+        let steps = &plan.placement.steps;
         let dfsadmin = format!("hdfs dfsadmin -fs {}", quote(&cluster.uri()));
-        let has_capacity = capacity::check(hdfs, &steps, &dfsadmin).await?;
+        let mirror_names = mirror::count_names(&files, steps).await?;
+        let has_capacity = capacity::check(hdfs, steps, mirror_names, &dfsadmin).await?;
         let Some((consent, lock)) = self.apply.zip(lock) else {
             if !steps.is_empty() {
                 say("To recover the files, run the following command as an HDFS superuser:");
-                say(format_args!("  {}", self.apply_command()));
+                say(format_args!(
+                    "  {} --only {} --apply",
+                    self.search_command(),
+                    self.selection(operations)
+                ));
             }
             return Ok(ToolExit::Clean);
         };
         ensure!(has_capacity, "there is not enough room for the files; nothing was changed");
-        let failures =
-            if steps.is_empty() { 0 } else { self.apply(hdfs, &steps, consent, &lock).await? };
-        if !remaining.is_empty() {
-            say(format_args!(
-                "No source was found for {}; see above.",
-                counted(remaining.len(), "path")
-            ));
+        let is_applied = steps.is_empty() || self.apply(&files, steps, consent, &lock).await?;
+        let missing = plan.inventory.count_missing();
+        if missing > 0 {
+            say(format_args!("Missing or incomplete: {}; see above.", counted(missing, "path")));
         }
-        Ok(if failures == 0 && remaining.is_empty() { ToolExit::Clean } else { ToolExit::Found })
+        Ok(if is_applied && missing == 0 { ToolExit::Clean } else { ToolExit::Found })
     }
 
-    /// Performs the steps, and returns the number of steps with problems.
+    fn print_plan(&self, plan: &Plan, accident: &Accident<'_>, has_all_edits: bool) {
+        report::print_placement(&plan.placement);
+        report::print_sources(&plan.inventory);
+        let lossy: HashSet<_> = plan.inventory.losses().map(|(_, item)| item.txid).collect();
+        if !lossy.is_empty() {
+            report::print_losses(&plan.inventory, has_all_edits && !plan.has_gaps);
+            if self.only.is_empty() {
+                say(
+                    "If the accident was an earlier deletion, list it with --all, and select it with --only TXID.",
+                );
+            }
+            self.print_restore(accident, |operation| lossy.contains(&operation.txid));
+        }
+    }
+
+    fn print_restore(&self, accident: &Accident<'_>, is_lost: impl Fn(&Removal) -> bool) {
+        let lost: Vec<_> = accident.operations.iter().filter(|one| is_lost(one)).cloned().collect();
+        let (restore, namespace) =
+            (self.site.restore_command(&self.store), self.point.namespace_option());
+        report::print_restore(
+            &lost,
+            &format!("{restore}{namespace} --timeline {}", accident.edits.timeline()),
+        );
+    }
+
+    /// Performs the steps, and returns whether all of them have succeeded.
     async fn apply(
         &self,
-        hdfs: &RunningHdfs,
+        files: &Listings<'_, RunningHdfs>,
         steps: &[Step],
         consent: Consent,
         lock: &File,
-    ) -> Result<usize> {
-        let mut shell = None;
-        if steps.iter().any(|step| step.staging().is_some()) {
+    ) -> Result<bool> {
+        let (hdfs, mut shell) = (files.files, None);
+        let entries = steps.iter().map(|step| step.entries.len()).sum();
+        if entries > 0 {
             ensure!(
                 hdfs.is_superuser,
                 "only an HDFS superuser can copy owners, quotas and encrypted files. Run this \
                  command as the NameNode's user; nothing was changed"
             );
             let (conf, namenode) = (self.site.conf()?, hdfs.client.address());
-            shell = Some(FsShell::open(self.hdfs_program, conf, namenode, lock).await?);
+            shell = Some(FsShell::open(self.hdfs_program, conf, namenode, lock, entries).await?);
         }
-        consent.confirm(&format!("Recover {}?", counted(steps.len(), "path")))?;
-        let mut failures = 0;
-        for group in
-            steps.chunk_by(|one, next| one.staging().is_some() && one.staging() == next.staging())
-        {
-            let done = match group[0].staging().zip(shell.as_ref()) {
-                Some((directory, shell)) => {
-                    say(format_args!(
-                        "Copying {} through {}",
-                        counted(group.len(), "path"),
-                        quote(&directory)
-                    ));
-                    Staging::new(hdfs, shell, directory, group).run(consent.is_forced).await
-                }
-                None => move_back(hdfs, &group[0]).await,
-            };
-            let done = done.map_err(|error| anyhow!(describe(&error)));
-            failures +=
-                done.context("the recovery is incomplete; run this command again to continue")?;
-        }
+        let paths = counted(steps.len(), "path");
+        consent.confirm(&format!("Recover {paths}?"))?;
+        let failures = apply::run(files, shell.as_ref(), steps, consent.is_forced).await;
+        let failures = failures.map_err(|error| anyhow!(describe(&error)));
+        let failures =
+            failures.context("the recovery is incomplete; run this command again to continue")?;
         let compared = if shell.is_some() {
             " The copies have the content and the attributes of their sources."
         } else {
             ""
         };
         say(match (failures, consent.is_forced) {
-            (0, _) => format!("Recovered {}.{compared}", counted(steps.len(), "path")),
+            (0, _) => format!("Recovered {paths}.{compared}"),
             (_, true) => {
                 "The recovery has finished, with the problems that are listed above.".to_owned()
             }
             (_, false) => format!(
-                "Not recovered: {failures} of {}. Fix the problems above, and run this command \
-                 again. To accept incomplete copies, add --force.",
-                counted(steps.len(), "path")
+                "Not recovered: {failures} of {paths}. Fix the problems above, and run this command \
+                 again. To accept incomplete copies, add --force."
             ),
         });
-        Ok(failures)
+        Ok(failures == 0)
     }
 
-    /// Returns the command line that selects the archive and the namespace.
-    fn command(&self) -> String {
-        format!("{}{}", self.site.restore_command(&self.store), self.point.namespace_option())
-    }
-
-    fn apply_command(&self) -> String {
+    /// Returns the command line of this search, without `--only`.
+    fn search_command(&self) -> String {
         let program = Some(self.hdfs_program.to_string_lossy()).filter(|program| program != "hdfs");
         let program =
             program.map_or_else(String::new, |program| format!(" --hdfs {}", quote(&program)));
         let (restore, point) = (self.site.restore_command(&self.store), self.point.as_options());
-        let only = if self.only.is_empty() {
-            String::new()
-        } else {
-            format!(" --only {}", format_ranges(self.only))
-        };
-        format!("{restore}{point}{program} --deleted {}{only} --apply", quote(self.path))
+        format!("{restore}{point}{program} --deleted {}", quote(self.path))
     }
-}
 
-/// Performs a step that needs no copy. Returns 1 if the NameNode refused it, and otherwise 0.
-async fn move_back(
-    hdfs: &RunningHdfs,
-    Step { path, from, to, action, .. }: &Step,
-) -> Result<usize> {
-    if *action == Action::CreateParent {
-        ensure!(!hdfs.client.exists(to).await?, "{} was created in the meantime", quote(to));
-        hdfs.client.create_private_directory(to).await?;
-        if hdfs.is_superuser {
-            hdfs.client.set_owner(to, &hdfs.status(from).await?).await?;
-        }
-        return Ok(0);
-    }
-    match hdfs.client.rename(from, to).await {
-        Err(error @ ClientError::Remote(_)) => {
-            say(format_args!("{}: {}", quote(path), reason(&error)));
-        }
-        moved => return Ok(moved.map(|()| 0)?),
-    }
-    Ok(1)
-}
-
-/// Parses a path in the forms that `hdfs dfs` accepts.
-fn parse_query(text: &str) -> Result<PathQuery> {
-    let path =
-        text.split_once("://").map_or(text, |(_, rest)| rest.trim_start_matches(|c| c != '/'));
-    ensure!(
-        path.starts_with('/'),
-        "--deleted {text}: expected an absolute path, such as /user/anna"
-    );
-    let mut names: Vec<_> = path.split('/').filter(|name| !["", "."].contains(name)).collect();
-    let is_content = names.pop_if(|name| *name == "*").is_some();
-    Ok(PathQuery {
-        path: names.iter().map(|name| format!("/{name}")).join(""),
-        is_content,
-        txids: Vec::new(),
-    })
-}
-
-/// Prints each operation as soon as it is found.
-async fn search(
-    restorer: &Restorer,
-    query: &PathQuery,
-    is_exhaustive: bool,
-) -> Result<SearchResult> {
-    let print = |event: SearchEvent<'_>| match event {
-        SearchEvent::Found(Disappearance { timeline, txid, at_ms, change }) => {
-            let at = at_ms.map_or_else(|| "at an unknown time".to_owned(), time_and_age);
-            say(format_args!("timeline {timeline}, transaction {txid}, {at}: {change}"));
-        }
-        SearchEvent::Skipped(damage) => {
-            report("journalnode", format_args!("skipped a damaged segment: {damage:#}"));
-        }
-    };
-    let result = restorer.search(query, is_exhaustive, print).await?;
-    if result.has_stopped_early {
-        say("The search stopped here. Use --all to show older operations as well.");
-    }
-    Ok(result)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::archive::Change;
-
-    #[test]
-    fn missing_path_is_found_below_a_moved_directory() {
-        let moved = Change::Renamed("/a".to_owned(), "/t/a".to_owned());
-        let place = |text| affected(&parse_query(text).unwrap(), &moved);
-        assert_eq!(place("hdfs://ns//a/b/"), ("/a/b".to_owned(), Some("/t/a/b".to_owned())));
-        assert_eq!(place("/a/b/*"), ("/a/b".to_owned(), Some("/t/a/b".to_owned())));
-        assert_eq!(place("/*"), ("/a".to_owned(), Some("/t/a".to_owned())));
+    /// Returns the value of `--only` that selects the same accident, whatever is deleted later.
+    fn selection(&self, operations: &[Removal]) -> String {
+        if self.only.is_empty() { report::txids(operations) } else { format_ranges(self.only) }
     }
 }

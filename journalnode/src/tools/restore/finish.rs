@@ -134,7 +134,7 @@ async fn check_blocks(
     hold_blocks: u64,
     uri: &str,
 ) -> Option<String> {
-    let fsck = format!("hdfs fsck {}/", quote(uri));
+    let fsck = format!("hdfs fsck {}/ -includeSnapshots", quote(uri));
     let text = safe_mode_text(&active.pages).await.unwrap_or_else(|error| error);
     let Some((missing, total)) = block_counts(&text, hold_blocks) else {
         return Some(format!(

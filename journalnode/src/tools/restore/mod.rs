@@ -38,8 +38,8 @@ use crate::types::TxId;
 /// NameNode host, --join on the other NameNode hosts, and then --finish. docs/restore.md shows both
 /// procedures.
 ///
-/// Exit status: 0 on success, 1 if nothing was found or --apply left a path unrecovered, 2 on failure.
-/// --abandon exits with 1 if the NameNode needs a further step before it can start.
+/// Exit status: 0 on success, 1 if nothing was found, if --deleted needs --only, or if --apply left a
+/// path unrecovered, 2 on failure. --abandon exits with 1 if the NameNode needs a further step before it can start.
 #[derive(Clone, Debug, Args)]
 #[command(group = ArgGroup::new("restores").args(["into", "in_place", "dry_run"]).multiple(true))]
 #[command(after_help = "\
@@ -59,8 +59,8 @@ pub struct RestoreArgs {
     /// List the time ranges that can be restored.
     #[arg(long, group = "task")]
     list: bool,
-    /// Show which operation removed this path, and the simplest way to recover it. 'DIRECTORY/*'
-    /// matches anything in that directory.
+    /// Show which operations removed this path, and the simplest way to recover it. Accepts the glob
+    /// patterns of `hdfs dfs`. 'DIRECTORY/*' matches anything in that directory.
     #[arg(long, value_name = "PATH", group = "task")]
     deleted: Option<String>,
     /// Search the whole archive instead of stopping at the latest deletion.

@@ -5,4 +5,4 @@ mod index;
 mod map;
 
 pub(super) use self::index::{NameFilter, PathIndex};
-pub(super) use self::map::PathMap;
+pub(crate) use self::map::PathMap;

@@ -9,7 +9,8 @@ use hadoop_proto::internal::{FileStatus, QuotaUsage};
 
 use super::fs_shell::escape_glob;
 use super::hdfs::RunningHdfs;
-use super::plan::{Action, Step};
+use super::planner::{Action, Step};
+use super::staging::{mirror_directory, staging_directory};
 use crate::archive::{is_within, lineage, split_path};
 use crate::tools::restore::console::{say, size};
 
@@ -41,6 +42,17 @@ impl Demand {
         Self { names: 1, bytes, reserved_bytes, reserved_names: 0, copied_bytes: bytes }
     }
 
+    /// Returns the demand for a temporary directory with this many entries of its own. An interrupted run
+    /// may have used part of the quota already.
+    async fn of_work_directory(hdfs: &RunningHdfs, path: &str, own_names: usize) -> Result<Self> {
+        let QuotaUsage { names, bytes, .. } = match hdfs.client.exists(path).await? {
+            true => hdfs.client.content_summary(path).await?,
+            false => QuotaUsage::default(),
+        };
+        let names = i64::try_from(own_names)? - names;
+        Ok(Self { names, bytes: -bytes, copied_bytes: -bytes, ..Self::default() })
+    }
+
     fn add(&mut self, other: Self) {
         self.names += other.names;
         self.bytes += other.bytes;
@@ -61,9 +73,15 @@ fn stripe(policy: &str) -> Option<[u64; 3]> {
 }
 
 /// Prints each shortage with its remedy, and each check that was not possible. Returns whether
-/// nothing is known to be short. `dfsadmin` is the command that selects the nameservice.
-pub(super) async fn check(hdfs: &RunningHdfs, steps: &[Step], dfsadmin: &str) -> Result<bool> {
-    let (demands, mut suffices) = (demands(hdfs, steps).await?, true);
+/// nothing is known to be short. `dfsadmin` is the command that selects the nameservice, and
+/// `mirror_names` is the number of temporary entries that the copy needs.
+pub(super) async fn check(
+    hdfs: &RunningHdfs,
+    steps: &[Step],
+    mirror_names: usize,
+    dfsadmin: &str,
+) -> Result<bool> {
+    let (demands, mut suffices) = (demands(hdfs, steps, mirror_names).await?, true);
     for (directory, demand) in &demands {
         let directory = if directory.is_empty() { "/" } else { directory };
         if !hdfs.client.exists(directory).await? {
@@ -92,13 +110,17 @@ pub(super) async fn check(hdfs: &RunningHdfs, steps: &[Step], dfsadmin: &str) ->
     Ok(suffices && needed <= remaining)
 }
 
-async fn demands<'a>(hdfs: &RunningHdfs, steps: &'a [Step]) -> Result<BTreeMap<&'a str, Demand>> {
+async fn demands(
+    hdfs: &RunningHdfs,
+    steps: &[Step],
+    mirror_names: usize,
+) -> Result<BTreeMap<String, Demand>> {
     let (mut demands, mut stagings) = (BTreeMap::<_, Demand>::new(), HashSet::new());
     let snapshottable = hdfs.client.snapshottable_directories().await?;
     for step in steps {
         let mut demand =
             Demand { names: (step.action == Action::CreateParent).into(), ..Demand::default() };
-        step.entries.iter().for_each(|entry| demand.add(Demand::of(&entry.status)));
+        step.entries.iter().for_each(|entry| demand.add(Demand::of(&entry.source.status)));
         demand.add(Demand {
             reserved_names: demand.names,
             reserved_bytes: demand.bytes,
@@ -109,25 +131,23 @@ async fn demands<'a>(hdfs: &RunningHdfs, steps: &'a [Step]) -> Result<BTreeMap<&
             let QuotaUsage { names, bytes, .. } = hdfs.client.content_summary(&step.from).await?;
             demand.add(Demand { names, bytes, ..Demand::default() });
         }
-        if let Some(staging) = step.staging().filter(|staging| stagings.insert(staging.clone())) {
-            demand.names += 1;
-            // An interrupted run has already used part of the quota.
-            if hdfs.client.exists(&staging).await? {
-                let QuotaUsage { names, bytes, .. } = hdfs.client.content_summary(&staging).await?;
-                demand.add(Demand {
-                    names: -names,
-                    bytes: -bytes,
-                    copied_bytes: -bytes,
-                    ..Demand::default()
-                });
-            }
+        if !step.entries.is_empty() && stagings.insert(staging_directory(step)) {
+            demand.add(Demand::of_work_directory(hdfs, &staging_directory(step), 1).await?);
         }
         let frees_source = is_move && !snapshottable.iter().any(|root| is_within(&step.from, root));
         let ancestors = lineage(split_path(&step.to).0);
         for ancestor in
             ancestors.filter(|ancestor| !(frees_source && is_within(&step.from, ancestor)))
         {
-            demands.entry(ancestor).or_default().add(demand);
+            demands.entry(ancestor.to_owned()).or_default().add(demand);
+        }
+    }
+    let copies: Vec<_> = steps.iter().filter(|step| step.action == Action::Copy).collect();
+    if mirror_names > 0 {
+        let mirror = mirror_directory(&copies);
+        let demand = Demand::of_work_directory(hdfs, &mirror, mirror_names).await?;
+        for ancestor in lineage(split_path(&mirror).0) {
+            demands.entry(ancestor.to_owned()).or_default().add(demand);
         }
     }
     Ok(demands)

@@ -7,18 +7,33 @@ use std::path::Path;
 use std::process::Stdio;
 
 use anyhow::{Context, Result, ensure};
+use futures_util::future::try_join_all;
 use hadoop_common::conf::{Configuration, HostPort};
+use hadoop_proto::internal::FileStatus;
 use rustix::fs::OFlags;
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, BufReader};
 use tokio::process::Command;
 
 use super::hdfs::RAW;
-use crate::tools::restore::console::say;
+use crate::tools::restore::console::{Stage, say};
 
 /// The total size of the paths on one command line. Linux allows about 2 MiB.
 const ARGUMENT_BYTES: usize = 512 << 10;
 const COMPARED_BYTES: u64 = 1 << 20;
 const MAX_ERROR_LINES: usize = 5;
+
+/// The number of files that are copied at a time, by threads or else by separate JVMs.
+const PARALLEL_COPIES: usize = 16;
+
+/// Fewer files do not justify the start of another JVM.
+const FILES_PER_JVM: usize = 200;
+
+/// By default, a client sleeps for 400 ms if the DataNodes have not reported a file's last block yet.
+/// These settings retry sooner, and give up after about the same total time.
+const THREAD_OPTIONS: [&str; 2] = [
+    "-Ddfs.client.block.write.locateFollowingBlock.initial.delay.ms=25",
+    "-Ddfs.client.block.write.locateFollowingBlock.retries=9",
+];
 
 /// Hadoop's file system shell, pointed at one NameNode.
 pub(super) struct FsShell<'a> {
@@ -26,6 +41,8 @@ pub(super) struct FsShell<'a> {
     conf: &'a Configuration,
     uri: String,
     locale: Option<String>,
+    /// Whether `-cp` has the option `-t`, which came with Hadoop 3.3.2.
+    has_threads: bool,
     /// Each JVM inherits this lock, because a JVM keeps copying if this process is killed.
     lock: &'a File,
 }
@@ -45,15 +62,16 @@ pub(super) fn escape_glob(path: &str) -> String {
 }
 
 impl<'a> FsShell<'a> {
-    /// Checks that the command works.
+    /// Checks that the command works. `files` is the number of files to copy.
     pub(super) async fn open(
         program: &'a Path,
         conf: &'a Configuration,
         namenode: &HostPort,
         lock: &'a File,
+        files: usize,
     ) -> Result<Self> {
         let (uri, locale) = (format!("hdfs://{namenode}"), utf8_locale().await);
-        let shell = Self { program, conf, uri, locale, lock };
+        let mut shell = Self { program, conf, uri, locale, has_threads: false, lock };
         let errors = run(shell.command(&["-test", "-d"], ["/"])?).await.with_context(|| {
             format!(
                 "cannot run {}; specify the path to Hadoop's `hdfs` command with --hdfs",
@@ -65,33 +83,59 @@ impl<'a> FsShell<'a> {
             "`hdfs dfs` cannot access HDFS: {}. With Kerberos, run kinit as an HDFS superuser first",
             errors.unwrap_or_default().join("; ")
         );
+        if files > PARALLEL_COPIES {
+            let usage = shell.command(&["-usage", "cp"], [])?.output().await?;
+            shell.has_threads = String::from_utf8_lossy(&usage.stdout).contains("[-t ");
+        }
         Ok(shell)
     }
 
-    /// Copies trees into a directory, and skips each file whose name exists there. Returns the last
-    /// error messages.
+    /// Returns the largest number of files that one JVM should copy, out of `total`.
+    pub(super) fn share(&self, total: usize) -> usize {
+        if self.has_threads { total } else { total.div_ceil(max_jvms()).max(FILES_PER_JVM) }
+    }
+
+    /// Copies trees into a directory, or one file to a new name. Skips each entry whose name is taken by
+    /// a file. The copies get the block layout of `model`. Returns the last error messages.
     pub(super) async fn copy(
         &self,
         sources: &[&str],
-        directory: &str,
-        block_size: u64,
-        replication: u32,
+        target: &str,
+        model: &FileStatus,
     ) -> Result<Vec<String>> {
+        let FileStatus { block_size, replication, .. } = model;
         let layout =
             [format!("-Ddfs.blocksize={block_size}"), format!("-Ddfs.replication={replication}")];
-        let options = [&layout[0], &layout[1], "-Dfs.permissions.umask-mode=077", "-cp"];
+        let threads = PARALLEL_COPIES.to_string();
+        let mut options = vec![&layout[0], &layout[1], "-Dfs.permissions.umask-mode=077"];
+        match self.has_threads {
+            true => options.extend(THREAD_OPTIONS.into_iter().chain(["-cp", "-t", &threads])),
+            false => options.push("-cp"),
+        }
         let mut errors = Vec::new();
         for batch in batches(sources, |source| source.len()) {
-            let command = self.command(&options, batch.iter().copied().chain([directory]))?;
+            let command = self.command(&options, batch.iter().copied().chain([target]))?;
             errors.extend(run(command).await?.unwrap_or_default());
         }
         Ok(errors)
     }
 
-    /// Reads all files, and returns the first pair that differs or cannot be read.
+    /// Reads all files, and returns a pair that differs or cannot be read.
     pub(super) async fn find_difference<'b>(
         &self,
         pairs: &'b [FilePair],
+    ) -> Result<Option<&'b FilePair>> {
+        let stage = Stage::new(pairs.len(), "files compared");
+        // A comparison takes two JVMs, and keeps them busy.
+        let share = pairs.len().div_ceil(max_jvms().div_ceil(8)).max(FILES_PER_JVM);
+        let parts = pairs.chunks(share).map(|part| self.compare(part, &stage));
+        Ok(try_join_all(parts).await?.into_iter().flatten().next())
+    }
+
+    async fn compare<'b>(
+        &self,
+        pairs: &'b [FilePair],
+        stage: &Stage,
     ) -> Result<Option<&'b FilePair>> {
         for batch in batches(pairs, |pair| pair.source.len().max(pair.copy.len())) {
             let cat = |path: fn(&FilePair) -> &str| {
@@ -104,6 +148,7 @@ impl<'a> FsShell<'a> {
                 if equal_bytes(&mut source.0, &mut copy.0, pair.bytes).await? != Some(pair.bytes) {
                     return Ok(Some(pair));
                 }
+                stage.advance();
             }
             if equal_bytes(&mut source.0, &mut copy.0, u64::MAX).await?.is_none()
                 || !(source.1.wait().await?.success() && copy.1.wait().await?.success())
@@ -129,13 +174,19 @@ impl<'a> FsShell<'a> {
     }
 }
 
-/// Runs a command. If it fails, returns its last messages, except those about existing files.
+/// Returns the number of JVMs that may run at a time.
+pub(super) fn max_jvms() -> usize {
+    std::thread::available_parallelism().map_or(4, |cpus| 4 * cpus.get()).min(PARALLEL_COPIES)
+}
+
+/// Runs a command. If it fails, returns its last messages, except those about skipped entries.
 async fn run(mut command: Command) -> Result<Option<Vec<String>>> {
     let mut child = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn()?;
     let mut lines = BufReader::new(child.stderr.take().context("no pipe")?).split(b'\n');
     let mut errors = Vec::new();
     while let Some(line) = lines.next_segment().await? {
-        if !line.ends_with(b"File exists") && !line.starts_with(b"\t") {
+        let is_skipped = line.ends_with(b"File exists") || line.ends_with(b"Is not a directory");
+        if !is_skipped && !line.starts_with(b"\t") {
             errors.push(String::from_utf8_lossy(&line).into_owned());
             errors.drain(..errors.len().saturating_sub(MAX_ERROR_LINES));
         }

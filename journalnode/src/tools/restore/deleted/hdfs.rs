@@ -1,17 +1,19 @@
 //! Reads trees and attributes from the running HDFS, and copies attributes.
 
-use std::cell::RefCell;
-use std::collections::HashMap;
+use std::collections::BTreeSet;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use hadoop_cluster::internal::FileSystemClient;
 use hadoop_cluster::reason;
+use hadoop_common::internal::quote;
 use hadoop_ipc::client::ClientError;
 use hadoop_proto::internal::{AclEntry, FileStatus, QuotaUsage, XAttr};
 
 use super::access::Access;
-use crate::archive::AccessChange;
+use super::planner::{Files, Removal, Snapshot, Source};
+use crate::archive::{AccessChange, lineage};
+use crate::tools::restore::console::Stage;
 
 /// Below this prefix, HDFS exposes the ciphertext and the keys of encrypted files.
 pub(super) const RAW: &str = "/.reserved/raw";
@@ -23,13 +25,11 @@ const CONCURRENT_CALLS: usize = 8;
 pub(super) struct RunningHdfs {
     pub(super) client: FileSystemClient,
     pub(super) is_superuser: bool,
-    /// For paths in snapshots, the changes between the snapshot and the deletion.
-    pub(super) later_access: RefCell<HashMap<String, Vec<AccessChange>>>,
 }
 
 /// A file or directory in a tree.
 #[derive(Clone, Debug)]
-pub(super) struct Entry {
+pub(super) struct TreeEntry {
     /// The path relative to the root of the tree. It starts with a slash, and is empty for the root.
     pub(super) path: String,
     pub(super) status: FileStatus,
@@ -73,26 +73,83 @@ pub(super) async fn for_all<I: IntoIterator, T>(
     stream::iter(items).map(|item| call(item)).buffered(CONCURRENT_CALLS).try_collect().await
 }
 
+/// Like [`for_all`], and counts the items on a progress bar.
+pub(super) async fn for_all_shown<I: IntoIterator, T>(
+    items: I,
+    stage: &Stage,
+    call: impl AsyncFn(I::Item) -> Result<T>,
+) -> Result<Vec<T>> {
+    for_all(items, async |item| call(item).await.inspect(|_| stage.advance())).await
+}
+
 /// Formats an error without the Java stack trace of a remote exception.
 pub(super) fn describe(error: &anyhow::Error) -> String {
     error.downcast_ref::<ClientError>().map_or_else(|| format!("{error:#}"), reason)
 }
 
+/// The planner writes the root directory as the empty string.
+fn or_root(path: &str) -> &str {
+    if path.is_empty() { "/" } else { path }
+}
+
+impl Files for RunningHdfs {
+    async fn find(&self, path: &str) -> Result<Option<FileStatus>> {
+        Ok(self.client.status(or_root(path)).await?)
+    }
+
+    async fn list(&self, directory: &str) -> Result<Vec<FileStatus>> {
+        let mut entries = self.client.list_statuses(or_root(directory), "").await?;
+        // A NameNode lists a file as one entry without a name.
+        entries.retain(|entry| !entry.name.is_empty());
+        Ok(entries)
+    }
+
+    async fn protects_like(&self, path: &str, model: &Source) -> Result<bool> {
+        let Source { location, status, later_access, .. } = model;
+        let access = self.access(path, &self.status(path).await?, &[]).await?;
+        Ok(access == self.access(location, status, later_access).await?
+            && self.zone_key(path).await? == self.zone_key(location).await?)
+    }
+
+    async fn is_zone_root(&self, directory: &str) -> Result<bool> {
+        Ok(self.zone_key(directory).await?.is_some())
+    }
+}
+
 impl RunningHdfs {
+    /// Lists all snapshots. A user other than a superuser sees only the snapshots of their own
+    /// directories and of the directories above the accident.
+    pub(super) async fn snapshots(&self, accident: &[Removal]) -> Result<Vec<Snapshot>> {
+        let listed = self.client.snapshottable_directories().await?;
+        let mut roots: BTreeSet<_> = listed.iter().map(|root| root.trim_end_matches('/')).collect();
+        if !self.is_superuser {
+            roots.extend(accident.iter().flat_map(|removal| lineage(&removal.path)));
+        }
+        let list = async |root: &str| {
+            let entries = self.client.snapshots(root).await?.unwrap_or_default().into_iter();
+            let snapshots = entries.map(|one| Snapshot {
+                root: root.to_owned(),
+                created_ms: one.modified_ms,
+                name: one.name,
+            });
+            Ok(snapshots.collect::<Vec<_>>())
+        };
+        Ok(for_all(roots, list).await?.concat())
+    }
+
     pub(super) async fn status(&self, path: &str) -> Result<FileStatus> {
-        let status = self.client.status(if path.is_empty() { "/" } else { path }).await?;
-        status.with_context(|| format!("{path} no longer exists"))
+        self.find(path).await?.with_context(|| format!("{path} no longer exists"))
     }
 
     /// Lists a tree level by level.
-    pub(super) async fn walk(&self, root: &str) -> Result<Vec<Entry>> {
+    pub(super) async fn walk(&self, root: &str) -> Result<Vec<TreeEntry>> {
         let (mut entries, mut listed) =
-            (vec![Entry { path: String::new(), status: self.status(root).await? }], 0);
+            (vec![TreeEntry { path: String::new(), status: self.status(root).await? }], 0);
         while listed < entries.len() {
             let directories = entries[listed..].iter().filter(|entry| entry.status.is_directory());
-            let level = for_all(directories, async |Entry { path, .. }| {
+            let level = for_all(directories, async |TreeEntry { path, .. }| {
                 let children = self.client.list_statuses(&format!("{root}{path}"), "").await?;
-                let entry = |status: FileStatus| Entry {
+                let entry = |status: FileStatus| TreeEntry {
                     path: format!("{path}/{}", String::from_utf8_lossy(&status.name)),
                     status,
                 };
@@ -106,7 +163,7 @@ impl RunningHdfs {
     }
 
     /// Returns the name of the key if `path` is the root of an encryption zone.
-    pub(super) async fn zone_key(&self, path: &str) -> Result<Option<String>> {
+    async fn zone_key(&self, path: &str) -> Result<Option<String>> {
         if !self.is_superuser {
             return Ok(None);
         }
@@ -114,56 +171,57 @@ impl RunningHdfs {
         Ok(xattrs.iter().find_map(XAttr::zone).map(|zone| zone.key_name))
     }
 
-    /// Whether `path` protects its content as `model` did. If both are the same inode, any change of
-    /// the permissions was deliberate.
-    pub(super) async fn protects_like(&self, path: &str, model: &str) -> Result<bool> {
-        let (one, other) = (self.status(path).await?, self.status(model).await?);
-        let has_same_access = one.inode_id == other.inode_id
-            || self.access(path, &one).await? == self.access(model, &other).await?;
-        Ok(has_same_access && self.zone_key(path).await? == self.zone_key(model).await?)
-    }
-
-    /// Gives `copy` the attributes of `source`, and reads them back. Returns a description of each
-    /// attribute that still differs.
+    /// Gives `copy` the attributes of `source`, and reads them back. `status` is the present status of
+    /// the copy. Returns a description of each attribute that still differs.
     pub(super) async fn copy_attributes(
         &self,
-        source: &str,
-        status: &FileStatus,
+        source: &Source,
         copy: &str,
+        status: FileStatus,
     ) -> Result<Vec<String>> {
-        let wanted = self.attributes(source, status.clone()).await?;
-        let differences = async || {
-            anyhow::Ok(wanted.differences(&self.attributes(copy, self.status(copy).await?).await?))
-        };
-        let mut refusals = Vec::new();
-        for attribute in differences().await? {
+        let wanted =
+            self.attributes(&source.location, source.status.clone(), &source.later_access).await?;
+        let mut found = self.attributes(copy, status, &[]).await?;
+        let (differences, mut refusals) = (wanted.differences(&found), Vec::new());
+        for &attribute in &differences {
             match self.set(copy, attribute, &wanted).await {
                 Err(error @ ClientError::Remote(_)) => refusals.push((attribute, reason(&error))),
                 result => result?,
             }
+        }
+        found.status = self.status(copy).await?;
+        let is_in_status =
+            |one: &Attribute| matches!(one, Attribute::Owner | Attribute::Mode | Attribute::Times);
+        if found.status.has_acl() || !differences.iter().all(is_in_status) {
+            found = self.attributes(copy, found.status, &[]).await?;
         }
         let describe = |attribute| match refusals.iter().find(|(refused, _)| *refused == attribute)
         {
             Some((_, why)) => format!("cannot restore {attribute} ({why})"),
             None => format!("cannot restore {attribute}"),
         };
-        Ok(differences().await?.into_iter().map(describe).collect())
+        Ok(wanted.differences(&found).into_iter().map(describe).collect())
     }
 
-    async fn access(&self, path: &str, status: &FileStatus) -> Result<Access> {
-        let acl = if status.has_acl() { self.client.acl(path).await? } else { Vec::new() };
+    async fn access(
+        &self,
+        path: &str,
+        status: &FileStatus,
+        changes: &[AccessChange],
+    ) -> Result<Access> {
+        let acl = if status.has_acl() { self.client.acl(or_root(path)).await? } else { Vec::new() };
         let mut access = Access::new(status, acl);
-        self.later_access
-            .borrow()
-            .get(path)
-            .into_iter()
-            .flatten()
-            .for_each(|change| access.apply(change));
+        changes.iter().for_each(|change| access.apply(change));
         Ok(access)
     }
 
-    async fn attributes(&self, path: &str, mut status: FileStatus) -> Result<Attributes> {
-        let Access { owner, group, mode, acl } = self.access(path, &status).await?;
+    async fn attributes(
+        &self,
+        path: &str,
+        mut status: FileStatus,
+        changes: &[AccessChange],
+    ) -> Result<Attributes> {
+        let Access { owner, group, mode, acl } = self.access(path, &status, changes).await?;
         (status.owner, status.group, status.permission.bits) = (owner, group, mode);
         let xattrs = self.client.xattrs(&format!("{RAW}{path}")).await?;
         let mut quotas = None;
@@ -173,6 +231,29 @@ impl RunningHdfs {
             quotas = Some(QuotaUsage { names: 0, bytes: 0, ..usage });
         }
         Ok(Attributes { status, acl, xattrs, quotas })
+    }
+
+    /// Creates a directory that only this user can enter, or continues with an existing one.
+    pub(super) async fn create_work_directory(&self, directory: &str) -> Result<()> {
+        let client = &self.client;
+        client.create_private_directory(directory).await?;
+        // The name is predictable, and a user who has created the directory could read the copies. A new
+        // entry shows under which name the NameNode knows this user.
+        let probe = format!("{directory}/{:x}", rand::random::<u128>());
+        client.create_private_directory(&probe).await?;
+        let (user, status) = (self.status(&probe).await?.owner, self.status(directory).await?);
+        client.delete_file(&probe).await?;
+        ensure!(
+            user == status.owner,
+            "the staging directory {} belongs to {}; delete it, or continue as that user",
+            quote(directory),
+            quote(&status.owner)
+        );
+        // The copies must not inherit the default ACL of the target's parent.
+        if status.has_acl() {
+            client.set_acl(directory, &[]).await?;
+        }
+        Ok(client.set_mode(directory, 0o700).await?)
     }
 
     async fn set(

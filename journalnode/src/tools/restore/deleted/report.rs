@@ -1,32 +1,85 @@
 //! Prints what a recovery does, and what it cannot bring back.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use hadoop_common::internal::{counted, quote};
 use hadoop_common::tools::time::utc;
 use itertools::Itertools;
 
-use super::plan::{Action, Step};
-use super::sources::{Source, SourceFinder, affected};
-use crate::archive::{Change, Disappearance, PathQuery, is_within};
-use crate::tools::restore::console::{say, size};
+use super::planner::{Action, Inventory, Pattern, Placement, Removal, RemovalKind, Step};
+use crate::archive::Change;
+use crate::tools::restore::console::{say, size, time_and_age};
+use crate::tools::restore::point::format_ranges;
 
-/// The maximum number of transaction IDs to list in a suggested `--without` option. For more
-/// deletions, a range is used to keep the command line short.
-const LISTED_TRANSACTIONS: usize = 200;
+/// The maximum number of ranges in a suggested option. Beyond that, one range covers all transactions.
+const LISTED_RANGES: usize = 2000;
 
-pub(super) fn print_step(step: &Step) {
+pub(super) fn print_removal(timeline: u64, Removal { txid, at_ms, change, .. }: &Removal) {
+    let at = at_ms.map_or_else(|| "at an unknown time".to_owned(), time_and_age);
+    say(format_args!("timeline {timeline}, transaction {txid}, {at}: {change}"));
+}
+
+/// Formats the transactions of some operations as the value of an option.
+pub(super) fn txids(operations: &[Removal]) -> String {
+    let runs = operations.chunk_by(|one, next| next.txid <= one.txid.next());
+    let mut ranges = runs.map(|run| run[0].txid..=run[run.len() - 1].txid).collect_vec();
+    if ranges.len() > LISTED_RANGES {
+        ranges = vec![operations[0].txid..=operations[operations.len() - 1].txid];
+    }
+    format_ranges(&ranges)
+}
+
+/// Asks the operator to choose the accident. `command` is the command line without `--only`.
+pub(super) fn print_candidates(candidates: &[Vec<Removal>], command: &str) {
+    say(
+        "Several commands have removed matching paths, so it is unclear which of them was the accident.",
+    );
+    say(
+        "Nothing was changed. Choose one of the following commands, or combine their transactions:",
+    );
+    for group in candidates.iter().rev() {
+        let others = (group.len() > 1)
+            .then(|| format!(", and {}", counted(group.len() - 1, "similar operation")));
+        say(format_args!("  # {}{}", group[0].change, others.unwrap_or_default()));
+        say(format_args!("  {command} --only {}", txids(group)));
+    }
+}
+
+pub(super) fn print_left_out(Removal { txid, change, kind, .. }: &Removal) {
+    say(match kind {
+        RemovalKind::Moved => {
+            format!("{change}, and stays there. To move it back, add {txid} to --only.")
+        }
+        _ => format!("{change} earlier, and is left out. To recover it, add {txid} to --only."),
+    });
+}
+
+pub(super) fn print_placement(Placement { steps, recovered, diversion }: &Placement) {
+    if let Some((taken, instead)) = diversion.as_ref().filter(|_| !steps.is_empty()) {
+        say(format_args!("{} is in use, so all files go to {}.", quote(taken), quote(instead)));
+    }
+    for (path, to) in recovered {
+        let name = if path == to { String::new() } else { format!(" as {}", quote(to)) };
+        say(format_args!("{} has already been recovered{name}.", quote(path)));
+    }
+    steps.iter().for_each(print_step);
+}
+
+fn print_step(step: &Step) {
     let [path, from, to] = [&step.path, &step.from, &step.to].map(|path| quote(path));
     let place = if path == to { "back".to_owned() } else { format!("to {to}") };
-    let files = || step.entries.iter().filter(|entry| !entry.status.is_directory());
+    let files = || {
+        step.entries
+            .iter()
+            .map(|entry| &entry.source.status)
+            .filter(|status| !status.is_directory())
+    };
     let amount = format!(
         "{}, {}",
         counted(files().count(), "file"),
-        size(files().map(|file| file.status.length).sum())
+        size(files().map(|file| file.length).sum())
     );
     say(match step.action {
-        Action::Nothing if path == to => format!("{path} has already been recovered."),
-        Action::Nothing => format!("{path} has already been recovered as {to}."),
         Action::Move if from.contains("/.Trash/") => {
             format!("{path} is in the trash. It can be moved {place} from {from}.")
         }
@@ -37,7 +90,7 @@ pub(super) fn print_step(step: &Step) {
             format!("A snapshot contains {path} ({amount}). It can be copied {place}.")
         }
         Action::Copy => format!(
-            "{path} was moved with its encryption zone. It can be copied {place} from {from} ({amount})."
+            "{path} was moved, but cannot be moved back as it is. It can be copied {place} from {from} ({amount})."
         ),
         Action::CopyParent => {
             format!("The directory {to} has to be created, with the attributes of {from}.")
@@ -49,70 +102,63 @@ pub(super) fn print_step(step: &Step) {
     });
 }
 
-pub(super) fn print_kept_move(Source { path, location, txid, .. }: &Source) {
-    say(format_args!(
-        "{} was moved to {}, and stays there. To move it back, add --only {txid}.",
-        quote(path),
-        quote(location)
-    ));
-}
-
-/// Prints the snapshots in use, and the later changes that they lack.
-pub(super) fn print_snapshots(finder: &SourceFinder<'_>, sources: &[Source]) {
-    let mut by_snapshot = BTreeMap::<_, Vec<_>>::new();
-    for (snapshot, source) in sources.iter().filter_map(|one| Some((one.snapshot.as_ref()?, one))) {
-        by_snapshot.entry(snapshot).or_default().push(source);
-    }
-    for (snapshot, sources) in by_snapshot {
+/// Prints the snapshots in use, and what is known to be missing from the sources.
+pub(super) fn print_sources(inventory: &Inventory) {
+    let sources = inventory
+        .items
+        .0
+        .values()
+        .filter(|item| !item.is_parent)
+        .filter_map(|item| item.source.as_ref());
+    let snapshots: BTreeSet<_> =
+        sources.filter_map(|one| Some((one.snapshot.as_ref()?, one.is_unchecked))).collect();
+    for (snapshot, is_unchecked) in snapshots {
         say(format_args!(
             "The snapshot {} dates from {}. Files that were open at that time may be truncated.",
-            quote(&snapshot.directory),
+            quote(&snapshot.path()),
             utc(snapshot.created_ms)
         ));
-        let Some(since) = finder.changes_since(snapshot) else {
+        if is_unchecked {
             say(
-                "Not checked: which files were written, renamed or given other permissions after that time.",
+                "Not checked: which files were written, removed or given other permissions after that time.",
             );
-            continue;
-        };
-        let written = sources.iter().flat_map(|source| &since.written[&source.txid]);
-        print_list(
-            "These paths were written later, so their last version CANNOT BE RECOVERED from it:",
-            written.map(|path| quote(path)),
-        );
-        let renamed = sources.iter().flat_map(|source| {
-            since.renamed[&source.txid].iter().filter(|(path, _)| is_within(path, &source.path))
-        });
-        print_list(
-            "These paths were renamed later. A recovered directory has the entries that it has in the snapshot:",
-            renamed
-                .sorted()
-                .map(|(path, location)| format!("{} is {}", quote(path), quote(location))),
-        );
+        }
     }
+    print_list(
+        "These files grew after the snapshot. Their beginning comes back, but the rest CANNOT BE RECOVERED:",
+        inventory.incomplete_files(),
+    );
+    print_list(
+        "These paths are newer than the accident, and stay where they are:",
+        inventory.newcomers.iter(),
+    );
+    print_list(
+        "The edit log of Hadoop 2 does not show whether these paths were moved to the logged target or into it. Move them back by hand:",
+        inventory.unclear_moves.iter(),
+    );
 }
 
-fn print_list(heading: &str, lines: impl Iterator<Item = String>) {
-    for (position, line) in lines.enumerate() {
+fn print_list<'a>(heading: &str, paths: impl Iterator<Item = &'a String>) {
+    for (position, path) in paths.enumerate() {
         if position == 0 {
             say(heading);
         }
-        say(format_args!("  {line}"));
+        say(format_args!("  {}", quote(path)));
     }
 }
 
-pub(super) fn print_no_match(query: &PathQuery, has_gaps: bool) {
-    let content = quote(&format!("{}/*", query.path));
-    let subject = match (has_gaps, query.txids.is_empty()) {
+pub(super) fn print_no_match(text: &str, pattern: &Pattern, has_gaps: bool, has_selection: bool) {
+    let subject = match (has_gaps, has_selection) {
         (true, _) => "No readable operation",
-        (false, true) => "No archived operation",
-        (false, false) => "None of these transactions",
+        (false, false) => "No archived operation",
+        (false, true) => "None of these transactions",
     };
-    say(match query.is_content {
-        true => format!("{subject} removed anything that matches {content}."),
+    say(match pattern.is_content() {
+        true => format!("{subject} removed anything that matches {}.", quote(text)),
         false => format!(
-            "{subject} removed {}. To see what was deleted inside it, use --deleted {content}.",
-            quote(&query.path)
+            "{subject} removed {}. To see what was deleted inside it, use --deleted {}.",
+            quote(text),
+            quote(&format!("{}/*", text.trim_end_matches('/')))
         ),
     });
     say("Operations from before the start of the archive were not searched; see --list.");
@@ -120,42 +166,29 @@ pub(super) fn print_no_match(query: &PathQuery, has_gaps: bool) {
 
 /// Names the paths for which no source was found. `is_certain` means that the search saw every
 /// later operation and every snapshot.
-pub(super) fn print_unrecoverable(
-    query: &PathQuery,
-    operations: &[&Disappearance],
-    is_certain: bool,
-) {
-    say("What these transactions removed was found neither in the trash nor in a snapshot:");
-    for operation in operations {
-        say(format_args!("  {}: {}", operation.txid, quote(&affected(query, &operation.change).0)));
+pub(super) fn print_losses(inventory: &Inventory, is_certain: bool) {
+    say(
+        "These paths are neither in the trash nor in a snapshot, and CANNOT BE RECOVERED while HDFS runs:",
+    );
+    for (path, item) in inventory.losses() {
+        let doubt = if item.is_uncertain { " (overwritten, if it existed before)" } else { "" };
+        say(format_args!("  {}: {}{doubt}", item.txid, quote(path)));
     }
-    let was_deleted = |operation: &&Disappearance| {
-        matches!(operation.change, Change::Deleted(_) | Change::Renamed(..))
-    };
-    if is_certain && operations.iter().all(was_deleted) {
-        say("THE DATA IS PROBABLY GONE, unless a snapshot has the files under earlier names.");
-    }
-    if query.txids.is_empty() {
-        say(
-            "If the accident was an earlier deletion, list it with --all, and select it with --only TXID.",
-        );
+    if is_certain && inventory.losses().any(|(_, item)| !item.is_uncertain) {
+        say("THE DATA IS PROBABLY GONE.");
     }
 }
 
 /// Prints the last resort. `restore` is the command line without the restore point.
-pub(super) fn print_restore(operations: &[&Disappearance], restore: &str) {
-    let Some((first, last)) = operations.first().zip(operations.last()) else { return };
+pub(super) fn print_restore(operations: &[Removal], restore: &str) {
+    let Some(first) = operations.first() else { return };
     say("DataNodes delete blocks a few seconds after a deletion, unless a snapshot references the");
     say(
         "blocks or the NameNodes are stopped first. If the blocks are gone, a restore recovers only",
     );
     say("names and attributes. HDFS is unavailable during a restore. To see its effect, run:");
-    let restore = format!("{restore} --timeline {}", first.timeline);
     if operations.iter().all(|operation| matches!(operation.change, Change::Deleted(_))) {
-        let without = match operations.len() <= LISTED_TRANSACTIONS {
-            true => operations.iter().map(|operation| operation.txid).join(","),
-            false => format!("{}-{}", first.txid, last.txid),
-        };
+        let without = txids(operations);
         say(format_args!("  {restore} --without {without} --dry-run    # keeps all later changes"));
     }
     say(format_args!(

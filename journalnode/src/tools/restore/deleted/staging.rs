@@ -3,23 +3,26 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use anyhow::{Result, bail, ensure};
+use anyhow::{Result, bail};
 use hadoop_common::internal::quote;
 use hadoop_proto::internal::FileStatus;
 use itertools::Itertools;
+use md5::{Digest, Md5};
 
 use super::fs_shell::{FilePair, FsShell};
-use super::hdfs::{Entry, RunningHdfs, describe, for_all};
-use super::plan::Step;
-use crate::archive::{lineage, split_path};
-use crate::tools::restore::console::say;
+use super::hdfs::{RunningHdfs, TreeEntry, describe, for_all, for_all_shown};
+use super::mirror::Mirror;
+use super::planner::{Entry, Listings, STAGING_PREFIX, Step};
+use crate::archive::{common_ancestor, lineage, split_path};
+use crate::tools::restore::console::{Stage, say};
 
-/// A staging directory, and the steps that share it.
+/// Steps whose targets are in the same encryption zone, and their staging directories.
 pub(super) struct Staging<'a> {
+    files: &'a Listings<'a, RunningHdfs>,
     hdfs: &'a RunningHdfs,
     shell: &'a FsShell<'a>,
-    directory: String,
-    steps: &'a [Step],
+    directories: BTreeSet<String>,
+    steps: &'a [&'a Step],
     /// All entries to copy, sorted by depth.
     items: Vec<Item<'a>>,
 }
@@ -32,35 +35,56 @@ struct Item<'a> {
     copy: String,
 }
 
-/// The lengths of the files and directories in the staging directory.
-type Staged = HashMap<String, u64>;
+/// The files and directories in the staging directories.
+type Staged = HashMap<String, FileStatus>;
 
 /// The messages about whatever was not copied, for each position in `steps`.
 type Problems = BTreeMap<usize, Vec<String>>;
 
+/// Returns a short name that stands for a path.
+pub(super) fn digest(path: &str) -> String {
+    hex::encode(&Md5::digest(path)[..6])
+}
+
+/// Returns the directory in which the copy of a step is prepared. It is next to the target, so that the
+/// copy inherits the same policies. Steps that come from one directory share it.
+pub(super) fn staging_directory(step: &Step) -> String {
+    format!("{}/{STAGING_PREFIX}{}", split_path(&step.to).0, digest(split_path(&step.from).0))
+}
+
+/// Returns the directory into which `hdfs dfs` copies the files of all these steps.
+pub(super) fn mirror_directory(steps: &[&Step]) -> String {
+    let parent = common_ancestor(steps.iter().map(|step| split_path(&step.to).0));
+    format!(
+        "{parent}/{STAGING_PREFIX}{}-mirror",
+        digest(steps.first().map_or("", |step| &step.from))
+    )
+}
+
 impl<'a> Staging<'a> {
     pub(super) fn new(
-        hdfs: &'a RunningHdfs,
+        files: &'a Listings<'a, RunningHdfs>,
         shell: &'a FsShell<'a>,
-        directory: String,
-        steps: &'a [Step],
+        steps: &'a [&'a Step],
     ) -> Self {
-        let items = steps.iter().enumerate().flat_map(|(step, Step { from, entries, .. })| {
-            let root = format!("{directory}/{}", split_path(from).1);
-            entries.iter().map(move |entry| Item {
-                step,
+        let items = steps.iter().enumerate().flat_map(|(position, step)| {
+            let root = format!("{}/{}", staging_directory(step), split_path(&step.from).1);
+            let item = move |entry: &'a Entry| Item {
+                step: position,
                 entry,
                 copy: format!("{root}{}", entry.path),
-            })
+            };
+            step.entries.iter().map(item)
         });
         let items = items.sorted_by_cached_key(Item::depth).collect();
-        Self { hdfs, shell, directory, steps, items }
+        let directories = steps.iter().map(|step| staging_directory(step)).collect();
+        Self { files, hdfs: files.files, shell, directories, steps, items }
     }
 
     /// Performs the steps, and returns the number of steps with problems. An incomplete copy stays
     /// in the staging directory unless `is_forced`.
     pub(super) async fn run(&self, is_forced: bool) -> Result<usize> {
-        self.create().await?;
+        for_all(&self.directories, async |one| self.hdfs.create_work_directory(one).await).await?;
         let staged = self.remove_leftovers().await?;
         self.create_directories(&staged).await?;
         let errors = self.copy_files(&staged).await?;
@@ -76,14 +100,7 @@ impl<'a> Staging<'a> {
         };
         let ready: Vec<_> = self.items.iter().filter(is_ready).collect();
         self.compare_contents(&ready, &staged).await?;
-        for level in ready.chunk_by(|one, next| one.depth() == next.depth()) {
-            let copy = async |item: &&Item<'_>| {
-                self.hdfs.copy_attributes(&self.source(item), &item.entry.status, &item.copy).await
-            };
-            for (item, differences) in level.iter().zip(for_all(level, copy).await?) {
-                differences.iter().for_each(|text| self.note(&mut problems, item, text));
-            }
-        }
+        self.copy_attributes(&ready, &staged, &mut problems).await?;
         for item in ready.iter().filter(|item| item.entry.path.is_empty()) {
             if (is_forced || !problems.contains_key(&item.step))
                 && let Err(error) =
@@ -93,123 +110,86 @@ impl<'a> Staging<'a> {
             }
         }
         problems.values().flatten().for_each(say);
-        self.remove_if_empty().await?;
+        for_all(&self.directories, async |one| self.remove_if_empty(one).await).await?;
         Ok(problems.len())
     }
 
-    async fn create(&self) -> Result<()> {
-        let Self { hdfs, directory, .. } = self;
-        hdfs.client.create_private_directory(directory).await?;
-        // The name is predictable, and a user who has created the directory could read the copies. A new
-        // entry shows under which name the NameNode knows this user.
-        let probe = format!("{directory}/{:x}", rand::random::<u128>());
-        hdfs.client.create_private_directory(&probe).await?;
-        let (user, owner) = (hdfs.status(&probe).await?.owner, hdfs.status(directory).await?.owner);
-        hdfs.client.delete_file(&probe).await?;
-        ensure!(
-            user == owner,
-            "the staging directory {} belongs to {}; delete it, or continue as that user",
-            quote(directory),
-            quote(&owner)
-        );
-        // The copies must not inherit the default ACL of the target's parent.
-        if hdfs.status(directory).await?.has_acl() {
-            hdfs.client.set_acl(directory, &[]).await?;
-        }
-        Ok(hdfs.client.set_mode(directory, 0o700).await?)
-    }
-
-    /// Deletes partial files and placeholders, and returns the rest.
+    /// Deletes partial and unwanted files, and returns the rest.
     async fn remove_leftovers(&self) -> Result<Staged> {
         let wanted: HashMap<_, _> =
-            self.items.iter().map(|item| (&item.copy, &item.entry.status)).collect();
+            self.items.iter().map(|item| (&item.copy, &item.entry.source.status)).collect();
+        let trees = for_all(&self.directories, async |one| self.hdfs.walk(one).await).await?;
         let mut staged = Staged::new();
-        for Entry { path, status } in
-            self.hdfs.walk(&self.directory).await?.into_iter().skip(1).rev()
-        {
-            let path = format!("{}{path}", self.directory);
-            let is_complete = |source: &&FileStatus| {
-                source.file_type == status.file_type && source.length <= status.length
-            };
-            match wanted.get(&path).is_some_and(is_complete) {
-                true => drop(staged.insert(path, status.length)),
-                false => self.hdfs.client.delete_file(&path).await?,
+        for (directory, tree) in self.directories.iter().zip(trees) {
+            for TreeEntry { path, status } in tree.into_iter().skip(1).rev() {
+                let path = format!("{directory}{path}");
+                let is_complete = |source: &&FileStatus| {
+                    source.file_type == status.file_type && source.length <= status.length
+                };
+                match wanted.get(&path).is_some_and(is_complete) {
+                    true => drop(staged.insert(path, status)),
+                    false => self.hdfs.client.delete_file(&path).await?,
+                }
             }
         }
         Ok(staged)
     }
 
-    /// Creates the directories with their storage policies, which determine where blocks are written.
     async fn create_directories(&self, staged: &Staged) -> Result<()> {
-        let create = async |Item { copy, entry, .. }: &Item<'_>| {
-            self.hdfs.client.create_private_directory(copy).await?;
-            let policy = entry.status.storage_policy;
-            if policy != 0 && self.hdfs.status(copy).await?.storage_policy != policy {
-                // The comparison of the attributes reports a failure.
-                let _ = self.hdfs.client.set_storage_policy(copy, policy).await;
-            }
-            Ok(())
+        let create = async |item: &Item<'_>| {
+            Ok(self.hdfs.client.create_private_directory(&item.copy).await?)
         };
         for level in self.items.chunk_by(|one, next| one.depth() == next.depth()) {
-            let missing = level.iter().filter(|item| {
-                item.entry.status.is_directory() && !staged.contains_key(&item.copy)
-            });
+            let missing =
+                level.iter().filter(|item| item.is_directory() && !staged.contains_key(&item.copy));
             for_all(missing, &create).await?;
         }
         Ok(())
     }
 
     /// Copies the missing files, and returns the error messages of `hdfs dfs`.
-    ///
-    /// `hdfs dfs -cp` writes all files with the same block layout, so it runs once for each layout.
-    /// Until the turn of a file has come, a directory occupies the file's name.
     async fn copy_files(&self, staged: &Staged) -> Result<Vec<String>> {
-        let client = &self.hdfs.client;
-        let files = self
+        let missing = self
             .items
             .iter()
-            .filter(|item| !item.entry.status.is_directory() && !staged.contains_key(&item.copy));
-        let by_layout = files.into_group_map_by(|item| {
-            let status = &item.entry.status;
-            (status.erasure_coding_name(), status.block_size, status.replication)
-        });
-        let rounds: Vec<_> =
-            by_layout.into_iter().sorted_by_key(|(_, files)| files.len()).rev().collect();
-        let occupy =
-            async |item: &&Item<'_>| Ok(client.create_private_directory(&item.copy).await?);
-        for_all(rounds.iter().skip(1).flat_map(|(_, files)| files), occupy).await?;
-        let mut errors = Vec::new();
-        for (round, ((policy, block_size, replication), files)) in rounds.iter().enumerate() {
-            if round > 0 {
-                for_all(files, async |item| Ok(client.delete_file(&item.copy).await?)).await?;
-            }
-            // If the policy has been disabled, the comparison of the attributes names the files.
-            errors.extend(self.use_erasure_coding(*policy).await.err().as_ref().map(describe));
-            let roots: BTreeSet<_> =
-                files.iter().map(|item| self.steps[item.step].from.as_str()).collect();
-            errors.extend(
-                self.shell
-                    .copy(&Vec::from_iter(roots), &self.directory, *block_size, *replication)
-                    .await?,
-            );
-        }
-        let parent = self.hdfs.status(split_path(&self.directory).0).await?;
-        self.use_erasure_coding(parent.erasure_coding_name()).await?;
-        Ok(errors)
+            .filter(|item| !item.is_directory() && !staged.contains_key(&item.copy));
+        let targets =
+            missing.map(|item| (item.entry.source.location.as_str(), item.copy.as_str())).collect();
+        let directory = mirror_directory(self.steps);
+        Mirror { files: self.files, shell: self.shell, directory, targets }.copy(self.steps).await
     }
 
-    async fn use_erasure_coding(&self, policy: Option<&str>) -> Result<()> {
-        if self.hdfs.status(&self.directory).await?.erasure_coding_name() != policy {
-            self.hdfs.client.set_erasure_coding(&self.directory, policy).await?;
+    async fn copy_attributes(
+        &self,
+        items: &[&Item<'_>],
+        staged: &Staged,
+        problems: &mut Problems,
+    ) -> Result<()> {
+        let stage = Stage::new(items.len(), "entries given their attributes");
+        let copy = async |Item { entry, copy, .. }: &&Item<'_>| {
+            // The status shows the policies that an entry has just inherited from its parent.
+            let status = match entry.source.status.is_directory()
+                || entry.source.status.storage_policy != 0
+            {
+                true => self.hdfs.status(copy).await?,
+                false => staged[copy].clone(),
+            };
+            self.hdfs.copy_attributes(&entry.source, copy, status).await
+        };
+        for level in items.chunk_by(|one, next| one.depth() == next.depth()) {
+            for (item, differences) in level.iter().zip(for_all_shown(level, &stage, &copy).await?)
+            {
+                differences.iter().for_each(|text| self.note(problems, item, text));
+            }
         }
         Ok(())
     }
 
     async fn compare_contents(&self, items: &[&Item<'_>], staged: &Staged) -> Result<()> {
         let pair = |item: &&Item<'_>| FilePair {
-            source: self.source(item),
+            source: item.entry.source.location.clone(),
             copy: item.copy.clone(),
-            bytes: staged[&item.copy],
+            bytes: staged[&item.copy].length,
         };
         let pairs: Vec<_> = items.iter().map(pair).filter(|pair| pair.bytes > 0).collect();
         let Some(FilePair { source, copy, .. }) = self.shell.find_difference(&pairs).await? else {
@@ -222,16 +202,12 @@ impl<'a> Staging<'a> {
         )
     }
 
-    async fn remove_if_empty(&self) -> Result<()> {
-        match self.hdfs.client.list(&self.directory, "").await?.is_empty() {
-            true => self.hdfs.client.delete_file(&self.directory).await?,
-            false => say(format_args!("The incomplete copies are in {}.", quote(&self.directory))),
+    async fn remove_if_empty(&self, directory: &str) -> Result<()> {
+        match self.hdfs.client.list(directory, "").await?.is_empty() {
+            true => self.hdfs.client.delete_file(directory).await?,
+            false => say(format_args!("The incomplete copies are in {}.", quote(directory))),
         }
         Ok(())
-    }
-
-    fn source(&self, item: &Item<'_>) -> String {
-        format!("{}{}", self.steps[item.step].from, item.entry.path)
     }
 
     fn note(&self, problems: &mut Problems, item: &Item<'_>, text: &str) {
@@ -241,6 +217,10 @@ impl<'a> Staging<'a> {
 }
 
 impl Item<'_> {
+    fn is_directory(&self) -> bool {
+        self.entry.source.status.is_directory()
+    }
+
     fn depth(&self) -> usize {
         lineage(&self.entry.path).count()
     }
