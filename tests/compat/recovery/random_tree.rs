@@ -67,9 +67,11 @@ fn run(root: &Path, site: Site) -> Result<()> {
     scenario.delete_everything().context("rm /data/*")?;
     scenario.delete_random_parts().context("random parts")?;
     scenario.change_after_the_snapshot().context("changes after the snapshot")?;
-    scenario.replay_histories()?;
     scenario.recover_partitions().context("partitions")?;
-    scenario.undo_in_a_zone().context("--without")
+    scenario.undo_in_a_zone().context("--without")?;
+    // This comes last. After such histories, Hadoop 3.4.3 may count a deleted block as missing, and a
+    // restore would wait for that block.
+    scenario.replay_histories()
 }
 
 impl Scenario {
@@ -256,7 +258,10 @@ impl Scenario {
     }
 
     /// Replays histories that the planner's tests have generated, and compares the result with their model.
-    fn replay_histories(&self) -> Result<()> {
+    fn replay_histories(&mut self) -> Result<()> {
+        // A roll could take the transaction ID that the replay expects for an accident.
+        self.cluster.kill("ns2.nn2")?;
+        self.cluster.spawn("archiver", "client", &format!("{ARCHIVE} --journal ns2"))?;
         let (client, label) = (&self.cluster.client, Regex::new(r"\.recovered-\d+")?);
         for (number, lines) in Vec::from_iter(HISTORIES.lines()).chunks(3).enumerate() {
             let (root, (pattern, status)) =
@@ -302,7 +307,7 @@ impl Scenario {
         let jvms = self.cluster.root.join("jvms.log");
         fs::remove_file(&jvms)?;
         let output = self.cluster.expect("client", &search, 0, "Recovered 20 paths")?;
-        ensure!(output.contains("was moved to /log, and stays there"));
+        ensure!(output.contains("this move: /clicks/0/log was moved to /log"));
         ensure!(fs::read_to_string(jvms)?.lines().count() <= 7, "too many JVMs");
         ensure!(client.call(&["replay-describe", URI, "/clicks"])? == before, "the trees differ");
         Ok(())

@@ -26,7 +26,7 @@ use tokio::time::{Instant, sleep};
 
 use self::fs_shell::FsShell;
 use self::hdfs::{RunningHdfs, describe};
-use self::planner::{Listings, Pattern, Plan, Removal, RemovalKind, Step};
+use self::planner::{Action, Listings, Pattern, Plan, Removal, RemovalKind, Step};
 use self::search::{Accident, search};
 use super::console::{Consent, say};
 use super::point::{RestorePoint, format_ranges};
@@ -79,7 +79,7 @@ impl Recovery<'_> {
             report::print_candidates(&choice.candidates, &self.search_command());
             return Ok(ToolExit::Found);
         }
-        choice.left_out.iter().for_each(report::print_left_out);
+        report::print_left_out(&choice);
         let is_latest = edits.timeline() == restorer.end().0;
         if !is_latest {
             say("These operations are in an earlier timeline, so a restore may have undone them.");
@@ -151,6 +151,12 @@ impl Recovery<'_> {
         let lock = self.apply.map(|_| fs_shell::lock(hdfs.client.address())).transpose()?;
         let (files, snapshots) = (Listings::new(hdfs), hdfs.snapshots(operations).await?);
         let plan = planner::plan(edits, &files, &snapshots, pattern, operations).await?;
+        if plan.inventory.items.0.is_empty() && plan.inventory.count_missing() == 0 {
+            say(
+                "No matching path existed before these operations. To see older operations, add --all.",
+            );
+            return Ok(ToolExit::Found);
+        }
         self.print_plan(&plan, accident, *is_archived && *has_all_edits);
         let steps = &plan.placement.steps;
         let dfsadmin = format!("hdfs dfsadmin -fs {}", quote(&cluster.uri()));
@@ -220,7 +226,8 @@ impl Recovery<'_> {
             let (conf, namenode) = (self.site.conf()?, hdfs.client.address());
             shell = Some(FsShell::open(self.hdfs_program, conf, namenode, lock, entries).await?);
         }
-        let paths = counted(steps.len(), "path");
+        let is_content = |step: &&Step| matches!(step.action, Action::Move | Action::Copy);
+        let paths = counted(steps.iter().filter(is_content).count(), "path");
         consent.confirm(&format!("Recover {paths}?"))?;
         let failures = apply::run(files, shell.as_ref(), steps, consent.is_forced).await;
         let failures = failures.map_err(|error| anyhow!(describe(&error)));
@@ -237,8 +244,9 @@ impl Recovery<'_> {
                 "The recovery has finished, with the problems that are listed above.".to_owned()
             }
             (_, false) => format!(
-                "Not recovered: {failures} of {paths}. Fix the problems above, and run this command \
-                 again. To accept incomplete copies, add --force."
+                "Not recovered: {}. Fix the problems above, and run this command again. To accept \
+                 incomplete copies, add --force.",
+                counted(failures, "path")
             ),
         });
         Ok(failures == 0)

@@ -88,7 +88,7 @@ pub(super) fn describe(error: &anyhow::Error) -> String {
 }
 
 /// The planner writes the root directory as the empty string.
-fn or_root(path: &str) -> &str {
+pub(super) fn or_root(path: &str) -> &str {
     if path.is_empty() { "/" } else { path }
 }
 

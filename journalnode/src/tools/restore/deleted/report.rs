@@ -6,7 +6,9 @@ use hadoop_common::internal::{counted, quote};
 use hadoop_common::tools::time::utc;
 use itertools::Itertools;
 
-use super::planner::{Action, Inventory, Pattern, Placement, Removal, RemovalKind, Step};
+use super::planner::{
+    Action, Choice, Inventory, Item, Pattern, Placement, Removal, RemovalKind, Step,
+};
 use crate::archive::Change;
 use crate::tools::restore::console::{say, size, time_and_age};
 use crate::tools::restore::point::format_ranges;
@@ -45,13 +47,25 @@ pub(super) fn print_candidates(candidates: &[Vec<Removal>], command: &str) {
     }
 }
 
-pub(super) fn print_left_out(Removal { txid, change, kind, .. }: &Removal) {
-    say(match kind {
-        RemovalKind::Moved => {
-            format!("{change}, and stays there. To move it back, add {txid} to --only.")
-        }
-        _ => format!("{change} earlier, and is left out. To recover it, add {txid} to --only."),
-    });
+/// Prints the operations that the recovery does not undo.
+pub(super) fn print_left_out(Choice { left_out, creations, .. }: &Choice) {
+    for Removal { txid, change, kind, .. } in left_out {
+        let reason = match kind {
+            RemovalKind::Moved => "a job has probably made this move",
+            RemovalKind::Scratch => "jobs use such names for temporary files",
+            _ => "this happened before the accident",
+        };
+        say(format_args!(
+            "Left out, because {reason}: {change}. To include it, add {txid} to --only."
+        ));
+    }
+    if let Some((first, last)) = creations.first().zip(creations.last()) {
+        say(format_args!(
+            "Not checked: whether {} overwrote older files. To find out, use --only {}.",
+            counted(creations.len(), "new file"),
+            format_ranges(&[*first..=*last])
+        ));
+    }
 }
 
 pub(super) fn print_placement(Placement { steps, recovered, diversion }: &Placement) {
@@ -90,7 +104,7 @@ fn print_step(step: &Step) {
             format!("A snapshot contains {path} ({amount}). It can be copied {place}.")
         }
         Action::Copy => format!(
-            "{path} was moved, but cannot be moved back as it is. It can be copied {place} from {from} ({amount})."
+            "{path} was moved, but cannot be moved back as it is. It can be copied {place} from {from} or from snapshots ({amount})."
         ),
         Action::CopyParent => {
             format!("The directory {to} has to be created, with the attributes of {from}.")
@@ -114,7 +128,8 @@ pub(super) fn print_sources(inventory: &Inventory) {
         sources.filter_map(|one| Some((one.snapshot.as_ref()?, one.is_unchecked))).collect();
     for (snapshot, is_unchecked) in snapshots {
         say(format_args!(
-            "The snapshot {} dates from {}. Files that were open at that time may be truncated.",
+            "The snapshot {} dates from {}. Files that were open at that time may be truncated. Of later \
+             changes to attributes, only those of owners, permissions and ACLs are applied.",
             quote(&snapshot.path()),
             utc(snapshot.created_ms)
         ));
@@ -127,6 +142,13 @@ pub(super) fn print_sources(inventory: &Inventory) {
     print_list(
         "These files grew after the snapshot. Their beginning comes back, but the rest CANNOT BE RECOVERED:",
         inventory.incomplete_files(),
+    );
+    let has_changed = |item: &Item| {
+        !item.is_parent && item.source.as_ref().is_some_and(|one| one.has_later_changes)
+    };
+    print_list(
+        "These paths were written or given other permissions after the accident, and keep those changes:",
+        inventory.items.0.iter().filter(|(_, item)| has_changed(item)).map(|(path, _)| path),
     );
     print_list(
         "These paths are newer than the accident, and stay where they are:",
@@ -168,13 +190,19 @@ pub(super) fn print_no_match(text: &str, pattern: &Pattern, has_gaps: bool, has_
 /// later operation and every snapshot.
 pub(super) fn print_losses(inventory: &Inventory, is_certain: bool) {
     say(
-        "These paths are neither in the trash nor in a snapshot, and CANNOT BE RECOVERED while HDFS runs:",
+        "Neither the trash nor a snapshot has these paths as they were, so they CANNOT BE RECOVERED while HDFS runs:",
     );
     for (path, item) in inventory.losses() {
-        let doubt = if item.is_uncertain { " (overwritten, if it existed before)" } else { "" };
+        let doubt = match &item.remains {
+            Some(file) => format!(" (some of its data may be in {})", quote(file)),
+            None if item.is_uncertain => " (overwritten, if it existed before)".to_owned(),
+            None => String::new(),
+        };
         say(format_args!("  {}: {}{doubt}", item.txid, quote(path)));
     }
-    if is_certain && inventory.losses().any(|(_, item)| !item.is_uncertain) {
+    if is_certain
+        && inventory.losses().any(|(_, item)| !item.is_uncertain && item.remains.is_none())
+    {
         say("THE DATA IS PROBABLY GONE.");
     }
 }

@@ -10,7 +10,7 @@ use itertools::Itertools;
 use md5::{Digest, Md5};
 
 use super::fs_shell::{FilePair, FsShell};
-use super::hdfs::{RunningHdfs, TreeEntry, describe, for_all, for_all_shown};
+use super::hdfs::{RunningHdfs, TreeEntry, describe, for_all, for_all_shown, or_root};
 use super::mirror::Mirror;
 use super::planner::{Entry, Listings, STAGING_PREFIX, Step};
 use crate::archive::{common_ancestor, lineage, split_path};
@@ -110,7 +110,7 @@ impl<'a> Staging<'a> {
             }
         }
         problems.values().flatten().for_each(say);
-        for_all(&self.directories, async |one| self.remove_if_empty(one).await).await?;
+        self.clean_up().await?;
         Ok(problems.len())
     }
 
@@ -202,12 +202,27 @@ impl<'a> Staging<'a> {
         )
     }
 
-    async fn remove_if_empty(&self, directory: &str) -> Result<()> {
-        match self.hdfs.client.list(directory, "").await?.is_empty() {
-            true => self.hdfs.client.delete_file(directory).await?,
-            false => say(format_args!("The incomplete copies are in {}.", quote(directory))),
-        }
-        Ok(())
+    /// Removes the empty staging directories, and names the others, including those of other attempts.
+    async fn clean_up(&self) -> Result<()> {
+        let (client, mirror) = (&self.hdfs.client, mirror_directory(self.steps));
+        let remove_if_empty =
+            async |directory: &String| match client.list(directory, "").await?.is_empty() {
+                true => Ok(client.delete_file(directory).await?),
+                false => Ok(()),
+            };
+        for_all(&self.directories, remove_if_empty).await?;
+        let parents =
+            self.directories.iter().chain([&mirror]).map(|one| split_path(one).0).unique();
+        let list = async |parent: &str| {
+            for left in client.list(or_root(parent), STAGING_PREFIX).await? {
+                say(format_args!(
+                    "There are incomplete copies in {}.",
+                    quote(&format!("{parent}/{}", left.name))
+                ));
+            }
+            Ok(())
+        };
+        for_all(parents, list).await.map(drop)
     }
 
     fn note(&self, problems: &mut Problems, item: &Item<'_>, text: &str) {

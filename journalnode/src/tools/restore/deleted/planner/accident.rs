@@ -1,10 +1,13 @@
 //! Finds the operations that removed what a pattern matches, and decides which were the accident.
 
+use std::cmp::Reverse;
 use std::collections::HashSet;
 use std::ops::{ControlFlow, RangeInclusive};
 
+use itertools::Itertools;
+
 use super::pattern::{Pattern, Relation};
-use crate::archive::{Change, Edit, Effect, is_within, lineage, split_path};
+use crate::archive::{Change, Edit, Effect, PathMap, is_within, lineage, split_path};
 use crate::types::TxId;
 
 /// Operations that are further apart are never part of one accident.
@@ -13,11 +16,11 @@ const ACCIDENT_GAP_MS: u64 = 300_000;
 /// Operations that are further apart may come from different commands.
 const COMMAND_GAP_MS: u64 = 30_000;
 
-/// Each rename of Hadoop 2 may add a possibility for the earlier path of a file.
-const MAX_EARLIER_PATHS: usize = 16;
-
 /// The name prefix of the directories in which `--apply` prepares its copies.
 pub(crate) const STAGING_PREFIX: &str = ".journalnode-recovery-";
+
+/// `hdfs dfs -put` and `-cp` append this to the name of a file until the file is complete.
+const UPLOAD_SUFFIX: &str = "._COPYING_";
 
 /// The name prefixes of the scratch directories of Hive, Spark, MapReduce, Impala and DistCp.
 const SCRATCH_PREFIXES: [&str; 8] = [
@@ -48,6 +51,8 @@ pub(crate) enum RemovalKind {
     Deleted,
     Moved,
     Overwritten,
+    /// The path was deleted, but has a name that jobs use for temporary files.
+    Scratch,
 }
 
 /// The result of a search. All lists of operations are in transaction order.
@@ -58,6 +63,8 @@ pub(crate) struct Choice {
     pub(crate) candidates: Vec<Vec<Removal>>,
     /// The operations from the same time that are not part of the accident.
     pub(crate) left_out: Vec<Removal>,
+    /// The transactions that have created matching files, which may have overwritten older files.
+    pub(crate) creations: Vec<TxId>,
 }
 
 /// A search through one timeline, from its newest edit backwards.
@@ -66,9 +73,17 @@ pub(crate) struct Search<'a> {
     only: &'a [RangeInclusive<TxId>],
     /// The removals, the newest first.
     found: Vec<Removal>,
-    /// A creation, until an older edit shows whether it has overwritten a file, and the paths that such
-    /// a file may have had before the last edit seen.
-    creation: Option<(Removal, Vec<String>)>,
+    /// The latest creation of each matching file, until an older edit shows whether it has overwritten
+    /// a file. The log does not say so itself.
+    creations: PathMap<Removal>,
+    /// The overwrites that only a wildcard matches. Jobs overwrite files all the time, so these do not
+    /// end the search for a deletion.
+    overwrites: Vec<Removal>,
+    scratch: Vec<Removal>,
+    /// The last file that `hdfs dfs -put` has completed.
+    uploaded: Option<String>,
+    /// The deletions with which `hdfs dfs -put -f` has made room for a file.
+    replacements: HashSet<TxId>,
     snapshots: Vec<TxId>,
     /// The number of removals in the latest run of operations, once that run is complete.
     latest: Option<usize>,
@@ -81,7 +96,11 @@ impl<'a> Search<'a> {
             pattern,
             only,
             found: Vec::new(),
-            creation: None,
+            creations: PathMap::default(),
+            overwrites: Vec::new(),
+            scratch: Vec::new(),
+            uploaded: None,
+            replacements: HashSet::new(),
             snapshots: Vec::new(),
             latest: None,
         }
@@ -89,7 +108,7 @@ impl<'a> Search<'a> {
 
     /// Takes the next older edit. Breaks once older edits cannot change the choice.
     pub(crate) fn observe(&mut self, edit: &Edit) -> ControlFlow<()> {
-        self.settle_creation(edit);
+        self.settle_creations(edit);
         let is_over = match self.only {
             [] => self.found.last().is_some_and(|last| gap_ms(edit.at_ms, last) > ACCIDENT_GAP_MS),
             only => !self.found.is_empty() && only.iter().all(|range| edit.txid < *range.start()),
@@ -110,46 +129,80 @@ impl<'a> Search<'a> {
         &self.found
     }
 
-    /// Ends the search. A creation without an earlier history may have overwritten a file.
+    /// Ends the search. If nothing else was removed, the accident must have been an overwrite.
     pub(crate) fn finish(&mut self) {
         if self.found.is_empty() {
-            self.found.extend(self.creation.take().map(|(creation, _)| creation));
+            let overwrites = std::mem::take(&mut self.overwrites);
+            self.found = latest_run(overwrites);
+        }
+        if self.found.is_empty() {
+            self.found = latest_run(std::mem::take(&mut self.creations).0.into_values().collect());
         }
     }
 
-    fn settle_creation(&mut self, older: &Edit) {
-        let Some((creation, paths)) = self.creation.take() else { return };
-        let earlier: Option<Vec<_>> =
-            paths.into_iter().map(|path| earlier_paths(older, path)).collect();
-        // An earlier removal of the same path must not be found before the creation.
-        let is_removal =
-            earlier_paths(older, creation.path.clone()).is_some_and(|paths| paths.is_empty());
-        match earlier
-            .map(|paths| Vec::from_iter(paths.into_iter().flatten().take(MAX_EARLIER_PATHS)))
-        {
-            Some(paths) if paths.is_empty() => {}
-            Some(paths) if !is_removal => self.creation = Some((creation, paths)),
-            _ => self.found.push(creation),
+    fn settle_creations(&mut self, older: &Edit) {
+        let (mut existed, mut gone) = (Vec::new(), None);
+        match &older.effect {
+            Effect::Changed(Change::Created(path) | Change::Truncated(path))
+            | Effect::Written(path) => existed.push(path.clone()),
+            Effect::Changed(Change::Deleted(path)) | Effect::DirectoryMade(path) => {
+                gone = Some(path)
+            }
+            Effect::Changed(Change::Renamed(from, to) | Change::Replaced(from, to)) => {
+                let inside = format!("{}/{}", to.trim_end_matches('/'), split_path(from).1);
+                existed.extend(
+                    [to.clone()].into_iter().chain(older.may_move_inside.then_some(inside)),
+                );
+                // The file that the operator has named may have come with its directory.
+                let below = self.creations.within(to).map(|(path, _)| path).take(1);
+                existed.extend(below.filter(|path| self.pattern.is_exactly(path)).cloned());
+                gone = Some(from);
+            }
+            _ => {}
+        }
+        for path in existed {
+            self.creations.0.remove(&path).into_iter().for_each(|creation| self.add(creation));
+        }
+        if let Some(path) = gone {
+            self.creations.delete(path);
+        }
+    }
+
+    fn add(&mut self, removal: Removal) {
+        let is_by_wildcard = self.only.is_empty() && !self.pattern.is_exactly(&removal.path);
+        match removal.kind {
+            RemovalKind::Overwritten if is_by_wildcard && self.latest.is_some() => {}
+            RemovalKind::Overwritten if is_by_wildcard => self.overwrites.push(removal),
+            RemovalKind::Scratch => self.scratch.push(removal),
+            _ => self.found.push(removal),
         }
     }
 
     fn record(&mut self, edit: &Edit, change: &Change) {
-        let is_selected = self.only.iter().any(|range| range.contains(&edit.txid));
-        if !is_selected && !self.only.is_empty() {
+        let Edit { txid, at_ms, .. } = *edit;
+        if !self.only.is_empty() && !self.only.iter().any(|range| range.contains(&txid)) {
             return;
         }
-        let is_named = self.is_named(edit.txid);
-        for (path, kind) in removed_paths(change) {
-            if !self.is_candidate(change, path, kind, is_named) {
-                continue;
+        match change {
+            Change::Renamed(from, to) if from.strip_suffix(UPLOAD_SUFFIX) == Some(to) => {
+                self.uploaded = Some(to.clone())
             }
+            Change::Deleted(path) if self.uploaded.as_ref() == Some(path) => {
+                _ = self.replacements.insert(txid)
+            }
+            _ => {}
+        }
+        for (path, kind) in removed_paths(change) {
+            let Some(kind) = self.classify(change, path, kind, self.is_named(txid)) else {
+                continue;
+            };
             let path = self.pattern.descend(path);
-            let removal =
-                Removal { txid: edit.txid, at_ms: edit.at_ms, change: change.clone(), kind, path };
+            let removal = Removal { txid, at_ms, change: change.clone(), kind, path };
             let may_be_first = matches!(change, Change::Created(_) | Change::Replaced(..));
-            match kind == RemovalKind::Overwritten && may_be_first && !is_named {
-                true => self.creation = Some((removal.clone(), vec![removal.path])),
-                false => self.found.push(removal),
+            match kind == RemovalKind::Overwritten && may_be_first && self.only.is_empty() {
+                true if self.latest.is_some() && !self.pattern.is_exactly(&removal.path) => {}
+                true => drop(self.creations.0.insert(removal.path.clone(), removal)),
+                false => self.add(removal),
             }
         }
     }
@@ -159,17 +212,21 @@ impl<'a> Search<'a> {
         self.only.contains(&(txid..=txid))
     }
 
-    fn is_candidate(&self, change: &Change, path: &str, kind: RemovalKind, is_named: bool) -> bool {
+    /// Returns the kind of a removal; `None` if the removal is of no interest.
+    fn classify(
+        &self,
+        change: &Change,
+        path: &str,
+        kind: RemovalKind,
+        is_named: bool,
+    ) -> Option<RemovalKind> {
         let relation = self.pattern.relation(path);
         let is_snapshot = matches!(change, Change::SnapshotDeleted(_));
-        if relation == Relation::Outside
-            || is_snapshot && self.has_unspelled(path, |name| name == ".snapshot")
-        {
-            return false;
+        if is_snapshot && self.has_unspelled(path, |name| name == ".snapshot") {
+            return None;
         }
         let is_relevant = match (kind, relation) {
-            (RemovalKind::Overwritten, Relation::Above) => return false,
-            (RemovalKind::Overwritten, _) => self.pattern.is_exactly(path),
+            (_, Relation::Outside) | (RemovalKind::Overwritten, Relation::Above) => return None,
             (RemovalKind::Moved, Relation::Inside) => {
                 let stays = |to: &&String| self.pattern.relation(to) >= Relation::Inside;
                 self.pattern.is_content() && !change.paths().last().is_some_and(stays)
@@ -177,7 +234,13 @@ impl<'a> Search<'a> {
             (_, Relation::Inside) => self.pattern.is_content(),
             _ => true,
         };
-        is_named || is_relevant && !self.has_unspelled(path, is_scratch)
+        if is_named || is_relevant && !self.has_unspelled(path, is_scratch) {
+            return Some(kind);
+        }
+        let is_listed = kind == RemovalKind::Deleted
+            && relation == Relation::Match
+            && !path.contains(STAGING_PREFIX);
+        is_listed.then_some(RemovalKind::Scratch)
     }
 
     /// Whether `path` has a name of this kind that the pattern does not spell out.
@@ -192,28 +255,40 @@ impl<'a> Search<'a> {
         let literalness = |one: &Removal| self.pattern.literalness(&one.path);
         let most = latest.iter().map(literalness).max().unwrap_or(0);
         latest.retain(|one| literalness(one) == most || self.is_named(one.txid));
-        if self.only.is_empty() {
-            latest.truncate(self.count_since_snapshot(&latest));
-        }
         let mut left_out = self.extract_side_effects(&mut latest);
-        latest.reverse();
-        left_out.reverse();
-        let candidates = match self.only {
-            [] => group_by_command(latest),
-            _ => Vec::from_iter((!latest.is_empty()).then_some(latest)),
+        if !self.only.is_empty() {
+            latest.reverse();
+            left_out.reverse();
+            let candidates = Vec::from_iter((!latest.is_empty()).then_some(latest));
+            return Choice { candidates, left_out, creations: Vec::new() };
+        }
+        left_out.extend(self.extract_replaced_versions(&mut latest));
+        let is_near = |one: &&Removal| {
+            latest.first().zip(latest.last()).is_some_and(|(newest, oldest)| {
+                gap_ms(newest.at_ms, one).max(gap_ms(one.at_ms, oldest)) <= COMMAND_GAP_MS
+            })
         };
-        Choice { candidates, left_out }
+        left_out.extend(self.scratch.iter().filter(is_near).cloned());
+        left_out.sort_by_key(|one| one.txid);
+        let mut candidates = group_by_command(latest);
+        candidates.extend(group_by_command(latest_run(self.overwrites.clone())));
+        candidates.sort_by_key(|group| group[0].txid);
+        let creations = self.creations.0.values().map(|one| one.txid).sorted().collect();
+        Choice { candidates, left_out, creations }
     }
 
-    /// Counts the removals up to an earlier removal of the same path, if a snapshot lies between the
-    /// two. That snapshot preserves a state that the earlier removal had not damaged for long.
-    fn count_since_snapshot(&self, newest_first: &[Removal]) -> usize {
-        let Some(newest) = newest_first.first() else { return 0 };
-        let snapshot = self.snapshots.iter().find(|txid| **txid < newest.txid);
+    /// Extracts the uploads and overwrites that have replaced an earlier version of a removed file, if
+    /// a snapshot was taken after them.
+    fn extract_replaced_versions(&self, newest_first: &mut Vec<Removal>) -> Vec<Removal> {
+        let newest = newest_first.first().map(|newest| newest.txid);
+        let snapshot = self.snapshots.iter().find(|txid| Some(**txid) < newest);
         let newer = newest_first.partition_point(|one| Some(&one.txid) > snapshot);
-        let paths: HashSet<_> = newest_first[..newer].iter().map(|one| &one.path).collect();
-        let repeats = newest_first[newer..].iter().any(|one| paths.contains(&one.path));
-        if repeats { newer } else { newest_first.len() }
+        let paths: HashSet<_> = newest_first[..newer].iter().map(|one| one.path.clone()).collect();
+        let is_replacement = |one: &mut Removal| {
+            paths.contains(&one.path)
+                && (one.kind == RemovalKind::Overwritten || self.replacements.contains(&one.txid))
+        };
+        newest_first.extract_if(newer.., is_replacement).collect()
     }
 
     /// Extracts the moves next to deletions, which a job has probably made, and the operations inside
@@ -237,40 +312,12 @@ impl<'a> Search<'a> {
     }
 }
 
-/// Returns the paths that a file may have had before an edit, if it was at `path` afterwards. Returns
-/// `None` if the edit shows that there was such a file.
-fn earlier_paths(edit: &Edit, path: String) -> Option<Vec<String>> {
-    match &edit.effect {
-        Effect::Changed(Change::Renamed(from, to) | Change::Replaced(from, to))
-            if is_within(&path, to) =>
-        {
-            let rest = &path[to.trim_end_matches('/').len()..];
-            let inside = rest
-                .strip_prefix(&from[split_path(from).0.len()..])
-                .filter(|_| edit.may_move_inside);
-            let inside = inside.filter(|below| is_within(below, ""));
-            if rest.is_empty() || inside == Some("") {
-                return None;
-            }
-            let moved = [rest].into_iter().chain(inside).map(|below| format!("{from}{below}"));
-            Some(edit.may_move_inside.then(|| path.clone()).into_iter().chain(moved).collect())
-        }
-        Effect::Changed(Change::Created(made) | Change::Truncated(made))
-        | Effect::Written(made)
-            if *made == path =>
-        {
-            None
-        }
-        Effect::Changed(
-            Change::Deleted(gone) | Change::Renamed(gone, _) | Change::Replaced(gone, _),
-        )
-        | Effect::DirectoryMade(gone)
-            if is_within(&path, gone) =>
-        {
-            Some(Vec::new())
-        }
-        _ => Some(vec![path]),
-    }
+/// Returns the removals since the last long pause, the newest first.
+fn latest_run(mut removals: Vec<Removal>) -> Vec<Removal> {
+    removals.sort_by_key(|one| Reverse(one.txid));
+    let mut runs =
+        removals.chunk_by(|later, earlier| gap_ms(earlier.at_ms, later) <= ACCIDENT_GAP_MS);
+    runs.next().unwrap_or_default().to_vec()
 }
 
 fn gap_ms(earlier_ms: Option<u64>, later: &Removal) -> u64 {
@@ -278,7 +325,7 @@ fn gap_ms(earlier_ms: Option<u64>, later: &Removal) -> u64 {
 }
 
 fn is_scratch(name: &str) -> bool {
-    name.ends_with("._COPYING_") || SCRATCH_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
+    name.ends_with(UPLOAD_SUFFIX) || SCRATCH_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
 }
 
 fn removed_paths(change: &Change) -> Vec<(&str, RemovalKind)> {
@@ -294,10 +341,10 @@ fn removed_paths(change: &Change) -> Vec<(&str, RemovalKind)> {
 }
 
 /// One command removes different paths of the same depth in the same way, and without a pause.
-fn group_by_command(removals: Vec<Removal>) -> Vec<Vec<Removal>> {
+fn group_by_command(newest_first: Vec<Removal>) -> Vec<Vec<Removal>> {
     let (mut groups, mut paths) = (Vec::<Vec<Removal>>::new(), HashSet::new());
     let shape = |one: &Removal| (one.kind, one.path.matches('/').count());
-    for next in removals {
+    for next in newest_first.into_iter().rev() {
         let continues = groups.last().and_then(|group| group.last()).is_some_and(|last| {
             shape(last) == shape(&next)
                 && gap_ms(last.at_ms, &next) <= COMMAND_GAP_MS

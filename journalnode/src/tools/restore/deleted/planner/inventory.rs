@@ -23,6 +23,8 @@ pub(crate) struct Source {
     pub(crate) later_access: Vec<AccessChange>,
     /// Whether the file has grown between the snapshot and the accident.
     pub(crate) is_incomplete: bool,
+    /// Whether the file was written, or its access was changed, between the accident and the source.
+    pub(crate) has_later_changes: bool,
     /// Whether the archive lacks the edits that followed the snapshot.
     pub(crate) is_unchecked: bool,
 }
@@ -38,6 +40,8 @@ pub(crate) struct Item {
     /// Whether the entry may not have existed. The edit log does not show whether a new file has
     /// overwritten an old one.
     pub(crate) is_uncertain: bool,
+    /// For a file without a source, a file that has some of its data.
+    pub(crate) remains: Option<String>,
     /// Whether the entry is a directory whose entries are all known, although it has no source.
     is_known_directory: bool,
     /// Whether the source is in the namespace and has gained nothing, so that it can be moved back.
@@ -205,6 +209,7 @@ impl<'a, F: Files> Surveyor<'a, F> {
             is_parent: false,
             source: None,
             is_uncertain: false,
+            remains: None,
             is_known_directory: false,
             is_movable: false,
         };
@@ -221,6 +226,7 @@ impl<'a, F: Files> Surveyor<'a, F> {
                     is_parent: true,
                     source: self.source(id, removal).await?,
                     is_uncertain: false,
+                    remains: None,
                     is_known_directory: true,
                     is_movable: false,
                 };
@@ -257,12 +263,33 @@ impl<'a, F: Files> Surveyor<'a, F> {
             txid: removal.txid,
             is_parent: false,
             is_uncertain: self.history.inode(id).origin == Origin::Uncertain,
+            remains: if source.is_none() { self.remains(id, removal).await? } else { None },
             is_known_directory: self.history.inode(id).origin == Origin::NewDirectory,
             is_movable: self.is_movable(path, source.as_ref()).await?,
             source,
         };
         self.inventory.items.0.insert(path.to_owned(), item);
         Ok(())
+    }
+
+    /// Finds the target of a concatenation, or the oldest version of a file that was truncated.
+    async fn remains(&self, id: InodeId, removal: &Removal) -> Result<Option<String>> {
+        if let Change::Merged(_, target) = &removal.change {
+            return Ok(Some(target.clone()));
+        }
+        let is_truncated = !self.history.inode(id).truncations.is_empty();
+        for location in self
+            .views
+            .iter()
+            .rev()
+            .filter(|_| is_truncated)
+            .filter_map(|view| self.locate(view, id))
+        {
+            if self.files.find(&location).await?.is_some_and(|status| status.length > 0) {
+                return Ok(Some(location));
+            }
+        }
+        Ok(None)
     }
 
     /// Whether a source is in the namespace, and contains only what belongs at `path`.
@@ -330,6 +357,12 @@ impl<'a, F: Files> Surveyor<'a, F> {
                 snapshot: view.snapshot.clone(),
                 later_access: access.map(|(_, change)| change.clone()).collect(),
                 is_incomplete: !is_later && (is_open || inode.writes.iter().any(is_between)),
+                has_later_changes: is_later
+                    && inode
+                        .writes
+                        .iter()
+                        .chain(inode.access.iter().map(|(txid, _)| txid))
+                        .any(is_between),
                 is_unchecked,
             }));
         }

@@ -28,7 +28,7 @@ pub(crate) use self::accident::{Choice, Removal, RemovalKind, STAGING_PREFIX, Se
 pub(crate) use self::files::{Files, Listings, Snapshot};
 use self::history::History;
 use self::inventory::Surveyor;
-pub(crate) use self::inventory::{Inventory, Source};
+pub(crate) use self::inventory::{Inventory, Item, Source};
 pub(crate) use self::pattern::Pattern;
 pub(crate) use self::placement::{Action, Entry, Placement, Step};
 pub(crate) use self::window::Edits;

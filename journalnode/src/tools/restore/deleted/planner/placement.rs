@@ -11,6 +11,9 @@ use super::files::{Files, Listings};
 use super::inventory::{Inventory, Item, Source};
 use crate::archive::{is_within, lineage, recovered_path, split_path};
 
+/// The mode of a directory whose old attributes are unknown.
+const PRIVATE: u32 = 0o700;
+
 /// The steps of a recovery. A step comes after the step that creates its parent directory.
 #[derive(Debug, Default)]
 pub(crate) struct Placement {
@@ -136,8 +139,8 @@ struct Attempt<'a, F> {
     placement: Placement,
     /// A path that is in use by something else.
     conflict: Option<String>,
-    /// A path whose new content would be mixed with recovered files. That does no harm if the tree is
-    /// complete already.
+    /// A path whose new content would be mixed with recovered files, or that would protect them less.
+    /// That does no harm if the tree is complete already.
     mixture: Option<String>,
     /// Whether the current directory is in an encryption zone that the recovery creates. HDFS cannot
     /// move a file into another zone.
@@ -168,7 +171,9 @@ impl<'a, F: Files> Attempt<'a, F> {
         };
         self.place_children("", parent).await?;
         let has_work = !self.placement.steps.is_empty();
-        Ok(self.conflict.take().or(self.mixture.take().filter(|_| has_work)))
+        let mixture = self.mixture.take().filter(|_| has_work || self.conflict.is_some());
+        // An ancestor of the root must get the new name, or it would stay in the way.
+        Ok(mixture.into_iter().chain(self.conflict.take()).min_by_key(String::len))
     }
 
     fn target(&self, path: &str) -> String {
@@ -196,7 +201,7 @@ impl<'a, F: Files> Attempt<'a, F> {
         match (occupant, self.tree.wanted.contains_key(path)) {
             (None, false) => {}
             (None, true) => self.fill(path, parent).await?,
-            (Some(_), false) if item.is_parent => {}
+            (Some(_), false) if item.is_parent => _ = self.place_children(path, parent).await?,
             (Some(_), false) => drop(self.mixture.get_or_insert_with(|| path.to_owned())),
             (Some(occupant), true) => {
                 let steps_before = self.placement.steps.len();
@@ -230,9 +235,12 @@ impl<'a, F: Files> Attempt<'a, F> {
         let is_alike = match &item.source {
             _ if is_same || !occupant.is_directory() => is_same,
             Some(source) => self.files.files.protects_like(to, source).await?,
-            None => true,
+            // The directory that was here may have been private.
+            None => occupant.mode() == PRIVATE,
         };
-        if !is_alike {
+        if !is_alike && item.is_parent && occupant.is_directory() {
+            self.mixture.get_or_insert_with(|| path.to_owned());
+        } else if !is_alike {
             return Ok(false);
         }
         if is_same || item.is_parent {
@@ -247,8 +255,8 @@ impl<'a, F: Files> Attempt<'a, F> {
         }
         let is_copied_zone = self.creates_zone(path).await?;
         let has_own_entries = self.place_inside(path, Parent::Exists, is_copied_zone).await?;
-        let is_private = status.is_none() && occupant.mode() == 0o700;
-        Ok(has_same_time || is_private || status.is_some() && has_own_entries)
+
+        Ok(has_same_time || status.is_none() || has_own_entries)
     }
 
     /// Adds the steps for an entry whose target is free.

@@ -92,6 +92,21 @@ async fn reported_accidents_are_undone() {
         ("create /d/t/1; snapshot /d; create /d/t/2; mark; rm /d/t", "/d/t", "/d/t/1 lost:/d/t/2"),
         ("create /d/t/1; snapshot /d; archive; mark; rm /d/t", "/d/t", "/d/t/1"),
         (
+            "create /d/a; create /d/b; snapshot /d; archive; mark; create /d/a; create /d/b",
+            "/d/*",
+            "/d.recovered/a=/d/a /d.recovered/b=/d/b",
+        ),
+        (
+            "create /d/a; create /d/b; snapshot /d; mark; create /d/a; rm /d/b",
+            "/d/*",
+            "2 candidates",
+        ),
+        (
+            "create /d/a; mark; trash /d/a; snapshot /d; create /d/a; trash /d/a",
+            "/d/*",
+            "2 candidates",
+        ),
+        (
             "create /d/t/1; snapshot /d; mark; rm /d/t; create /d/t/2; rm /d/t",
             "/d/t",
             "2 candidates",
@@ -105,6 +120,16 @@ async fn reported_accidents_are_undone() {
             );
         }
     }
+}
+
+#[tokio::test]
+async fn a_file_does_not_go_back_into_a_directory_that_may_protect_it_less() {
+    let mut hdfs = Namespace::new(false);
+    hdfs.run("create /s/f; trash /s/f");
+    let accident = choose(&hdfs, "/s/f", &[]).remove(0);
+    hdfs.run("rm /s; mkdir /s");
+    let steps = plan_for(&hdfs, "/s/f", &accident).await.placement.steps;
+    assert!(steps.len() == 2 && steps.iter().all(|step| step.to.starts_with("/s.recovered-")));
 }
 
 #[tokio::test]
