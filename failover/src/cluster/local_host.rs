@@ -14,7 +14,7 @@ use hadoop_common::internal::cluster::{AccessResult, HostFaults, JournalAccess, 
 use hadoop_common::internal::task;
 use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_ipc::client::Identity;
-use hadoop_ipc::net::resolve;
+use hadoop_ipc::net::{has_lookup_failed, resolve};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 
@@ -102,8 +102,11 @@ impl LocalHost {
 
 async fn unresolved_name(nodes: &[HostPort]) -> Option<Text> {
     let lookups = join_all(nodes.iter().map(|node| resolve(&node.host, node.port)));
-    let missing = timeout(STEP_TIMEOUT, lookups).await.ok()?.iter().position(|lookup| {
-        lookup.as_ref().is_err_and(|error| error.kind() == ErrorKind::NotFound)
-    })?;
+    let missing = timeout(STEP_TIMEOUT, lookups).await.ok()?.iter().zip(nodes).position(
+        |(lookup, node)| {
+            lookup.as_ref().is_err_and(|error| error.kind() == ErrorKind::NotFound)
+                || has_lookup_failed(&node.host)
+        },
+    )?;
     Some(nodes[missing].host.as_str().into())
 }

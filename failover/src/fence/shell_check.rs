@@ -129,7 +129,8 @@ impl CommandCheck<'_> {
 fn set_variable(name: &str) -> String {
     format!(
         "set {name} in the controller's environment, for example in /etc/default/zkfc-rs, and \
-         restart the controller. Its systemd unit does not read hadoop-env.sh"
+         restart the controller. Its systemd unit does not read hadoop-env.sh. `doctor` and \
+         `check-fence` see only their own environment, so export {name} for them too"
     )
 }
 

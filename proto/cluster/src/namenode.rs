@@ -3,7 +3,7 @@
 use std::io::ErrorKind;
 use std::time::Duration;
 
-use hadoop_common::internal::cluster::{NameNodeState, PollError, Polled, Text};
+use hadoop_common::internal::cluster::{NameNodeSettings, NameNodeState, PollError, Polled, Text};
 use serde_json::Value;
 
 use crate::poll_error::of_page;
@@ -90,7 +90,33 @@ impl NameNodePages {
         let nodes: Value = serde_json::from_str(&self.text(LIVE_NODES).await.ok()??).ok()?;
         let reports =
             |node: &&Value| node["lastContact"].as_u64() < Some(HEARTBEAT_TIMEOUT_SECONDS);
-        Some(nodes.as_object()?.values().filter(reports).count() as u64)
+        let is_in_service = |node: &&Value| node["adminState"] == "In Service";
+        Some(nodes.as_object()?.values().filter(reports).filter(is_in_service).count() as u64)
+    }
+
+    /// Reads the settings of the running process, which may differ from its site files. The NameNode
+    /// has copied the values for its nameservice to the keys without a suffix.
+    pub(crate) async fn settings(&self) -> Option<NameNodeSettings> {
+        for server in &self.servers {
+            let Ok(page) = self.http.page(&format!("{server}/conf?format=json")).await else {
+                continue;
+            };
+            let page: Value = serde_json::from_slice(&page).ok()?;
+            let value = |key: &str| {
+                let mut properties = page["properties"].as_array()?.iter();
+                Some(properties.find(|one| one["key"] == key)?["value"].as_str()?.trim())
+            };
+            let automatic = value("dfs.ha.automatic-failover.enabled");
+            let journal = value("dfs.namenode.shared.edits.dir")
+                .and_then(|uri| uri.strip_prefix("qjournal://"));
+            let journal_id =
+                journal.and_then(|uri| uri.split('/').nth(1)).filter(|id| !id.contains(['$', ',']));
+            return Some(NameNodeSettings {
+                has_automatic_failover: automatic.and_then(|text| text.to_lowercase().parse().ok()),
+                journal_id: journal_id.map(Into::into),
+            });
+        }
+        None
     }
 
     pub(crate) async fn role(&self) -> Polled<Option<NameNodeState>> {

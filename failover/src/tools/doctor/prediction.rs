@@ -2,8 +2,8 @@
 
 use hadoop_common::conf::HostPort;
 use hadoop_common::internal::cluster::{
-    AccessResult, EnsembleInfo, JournalNodeInfo, NameNodeInfo, NameNodeState, NameserviceInfo,
-    PollErrorKind, Readiness, ZooKeeperRole,
+    AccessResult, EnsembleInfo, JournalNodeInfo, Level, NameNodeInfo, NameNodeState,
+    NameserviceInfo, PollErrorKind, Readiness, ZooKeeperRole,
 };
 
 use super::fencing::AREA;
@@ -16,7 +16,12 @@ pub(super) fn check(
     info: &NameserviceInfo,
     ensemble: &EnsembleInfo,
 ) -> Vec<Finding> {
-    let Some(active) = info.active() else { return Vec::new() };
+    let Some(active) = info.active() else {
+        // With automatic failover, the row for the lock reports this.
+        let is_down = info.has_manual_failover() && info.verdict.level == Some(Level::Trouble);
+        let finding = Finding::bad(AREA, "manual failover", &info.verdict.headline, SEE_STATUS);
+        return Vec::from_iter(is_down.then_some(finding));
+    };
     if info.has_manual_failover() {
         return vec![manual_failover(info, active)];
     }
@@ -40,9 +45,11 @@ fn manual_failover(info: &NameserviceInfo, active: &NameNodeInfo) -> Finding {
     let subject = format!("failure of {}", active.id);
     let margin = &info.verdict.margins.namenodes;
     match (has_journal_quorum(info, |_| true), margin.spare) {
-        (Some(true), Some(1..)) => {
-            Finding::good(AREA, subject, "failover is manual; a standby is ready to be made active")
-        }
+        (Some(true), Some(1..)) => Finding::good(
+            AREA,
+            subject,
+            "failover is manual; a standby is ready, if its host reaches the JournalNodes",
+        ),
         (Some(false), _) | (_, Some(..1)) => {
             Finding::bad(AREA, subject, &info.verdict.sentence, SEE_STATUS)
         }
@@ -88,6 +95,10 @@ fn unchecked_condition(info: &NameserviceInfo, active: &NameNodeInfo) -> Option<
         || active.controller.has_self_fencing() == Some(true);
     if !can_fence {
         Some("fencing works, but its controller reports no complete fencing test")
+    } else if standbys(info)
+        .all(|node| node.controller.host_faults.has_majority(AccessResult::Unknown))
+    {
+        Some("it can read the journal, but a test download on its host has failed")
     } else if !standbys(info).any(|node| node.progress.is_ok()) {
         Some("it follows the edit log, but its web server could not be read")
     } else {

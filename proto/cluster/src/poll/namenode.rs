@@ -175,14 +175,15 @@ impl NameNodePoller {
     }
 
     async fn progress(&self, web: Polled<PolledPages>) -> Polled<NameNodeProgress> {
-        let datanodes = async {
+        let large_pages = async {
             if web.is_ok() && self.reader == Reader::Tool {
-                self.pages.datanodes().await
+                tokio::join!(self.pages.datanodes(), self.pages.settings())
             } else {
-                None
+                (None, None)
             }
         };
-        let (identity, datanodes) = tokio::join!(self.identity(web.is_ok()), datanodes);
+        let (identity, (datanodes, settings)) =
+            tokio::join!(self.identity(web.is_ok()), large_pages);
         let NameNodeIdentity { cluster_id, major_version } = identity.unwrap_or_default();
         let PolledPages { figures, block_pool_id, idle_ms, .. } = web?;
         Ok(NameNodeProgress {
@@ -195,6 +196,7 @@ impl NameNodePoller {
             major_version,
             idle_ms,
             datanodes,
+            settings: settings.unwrap_or_default(),
             ..NameNodeProgress::default()
         })
     }

@@ -36,7 +36,8 @@ pub use journal::{
 };
 pub use namenode::{
     Condition, ControllerInfo, Health, Implementation, NameNodeInfo, NameNodeProgress,
-    NameNodeState, Readiness, SafeMode, SafeModeCause, SelfFencing, ServiceCheck, Stall, StallSign,
+    NameNodeSettings, NameNodeState, Readiness, SafeMode, SafeModeCause, SelfFencing, ServiceCheck,
+    Stall, StallSign,
 };
 pub use nameservice::{ClusterInfo, ForeignKind, ForeignNameservice, NameserviceInfo};
 pub(crate) use poll_error::is_restricted;

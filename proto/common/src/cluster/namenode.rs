@@ -306,8 +306,20 @@ pub struct NameNodeProgress {
     pub idle_ms: Option<u64>,
     /// The last transaction and the time of the NameNode's own newest fsimage.
     pub own_checkpoint: Option<(u64, u64)>,
-    /// The number of DataNodes that have sent a heartbeat lately. Only the tools read it.
+    /// The number of DataNodes that are in service and have sent a heartbeat lately. Only the tools
+    /// read it.
     pub datanodes: Option<u64>,
+    /// The settings with which the NameNode was started. Only the tools read them.
+    pub settings: NameNodeSettings,
+}
+
+/// The settings that a standby must share with the active NameNode.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct NameNodeSettings {
+    /// The value of `dfs.ha.automatic-failover.enabled`.
+    pub has_automatic_failover: Option<bool>,
+    /// The journal ID in `dfs.namenode.shared.edits.dir`.
+    pub journal_id: Option<Text>,
 }
 
 /// The implementation of a JournalNode or a controller.

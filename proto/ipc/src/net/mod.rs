@@ -66,6 +66,12 @@ pub async fn resolve(host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
     Ok(Destination::look_up(host, port).await?.addresses().to_vec())
 }
 
+/// Whether the last finished lookup of `host` has failed. [`resolve`] then returns the last known
+/// addresses, which a JVM on this host does not have.
+pub fn has_lookup_failed(host: &str) -> bool {
+    resolver::SYSTEM.has_failed(host)
+}
+
 /// Connects to several servers in parallel until one responds. The next server is tried after 250
 /// ms, or as soon as an attempt fails.
 pub async fn connect_any(

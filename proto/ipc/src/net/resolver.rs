@@ -66,6 +66,8 @@ struct Name {
     lookup: Option<Lookup>,
     /// Whether the last lookup failed temporarily or took longer than [`REFRESH_TIMEOUT`].
     is_slow: bool,
+    /// Whether the last lookup returned no address.
+    has_failed: bool,
     used: Instant,
 }
 
@@ -159,6 +161,10 @@ impl Resolver {
         Ok((addresses, first))
     }
 
+    pub(super) fn has_failed(&self, name: &str) -> bool {
+        self.names().get(name).is_some_and(|name| name.has_failed)
+    }
+
     /// Records that a server accepted a connection at this address.
     pub(super) fn remember(&self, name: &str, address: SocketAddr) {
         if let Some(name) = self.names().get_mut(name) {
@@ -220,13 +226,21 @@ fn forget_one(names: &mut HashMap<String, Name>) {
 
 impl Name {
     fn new(now: Instant) -> Self {
-        Self { known: Vec::new(), reached: Vec::new(), lookup: None, is_slow: false, used: now }
+        Self {
+            known: Vec::new(),
+            reached: Vec::new(),
+            lookup: None,
+            is_slow: false,
+            has_failed: false,
+            used: now,
+        }
     }
 
     /// Records the result of a lookup. Logs when lookups become slow, and when they recover.
     fn note(&mut self, name: &str, found: &Found) {
         let took = self.lookup.take().map_or(Duration::ZERO, |lookup| lookup.begun.elapsed());
         let is_slow = matches!(found, Err(TryAgain(_))) || took > REFRESH_TIMEOUT;
+        self.has_failed = found.is_err();
         let was_slow = std::mem::replace(&mut self.is_slow, is_slow);
         match found {
             Ok(addresses) => self.known.clone_from(addresses),

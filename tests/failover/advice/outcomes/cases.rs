@@ -40,6 +40,12 @@ pub(super) enum Case {
         port: u16,
     },
     Directory(Directory, State),
+    /// The standby is started with a wrong value, and the site files are corrected afterwards.
+    Setting {
+        key: &'static str,
+        wrong: &'static str,
+        right: &'static str,
+    },
 }
 
 impl Role {
@@ -70,6 +76,16 @@ pub(super) fn all() -> Vec<Case> {
         let states = [State::Empty, State::Foreign, State::Outdated, State::ReadOnly];
         cases.extend(states.map(|state| Case::Directory(directory, state)));
     }
+    cases.push(Case::Setting {
+        key: "dfs.ha.automatic-failover.enabled",
+        wrong: "false",
+        right: "true",
+    });
+    cases.push(Case::Setting {
+        key: "dfs.namenode.shared.edits.dir",
+        wrong: "qjournal://node1:8485;node2:8485;node3:8485/typo",
+        right: "qjournal://node1:8485;node2:8485;node3:8485/nsd1907",
+    });
     cases
 }
 
@@ -80,6 +96,8 @@ impl Case {
             Self::Port { from: Role::DataNode, to: Role::Standby, port: 8020 } => {
                 Duration::from_secs(185)
             }
+            // The restarted standby has to leave safe mode.
+            Self::Setting { .. } => Duration::from_secs(60),
             // The time in which a ZooKeeper session expires, and a failover follows.
             _ => Duration::from_secs(15),
         }
@@ -102,6 +120,7 @@ impl fmt::Display for Case {
         match self {
             Self::Port { from, to, port } => write!(f, "{from:?}-{to:?}-{port}"),
             Self::Directory(directory, state) => write!(f, "{directory:?}-{state:?}"),
+            Self::Setting { key, .. } => write!(f, "Setting-{key}"),
         }
     }
 }

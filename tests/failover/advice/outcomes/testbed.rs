@@ -98,6 +98,12 @@ impl Testbed {
         };
         match case {
             Case::Port { from, to, port } => self.block(&hosts(from), hosts(to), port, rejects),
+            Case::Setting { key, wrong, right } => {
+                self.console.set(key, wrong)?;
+                self.console
+                    .run(standby, "hdfs --daemon stop namenode && hdfs --daemon start namenode")?;
+                self.console.set(key, right)
+            }
             // A restart would make the active NameNode a standby.
             Case::Directory(Directory::Active, state) => self.change(active, NAME_DIR, state, None),
             Case::Directory(Directory::Standby, state) => {

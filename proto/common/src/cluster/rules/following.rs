@@ -38,8 +38,8 @@ pub(super) fn repair(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<S
         let (own, of_active) = situation.ns.missing_datanodes(node)?;
         return Some(advice(format!(
             "Only {own} of {of_active} DataNodes report to {id}, so {id} could not serve most \
-             files. Check that the DataNodes' site files list {}, and that no firewall blocks \
-             that address.",
+             files. Check that the DataNodes' site files list {}, that no firewall blocks that \
+             address, and that dfs.hosts.exclude of {id} does not list them.",
             brief(&node.address)
         )));
     };

@@ -26,6 +26,7 @@ impl HostFault {
 /// Returns the first fault. Faults that the poller sees too have rules of their own.
 pub(super) fn fault(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<HostFault> {
     storage(situation, node)
+        .or_else(|| settings(situation, node))
         .or_else(|| namespace::foreign(situation, node))
         .or_else(|| namespace::outdated(situation, node))
         .or_else(|| journal(situation, node))
@@ -54,6 +55,29 @@ fn storage(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<HostFault> 
 
 const MAKE_WRITABLE: &str = "Make the directory writable for the NameNode's user. If its file system \
                              has become read-only, the kernel log gives the reason";
+
+/// Compares the running processes, because the site files may have been corrected since.
+fn settings(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<HostFault> {
+    let own = node.known_progress().settings;
+    let of_active = situation.ns.active()?.known_progress().settings;
+    let difference = match own.journal_id.zip(of_active.journal_id) {
+        Some((own, of_active)) if own != of_active => format!(
+            "the journal {} instead of {} in dfs.namenode.shared.edits.dir",
+            brief(&own),
+            brief(&of_active)
+        ),
+        _ if own.has_automatic_failover == Some(false)
+            && of_active.has_automatic_failover == Some(true)
+            && !situation.ns.has_manual_failover() =>
+        {
+            "dfs.ha.automatic-failover.enabled set to false".to_owned()
+        }
+        _ => return None,
+    };
+    let why = format!("{} was started with {difference}", brief(&node.id));
+    let remedy = "Correct the site files on its host, and restart the NameNode";
+    Some(HostFault::new(node, why, remedy, situation.restart("namenode")))
+}
 
 fn journal(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<HostFault> {
     let (id, faults) = (brief(&node.id), &node.controller.host_faults);

@@ -227,3 +227,21 @@ fn a_cluster_with_manual_failover_can_be_healthy() {
     let with_controllers = judged(|ns| ns.is_failover_manual = true).verdict;
     assert!(!with_controllers.sentence.contains("manual"));
 }
+
+#[test]
+fn a_standby_that_was_started_with_other_settings_must_restart() {
+    let judge = |own: (bool, &str)| {
+        let ns = judged(|ns| {
+            for (index, (is_automatic, journal)) in [(true, "ns"), own].into_iter().enumerate() {
+                let settings = &mut progress(ns, index).settings;
+                settings.has_automatic_failover = Some(is_automatic);
+                settings.journal_id = Some(journal.into());
+            }
+        });
+        (ns.verdict.margins.namenodes.spare, commands(&ns.verdict).join(""))
+    };
+    let restart = "hdfs --daemon stop namenode && hdfs --daemon start namenode";
+    assert_eq!(judge((true, "ns")), (Some(1), String::new()));
+    assert_eq!(judge((false, "ns")), (Some(0), restart.to_owned()));
+    assert_eq!(judge((true, "typo")), (Some(0), restart.to_owned()));
+}

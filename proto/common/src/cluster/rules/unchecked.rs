@@ -49,7 +49,11 @@ const LOG_IN: &str = "This check requires a Kerberos ticket. Run kinit to obtain
 
 pub(super) fn list_all(cluster: &ClusterInfo, ns: &NameserviceInfo) -> Vec<Text> {
     let namenodes = NAMENODE_FACTS.iter().filter_map(|fact| of_namenodes(ns, fact));
-    let all = namenodes.chain(following(ns)).chain(fencing(ns)).chain(fencing_methods(ns));
+    let all = namenodes
+        .chain(following(ns))
+        .chain(hosts(ns))
+        .chain(fencing(ns))
+        .chain(fencing_methods(ns));
     let zookeeper = election(ns).into_iter().chain(ensemble(cluster));
     let zookeeper = zookeeper.filter(|_| !ns.has_manual_failover());
     all.chain(journalnodes(ns)).chain(zookeeper).map(Text::from).collect()
@@ -103,6 +107,18 @@ fn following(ns: &NameserviceInfo) -> Option<String> {
         let error = node.progress.as_ref().err().filter(|error| error.is_fault())?;
         let id = brief(&node.id);
         Some(format!("Whether {id} follows the edit log. Its web server has failed: {error}."))
+    })
+}
+
+/// Lists a standby's host that no controller checks, because failover is manual.
+fn hosts(ns: &NameserviceInfo) -> Option<String> {
+    let standby = ns.namenodes.iter().find(|node| node.is(NameNodeState::Standby))?;
+    ns.has_manual_failover().then(|| {
+        format!(
+            "Whether the host of {} can reach the JournalNodes. To check that, run this command on {} too.",
+            brief(&standby.id),
+            brief(host(&standby.address))
+        )
     })
 }
 
