@@ -105,7 +105,7 @@ impl FencingTests {
         match test.ok {
             Some(true) => info!("fencing test passed: {id} can be fenced"),
             None => {
-                info!("fencing test incomplete: it is unknown whether {id} can be fenced: {found}")
+                info!("fencing test incomplete: it is unknown whether {id} can be fenced: {found}");
             }
             Some(false) => warn!(
                 "fencing test failed: {id} CANNOT be fenced: {found}; run `zkfc-rs check-fence` for \

@@ -7,7 +7,7 @@ pub(super) const NAMESERVICES: &str = shared::NAMESERVICES;
 pub(super) const NAMENODES: &str = shared::HA_NAMENODES;
 pub(super) const NAMESERVICE_ID: &str = shared::NAMESERVICE_ID;
 pub(super) const NAMENODE_ID: &str = shared::HA_NAMENODE_ID;
-pub(crate) const AUTOMATIC_FAILOVER: &str = "dfs.ha.automatic-failover.enabled";
+pub(crate) const AUTOMATIC_FAILOVER: &str = shared::AUTOMATIC_FAILOVER;
 pub(super) const DEFAULT_FS: &str = "fs.defaultFS";
 
 pub(super) const RPC_ADDRESS: &str = shared::NAMENODE_RPC_ADDRESS;

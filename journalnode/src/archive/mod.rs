@@ -23,7 +23,6 @@ mod archiver;
 mod catalog;
 mod cloud;
 mod cluster;
-mod edit;
 mod edits;
 #[cfg(feature = "testing")]
 mod fuzzing;
@@ -41,7 +40,6 @@ mod timeline;
 
 pub(crate) use archiver::{Archiver, ArchiverOptions, JournalSource, Progress};
 pub(crate) use cluster::{Cluster, ClusterNameNode};
-pub(crate) use edit::{Edit, Effect};
 #[cfg(feature = "testing")]
 pub use fuzzing::check_archive_input;
 pub(crate) use generation::{Generation, is_epoch_of_restore};
@@ -50,8 +48,8 @@ pub(crate) use operation::{
     AccessChange, Change, common_ancestor, is_within, lineage, recovered_path, split_path,
 };
 pub(crate) use restorer::{
-    CURRENT, EditReader, Found, Hold, Loss, NameDirectory, PathMap, RestorePlan, RestoreRequest,
-    Restorer, RollingUpgrade, Target, UNFINISHED, UndoRequest, ensure_free,
+    CURRENT, Edit, EditReader, Effect, Found, Hold, Loss, NameDirectory, PathMap, RestorePlan,
+    RestoreRequest, Restorer, RollingUpgrade, Target, UNFINISHED, UndoRequest, ensure_free,
 };
 pub(crate) use snapshots::{SnapshotFailures, SnapshotPolicy};
 pub(crate) use store::Store;

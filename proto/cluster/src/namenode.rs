@@ -4,6 +4,7 @@ use std::io::ErrorKind;
 use std::time::Duration;
 
 use hadoop_common::internal::cluster::{NameNodeSettings, NameNodeState, PollError, Polled, Text};
+use hadoop_common::internal::keys::{AUTOMATIC_FAILOVER, SHARED_EDITS_DIR};
 use serde_json::Value;
 
 use crate::poll_error::of_page;
@@ -106,9 +107,8 @@ impl NameNodePages {
                 let mut properties = page["properties"].as_array()?.iter();
                 Some(properties.find(|one| one["key"] == key)?["value"].as_str()?.trim())
             };
-            let automatic = value("dfs.ha.automatic-failover.enabled");
-            let journal = value("dfs.namenode.shared.edits.dir")
-                .and_then(|uri| uri.strip_prefix("qjournal://"));
+            let automatic = value(AUTOMATIC_FAILOVER);
+            let journal = value(SHARED_EDITS_DIR).and_then(|uri| uri.strip_prefix("qjournal://"));
             let journal_id =
                 journal.and_then(|uri| uri.split('/').nth(1)).filter(|id| !id.contains(['$', ',']));
             return Some(NameNodeSettings {

@@ -25,6 +25,7 @@ pub const NAMENODE_RPC_ADDRESS: &str = "dfs.namenode.rpc-address";
 pub const NAMENODE_SECONDARY_HTTP_ADDRESS: &str = "dfs.namenode.secondary.http-address";
 pub const NAMENODE_SERVICERPC_ADDRESS: &str = "dfs.namenode.servicerpc-address";
 pub const SHARED_EDITS_DIR: &str = "dfs.namenode.shared.edits.dir";
+pub const AUTOMATIC_FAILOVER: &str = "dfs.ha.automatic-failover.enabled";
 pub const NAMESERVICE_ID: &str = "dfs.nameservice.id";
 pub const NAMESERVICES: &str = "dfs.nameservices";
 pub const HA_ZOOKEEPER_QUORUM: &str = "ha.zookeeper.quorum";

@@ -5,8 +5,8 @@ use std::ops::ControlFlow;
 use anyhow::Result;
 
 use super::Restorer;
+use super::edit::Edit;
 use crate::archive::catalog::Piece;
-use crate::archive::edit::Edit;
 use crate::archive::edits::OpStream;
 use crate::archive::store::is_damage;
 use crate::archive::timeline::Timeline;

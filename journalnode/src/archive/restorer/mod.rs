@@ -1,6 +1,7 @@
 //! The restorer: lists and verifies an archive, and rebuilds a NameNode directory for a restore
 //! point.
 
+mod edit;
 mod edit_reader;
 mod epilogue;
 mod fsimage;
@@ -23,6 +24,7 @@ use super::store::{Store, is_damage};
 use super::timeline::Timeline;
 use crate::types::TxId;
 
+pub(crate) use self::edit::{Edit, Effect};
 pub(crate) use self::edit_reader::{EditReader, Found};
 pub(crate) use self::epilogue::Hold;
 #[cfg(feature = "testing")]

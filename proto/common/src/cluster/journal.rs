@@ -1,13 +1,15 @@
 //! The JournalNodes of one journal, and how their states are compared.
 
+pub(super) mod restart;
+
 use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
 
+use self::restart::RestartReport;
 use super::hours::Hours;
 use super::namenode::Implementation;
 use super::poll_error::{PollError, PollErrorKind, Polled, error_kind};
-use super::restart::RestartReport;
 use super::tailing::FinalizedSegment;
 use super::text::Text;
 

@@ -16,7 +16,6 @@ mod namenode;
 mod nameservice;
 mod poll_error;
 mod reports;
-mod restart;
 mod rules;
 mod sources;
 mod suspension;
@@ -30,6 +29,7 @@ pub use election::{
 };
 pub use host::{AccessResult, HostFaults, JournalAccess, StartObstacle, StoredNamespace};
 pub use hours::{Hours, JournalNodeHours};
+pub use journal::restart::{FullJournalReport, RestartReport, ShutdownPhase};
 pub use journal::{
     Archive, ExpectedTxids, IndexProgress, JournalInfo, JournalNodeDetails, JournalNodeInfo,
     LogEnd, SNAPSHOT_FAILURE, Standing, SyncState, full_disk, set_aside_foreign_nodes,
@@ -43,7 +43,6 @@ pub use nameservice::{ClusterInfo, ForeignKind, ForeignNameservice, NameserviceI
 pub(crate) use poll_error::is_restricted;
 pub use poll_error::{PollError, PollErrorKind, Polled};
 pub use reports::{ArchiveReport, ControllerReport, FullControllerReport, WithSnapshotFailure};
-pub use restart::{FullJournalReport, RestartReport, ShutdownPhase};
 pub use sources::{SilentSource, Sources, record_poll};
 pub use suspension::Suspension;
 pub use tailing::{FinalizedSegment, TailingDelay, TailingPolicy};

@@ -9,7 +9,7 @@ use super::journal::{JournalInfo, SyncState};
 use super::namenode::{Health, NameNodeInfo, NameNodeState};
 use super::poll_error::{PollError, Polled};
 use super::sources::SilentSource;
-use super::tailing::TailingPolicy;
+use super::tailing::{CHECKPOINT_TIMEOUT_MS, TailingDelay, TailingPolicy};
 use super::text::Text;
 use super::verdict::Verdict;
 use super::zookeeper::EnsembleInfo;
@@ -118,6 +118,43 @@ impl NameserviceInfo {
         self.is_failover_manual
             && self.namenodes.iter().all(|node| node.controller.is_down())
             && !self.election.as_ref().is_ok_and(|election| election.lock.is_some())
+    }
+
+    /// Returns the delay of a standby or an observer that does not follow the edit log.
+    pub fn tailing_delay(&self, node: &NameNodeInfo, now_ms: u64) -> Option<TailingDelay> {
+        if !node.is(NameNodeState::Standby) && !node.is(NameNodeState::Observer) {
+            return None;
+        }
+        let progress = node.progress.as_ref().ok()?;
+        let own_txid = progress.last_txid?;
+        let tolerance_ms = self.tailing.tolerance_ms();
+        let idle_ms = progress.idle_ms.filter(|idle_ms| *idle_ms > tolerance_ms)?;
+        let segment = self.journal.last_finalized().filter(|last| last.last_txid > own_txid)?;
+        let is_overdue = match segment.age_ms {
+            Some(age_ms) if age_ms > tolerance_ms => true,
+            Some(_) if own_txid.saturating_add(1) >= segment.first_txid => false,
+            // The age of the first segment that the NameNode lacks is unknown.
+            _ => self.tailing.has_missed_roll(progress) && self.could_roll(now_ms),
+        };
+        let may_be_checkpointing = node.is(NameNodeState::Standby)
+            && idle_ms < CHECKPOINT_TIMEOUT_MS
+            && self.tailing.is_near_checkpoint(progress, now_ms);
+        let finalized_txid = segment.last_txid;
+        is_overdue.then_some(TailingDelay {
+            idle_ms,
+            own_txid,
+            finalized_txid,
+            may_be_checkpointing,
+        })
+    }
+
+    /// Whether a NameNode has been active for long enough to have served a request for a roll.
+    pub fn could_roll(&self, now_ms: u64) -> bool {
+        self.active().is_some_and(|active| {
+            let since_ms = active.known_progress().since_ms.unwrap_or(0);
+            active.known_safe_mode().is_none()
+                && now_ms.saturating_sub(since_ms) > self.tailing.tolerance_ms()
+        })
     }
 
     /// Returns the numbers of DataNodes that report to a standby and to the active NameNode, if the

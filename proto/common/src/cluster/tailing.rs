@@ -1,9 +1,8 @@
-//! Decides whether a standby or an observer follows the edit log.
+//! The times within which a healthy standby or observer follows the edit log.
 
 use serde::{Deserialize, Serialize};
 
-use super::namenode::{NameNodeInfo, NameNodeProgress, NameNodeState};
-use super::nameservice::NameserviceInfo;
+use super::namenode::NameNodeProgress;
 
 /// The number of tailing periods for which a NameNode may stay below a finalized segment.
 const TOLERATED_PERIODS: u64 = 3;
@@ -12,7 +11,7 @@ const TOLERATED_PERIODS: u64 = 3;
 const MIN_TOLERANCE_MS: u64 = 30_000;
 
 /// A standby reads no edits while it writes a checkpoint. No checkpoint is assumed to take longer.
-const CHECKPOINT_TIMEOUT_MS: u64 = 1_800_000;
+pub(super) const CHECKPOINT_TIMEOUT_MS: u64 = 1_800_000;
 
 /// The settings that decide how often a healthy standby loads edits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,7 +62,7 @@ pub struct TailingDelay {
 }
 
 impl TailingPolicy {
-    fn tolerance_ms(self) -> u64 {
+    pub(super) fn tolerance_ms(self) -> u64 {
         self.tail_period_ms.saturating_mul(TOLERATED_PERIODS).max(MIN_TOLERANCE_MS)
     }
 
@@ -76,51 +75,12 @@ impl TailingPolicy {
 
     /// Whether a checkpoint is due, or has ended so recently that the standby may still be loading
     /// the edits that have accumulated meanwhile.
-    fn is_near_checkpoint(self, progress: &NameNodeProgress, now_ms: u64) -> bool {
+    pub(super) fn is_near_checkpoint(self, progress: &NameNodeProgress, now_ms: u64) -> bool {
         let Some((txid, at_ms)) = progress.own_checkpoint else { return false };
         let age_ms = now_ms.saturating_sub(at_ms);
         let txns = progress.last_txid.unwrap_or(0).saturating_sub(txid);
         txns >= self.checkpoint_txns
             || txns > 0 && age_ms >= self.checkpoint_period_ms
             || age_ms < self.tolerance_ms()
-    }
-}
-
-impl NameserviceInfo {
-    /// Returns the delay of a standby or an observer that does not follow the edit log.
-    pub fn tailing_delay(&self, node: &NameNodeInfo, now_ms: u64) -> Option<TailingDelay> {
-        if !node.is(NameNodeState::Standby) && !node.is(NameNodeState::Observer) {
-            return None;
-        }
-        let progress = node.progress.as_ref().ok()?;
-        let own_txid = progress.last_txid?;
-        let tolerance_ms = self.tailing.tolerance_ms();
-        let idle_ms = progress.idle_ms.filter(|idle_ms| *idle_ms > tolerance_ms)?;
-        let segment = self.journal.last_finalized().filter(|last| last.last_txid > own_txid)?;
-        let is_overdue = match segment.age_ms {
-            Some(age_ms) if age_ms > tolerance_ms => true,
-            Some(_) if own_txid.saturating_add(1) >= segment.first_txid => false,
-            // The age of the first segment that the NameNode lacks is unknown.
-            _ => self.tailing.has_missed_roll(progress) && self.could_roll(now_ms),
-        };
-        let may_be_checkpointing = node.is(NameNodeState::Standby)
-            && idle_ms < CHECKPOINT_TIMEOUT_MS
-            && self.tailing.is_near_checkpoint(progress, now_ms);
-        let finalized_txid = segment.last_txid;
-        is_overdue.then_some(TailingDelay {
-            idle_ms,
-            own_txid,
-            finalized_txid,
-            may_be_checkpointing,
-        })
-    }
-
-    /// Whether a NameNode has been active for long enough to have served a request for a roll.
-    pub fn could_roll(&self, now_ms: u64) -> bool {
-        self.active().is_some_and(|active| {
-            let since_ms = active.known_progress().since_ms.unwrap_or(0);
-            active.known_safe_mode().is_none()
-                && now_ms.saturating_sub(since_ms) > self.tailing.tolerance_ms()
-        })
     }
 }

@@ -5,7 +5,6 @@
 mod active;
 #[cfg(test)]
 mod alerts;
-mod commands;
 mod edit_log;
 mod following;
 mod foreign;
@@ -17,8 +16,6 @@ mod none_active;
 mod not_serving;
 mod steps;
 mod takeover;
-#[cfg(test)]
-mod takeover_tests;
 #[cfg(test)]
 mod tests;
 mod unchecked;

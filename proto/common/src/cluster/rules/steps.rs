@@ -1,5 +1,7 @@
 //! The repair steps that are suggested to an operator for each problem.
 
+mod commands;
+
 use std::time::Duration;
 
 use super::names::{advice, argument, brief, distinct, host, list, step};

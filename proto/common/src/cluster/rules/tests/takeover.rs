@@ -1,6 +1,6 @@
 //! Tests the prediction of a takeover, and the advice for a NameNode that could not take over.
 
-use super::tests::{commands, failed, healthy, judged};
+use super::{commands, failed, healthy, judged};
 use crate::cluster::AccessResult::{NoDownload, NoRpc, OtherNamespace, Unknown, Works};
 use crate::cluster::PollErrorKind::{Failed, Refused, Silent};
 use crate::cluster::{

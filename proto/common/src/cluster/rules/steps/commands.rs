@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::Situation;
 use crate::cluster::namenode::NameNodeInfo;
+use crate::cluster::rules::Situation;
 
 /// The layout version of Hadoop 2.7 to 2.10. Later layouts have lower numbers.
 const HADOOP_2_LAYOUT: i32 = -63;
@@ -11,7 +11,7 @@ const HADOOP_2_LAYOUT: i32 = -63;
 impl Situation<'_> {
     /// Returns the command that applies `start` or `stop` to a daemon. If the release of Hadoop is
     /// unknown, the command tries both forms.
-    pub(super) fn daemon(&self, verb: &str, daemon: &str) -> String {
+    pub(in crate::cluster::rules) fn daemon(&self, verb: &str, daemon: &str) -> String {
         let new = format!("hdfs --daemon {verb} {daemon}");
         let old = format!("hadoop-daemon.sh {verb} {daemon}");
         match self.is_hadoop_2() {
@@ -21,12 +21,12 @@ impl Situation<'_> {
         }
     }
 
-    pub(super) fn restart(&self, daemon: &str) -> String {
+    pub(in crate::cluster::rules) fn restart(&self, daemon: &str) -> String {
         format!("{} && {}", self.daemon("stop", daemon), self.daemon("start", daemon))
     }
 
     /// Returns the command that shows whether a daemon runs. `hadoop-daemon.sh` has no `status`.
-    pub(super) fn daemon_status(&self, daemon: &str) -> String {
+    pub(in crate::cluster::rules) fn daemon_status(&self, daemon: &str) -> String {
         match self.is_hadoop_2() {
             Some(false) => format!("hdfs --daemon status {daemon}"),
             _ => format!("pgrep -af proc_{daemon}"),

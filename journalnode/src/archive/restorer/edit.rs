@@ -1,6 +1,6 @@
 //! The operations that the recovery of deleted files follows.
 
-use super::operation::{
+use crate::archive::operation::{
     AccessChange, Bookkeeping, Change, Meaning, renamed_snapshot, written_path,
 };
 use crate::quorum::engine::Op;

@@ -1,6 +1,8 @@
 //! Tests the rules whose inputs the public overview types cannot represent. All other rules are
 //! tested in `overview::tests`.
 
+mod takeover;
+
 use crate::cluster::PollErrorKind::{
     Denied, NotLoggedIn, Refused, Silent, Unavailable, UnknownProtocol,
 };
@@ -15,7 +17,7 @@ const MANUAL: &str = "Safe mode is ON. It was turned on manually.";
 
 pub(super) fn healthy() -> ClusterInfo {
     let overview: Overview =
-        serde_json::from_str(include_str!("../../overview/testdata/all-well.json")).unwrap();
+        serde_json::from_str(include_str!("../../../overview/testdata/all-well.json")).unwrap();
     let mut cluster = ClusterInfo::from(&overview);
     for node in &mut cluster.nameservices[0].namenodes {
         node.progress.as_mut().unwrap().major_version = Some(3);
@@ -29,11 +31,11 @@ pub(super) fn judged(change: impl FnOnce(&mut NameserviceInfo)) -> NameserviceIn
     cluster.judge().nameservices.swap_remove(0)
 }
 
-pub(super) fn failed<T>(kind: PollErrorKind) -> Polled<T> {
+fn failed<T>(kind: PollErrorKind) -> Polled<T> {
     Err(PollError::new(kind, "the server's message"))
 }
 
-pub(super) fn commands(verdict: &Verdict) -> Vec<&str> {
+fn commands(verdict: &Verdict) -> Vec<&str> {
     verdict.steps.iter().filter_map(|step| step.command.as_deref()).collect()
 }
 

@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::tailing::FinalizedSegment;
-use super::text::Text;
+use crate::cluster::tailing::FinalizedSegment;
+use crate::cluster::text::Text;
 
 /// The shutdown phase of a JournalNode, as reported to its peers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
