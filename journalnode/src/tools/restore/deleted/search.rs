@@ -57,7 +57,10 @@ pub(super) async fn search<'a>(
             Found::Edit(edit) if search.observe(&edit).is_break() && !is_exhaustive => {
                 ControlFlow::Break(())
             }
-            Found::Edit(_) => ControlFlow::Continue(print(&search)),
+            Found::Edit(_) => {
+                print(&search);
+                ControlFlow::Continue(())
+            }
             Found::Gap(damage) => {
                 has_gaps = true;
                 if let Some(damage) = damage {

@@ -146,7 +146,7 @@ impl<'a> Search<'a> {
             Effect::Changed(Change::Created(path) | Change::Truncated(path))
             | Effect::Written(path) => existed.push(path.clone()),
             Effect::Changed(Change::Deleted(path)) | Effect::DirectoryMade(path) => {
-                gone = Some(path)
+                gone = Some(path);
             }
             Effect::Changed(Change::Renamed(from, to) | Change::Replaced(from, to)) => {
                 let inside = format!("{}/{}", to.trim_end_matches('/'), split_path(from).1);
@@ -185,10 +185,10 @@ impl<'a> Search<'a> {
         }
         match change {
             Change::Renamed(from, to) if from.strip_suffix(UPLOAD_SUFFIX) == Some(to) => {
-                self.uploaded = Some(to.clone())
+                self.uploaded = Some(to.clone());
             }
             Change::Deleted(path) if self.uploaded.as_ref() == Some(path) => {
-                _ = self.replacements.insert(txid)
+                _ = self.replacements.insert(txid);
             }
             _ => {}
         }

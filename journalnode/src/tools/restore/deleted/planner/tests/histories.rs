@@ -137,12 +137,12 @@ impl Generator {
             vec!["a".into(), "b".into()]
         };
         let write = |hdfs: &mut Namespace| {
-            names.iter().for_each(|name| hdfs.create(&format!("{scratch}/{name}")))
+            names.iter().for_each(|name| hdfs.create(&format!("{scratch}/{name}")));
         };
         let commit = |hdfs: &mut Namespace| {
             names.iter().for_each(|name| {
-                hdfs.rename(&format!("{scratch}/{name}"), &format!("{table}/{name}"))
-            })
+                hdfs.rename(&format!("{scratch}/{name}"), &format!("{table}/{name}"));
+            });
         };
         let pattern = format!("{table}/*");
         let accident = match kind {
@@ -157,7 +157,7 @@ impl Generator {
             }
             1 => {
                 let accident = self.record(table.clone(), vec![table.clone()], |this, path| {
-                    this.hdfs.delete(path)
+                    this.hdfs.delete(path);
                 });
                 write(&mut self.hdfs);
                 commit(&mut self.hdfs);
@@ -280,11 +280,19 @@ async fn check(
     let candidates = choose(hdfs, &accident.pattern, if is_busy { &accident.txids } else { &[] });
     let txids =
         candidates.iter().map(|group| group.iter().map(|one| one.txid).collect_vec()).collect_vec();
-    assert_eq!(txids, [accident.txids.clone()], "{context}");
+    assert_eq!(txids, std::slice::from_ref(&accident.txids), "{context}");
     let (plan, unrecovered) =
         (plan_for(hdfs, &accident.pattern, &candidates[0]).await, hdfs.clone());
     plan.placement.steps.iter().for_each(|step| hdfs.perform(step));
-    let mut outcomes = compare(accident, &unrecovered, hdfs, &plan, &context);
+    let recovery = Recovery {
+        accident,
+        unrecovered: &unrecovered,
+        recovered: hdfs,
+        plan: &plan,
+        context: &context,
+    };
+    recovery.check_other_paths();
+    let mut outcomes = recovery.check_removed_paths();
     let again = plan_for(hdfs, &accident.pattern, &candidates[0]).await;
     assert!(
         again.placement.steps.is_empty(),
@@ -300,114 +308,131 @@ async fn check(
     outcomes
 }
 
-/// Checks the rule: each file is back with its newest content or is named, and nothing else appears.
-fn compare(
-    accident: &Accident,
-    unrecovered: &Namespace,
-    hdfs: &Namespace,
-    plan: &Plan,
-    context: &str,
-) -> Vec<&'static str> {
-    let target = |path: &str| match &plan.placement.diversion {
-        Some((_, new)) => {
-            let old = new.rsplit_once(".recovered-").unwrap().0;
-            path.strip_prefix(old)
-                .filter(|_| is_within(path, old))
-                .map_or(path.to_owned(), |rest| format!("{new}{rest}"))
+/// A finished recovery, which is compared with the rule.
+struct Recovery<'a> {
+    accident: &'a Accident,
+    unrecovered: &'a Namespace,
+    recovered: &'a Namespace,
+    plan: &'a Plan,
+    context: &'a str,
+}
+
+impl Recovery<'_> {
+    fn removed(&self) -> BTreeMap<&String, &Inode> {
+        self.accident.paths.iter().flat_map(|path| self.accident.before.within(path)).collect()
+    }
+
+    fn target(&self, path: &str) -> String {
+        let Some((_, new)) = &self.plan.placement.diversion else { return path.to_owned() };
+        let old = new.rsplit_once(".recovered-").unwrap().0;
+        if is_within(path, old) { path.replacen(old, new, 1) } else { path.to_owned() }
+    }
+
+    /// Returns the surviving versions of an inode.
+    fn versions(&self, id: u64) -> impl Iterator<Item = &Inode> {
+        self.unrecovered.trees().flat_map(|tree| tree.0.values()).filter(move |one| one.id == id)
+    }
+
+    fn is_named(&self, path: &str) -> bool {
+        let inventory = &self.plan.inventory;
+        let lost = inventory.losses().map(|(lost, _)| lost);
+        lost.chain(&inventory.unclear_moves).any(|lost| is_within(path, lost))
+    }
+
+    /// Checks that each path is back or is named, and that nothing is named without a reason.
+    fn check_removed_paths(&self) -> Vec<&'static str> {
+        let (context, inventory) = (self.context, &self.plan.inventory);
+        let (mut outcomes, mut is_complete) = (Vec::new(), inventory.unclear_moves.is_empty());
+        for (path, inode) in self.removed() {
+            let found = self.recovered.tree.0.get(&self.target(path));
+            if let Some(content) = &inode.content {
+                let outcome = self.check_file(path, inode, content, found);
+                is_complete &= ["moved", "copied"].contains(&outcome);
+                outcomes.push(outcome);
+            } else {
+                is_complete &= self.versions(inode.id).count() > 0;
+                let has_lost_entry = inventory
+                    .losses()
+                    .map(|(lost, _)| lost)
+                    .chain(&inventory.unclear_moves)
+                    .any(|lost| is_within(lost, path));
+                let is_back = found.is_some_and(|one| one.content.is_none());
+                assert!(is_back || has_lost_entry || self.is_named(path), "{context}: {path}");
+            }
         }
-        None => path.to_owned(),
-    };
-    let removed: BTreeMap<_, _> =
-        accident.paths.iter().flat_map(|path| accident.before.within(path)).collect();
-    let (mut outcomes, mut is_complete) = (Vec::new(), true);
-    let is_unclear = !plan.inventory.unclear_moves.is_empty();
-    let uncertain = plan.inventory.losses().filter(|(_, item)| item.is_uncertain).count();
-    for (path, inode) in &removed {
-        let is_named = plan.inventory.losses().any(|(lost, _)| is_within(path, lost));
-        let versions =
-            unrecovered.trees().flat_map(|tree| tree.0.values()).filter(|one| one.id == inode.id);
-        let found = hdfs.tree.0.get(&target(path));
-        let Some(content) = &inode.content else {
-            is_complete &= versions.count() > 0;
-            let is_named =
-                is_named || plan.inventory.losses().any(|(lost, _)| is_within(lost, path));
-            assert!(
-                is_named || is_unclear || found.is_some_and(|one| one.content.is_none()),
-                "{context}: {path}"
-            );
-            continue;
-        };
-        let shared = |one: &Inode| {
+        let uncertain = inventory.losses().filter(|(_, item)| item.is_uncertain).count();
+        assert!(!is_complete || inventory.count_missing() == uncertain, "{context}: a false alarm");
+        outcomes
+    }
+
+    fn check_file(
+        &self,
+        path: &String,
+        inode: &Inode,
+        content: &[u64],
+        found: Option<&Inode>,
+    ) -> &'static str {
+        let (context, inventory) = (self.context, &self.plan.inventory);
+        let shared_writes = |one: &Inode| {
             let other = one.content.as_ref()?;
-            // An empty file is a version only of an empty file.
             (other.first() == content.first()).then(|| other.len().min(content.len()))
         };
-        let best = versions.filter_map(shared).max().filter(|_| !content.is_empty());
-        is_complete &= best == Some(content.len());
-        if best.is_none() || is_unclear && found.and_then(shared).is_none() {
-            assert!(
-                is_named
-                    || is_unclear
-                    || found
-                        .is_some_and(|one| content.is_empty() || one.content == Some(Vec::new())),
-                "{context}: {path} is lost silently"
-            );
-            outcomes.push(if is_unclear { "unclear" } else { "lost" });
-            continue;
+        // The model cannot tell the versions of a truncated file apart.
+        if content.is_empty() {
+            assert!(self.is_named(path) || found.is_some(), "{context}: {path} is lost silently");
+            return "empty";
         }
-        assert_eq!(found.and_then(shared), best, "{context}: {path} has the wrong content");
-        let is_incomplete = plan.inventory.incomplete_files().contains(path);
+        let best = self.versions(inode.id).filter_map(shared_writes).max();
+        if best.is_none() || inventory.unclear_moves.iter().any(|one| is_within(path, one)) {
+            let is_incomplete = inventory.incomplete_files().contains(path);
+            assert!(self.is_named(path) || is_incomplete, "{context}: {path} is lost silently");
+            return "lost";
+        }
+        assert_eq!(found.and_then(shared_writes), best, "{context}: {path} has the wrong content");
+        let is_incomplete = inventory.incomplete_files().contains(path);
         assert_eq!(is_incomplete, best < Some(content.len()), "{context}: {path}");
-        let (found, is_moved) = (found.unwrap(), found.unwrap().id == inode.id);
-        let later_modes = unrecovered
-            .trees()
-            .flat_map(|tree| tree.0.values())
-            .filter(|one| one.id == inode.id && one.mode == found.mode);
-        let is_later =
-            plan.inventory.items.0[*path].source.as_ref().unwrap().snapshot.as_ref().is_none_or(
-                |one| one.created_ms > accident.before.0.values().map(|one| one.id).max().unwrap(),
+        let (found, source) = (found.unwrap(), inventory.items.0[path].source.as_ref().unwrap());
+        let is_intact =
+            found.mode == inode.mode && found.content.as_ref().unwrap().len() <= content.len();
+        assert!(is_intact || source.has_later_changes, "{context}: {path} has changed silently");
+        match (is_incomplete, found.id == inode.id) {
+            (true, _) => "incomplete",
+            (false, true) => "moved",
+            (false, false) => "copied",
+        }
+    }
+
+    /// Checks that nothing else appears, nothing is overwritten, and no new file is among the old ones.
+    fn check_other_paths(&self) {
+        let (context, tree, before) =
+            (self.context, &self.recovered.tree, &self.unrecovered.tree.0);
+        let removed = self.removed();
+        let allowed: HashSet<_> =
+            removed.keys().flat_map(|path| lineage(path)).map(|path| self.target(path)).collect();
+        let was_there =
+            |path: &String, inode: &Inode| before.get(path).is_some_and(|old| old.id == inode.id);
+        for (path, inode) in &tree.0 {
+            assert!(
+                was_there(path, inode) || allowed.contains(path),
+                "{context}: {path} has appeared"
             );
+        }
+        let kept: HashSet<_> = tree.0.values().map(|inode| (inode.id, &inode.content)).collect();
         assert!(
-            found.mode == inode.mode || is_later && later_modes.count() > 0,
-            "{context}: {path} has the wrong mode"
+            before.values().all(|old| kept.contains(&(old.id, &old.content))),
+            "{context}: overwritten"
         );
-        outcomes.push(if is_incomplete {
-            "incomplete"
-        } else if is_moved {
-            "moved"
-        } else {
-            "copied"
-        });
+        for (path, inode) in
+            removed.keys().flat_map(|path| tree.within(&self.target(path)).collect_vec())
+        {
+            let is_mixed =
+                !allowed.contains(path) || was_there(path, inode) && inode.content.is_some();
+            assert!(
+                self.plan.placement.steps.is_empty() || !is_mixed,
+                "{context}: {path} is among recovered files"
+            );
+        }
     }
-    assert!(
-        !is_complete || is_unclear || plan.inventory.count_missing() == uncertain,
-        "{context}: a false alarm"
-    );
-    let allowed: HashSet<_> = removed.keys().flat_map(|path| lineage(path)).map(target).collect();
-    for (path, inode) in &hdfs.tree.0 {
-        let was_there = unrecovered.tree.0.get(path).is_some_and(|old| old.id == inode.id);
-        assert!(was_there || allowed.contains(path), "{context}: {path} has appeared");
-    }
-    let kept: HashSet<_> = hdfs.tree.0.values().map(|inode| (inode.id, &inode.content)).collect();
-    assert!(
-        unrecovered.tree.0.values().all(|old| kept.contains(&(old.id, &old.content))),
-        "{context}: overwritten"
-    );
-    for (path, _) in removed.keys().flat_map(|path| hdfs.tree.within(&target(path)).collect_vec()) {
-        let is_old = |inode: &Inode| {
-            unrecovered
-                .tree
-                .0
-                .get(path)
-                .is_some_and(|old| old.id == inode.id && old.content.is_some())
-        };
-        let is_mixed = !allowed.contains(path) || is_old(&hdfs.tree.0[path]);
-        assert!(
-            plan.placement.steps.is_empty() || !is_mixed,
-            "{context}: {path} is mixed with recovered files"
-        );
-    }
-    outcomes
 }
 
 #[tokio::test]
@@ -439,8 +464,9 @@ async fn the_histories_for_real_hadoop_are_up_to_date() {
     for seed in 0.. {
         let Some((mut hdfs, accident, _)) = generate(seed, true) else { continue };
         let script = hdfs.script(&accident.txids);
-        let outcomes: BTreeSet<_> =
+        let mut outcomes: BTreeSet<_> =
             check(seed, &mut hdfs, &accident, true).await.into_iter().collect();
+        outcomes.remove("empty");
         let status = u8::from(outcomes.contains("missing"));
         if outcomes.contains("copied") && seen.insert(outcomes) {
             let tree =

@@ -294,9 +294,9 @@ impl Namespace {
                 };
                 for (copy, source) in copies() {
                     if source.status.is_directory() {
-                        self.mkdirs(&copy)
+                        self.mkdirs(&copy);
                     } else {
-                        self.create(&copy)
+                        self.create(&copy);
                     }
                 }
                 for (copy, source) in copies() {
