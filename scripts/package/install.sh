@@ -6,6 +6,7 @@
 # created and systemd is not notified.
 # An upgrade keeps the existing files in /etc. A removal keeps the files in /etc that you have modified.
 set -eu
+umask 022
 here="$(cd "$(dirname "$0")" && pwd)"
 root="${DESTDIR:-}" remove=""
 while [ $# -gt 0 ]; do
@@ -46,7 +47,10 @@ find . -type f | while read -r file; do
   esac
   mkdir -p "$root/${file%/*}"
   # Replace the file by renaming, so that a running process keeps using the old file.
-  cp -p "$file" "$root/$file.new"
+  # The file belongs to the installing user, and its mode does not depend on the umask of whoever unpacked it.
+  mode=644
+  [ -z "$(find "$file" -perm -u+x)" ] || mode=755
+  install -p -m $mode "$file" "$root/$file.new"
   mv -f "$root/$file.new" "$root/$file"
 done
 installed

@@ -15,6 +15,11 @@ set -euo pipefail
 START_LIMIT_SECONDS=10
 # The daemon abandons a hand-over before this timeout expires.
 RELOAD_LIMIT_SECONDS=60
+# A JournalNode may delay its shutdown for the quorum, by default for 20 s, and in the examples for 60 s.
+declare -A DEFAULT_STOP_SECONDS=([journalnode]=90 [zkfc]=10)
+# After a second SIGTERM, a JournalNode waits up to 3 s for calls in progress, and 10 s for a hung disk.
+FORCED_STOP_SECONDS=15
+KILL_SECONDS=5
 LOG_LINES_SHOWN=20
 FOREGROUND_MARK=proc_foreground=true
 
@@ -79,7 +84,7 @@ start() {
   : >>"$log_file"
   # Detach the daemon from the terminal, and do not let it inherit the lock. The -D option lets tools find the process
   # by the same strings as Hadoop's daemon: pgrep -f proc_journalnode, ps | grep JournalNode.
-  HADOOP_CONF_DIR="$conf_dir" nice -n "${HADOOP_NICENESS:-0}" \
+  HADOOP_CONF_DIR="$conf_dir" JOURNALNODE_PID_FILE="$(realpath -s "$pid_file")" nice -n "${HADOOP_NICENESS:-0}" \
     setsid "$binary" -D "proc_$daemon=$java_class" "$@" </dev/null >"$out_file" 2>>"$log_file" 9>&- &
   pid=$!
   echo "$pid" >"$pid_file"
@@ -110,12 +115,24 @@ run() {
       { mkdir -p "$pid_dir" && echo $$ >"$pid_file"; } || echo "cannot write $pid_file; starting $daemon without a PID file" >&2
     fi
     set -- -D "proc_$daemon=$java_class" -D "$FOREGROUND_MARK"
+    JOURNALNODE_PID_FILE="$(realpath -ms "$pid_file")"
+    export JOURNALNODE_PID_FILE
   fi
   HADOOP_CONF_DIR="$conf_dir" exec "$binary" "$@"
 }
 
+# await_exit PID SECONDS
+await_exit() {
+  local end=$((SECONDS + $2))
+  while [ "$(whose "$1")" = ours ]; do
+    [ $SECONDS -le $end ] || return 1
+    sleep 0.05
+  done
+}
+
 stop() {
-  local pid waited=0
+  local pid timeout="${HADOOP_STOP_TIMEOUT:-${DEFAULT_STOP_SECONDS[$daemon]}}"
+  [[ "$timeout" =~ ^(0|[1-9][0-9]*)$ ]] || fail "HADOOP_STOP_TIMEOUT is '$timeout'. Set it to a whole number of seconds."
   pid="$(recorded_pid)"
   case "$(whose "$pid")" in
     gone) echo "no $daemon to stop"; rm -f "$pid_file"; return 0 ;;
@@ -127,51 +144,56 @@ stop() {
   esac
   echo "stopping $daemon"
   kill "$pid" || fail "cannot stop process $pid: this user is not allowed to signal it"
-  while [ "$(whose "$pid")" = ours ]; do
-    if [ "$waited" -ge $((${HADOOP_STOP_TIMEOUT:-5} * 20)) ]; then
-      echo "$daemon did not stop gracefully after ${HADOOP_STOP_TIMEOUT:-5} seconds: killing with kill -9" >&2
+  # A JournalNode that was killed cannot resume its segment. The second SIGTERM only ends its wait for the quorum.
+  if ! await_exit "$pid" "$timeout"; then
+    echo "$daemon has not stopped after $timeout seconds: sending a second SIGTERM" >&2
+    kill "$pid" 2>/dev/null || true
+    if ! await_exit "$pid" $FORCED_STOP_SECONDS; then
+      echo "$daemon did not stop gracefully: killing with kill -9" >&2
       kill -9 "$pid" || true
-      break
+      await_exit "$pid" $KILL_SECONDS || fail "process $pid has not exited after kill -9; it may be blocked on disk I/O"
     fi
-    sleep 0.05
-    waited=$((waited + 1))
-  done
-  for ((waited = 0; waited < 100; waited++)); do
-    [ "$(whose "$pid")" = ours ] || { rm -f "$pid_file"; return 0; }
-    sleep 0.05
-  done
-  fail "process $pid has not exited after kill -9; it may be blocked on disk I/O"
+  fi
+  rm -f "$pid_file"
 }
 
+# Prints the process that was started to take over from this PID, if it is running.
+successor_of() {
+  local file candidate
+  { grep -lszx "JOURNALNODE_PREDECESSOR=$1" /proc/[0-9]*/environ || true; } | while read -r file; do
+    candidate="${file//[^0-9]/}"
+    if [ "$(whose "$candidate")" = ours ]; then echo "$candidate"; fi
+  done | tail -n 1
+}
+
+# Prints a number that grows whenever a child of this process has exited, however briefly the child lived.
+child_faults() { { sed 's/.*) //' "/proc/$1/stat" 2>/dev/null || true; } | cut -d' ' -f9; }
+
+# The daemon may be an older version that does not update the PID file, and its log may be anywhere. This function
+# therefore relies only on /proc.
 reload() {
-  local pid owner log_begin end said successor
+  local pid log faults end successor
   [ "$daemon" = journalnode ] || fail "$daemon does not support reload; stop and start it instead"
   lock_pid_file
   pid="$(recorded_pid)"
   [ "$(whose "$pid")" = ours ] || fail "no $daemon to reload"
   # The parent would see the process exit, and a container would stop with it.
   ! grep -qzx "$FOREGROUND_MARK" "/proc/$pid/cmdline" || fail "cannot reload $daemon while it is running in the foreground; stop and start it instead"
-  log_begin="$(log_length)"
+  log="$(readlink "/proc/$pid/fd/2" || echo "its log")" faults="$(child_faults "$pid")"
   echo "reloading $daemon"
   kill -USR2 "$pid" || fail "cannot reload process $pid: this user is not allowed to signal it"
   end=$((SECONDS + RELOAD_LIMIT_SECONDS))
-  while [ $SECONDS -lt $end ]; do
-    # Check the process before reading the log, so that the last messages of an exited process are not missed.
-    owner="$(whose "$pid")"
-    said="$(tail -c "+$((log_begin + 1))" "$log_file")"
-    successor="$(sed -nE 's/.*handed over to process ([0-9]+): .*/\1/p' <<<"$said" | tail -n 1)"
-    if [ -n "$successor" ]; then
-      echo "$successor" >"$pid_file"
-      # Wait for the old process to exit, because the caller may check its PID.
-      while [ "$(whose "$pid")" = ours ] && [ $SECONDS -lt $end ]; do sleep 0.05; done
-      echo "$daemon is running as process $successor"
-      return 0
+  while [ "$(whose "$pid")" = ours ]; do
+    if [ "$(child_faults "$pid")" != "$faults" ] && [ -z "$(successor_of "$pid")" ] && [ "$(whose "$pid")" = ours ]; then
+      fail "the hand-over failed, and process $pid keeps running. For the reason, see $log"
     fi
-    if grep 'hand-over failed, this process' <<<"$said" >&2; then return 1; fi
-    [ "$owner" = ours ] || fail "process $pid exited without handing over. Start $daemon again."
+    [ $SECONDS -lt $end ] || fail "$daemon did not hand over in time, and process $pid is still running. See $log"
     sleep 0.05
   done
-  fail "$daemon did not hand over in time, and process $pid is still running. See $log_file"
+  successor="$(successor_of "$pid")"
+  [ -n "$successor" ] || fail "process $pid exited without handing over. Read $log, and start $daemon again."
+  [ "$(recorded_pid)" = "$successor" ] || echo "$successor" >"$pid_file"
+  echo "$daemon is running as process $successor"
 }
 
 status() {

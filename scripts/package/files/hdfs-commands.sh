@@ -15,6 +15,8 @@ function hdfs_ha_quorum_execute
 {
   # With --workers, Hadoop goes on to run the same command on each worker host.
   if [[ "${HADOOP_WORKER_MODE:-}" = true ]]; then return; fi
+  # Hadoop's own default of 5 s is too short for a JournalNode. The script reads hadoop-env.sh again.
+  if [[ "${HADOOP_STOP_TIMEOUT:-}" = 5 ]] && ! grep -qz '^HADOOP_STOP_TIMEOUT=' "/proc/$$/environ"; then unset HADOOP_STOP_TIMEOUT; fi
   export HADOOP_LOG_DIR HADOOP_PID_DIR HADOOP_IDENT_STRING HADOOP_NICENESS HADOOP_STOP_TIMEOUT
   exec "$hdfs_ha_quorum_script" --config "$HADOOP_CONF_DIR" "${HADOOP_DAEMON_MODE/default/run}" "$@"
 }

@@ -6,6 +6,7 @@
 //! [`Channel`](channel::Channel).
 
 mod channel;
+mod pid_file;
 mod predecessor;
 mod sockets;
 mod successor;
