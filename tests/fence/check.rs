@@ -96,6 +96,6 @@ async fn shell_commands_are_read_and_not_run() {
     let rows = fencer.check(&target(1)).await;
     let states: Vec<CheckState> = rows.iter().map(|row| row.state).collect();
     use CheckState::{Bad, Good};
-    assert_eq!(states, [Good, Bad, Bad, Good, Bad], "{rows:#?}");
+    assert_eq!(states, [Good, Good, Bad, Bad, Good, Bad], "{rows:#?}");
     assert!(!marker.exists());
 }

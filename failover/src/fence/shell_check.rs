@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::process::Command;
 use tokio::time::timeout;
 
-use super::CheckResult;
+use super::{CheckResult, CheckState};
 
 /// The timeout for each run of bash.
 const BASH_TIMEOUT: Duration = Duration::from_secs(10);
@@ -36,8 +36,10 @@ pub(super) struct CommandCheck<'a> {
 impl CommandCheck<'_> {
     pub(super) async fn run(&self) -> Vec<CheckResult> {
         let syntax = self.syntax().await;
-        let program = self.program().await;
-        vec![syntax, program]
+        if syntax.state == CheckState::Bad {
+            return vec![syntax];
+        }
+        vec![syntax, self.program().await]
     }
 
     async fn bash(&self, subject: &str, arguments: &[&str]) -> Result<Output, CheckResult> {
