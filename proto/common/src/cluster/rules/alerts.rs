@@ -122,6 +122,8 @@ fn every_rule_raises_an_alert() {
     for file in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/src/cluster/rules"))
         .unwrap()
         .flatten()
+        // The subdirectories contain tests and the wording of commands, but no rules.
+        .filter(|entry| entry.path().is_file())
     {
         let (name, text) = (
             file.file_name().into_string().unwrap(),
@@ -129,11 +131,8 @@ fn every_rule_raises_an_alert() {
         );
         let inputs =
             [".details", ".first_txid(", "gap()"].into_iter().filter(|input| text.contains(input));
-        found.extend(
-            inputs
-                .filter(|_| name != "alerts.rs" && !name.ends_with("tests.rs"))
-                .map(|input| format!("{name}: {input}")),
-        );
+        found
+            .extend(inputs.filter(|_| name != "alerts.rs").map(|input| format!("{name}: {input}")));
     }
     found.sort();
     assert_eq!(found, RULES_WITHOUT_ALERT);
