@@ -1,19 +1,10 @@
 //! The rules for faults that a controller has found on its NameNode's host.
 
 use super::names::{advice, brief, host, list, step};
-use super::{Situation, edit_log, namespace};
+use super::{HostFault, Situation, edit_log, namespace};
 use crate::cluster::host::{AccessResult, JournalAccess, StartObstacle};
 use crate::cluster::namenode::{Health, NameNodeInfo, NameNodeState};
 use crate::cluster::verdict::Step;
-
-/// A fault that keeps a NameNode from starting or from taking over.
-pub(super) struct HostFault {
-    pub(super) why: String,
-    pub(super) step: Step,
-    /// Whether starting the NameNode needs no step of its own, because `step` starts it or because
-    /// the NameNode would exit again.
-    pub(super) replaces_start: bool,
-}
 
 impl HostFault {
     fn new(node: &NameNodeInfo, why: String, remedy: &str, command: impl Into<String>) -> Self {

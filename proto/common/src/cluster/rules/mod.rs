@@ -146,6 +146,15 @@ impl<'a> Situation<'a> {
     }
 }
 
+/// A fault that keeps a NameNode from starting or from taking over.
+struct HostFault {
+    why: String,
+    step: Step,
+    /// Whether starting the NameNode needs no step of its own, because `step` starts it or because
+    /// the NameNode would exit again.
+    replaces_start: bool,
+}
+
 /// The result of the rules, before the margins that all rules share are added.
 #[derive(Default)]
 struct Opinion {

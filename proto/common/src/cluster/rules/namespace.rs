@@ -1,9 +1,8 @@
 //! The rules for a NameNode whose namespace does not fit the journal. The remedy erases that
 //! namespace, so it is given only if another NameNode is known to have the right one.
 
-use super::Situation;
-use super::host::HostFault;
 use super::names::{advice, brief, host, step};
+use super::{HostFault, Situation};
 use crate::cluster::host::{AccessResult, StartObstacle};
 use crate::cluster::journal::JournalNodeInfo;
 use crate::cluster::namenode::NameNodeInfo;
