@@ -85,6 +85,7 @@ impl Process {
     /// Returns which implementation of the daemon this process is, if any.
     pub fn kind(&self, daemon: Daemon) -> Kind {
         match () {
+            () if self.is_observer() => Kind::Other,
             () if self.program() == daemon.program => Kind::Ours,
             () if self.command.iter().any(|word| word == daemon.java_class) => Kind::Javas,
             () => Kind::Other,
@@ -96,8 +97,14 @@ impl Process {
     pub fn describe(&self, daemon: Daemon) -> String {
         match self.kind(daemon) {
             Kind::Javas => format!("Hadoop's {} (process {})", daemon.title, self.pid),
+            _ if self.is_observer() => format!("zkfc-rs observe (process {})", self.pid),
             _ => format!("{} (process {})", self.program(), self.pid),
         }
+    }
+
+    /// `zkfc-rs observe` has the controller's program name, and by default also its HTTP port.
+    fn is_observer(&self) -> bool {
+        self.program() == ZKFC.program && self.command.iter().any(|word| word == "observe")
     }
 
     fn program(&self) -> &str {
@@ -258,6 +265,14 @@ mod tests {
             "{message}"
         );
         try_bind(([127, 0, 0, 2], address.port()).into()).unwrap();
+    }
+
+    #[test]
+    fn an_observer_is_not_mistaken_for_the_controller() {
+        let command = ["/usr/bin/zkfc-rs", "observe"].map(str::to_owned).to_vec();
+        let observer = Process { pid: 7, command };
+        assert_eq!(observer.kind(ZKFC), Kind::Other);
+        assert_eq!(observer.describe(ZKFC), "zkfc-rs observe (process 7)");
     }
 
     #[test]
