@@ -63,7 +63,7 @@ impl ShutdownCause {
                 (Ok(successor), _) => return Self::Replaced(successor),
                 (Err(_), Some(exit)) => return Self::Stopped(exit),
                 (Err(error), None) => {
-                    // The packaged hadoop-daemon.sh searches the log for this text.
+                    // The hadoop-daemon.sh of earlier releases searches the log for this text.
                     error!("hand-over failed, this process continues to serve: {error}");
                 }
             }

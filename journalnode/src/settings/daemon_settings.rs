@@ -3,9 +3,11 @@
 //!
 //! To add a key, define and parse the key in this file, and describe it in `docs/configuration.md`.
 
+use std::os::unix::process::parent_id;
 use std::time::Duration;
+use std::{fs, process};
 
-use hadoop_common::conf::{ConfError, Configuration, TimeUnit};
+use hadoop_common::conf::{ConfError, Configuration, Environment, TimeUnit};
 
 use super::{Settings, SettingsError};
 use crate::restart::RestartOptions;
@@ -17,9 +19,14 @@ const SHUTDOWN_WAIT: &str = "dfs.journalnode.restart.shutdown-wait";
 /// Whether a clean shutdown lets the next process resume the in-progress segment.
 const RESUME_SEGMENT: &str = "dfs.journalnode.restart.resume-segment";
 
-/// The default wait at shutdown. It must end before the process is killed, which the packaged
-/// systemd unit and Kubernetes (by default) do 30 s after the stop signal.
+/// The default wait at shutdown. It must end before the process is killed, which Kubernetes does
+/// 30 s after the stop signal by default, and the packaged systemd unit after 45 s.
 const DEFAULT_SHUTDOWN_WAIT: Duration = Duration::from_secs(20);
+/// The default wait under Docker and podman, which kill the process after 10 s. A node that was
+/// killed cannot resume its segment.
+const DOCKER_SHUTDOWN_WAIT: Duration = Duration::from_secs(8);
+/// The programs that `docker run --init` and `podman run --init` start as PID 1.
+const CONTAINER_INITS: [&str; 2] = ["docker-init", "podman-init"];
 
 /// All settings of the daemon, parsed once at startup.
 #[derive(derive_more::Debug, derive_more::Deref)]
@@ -44,14 +51,27 @@ pub(crate) fn restart_options(conf: &Configuration) -> Result<RestartOptions, Co
         shutdown_wait: conf.duration_or(
             SHUTDOWN_WAIT,
             TimeUnit::Milliseconds,
-            DEFAULT_SHUTDOWN_WAIT,
+            default_shutdown_wait(is_main_process_of_container(), conf.environment()),
         )?,
     })
 }
 
+fn default_shutdown_wait(is_in_container: bool, environment: &Environment) -> Duration {
+    let is_in_kubernetes = environment.variable("KUBERNETES_SERVICE_HOST").is_some();
+    if is_in_container && !is_in_kubernetes { DOCKER_SHUTDOWN_WAIT } else { DEFAULT_SHUTDOWN_WAIT }
+}
+
+fn is_main_process_of_container() -> bool {
+    let has_container_init = || {
+        let name = fs::read_to_string("/proc/1/comm").unwrap_or_default();
+        CONTAINER_INITS.contains(&name.trim_end())
+    };
+    process::id() == 1 || (parent_id() == 1 && has_container_init())
+}
+
 #[cfg(test)]
 mod tests {
-    use hadoop_common::conf::{Environment, GenericOptions};
+    use hadoop_common::conf::GenericOptions;
     use hadoop_common::tls::{pem_authorities, pem_identity};
     use test_support::manual::defaults::{DefaultsCheck, Pairs};
 
@@ -66,6 +86,15 @@ mod tests {
         let Settings { journals, sync, scrub, index, inspect, .. } = &settings.base;
         let web = (HttpOptions::from_conf(&conf)?, pem_identity(&conf)?, pem_authorities(&conf)?);
         Ok(format!("{:?}", (&settings, journals, sync, scrub, index, inspect, web)))
+    }
+
+    #[test]
+    fn the_shutdown_wait_ends_before_each_supervisor_sends_sigkill() {
+        let plain = Environment::empty();
+        let pod = Environment::empty().with_variable("KUBERNETES_SERVICE_HOST", "10.96.0.1");
+        assert!(default_shutdown_wait(true, &plain) < Duration::from_secs(10));
+        assert!(default_shutdown_wait(true, &pod) < Duration::from_secs(30));
+        assert_eq!(default_shutdown_wait(true, &pod), default_shutdown_wait(false, &plain));
     }
 
     #[test]

@@ -42,6 +42,27 @@ kill_active_namenode() {
   assert_healthy
 }
 
+# Runs the JournalNodes without the example's shutdown wait and grace period. Any write without a quorum aborts a
+# NameNode, so no client runs, and the standby, which requests rolls, is stopped.
+stop_and_start_with_defaults() {
+  local file="$WORK/shared/examples/compose.yaml" node standby active process
+  step "stopping and starting all JournalNodes with the engine's default grace period"
+  sed -i -e /shutdown-wait=/d -e /stop_grace_period/d "$file"
+  for node in journalnode-{0,1,2}; do
+    compose up --detach --no-deps "$node"
+    await_in_sync 3 200
+  done
+  standby="$(standby_namenode)" active="hdfs-ha-$(active_namenode)-1"
+  compose stop "$standby"
+  process="$(docker inspect --format '{{.State.StartedAt}}' "$active")"
+  compose stop journalnode-{0,1,2}
+  [ "$(docker inspect --format '{{.State.ExitCode}}' hdfs-ha-journalnode-{0,1,2}-1 | xargs)" = "143 143 143" ] ||
+    fail "the engine has killed a JournalNode"
+  compose start journalnode-{0,1,2}
+  compose exec -T datanode hdfs dfs -mkdir /after-the-restart
+  [ "$(docker inspect --format '{{.State.StartedAt}}' "$active")" = "$process" ] || fail "the active NameNode has exited"
+}
+
 test_compose() {
   start_podman
   step "first start"
@@ -66,5 +87,6 @@ test_compose() {
   kill_active_namenode
   verify_writes
   docker rm --force writer >/dev/null
+  stop_and_start_with_defaults
   compose down --volumes
 }
