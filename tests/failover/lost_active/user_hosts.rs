@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use hadoop_common::overview::{JournalNodeState, Overview};
 use system_tests::cluster::Load;
-use system_tests::ha::{JOURNALS, NAMENODES, UserHosts, UserProcess};
+use system_tests::ha::{JOURNALS, NAMENODES, QUORUM, Restart, UserHosts, UserProcess};
 use system_tests::hadoop::FailoverControllerKind::{Java, Rust};
 use system_tests::hadoop::{JournalNodeKind, Site, http_body};
 use system_tests::inspect::JournalDir;
@@ -244,7 +244,8 @@ fn the_standby_takes_over_and_nothing_acknowledged_is_lost() {
 
 /// Follows a user's exact procedure with that user's hosts and site files: format ZooKeeper, start
 /// the JournalNodes, format nn01, copy its directory to nn02, initialize the shared edits, start
-/// everything, and kill the active with -9.
+/// everything, and kill the active with -9. The hosts have only the system calls of the user's
+/// kernel.
 // FC-045, FC-048, FC-104
 fn user_recipe(root: &Path) -> Result<()> {
     let kinds = kinds::rust();
@@ -255,6 +256,9 @@ fn user_recipe(root: &Path) -> Result<()> {
         Rust => (KeyKind::RsaOpenSsh, "-formatZk"),
     };
     let mut hosts = UserHosts::create(root, key, &Site::new())?;
+    for name in QUORUM.into_iter().chain(NAMENODES) {
+        hosts.lab.host(name)?.use_old_kernel()?;
+    }
     hosts.controller_command("nn01", kinds[0], &[format])?;
     hosts.start_journalnodes()?;
     hosts.namenode_command("nn01", &["-format"])?;
@@ -269,5 +273,19 @@ fn user_recipe(root: &Path) -> Result<()> {
     load.await_more(100)?;
     hosts.start_namenode("nn01")?;
     hosts.await_state("nn1", "standby")?;
+    reload_and_restart_journalnode(&mut hosts)?;
+    if kinds[1] == Rust {
+        ensure!(hosts.restart("nn02", UserProcess::Controller)? == Restart::Replaced);
+        wait_until("self-fencing on nn02", WAIT_TIMEOUT, || {
+            Ok(hosts.has_lease("nn02")?.then_some(()))
+        })?;
+    }
     conclude(&hosts, &load, "nn02")
+}
+
+fn reload_and_restart_journalnode(hosts: &mut UserHosts) -> Result<()> {
+    ensure!(hosts.restart("node1", UserProcess::JournalNode)? == Restart::Replaced);
+    hosts.end("node1", UserProcess::JournalNode)?;
+    hosts.start_journalnode("node1")?;
+    wait_until("node1 to be in sync", WAIT_TIMEOUT, || Ok(hosts.is_ready("node1")?.then_some(())))
 }

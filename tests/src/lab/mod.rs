@@ -6,6 +6,7 @@
 //! removed on drop.
 
 mod impairments;
+mod old_kernel;
 mod slow_link;
 
 use std::fs::File;
@@ -337,6 +338,7 @@ impl LabHost {
         prefix.extend([var.display().to_string(), hosts.display().to_string(), self.name.clone()]);
         let home = self.home();
         prefix.push(if home.exists() { home.display().to_string() } else { String::new() });
+        prefix.extend(self.kernel_wrapper());
         Launcher::through(prefix)
     }
 
