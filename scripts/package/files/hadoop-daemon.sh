@@ -6,6 +6,7 @@
 #   hadoop-daemon.sh [--config DIR] run journalnode|zkfc [DAEMON OPTIONS]
 # `reload` hands over to a new process of the installed version, without interrupting the writer.
 # `run` stays in the foreground. Without daemon options, it also writes the PID file that `stop` and `status` use.
+# If the package's systemd unit is enabled or running, the other actions are passed on to systemctl.
 # These variables are read from the environment and from hadoop-env.sh in the configuration directory:
 # HADOOP_CONF_DIR, HADOOP_LOG_DIR, HADOOP_PID_DIR, HADOOP_IDENT_STRING, HADOOP_NICENESS, HADOOP_STOP_TIMEOUT.
 # The binaries are searched for in HDFS_HA_QUORUM_BIN, then in the directory of this script, and then in PATH.
@@ -24,7 +25,7 @@ LOG_LINES_SHOWN=20
 FOREGROUND_MARK=proc_foreground=true
 
 say_usage() {
-  sed -n '2,13s/^# \?//p' "$0" >&2
+  sed -n '2,14s/^# \?//p' "$0" >&2
   exit 1
 }
 
@@ -208,6 +209,30 @@ status() {
   esac
 }
 
+# Whether the package's unit runs the daemon for these site files. A second process could not open its ports.
+is_managed_by_systemd() {
+  local pid unit_conf_dir
+  pid="$(recorded_pid)"
+  if [ ! -d /run/systemd/system ] || [ "$(whose "$pid")" = ours ] || is_java_daemon "$pid"; then return 1; fi
+  systemctl --quiet is-enabled "$binary_name" 2>/dev/null || systemctl --quiet is-active "$binary_name" || return 1
+  # A site's own unit of this name may call this script.
+  [[ "$(systemctl show --property ExecStart "$binary_name")" == *"path=/usr/bin/$binary_name "* ]] || return 1
+  unit_conf_dir="$(grep -hs '^HADOOP_CONF_DIR=' /etc/{default,sysconfig}/"$binary_name" | tail -n 1 | cut -d= -f2- | tr -d "\"'")"
+  [ "${unit_conf_dir:-/etc/hadoop/conf}" -ef "$conf_dir" ]
+}
+
+forward_to_systemd() {
+  local pid
+  pid="$(systemctl show --property MainPID "$binary_name" | cut -d= -f2)"
+  case "$verb $pid" in
+    "status 0") echo "$daemon is not running"; return 3 ;;
+    "status "*) echo "$daemon is running as process $pid"; return 0 ;;
+    "start "[1-9]*) fail "$daemon is already running as process $pid. Stop it first." ;;
+  esac
+  echo "systemd manages $daemon on this host; running systemctl $verb $binary_name"
+  systemctl --no-ask-password "$verb" "$binary_name" || fail "cannot $verb $daemon. As root, run: systemctl $verb $binary_name"
+}
+
 conf_dir=""
 while [ $# -gt 0 ]; do
   case "$1" in
@@ -247,6 +272,10 @@ pid_file="$pid_dir/hadoop-$ident-$daemon.pid"
 log_file="$log_dir/hadoop-$ident-$daemon-$(uname -n).log"
 out_file="$log_dir/hadoop-$ident-$daemon-$(uname -n).out"
 
+if [[ "$verb" =~ ^(start|stop|status|reload)$ && $# -eq 0 ]] && is_managed_by_systemd; then
+  forward_to_systemd
+  exit
+fi
 case "$verb" in
   start) start "$@" ;;
   stop) stop ;;
