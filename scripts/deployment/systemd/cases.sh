@@ -81,7 +81,7 @@ test_controller_reload() {
 # The NameNode runs as hdfs, so the controller needs capabilities to find and signal the NameNode's process.
 test_hardened_root() {
   local host="$standby"
-  must "$host" install -D -m 644 /usr/share/doc/zkfc-rs/hardened.conf -t /etc/systemd/system/zkfc-rs.service.d
+  must "$host" install -D -m 644 /usr/share/doc/zkfc-rs/hardened.conf /etc/systemd/system/zkfc-rs.service.d/hardened.conf
   # In this cluster, root is not an HDFS superuser.
   add_drop_in "$host" zkfc-rs user User=root \
     'Environment=HADOOP_USER_NAME=hdfs "ZKFC_RS_OPTS=-D dfs.cluster.administrators=hdfs"'

@@ -66,14 +66,19 @@ hdfs_settings() {
   done
   printf '%s\n' "dfs.journalnode.edits.dir $edits_dir" "dfs.ha.fencing.methods sshfence" "dfs.replication 1" \
     "dfs.ha.fencing.ssh.private-key-files $user_home/.ssh/id_rsa" "dfs.ha.automatic-failover.enabled true"
+  if $kerberos; then kerberos_hdfs_settings; fi
+}
+
+core_settings() {
+  printf '%s\n' "fs.defaultFS hdfs://nsd1907" "hadoop.tmp.dir $data_dir" "ha.zookeeper.quorum node3:2181"
+  if $kerberos; then kerberos_core_settings; fi
 }
 
 write_configuration() {
   # The web servers require these directories on the class path, and the jars from Maven do not contain them.
   mkdir -p "$1"/webapps/{hdfs,journal,datanode,static}
   hdfs_settings | to_site_file >"$1/hdfs-site.xml"
-  printf '%s\n' "fs.defaultFS hdfs://nsd1907" "hadoop.tmp.dir $data_dir" "ha.zookeeper.quorum node3:2181" |
-    to_site_file >"$1/core-site.xml"
+  core_settings | to_site_file >"$1/core-site.xml"
   printf '%s\n' "dataDir=$data_dir/zookeeper" clientPort=2181 tickTime=2000 admin.enableServer=false \
     '4lw.commands.whitelist=*' >"$1/zoo.cfg"
   printf 'export %s\n' JAVA_HOME=/usr/lib/jvm/java "HADOOP_CONF_DIR=$conf_dir" "HADOOP_OPTS='${JVM_OPTIONS[*]}'" \
@@ -94,7 +99,7 @@ install_hadoop() {
   local root="$WORK/$1/root" daemon daemons=()
   mkdir -p "$root"{"$hadoop_home"/{bin,sbin,etc},"$conf_dir","$data_dir","$edits_dir","$log_dir"}
   install "$repository/tests/hadoop/hdfs" "$root$hadoop_home/bin"
-  install "$repository/tests/hadoop/hadoop-daemon.sh" "$root$hadoop_home/sbin"
+  install "$repository"/tests/hadoop/hadoop-daemon{,s}.sh "$root$hadoop_home/sbin"
   write_configuration "$root$conf_dir"
   [ "$style" = bigtop ] || return 0
 
@@ -192,8 +197,10 @@ start_client() {
   mkdir "$WORK/client"
   write_configuration "$WORK/client"
   javac "${JVM_OPTIONS[@]/#/-J}" --release 11 -proc:none -cp "$jars/*" -d "$WORK/client" "$parts/WritingClient.java"
-  spawn_in /sys/fs/cgroup/client "$WORK/client/log" env HADOOP_USER_NAME="$user" \
-    "$java_home/bin/java" "${JVM_OPTIONS[@]}" -cp "$WORK/client:$jars/*" WritingClient "$WORK/client" "${nameservices[@]}"
+  if $kerberos; then log_in_client; fi
+  spawn_in /sys/fs/cgroup/client "$WORK/client/log" env HADOOP_USER_NAME="$user" KRB5CCNAME="$WORK/client/ticket" \
+    "$java_home/bin/java" "${JVM_OPTIONS[@]}" "-Djava.security.krb5.conf=$WORK/krb5.conf" \
+    -cp "$WORK/client:$jars/*" WritingClient "$WORK/client" "${nameservices[@]}"
   check_client >/dev/null
 }
 

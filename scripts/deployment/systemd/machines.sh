@@ -98,6 +98,7 @@ create_host() {
   done
   # Hadoop's SSH client signs with SHA-1.
   printf '%s\n' 'PubkeyAcceptedAlgorithms +ssh-rsa' 'HostKeyAlgorithms +ssh-rsa' >"$root/etc/ssh/sshd_config.d/hadoop.conf"
+  echo 'StrictHostKeyChecking accept-new' >"$root/etc/ssh/ssh_config.d/hadoop.conf"
   install_ssh_key "$root/root"
 }
 

@@ -31,16 +31,22 @@ java_pids() {
   done
 }
 
+# Prints the processes of journalnode or zkfc-rs that the shim has started, which are not in the package's unit.
+shim_pids() {
+  local pid
+  for pid in $(pids_with "proc_$HADOOP_NAME=${MAIN_CLASS[$DAEMON]}"); do
+    if [ "$(cat "/proc/$pid/comm")" = "$DAEMON" ] && ! grep -qF "/$DAEMON.service" "/proc/$pid/cgroup"; then echo "$pid"; fi
+  done 2>/dev/null
+}
+
 # pid_of IMPLEMENTATION: prints nothing if that implementation is not running.
 pid_of() {
-  if [ "$1" = hadoop ]; then
-    java_pids "${MAIN_CLASS[$DAEMON]}"
-  elif [ "$(unit_property "$DAEMON" MainPID)" -gt 0 ]; then
-    local pid
-    pid="$(unit_property "$DAEMON" MainPID)"
-    # Hadoop's daemon may have a unit of the same name.
-    [ "$pid" = "$(pid_of hadoop)" ] || echo "$pid"
-  fi
+  local pid
+  if [ "$1" = hadoop ]; then java_pids "${MAIN_CLASS[$DAEMON]}"; return; fi
+  pid="$(shim_pids | sed -n 1p)"
+  : "${pid:=$(unit_property "$DAEMON" MainPID)}"
+  # Hadoop's daemon may have a unit of the same name.
+  [ "$pid" = 0 ] || [ "$pid" = "$(pid_of hadoop)" ] || echo "$pid"
 }
 
 # own_unit PID NAME: prints the unit whose only job is to run this process. A daemon that was started by a script can be
@@ -76,45 +82,45 @@ conf_dir_of() {
 }
 
 read_hadoop_installation() {
-  local name value
   HADOOP_DIR="$(java_property_of "$1" hadoop.home.dir)"
   : "${HADOOP_DIR:=$(variable_of "$1" HADOOP_HOME)}" "${HADOOP_DIR:=$(variable_of "$1" HADOOP_PREFIX)}"
-  # Hadoop's scripts derive the other variables again. Restoring HADOOP_OPTS would duplicate the JVM options.
-  HADOOP_ENV=("PATH=$PATH")
-  for name in PATH JAVA_HOME HADOOP_PID_DIR HADOOP_LOG_DIR HADOOP_IDENT_STRING HADOOP_LIBEXEC_DIR KRB5_CONFIG; do
-    value="$(variable_of "$1" $name)"
-    [ -z "$value" ] || HADOOP_ENV+=("$name=$value")
-  done
+  select_hadoop_environment
 }
 
 # Sets the variables that describe DAEMON, from its process and from the record that the migration wrote.
 load_daemon() {
   DAEMON="$1" HADOOP_NAME="${1%-rs}" RUNNING=none
-  RUN_USER="" RUN_GROUP="" CONF_DIR="" HADOOP_UNIT="" WAS_ENABLED=false HADOOP_DIR="" HADOOP_ENV=("PATH=$PATH")
+  RUN_USER="" RUN_GROUP="" EXTRA_GROUPS="" CONF_DIR="" HADOOP_UNIT="" WAS_ENABLED=false UNIT_LINKS="" HADOOP_DIR=""
+  HADOOP_ENV=("PATH=$PATH")
   if [ -e "$STATE/$DAEMON.hadoop" ]; then
     # shellcheck disable=SC1090
     . "$STATE/$DAEMON.hadoop"
   elif [ "$(unit_property "hadoop-hdfs-$HADOOP_NAME" LoadState)" = loaded ]; then
     HADOOP_UNIT="hadoop-hdfs-$HADOOP_NAME.service" WAS_ENABLED=true
   fi
-  PID="$(pid_of hadoop | sed -n 1p)"
-  if [ -n "$PID" ]; then
-    RUNNING=hadoop
-    # During an unfinished switch, only the record knows whether the unit was enabled.
-    if [ ! -e "$STATE/$DAEMON.switching" ]; then
-      read_hadoop_installation "$PID"
-      HADOOP_UNIT="$(own_unit "$PID" "$HADOOP_NAME")" WAS_ENABLED=false
-      if [ -n "$HADOOP_UNIT" ] && is_enabled "$HADOOP_UNIT"; then WAS_ENABLED=true; fi
-    fi
-  else
-    PID="$(pid_of rust)"
-    if is_listening rust; then RUNNING=rust; fi
-  fi
+  # shellcheck disable=SC2034
+  DAEMON_ENV=("${HADOOP_ENV[@]}")
+  # A cron job may keep starting Hadoop's daemon, which exits again because its port is in use.
+  if is_listening rust; then RUNNING=rust; elif ! is_stopped hadoop; then RUNNING=hadoop; fi
+  PID="$(pid_of "${RUNNING/none/rust}" | sed -n 1p)"
   if [ $RUNNING != none ]; then
     RUN_USER="$(stat -c %U "/proc/$PID")" RUN_GROUP="$(stat -c %G "/proc/$PID")" CONF_DIR="$(conf_dir_of "$PID")"
+    read_environment "$PID"
+    [ -e "$STATE/$DAEMON.hadoop" ] || read_hadoop_installation "$PID"
+  fi
+  # During an unfinished switch, only the record knows whether the unit was enabled.
+  if [ $RUNNING = hadoop ] && [ ! -e "$STATE/$DAEMON.switching" ]; then
+    read_hadoop_installation "$PID"
+    HADOOP_UNIT="$(own_unit "$PID" "$HADOOP_NAME")" WAS_ENABLED=false UNIT_LINKS=""
+    if [ -n "$HADOOP_UNIT" ]; then
+      UNIT_LINKS="$(unit_links)"
+      if is_enabled "$HADOOP_UNIT"; then WAS_ENABLED=true; fi
+    fi
   fi
   HADOOP_DIR="${GIVEN_HADOOP_HOME:-$HADOOP_DIR}"
 }
+
+is_stopped() { [ -z "$(pid_of "$1")" ]; }
 
 is_listening() {
   local pid
@@ -129,9 +135,9 @@ save_record() {
   install -d "$STATE"
   {
     printf '%s=%q\n' RUN_USER "$RUN_USER" RUN_GROUP "$RUN_GROUP" CONF_DIR "$CONF_DIR" HADOOP_UNIT "$HADOOP_UNIT" \
-      WAS_ENABLED "$WAS_ENABLED" HADOOP_DIR "$HADOOP_DIR"
+      WAS_ENABLED "$WAS_ENABLED" UNIT_LINKS "$UNIT_LINKS" HADOOP_DIR "$HADOOP_DIR" EXTRA_GROUPS "$EXTRA_GROUPS"
     echo "HADOOP_ENV=($(printf '%q ' "${HADOOP_ENV[@]}"))"
-  } | dd of="$STATE/$DAEMON.partial" conv=fsync status=none
+  } | (umask 077 && dd of="$STATE/$DAEMON.partial" conv=fsync status=none)
   mv "$STATE/$DAEMON.partial" "$STATE/$DAEMON.hadoop"
 }
 
@@ -142,8 +148,15 @@ obstacles() {
   if [ -z "$HADOOP_UNIT" ] && [ ! -x "$HADOOP_DIR/sbin/hadoop-daemon.sh" ] && [ ! -x "$HADOOP_DIR/bin/hdfs" ]; then
     echo "Cannot find a unit or a script that starts Hadoop's $HADOOP_NAME. Set hdfs_ha_hadoop_home."
   fi
-  [ "$RUNNING" = hadoop ] || return 0
-  local manual="Follow the manual steps in docs/swap.md." parent dependents
+  local manual="Follow the manual steps in docs/swap.md." parent dependents property
+  if [ -n "$HADOOP_UNIT" ] && [ "$(unit_property "$HADOOP_UNIT" LoadState)" != loaded ]; then
+    echo "Hadoop's unit $HADOOP_UNIT is masked or missing. Unmask or restore the unit, and run systemctl daemon-reload."
+  fi
+  if [ "$RUNNING" = rust ]; then
+    # If Hadoop's daemon did not start, the role could not start the previous daemon again.
+    [[ -z "$(shim_pids)" || -e "$STATE/$DAEMON.hadoop" ]] || echo "$DAEMON (process $PID) was not started by its systemd unit. $manual"
+    return 0
+  fi
   [ "$(pid_of hadoop)" = "$PID" ] || echo "Several $HADOOP_NAME processes are running. $manual"
   parent="$(awk '$1 == "PPid:" { print $2 }' "/proc/$PID/status")"
   if [[ "$CONF_DIR $(service_of "$PID")" =~ cloudera-scm|ambari ]] || [ -n "$(pids_with '.*/ambari_agent/main\.py')" ]; then
@@ -155,10 +168,16 @@ obstacles() {
   if [ -n "$HADOOP_UNIT" ]; then
     dependents="$(unit_property "$HADOOP_UNIT" RequiredBy,BoundBy,ConsistsOf | xargs)"
     [ -z "$dependents" ] || echo "Stopping $HADOOP_UNIT would also stop $dependents. Remove that dependency."
+    dependents="$(starting_units | xargs)"
+    [ -z "$dependents" ] || echo "$dependents would start $HADOOP_UNIT again. Remove that dependency."
   fi
   if [ -n "$(arguments_of "$PID" | sed -nE "1,/^${MAIN_CLASS[$DAEMON]}\$/d; /^(-D|--?conf|-fs)/p")" ]; then
     echo "Hadoop's $HADOOP_NAME has settings on its command line, which $DAEMON would lack. Move them to the site files."
   fi
+  for property in $(missing_properties); do
+    echo "The site files use \${$property}, which is a JVM option of Hadoop's $HADOOP_NAME. $DAEMON would lack that option," \
+      "so write its value into the site files."
+  done
   if [ "$DAEMON" = zkfc-rs ] && [ -n "$(java_property_of "$PID" java.security.auth.login.config)" ] &&
     ! grep -qsE 'dfs.ha.zkfc.rs.zookeeper.(jaas-file|kerberos)' "$CONF_DIR"/*.xml; then
     echo "Hadoop's ZKFC uses a JAAS file. Set dfs.ha.zkfc.rs.zookeeper.jaas-file as described in docs/security.md."
@@ -170,10 +189,14 @@ obstacles() {
 
 locked_journals() { { find "/proc/$PID/fd" -lname '*/in_use.lock' -printf '%l\n' 2>/dev/null || true; } | sed 's,/in_use.lock$,,'; }
 
+own_addresses() { ip -o address | awk '{ sub("/.*", "", $4); print $4 }' | sort -u | xargs; }
+
 describe_daemon() {
   load_daemon "$1"
   json_object name "$(json_string "$DAEMON")" running "$(json_string $RUNNING)" \
     user "$(json_string "$RUN_USER")" group "$(json_string "$RUN_GROUP")" conf_dir "$(json_string "$CONF_DIR")" \
+    extra_groups "$(json_string "$EXTRA_GROUPS")" uses_kerberos "$(json_boolean uses_kerberos)" \
+    is_outside_unit "$(json_boolean test -n "$(shim_pids)")" \
     hadoop_unit "$(json_string "$HADOOP_UNIT")" obstacles "$(obstacles | json_lines)" \
     is_switching "$(json_boolean test -e "$STATE/$DAEMON.switching")" \
     is_upgrading "$(json_boolean test -e "$STATE/$DAEMON.tar")" \
@@ -185,7 +208,7 @@ describe_daemon() {
 
 step_discover() {
   # An interrupted run may have left partly unpacked tools.
-  rm -rf "$STAGING"
+  rm -rf "$STAGING" "$0.login"
   [ -d /run/systemd/system ] || fail "This host does not run systemd. Follow the manual steps in docs/swap.md."
   command -v ss >/dev/null || fail "The command ss is missing. Install iproute or iproute2."
   local namenode user="" unit="" format=rpm
@@ -194,6 +217,7 @@ step_discover() {
   [ ! -e /etc/debian_version ] || format=deb
   json_object format "\"$format\"" machine "\"$(uname -m)\"" \
     systemd "$(systemctl --version | awk 'NR == 1 { print $2 + 0 }')" \
+    addresses "$(json_string "$(own_addresses)")" \
     namenode_user "$(json_string "$user")" namenode_unit "$(json_string "$unit")" \
     daemons "$(json_object journalnode "$(describe_daemon journalnode)" zkfc-rs "$(describe_daemon zkfc-rs)")"
 }

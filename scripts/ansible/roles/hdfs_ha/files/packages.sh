@@ -24,6 +24,8 @@ step_unpack() {
     *) rpm2cpio "$STAGING/$1" | (cd "$STAGING/root" && cpio --extract --make-directories --unconditional --quiet) ;;
   esac
   chmod -R a+rX "$STAGING/root"
+  [ -x "$STAGING/root/usr/bin/$DAEMON" ] ||
+    fail "Cannot run programs in $STAGING, which may be mounted noexec. Set hdfs_ha_staging_parent to another directory."
 }
 
 # step_install FILE

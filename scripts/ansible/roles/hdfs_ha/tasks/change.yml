@@ -15,7 +15,8 @@
       when: hdfs_ha_is_active and hdfs_ha_action != 'upgrade'
 
     - name: Wait until the quorum does not need this JournalNode
-      ansible.builtin.command: "{{ hdfs_ha_run }} ok_to_stop journalnode"
+      ansible.builtin.command: "{{ hdfs_ha_run }} ok_to_stop {{ hdfs_ha_query_daemon }}"
+      delegate_to: "{{ hdfs_ha_query_host }}"
       when: hdfs_ha_daemon == 'journalnode' and 'journalnode' in hdfs_ha_plan.present
       changed_when: false
 

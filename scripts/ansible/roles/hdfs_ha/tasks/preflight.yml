@@ -1,11 +1,10 @@
 ---
-- name: Refuse an unknown daemon name
+- name: Refuse invalid variables
   ansible.builtin.fail:
-    msg: "hdfs_ha_daemons contains {{ hdfs_ha_unknown | join(', ') }}. The valid names are journalnode and zkfc-rs."
+    msg: "{{ hdfs_ha_invalid.splitlines() }}"
   vars:
-    # INI inventories and `-e NAME=VALUE` pass [journalnode] as a string.
-    hdfs_ha_unknown: "{{ hdfs_ha_daemons | to_json | regex_findall('[A-Za-z0-9_-]+') | reject('in', hdfs_ha_titles) | list }}"
-  when: hdfs_ha_unknown | length > 0
+    hdfs_ha_invalid: "{{ lookup('ansible.builtin.template', 'variable_problems.j2') | default('', true) | trim }}"
+  when: hdfs_ha_invalid | length > 0
 
 - name: Copy the role's script to a temporary file
   ansible.builtin.copy:
@@ -13,7 +12,7 @@
     dest: "{{ hdfs_ha_script }}"
     mode: "0600"
   vars:
-    hdfs_ha_parts: [discover.sh, tools.sh, switch.sh, packages.sh, main.sh]
+    hdfs_ha_parts: [discover.sh, environment.sh, units.sh, shim.sh, tools.sh, switch.sh, packages.sh, main.sh]
   changed_when: false
   check_mode: false
   diff: false
@@ -35,18 +34,22 @@
       hdfs_ha_found.is_switching or (hdfs_ha_found.running == 'none' and hdfs_ha_found.is_enabled
       and (hdfs_ha_found.is_upgrading or (hdfs_ha_action == 'rollback' and hdfs_ha_found.has_record)))
 
-- name: Choose the host that reports the state of the NameNodes
+- name: Remember which daemons to change
   ansible.builtin.set_fact:
     hdfs_ha_remaining: "{{ hdfs_ha_plan.change }}"
-    hdfs_ha_reporter: >-
-      {{ ([inventory_hostname] + ansible_play_hosts) | map('extract', hostvars)
-         | selectattr('hdfs_ha_plan.present', 'contains', 'zkfc-rs') | map(attribute='inventory_hostname')
-         | first | default('') }}
 
 - name: Refuse a host that the role cannot handle
   ansible.builtin.fail:
-    msg: "{{ hdfs_ha_plan.problems or 'No host of this run has a running controller. Include the NameNode hosts.' }}"
-  when: hdfs_ha_plan.problems | length > 0 or not hdfs_ha_reporter
+    msg: "{{ hdfs_ha_plan.problems }}"
+  when: hdfs_ha_plan.problems | length > 0
+
+- name: Refuse a run without a controller
+  ansible.builtin.fail:
+    msg: >-
+      {{ 'No controller is running on the NameNode hosts of this run. Start the controllers. If the cluster has no automatic'
+         ~ ' failover, follow the manual steps in docs/swap.md.' if hdfs_ha_superuser
+         else 'No host of this run has a running NameNode or controller. ' ~ hdfs_ha_missing_host_advice }}
+  when: not hdfs_ha_reporter
 
 - name: Check the cluster and the host
   ansible.builtin.import_tasks: verify.yml
@@ -61,6 +64,14 @@
       Hadoop's unit: {{ hdfs_ha_host.daemons[item].hadoop_unit or 'none' }})
   loop: "{{ hdfs_ha_plan.change }}"
   changed_when: ansible_check_mode
+
+- name: Point out that scripts may start Hadoop's daemon again
+  ansible.builtin.debug:
+    msg: >-
+      {{ hdfs_ha_titles[item].hadoop }} has no unit that the playbook could disable. If rc.local, cron or start-dfs.sh starts
+      that daemon, follow "Disable the old services" in docs/swap.md.
+  loop: "{{ hdfs_ha_plan.change if hdfs_ha_action == 'migrate' else [] }}"
+  when: not hdfs_ha_host.daemons[item].hadoop_unit
 
 - name: Install and configure the packages
   ansible.builtin.include_tasks: prepare.yml

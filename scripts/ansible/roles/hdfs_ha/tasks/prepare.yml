@@ -11,6 +11,19 @@
   when: hdfs_ha_host.daemons[item].is_upgrading
   changed_when: true
 
+- name: Resolve the symbolic links in the paths of the journals
+  ansible.builtin.command: "{{ hdfs_ha_run }} resolve journalnode {{ hdfs_ha_journal_paths | map('quote') | join(' ') }}"
+  when: hdfs_ha_journal_paths | length > 0
+  register: hdfs_ha_real_paths
+  changed_when: false
+  check_mode: false
+
+- name: Copy the environment variables of Hadoop's daemons
+  ansible.builtin.command: "{{ hdfs_ha_run }} save_environment {{ item }}"
+  loop: "{{ hdfs_ha_plan.change }}"
+  register: hdfs_ha_saved
+  changed_when: hdfs_ha_saved.stdout | default('') == 'changed'
+
 - name: Write the drop-ins
   ansible.builtin.template:
     src: 50-migration.conf
@@ -30,9 +43,9 @@
     mode: "{{ omit }}"
   loop: "{{ hdfs_ha_plan.change }}"
 
-- name: Load the units, and run journalnode check inside the unit's sandbox
+- name: Load the units, and repeat the checks with their settings
   ansible.builtin.command: "{{ hdfs_ha_run }} check_unit {{ item }}"
-  loop: "{{ [] if ansible_check_mode else hdfs_ha_plan.change[:1] }}"
+  loop: "{{ [] if ansible_check_mode else hdfs_ha_plan.change }}"
   register: hdfs_ha_unit_checks
   changed_when: false
 

@@ -4,7 +4,8 @@
   changed_when: true
 
 - name: Wait until the JournalNodes are in sync
-  ansible.builtin.command: "{{ hdfs_ha_run }} await_sync journalnode"
+  ansible.builtin.command: "{{ hdfs_ha_run }} await_sync {{ hdfs_ha_query_daemon }} {{ hdfs_ha_implementation }}"
+  delegate_to: "{{ hdfs_ha_query_host }}"
   when: hdfs_ha_daemon == 'journalnode'
   changed_when: false
 

@@ -28,7 +28,8 @@
       block:
         - name: Query whether the cluster depends on the new daemon
           ansible.builtin.command: >-
-            {{ hdfs_ha_run }} {{ 'health' if hdfs_ha_daemon == 'zkfc-rs' else 'ok_to_stop' }} {{ hdfs_ha_daemon }}
+            {{ hdfs_ha_run }} {{ 'health zkfc-rs' if hdfs_ha_daemon == 'zkfc-rs' else 'ok_to_stop ' ~ hdfs_ha_query_daemon }}
+          delegate_to: "{{ inventory_hostname if hdfs_ha_daemon == 'zkfc-rs' else hdfs_ha_query_host }}"
           register: hdfs_ha_health
           changed_when: false
           failed_when: false

@@ -19,7 +19,8 @@
       changed_when: false
 
     - name: Query the state of the cluster from every host
-      ansible.builtin.command: "{{ hdfs_ha_run }} health {{ hdfs_ha_plan.present | last }}"
+      ansible.builtin.command: "{{ hdfs_ha_run }} health {{ 'zkfc-rs' if 'zkfc-rs' in hdfs_ha_plan.present else hdfs_ha_query_daemon }}"
+      delegate_to: "{{ hdfs_ha_query_host }}"
       register: hdfs_ha_health
       until: hdfs_ha_health.rc != 0 or not hdfs_ha_health_problems or hdfs_ha_is_last_attempt | bool
       retries: "{{ hdfs_ha_health_retries | int + 1 }}"
@@ -31,6 +32,14 @@
       loop: "{{ [] if hdfs_ha_action == 'rollback' else hdfs_ha_plan.change | select('in', hdfs_ha_plan.present) }}"
       register: hdfs_ha_checks
       changed_when: false
+
+    - name: Look for the directories in hdfs_ha_writable_paths
+      ansible.builtin.stat:
+        path: "{{ item }}"
+        follow: true
+        get_checksum: false
+      loop: "{{ hdfs_ha_extra_paths if hdfs_ha_action == 'migrate' and 'journalnode' in hdfs_ha_plan.change else [] }}"
+      register: hdfs_ha_extra_directories
 
     - name: Evaluate the checks
       ansible.builtin.set_fact:

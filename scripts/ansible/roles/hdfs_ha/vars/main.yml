@@ -4,8 +4,25 @@ hdfs_ha_script: /run/hdfs-ha-quorum-ansible.sh
 hdfs_ha_run: >-
   env TIMEOUT={{ hdfs_ha_timeout | int }} STAGING={{ hdfs_ha_staging | quote }}
   GIVEN_HADOOP_HOME={{ hdfs_ha_hadoop_home | quote }} SUPERUSER={{ hdfs_ha_superuser | default('') | quote }}
-  setsid bash {{ hdfs_ha_script }}
+  ADDRESSES={{ hdfs_ha_host.addresses | default('') | quote }} setsid bash {{ hdfs_ha_script }}
 hdfs_ha_staging: "{{ hdfs_ha_staging_parent }}/hdfs-ha-quorum-staging"
+
+# INI inventories and `-e NAME=VALUE` pass a list as a string.
+hdfs_ha_extra_paths: >-
+  {{ hdfs_ha_writable_paths or [] if hdfs_ha_writable_paths is not string
+     else hdfs_ha_writable_paths | from_yaml if hdfs_ha_writable_paths is match(' *[[]')
+     else hdfs_ha_writable_paths | replace(',', ' ') | split }}
+
+# The host that reports the state of the NameNodes: this host if it has a controller, and otherwise the first that has.
+hdfs_ha_reporter: >-
+  {{ ([inventory_hostname] + ansible_play_hosts_all) | map('extract', hostvars) | selectattr('hdfs_ha_plan', 'defined')
+     | selectattr('hdfs_ha_plan.present', 'contains', 'zkfc-rs') | map(attribute='inventory_hostname')
+     | first | default('') }}
+# With Kerberos, the JournalNodes may accept only the NameNodes' principal, so only a NameNode's host can query them.
+hdfs_ha_is_delegated: >-
+  {{ hdfs_ha_host.daemons.values() | selectattr('uses_kerberos') | list | length > 0 and hdfs_ha_reporter != '' }}
+hdfs_ha_query_host: "{{ hdfs_ha_reporter if hdfs_ha_is_delegated | bool else inventory_hostname }}"
+hdfs_ha_query_daemon: "{{ 'zkfc-rs' if hdfs_ha_is_delegated | bool else 'journalnode' }}"
 
 hdfs_ha_target: "{{ 'hadoop' if hdfs_ha_action == 'rollback' else 'rust' }}"
 hdfs_ha_origin: "{{ 'hadoop' if hdfs_ha_action == 'migrate' else 'rust' }}"
@@ -16,6 +33,18 @@ hdfs_ha_titles:
 hdfs_ha_package_patterns:
   deb: "_*_{{ hdfs_ha_host.machine | replace('x86_64', 'amd64') | replace('aarch64', 'arm64') }}.deb"
   rpm: "-[0-9]*.{{ hdfs_ha_host.machine }}.rpm"
+
+# The edits directories and the journals in them, according to `journalnode check`.
+hdfs_ha_journal_paths: >-
+  {{ hdfs_ha_checks.results | default([]) | selectattr('item', 'eq', 'journalnode') | map(attribute='stdout') | map('from_json')
+     | map(attribute='findings', default=[]) | flatten | selectattr('part', 'eq', 'directories') | map(attribute='what')
+     | select('match', '/') | map('regex_replace', '/+$', '') | unique | list }}
+
+# What to do if a host of the cluster is not a part of this run.
+hdfs_ha_missing_host_advice: >-
+  {{ 'The playbooks must see the whole cluster, so run this one without --limit. To leave a host unchanged, set'
+     ~ ' hdfs_ha_daemons=[] for that host.' if ansible_limit is defined
+     else 'Add the missing hosts to the ' ~ ('inventory' if hdfs_ha_hosts | default('all') == 'all' else 'group ' ~ hdfs_ha_hosts) ~ '.' }}
 
 # These variables interpret the latest health check.
 hdfs_ha_status: "{{ hdfs_ha_health.stdout | from_json }}"
