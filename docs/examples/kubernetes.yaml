@@ -69,9 +69,10 @@ metadata:
 spec:
   serviceName: journalnode
   replicas: 3
-  # Start all pods at once. A rolling upgrade still replaces one pod at a time, and waits until that pod is ready,
-  # which means that the NameNode writes to it again.
+  # Start all pods at once, because a pod is ready only when the NameNode writes to it, and that needs a quorum.
   podManagementPolicy: Parallel
+  # With Parallel, a rolling update would delete a pod although another pod is down. Run replace-pods.sh instead.
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
   selector:
     matchLabels: {app: journalnode}
   template:
@@ -152,6 +153,8 @@ spec:
   serviceName: namenode
   replicas: 2
   podManagementPolicy: Parallel
+  # A rolling update could delete the only running NameNode. Run replace-pods.sh instead.
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
   selector:
     matchLabels: {app: namenode}
   template:

@@ -8,6 +8,8 @@ POD_ADDRESS_RELEASE=8e7b478c4243
 REPLACEMENT_TIMEOUT=15
 # A slower write has waited for fencing or for a DNS cache, which no planned operation should require.
 WRITE_TIMEOUT=25
+# How long a rollout is watched that must not proceed.
+REFUSAL_PERIOD=20
 
 zkfc_rs() { kubectl exec namenode-0 --container zkfc -- zkfc-rs "$@"; }
 journalnode() { kubectl exec journalnode-0 -- journalnode "$@"; }
@@ -19,7 +21,8 @@ namenode_containers() {
 }
 namenode_processes() { namenode_containers | jq --compact-output 'map({containerID, state})'; }
 example_image() { grep -m1 -oP "image: \K$1:\S+" docs/examples/compose.yaml; }
-await_rollout() { kubectl rollout status "statefulset/$1" --timeout 400s >/dev/null; }
+replace_pods() { KUBECONFIG="$WORK/shared/kubeconfig" PATH="$KUBERNETES/bin:$PATH" KUBECACHEDIR="$WORK/kubectl" \
+  timeout "${2:-500}" docs/examples/replace-pods.sh "$1"; }
 pod_field() { kubectl get pod "$1" --output "jsonpath={$2}"; }
 
 start_writer() {
@@ -51,7 +54,7 @@ deploy() {
   kubectl expose pod zookeeper --port 2181 >/dev/null
   kubectl create configmap hadoop-conf --from-file "$1/conf" >/dev/null
   kubectl apply --filename "$1/kubernetes.yaml" >/dev/null
-  await_rollout namenode
+  await 400 "the NameNodes" kubectl wait --for jsonpath=.status.readyReplicas=2 statefulset/namenode
   await_namenodes
   start_writer
   remember_namenodes
@@ -78,14 +81,14 @@ delete_all_journalnodes() {
 }
 
 roll_out_journalnodes() {
-  step "rollout of the JournalNodes"
-  kubectl rollout restart statefulset/journalnode >/dev/null
-  await_rollout journalnode
+  roll_out_while_first_pod_is_down journalnode journalnode-{1,2}
+  step "the rest of the rollout"
+  replace_pods journalnode
   assert_healthy
 }
 
 await_new_namenodes() {
-  await_rollout namenode
+  replace_pods namenode
   await_namenodes
   await_self_fencing
   [ "$(namenode_containers | jq 'map(.restartCount) | add')" = 0 ] || fail "a new NameNode has exited"
@@ -94,9 +97,28 @@ await_new_namenodes() {
 }
 
 roll_out_namenodes() {
-  step "rollout of the NameNodes"
-  kubectl rollout restart statefulset/namenode >/dev/null
+  roll_out_while_first_pod_is_down namenode namenode-1
+  step "the rest of the rollout"
   await_new_namenodes
+}
+
+describe_pods() { kubectl get pods "$@" --output custom-columns=UID:.metadata.uid,DELETED:.metadata.deletionTimestamp; }
+
+# roll_out_while_first_pod_is_down STATEFULSET POD...: the other pods must survive. Pod 0 has its volume on node1.
+roll_out_while_first_pod_is_down() {
+  local pods status=0
+  step "rollout of $1 while $1-0 is down"
+  kubectl cordon node1 >/dev/null
+  kubectl delete pod "$1-0" >/dev/null
+  await 60 "a Pending pod" kubectl wait --for jsonpath=.status.phase=Pending "pod/$1-0"
+  pods="$(describe_pods "${@:2}")"
+  kubectl rollout restart "statefulset/$1" >/dev/null
+  replace_pods "$1" $REFUSAL_PERIOD >"$WORK/logs/replace-pods.log" || status=$?
+  [ "$(describe_pods "${@:2}")" = "$pods" ] || fail "a second pod of $1 was deleted"
+  [ $status -eq 124 ] || fail "replace-pods.sh exited with status $status instead of waiting"
+  grep -q "^$1-1 must wait.*disruption budget" "$WORK/logs/replace-pods.log" || fail "$(cat "$WORK/logs/replace-pods.log")"
+  await_writes
+  kubectl uncordon node1 >/dev/null
 }
 
 has_no_dns_record() {
@@ -142,7 +164,7 @@ test_kubernetes() {
   [ "$(writer_verdict | grep -oP '\d+(?= ms)')" -le $((WRITE_TIMEOUT * 1000)) ] || fail "a write took more than $WRITE_TIMEOUT s"
 }
 
-# Follows the procedure in docs/containers.md. The old manifest runs with the current images.
+# Follows the procedure in docs/changelog.md. The old manifest runs with the current images.
 test_kubernetes_upgrade() {
   git archive "$POD_ADDRESS_RELEASE" docs/examples | tar --extract --directory "$WORK"
   sed -i -e "s/image: journalnode:.*/image: $(example_image journalnode)/" \
@@ -157,7 +179,7 @@ test_kubernetes_upgrade() {
   await_new_namenodes
   step "moving the JournalNodes to their Services"
   kubectl apply --filename $MANIFEST >/dev/null
-  await_rollout journalnode
+  replace_pods journalnode
   assert_healthy
   drain_and_fail_over
   verify_writes
