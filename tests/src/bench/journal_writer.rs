@@ -107,20 +107,6 @@ impl JournalWriter {
         self.call("journal", &request).await.map(|_: JournalResponseProto| ())
     }
 
-    /// Begins a segment and writes all of it, with this many transactions per batch.
-    pub async fn write_whole(
-        &mut self,
-        log: LongLog,
-        first: u64,
-        batch_txns: u64,
-    ) -> Result<(), ClientError> {
-        self.start_segment(first).await?;
-        for batch in 0..log.txns_per_segment / batch_txns {
-            self.write(log, first, first + batch * batch_txns, batch_txns).await?;
-        }
-        Ok(())
-    }
-
     /// Finalizes a segment.
     pub async fn finalize(&mut self, first: u64, last: u64) -> Result<(), ClientError> {
         let req_info = self.info();

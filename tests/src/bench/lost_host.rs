@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 use failover::internal::recommended_client_settings;
 
 use super::rounds::{ClientSettings, SETTLE};
-use super::samples::Stopwatch;
+use super::stopwatch::Stopwatch;
 use super::{Fault, Fencing, Figures, Selection};
 use crate::cluster::Load;
 use crate::ha::{ElectorZnodes, NAMENODES, QUORUM, UserHosts, UserProcess};

@@ -1,8 +1,8 @@
 //! `scripts/bench`: benchmarks of this project's daemons and Hadoop's, in the same run and with the
 //! same settings.
 //!
-//! All benchmarks use [`Samples`]. [`JournalWriter`] and [`LongLog`] serve the benchmarks of a
-//! single JournalNode, and [`journal`] checks its performance goals. [`namenode`] measures the
+//! [`JournalWriter`] and [`LongLog`] serve the benchmarks of a single JournalNode, and [`journal`]
+//! checks that node for performance regressions. [`namenode`] measures the
 //! throughput of a NameNode. The rest belongs to `scripts/bench failover`, which runs both failover
 //! controllers on the same cluster under the same load.
 
@@ -14,16 +14,14 @@ mod long_log;
 mod lost_host;
 pub mod namenode;
 mod rounds;
-mod samples;
+mod stopwatch;
 
 use std::time::Duration;
 
 pub use figures::{Cost, Figures, Marks, json, table};
-pub use journal::cpu_of;
 pub use journal_writer::JournalWriter;
 pub use long_log::{IndexStatus, LongLog};
 pub use rounds::{ClientSettings, Fault, Fencing, Selection, measure};
-pub use samples::{Samples, Verdict};
 
 /// The timeout for a response from a JournalNode that has many segments.
 const START_TIMEOUT: Duration = Duration::from_secs(120);

@@ -11,7 +11,7 @@ use hadoop_ipc::client::Target;
 use rustix::process::Signal;
 
 use super::distant_host::DistantHost;
-use super::samples::Stopwatch;
+use super::stopwatch::Stopwatch;
 use super::{Cost, Figures, Marks, lost_host};
 use crate::ha::{HaCluster, user};
 use crate::hadoop::FailoverControllerKind;
