@@ -1,11 +1,11 @@
 //! `scripts/bench journal`: compares the performance of `journalnode` with Hadoop's JournalNode,
-//! with the raw disk, and with the goals.
+//! with the raw disk, and with the limits against regressions.
 
 use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail, ensure};
 use system_tests::bench::journal::{
-    Awake, Bench, Extent, Section, circumstances, json, plot, table,
+    Awake, Bench, Extent, Section, circumstances, json, plot, regressions, table,
 };
 use system_tests::process::WorkDir;
 
@@ -49,6 +49,12 @@ fn run(arguments: &Arguments, root: &std::path::Path) -> Result<()> {
         plot(&bench.figures, file)?;
     }
     ensure!(failed.is_empty(), "these sections failed: {}", failed.join(" "));
+    let regressed = regressions(&bench.figures);
+    ensure!(
+        regressed.is_empty(),
+        "these measurements are beyond their limits: {}",
+        regressed.join(" ")
+    );
     Ok(())
 }
 

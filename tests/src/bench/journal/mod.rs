@@ -1,5 +1,5 @@
 //! `scripts/bench journal`: compares the performance of `journalnode` with Hadoop's JournalNode,
-//! with the raw disk, and with the goals.
+//! with the raw disk, and with the limits against regressions.
 //!
 //! [`LINES`] lists every measurement and its goals. Each [`Section`] measures some of the lines, in
 //! its own file. Every server has a turn in every round. The same client writes to all servers:
@@ -32,4 +32,4 @@ pub use figures::{Comparison, Figures, Series, Who};
 pub use goals::{Goal, LINES, Line, Verdict};
 pub use machine::{Awake, cpu_of};
 pub use plot::plot;
-pub use report::{circumstances, json, table};
+pub use report::{circumstances, json, regressions, table};

@@ -6,7 +6,7 @@ use anyhow::Result;
 use serde_json::{Map, Value, json};
 
 use super::figures::Series;
-use super::{Awake, Extent, Figures, Goal, LINES, Line, Section, Who};
+use super::{Awake, Extent, Figures, Goal, LINES, Line, Section, Verdict, Who};
 
 /// Returns a table with one row per goal of these sections: the goal, the measurements and the
 /// verdict.
@@ -15,7 +15,7 @@ pub fn table(figures: &Figures, sections: &[Section]) -> String {
     let _ = writeln!(
         text,
         "{:46}{:>10} {:>27} {:>13} {:>27} {:>9} {:>12} {:>7}  verdict",
-        "", "unit", "journalnode", "baseline", "", "ratio", "goal", "noise"
+        "", "unit", "journalnode", "baseline", "", "ratio", "limit", "noise"
     );
     let spread = "min / median / max";
     let _ = writeln!(text, "{:46}{:>10} {spread:>27} {:>13} {spread:>27}", "", "", "");
@@ -25,6 +25,14 @@ pub fn table(figures: &Figures, sections: &[Section]) -> String {
         }
     }
     text
+}
+
+/// Returns the keys of the lines that have exceeded a limit by more than the noise.
+pub fn regressions(figures: &Figures) -> Vec<&'static str> {
+    let is_missed =
+        |line: &Line, goal: &Goal| figures.compare(line, *goal).verdict == Verdict::Missed;
+    let regressed = LINES.iter().filter(|line| line.goals.iter().any(|goal| is_missed(line, goal)));
+    regressed.map(|line| line.key).collect()
 }
 
 fn row(text: &mut String, figures: &Figures, line: &Line, goal: Goal) {
@@ -203,5 +211,18 @@ mod tests {
         assert_eq!(line["values"]["java"]["median"], 2500.0);
         assert_eq!(line["goals"][0]["ratio"], 0.004);
         assert_eq!(line["goals"][0]["verdict"], "no verdict");
+    }
+
+    #[test]
+    fn only_a_ratio_beyond_its_limit_is_a_regression() {
+        let mut figures = Figures::default();
+        for _ in 0..8 {
+            for (key, ours) in [("start", 10.0), ("resident-idle", 900.0)] {
+                figures.add(key, Who::Java, 1000.0);
+                figures.add(key, Who::Ours, ours);
+                figures.add(key, Who::Again, ours);
+            }
+        }
+        assert_eq!(regressions(&figures), ["resident-idle"]);
     }
 }
