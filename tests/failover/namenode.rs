@@ -1,91 +1,18 @@
-//! Fake NameNodes that only serve `HAServiceProtocol`, for tests that need no edits. A real
-//! NameNode takes seconds to start.
+//! Real controllers for fake NameNodes, for tests that need no edits. A real NameNode takes seconds
+//! to start.
 
 use std::net::SocketAddr;
 use std::path::Path;
-use std::pin::Pin;
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use bytes::Bytes;
-use hadoop_ipc::server::{Call, CallError, Protocol, ProtocolDescriptor, Server, ServerOptions};
-use hadoop_proto::Message;
-use hadoop_proto::common::HaServiceStateProto::{Active, Standby};
-use hadoop_proto::common::{GetServiceStatusResponseProto, HaServiceStateProto};
+use hadoop_proto::common::HaServiceStateProto;
 use system_tests::ha::ElectorZnodes;
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::{FailoverController, FailoverControllerKind, Site};
 use system_tests::process::wait_until;
+use test_support::namenode::FakeNameNode;
 use tokio::runtime::Runtime;
-use tokio::task::JoinHandle;
-
-static DESCRIPTOR: ProtocolDescriptor = ProtocolDescriptor {
-    name: "org.apache.hadoop.ha.HAServiceProtocol",
-    version: 1,
-    pb_class: "org.apache.hadoop.ha.protocolPB.HAServiceProtocolPB",
-    method_hashes: &[],
-};
-
-/// The transitions that a NameNode was asked for, in order.
-struct Transitions(Mutex<Vec<HaServiceStateProto>>);
-
-type Answered = Pin<Box<dyn Future<Output = Result<Bytes, CallError>> + Send>>;
-
-impl Transitions {
-    fn all(&self) -> Vec<HaServiceStateProto> {
-        self.0.lock().unwrap().clone()
-    }
-}
-
-impl Protocol for Transitions {
-    fn descriptor(&self) -> &ProtocolDescriptor {
-        &DESCRIPTOR
-    }
-
-    fn call(self: Arc<Self>, call: Call) -> Answered {
-        let asked_for = match call.method.as_str() {
-            "transitionToActive" => Some(Active),
-            "transitionToStandby" => Some(Standby),
-            _ => None,
-        };
-        self.0.lock().unwrap().extend(asked_for);
-        let status = GetServiceStatusResponseProto {
-            state: self.all().last().copied().unwrap_or(Standby) as i32,
-            ready_to_become_active: Some(true),
-            not_ready_reason: None,
-        };
-        let is_asked = call.method == "getServiceStatus";
-        let answer = if is_asked { status.encode_to_vec() } else { Vec::new() };
-        Box::pin(async { Ok(answer.into()) })
-    }
-}
-
-/// A NameNode that is always healthy and performs every requested transition.
-pub struct FakeNameNode {
-    pub address: SocketAddr,
-    transitions: Arc<Transitions>,
-    serving: JoinHandle<()>,
-}
-
-impl FakeNameNode {
-    /// Starts a fake NameNode on `port`, or on any free port if `port` is 0.
-    pub async fn start(state: HaServiceStateProto, port: u16) -> Result<Self> {
-        let transitions = Arc::new(Transitions(Mutex::new(vec![state])));
-        let (loopback, options) =
-            (SocketAddr::from(([127, 0, 0, 1], port)), ServerOptions::default());
-        let server = Server::bind(loopback, options, vec![transitions.clone()]).await?;
-        let address = server.local_addr();
-        let serving = tokio::spawn(server.serve(std::future::pending()));
-        Ok(Self { address, transitions, serving })
-    }
-
-    /// Closes the sockets, as the exit of a real NameNode would.
-    pub async fn kill(&mut self) {
-        self.serving.abort();
-        let _ = (&mut self.serving).await;
-    }
-}
 
 /// The session timeout of the controllers.
 pub const SESSION: Duration = Duration::from_secs(4);
@@ -121,7 +48,7 @@ impl Controlled {
             .set("ha.zookeeper.quorum", &quorum);
         let (mut namenodes, mut controllers) = (Vec::new(), Vec::new());
         for id in IDS {
-            let namenode = runtime.block_on(FakeNameNode::start(Standby, 0))?;
+            let namenode = runtime.block_on(FakeNameNode::standby());
             let controller = FailoverController::new(id, Rust, root)?;
             site.set(format!("dfs.namenode.rpc-address.{NAMESERVICE}.{id}"), namenode.address).set(
                 format!("dfs.ha.zkfc.port.{NAMESERVICE}.{id}"),
@@ -152,11 +79,11 @@ impl Controlled {
 
     /// Returns all states that a NameNode was in since its start.
     pub fn states(&self, index: usize) -> Vec<HaServiceStateProto> {
-        self.namenodes[index].transitions.all()
+        self.namenodes[index].roles()
     }
 
     pub fn is_active(&self, index: usize) -> bool {
-        self.states(index).last() == Some(&Active)
+        self.namenodes[index].is_active()
     }
 
     /// Waits until a NameNode is active, and lock and breadcrumb name it.
@@ -182,8 +109,8 @@ impl Controlled {
     /// Kills a NameNode and starts it again, as a standby.
     pub fn restart_namenode(&mut self, index: usize) -> Result<()> {
         self.kill_namenode(index);
-        let again = FakeNameNode::start(Standby, self.address(index).port());
-        self.namenodes[index] = self.runtime.block_on(again)?;
+        let again = FakeNameNode::standby_at(self.address(index));
+        self.namenodes[index] = self.runtime.block_on(again);
         Ok(())
     }
 }

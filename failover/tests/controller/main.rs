@@ -7,7 +7,6 @@
 mod activation;
 mod daemon;
 mod fencing;
-mod namenode;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -29,7 +28,7 @@ use hadoop_common::conf::{Configuration, Environment};
 use hadoop_common::security::NoGroups;
 use hadoop_ipc::client::Target;
 use hadoop_ipc::server::Server;
-use namenode::FakeNameNode;
+use test_support::namenode::FakeNameNode;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 

@@ -7,9 +7,9 @@ use tokio::sync::mpsc::Receiver;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-use crate::namenode::{Answer, FakeNameNode};
 use crate::proxy::{Cut, Proxy};
 use crate::{name_node, soon};
+use test_support::namenode::{Answer, FakeNameNode};
 
 /// An interval far longer than these tests, so that no result comes from a repeated check.
 const LONG_INTERVAL: Duration = Duration::from_secs(3600);

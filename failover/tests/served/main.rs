@@ -6,8 +6,6 @@
 
 mod health;
 mod http;
-#[path = "../controller/namenode.rs"]
-mod namenode;
 mod proxy;
 mod transitions;
 mod zkfc;

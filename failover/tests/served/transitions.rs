@@ -9,9 +9,9 @@ use hadoop_ipc::net::listen;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout};
 
-use crate::namenode::{Answer, FakeNameNode};
 use crate::proxy::{Cut, Proxy};
 use crate::{name_node, soon, target};
+use test_support::namenode::{Answer, FakeNameNode};
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 

@@ -3,7 +3,6 @@
 use anyhow::{Context, Result, ensure};
 use failover::coordination::{LockService, LockSession};
 use failover::ledger::{FailoverRecord, Outcome};
-use hadoop_proto::common::HaServiceStateProto::{Active, Standby};
 use serde_json::Value;
 use system_tests::process::WorkDir;
 use system_tests::zookeeper::ZooKeeperEnsemble;
@@ -11,8 +10,8 @@ use tokio::net::TcpListener;
 
 use crate::coordination::ledger::failover;
 use crate::fixture::{ACL, AUTH, PARENT, block_on, client, formatted, node, protected};
-use crate::namenode::FakeNameNode;
 use crate::zkfc::Zkfc;
+use test_support::namenode::FakeNameNode;
 
 fn roles(status: &Value) -> Vec<String> {
     let servers = status["nameservices"][0]["zookeeper"]["servers"].as_array();
@@ -25,8 +24,8 @@ fn roles(status: &Value) -> Vec<String> {
 /// Checks that the tools can inspect and control an ensemble that is protected by ACLs.
 pub(crate) async fn check_operator_tools(ensemble: &mut ZooKeeperEnsemble) -> Result<()> {
     let lock = formatted(&protected(ensemble.quorum())?).await?;
-    let mut active = FakeNameNode::start(Active, 0).await?;
-    let standby = FakeNameNode::start(Standby, 0).await?;
+    let active = FakeNameNode::active().await;
+    let standby = FakeNameNode::standby().await;
     let (zkfc1, zkfc2) = (listener().await?, listener().await?);
     let holder = lock.open().await?;
     let nn1 = node("nsd1907", "nn1", active.address, zkfc1.local_addr()?.port());
@@ -118,7 +117,7 @@ async fn dead_host(
     ensure!(taken.why == "power is off", "{taken:?}");
     ensure!(winner.ledger().take_confirmation(0).await?.is_none(), "it is used once");
 
-    let still_active = FakeNameNode::start(Active, 0).await?;
+    let still_active = FakeNameNode::active().await;
     let renamed = node("nsd1907", "old1", still_active.address, 8019);
     winner.write_breadcrumb(renamed, Some(0)).await?;
     let output = tool.stderr(1, &["confirm-fenced", "old1", "--yes"], "").await?;

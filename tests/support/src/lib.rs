@@ -5,5 +5,6 @@
 
 pub mod fault;
 pub mod manual;
+pub mod namenode;
 pub mod schedule;
 pub mod zookeeper;

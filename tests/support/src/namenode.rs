@@ -1,7 +1,5 @@
 //! A fake NameNode that records its calls, and that fails or hangs on demand.
 
-#![allow(dead_code, reason = "two test binaries share this file, and each uses only a part")]
-
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 
@@ -38,7 +36,8 @@ pub enum Answer {
 }
 
 struct State {
-    role: HaServiceStateProto,
+    /// The initial role, followed by the target of each transition.
+    roles: Vec<HaServiceStateProto>,
     answer: Answer,
     calls: Vec<(String, Bytes)>,
 }
@@ -47,30 +46,36 @@ struct Service(Mutex<State>);
 
 /// A fake NameNode and the server that runs it.
 pub struct FakeNameNode {
+    /// The address of the RPC server.
     pub address: SocketAddr,
+    /// The metrics of the RPC server.
     pub metrics: Arc<RpcMetrics>,
     service: Arc<Service>,
     task: JoinHandle<()>,
 }
 
 impl FakeNameNode {
+    /// Starts a standby on a free port.
     pub async fn standby() -> Self {
         Self::standby_at(SocketAddr::from(([127, 0, 0, 1], 0))).await
     }
 
+    /// Starts an active NameNode on a free port.
     pub async fn active() -> Self {
         let namenode = Self::standby().await;
-        namenode.service.0.lock().unwrap().role = HaServiceStateProto::Active;
+        namenode.service.0.lock().unwrap().roles = vec![HaServiceStateProto::Active];
         namenode
     }
 
+    /// Starts a standby at this address.
     pub async fn standby_at(address: SocketAddr) -> Self {
-        let role = HaServiceStateProto::Standby;
-        let state = State { role, answer: Answer::Normal, calls: Vec::new() };
+        let roles = vec![HaServiceStateProto::Standby];
+        let state = State { roles, answer: Answer::Normal, calls: Vec::new() };
         let service = Arc::new(Service(Mutex::new(state)));
         let protocols: Vec<Arc<dyn Protocol>> = vec![service.clone()];
         let server = Server::bind(address, ServerOptions::default(), protocols).await.unwrap();
-        let (address, metrics) = (server.local_addr(), server.metrics());
+        let address = server.local_addr();
+        let metrics = server.metrics();
         let task = tokio::spawn(server.serve(pending()));
         Self { address, metrics, service, task }
     }
@@ -80,8 +85,14 @@ impl FakeNameNode {
         self.service.0.lock().unwrap().answer = answer;
     }
 
+    /// Whether the NameNode is active.
     pub fn is_active(&self) -> bool {
-        self.service.0.lock().unwrap().role == HaServiceStateProto::Active
+        self.service.0.lock().unwrap().role() == HaServiceStateProto::Active
+    }
+
+    /// Returns the initial role, followed by the target of each transition.
+    pub fn roles(&self) -> Vec<HaServiceStateProto> {
+        self.service.0.lock().unwrap().roles.clone()
     }
 
     /// Returns the method and the request of each call so far.
@@ -121,8 +132,8 @@ impl Protocol for Service {
             (Answer::FailExceptStatus(class, message), _) => throw(class, message),
             (Answer::Normal | Answer::SafeMode, method) => {
                 match method {
-                    "transitionToActive" => state.role = HaServiceStateProto::Active,
-                    "transitionToStandby" => state.role = HaServiceStateProto::Standby,
+                    "transitionToActive" => state.roles.push(HaServiceStateProto::Active),
+                    "transitionToStandby" => state.roles.push(HaServiceStateProto::Standby),
                     _ => {}
                 }
                 Ok(Bytes::new())
@@ -133,10 +144,14 @@ impl Protocol for Service {
 }
 
 impl State {
+    fn role(&self) -> HaServiceStateProto {
+        *self.roles.last().unwrap()
+    }
+
     fn status(&self) -> Bytes {
         let is_in_safe_mode = self.answer == Answer::SafeMode;
         let status = GetServiceStatusResponseProto {
-            state: self.role as i32,
+            state: self.role() as i32,
             ready_to_become_active: Some(!is_in_safe_mode),
             not_ready_reason: is_in_safe_mode.then(|| "in safemode".to_owned()),
         };
