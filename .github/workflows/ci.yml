@@ -43,7 +43,6 @@ jobs:
           restore-keys: tools-
       - run: CARGO_TARGET_DIR="$PWD/target" .ci/run
         env:
-          # The test hosts hide /var, so the cache must be elsewhere.
           HDFS_HA_QUORUM_CACHE: /opt/hdfs-ha-quorum
       - name: Pack the logs of failed scenarios, which include sparse disk images
         if: failure()

@@ -9,19 +9,20 @@ mod impairments;
 mod old_kernel;
 mod slow_link;
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::ErrorKind;
 use std::os::fd::AsFd;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
-use std::{fs, thread};
+use std::{env, fs, thread};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use rustix::process::{Pid, Signal, kill_process};
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
-use crate::process::{Launcher, start_time, wait_until};
+use crate::process::{Launcher, cache_dir, start_time, wait_until};
 
 pub use impairments::PacketFilter;
 pub use slow_link::SlowLink;
@@ -265,37 +266,67 @@ fn ip_output(args: &[&str]) -> Result<String> {
 }
 
 /// Run by `sh` inside a process's own mount and host-name namespaces, with what stands for
-/// `/var/hadoop`, the hosts file, the host name, what replaces entries of `/root` (or nothing) and
-/// then the command as arguments. `/var` is hidden by a tmpfs, so that the mount point needs no
-/// folder on the machine itself. `/root` is put together from its own entries: what replaces some
+/// `/var/hadoop`, the hosts file, the host name, what replaces entries of `/root` (or nothing),
+/// the directories below `/var` that stay visible (one per line), and then the command as arguments.
+/// The rest of `/var` is hidden by a tmpfs, so that the mount point needs no folder on the machine
+/// itself. The shell's working directory still leads to the hidden files.
+/// `/root` is put together from its own entries: what replaces some
 /// may lie in another one, and an overlay refuses that. Outgoing connections keep off the ports of
 /// Hadoop 2, of which 50070 is in the usual range.
 const ENTER: &str = r#"set -e
-mount --bind "$1" /mnt
 mount --bind "$2" /etc/hosts
 for file in resolv.conf nsswitch.conf; do
   if [ -e "${2%/*}/$file" ]; then mount --bind "${2%/*}/$file" "/etc/$file"; fi
 done
+cd /var
 mount -t tmpfs tmpfs /var
 mkdir -p /var/hadoop /var/tmp
-mount --move /mnt /var/hadoop
+printf %s "$5" | while IFS= read -r kept; do
+  mkdir -p "/var/$kept"
+  mount --no-canonicalize --rbind "./$kept" "/var/$kept"
+done
+cd "$OLDPWD" || cd /
+mount --bind "$1" /var/hadoop
 echo "$3" > /proc/sys/kernel/hostname
 echo 51000 60999 > /proc/sys/net/ipv4/ip_local_port_range
 if [ -n "$4" ]; then
-  mkdir -p /var/home
+  mkdir -p /var/.home
   cp -a "$4" /var/own
-  mount --bind /root /var/home
+  mount --bind /root /var/.home
   mount -t tmpfs -o mode=700 tmpfs /root
   cp -a /var/own/. /root/
-  for entry in /var/home/.[!.]* /var/home/*; do
+  for entry in /var/.home/.[!.]* /var/.home/*; do
     place="/root/${entry##*/}"
     if [ -e "$place" ] || [ ! -e "$entry" ]; then continue; fi
     if [ -d "$entry" ]; then mkdir "$place"; else touch "$place"; fi
     mount --bind "$entry" "$place"
   done
 fi
-shift 4
+shift 5
 exec "$@""#;
+
+/// Returns the directories below `/var` that a host's processes need, relative to `/var` and each
+/// followed by a newline. A clone on a Jenkins agent, for example, is in `/var/lib/jenkins`.
+fn needed_below_var(host_root: &Path) -> String {
+    // A program is in `TARGET/PROFILE`, and a test is in `TARGET/PROFILE/deps`.
+    let target = env::current_exe().ok().and_then(|program| {
+        let depth = if program.parent()?.ends_with("deps") { 3 } else { 2 };
+        program.ancestors().nth(depth).map(Path::to_owned)
+    });
+    let needed = [
+        host_root.parent().map(Path::to_owned),
+        Path::new(env!("CARGO_MANIFEST_DIR")).parent().map(Path::to_owned),
+        target,
+        cache_dir().ok(),
+        env::home_dir(),
+    ];
+    let existing = needed.into_iter().flatten().filter(|path| path.is_dir());
+    let paths = existing.flat_map(|path| [path.canonicalize().ok(), Some(path)]).flatten();
+    let below_var: BTreeSet<_> = paths
+        .filter_map(|path| Some(format!("{}\n", path.strip_prefix("/var").ok()?.display())))
+        .collect();
+    below_var.into_iter().collect()
+}
 
 /// One host of a lab.
 #[derive(Debug)]
@@ -338,6 +369,7 @@ impl LabHost {
         prefix.extend([var.display().to_string(), hosts.display().to_string(), self.name.clone()]);
         let home = self.home();
         prefix.push(if home.exists() { home.display().to_string() } else { String::new() });
+        prefix.push(needed_below_var(&self.root));
         prefix.extend(self.kernel_wrapper());
         Launcher::through(prefix)
     }
@@ -405,6 +437,18 @@ fn run_in<T: Send>(space: &File, work: impl FnOnce() -> Result<T> + Send) -> Res
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_lab_below_var_sees_its_own_files_and_no_others() {
+        let folder = tempfile::tempdir_in("/var/tmp").unwrap();
+        let lab = Lab::create(folder.path(), &["a"]).unwrap();
+        let exists = |path: &Path| {
+            let mut test = lab.host("a").unwrap().launcher().command("test");
+            test.arg("-e").arg(path).status().unwrap().success()
+        };
+        assert!(exists(&lab.host("a").unwrap().var_hadoop()));
+        assert!(!exists(tempfile::tempdir_in("/var/tmp").unwrap().path()));
+    }
 
     /// Labs that start together all remove the namespaces of a killed test runner.
     #[test]
