@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Assertions about the HDFS cluster. The scenario provides the functions that depend on the engine:
 #   zkfc_rs ARGUMENT…, journalnode ARGUMENT…   run a tool in a container
-#   in_writer COMMAND…, writer_log             access the container that runs Writer.java
+#   in_writer COMMAND…, writer_log             access the container that runs WritingClient.java
 #   namenode_processes                         prints a text that changes if a NameNode exits or restarts
 
 step() { printf '==> %3d s  %s\n' "$SECONDS" "$*"; }
@@ -41,9 +41,17 @@ await_in_sync() {
     "[.quorums[0].nodes[] | select(.state == \"ok\")] | length == $1"
 }
 
-acknowledged_writes() { writer_log | awk '/^acknowledged/ { count = $2 } END { print count + 0 }'; }
-has_written_more_than() { [ "$(acknowledged_writes)" -gt "$1" ] || { writer_log | tail -n 30; return 1; }; }
-await_writes() { await 150 "the client to write" has_written_more_than "$(($(acknowledged_writes) + 5))"; }
+# shellcheck disable=SC2016
+writer_report() { in_writer bash -c '[ ! -e /tmp/request ] && echo "$(</tmp/report)"' || { writer_log | tail -n 30; return 1; }; }
+
+# Makes the client write once more and verify all its writes.
+await_writes() {
+  in_writer touch /tmp/request
+  await 150 "the client to write" writer_report
+  writer_report >>"$WORK/logs/writes.log"
+}
+
+slowest_write_millis() { grep -oP '\d+(?= ms)' "$WORK/logs/writes.log" | sort -n | tail -n 1; }
 
 remember_namenodes() { expected_namenodes="$(namenode_processes)"; }
 
@@ -65,10 +73,7 @@ fail_over() {
   await_self_fencing
 }
 
-writer_verdict() { writer_log | grep '^verified' || { writer_log | tail -n 30; return 1; }; }
 verify_writes() {
-  step "verifying every acknowledged write"
-  in_writer touch /tmp/stop
-  await 60 "the client to verify its writes" writer_verdict
-  writer_verdict
+  await_writes
+  step "$(tail -n 1 "$WORK/logs/writes.log" | cut -d';' -f1); the slowest took $(slowest_write_millis) ms"
 }

@@ -70,7 +70,7 @@ test_compose() {
   compose up --detach
   await_namenodes
   await_self_fencing
-  compose run --detach --no-deps --name writer datanode hdfs Writer >/dev/null
+  compose run --detach --no-deps --name writer datanode hdfs WritingClient /tmp ns1 >/dev/null
   remember_namenodes
   assert_healthy
   step "storing a file on the DataNode"

@@ -36,7 +36,7 @@ spec:
   containers:
     - name: writer
       image: $(example_image apache/hadoop)
-      command: [hdfs, Writer]
+      command: [hdfs, WritingClient, /tmp, ns1]
       env: [{name: HADOOP_CONF_DIR, value: /etc/hadoop/conf}]
       volumeMounts: [{name: conf, mountPath: /etc/hadoop/conf}]
   volumes: [{name: conf, configMap: {name: hadoop-conf}}]
@@ -161,7 +161,7 @@ test_kubernetes() {
   rejoin_with_empty_volume
   roll_out_namenodes
   verify_writes
-  [ "$(writer_verdict | grep -oP '\d+(?= ms)')" -le $((WRITE_TIMEOUT * 1000)) ] || fail "a write took more than $WRITE_TIMEOUT s"
+  [ "$(slowest_write_millis)" -le $((WRITE_TIMEOUT * 1000)) ] || fail "a write took more than $WRITE_TIMEOUT s"
 }
 
 # Follows the procedure in docs/changelog.md. The old manifest runs with the current images.

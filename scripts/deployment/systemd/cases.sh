@@ -73,7 +73,7 @@ test_controller_reload() {
   reload_controller "$active"
   wait_for_self_fencing
   expect_no_failover
-  # After a reload, a restart still hands over to the standby.
+  # After a reload, a restart still fails over to the standby.
   must "$active" systemctl restart zkfc-rs
   wait_for_failover
 }
