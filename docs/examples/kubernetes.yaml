@@ -201,7 +201,7 @@ spec:
             tcpSocket: {port: rpc}
             # A rollout or a drain must not delete the other pod while DNS caches still have this pod's old address.
             initialDelaySeconds: 60
-          # The controller needs up to 4 s to hand over to the standby, and the NameNode must keep running until then.
+          # The controller needs up to 4 s to fail over to the standby, and the NameNode must keep running until then.
           lifecycle:
             preStop:
               exec: {command: [sleep, "5"]}

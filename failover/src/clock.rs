@@ -1,5 +1,5 @@
 //! A clock that keeps running while the host is suspended. [`Instant`] does not advance during a
-//! system suspend, so a lease measured only with [`Instant`] would still look valid after the host
+//! system suspend, so a session or a lease that is timed only with [`Instant`] would still look valid after the host
 //! resumes.
 
 use std::sync::Mutex;

@@ -1,5 +1,5 @@
 //! The daemon's life cycle: start up in the same order as Hadoop's ZKFC, control the NameNode, and
-//! hand over the active role at shutdown.
+//! fail over at shutdown.
 
 use std::io;
 use std::net::SocketAddr;
@@ -107,7 +107,7 @@ pub fn stop_signal() -> io::Result<impl Future<Output = Exit>> {
     })
 }
 
-/// The timeout for handing over the active role at shutdown. Hadoop's scripts kill the process
+/// The timeout for the failover at shutdown. Hadoop's scripts kill the process
 /// after 5 s, and the session must be closed or the lease withdrawn before then.
 const STOP_TIMEOUT: Duration = Duration::from_millis(3500);
 /// How long calls in progress may take to finish at shutdown.

@@ -20,7 +20,7 @@ use crate::kinds::or_java;
 use crate::lost_active::faults::take_over;
 use crate::namenode::{self, Controlled};
 
-/// Longer than a restart on a busy machine, and long enough to distinguish a hand-over from an
+/// Longer than a restart on a busy machine, and long enough to distinguish a reload from an
 /// expiry.
 const SESSION: Duration = Duration::from_secs(20);
 /// The timeout for the lock to be released, and for a page to show the current state.
@@ -101,9 +101,9 @@ fn planned_stop(cluster: &mut HaCluster) -> Result<()> {
     eprintln!("SIGTERM to a new active: {took:?}");
     ensure!(took < SESSION / 2, "a planned stop took {took:?}");
     cluster.await_state(0, "standby")?;
-    // Without a controller to hand over to, nothing happens.
+    // Without a controller to fail over to, nothing happens.
     let refused = cluster.client()?.haadmin(&["-failover", "nn2", "nn1"]);
-    ensure!(refused.is_err(), "handed over without a controller: {refused:?}");
+    ensure!(refused.is_err(), "failed over without a controller: {refused:?}");
     cluster.ensure_owned_by(1)?;
     // Hadoop's ZKFC shares no overview data, so the JournalNode shows what it polls itself.
     ensure_seen(cluster.journalnodes[0].http_address(), "nn2 is active.")?;
@@ -147,7 +147,7 @@ fn ensure_seen(page: SocketAddrV4, headline: &str) -> Result<()> {
 /// failover.
 fn replaced(cluster: &mut HaCluster, load: &Load) -> Result<()> {
     for replaced in 1..=2 {
-        // The controller can only hand over a marked lock, and marks it once its NameNode is
+        // The controller can pass only a marked lock to its next process, and marks it once its NameNode is
         // active.
         load.await_more(30)?;
         cluster.controllers[0].signal(Signal::USR2)?;

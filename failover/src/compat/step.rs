@@ -29,7 +29,7 @@ impl Controller {
                 inputs.push_back(EngineInput::Event(cede));
             }
             for (call, _) in output.surveys {
-                // With a placeholder standby, a shutdown hands over even if no peer is configured.
+                // With a placeholder standby, a shutdown fails over even if no peer is configured.
                 let survey = Survey::healthy(NameNodeId::new("", ""));
                 inputs.push_back(EngineInput::Surveyed(call, survey));
             }

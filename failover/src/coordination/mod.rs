@@ -54,9 +54,10 @@ pub trait LockSession: Send + Sync + 'static {
     fn last_contact(&self) -> Instant;
 
     /// Returns how long the session is guaranteed to stay valid. During that time, no other session
-    /// can take a lock that this session holds.
+    /// can take a lock that this session holds. Despite its released name, this method has nothing
+    /// to do with the lease of self-fencing.
     fn lease_left(&self) -> Duration {
-        time::lease_left(self.timeout(), clock::elapsed(self.last_contact().into()))
+        time::validity_left(self.timeout(), clock::elapsed(self.last_contact().into()))
     }
 
     /// Whether the parent znode of the lock and the breadcrumb exists.

@@ -36,11 +36,11 @@ pub enum Event {
         /// The reason.
         fault: LockError,
     },
-    /// The ensemble has confirmed the session, which renews the lease.
+    /// The ensemble has confirmed the session, which extends its validity.
     Contact {
         /// The session.
         session: SessionSeq,
-        /// The send time of the confirmed request. The lease starts at that time.
+        /// The send time of the confirmed request. The validity counts from that time.
         at: Time,
     },
     /// A session or its watch reported an event.
@@ -144,7 +144,7 @@ pub enum SessionEvent {
 /// How the controller stops.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Stop {
-    /// Hand the lock over to another controller immediately (SIGTERM).
+    /// Fail over to another controller immediately (SIGTERM).
     HandOver,
     /// Leave the session open, so that the next process can take over the lock. The NameNode's
     /// state is not changed.
@@ -249,7 +249,7 @@ pub enum Call {
     /// means that nothing was created, because the local NameNode is not active or is not the only
     /// active NameNode.
     RestoreLock(SessionSeq, Bytes),
-    /// Transition the local NameNode to active. The event loop checks the lease again just before
+    /// Transition the local NameNode to active. The event loop checks the session again just before
     /// it sends the call.
     TransitionToActive,
     /// Transition the local NameNode to standby.

@@ -9,14 +9,14 @@
 //!
 //! A controller takes the lock, fences the old active NameNode, writes the breadcrumb and calls
 //! `transitionToActive`, in that order. Writing the breadcrumb and calling `transitionToActive`
-//! each require a *lease*. Fencing does not, but it is aborted if the session expires or the
-//! process stalls. The lease is valid if the time since the ensemble last confirmed the session is
+//! each require a *valid session*. Fencing does not, but it is aborted if the session expires or the
+//! process stalls. A session is valid if the time since the ensemble last confirmed the session is
 //! less than the session timeout minus a margin. During that time, the ensemble cannot have given
 //! the lock to another node.
 //!
-//! The `transitionToActive` call itself carries no lease. The call goes to the same host, so it is
+//! The `transitionToActive` call itself carries no deadline. The call goes to the same host, so it is
 //! assumed to arrive within the margin. If another node wins the election later, it fences this
-//! NameNode after the call has arrived. If the response arrives after the lease has expired, the
+//! NameNode after the call has arrived. If the response arrives after the validity has ended, the
 //! NameNode is transitioned to standby immediately, unless ZooKeeper has merely become unreachable
 //! and the process has not stalled. The owner of the lock is also checked after every promotion. One
 //! case remains: the whole host stalls for longer than the session timeout between the decision and
@@ -46,7 +46,7 @@
 //! response after the events that preceded it. A later event may overtake a response.
 //!
 //! The event loop must send [`Event::Contact`] before a response, [`Event::Tick`] on time, and
-//! [`Event::Reported`] before [`Event::Health`] at each health check. It must check the lease again
+//! [`Event::Reported`] before [`Event::Health`] at each health check. It must check the session again
 //! immediately before it sends `transitionToActive`. A timer that was replaced may still fire.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 

@@ -198,7 +198,7 @@ pub enum Reason {
     },
     /// The NameNode did not become active.
     ActivationFailed(String),
-    /// The lease has expired: another node may hold the lock.
+    /// The session is no longer known to be valid: another node may hold the lock.
     LeaseOut,
     /// The lock was lost while the NameNode was becoming active.
     LostWhileActivating,
@@ -273,7 +273,7 @@ pub enum Reason {
     IdleWhilePaused,
     /// The process is asked to stop.
     Stopping {
-        /// Whether this node hands over to another node because its NameNode is active.
+        /// Whether this node fails over to another node because its NameNode is active.
         hand_over: bool,
     },
     /// The shutdown has timed out.
@@ -535,11 +535,11 @@ impl fmt::Display for Reason {
                 f.write_str("taking no action, because this controller is paused")
             }
             Self::Stopping { hand_over: true } => {
-                f.write_str("handing over to another node before stopping")
+                f.write_str("failing over to another node before stopping")
             }
             Self::Stopping { hand_over: false } => f.write_str("stopping"),
             Self::StopTimedOut => f.write_str(
-                "stopping without handing over to another node, because the stop timeout has \
+                "stopping without a failover, because the stop timeout has \
                  expired",
             ),
             Self::Detached => {

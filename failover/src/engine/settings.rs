@@ -18,7 +18,7 @@ pub struct Settings {
     pub graceful_fence_timeout: Duration,
     /// The timeout of `transitionToActive` (`ha.failover-controller.new-active.rpc-timeout.ms`).
     pub new_active_timeout: Duration,
-    /// The time after which a stopping controller exits even if the handover is not complete.
+    /// The time after which a stopping controller exits even if the failover is not complete.
     pub stop_timeout: Duration,
     /// The time for which an old active NameNode may report that it is still starting before the
     /// fencing methods are run.

@@ -50,7 +50,7 @@ impl BackOff {
     }
 }
 
-/// The lease excludes a safety margin, which is the session timeout divided by this number.
+/// A session's validity excludes a safety margin, which is the session timeout divided by this number.
 ///
 /// Three quarters of the margin cover contacts that the leader of the ensemble never learns of. The
 /// leader counts the timeout from the last report by the client's server. That report comes with
@@ -66,7 +66,7 @@ const MARGIN_DIVISOR: u32 = 3;
 
 /// Returns how much longer a session is guaranteed to stay valid after `silence` has passed without
 /// contact. Until then, no other session can take its lock.
-pub(crate) fn lease_left(timeout: Duration, silence: Duration) -> Duration {
+pub(crate) fn validity_left(timeout: Duration, silence: Duration) -> Duration {
     timeout.saturating_sub(timeout / MARGIN_DIVISOR).saturating_sub(silence)
 }
 
@@ -76,10 +76,10 @@ mod tests {
 
     /// Uses the session timeout of Hadoop 2.7 (5 s) and ZooKeeper's default tick of 2 s.
     #[test]
-    fn a_lease_ends_before_a_session_whose_last_contact_the_leader_missed() {
+    fn the_validity_ends_before_a_session_whose_last_contact_the_leader_missed() {
         let (timeout, without_half_a_tick) = (Duration::from_secs(5), Duration::from_secs(4));
-        assert!(lease_left(timeout, without_half_a_tick).is_zero());
-        assert!(!lease_left(timeout, timeout / 2).is_zero());
+        assert!(validity_left(timeout, without_half_a_tick).is_zero());
+        assert!(!validity_left(timeout, timeout / 2).is_zero());
     }
 
     #[test]

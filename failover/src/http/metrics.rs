@@ -95,10 +95,10 @@ impl Page {
             &[],
             age,
         );
-        let lease = session.map_or(0.0, |session| session.lease_remaining_seconds);
+        let validity = session.map_or(0.0, |session| session.lease_remaining_seconds);
         let help = "Minimum time until the ZooKeeper session can expire if ZooKeeper stops \
                     responding.";
-        self.gauge("session_lease_remaining_seconds", help, &[], lease);
+        self.gauge("session_lease_remaining_seconds", help, &[], validity);
     }
 
     fn election(&mut self, status: &ControllerStatus) {

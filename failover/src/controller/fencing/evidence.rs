@@ -56,7 +56,7 @@ impl EvidenceCollector {
 }
 
 /// Makes a majority of JournalNodes promise a new epoch, so that they reject edits from every
-/// earlier writer. The caller must have a valid lease on the lock; otherwise the new epoch could
+/// earlier writer. The caller must hold the lock with a valid session; otherwise the new epoch could
 /// fence the NameNode of another lock holder.
 pub(super) async fn raise_epoch(
     namenodes: &NameNodes,

@@ -32,7 +32,7 @@ impl ZooKeeperSession {
     ) -> Result<Self, LockError> {
         let (sender, events) = mpsc::unbounded_channel();
         let client = Arc::new(ensemble.open(sender).await?);
-        // The leader's response starts the first lease.
+        // The leader's response makes the session valid.
         let _ = client.sync("/").await;
         let contact = AbortOnDropHandle::new(task::spawn(keep(Arc::clone(&client))));
         Ok(Self {
@@ -196,11 +196,11 @@ impl Drop for ZooKeeperSession {
     }
 }
 
-/// The number of `sync` calls per session timeout. The resulting interval shortens a lease by at
+/// The number of `sync` calls per session timeout. The resulting interval shortens the validity by at
 /// most a sixth of the timeout.
 const SYNCS_PER_TIMEOUT: u32 = 6;
 
-/// Confirms with the leader that the session is alive, often enough to keep the lease valid.
+/// Confirms with the leader that the session is alive, often enough to keep the session valid.
 /// Returns when the session ends.
 ///
 /// This uses `sync` because the leader must respond to it. A read would be served by the connected

@@ -160,8 +160,8 @@ impl Controller {
     pub(super) fn write_breadcrumb(&mut self, mut activation: Activation, expected: Option<i32>) {
         activation.cleared = true;
         self.elector.outage.has_fenced = true;
-        if !self.holds_lease(&activation) {
-            return self.abort_for_expired_lease();
+        if !self.is_session_valid(&activation) {
+            return self.abort_for_unconfirmed_session();
         }
         self.out.explain(Reason::WritingBreadcrumb);
         let (session, data) = (activation.session, self.data.clone());
@@ -197,8 +197,8 @@ impl Controller {
     }
 
     fn promote(&mut self, mut activation: Activation) {
-        if !self.holds_lease(&activation) {
-            return self.abort_for_expired_lease();
+        if !self.is_session_valid(&activation) {
+            return self.abort_for_unconfirmed_session();
         }
         if let Some(broken) = self.broken_invariant(&activation) {
             return self.fail(format!(
@@ -296,12 +296,12 @@ impl Controller {
         self.namenode.mismatched = false;
         self.elector.outage.has_fenced = false;
         let is_connected = self.elector.open().is_some_and(|open| open.connected);
-        let holds_lease = self.holds_lease(activation);
-        self.elector.state = match is_connected && holds_lease {
+        let is_session_valid = self.is_session_valid(activation);
+        self.elector.state = match is_connected && is_session_valid {
             true => ElectorState::Active,
             false => ElectorState::Neutral,
         };
-        self.attempt_ended(match holds_lease {
+        self.attempt_ended(match is_session_valid {
             true => Ok(()),
             false => Err("the transition has ended, but another node may have taken the lock \
                           meanwhile; run `zkfc-rs status`"
@@ -315,12 +315,12 @@ impl Controller {
         self.elector.recent_activations(self.out.now, window)
     }
 
-    fn holds_lease(&self, activation: &Activation) -> bool {
+    fn is_session_valid(&self, activation: &Activation) -> bool {
         self.elector.open_no() == Some(activation.session)
-            && self.elector.open().is_some_and(|open| open.holds_lease(self.out.now))
+            && self.elector.open().is_some_and(|open| open.is_session_valid(self.out.now))
     }
 
-    fn abort_for_expired_lease(&mut self) {
+    fn abort_for_unconfirmed_session(&mut self) {
         self.out.explain(Reason::LeaseOut);
         self.elector.state = ElectorState::Neutral;
         self.monitor();

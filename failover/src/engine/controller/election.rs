@@ -127,10 +127,10 @@ impl OpenSession {
     /// divided by this number.
     const STALL_DIVISOR: u32 = 3;
 
-    /// Whether the lease is still valid, which means that the ensemble cannot have given the lock
+    /// Whether the session is still valid, which means that the ensemble cannot have given the lock
     /// to another node yet.
-    pub(super) fn holds_lease(&self, now: Time) -> bool {
-        !time::lease_left(self.timeout, now.since(self.contact)).is_zero()
+    pub(super) fn is_session_valid(&self, now: Time) -> bool {
+        !time::validity_left(self.timeout, now.since(self.contact)).is_zero()
     }
 
     pub(super) fn longest_gap(&self) -> Duration {
@@ -417,7 +417,7 @@ impl Controller {
     pub(super) fn note_contact(&mut self, session: SessionSeq, at: Time) {
         let (is_current, at) = (self.elector.open_no() == Some(session), at.min(self.out.now));
         let Some(open) = self.elector.open_mut().filter(|_| is_current) else { return };
-        let was_partitioned = !open.holds_lease(at);
+        let was_partitioned = !open.is_session_valid(at);
         open.contact = open.contact.max(at);
         if was_partitioned {
             self.elector.outage.partition_ended = Some(at);

@@ -117,7 +117,7 @@ impl Controller {
     }
 
     /// Returns the reason why this evidence is insufficient, or `None` if it is sufficient. The
-    /// rules are described in [`EvidencePolicy`](crate::engine::EvidencePolicy). The lease is
+    /// rules are described in [`EvidencePolicy`](crate::engine::EvidencePolicy). The session is
     /// checked before anything is written.
     pub(super) fn evidence_rejection(&self, evidence: &Evidence) -> Option<String> {
         let Some(policy) = self.settings.evidence else {

@@ -42,13 +42,13 @@ impl Controller {
 
     /// Demotes the NameNode, deletes the breadcrumb if the demotion is confirmed, and then releases
     /// the lock.
-    pub(super) fn hand_over(&mut self, after: AfterRelease) {
+    pub(super) fn step_down(&mut self, after: AfterRelease) {
         self.out.explain(Reason::Demoting);
         let call = self.out.call(Call::TransitionToStandby);
-        self.work.task = Some(Task::HandOver(call, after));
+        self.work.task = Some(Task::StepDown(call, after));
     }
 
-    pub(super) fn continue_hand_over(&mut self, answer: &Answer, after: AfterRelease) {
+    pub(super) fn continue_step_down(&mut self, answer: &Answer, after: AfterRelease) {
         let result = transition_result(answer);
         self.namenode.service_state = ServiceState::Standby;
         self.report_demotion(&result);

@@ -250,8 +250,8 @@ impl Controller {
                 self.advance(activation, answer);
             }
             Some(Task::Demote(waited)) if waited == call => self.demoted(answer),
-            Some(Task::HandOver(waited, after)) if waited == call => {
-                self.continue_hand_over(answer, after);
+            Some(Task::StepDown(waited, after)) if waited == call => {
+                self.continue_step_down(answer, after);
             }
             Some(Task::ReadOwnBreadcrumb(waited, after)) if waited == call => {
                 self.own_breadcrumb_read(answer, after);
@@ -403,7 +403,7 @@ enum Task {
     /// Check that the active local NameNode can step down without harm.
     CheckStepDown(CallId, AfterRelease),
     /// Transition the local NameNode to standby before releasing the lock.
-    HandOver(CallId, AfterRelease),
+    StepDown(CallId, AfterRelease),
     /// Read the breadcrumb before it is deleted.
     ReadOwnBreadcrumb(CallId, AfterRelease),
     /// Delete the breadcrumb.

@@ -39,8 +39,8 @@ impl Controller {
     }
 
     pub(super) fn begin_stop(&mut self, stop: Stop) {
-        let hand_over = stop == Stop::HandOver && self.may_hand_over();
-        self.out.explain(Reason::Stopping { hand_over });
+        let fails_over = stop == Stop::HandOver && self.may_fail_over();
+        self.out.explain(Reason::Stopping { hand_over: fails_over });
         // The next process can take over only the lock of an active NameNode. Any other lock would
         // block the failover until the session expires.
         let must_release = self.is_before_promotion() && self.namenode.has_stepped_down;
@@ -49,7 +49,7 @@ impl Controller {
         self.stop_activation();
     }
 
-    fn may_hand_over(&self) -> bool {
+    fn may_fail_over(&self) -> bool {
         self.elector.state == ElectorState::Active
             && !self.namenode.is_suspended
             && !self.lifecycle.paused
@@ -57,8 +57,8 @@ impl Controller {
 
     /// Continues the shutdown after the running task has finished.
     pub(super) fn end_stop(&mut self) {
-        if self.lifecycle.stopping == Some(Stop::Detach) || !self.may_hand_over() {
-            self.exit_without_hand_over();
+        if self.lifecycle.stopping == Some(Stop::Detach) || !self.may_fail_over() {
+            self.exit_without_failover();
         } else if self.lifecycle.succession.request.is_none() {
             self.request_step_down(AfterRelease::Stop);
         } else {
@@ -87,7 +87,7 @@ impl Controller {
             Some(standby) => {
                 self.lifecycle.succession.request = Some(self.out.request_takeover(standby.id));
             }
-            None => self.exit_without_hand_over(),
+            None => self.exit_without_failover(),
         }
     }
 
@@ -103,19 +103,19 @@ impl Controller {
     pub(super) fn takeover_obstructed(&mut self, call: CallId) {
         if self.lifecycle.succession.request == Some(call)
             && self.work.task.is_none()
-            && self.may_hand_over()
+            && self.may_fail_over()
         {
-            self.hand_over(AfterRelease::Stop);
+            self.step_down(AfterRelease::Stop);
         }
     }
 
     /// Handles `cedeActive` during the shutdown.
     pub(super) fn cede_while_stopping(&mut self, request: RequestId, period_ms: i32) {
-        if period_ms <= 0 || self.lifecycle.succession.request.is_none() || !self.may_hand_over() {
+        if period_ms <= 0 || self.lifecycle.succession.request.is_none() || !self.may_fail_over() {
             return self.out.reply(request, Err(Refusal::Stopping(self.settings.own.id.clone())));
         }
         self.lifecycle.succession.cede = Some(request);
-        self.hand_over(AfterRelease::Stop);
+        self.step_down(AfterRelease::Stop);
     }
 
     /// Exits after the lock has been released, and tells a waiting successor that the lock is free.
@@ -131,13 +131,13 @@ impl Controller {
             self.begin_stop(stop);
         }
         self.out.explain(Reason::StopTimedOut);
-        self.exit_without_hand_over();
+        self.exit_without_failover();
     }
 
     /// Exits, and keeps the lock if the NameNode may be active. Releasing the lock would cause that
     /// NameNode to be fenced, although it may only be busy, or suspended until the next process
     /// resumes it.
-    pub(super) fn exit_without_hand_over(&mut self) {
+    pub(super) fn exit_without_failover(&mut self) {
         self.apply_deferred_health();
         // Before the first health report, the session may hold the lock of the previous process.
         let may_hold_lock = self.elector.want || self.namenode.health == Health::Initializing;

@@ -46,7 +46,7 @@ impl Controller {
     /// Steps down, after a survey if the local NameNode is active.
     pub(super) fn request_step_down(&mut self, after: AfterRelease) {
         if self.elector.state != ElectorState::Active {
-            return self.hand_over(after);
+            return self.step_down(after);
         }
         let survey = self.out.survey(SurveyPurpose::StepDown);
         self.work.task = Some(Task::CheckStepDown(survey, after));
@@ -121,7 +121,7 @@ impl Controller {
                 "ZooKeeper is not responding, so no other NameNode could take over".to_owned()
             }
             // The caller of `cedeActive` is the successor, and acts on an operator's request.
-            (_, AfterRelease::Cede { .. }) => return self.hand_over(after),
+            (_, AfterRelease::Cede { .. }) => return self.step_down(after),
             _ if survey.is_paused == Observed::Known(true) =>
             {
                 "automatic failover is paused".to_owned()
@@ -141,7 +141,7 @@ impl Controller {
         };
         self.out.note(Note::NotSteppingDown(obstacle.clone()));
         match after {
-            AfterRelease::Stop => self.exit_without_hand_over(),
+            AfterRelease::Stop => self.exit_without_failover(),
             AfterRelease::Cede { request, .. } => {
                 let java_class = "org.apache.hadoop.ha.ServiceFailedException".to_owned();
                 let fault = Fault { java_class, message: obstacle };

@@ -12,7 +12,7 @@ fn seconds(count: u64) -> Duration {
 }
 
 #[test]
-fn no_breadcrumb_without_a_lease() {
+fn no_breadcrumb_without_a_valid_session() {
     let mut sim = Sim::fencing();
     sim.is_cut_off(seconds(9));
     sim.fenced(FenceOutcome::Fenced { by: "x".to_owned() }).does(["stat"]);
@@ -22,7 +22,7 @@ fn no_breadcrumb_without_a_lease() {
 }
 
 #[test]
-fn no_promotion_without_a_lease() {
+fn no_promotion_without_a_valid_session() {
     let mut sim = Sim::joining();
     sim.created(Ok(()));
     sim.crumb(Ok(None)).does(["write crumb"]);
@@ -31,14 +31,14 @@ fn no_promotion_without_a_lease() {
 }
 
 #[test]
-fn long_fencing_keeps_the_lease_while_the_ensemble_answers() {
+fn long_fencing_keeps_the_session_valid_while_the_ensemble_answers() {
     let mut sim = Sim::fencing();
     sim.passes(seconds(60));
     sim.fenced(FenceOutcome::Fenced { by: "x".to_owned() }).does(["write crumb 4"]);
 }
 
 #[test]
-fn lease_expiry_during_promotion_undoes_it_only_if_another_node_has_the_lock() {
+fn an_unconfirmed_session_during_promotion_undoes_it_only_if_another_node_has_the_lock() {
     let mut sim = Sim::promoting();
     sim.is_cut_off(seconds(9));
     sim.transitioned(Ok(())).does(["stat"]).is(ElectorState::Neutral);
@@ -156,7 +156,7 @@ fn evidence_counts_only_with_the_policy_a_higher_epoch_and_long_silence() {
 }
 
 #[test]
-fn evidence_that_comes_without_a_lease_is_not_used() {
+fn evidence_that_comes_without_a_valid_session_is_not_used() {
     let mut sim = fencing_with(Some(30));
     sim.is_cut_off(seconds(9));
     sim.fenced(evidence(6, 30)).does(["stat"]).is(ElectorState::Neutral);
@@ -223,7 +223,7 @@ fn a_paused_node_neither_joins_nor_leaves() {
 }
 
 #[test]
-fn a_session_that_was_opened_before_a_stall_gives_no_lease() {
+fn a_session_that_was_opened_before_a_stall_is_not_valid() {
     let mut sim = Sim::joining();
     sim.session(SessionEvent::Expired);
     let contact = sim.now;
@@ -240,7 +240,7 @@ fn a_session_that_was_opened_before_a_stall_gives_no_lease() {
 }
 
 #[test]
-fn a_contact_dated_in_the_future_does_not_extend_the_lease() {
+fn a_contact_dated_in_the_future_does_not_extend_the_validity() {
     let mut sim = Sim::joining();
     let at = sim.now.after(seconds(100));
     sim.on(Event::Contact { session: crate::engine::SessionSeq::FIRST, at });

@@ -85,7 +85,7 @@ fn fc_071_fc_072_the_last_cede_counts() {
 fn a_stop_of_the_active_hands_over_at_once() {
     let mut sim = Sim::active();
     sim.on(Event::Stop(Stop::HandOver)).does(["Stop in 4000 ms", "ask ns1/nn2 to take over"]);
-    sim.logs("handing over to another node before stopping");
+    sim.logs("failing over to another node before stopping");
     sim.on(cede(10_000)).does(["to standby"]);
     sim.transitioned(Ok(())).does(["read crumb"]);
     sim.crumb(Ok(Some(crumb(&node("nn1"), 0)))).does(["delete crumb 0"]);
@@ -102,7 +102,7 @@ fn fc_055_a_stop_without_confirmation_keeps_the_breadcrumb() {
     let mut sim = Sim::active();
     sim.on(Event::Stop(Stop::HandOver)).on(cede(10_000)).does(["to standby"]);
     sim.fires(Timer::Stop, Duration::from_secs(4)).does(["detach 0", "exit 0"]);
-    sim.logs("without handing over");
+    sim.logs("without a failover");
 }
 
 #[test]

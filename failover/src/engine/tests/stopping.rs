@@ -37,7 +37,7 @@ fn the_namenode_stays_active_if_the_successor_never_responds() {
 }
 
 #[test]
-fn a_failed_request_does_not_interrupt_an_agreed_handover() {
+fn a_failed_request_does_not_interrupt_an_agreed_failover() {
     let mut sim = awaiting_successor();
     sim.on(cede(10_000)).does(["to standby"]);
     sim.handle(refusal(&sim)).does([]);
@@ -59,7 +59,7 @@ fn a_timeout_after_a_confirmed_step_down_releases_the_lock() {
 }
 
 #[test]
-fn a_paused_or_disconnected_controller_does_not_hand_over() {
+fn a_paused_or_disconnected_controller_does_not_fail_over() {
     Sim::active().pauses().on(SIGTERM).does(["Stop in 4000 ms", "detach 0", "exit 0"]);
     awaiting_successor().pauses().does(["detach 0", "exit 0"]);
     awaiting_successor().session(SessionEvent::Disconnected).does(["detach 0", "exit 0"]);

@@ -8,7 +8,7 @@ use hadoop_ipc::client::Target;
 use super::*;
 use crate::ha::topology::LOCK_ZNODE;
 
-/// The time that the daemon allows for a handover.
+/// The time that the daemon allows for a failover.
 const STOP_TIMEOUT: Duration = Duration::from_millis(3500);
 /// The time after which Hadoop's scripts kill a daemon that is stopping.
 const KILL_TIMEOUT: Duration = Duration::from_secs(5);
