@@ -1,6 +1,6 @@
 //! A clock that keeps running while the host is suspended. [`Instant`] does not advance during a
-//! system suspend, so a session or a lease that is timed only with [`Instant`] would still look valid after the host
-//! resumes.
+//! system suspend, so a session or a lease that is timed only with [`Instant`] would still look
+//! valid after the host resumes.
 
 use std::sync::Mutex;
 use std::time::Duration;
@@ -63,7 +63,8 @@ mod tests {
 
     #[test]
     fn host_suspend_time_is_added_only_to_earlier_instants() {
-        let (start, seconds) = (Instant::now(), Duration::from_secs);
+        let start = Instant::now();
+        let seconds = Duration::from_secs;
         let at = |second| start + seconds(second);
         let mut suspends = Suspends { total: None, last: None };
         assert_eq!(suspends.elapsed(at(0), at(1), seconds(500)), seconds(1));

@@ -154,12 +154,15 @@ impl Daemon {
         let login = secure.as_ref().map(|secure| secure.login().clone());
         let pages = credentials(&settings.conf, login.clone());
         let namenodes = NameNodes::with_settings(Arc::clone(&settings), options.clone());
-        let (enforcer, peers) = (namenodes.enforcer.clone(), namenodes.peers());
+        let enforcer = namenodes.enforcer.clone();
+        let peers = namenodes.peers();
         let reports = Arc::new(Reporter::new(
             handle.clone(),
             fencing_tests.clone(),
             enforcer.clone(),
-            (&settings, &options, &pages),
+            &settings,
+            &options,
+            &pages,
         ));
         let rpc = bind_rpc(&settings, secure.as_ref(), &handle, &reports).await?;
         let http = bind_http(&settings).await?;

@@ -25,13 +25,15 @@ pub use crate::quorum::simulated::{SharedConnections, WriterHandle};
 /// Keeps a node in sync until `signal` completes, and then shuts the node down as the daemon does.
 pub async fn coordinate_restarts(
     conf: &Configuration,
-    (node, address): (Arc<JournalNode>, SocketAddr),
+    node: Arc<JournalNode>,
+    address: SocketAddr,
     signal: impl Future<Output = ()>,
     stop_servers: impl Future<Output = ()>,
 ) -> Result<()> {
     let (access, user) = node_access(conf, &Credentials::default(), None)?;
-    let own = (Arc::clone(&node), address);
-    let restarts = RestartCoordinator::new(conf, own, (&access, user), restart_options(conf)?);
+    let options = restart_options(conf)?;
+    let restarts =
+        RestartCoordinator::new(conf, Arc::clone(&node), address, &access, user, options);
     tokio::select! {
         _ = async { tokio::join!(restarts.keep_in_sync(), pending::<()>()) } => {}
         () = signal => {}
@@ -45,7 +47,8 @@ pub async fn coordinate_restarts(
 
 /// Returns the verdict of `journalnode ok-to-stop` for the first journal.
 pub async fn is_ok_to_stop(conf: &Configuration, node: HostPort) -> Result<bool> {
-    let (journal, access) = (ConfiguredJournal::all(conf)?.remove(0), user_access(conf)?);
+    let journal = ConfiguredJournal::all(conf)?.remove(0);
+    let access = user_access(conf)?;
     let namenodes = NameNodes::new(journal.namenodes.clone(), access.to_namenodes.clone());
     let probe = QuorumProbe::new(conf, journal, &access);
     Ok(StopCheck { probe, namenodes, node: node.to_string() }.judge().await.is_ok())
@@ -77,7 +80,8 @@ pub async fn verify_archive(bucket: Arc<dyn ObjectStore>) -> Result<Vec<String>>
 /// Runs `journalnode restore` with `--in-place` or `--abandon` on the host of a NameNode. Without
 /// `starts_generation`, the restore leaves the epoch as releases before version 0.1.2 do.
 pub async fn restore(
-    host: (&Configuration, usize),
+    conf: &Configuration,
+    namenode: usize,
     bucket: Arc<dyn ObjectStore>,
     arguments: &str,
     starts_generation: bool,
@@ -86,7 +90,8 @@ pub async fn restore(
     let matches = RestoreArgs::augment_args(Command::new("restore")).try_get_matches_from(words)?;
     restore::simulate(
         &RestoreArgs::from_arg_matches(&matches)?,
-        host,
+        conf,
+        namenode,
         Store::of_client(bucket),
         starts_generation,
     )

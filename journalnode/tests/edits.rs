@@ -39,7 +39,8 @@ impl Given {
 
     /// Creates the same segments, but reports no committed transaction to the node.
     async fn uncommitted(options: JournalOptions) -> Self {
-        let (base, disk) = (TempDir::new().unwrap(), faulty());
+        let base = TempDir::new().unwrap();
+        let disk = faulty();
         let node = node_with(base.path(), Arc::new(disk.clone()), options);
         let mut writer = Writer::of(&node, "j").await;
         writer.segment(1, 4).await;
@@ -276,7 +277,8 @@ async fn a_concurrent_reader_sees_every_transaction_once() {
     let mut writer = Writer::of(&node, "j").await;
     let journal = Arc::clone(&writer.journal);
     let reads = tokio::spawn(async move {
-        let (mut next, mut progress) = (1, journal.progress());
+        let mut next = 1;
+        let mut progress = journal.progress();
         while next <= LAST {
             progress.wait_for(|now| now.highest_written >= TxId(next)).await.unwrap();
             match journal.edits_from(TxId(next), 7).await {
@@ -326,7 +328,8 @@ fn offset(txid: i64) -> u64 {
 
 #[tokio::test]
 async fn a_read_starts_at_the_hint_or_where_the_previous_response_ended() {
-    let (base, disk) = (tempfile::tempdir().unwrap(), faulty());
+    let base = tempfile::tempdir().unwrap();
+    let disk = faulty();
     let uncached = JournalOptions { cache_bytes: Some(0), ..options() };
     let node = node_with(base.path(), Arc::new(disk.clone()), uncached);
     let mut writer = Writer::of(&node, "j").await;
@@ -366,7 +369,8 @@ fn progress(highest_written: i64, committed: impl Into<Option<i64>>) -> Progress
 
 #[tokio::test]
 async fn a_listener_is_notified_of_durable_and_committed_transactions() {
-    let (base, disk) = (tempfile::tempdir().unwrap(), faulty());
+    let base = tempfile::tempdir().unwrap();
+    let disk = faulty();
     let node = node(base.path(), Arc::new(disk.clone()));
     let mut writer = Writer::of(&node, "j").await;
     writer.segment(1, 3).await;
@@ -394,7 +398,8 @@ async fn a_listener_is_notified_of_durable_and_committed_transactions() {
 
 #[tokio::test]
 async fn a_second_listener_starts_with_the_current_state() {
-    let (base, disk) = (tempfile::tempdir().unwrap(), faulty());
+    let base = tempfile::tempdir().unwrap();
+    let disk = faulty();
     let node = node(base.path(), Arc::new(disk));
     let mut writer = Writer::of(&node, "j").await;
     assert_eq!(*writer.journal.progress().borrow(), progress(0, None));
@@ -409,7 +414,8 @@ async fn a_second_listener_starts_with_the_current_state() {
 
 #[tokio::test]
 async fn a_waiting_listener_is_woken() {
-    let (base, disk) = (tempfile::tempdir().unwrap(), faulty());
+    let base = tempfile::tempdir().unwrap();
+    let disk = faulty();
     let node = node(base.path(), Arc::new(disk));
     let mut writer = Writer::of(&node, "j").await;
     let mut listener = writer.journal.progress();

@@ -55,11 +55,13 @@ impl Log {
     }
 
     async fn write_segment(&mut self, txid: TxId) {
-        let (info, layout_version) = (self.info(), LayoutVersion::CURRENT);
+        let info = self.info();
+        let layout_version = LayoutVersion::CURRENT;
         let start = engine::StartLogSegment { info, txid, layout_version };
         let decide = |state: &_, facts: &_| engine::start_log_segment(state, facts, &start);
         self.journal.change(decide).await.unwrap();
-        let (info, records) = (self.info(), encode_op(24, txid, b"").into());
+        let info = self.info();
+        let records = encode_op(24, txid, b"").into();
         let batch = engine::Journal { info, segment: txid, first: txid, count: 1, records };
         self.journal.change(|state, _| engine::journal(state, &batch)).await.unwrap();
         let end = engine::FinalizeLogSegment { info: self.info(), start: txid, end: txid };

@@ -183,7 +183,8 @@ pub struct ServerDefaultsResponse {
     pub defaults: Option<ServerDefaults>,
 }
 
-/// The response of `getCurrentEditLogTxid`, and of `getMostRecentCheckpointTxId` in `NamenodeProtocol`.
+/// The response of `getCurrentEditLogTxid`, and of `getMostRecentCheckpointTxId` in
+/// `NamenodeProtocol`.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct TxIdResponse {
     #[prost(uint64, tag = "1")]

@@ -1,5 +1,6 @@
-//! The first start of `docs/examples`: their site files, host names and `namenode.sh`, with a host for
-//! each container. `scripts/package/test-first-start` tries every order, with the images' daemons.
+//! The first start of `docs/examples`: their site files, host names and `namenode.sh`, with a host
+//! for each container. `scripts/package/test-first-start` tries every order, with the images'
+//! daemons.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -84,7 +85,8 @@ fn a_failed_download_during_an_upgrade_is_an_error_and_can_be_repeated() {
         cluster.start_namenodes()?;
         cluster.namenodes.iter_mut().try_for_each(NameNode::kill)?;
         cluster.namenodes[0].start(&["-upgrade"])?;
-        let (standby, closed_port) = (&cluster.namenodes[1], PortLease::take()?);
+        let standby = &cluster.namenodes[1];
+        let closed_port = PortLease::take()?;
         fs::remove_dir_all(standby.name_dir())?;
         let hdfs = install_hadoop(root, &standby.conf_dir(), "")?;
         let bootstrap = |options: &[&str]| {
@@ -115,7 +117,8 @@ impl Containers {
         for name in NAMENODES.into_iter().chain(JOURNALNODES) {
             lab.name_together(&format!("{name}.{}", &name[..name.len() - 2]), &[name])?;
         }
-        let (conf, bin) = (root.join("conf"), root.join("bin"));
+        let conf = root.join("conf");
+        let bin = root.join("bin");
         [&conf, &bin].into_iter().try_for_each(fs::create_dir)?;
         for file in fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/examples/conf"))? {
             let file = file?;
@@ -171,7 +174,8 @@ impl Containers {
     /// Kills a NameNode's container as soon as `file` appears. Polls fast, because the next files
     /// are written within milliseconds.
     fn kill_at(&mut self, name: &str, file: &Path) -> Result<()> {
-        let (daemon, begun) = (self.running.remove(&format!("{name}/main")), Instant::now());
+        let daemon = self.running.remove(&format!("{name}/main"));
+        let begun = Instant::now();
         while !file.exists() {
             ensure!(begun.elapsed() < WAIT_TIMEOUT, "no {}", file.display());
             std::thread::sleep(Duration::from_millis(2));

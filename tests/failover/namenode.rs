@@ -46,7 +46,8 @@ impl Controlled {
             .set("dfs.ha.zkfc.nn.http.timeout.ms", 0)
             .set("ha.zookeeper.session-timeout.ms", SESSION.as_millis())
             .set("ha.zookeeper.quorum", &quorum);
-        let (mut namenodes, mut controllers) = (Vec::new(), Vec::new());
+        let mut namenodes = Vec::new();
+        let mut controllers = Vec::new();
         for id in IDS {
             let namenode = runtime.block_on(FakeNameNode::standby());
             let controller = FailoverController::new(id, Rust, root)?;
@@ -88,9 +89,11 @@ impl Controlled {
 
     /// Waits until a NameNode is active, and lock and breadcrumb name it.
     pub fn await_active(&self, index: usize) -> Result<()> {
-        let (id, znodes) = (IDS[index], self.znodes()?);
+        let id = IDS[index];
+        let znodes = self.znodes()?;
         wait_until(&format!("{id} to be active"), WAIT_TIMEOUT, || {
-            let (holder, breadcrumb) = (znodes.lock_holder()?, znodes.breadcrumb()?);
+            let holder = znodes.lock_holder()?;
+            let breadcrumb = znodes.breadcrumb()?;
             let is_it = holder.as_ref().is_some_and(|holder| holder.id.namenode == id);
             ensure!(holder == breadcrumb, "lock and breadcrumb: {holder:?}, {breadcrumb:?}");
             Ok((is_it && self.is_active(index)).then_some(()))

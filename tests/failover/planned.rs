@@ -117,7 +117,8 @@ fn a_stopped_hadoop_zkfc_keeps_the_lock_until_its_session_expires() {
         let mut controlled = Controlled::new(root, server.address(), Java, &Site::new())?;
         controlled.controllers[0].start()?;
         controlled.await_active(0)?;
-        let (znodes, stopped) = (controlled.znodes()?, Instant::now());
+        let znodes = controlled.znodes()?;
+        let stopped = Instant::now();
         controlled.controllers[0].terminate()?;
         wait_until("the lock to be free", WAIT_TIMEOUT, || {
             Ok(znodes.lock_holder()?.is_none().then_some(()))
@@ -147,8 +148,8 @@ fn ensure_seen(page: SocketAddrV4, headline: &str) -> Result<()> {
 /// failover.
 fn replaced(cluster: &mut HaCluster, load: &Load) -> Result<()> {
     for replaced in 1..=2 {
-        // The controller can pass only a marked lock to its next process, and marks it once its NameNode is
-        // active.
+        // The controller can pass only a marked lock to its next process, and marks it once its
+        // NameNode is active.
         load.await_more(30)?;
         cluster.controllers[0].signal(Signal::USR2)?;
         let ended = cluster.controllers[0].daemon()?.await_exit(END_TIMEOUT)?;

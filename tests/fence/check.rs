@@ -14,7 +14,8 @@ fn row<'a>(rows: &'a [CheckResult], subject: &str) -> &'a CheckResult {
 #[tokio::test]
 async fn a_correct_setup_passes_every_check_and_kills_nothing() {
     let case = Case::new();
-    let (sshd, mut victim) = (case.sshd(), Victim::start().unwrap());
+    let sshd = case.sshd();
+    let mut victim = Victim::start().unwrap();
     let rows = sshfence(&sshd, case.options()).check(&target(victim.port())).await;
     assert!(rows.iter().all(|row| row.state == CheckState::Good), "{rows:#?}");
     assert!(row(&rows, "permission").found.contains(&victim.pid().to_string()), "{rows:#?}");

@@ -13,8 +13,10 @@ use super::{files_below, root, shown};
 pub(super) const ORDER: [(&str, &str); 5] = [
     (
         "proto/common/src",
-        "keys plural task process host mutant keystore conf tls security journal_nodes logging supervisor \
-         storage_directories prometheus tools command_line poll_cache cluster overview compat internal",
+        "keys plural task process host mutant keystore conf tls security journal_nodes logging \
+         supervisor \
+         storage_directories prometheus tools command_line poll_cache cluster overview compat \
+         internal",
     ),
     (
         "proto/ipc/src",
@@ -22,16 +24,20 @@ pub(super) const ORDER: [(&str, &str); 5] = [
     ),
     (
         "proto/cluster/src",
-        "web refusal snapshots poll_error journal_client namenode file_system poll compat journal internal",
+        "web refusal snapshots poll_error journal_client namenode file_system poll compat \
+         journal internal",
     ),
     (
         "journalnode/src",
-        "types editlog throttle engine wire storage tls fetch metrics journal index sync node restart logging \
-         overview http scrub quorum inspect rpc settings slow_disk archive daemon tools simulation compat",
+        "types editlog throttle engine wire storage tls fetch metrics journal index sync node \
+         restart logging \
+         overview http scrub quorum inspect rpc settings slow_disk archive daemon tools \
+         simulation compat",
     ),
     (
         "failover/src",
-        "types engine simulation clock settings coordination namenode rpc fence daemon_settings http evidence \
+        "types engine simulation clock settings coordination namenode rpc fence daemon_settings \
+         http evidence \
          self_fencing cluster controller overview logging daemon cli tools internal compat",
     ),
 ];
@@ -156,7 +162,8 @@ impl Crate {
     /// it holds what they share, and calls them.
     fn needs(&self, module: &[String]) -> BTreeSet<Names> {
         let paths = &self.0[module];
-        // Names inside of macros are seen only where they are imported. A `mod.rs` imports to export.
+        // Names inside of macros are seen only where they are imported. A `mod.rs` imports to
+        // export.
         let imported = paths.imported.values().map(|path| self.resolve(module, path));
         let imported = imported.filter(|other| !other.starts_with(module));
         let in_code = paths.in_code.iter().map(|path| self.resolve(module, path));
@@ -195,7 +202,8 @@ fn top_module<'a>(module: &[String], path: &'a [String]) -> Option<&'a str> {
 fn a_module_imports_only_earlier_modules() {
     let mut wrong = BTreeSet::new();
     for (source, order) in ORDER {
-        let (source, order) = (root().join(source), order.split(' ').collect::<Vec<_>>());
+        let source = root().join(source);
+        let order = order.split(' ').collect::<Vec<_>>();
         for (module, paths) in Crate::read(&source).0 {
             let file = shown(&source.join(module.join("/")));
             let Some(place) = order.iter().position(|name| *name == module[0]) else {

@@ -58,7 +58,8 @@ impl Federation {
         write_host(&root.join("client"), site)?;
         let client =
             HdfsClient::start(&as_nobody(), &root.join("client"), &root.join("client.log"))?;
-        let (root, daemons) = (root.to_owned(), BTreeMap::new());
+        let root = root.to_owned();
+        let daemons = BTreeMap::new();
         let mut cluster =
             Self { root, client, daemons, _journalnodes: journalnodes, _ports: ports };
         cluster.expect(
@@ -97,8 +98,8 @@ impl Federation {
 
     /// Starts a shell command in the background.
     pub fn spawn(&mut self, name: &str, host: &str, line: &str) -> Result<()> {
-        let (command, log) =
-            (self.command(host, &format!("exec {line}"))?, self.root.join(format!("{name}.log")));
+        let command = self.command(host, &format!("exec {line}"))?;
+        let log = self.root.join(format!("{name}.log"));
         self.daemons.insert(name.to_owned(), Daemon::spawn(name, command, &log)?);
         Ok(())
     }
@@ -129,7 +130,8 @@ impl Federation {
 
     /// Returns a shell command with the environment of a host.
     pub fn command(&self, host: &str, line: &str) -> Result<Command> {
-        let (ours, conf) = (built_binary("journalnode")?.with_file_name(""), self.root.join(host));
+        let ours = built_binary("journalnode")?.with_file_name("");
+        let conf = self.root.join(host);
         let path = format!("{}:{}:{}", ours.display(), conf.display(), std::env::var("PATH")?);
         let mut command = as_nobody().command("bash");
         command.args(["-o", "pipefail", "-ec", line]).current_dir(&self.root).stdin(Stdio::null());
@@ -181,8 +183,9 @@ fn configure(site: &mut Site, root: &Path, journalnodes: &[JournalNode]) -> Resu
 /// Writes the site files and the `hdfs` command of a host.
 fn write_host(directory: &Path, mut site: Site) -> Result<()> {
     site.set("hadoop.tmp.dir", directory.display()).write(directory)?;
-    let (java, hdfs, namenode) =
-        (java_words(directory)?.join("' '"), directory.join("hdfs"), NameNode::CLASS);
+    let java = java_words(directory)?.join("' '");
+    let hdfs = directory.join("hdfs");
+    let namenode = NameNode::CLASS;
     let script = format!(
         "#!/bin/sh\ncase $1 in dfs) c=org.apache.hadoop.fs.FsShell;; namenode) c={namenode};; \
          dfsadmin) c=org.apache.hadoop.hdfs.tools.DFSAdmin;; *) c=$1;; esac\n\

@@ -82,7 +82,8 @@ mod tests {
     #[test]
     fn one_method_that_works_is_enough() {
         let check = |rows| TargetCheck { id: NameNodeId::new("ns", "nn1"), rows };
-        let (good, bad) = (row("sshfence", CheckState::Good), row("sshfence", CheckState::Bad));
+        let good = row("sshfence", CheckState::Good);
+        let bad = row("sshfence", CheckState::Bad);
         let other = row("shell(x)", CheckState::Doubtful);
         assert!(check(Ok(vec![good.clone()])).works());
         assert!(!check(Ok(vec![good.clone(), bad.clone()])).works());

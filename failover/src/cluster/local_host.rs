@@ -1,5 +1,5 @@
-//! Does on this host what its NameNode must do to start and to take over: reads the directories, and
-//! requests a segment from each JournalNode.
+//! Does on this host what its NameNode must do to start and to take over: reads the directories,
+//! and requests a segment from each JournalNode.
 
 use std::io::ErrorKind;
 use std::sync::Arc;
@@ -21,8 +21,8 @@ use tokio::time::timeout;
 use super::name_directories::{DirectoryState, NameDirectories};
 use crate::namenode::{CallOptions, rpc_target};
 
-/// The timeout for each step. Linux sends a SYN four times in this time, so packet loss does not make
-/// a server look unreachable.
+/// The timeout for each step. Linux sends a SYN four times in this time, so packet loss does not
+/// make a server look unreachable.
 const STEP_TIMEOUT: Duration = Duration::from_secs(8);
 
 pub(crate) struct LocalHost {

@@ -62,7 +62,8 @@ pub(crate) fn error_kind(error: &LockError) -> PollErrorKind {
 pub(crate) async fn read(
     session: &ZooKeeperSession,
 ) -> Result<(ElectionView, Vec<FailoverRecord>), LedgerError> {
-    let (znodes, ledger) = (session.znodes(), session.ledger());
+    let znodes = session.znodes();
+    let ledger = session.ledger();
     let paths = znodes.paths().clone();
     let lock = named(&znodes, &paths.lock).await?;
     let breadcrumb = named(&znodes, &paths.breadcrumb).await?;

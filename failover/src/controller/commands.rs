@@ -28,8 +28,8 @@ use crate::types::{NameNodeId, ServiceState};
 /// continues with the state unknown.
 const OWN_STATE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Executes the engine's commands. The calls of a ZooKeeper session run one after another, and every
-/// other call runs in its own task.
+/// Executes the engine's commands. The calls of a ZooKeeper session run one after another, and
+/// every other call runs in its own task.
 pub(super) struct Executor {
     pub(super) sessions: Sessions,
     pub(super) requests: PendingRequests,
@@ -120,10 +120,11 @@ impl Executor {
         }
     }
 
-    /// Checks the lock's owner. If the local NameNode is active, this also checks whether the owner is
-    /// an earlier session of this controller.
+    /// Checks the lock's owner. If the local NameNode is active, this also checks whether the owner
+    /// is an earlier session of this controller.
     fn stat_lock(&mut self, no: CallId, seq: SessionSeq, status: &Status) {
-        let (data, inputs) = (self.data.clone(), self.inputs.clone());
+        let data = self.data.clone();
+        let inputs = self.inputs.clone();
         let is_active =
             [status.reported, Some(status.service_state)].contains(&Some(ServiceState::Active));
         self.request(no, seq, Answer::LockOwner, async move |session| {
@@ -155,7 +156,8 @@ impl Executor {
     }
 
     fn promote(&mut self, no: CallId) {
-        let (namenodes, session) = (Arc::clone(&self.namenodes), self.sessions.current());
+        let namenodes = Arc::clone(&self.namenodes);
+        let session = self.sessions.current();
         self.spawn_input(no, async move {
             let result = match namenodes.activate(session).await {
                 Ok(()) => Ok(()),
@@ -172,7 +174,8 @@ impl Executor {
     }
 
     pub(super) fn survey(&mut self, no: CallId, purpose: SurveyPurpose) {
-        let (namenodes, session) = (Arc::clone(&self.namenodes), self.sessions.current());
+        let namenodes = Arc::clone(&self.namenodes);
+        let session = self.sessions.current();
         self.spawn_input(no, async move {
             let survey = namenodes.survey(purpose, session.as_deref()).await;
             Input::Engine(EngineInput::Surveyed(no, survey))
@@ -210,7 +213,8 @@ impl Executor {
     /// NameNode is down. An attempt that fails immediately closes its session before the watch on
     /// the ledger can report such a confirmation.
     fn read_breadcrumb(&mut self, no: CallId, session: SessionSeq, is_stuck: bool) {
-        let (namenodes, inputs) = (Arc::clone(&self.namenodes), self.inputs.clone());
+        let namenodes = Arc::clone(&self.namenodes);
+        let inputs = self.inputs.clone();
         self.request(no, session, Answer::Breadcrumb, async move |session| {
             let own = timeout(OWN_STATE_TIMEOUT, namenodes.own_state());
             let (read, own) = tokio::join!(session.read_breadcrumb(), own);

@@ -114,7 +114,8 @@ mod tests {
         assert_eq!(level(&not_fenced), Level::WARN);
         let stuck_for = std::time::Duration::from_secs(9);
         assert_eq!(level(&Reason::Stuck { node, stuck_for, attempts: 3 }), Level::ERROR);
-        let (expected, reported) = (ServiceState::Active, ServiceState::Standby);
+        let expected = ServiceState::Active;
+        let reported = ServiceState::Standby;
         let mismatch = |again| Reason::Mismatch { expected, reported, again };
         assert_eq!(level(&mismatch(false)), Level::WARN);
         assert_eq!(level(&mismatch(true)), Level::ERROR);

@@ -232,7 +232,8 @@ impl EventLoop {
             self.note(now, call, reason);
         }
         // Update self-fencing before running the commands, so that it never relies on a lock that
-        // is being released. A detached session keeps its lock, and is still needed to withdraw the lease.
+        // is being released. A detached session keeps its lock, and is still needed to withdraw the
+        // lease.
         if !output.step.commands.iter().any(|command| matches!(command, Command::DetachSession(_)))
         {
             self.update_self_fencing();
@@ -281,8 +282,8 @@ impl EventLoop {
         if matches!(reason, Reason::Activating) {
             self.latest.change(|snapshot| snapshot.breadcrumb_written = Some(Instant::now()));
         }
-        // The lock is marked before the transition, which may outlast this process, and again afterwards
-        // in case the first request was lost.
+        // The lock is marked before the transition, which may outlast this process, and again
+        // afterwards in case the first request was lost.
         if matches!(reason, Reason::Activating | Reason::Activated { .. })
             && let Some(session) = self.executor.sessions.current()
         {
@@ -380,7 +381,8 @@ impl EventLoop {
         match result {
             Ok(session) => {
                 self.failed_sessions = 0;
-                let (owner, timeout) = (session.id(), session.timeout());
+                let owner = session.id();
+                let timeout = session.timeout();
                 let contact = self.timers.at(session.last_contact().into());
                 self.ledger.follow(session.ledger());
                 self.executor.takeover_delay.note_contact(session.last_contact().into(), timeout);

@@ -66,7 +66,8 @@ impl Fencing {
         if let Err(why) = self.namenodes.check_journal_quorum().await {
             return (FenceOutcome::Failed(why.clone()), why);
         }
-        let (namenodes, node) = (Arc::clone(&self.namenodes), self.node.clone());
+        let namenodes = Arc::clone(&self.namenodes);
+        let node = self.node.clone();
         let found = task::spawn_blocking(move || OldActive::find(&namenodes.settings, &node)).await;
         let old = match found {
             Ok(Ok(Some(old))) => old,
@@ -145,13 +146,15 @@ impl Fencing {
         }
     }
 
-    /// Runs the fencing methods after the graceful step has failed with `fault`. If that step did not reach
-    /// the NameNode, it is repeated as soon as possible, and SSH kills the NameNode only afterwards.
+    /// Runs the fencing methods after the graceful step has failed with `fault`. If that step did
+    /// not reach the NameNode, it is repeated as soon as possible, and SSH kills the NameNode only
+    /// afterwards.
     async fn run_methods(
         &self,
         old: &OldActive,
         peer: &Peer,
-        (fencer, target): (&Fencer, &FenceTarget),
+        fencer: &Fencer,
+        target: &FenceTarget,
         (open_login, fresh_login): (Option<PreparedLogin>, AbortOnDropHandle<PreparedLogin>),
         fault: &Fault,
     ) -> FenceReport {
@@ -305,7 +308,8 @@ impl ForcedFencing {
         peer: Arc<Peer>,
     ) -> Self {
         let needed = Arc::new(Notify::new());
-        let (begin, old_active) = (Arc::clone(&needed), Arc::clone(&peer));
+        let begin = Arc::clone(&needed);
+        let old_active = Arc::clone(&peer);
         let ready = task::spawn(async move {
             // The login starts when it is needed or when the delay has passed, whichever comes
             // first.
@@ -324,7 +328,8 @@ impl ForcedFencing {
         old: &OldActive,
         fault: &Fault,
     ) -> (FenceOutcome, String) {
-        let (namenodes, session) = (fencing.namenodes.as_ref(), fencing.session.as_deref());
+        let namenodes = fencing.namenodes.as_ref();
+        let session = fencing.session.as_deref();
         self.needed.notify_one();
         if let Err(why) = namenodes.check_journal_quorum().await {
             return (FenceOutcome::Failed(why.clone()), why);
@@ -346,7 +351,7 @@ impl ForcedFencing {
             is_host_silent: is_host_silent(fault),
         };
         let methods =
-            fencing.run_methods(old, peer, (&fencer, &target), (open_login, fresh_login), fault);
+            fencing.run_methods(old, peer, &fencer, &target, (open_login, fresh_login), fault);
         let Some(report) = expiry.fence_or_await_lease(methods).await else {
             self.peer.stop_watching_host();
             let text = "the lease has expired before any fencing method succeeded, so the old \

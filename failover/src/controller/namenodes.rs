@@ -33,8 +33,8 @@ pub struct NameNodes {
     pub(super) settings: Arc<DaemonSettings>,
     pub(super) options: CallOptions,
     own: NameNode,
-    /// A second client for the local NameNode. A call that times out closes its connection, so a slow
-    /// promotion must not share a connection with calls that have shorter timeouts.
+    /// A second client for the local NameNode. A call that times out closes its connection, so a
+    /// slow promotion must not share a connection with calls that have shorter timeouts.
     promoted: NameNode,
     peers: Peers,
     /// The NameNodes that a breadcrumb has named but that are not in the configuration.
@@ -250,8 +250,9 @@ impl NameNodes {
         }
     }
 
-    /// Asks another controller to leave the election, or to rejoin it. No controller is asked to leave
-    /// unless this host reaches the JournalNodes, because no NameNode would be active afterwards.
+    /// Asks another controller to leave the election, or to rejoin it. No controller is asked to
+    /// leave unless this host reaches the JournalNodes, because no NameNode would be active
+    /// afterwards.
     pub(super) async fn ask_to_cede(
         &self,
         peer: &NameNodeId,

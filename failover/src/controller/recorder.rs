@@ -390,7 +390,8 @@ mod tests {
 
     #[test]
     fn earlier_confirmation_also_records_the_old_active() {
-        let (node, caller) = (nn2().id, "ann".to_owned());
+        let node = nn2().id;
+        let caller = "ann".to_owned();
         let timelines = timelines_of(&[
             (0, Reason::LockTaken),
             (10, Reason::Confirmed { node: node.clone(), caller }),

@@ -40,7 +40,8 @@ impl Sessions {
     }
 
     pub(super) fn start_opening(&mut self, no: SessionSeq) {
-        let (lock, inputs) = (Arc::clone(&self.lock), self.inputs.clone());
+        let lock = Arc::clone(&self.lock);
+        let inputs = self.inputs.clone();
         let task = task::spawn(async move {
             let opened = lock.open().await;
             let _ = inputs.send(Input::Opened(no, opened));
@@ -54,7 +55,8 @@ impl Sessions {
         self.opening.remove(&no);
         let (calls, queued) = mpsc::unbounded_channel();
         task::spawn(deliver_in_order(no, session.events(), queued, self.inputs.clone()));
-        let (opened, reported_contact) = (Instant::now(), session.last_contact().into());
+        let opened = Instant::now();
+        let reported_contact = session.last_contact().into();
         self.open.insert(no, Open { session, opened, reported_contact, calls });
     }
 
@@ -129,8 +131,9 @@ impl Sessions {
     }
 }
 
-/// Runs the calls of a session one after another, and passes their responses and the session's events
-/// to the event loop. Events go first, so a response never overtakes an event that preceded it.
+/// Runs the calls of a session one after another, and passes their responses and the session's
+/// events to the event loop. Events go first, so a response never overtakes an event that preceded
+/// it.
 async fn deliver_in_order(
     no: SessionSeq,
     mut events: mpsc::UnboundedReceiver<coordination::SessionEvent>,
@@ -210,8 +213,8 @@ impl LockTakeover {
     }
 }
 
-/// Moves a marked lock to this session, if the lock and the breadcrumb contain `data` and `condition`
-/// holds. Returns whether the lock has moved.
+/// Moves a marked lock to this session, if the lock and the breadcrumb contain `data` and
+/// `condition` holds. Returns whether the lock has moved.
 async fn take_over_if(
     session: &dyn LockSession,
     data: Bytes,
@@ -232,14 +235,15 @@ async fn take_over_if(
     }
 }
 
-/// Takes over the previous process's lock at startup, if the NameNode accepts connections but does not
-/// respond. The engine requests the lock only after a health check has passed, so the lock would expire
-/// during a GC pause or a slow transition, and the NameNode would be killed. The health monitor still
-/// releases the lock if the NameNode stays silent. The transaction is safe for the reasons given at
-/// [`LockTakeover`], which do not depend on the NameNode's state.
+/// Takes over the previous process's lock at startup, if the NameNode accepts connections but does
+/// not respond. The engine requests the lock only after a health check has passed, so the lock
+/// would expire during a GC pause or a slow transition, and the NameNode would be killed. The
+/// health monitor still releases the lock if the NameNode stays silent. The transaction is safe for
+/// the reasons given at [`LockTakeover`], which do not depend on the NameNode's state.
 ///
-/// The new lock stays unmarked until the NameNode responds and is reactivated. Otherwise a controller
-/// that always crashes before its health check times out would hold the lock of a hung NameNode forever.
+/// The new lock stays unmarked until the NameNode responds and is reactivated. Otherwise a
+/// controller that always crashes before its health check times out would hold the lock of a hung
+/// NameNode forever.
 pub(crate) async fn keep_lock_of_silent_namenode(
     session: &Arc<dyn LockSession>,
     namenodes: &NameNodes,

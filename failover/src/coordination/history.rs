@@ -351,7 +351,8 @@ mod tests {
         for at in 0..100 {
             let long = || "é\n\"".repeat(10_000);
             let outcome = Outcome::Failed(long());
-            let (by, fencing) = (long(), Some(long()));
+            let by = long();
+            let fencing = Some(long());
             history.add(FailoverRecord { why: long(), outcome, by, fencing, ..record(at) });
             assert!(history.text().len() <= History::MAX_BYTES);
         }

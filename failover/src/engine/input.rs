@@ -28,22 +28,22 @@ pub(crate) enum EngineInput {
     LockHolderActive { at: Time },
     /// The result of `FindActive` if no NameNode reported being active, but some did not respond.
     ActiveUnknown(CallId),
-    /// The lock belongs to this session, and has this controller's own data. This input precedes the
-    /// response to `StatLock`.
+    /// The lock belongs to this session, and has this controller's own data. This input precedes
+    /// the response to `StatLock`.
     EarlierSession(SessionId),
     /// The periodic check of the lock is due.
     LockCheckDue,
     /// A standby's controller has failed the request to take over, or was not reached.
     TakeoverRefused(CallId, String),
-    /// A standby's controller has accepted the request to take over, but could not reach every other
-    /// controller. Hadoop's ZKFC gives up in that case, although it would take a free lock.
+    /// A standby's controller has accepted the request to take over, but could not reach every
+    /// other controller. Hadoop's ZKFC gives up in that case, although it would take a free lock.
     TakeoverObstructed(CallId),
 }
 
 /// The result of a query to another server.
 ///
-/// A timeout, a refused connection and a busy server reveal nothing. The type has no conversion to a
-/// default value, so every decision has to state what it does without an answer.
+/// A timeout, a refused connection and a busy server reveal nothing. The type has no conversion to
+/// a default value, so every decision has to state what it does without an answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Observed<T> {
     Known(T),
@@ -57,8 +57,8 @@ pub(crate) struct EngineOutput {
     pub(crate) step: Step,
     /// The surveys to start. Each is answered by [`EngineInput::Surveyed`].
     pub(crate) surveys: Vec<(CallId, SurveyPurpose)>,
-    /// The standby whose controller is asked to take over (`gracefulFailover`). That controller agrees
-    /// by calling `cedeActive`. A failure is reported as [`EngineInput::TakeoverRefused`].
+    /// The standby whose controller is asked to take over (`gracefulFailover`). That controller
+    /// agrees by calling `cedeActive`. A failure is reported as [`EngineInput::TakeoverRefused`].
     pub(crate) takeover_request: Option<(CallId, NameNodeId)>,
     /// Additional decisions to log.
     pub(crate) notes: Vec<Note>,
@@ -79,13 +79,13 @@ pub(crate) enum SurveyPurpose {
 pub(crate) struct Survey {
     /// An error if no majority of JournalNodes is reachable.
     pub(crate) journal_quorum: Result<(), String>,
-    /// Whether automatic failover is paused, according to ZooKeeper. The engine's own pause state is
-    /// outdated if the controller has had no session.
+    /// Whether automatic failover is paused, according to ZooKeeper. The engine's own pause state
+    /// is outdated if the controller has had no session.
     pub(crate) is_paused: Observed<bool>,
     /// Whether the local NameNode is ready to become active. It is not ready in safe mode.
     pub(crate) is_ready: Observed<bool>,
-    /// The other NameNodes that are standby, and whose controller accepts connections or has no known
-    /// address. Before a takeover, they are queried only if the local NameNode is not ready.
+    /// The other NameNodes that are standby, and whose controller accepts connections or has no
+    /// known address. Before a takeover, they are queried only if the local NameNode is not ready.
     pub(crate) standbys: Vec<Standby>,
 }
 
@@ -156,12 +156,14 @@ pub(crate) enum Note {
     #[display("a standby's controller did not take over: {_0}")]
     TakeoverRefused(String),
     #[display(
-        "releasing the lock: automatic failover is paused, and it is not certain that this NameNode \
+        "releasing the lock: automatic failover is paused, and it is not certain that this \
+         NameNode \
          is the only active NameNode"
     )]
     NotReclaimingDuringPause,
     #[display(
-        "ZooKeeper did not report a change of the lock; the periodic check has found the change. If \
+        "ZooKeeper did not report a change of the lock; the periodic check has found the change. \
+         If \
          this happens often, check the ZooKeeper servers and any proxy in front of them"
     )]
     UnreportedLockChange,

@@ -9,18 +9,18 @@
 //!
 //! A controller takes the lock, fences the old active NameNode, writes the breadcrumb and calls
 //! `transitionToActive`, in that order. Writing the breadcrumb and calling `transitionToActive`
-//! each require a *valid session*. Fencing does not, but it is aborted if the session expires or the
-//! process stalls. A session is valid if the time since the ensemble last confirmed the session is
-//! less than the session timeout minus a margin. During that time, the ensemble cannot have given
-//! the lock to another node.
+//! each require a *valid session*. Fencing does not, but it is aborted if the session expires or
+//! the process stalls. A session is valid if the time since the ensemble last confirmed the session
+//! is less than the session timeout minus a margin. During that time, the ensemble cannot have
+//! given the lock to another node.
 //!
-//! The `transitionToActive` call itself carries no deadline. The call goes to the same host, so it is
-//! assumed to arrive within the margin. If another node wins the election later, it fences this
+//! The `transitionToActive` call itself carries no deadline. The call goes to the same host, so it
+//! is assumed to arrive within the margin. If another node wins the election later, it fences this
 //! NameNode after the call has arrived. If the response arrives after the validity has ended, the
 //! NameNode is transitioned to standby immediately, unless ZooKeeper has merely become unreachable
-//! and the process has not stalled. The owner of the lock is also checked after every promotion. One
-//! case remains: the whole host stalls for longer than the session timeout between the decision and
-//! the call. Only the JournalNodes' epochs protect against that case.
+//! and the process has not stalled. The owner of the lock is also checked after every promotion.
+//! One case remains: the whole host stalls for longer than the session timeout between the decision
+//! and the call. Only the JournalNodes' epochs protect against that case.
 //!
 //! A missing breadcrumb means that no NameNode was active, or that ZooKeeper has lost its data. In
 //! that case the other NameNodes are queried first. If one of them reports that it is active, the
@@ -37,8 +37,8 @@
 //! lock for a standby, and before an active NameNode steps down on request. Callers of
 //! [`Controller::step`] cannot perform surveys, so that method assumes a healthy cluster.
 //!
-//! A missing response is never evidence. Every action beyond those of Hadoop's ZKFC needs a response
-//! that justifies it; `docs/decisions.md` lists these actions.
+//! A missing response is never evidence. Every action beyond those of Hadoop's ZKFC needs a
+//! response that justifies it; `docs/decisions.md` lists these actions.
 //!
 //! # Duties of the event loop
 //!
@@ -46,8 +46,9 @@
 //! response after the events that preceded it. A later event may overtake a response.
 //!
 //! The event loop must send [`Event::Contact`] before a response, [`Event::Tick`] on time, and
-//! [`Event::Reported`] before [`Event::Health`] at each health check. It must check the session again
-//! immediately before it sends `transitionToActive`. A timer that was replaced may still fire.
+//! [`Event::Reported`] before [`Event::Health`] at each health check. It must check the session
+//! again immediately before it sends `transitionToActive`. A timer that was replaced may still
+//! fire.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod controller;

@@ -50,7 +50,8 @@ impl BackOff {
     }
 }
 
-/// A session's validity excludes a safety margin, which is the session timeout divided by this number.
+/// A session's validity excludes a safety margin, which is the session timeout divided by this
+/// number.
 ///
 /// Three quarters of the margin cover contacts that the leader of the ensemble never learns of. The
 /// leader counts the timeout from the last report by the client's server. That report comes with
@@ -77,7 +78,8 @@ mod tests {
     /// Uses the session timeout of Hadoop 2.7 (5 s) and ZooKeeper's default tick of 2 s.
     #[test]
     fn the_validity_ends_before_a_session_whose_last_contact_the_leader_missed() {
-        let (timeout, without_half_a_tick) = (Duration::from_secs(5), Duration::from_secs(4));
+        let timeout = Duration::from_secs(5);
+        let without_half_a_tick = Duration::from_secs(4);
         assert!(validity_left(timeout, without_half_a_tick).is_zero());
         assert!(!validity_left(timeout, timeout / 2).is_zero());
     }

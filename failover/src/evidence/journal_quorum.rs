@@ -49,8 +49,9 @@ impl JournalQuorum {
 
     /// Returns a quorum with clients for the same journal on other JournalNodes.
     pub(crate) async fn relocated(&self, uri: SharedJournal) -> Option<Self> {
-        let (options, journal, nameservice) =
-            (self.options.clone(), self.journal.clone(), self.nameservice.clone());
+        let options = self.options.clone();
+        let journal = self.journal.clone();
+        let nameservice = self.nameservice.clone();
         Self { uri, options, clients: Vec::new(), journal, nameservice }.moved().await.ok()?
     }
 
@@ -93,13 +94,16 @@ impl JournalQuorum {
             node.connect().await?;
             node.call::<_, GetJournalStateResponseProto>(limit, "getJournalState", &request).await
         };
-        // A node that closes the connection may have denied access or crashed. A second call shows which.
+        // A node that closes the connection may have denied access or crashed. A second call shows
+        // which.
         let call = async |node: &BoundedClient| match call_once(node).await {
             Err(Fault { kind: FaultKind::Broken(_), .. }) => call_once(node).await,
             result => result,
         };
         let mut calls: FuturesUnordered<_> = this.clients.iter().map(call).collect();
-        let (total, mut reachable, mut faults) = (this.clients.len(), 0, Vec::new());
+        let total = this.clients.len();
+        let mut reachable = 0;
+        let mut faults = Vec::new();
         while let Some(result) = calls.next().await {
             match result {
                 Err(fault) if is_unreachable(&fault) => faults.push(fault.to_string()),
@@ -108,7 +112,8 @@ impl JournalQuorum {
             if reachable > total / 2 {
                 break;
             } else if total - faults.len() <= total / 2 {
-                let (count, faults) = (faults.len(), faults.join("; "));
+                let count = faults.len();
+                let faults = faults.join("; ");
                 return Err(format!("{count} of {total} JournalNodes are unreachable ({faults})"));
             }
         }
@@ -195,7 +200,8 @@ impl JournalQuorum {
         let needed = self.clients.len() / 2 + 1;
         let calls = self.clients.iter().map(|node| node.call(CALL_TIMEOUT, method, request));
         let mut calls: FuturesUnordered<_> = calls.collect();
-        let (mut answers, mut faults) = (Vec::new(), Vec::<Fault>::new());
+        let mut answers = Vec::new();
+        let mut faults = Vec::<Fault>::new();
         while let Some(answer) = calls.next().await {
             match answer {
                 Ok(answer) => answers.push(answer),

@@ -155,7 +155,8 @@ fn abbreviate(command: &str) -> String {
     }
     let first = (PREFIX_CHARS - DOTS.len()) / 2;
     let rest = PREFIX_CHARS - DOTS.len() - first;
-    let (head, tail) = (&chars[..first], &chars[chars.len() - rest..]);
+    let head = &chars[..first];
+    let tail = &chars[chars.len() - rest..];
     head.iter().copied().chain(DOTS.chars()).chain(tail.iter().copied()).collect()
 }
 

@@ -125,8 +125,10 @@ async fn await_success(
 }
 
 async fn end_of(group: &mut ProcessGroup, log: &OutputLog) -> Result<ExitStatus, String> {
-    let (stdout, stderr) = (group.child().stdout.take(), group.child().stderr.take());
-    let (info, warn) = (log.pump(stdout, LogLevel::Info), log.pump(stderr, LogLevel::Warn));
+    let stdout = group.child().stdout.take();
+    let stderr = group.child().stderr.take();
+    let info = log.pump(stdout, LogLevel::Info);
+    let warn = log.pump(stderr, LogLevel::Warn);
     let pumps = pin!(async { tokio::join!(info, warn) });
     drive(group.wait(), pumps)
         .await

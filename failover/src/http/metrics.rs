@@ -67,12 +67,14 @@ impl Page {
             );
         }
         for health in HEALTH {
-            let (name, is) = (health.to_string(), bit(health == status.health));
+            let name = health.to_string();
+            let is = bit(health == status.health);
             let help = "Health of the local NameNode: 1 for the current state, 0 for the others.";
             self.gauge("namenode_health", help, &[("health", &name)], is);
         }
         for state in SERVICE_STATES {
-            let (name, is) = (state.to_string(), bit(state == status.service_state));
+            let name = state.to_string();
+            let is = bit(state == status.service_state);
             let help = "HA state that the local NameNode should have: 1 for that state, 0 for the \
                  others.";
             self.gauge("service_state", help, &[("state", &name)], is);
@@ -152,7 +154,8 @@ impl Page {
         }
         for (namenode, test) in &report.fencing {
             let labels = [("namenode", &**namenode)];
-            let help = "1 if the last fencing test found that this controller can fence the NameNode; \
+            let help = "1 if the last fencing test found that this controller can fence the \
+                NameNode; \
                  missing if the test could check no method completely.";
             if let Some(is_ok) = test.ok {
                 self.gauge("fencing_test_ok", help, &labels, bit(is_ok));
@@ -213,7 +216,8 @@ impl Page {
     }
 
     fn namenodes(&mut self, nameservice: &NameserviceInfo) {
-        let (labels, nodes) = ([("nameservice", &*nameservice.name)], &nameservice.namenodes);
+        let labels = [("nameservice", &*nameservice.name)];
+        let nodes = &nameservice.namenodes;
         let is_polled =
             |node: &NameNodeInfo| node.role.as_ref().err().is_none_or(PollError::is_fault);
         // A role that this user has no permission to read must not count as "not active".
@@ -417,7 +421,8 @@ mod tests {
             "zkfc_backup_snapshot_failing{nameservice=\"nsd1907\"} 1",
             "zkfc_spare_servers{nameservice=\"nsd1907\",kind=\"namenode\"} 0",
             "zkfc_spare_servers{nameservice=\"nsd1907\",kind=\"journalnode\"} 1",
-            "zkfc_verdict{nameservice=\"nsd1907\",level=\"warning\",sentence=\"nn1 is active. If the \
+            "zkfc_verdict{nameservice=\"nsd1907\",level=\"warning\",sentence=\"nn1 is active. If \
+             the \
              active NameNode fails, no standby will take over: nn2 cannot fence nn1.\"} 1",
         ] {
             assert!(text.lines().any(|found| found == line), "{line} is not in\n{text}");
@@ -483,7 +488,8 @@ mod tests {
     fn the_metrics_reference_is_current() {
         let mut page = Page(Exposition::default());
         page.overview(Shown.last_poll().as_deref());
-        let (cluster, mut controller) = (families(&page.0.text()), families(&render_all()));
+        let cluster = families(&page.0.text());
+        let mut controller = families(&render_all());
         controller.retain(|name, _| !cluster.contains_key(name));
         check_section("controller", &table(&controller)).unwrap();
         check_section("cluster", &table(&cluster)).unwrap();

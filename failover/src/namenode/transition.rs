@@ -32,7 +32,8 @@ pub(crate) async fn transition_deadline(address: &HostPort, timeout: Duration) -
     sleep(timeout.saturating_sub(CPU_WINDOW)).await;
     let found = tokio::time::timeout_at(begun + timeout, NameNodeProcess::find(address)).await;
     let process = found.ok().and_then(Result::ok);
-    let (mut progress, mut is_overdue) = (TransitionProgress::new(timeout), false);
+    let mut progress = TransitionProgress::new(timeout);
+    let mut is_overdue = false;
     loop {
         let elapsed = begun.elapsed();
         if !progress.record(elapsed, process.and_then(|process| process.cpu_time())) {

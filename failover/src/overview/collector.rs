@@ -63,7 +63,8 @@ impl Collector {
         files: &Configuration,
         local_nameservice: Option<&str>,
         nameservices: Vec<NameserviceSettings>,
-        (calls, credentials): (&CallOptions, &Credentials),
+        calls: &CallOptions,
+        credentials: &Credentials,
         reader: Reader,
     ) -> Self {
         let mut conf = files.clone();
@@ -212,7 +213,8 @@ mod tests {
 
     #[test]
     fn a_standby_that_took_the_lock_lately_is_taking_over() {
-        let (mut election, mut info) = (healthy().election.unwrap(), healthy().info);
+        let mut election = healthy().election.unwrap();
+        let mut info = healthy().info;
         assert_eq!(taking_over(&election, &info), None, "a NameNode is active");
         info.namenodes[0].role = Ok(NameNodeState::Standby);
         assert_eq!(taking_over(&election, &info), None, "the lock is old");

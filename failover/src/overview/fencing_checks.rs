@@ -101,14 +101,16 @@ impl FencingTests {
         if tests.insert(name, test.clone()).is_some_and(|was| was.ok == test.ok) {
             return;
         }
-        let (id, found) = (&check.id, test.found.unwrap_or_default());
+        let id = &check.id;
+        let found = test.found.unwrap_or_default();
         match test.ok {
             Some(true) => info!("fencing test passed: {id} can be fenced"),
             None => {
                 info!("fencing test incomplete: it is unknown whether {id} can be fenced: {found}");
             }
             Some(false) => warn!(
-                "fencing test failed: {id} CANNOT be fenced: {found}; run `zkfc-rs check-fence` for \
+                "fencing test failed: {id} CANNOT be fenced: {found}; run `zkfc-rs check-fence` \
+                 for \
                  details"
             ),
         }
@@ -191,7 +193,8 @@ mod tests {
 
     #[test]
     fn the_first_method_without_an_obstacle_is_named() {
-        let (good, bad) = (CheckState::Good, CheckState::Bad);
+        let good = CheckState::Good;
+        let bad = CheckState::Bad;
         let works = tested(&[("sshfence", good), ("sshfence", bad), ("shell(x)", good)]);
         assert_eq!((works.ok, works.found), (Some(true), None));
         assert_eq!(works.method.as_deref(), Some("shell(x)"));

@@ -1,5 +1,5 @@
-//! Reports the faults that would prevent a takeover, and that other hosts cannot see. A check may take
-//! longer than a report, so it runs in a task of its own, and reports share its result.
+//! Reports the faults that would prevent a takeover, and that other hosts cannot see. A check may
+//! take longer than a report, so it runs in a task of its own, and reports share its result.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -45,7 +45,9 @@ impl Reporter {
         controller: ControllerHandle,
         fencing: FencingTests,
         enforcer: LeaseEnforcer,
-        (settings, calls, credentials): (&DaemonSettings, &CallOptions, &Credentials),
+        settings: &DaemonSettings,
+        calls: &CallOptions,
+        credentials: &Credentials,
     ) -> Self {
         let (files, NameNodeId { nameservice, namenode }) =
             (settings.conf.base(), &settings.local.id);
@@ -54,7 +56,8 @@ impl Reporter {
             files,
             Some(nameservice),
             nameservices,
-            (calls, credentials),
+            calls,
+            credentials,
             Reader::Page,
         );
         let addresses = NameNodeAddresses::from_conf(files, nameservice, Some(namenode));
@@ -110,7 +113,8 @@ impl Reporter {
 
 impl Reports for Reporter {
     fn report(&self) -> ControllerReport {
-        let (at_ms, failover) = (now_ms(), self.controller.ongoing_failover());
+        let at_ms = now_ms();
+        let failover = self.controller.ongoing_failover();
         let mut fencing = self.fencing.latest();
         // The result of a real fencing attempt is more reliable than a fencing test.
         if let Some(OngoingFailover { from: Some(from), reason: Some(reason), .. }) = &failover {

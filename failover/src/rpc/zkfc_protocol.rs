@@ -87,8 +87,8 @@ impl ZkfcProtocol {
         Self { reports: Some(reports), ..self }
     }
 
-    /// Extends the controller's report with the fields that [`Reports`] cannot provide. The argument of
-    /// `additions` is whether the caller has requested new tests.
+    /// Extends the controller's report with the fields that [`Reports`] cannot provide. The
+    /// argument of `additions` is whether the caller has requested new tests.
     pub(crate) fn with_report_additions(
         self,
         additions: impl Fn(bool) -> BoxFuture<'static, FullControllerReport> + Send + Sync + 'static,
@@ -142,7 +142,8 @@ impl ZkfcProtocol {
             authentication: self.admins.authentication(),
             address: caller.address.ip().to_canonical(),
         };
-        let (admins, asking) = (Arc::clone(&self.admins), requester.clone());
+        let admins = Arc::clone(&self.admins);
+        let asking = requester.clone();
         // The group lookup blocks. If it panics, access is denied.
         let verdict =
             task::spawn_blocking(move || admins.check(&asking)).await.unwrap_or_else(|_| {

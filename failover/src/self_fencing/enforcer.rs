@@ -136,7 +136,8 @@ impl LeaseEnforcer {
         &self,
         election: &ElectionState,
         process: NameNodeProcess,
-        (journal_nodes, epochs): (Vec<String>, Epochs),
+        journal_nodes: Vec<String>,
+        epochs: Epochs,
     ) -> bool {
         let mut state = locked(&self.state);
         if !state.election.is_active_holder() || state.election.promoted_at != election.promoted_at

@@ -125,7 +125,8 @@ impl LeaseKeeper {
 
     /// Runs the keeper in dedicated threads, so that nothing in the controller can delay it.
     pub(crate) fn start(self) -> io::Result<RunningKeeper> {
-        let (stop, stopped) = (CancellationToken::new(), CancellationToken::new());
+        let stop = CancellationToken::new();
+        let stopped = CancellationToken::new();
         let running = RunningKeeper {
             stop: stop.clone(),
             stopped: stopped.clone(),
@@ -231,7 +232,7 @@ impl LeaseKeeper {
             return Err(Obstacle::NoJournalQuorum);
         }
         // Start enforcing the lease before publishing its record in ZooKeeper.
-        if !self.enforcer.grant(election, process, (journal.nodes(), epochs.clone())) {
+        if !self.enforcer.grant(election, process, journal.nodes(), epochs.clone()) {
             return Ok(());
         }
         *locked(&self.journal) = Arc::clone(&journal);
@@ -263,8 +264,8 @@ impl LeaseKeeper {
         };
         // A lease that has moved must be able to move back before one of its nodes fails.
         let may_move = epochs.contains(&None) || *journal.uri() != self.configured_journal;
-        // The old record is withdrawn first, because another controller would raise the epoch on the
-        // nodes that the record lists.
+        // The old record is withdrawn first, because another controller would raise the epoch on
+        // the nodes that the record lists.
         if may_move
             && let Ok(Some((new, moved))) = timeout(MOVE_TIMEOUT, read_moved()).await
             && is_no_weaker(&new, &epochs)
@@ -312,8 +313,8 @@ impl LeaseKeeper {
         let epochs = self.whenever_needed(|| async {
             let Some(journal) = self.leased_journal(&adopted).await else { return };
             let requested_at = since_boot();
-            // A running NameNode must not wait for a silent node. A suspended NameNode does, because
-            // the slowest node may be the only one that knows of a higher epoch.
+            // A running NameNode must not wait for a silent node. A suspended NameNode does,
+            // because the slowest node may be the only one that knows of a higher epoch.
             let renew_early = |epochs: &Epochs| {
                 if self.enforcer.suspension().is_none() {
                     self.enforcer.record_epochs(requested_at, &journal.nodes(), epochs);
@@ -340,13 +341,15 @@ impl LeaseKeeper {
         tokio::join!(epochs, state);
     }
 
-    /// Returns clients for the JournalNodes of the lease. A lease that was adopted from another process
-    /// may list other nodes than this process's configuration; `adopted` keeps their clients.
+    /// Returns clients for the JournalNodes of the lease. A lease that was adopted from another
+    /// process may list other nodes than this process's configuration; `adopted` keeps their
+    /// clients.
     async fn leased_journal(
         &self,
         adopted: &Mutex<Option<Arc<JournalQuorum>>>,
     ) -> Option<Arc<JournalQuorum>> {
-        let (nodes, own) = (self.enforcer.journal_nodes()?, Arc::clone(&locked(&self.journal)));
+        let nodes = self.enforcer.journal_nodes()?;
+        let own = Arc::clone(&locked(&self.journal));
         let known = [Some(Arc::clone(&own)), locked(adopted).clone()];
         if let Some(journal) = known.into_iter().flatten().find(|journal| journal.nodes() == nodes)
         {

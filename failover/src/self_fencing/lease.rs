@@ -86,8 +86,8 @@ impl Lease {
         Self { phase: Phase::Suspended, ..Self::new(Duration::ZERO, epochs) }
     }
 
-    /// Replaces the epochs that count as this NameNode's own. The controller must have held the lock
-    /// while it read them, or else they could include another controller's epoch.
+    /// Replaces the epochs that count as this NameNode's own. The controller must have held the
+    /// lock while it read them, or else they could include another controller's epoch.
     pub(super) fn learn_epochs(&mut self, epochs: Epochs) {
         self.own_epochs = fill_in_missing(epochs);
     }

@@ -65,7 +65,8 @@ impl SiteFiles {
 
     /// Returns the changed keys on which a failover depends; `None` if the files cannot be read.
     pub(crate) async fn changed_keys(&self) -> Option<BTreeSet<String>> {
-        let (initial, current) = (self.initial.as_ref()?, self.current().await?);
+        let initial = self.initial.as_ref()?;
+        let current = self.current().await?;
         let names =
             [initial, &current].map(|conf| conf.strings(NAMESERVICES).unwrap_or_default()).concat();
         let is_foreign = |key: &str| {

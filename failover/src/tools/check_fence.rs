@@ -22,8 +22,8 @@ pub use crate::cluster::{TargetCheck, check_fencing as check};
 /// kill any process or run any fencing script. Run it on each controller host, as the controller's
 /// user.
 ///
-/// Exit status: 0 if no fault was found, 1 if at least one NameNode cannot be fenced, 2 if there is no
-/// NameNode to check.
+/// Exit status: 0 if no fault was found, 1 if at least one NameNode cannot be fenced, 2 if there is
+/// no NameNode to check.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Example:

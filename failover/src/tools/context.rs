@@ -84,7 +84,8 @@ impl Context {
             &self.conf,
             local.as_deref(),
             nameservices,
-            (&calls, &self.credentials()),
+            &calls,
+            &self.credentials(),
             reader,
         )
     }

@@ -82,7 +82,8 @@ impl StatusArgs {
         if self.watch.is_some() && can_erase(&out) {
             write!(out, "{CLEAR_SCREEN}")?;
         }
-        let (now_ms, style) = (time::now_ms(), OutputStyle::of_stdout());
+        let now_ms = time::now_ms();
+        let style = OutputStyle::of_stdout();
         let tables: Vec<_> =
             snapshot.nameservices.iter().map(|one| render(one, now_ms, style)).collect();
         writeln!(out, "{}", without_error_codes(&tables.join("\n")))?;
@@ -115,7 +116,8 @@ fn render(snapshot: &NameserviceSnapshot, now_ms: u64, style: OutputStyle) -> St
         text += &line(members(ensemble));
     }
     if let Some(Archive { at_ms, last_txid, place, .. }) = &info.journal.archive {
-        let (age, last) = (ago(*at_ms, now_ms), last_txid.unwrap_or(0));
+        let age = ago(*at_ms, now_ms);
+        let last = last_txid.unwrap_or(0);
         text += &line(format_args!(
             "  backup at {place}: up to date as of {age} (last transaction: {last})"
         ));
@@ -229,7 +231,8 @@ fn election_lines(election: &ElectionView, now_ms: u64) -> Vec<String> {
     let znode = |named: &Option<NodeRecord>, none: &str| {
         named.as_ref().map_or_else(|| none.to_owned(), |named| described(named, now_ms))
     };
-    let (parent, timeout) = (&election.paths.parent, election.negotiated_timeout);
+    let parent = &election.paths.parent;
+    let timeout = election.negotiated_timeout;
     let breadcrumb =
         "none (the last active NameNode stopped cleanly, or no NameNode has been active yet)";
     let mut lines = vec![
@@ -242,11 +245,15 @@ fn election_lines(election: &ElectionView, now_ms: u64) -> Vec<String> {
         lines.push(format!("    paused      by {} since {since}: {}", paused.by, paused.why));
     }
     if let Some(word) = &election.confirmation {
-        let (namenode, by, at) = (&word.namenode, &word.by, utc(word.at_ms));
+        let namenode = &word.namenode;
+        let by = &word.by;
+        let at = utc(word.at_ms);
         lines.push(format!("    confirmed   {namenode} was reported as down by {by} at {at}"));
     }
     if let Some(last) = &election.last_failover {
-        let (at, to, outcome) = (utc(last.at_ms), &last.to.namenode, &last.outcome);
+        let at = utc(last.at_ms);
+        let to = &last.to.namenode;
+        let outcome = &last.outcome;
         lines.push(format!("    last        {at} to {to}: {outcome}; {}", last.why));
     }
     lines
@@ -254,7 +261,8 @@ fn election_lines(election: &ElectionView, now_ms: u64) -> Vec<String> {
 
 fn described(named: &NodeRecord, now_ms: u64) -> String {
     let session = named.session.map(|id| format!(", session {id}")).unwrap_or_default();
-    let (written, since) = (utc(named.written_ms), ago(named.written_ms, now_ms));
+    let written = utc(named.written_ms);
+    let since = ago(named.written_ms, now_ms);
     format!("{}{session}, written {written} ({since})", named.text())
 }
 

@@ -59,7 +59,8 @@ struct Node {
 impl World {
     /// Creates a world in which nn1 and nn2 are standby, with this session timeout.
     async fn new(timeout: Duration) -> Self {
-        let (nn1, nn2) = (FakeNameNode::standby().await, FakeNameNode::standby().await);
+        let nn1 = FakeNameNode::standby().await;
+        let nn2 = FakeNameNode::standby().await;
         Self { ensemble: MemoryEnsemble::new(timeout), nn1, nn2, extra: Vec::new() }
     }
 
@@ -118,7 +119,8 @@ impl World {
 
     fn settings(&self, namenode: &str, zkfc_port: u16) -> ControllerSettings {
         let mut conf = Configuration::empty(Environment::empty());
-        let (nn1, nn2) = (self.nn1.address.to_string(), self.nn2.address.to_string());
+        let nn1 = self.nn1.address.to_string();
+        let nn2 = self.nn2.address.to_string();
         let port_key = format!("dfs.ha.zkfc.port.ns1.{namenode}");
         let zkfc_port = zkfc_port.to_string();
         let graceful_timeout = GRACEFUL_TIMEOUT.as_millis().to_string();

@@ -157,7 +157,8 @@ async fn fc_085_hung_namenode_gets_exactly_the_rpc_timeout() {
 #[tokio::test]
 async fn hang_between_two_checks_is_detected_before_the_next_check() {
     let server = FakeNameNode::standby().await;
-    let (check_interval, rpc_timeout) = (Duration::from_secs(5), Duration::from_millis(100));
+    let check_interval = Duration::from_secs(5);
+    let rpc_timeout = Duration::from_millis(100);
     let settings = HealthSettings { check_interval, rpc_timeout, ..frequent_checks() };
     let mut watched = Watched::start(server.address, settings);
     watched.next().await;

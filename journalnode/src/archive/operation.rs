@@ -280,7 +280,8 @@ const OVERWRITE: u8 = 1;
 
 #[expect(clippy::too_many_lines, reason = "one arm for each opcode")]
 fn read(opcode: u8, fields: &mut Fields<'_>) -> Option<Meaning> {
-    let (mut made, mut made_inside) = (None, None);
+    let mut made = None;
+    let mut made_inside = None;
     let (at, change) = match opcode {
         // OP_ADD and OP_CLOSE
         0 | 9 => {
@@ -293,7 +294,8 @@ fn read(opcode: u8, fields: &mut Fields<'_>) -> Option<Meaning> {
         }
         // OP_RENAME_OLD and OP_RENAME
         1 | 15 => {
-            let (from, to) = (fields.text()?, fields.text()?);
+            let from = fields.text()?;
+            let to = fields.text()?;
             made = Some(to.clone());
             let name = from.rsplit('/').next().filter(|_| opcode == 1);
             made_inside = name.map(|name| format!("{}/{name}", to.trim_end_matches('/')));
@@ -328,7 +330,8 @@ fn read(opcode: u8, fields: &mut Fields<'_>) -> Option<Meaning> {
         }
         // OP_CONCAT_DELETE
         16 => {
-            let (target, count) = (fields.text()?, fields.int()?);
+            let target = fields.text()?;
+            let count = fields.int()?;
             let merged = (0..count).map(|_| fields.text()).collect::<Option<_>>()?;
             (fields.long()?, Some(Change::Merged(merged, target)))
         }
@@ -371,7 +374,8 @@ impl Fields<'_> {
     }
 
     fn snapshot_path(&mut self) -> Option<String> {
-        let (root, name) = (self.text()?, self.text()?);
+        let root = self.text()?;
+        let name = self.text()?;
         Some(format!("{}/.snapshot/{name}", root.trim_end_matches('/')))
     }
 

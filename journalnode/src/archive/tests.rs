@@ -135,7 +135,8 @@ impl Restorer {
         let mut plan = self.plan(&request(target, without)).await?;
         plan.write(into, None).await?;
         NameDirectory::activate(into)?;
-        let (timeline, at_ms) = (plan.timeline_number(), plan.at_ms());
+        let timeline = plan.timeline_number();
+        let at_ms = plan.at_ms();
         Ok(Restored { timeline, last: plan.last, at_ms, warnings: plan.warnings })
     }
 
@@ -159,8 +160,8 @@ pub(super) fn script(text: &str) -> Vec<Op> {
     let encode = |(command, txid): (&str, TxId)| {
         let words: Vec<_> = command.trim_start_matches('!').split(' ').collect();
         let text = |word: &&str| [&(word.len() as u16).to_be_bytes(), word.as_bytes()].concat();
-        let (paths, number) =
-            (words[1..].iter().flat_map(text).collect::<Vec<_>>(), [0; 8].as_slice());
+        let paths = words[1..].iter().flat_map(text).collect::<Vec<_>>();
+        let number = [0; 8].as_slice();
         let (opcode, fields) = match words[0] {
             "put" => (0, [number, &paths, number, number].concat()),
             "mv" => (1, [&paths, number].concat()),
@@ -208,7 +209,8 @@ fn edits(directory: &Path) -> Vec<(i64, i64)> {
         .filter_map(|entry| {
             let name = entry.unwrap().file_name().into_string().unwrap();
             let (first, last) = name.strip_prefix("edits_")?.split_once('-')?;
-            let (first, last) = (first.parse().unwrap(), last.parse().unwrap());
+            let first = first.parse().unwrap();
+            let last = last.parse().unwrap();
             let content = fs::read(directory.join("current").join(&name)).unwrap();
             verify(content.as_slice(), TxId(first), TxId(last)).unwrap();
             Some((first, last))
@@ -365,7 +367,8 @@ async fn part_replaced_during_a_restore_is_read_from_its_segment() {
 async fn each_edit_is_read_once_where_pieces_overlap() {
     let archive = Archive::whole().await;
     archive.add_edits(15, 25, false).await;
-    let (restorer, mut forward) = (archive.restorer().await, Vec::new());
+    let restorer = archive.restorer().await;
+    let mut forward = Vec::new();
     assert_eq!(restorer.read_backward().await, Vec::from_iter((11..=36).rev()));
     let edits = restorer.edit_readers().next().unwrap();
     edits.forward(TxId(17), |edit| forward.push(edit.txid.0)).await.unwrap();
@@ -389,7 +392,8 @@ async fn loss_report_counts_later_files_and_only_their_new_blocks() {
     let file = |blocks: &[(i64, i64)]| {
         let listed =
             blocks.iter().flat_map(|(id, bytes)| [*id, *bytes, 1001].map(i64::to_be_bytes));
-        let (at, count) = ((40 * SECOND).to_be_bytes(), (blocks.len() as u32).to_be_bytes());
+        let at = (40 * SECOND).to_be_bytes();
+        let count = (blocks.len() as u32).to_be_bytes();
         [
             &[0; 8][..],
             b"\0\x02/f\0\x01",
@@ -412,7 +416,8 @@ async fn loss_report_counts_later_files_and_only_their_new_blocks() {
 
 #[tokio::test]
 async fn reserved_ids_are_above_those_of_a_restore_with_a_wrong_clock() {
-    let (archive, directory) = (Archive::whole().await, tempfile::tempdir().unwrap());
+    let archive = Archive::whole().await;
+    let directory = tempfile::tempdir().unwrap();
     let future = reservation::choose_id(2 * now_ms(), 0);
     archive.add_ops(37, &[(31, (future + 5).to_be_bytes().to_vec())]).await;
     archive.restorer().await.restore(Target::Newest, None, directory.path()).await.unwrap();
@@ -449,7 +454,8 @@ async fn undone_deletion_is_omitted_or_becomes_a_rename_if_its_path_is_reused() 
     }
     writer.finish().await.unwrap();
     let restorer = archive.restorer().await;
-    let (directory, target) = (tempfile::tempdir().unwrap(), Target::Transaction(TxId(38)));
+    let directory = tempfile::tempdir().unwrap();
+    let target = Target::Transaction(TxId(38));
     let refused = restorer.restore(target, Some(TxId(38)), directory.path()).await.unwrap_err();
     assert!(refused.to_string().contains("does not match any deletion of a file"), "{refused}");
     restorer.restore(target, Some(TxId(37)), directory.path()).await.unwrap();

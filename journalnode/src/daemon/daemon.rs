@@ -130,8 +130,16 @@ impl Daemon {
         let web = (HttpAddress::of(http.main_listener()), callers);
         let rpc = bind_rpc(asked, options, &node, web, &mut sockets).await?;
         let (inspect, inspect_reachable) = bind_inspect(&settings.inspect, &mut sockets).await;
-        let (own, options) = ((Arc::clone(&node), rpc.local_addr()), settings.restart);
-        let restarts = Arc::new(RestartCoordinator::new(&conf, own, (&to_cluster, user), options));
+        let address = rpc.local_addr();
+        let options = settings.restart;
+        let restarts = Arc::new(RestartCoordinator::new(
+            &conf,
+            Arc::clone(&node),
+            address,
+            &to_cluster,
+            user,
+            options,
+        ));
         let http = http.with_restarts(Arc::clone(&restarts));
         let offer = HandOverState::pack(&node, &rpc, sockets);
         log_configuration(&conf, &node);
@@ -214,8 +222,8 @@ impl Daemon {
         let follower = Arc::clone(&self.follower);
         let index = async move { follower.run().await };
         let index = tokio::spawn(alone.clone().then(stopped, index));
-        let running = (self.restarts.as_ref(), &alone, is_hand_over);
-        let end = await_end(running, ShutdownCause::wait(replaceable, stop.as_mut())).await;
+        let cause = ShutdownCause::wait(replaceable, stop.as_mut());
+        let end = await_end(&self.restarts, &alone, is_hand_over, cause).await;
         self.node.stop_fetching();
         self.scrubber.stop();
         let _ = stopping.send(true);
@@ -260,7 +268,8 @@ impl Daemon {
         match self.predecessor.take() {
             None => alone.set(),
             Some(predecessor) => {
-                let (alone, syncers) = (alone.clone(), Arc::clone(&self.syncers));
+                let alone = alone.clone();
+                let syncers = Arc::clone(&self.syncers);
                 let address = self.rpc_address();
                 tokio::spawn(async move {
                     handover::gone(predecessor).await;
@@ -286,7 +295,9 @@ impl Daemon {
 /// Keeps the node in sync until `cause` completes, and then until the quorum no longer needs this
 /// node.
 async fn await_end(
-    (restarts, alone, is_hand_over): (&RestartCoordinator, &SoleOwner, bool),
+    restarts: &RestartCoordinator,
+    alone: &SoleOwner,
+    is_hand_over: bool,
     cause: impl Future<Output = ShutdownCause>,
 ) -> ShutdownCause {
     let supervisor = Supervisor::of_process();
@@ -355,9 +366,13 @@ fn assemble_node(
     let node = JournalNode::new(directories, Arc::new(RealDisk), Arc::new(fetcher), journals);
     let node = node.with_index(Index::new(settings.index.clone()));
     let node = Arc::new(node.with_syncers(Arc::clone(&syncers)));
-    let identities = (to_namenodes, identity);
-    let overview =
-        OverviewRelay::with_credentials(conf, Arc::clone(&node), identities, credentials);
+    let overview = OverviewRelay::with_credentials(
+        conf,
+        Arc::clone(&node),
+        to_namenodes,
+        identity,
+        credentials,
+    );
     (node, syncers, overview)
 }
 

@@ -234,7 +234,8 @@ mod tests {
         let mut file = encode_header(header).to_vec();
         let mut checkpoints = Vec::new();
         for (index, len) in bodies.iter().enumerate() {
-            let (last, last_op_offset) = (TxId(index as i64 + 1), file.len() as u64);
+            let last = TxId(index as i64 + 1);
+            let last_op_offset = file.len() as u64;
             file.extend(encode_op(3, last, &vec![index as u8; *len]));
             let offset = file.len() as u64;
             checkpoints.push(Checkpoint { offset, last, last_op_offset, header });

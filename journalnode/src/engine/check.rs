@@ -92,7 +92,9 @@ mod tests {
     /// Asserts that the state refuses every request that carries a writer's epoch, except
     /// `heartbeat`.
     fn refuses_every_writer(state: &State, info: RequestInfo, why: (&str, &str)) {
-        let (facts, txid, layout_version) = (Facts::default(), TxId(1), LayoutVersion::CURRENT);
+        let facts = Facts::default();
+        let txid = TxId(1);
+        let layout_version = LayoutVersion::CURRENT;
         is_refused(state, journal(state, &batch(info, 1, 1, 3)), why);
         let start = StartLogSegment { info, txid, layout_version };
         is_refused(state, start_log_segment(state, &facts, &start), why);

@@ -149,7 +149,8 @@ impl State {
         self.open.filter(|_| !self.is_writer_superseded())
     }
 
-    /// Stops serving the edits that are not known to be committed. Only the cache serves such edits.
+    /// Stops serving the edits that are not known to be committed. Only the cache serves such
+    /// edits.
     pub(crate) fn withhold_uncommitted(&mut self) {
         self.forget_cached(self.committed_and_served().map_or(TxId(0), TxId::next));
     }
@@ -436,7 +437,8 @@ mod tests {
     #[test]
     #[should_panic(expected = "another segment is already open")]
     fn at_most_one_segment_is_open() {
-        let (first, layout_version) = (TxId(6), LayoutVersion::CURRENT);
+        let first = TxId(6);
+        let layout_version = LayoutVersion::CURRENT;
         let mut state = Given::written_by(1).open(1, 5).state();
         commit(&mut state, &Effect::OpenSegment { first, layout_version });
     }
@@ -490,7 +492,8 @@ mod tests {
 
     #[test]
     fn failure_invalidates_cached_scans_of_in_progress_files() {
-        let (one, open) = (file(1, 4), file(5, None));
+        let one = file(1, 4);
+        let open = file(5, None);
         let given = || Given::written_by(1).known(one, tail(4));
         let mut state = given().known(open, tail(5)).state();
         state.relist([one, open].into());

@@ -51,7 +51,8 @@ pub(super) struct StoreManager {
 
 impl StoreManager {
     pub(super) fn new(shared: Arc<Shared>, directory: &Path) -> Self {
-        let (store, aside) = (directory.join(STORE), directory.join(ASIDE));
+        let store = directory.join(STORE);
+        let aside = directory.join(ASIDE);
         Self { shared, store, aside, retry_at: Instant::now(), logged: None }
     }
 
@@ -143,7 +144,8 @@ impl StoreManager {
 
     /// Moves the unusable store aside. The next check creates a new store.
     fn set_aside(&mut self, why: &str) {
-        let (store, aside) = (self.store.display(), self.aside.display());
+        let store = self.store.display();
+        let aside = self.aside.display();
         let moved = match fs::remove_dir_all(&self.aside) {
             Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
             _ => fs::rename(&self.store, &self.aside),

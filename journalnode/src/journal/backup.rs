@@ -72,7 +72,8 @@ impl Journal {
     pub(crate) async fn keep_copy(&self, restore_ms: u64) -> Result<PathBuf, StorageError> {
         let _turn = self.turn().await;
         let copy = self.options.blocking.run(|| self.files.keep_copy(restore_ms))?;
-        warn!(journal = %self.id, "a restore will replace the journal; the current files are preserved in {}", copy.display());
+        warn!(journal = %self.id, "a restore will replace the journal; the current files are \
+            preserved in {}", copy.display());
         Ok(copy)
     }
 }

@@ -27,8 +27,8 @@ impl Journal {
         self.has_usable_segment() && !self.writer_watch().is_resuming
     }
 
-    /// Whether this node may continue the previous process's segment, but still waits for its peers'
-    /// confirmation or for the writer's new connection.
+    /// Whether this node may continue the previous process's segment, but still waits for its
+    /// peers' confirmation or for the writer's new connection.
     pub(crate) fn is_resuming(&self) -> bool {
         self.claimed_epoch().is_some()
             || self.has_usable_segment() && self.writer_watch().is_resuming

@@ -1,7 +1,7 @@
 //! Resumes the in-progress segment after a clean shutdown. The previous process's note is only a
 //! claim, because the disk may have been damaged or reverted since. The segment stays closed, as in
-//! Hadoop, until its content and the peers have confirmed the claim. See `docs/decisions.md` for the
-//! safety argument.
+//! Hadoop, until its content and the peers have confirmed the claim. See `docs/decisions.md` for
+//! the safety argument.
 
 use std::fmt::Display;
 use std::sync::atomic::Ordering::Relaxed;
@@ -29,7 +29,8 @@ pub(super) struct ShutdownNote {
     connection: WriterConnection,
 }
 
-/// The part of a hand-over that lets the new process recognize the writer, and complete a resumption.
+/// The part of a hand-over that lets the new process recognize the writer, and complete a
+/// resumption.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct WriterHandOver {
     connection: WriterConnection,

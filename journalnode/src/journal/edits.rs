@@ -64,7 +64,8 @@ impl Journal {
             self.positions.remember(next);
         }
         if let Some(flaw) = read.flaw {
-            warn!(journal = %self.id, txid = query.since.0, "cannot read all requested edits from disk: {flaw}");
+            let txid = query.since.0;
+            warn!(journal = %self.id, txid, "cannot read all requested edits from disk: {flaw}");
         }
         Answer::Edits(read.edits)
     }

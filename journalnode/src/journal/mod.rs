@@ -318,7 +318,8 @@ impl Journal {
         let JournalOptions { storage, reserve_bytes, cache_bytes, blocking, .. } =
             self.options.clone();
         let directory = self.files.root().to_owned();
-        let (disk, root) = (Arc::clone(&self.disk), directory.clone());
+        let disk = Arc::clone(&self.disk);
+        let root = directory.clone();
         let running = self.waiting.in_flight.begin("reading the journal directory");
         let (storage, contents) = blocking
             .run(|| JournalStorage::open(disk, root, storage))
@@ -508,7 +509,8 @@ fn fault(error: &StorageError) -> Fault {
 /// Runs the queries that the engine needs for a decision.
 impl Journal {
     async fn answer_query(&self, query: &Query) -> Result<Answer, Fault> {
-        let (files, blocking) = (&self.files, self.options.blocking);
+        let files = &self.files;
+        let blocking = self.options.blocking;
         let read = match query {
             Query::Fetch(fetch) => {
                 let _change = self.directory_watch.begin_own_change();

@@ -99,7 +99,8 @@ impl JournalStatus {
     /// Queries the free space, and returns a description of the problem if the disk has no room for
     /// another segment.
     pub fn full_disk(&self) -> Option<String> {
-        let (free_bytes, reserve_bytes) = (self.free_space_bytes(), Some(self.reserve_bytes));
+        let free_bytes = self.free_space_bytes();
+        let reserve_bytes = Some(self.reserve_bytes);
         let node = overview::JournalNode { free_bytes, reserve_bytes, ..Default::default() };
         node.full_disk()
     }

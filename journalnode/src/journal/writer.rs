@@ -56,7 +56,8 @@ impl Journal {
         };
         let left_out = self.out_of_step.load(Relaxed);
         let watch = self.writer_watch();
-        let (left_whole, silent_for) = (watch.left_whole(), watch.silent_for(Instant::now()));
+        let left_whole = watch.left_whole();
+        let silent_for = watch.silent_for(Instant::now());
         let segment_open = segment_open && !watch.is_resuming;
         let signs = WriterSigns { had_writer, segment_open, left_whole, left_out, silent_for };
         WriterRelation::of(signs, self.options.idle_after)

@@ -1,4 +1,5 @@
-//! What this process knows about a journal's writer and its connection. The caller supplies the time.
+//! What this process knows about a journal's writer and its connection. The caller supplies the
+//! time.
 //!
 //! A NameNode uses one connection for writing and for reading, and does not notice that the server
 //! has exited until its next call fails. If that call is a write, the node is excluded.
@@ -56,7 +57,8 @@ pub(crate) struct WriterWatch {
     pub(super) last_edit: Option<Instant>,
     /// The address from which the writer last called, and the time of its first call from there.
     connection: Option<(SocketAddr, Instant)>,
-    /// Whether the segment is from the previous process, and the writer may have noticed the restart.
+    /// Whether the segment is from the previous process, and the writer may have noticed the
+    /// restart.
     pub(super) is_resuming: bool,
     /// The time until which the writer may have a connection to the previous process.
     stale_until: Option<Instant>,
@@ -173,8 +175,8 @@ impl WriterWatch {
         self.record_call(from, client, now);
     }
 
-    /// Records a call if it comes from the writer, and returns whether it does. If the writer's ID is
-    /// unknown, any caller may be keeping the writer's connection open.
+    /// Records a call if it comes from the writer, and returns whether it does. If the writer's ID
+    /// is unknown, any caller may be keeping the writer's connection open.
     pub(crate) fn record_call(&mut self, from: SocketAddr, client: &[u8], now: Instant) -> bool {
         let is_writer = self.client.is_some_and(|writer| writer == client);
         if is_writer || self.client.is_none() {
@@ -313,7 +315,8 @@ mod tests {
     #[test]
     fn only_finalizing_a_segment_sets_left_whole() {
         let mut watch = WriterWatch::new(Instant::now());
-        let (first, last) = (TxId(1), TxId(4));
+        let first = TxId(1);
+        let last = TxId(4);
         let open = Effect::OpenSegment { first, layout_version: LayoutVersion::CURRENT };
         for (effect, whole) in [
             (open, false),

@@ -156,7 +156,8 @@ impl JournalNode {
         if let Some(journal) = self.loaded_journal(&id) {
             return Ok(journal);
         }
-        let (directories, wanted) = (Arc::clone(&self.directories), id.clone());
+        let directories = Arc::clone(&self.directories);
+        let wanted = id.clone();
         let search = async move { directories.existing(&wanted).map(PathBuf::from) };
         let base = self.blocking().offload(search).await;
         let journal = self.load(id, base, None).await?;
@@ -260,7 +261,8 @@ impl JournalNode {
         if !self.directories.adopts(&passed.directory, &id) {
             return Err(ExportError::Elsewhere(passed.directory));
         }
-        let (disk, fetcher) = (Arc::clone(&self.disk), Arc::clone(&self.fetcher));
+        let disk = Arc::clone(&self.disk);
+        let fetcher = Arc::clone(&self.fetcher);
         let hints = Arc::clone(&self.hints);
         let journal = Journal::resume(passed, disk, fetcher, &self.options, hints)?;
         share_disk(&self.directories, &journal);
@@ -317,9 +319,12 @@ impl JournalNode {
         if self.left.load(Relaxed) {
             return Err(NodeError::Left);
         }
-        let (disk, fetcher) = (Arc::clone(&self.disk), Arc::clone(&self.fetcher));
-        let (directories, hints) = (Arc::clone(&self.directories), Arc::clone(&self.hints));
-        let (options, started) = (self.options.clone(), self.started);
+        let disk = Arc::clone(&self.disk);
+        let fetcher = Arc::clone(&self.fetcher);
+        let directories = Arc::clone(&self.directories);
+        let hints = Arc::clone(&self.hints);
+        let options = self.options.clone();
+        let started = self.started;
         let nameservice = nameservice.map(str::to_owned);
         let load = async move {
             let _loading = loading;

@@ -50,14 +50,15 @@ impl OverviewRelay {
         to_journalnodes: &Identity,
     ) -> Self {
         let credentials = Credentials::from_conf(conf);
-        Self::with_credentials(conf, node, (to_namenodes, to_journalnodes), &credentials)
+        Self::with_credentials(conf, node, to_namenodes, to_journalnodes, &credentials)
     }
 
     /// Like [`Self::new`], for a node that must authenticate to web servers.
     pub(crate) fn with_credentials(
         conf: &Configuration,
         node: Arc<node::JournalNode>,
-        (to_namenodes, to_journalnodes): (&Identity, &Identity),
+        to_namenodes: &Identity,
+        to_journalnodes: &Identity,
         credentials: &Credentials,
     ) -> Self {
         let access = ClusterAccess {

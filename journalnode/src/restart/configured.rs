@@ -22,8 +22,8 @@ pub(super) fn writer_max_idle(conf: &Configuration) -> Duration {
     Duration::from_millis(millis.try_into().unwrap_or(0)) + Duration::from_secs(1)
 }
 
-/// Whether the writer aborts its SASL handshake with the slowest node when a majority has responded to
-/// a read. The NameNodes are assumed to have the same settings as this host.
+/// Whether the writer aborts its SASL handshake with the slowest node when a majority has responded
+/// to a read. The NameNodes are assumed to have the same settings as this host.
 pub(super) fn writer_aborts_handshakes(conf: &Configuration) -> bool {
     let authentication = conf.trimmed(SECURITY_AUTHENTICATION).ok().flatten();
     authentication.is_some_and(|method| method.eq_ignore_ascii_case("kerberos"))
@@ -62,7 +62,8 @@ impl RpcAddresses {
 }
 
 impl ConfiguredJournal {
-    /// Returns all journals, in the order of their nameservices. Fails if any of them cannot be read.
+    /// Returns all journals, in the order of their nameservices. Fails if any of them cannot be
+    /// read.
     pub(crate) fn all(conf: &Configuration) -> Result<Vec<Self>, SharedEditsError> {
         let (journals, errors) = Self::readable(conf);
         errors.into_iter().next().map_or(Ok(journals), Err)
@@ -122,7 +123,8 @@ impl ConfiguredJournal {
     ) -> JournalPoller {
         JournalPoller::for_restarts(
             conf,
-            (self.address.clone(), self.nameservice.as_deref()),
+            self.address.clone(),
+            self.nameservice.as_deref(),
             access,
             timeout,
         )

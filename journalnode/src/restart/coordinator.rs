@@ -71,8 +71,10 @@ impl RestartCoordinator {
     /// left out with a warning.
     pub(crate) fn new(
         conf: &Configuration,
-        (node, own): (Arc<JournalNode>, SocketAddr),
-        (access, user): (&ClusterAccess, String),
+        node: Arc<JournalNode>,
+        own: SocketAddr,
+        access: &ClusterAccess,
+        user: String,
         options: RestartOptions,
     ) -> Self {
         let coordinated = |journal: ConfiguredJournal| CoordinatedJournal {
@@ -113,8 +115,8 @@ impl RestartCoordinator {
         join_all(self.journals.iter().map(follow)).await;
     }
 
-    /// Whether a journal's segment may be resumed. A journal on a single node has no peer that could
-    /// confirm the segment.
+    /// Whether a journal's segment may be resumed. A journal on a single node has no peer that
+    /// could confirm the segment.
     fn is_resumable(&self, journal: &CoordinatedJournal) -> bool {
         let address = &journal.probe.journal.address;
         self.options.resumes_segments

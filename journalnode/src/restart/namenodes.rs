@@ -125,7 +125,8 @@ impl NameNodes {
     /// JournalNode on the connection that it uses for writing, and waits for a majority. If those
     /// calls fail, the NameNode neither excludes a node nor aborts.
     pub(super) async fn read_edit(&self, active: &HostPort, txid: u64) -> Result<(), RollError> {
-        let (client, request) = (self.client(CLIENT_PROTOCOL, active), TxIdRequest { txid });
+        let client = self.client(CLIENT_PROTOCOL, active);
+        let request = TxIdRequest { txid };
         match retry_while_busy(|| client.call_within(READ_TIMEOUT, "getEditsFromTxid", &request))
             .await
         {
@@ -142,8 +143,8 @@ impl NameNodes {
     /// Checks whether this process is allowed to request a roll, by making a read-only call that
     /// requires superuser privileges.
     pub(crate) async fn check_roll_permission(&self, active: &HostPort) -> Result<(), RollError> {
-        let (client, request) =
-            (self.client(CLIENT_PROTOCOL, active), DatanodeReportRequest { kind: DECOMMISSIONING });
+        let client = self.client(CLIENT_PROTOCOL, active);
+        let request = DatanodeReportRequest { kind: DECOMMISSIONING };
         match retry_while_busy(|| client.call("getDatanodeReport", &request)).await {
             Ok(EmptyProto {}) => Ok(()),
             Err(error) => Err(read_error(&error)),

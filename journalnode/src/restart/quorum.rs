@@ -225,9 +225,9 @@ impl QuorumState {
         self.members.iter().find(|member| member.instance == Some(instance))
     }
 
-    /// Decides whether a node may reopen a segment of `epoch`. The node's own promise is no evidence,
-    /// because its disk may have been reverted. The peers that respond must therefore include a
-    /// member of every majority.
+    /// Decides whether a node may reopen a segment of `epoch`. The node's own promise is no
+    /// evidence, because its disk may have been reverted. The peers that respond must therefore
+    /// include a member of every majority.
     pub(super) fn judge_claim(&self, instance: u32, epoch: u64) -> ClaimVerdict {
         let peers = || self.members.iter().filter(|member| member.instance != Some(instance));
         if let Some(peer) = peers().find(|peer| peer.promised_epoch > Some(epoch)) {
@@ -246,8 +246,8 @@ impl QuorumState {
         self.own(instance).map_or(self.allows_roll(), |own| own.state != MemberState::Resuming)
     }
 
-    /// Whether the node that is resuming has every acknowledged edit. Each of those edits is on some
-    /// node of any majority.
+    /// Whether the node that is resuming has every acknowledged edit. Each of those edits is on
+    /// some node of any majority.
     pub(super) fn shows_nothing_missed(&self, instance: u32) -> bool {
         self.own(instance).is_some_and(|own| own.state == MemberState::Resuming)
             && self.members.iter().filter(|member| member.has_journal()).count() >= self.majority()
@@ -314,7 +314,8 @@ pub(super) mod tests {
     #[test]
     fn an_idle_node_of_an_earlier_release_is_not_relied_on() {
         let state = |standing, accepts_edits| {
-            let (state, standing) = (Ok(SyncState::InSync), Some(standing));
+            let state = Ok(SyncState::InSync);
+            let standing = Some(standing);
             Member::from(&JournalNodeInfo { state, standing, accepts_edits, ..Default::default() })
                 .state
         };

@@ -41,7 +41,10 @@ pub(super) async fn settle(
             return;
         } else if !may_be_stale && quorum.shows_nothing_missed(instance) {
             journal.writer_watch().end_resumption();
-            info!(journal = %journal.id(), "this node has missed no edits, and needs no edit log roll");
+            info!(
+                journal = %journal.id(),
+                "this node has missed no edits, and needs no edit log roll"
+            );
             return;
         }
         if may_be_stale

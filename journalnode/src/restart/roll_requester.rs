@@ -37,8 +37,9 @@ pub(super) struct RollRequester<'a> {
 
 impl<'a> RollRequester<'a> {
     pub(super) fn new(probe: &'a QuorumProbe, namenodes: &'a NameNodes, user: &'a str) -> Self {
-        let (schedule, started, last_obstacle) =
-            (RollSchedule::new(), Instant::now(), String::new());
+        let schedule = RollSchedule::new();
+        let started = Instant::now();
+        let last_obstacle = String::new();
         Self {
             probe,
             namenodes,
@@ -69,7 +70,9 @@ impl<'a> RollRequester<'a> {
                 () = sleep_until(check_at.unwrap_or(self.started)), if check_at.is_some() => {
                     self.check(journal).await;
                 }
-                () = journal.roll_wanted() => self.schedule.record_exclusion(self.started.elapsed()),
+                () = journal.roll_wanted() => {
+                    self.schedule.record_exclusion(self.started.elapsed());
+                }
             }
         }
     }
@@ -138,7 +141,8 @@ impl<'a> RollRequester<'a> {
     }
 
     fn report(&mut self, namenode: &HostPort, result: Result<(), RollError>) -> RollCheck {
-        let (journal, user) = (self.probe.journal.id(), self.user);
+        let journal = self.probe.journal.id();
+        let user = self.user;
         match result {
             Ok(()) => {
                 info!(%journal, "NameNode {namenode} rolled the edit log at this node's request");

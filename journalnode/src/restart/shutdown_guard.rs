@@ -23,8 +23,8 @@ use crate::node::JournalNode;
 /// that nodes that are stopping together do not keep blocking each other.
 const PAUSE_MS: std::ops::Range<u64> = 50..500;
 
-/// The time without edits after which the NameNodes are believed if they all appear to be stopped or
-/// standby. A firewall refuses connections too, and the site files may omit a NameNode.
+/// The time without edits after which the NameNodes are believed if they all appear to be stopped
+/// or standby. A firewall refuses connections too, and the site files may omit a NameNode.
 pub(super) const NO_WRITER_GAP: Duration = Duration::from_secs(3);
 
 /// One journal that the shutdown may have to wait for.
@@ -137,7 +137,8 @@ impl<'a> GuardedJournal<'a> {
     async fn record_attempt(&mut self, node: &JournalNode, is_allowed: bool) {
         self.obstacle = None;
         let Some(quorum) = self.quorum.as_ref().filter(|_| !is_allowed) else { return };
-        let (journal, missing) = (self.probe.journal.id(), quorum.describe_missing());
+        let journal = self.probe.journal.id();
+        let missing = quorum.describe_missing();
         let Some(local) = node.loaded_by_name(journal) else { return };
         let obstacle = self
             .obstacle

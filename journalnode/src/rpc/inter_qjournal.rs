@@ -47,7 +47,9 @@ impl Protocol for InterQJournalProtocol {
 
     fn call(self: Arc<Self>, call: Call) -> BoxFuture<'static, Result<Bytes, CallError>> {
         async move {
-            let (node, http, request) = (&self.node, &self.http, call.request);
+            let node = &self.node;
+            let http = &self.http;
+            let request = call.request;
             match call.method.as_str() {
                 "getEditLogManifestFromJournal" => {
                     encode(manifest(node, http, decode_request(request)?).await)
@@ -154,8 +156,8 @@ async fn journal_report(
         writer_silent_ms: silence.map(millis),
         writer_connected_ms: connection_age.map(millis),
         instance: Some(node.instance),
-        // The phase is read last, because a node that decided to exit while it was excluded must not
-        // appear to be in sync and serving.
+        // The phase is read last, because a node that decided to exit while it was excluded must
+        // not appear to be in sync and serving.
         shutdown: node.shutdown_phase(),
     });
     let report = FullJournalReport {
@@ -188,7 +190,8 @@ impl HttpAddress {
 
     /// Returns the address of an HTTP or HTTPS listener.
     pub fn of(listener: &HttpListener) -> Self {
-        let (scheme, bound) = (listener.scheme(), listener.address());
+        let scheme = listener.scheme();
+        let bound = listener.address();
         Self { port: bound.port(), url: format!("{scheme}://{bound}") }
     }
 }

@@ -79,7 +79,8 @@ impl Protocol for QJournalProtocol {
         {
             known_callers.remember(call.caller.address.ip(), principal);
         }
-        async move { self.dispatch(&call.method, (call.caller.address, &client), call.request).await }.boxed()
+        let caller = call.caller.address;
+        async move { self.dispatch(&call.method, caller, &client, call.request).await }.boxed()
     }
 }
 
@@ -99,7 +100,8 @@ impl QJournalProtocol {
     async fn dispatch(
         &self,
         method: &str,
-        (by, client): (SocketAddr, &[u8]),
+        by: SocketAddr,
+        client: &[u8],
         request: Bytes,
     ) -> Result<Bytes, CallError> {
         match method {

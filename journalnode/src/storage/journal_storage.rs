@@ -107,7 +107,9 @@ impl JournalStorage {
         let committed = BestEffortLong::new(layout.current.join(COMMITTED_TXID));
         let accepted = paxos_file::read_all(disk.as_ref(), &layout);
         let current = disk.open(&layout.current, OpenMode::Read).ok();
-        let (lock, segment, trimmed) = (None, None, None);
+        let lock = None;
+        let segment = None;
+        let trimmed = None;
         let purged = Purged::default();
         Ok(Self {
             disk,
@@ -258,7 +260,8 @@ impl JournalStorage {
 
     /// Applies an effect that changes the whole directory. The directory is then read again.
     fn apply_to_directory(&mut self, effect: &Effect) -> Result<Outcome, StorageError> {
-        let (disk, layout) = (self.disk.clone(), self.layout.clone());
+        let disk = self.disk.clone();
+        let layout = self.layout.clone();
         let disk = disk.as_ref();
         match effect {
             Effect::Purge { min_to_keep, last_opened } => {
@@ -497,8 +500,10 @@ fn read_version(
     let Ok(info) = version_file::restore_cluster_id(disk, layout, &before, now) else {
         return read;
     };
-    let (cluster_id, directory) = (&info.cluster_id, layout.root.display());
-    tracing::warn!(%directory, "VERSION had no clusterID; restored {cluster_id} from previous/VERSION");
+    let cluster_id = &info.cluster_id;
+    let directory = layout.root.display();
+    tracing::warn!(%directory, "VERSION had no clusterID; restored {cluster_id} from \
+        previous/VERSION");
     Ok(info)
 }
 

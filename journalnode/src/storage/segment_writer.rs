@@ -75,7 +75,8 @@ impl SegmentWriter {
         file.fill_at(&begin, 0)?;
         file.sync_all()?;
         sync_parent(disk, &path)?;
-        let (offset, len) = (HEADER_BYTES as u64, PREALLOCATION_BYTES as u64);
+        let offset = HEADER_BYTES as u64;
+        let len = PREALLOCATION_BYTES as u64;
         Ok(Self {
             path,
             file,
@@ -99,7 +100,8 @@ impl SegmentWriter {
         let file = disk.open(&path, OpenMode::Update)?;
         segment.check(file.as_ref(), &path)?;
         let ExportedSegment { offset, len, last_batch, .. } = *segment;
-        let (durable, synced_by_kernel) = (offset, false);
+        let durable = offset;
+        let synced_by_kernel = false;
         Ok(Self { path, file, sync_on_write, synced_by_kernel, offset, durable, len, last_batch })
     }
 
@@ -147,7 +149,8 @@ impl SegmentWriter {
     /// Writes the records, and syncs in between if too much data would be unsynced. That happens
     /// only for a huge batch, or for many batches that a quorum already has.
     fn write(&mut self, records: &[u8]) -> Result<(), AppendFailure> {
-        let (mut at, mut synced) = (self.offset, self.durable);
+        let mut at = self.offset;
+        let mut synced = self.durable;
         for piece in records.chunks(UNSYNCED_LIMIT_BYTES as usize) {
             let end = at + piece.len() as u64;
             if end - synced > UNSYNCED_LIMIT_BYTES && at > synced {

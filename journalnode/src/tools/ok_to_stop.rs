@@ -78,7 +78,9 @@ async fn check(options: &OkToStopArgs) -> anyhow::Result<ToolExit> {
 }
 
 async fn journals_of(conf: &Configuration, node: Option<&str>) -> anyhow::Result<Vec<StopCheck>> {
-    let (access, mut kept, mut listed) = (user_access(conf)?, Vec::new(), Vec::new());
+    let access = user_access(conf)?;
+    let mut kept = Vec::new();
+    let mut listed = Vec::new();
     let wanted = WantedNode::new(conf, node).await?;
     for journal in ConfiguredJournal::all(conf)? {
         let namenodes = NameNodes::new(journal.namenodes.clone(), access.to_namenodes.clone());
@@ -155,10 +157,12 @@ async fn addresses_of(host: &str) -> Vec<IpAddr> {
 
 impl StopVerdict<'_> {
     fn to_text(&self) -> String {
-        let (node, journal) = (&self.check.node, self.check.probe.journal.id());
+        let node = &self.check.node;
+        let journal = self.check.probe.journal.id();
         let verdict = if self.is_ok() { "can be stopped" } else { "must NOT be stopped" };
-        let (remaining, size, needed) =
-            (self.remaining(), self.quorum.size, self.quorum.majority());
+        let remaining = self.remaining();
+        let size = self.quorum.size;
+        let needed = self.quorum.majority();
         let doubt = if !self.is_ok() && remaining >= needed { " However:" } else { "" };
         let mut text = line(format_args!(
             "{node} {verdict}: journal {journal} would keep {remaining} of {size} JournalNodes and \

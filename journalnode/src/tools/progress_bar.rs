@@ -72,7 +72,8 @@ impl Progress {
 
     /// Shows how many items have passed a stage. `stage` follows the numbers, as in `files copied`.
     pub(crate) fn counted(&self, done: usize, of: usize, stage: &str) {
-        let (done, of) = (done.min(of) as u64, of as u64);
+        let done = done.min(of) as u64;
+        let of = of as u64;
         self.draw(|| Work { done, of, amount: format!("{done} of {of} {stage}"), bytes: 0 });
     }
 
@@ -190,7 +191,8 @@ mod tests {
 
     #[test]
     fn file_progress_follows_the_latest_read_offset() {
-        let (progress, content) = (Progress::hidden(), [0_u8; 8]);
+        let progress = Progress::hidden();
+        let content = [0_u8; 8];
         let read = |offsets: &[u64]| {
             let reader = ProgressReader::new(&content[..], &progress);
             offsets.iter().for_each(|offset| _ = reader.read_at(&mut [0; 4], *offset).unwrap());

@@ -96,7 +96,8 @@ async fn an_upgrade_is_rolled_back_then_finalized_and_segments_are_discarded() {
     let served = Served::with_writer().await;
     served.segment(1, 3).await;
     upgrade(&served).await;
-    let (jid, storage) = (requests::jid(J), requests::storage());
+    let jid = requests::jid(J);
+    let storage = requests::storage();
     let request = CanRollBackRequestProto {
         jid: jid.clone(),
         storage: storage.clone(),

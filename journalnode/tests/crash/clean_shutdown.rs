@@ -1,4 +1,5 @@
-//! A segment is resumed only directly after a clean shutdown, and no failure around it loses an edit.
+//! A segment is resumed only directly after a clean shutdown, and no failure around it loses an
+//! edit.
 
 use std::fs;
 use std::path::Path;
@@ -39,7 +40,8 @@ async fn restart_and_write(writer: &mut Writer, base: &Path, disk: &FaultyDisk) 
 
 #[tokio::test]
 async fn a_restart_survives_a_power_cut_or_a_failure_at_every_operation() {
-    let (base, disk) = (tempdir().unwrap(), faulty());
+    let base = tempdir().unwrap();
+    let disk = faulty();
     let mut writer = write_two_edits(base.path(), Arc::new(disk.clone())).await;
     let first = disk.operations() + 1;
     assert!(restart_and_write(&mut writer, base.path(), &disk).await);
@@ -68,7 +70,8 @@ async fn a_restart_survives_a_power_cut_or_a_failure_at_every_operation() {
 /// The simulated disk has no change times, so only the removal of the note protects the journal.
 #[tokio::test]
 async fn a_process_that_resumed_and_was_killed_is_not_resumed() {
-    let (base, disk) = (tempdir().unwrap(), faulty());
+    let base = tempdir().unwrap();
+    let disk = faulty();
     let writer = write_two_edits(base.path(), Arc::new(disk.clone())).await;
     writer.journal.close_resumably(Duration::ZERO).await;
     for expected in [Some(TxId(1)), None] {

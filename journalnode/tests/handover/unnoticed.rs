@@ -62,7 +62,8 @@ fn the_pause_is_short_and_nothing_is_lost_under_load() {
         done.store(true, Relaxed);
         let mut took = load.join().unwrap();
         took.sort();
-        let (calls, median) = (took.len(), took[took.len() / 2]);
+        let calls = took.len();
+        let median = took[took.len() / 2];
         println!("{calls} calls, median {median:?}, the longest {:?}", &took[calls - 5..]);
         output.iter().for_each(|line| println!("{line}"));
         took[calls - 1]

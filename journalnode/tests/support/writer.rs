@@ -160,7 +160,8 @@ impl Writer {
     }
 
     pub(crate) async fn finalize(&mut self, first: i64, last: i64) {
-        let (start, end) = (TxId(first), TxId(last));
+        let start = TxId(first);
+        let end = TxId(last);
         let request = engine::FinalizeLogSegment { info: self.info(), start, end };
         let journal = &self.journal;
         let finalized = journal

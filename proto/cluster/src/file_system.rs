@@ -162,7 +162,8 @@ impl FileSystemClient {
 
     /// Creates a directory that only its owner can enter, unless the directory exists.
     pub async fn create_private_directory(&self, path: &str) -> Result<(), ClientError> {
-        let (path, permission) = (path.to_owned(), Permission { bits: 0o700 });
+        let path = path.to_owned();
+        let permission = Permission { bits: 0o700 };
         self.change("mkdirs", &MkdirsRequest { path, permission, creates_parents: false }).await
     }
 

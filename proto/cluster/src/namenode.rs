@@ -22,8 +22,9 @@ const SINCE_LAST_LOAD: &str = "FSNamesystem::MillisSinceLastLoadedEdits";
 const LIVE_NODES: &str = "NameNodeInfo::LiveNodes";
 const SAFE_MODE: &str = "NameNodeInfo::Safemode";
 
-/// A DataNode that has sent no heartbeat for this long does not report to the NameNode. Hadoop calls it
-/// live for ten minutes. A standby handles no heartbeats while it loads edits, which can take a minute.
+/// A DataNode that has sent no heartbeat for this long does not report to the NameNode. Hadoop
+/// calls it live for ten minutes. A standby handles no heartbeats while it loads edits, which can
+/// take a minute.
 const HEARTBEAT_TIMEOUT_SECONDS: u64 = 180;
 
 /// A client for the web server of one NameNode.
@@ -95,8 +96,8 @@ impl NameNodePages {
         Some(nodes.as_object()?.values().filter(reports).filter(is_in_service).count() as u64)
     }
 
-    /// Reads the settings of the running process, which may differ from its site files. The NameNode
-    /// has copied the values for its nameservice to the keys without a suffix.
+    /// Reads the settings of the running process, which may differ from its site files. The
+    /// NameNode has copied the values for its nameservice to the keys without a suffix.
     pub(crate) async fn settings(&self) -> Option<NameNodeSettings> {
         for server in &self.servers {
             let Ok(page) = self.http.page(&format!("{server}/conf?format=json")).await else {

@@ -34,8 +34,8 @@ pub const KEEP_JOURNAL_METHOD: &str = "keepJournal";
 /// Hadoop's JournalNode and versions before 0.1.3 do not have this method.
 pub const TEST_DISK_METHOD: &str = "testDisk";
 
-/// The method that makes `journalnode` delay its responses to the writer's `getJournaledEdits` for a
-/// moment. Hadoop's JournalNode and versions before 0.1.3 do not have this method.
+/// The method that makes `journalnode` delay its responses to the writer's `getJournaledEdits` for
+/// a moment. Hadoop's JournalNode and versions before 0.1.3 do not have this method.
 pub const DELAY_READS_METHOD: &str = "delayWriterReads";
 
 /// The request of [`KEEP_JOURNAL_METHOD`].

@@ -69,8 +69,8 @@ fn run(root: &Path, site: Site) -> Result<()> {
     scenario.change_after_the_snapshot().context("changes after the snapshot")?;
     scenario.recover_partitions().context("partitions")?;
     scenario.undo_in_a_zone().context("--without")?;
-    // This comes last. After such histories, Hadoop 3.4.3 may count a deleted block as missing, and a
-    // restore would wait for that block.
+    // This comes last. After such histories, Hadoop 3.4.3 may count a deleted block as missing, and
+    // a restore would wait for that block.
     scenario.replay_histories()
 }
 
@@ -209,8 +209,8 @@ impl Scenario {
         Ok(())
     }
 
-    /// Renames a directory and changes its permissions after the snapshot. After the accident, a job
-    /// deletes the same path again and moves another path.
+    /// Renames a directory and changes its permissions after the snapshot. After the accident, a
+    /// job deletes the same path again and moves another path.
     fn change_after_the_snapshot(&mut self) -> Result<()> {
         const CHANGES: [&str; 8] = [
             "-chmod 700",
@@ -239,7 +239,8 @@ impl Scenario {
             let path = self.choose(&tree, |_, _| true)?;
             self.cluster.dfs(&format!("{change} {}", glob(&path)))?;
         }
-        let (before, remove) = (self.describe("/work/live")?, "-rm -r -skipTrash /work/live");
+        let before = self.describe("/work/live")?;
+        let remove = "-rm -r -skipTrash /work/live";
         for step in [remove, "-mkdir /work/live", remove, "-mv /work/input /done"] {
             self.cluster.dfs(step)?;
         }
@@ -257,19 +258,22 @@ impl Scenario {
         ensure_equal(&before, &self.describe("/work/live")?)
     }
 
-    /// Replays histories that the planner's tests have generated, and compares the result with their model.
+    /// Replays histories that the planner's tests have generated, and compares the result with
+    /// their model.
     fn replay_histories(&mut self) -> Result<()> {
         // A roll could take the transaction ID that the replay expects for an accident.
         self.cluster.kill("ns2.nn2")?;
         self.cluster.spawn("archiver", "client", &format!("{ARCHIVE} --journal ns2"))?;
-        let (client, label) = (&self.cluster.client, Regex::new(r"\.recovered-\d+")?);
+        let client = &self.cluster.client;
+        let label = Regex::new(r"\.recovered-\d+")?;
         for (number, lines) in Vec::from_iter(HISTORIES.lines()).chunks(3).enumerate() {
             let (root, (pattern, status)) =
                 (format!("/history-{number}"), lines[0].split_once(' ').context("no status")?);
             let accident = client.call(&["replay", URI, &root, lines[1]])?;
             self.await_archiver()?;
             let apply = format!(
-                "{RESTORE} --journal ns2 --deleted '{root}{pattern}' --only {accident} --apply --yes"
+                "{RESTORE} --journal ns2 --deleted '{root}{pattern}' --only {accident} --apply \
+                 --yes"
             );
             self.cluster.expect("client", &apply, status.parse()?, "Recovered")?;
             let found = client.call(&["replay-describe", URI, &root])?;
@@ -285,10 +289,11 @@ impl Scenario {
         Ok(())
     }
 
-    /// Recovers one entry of many directories with few JVMs. One file has the longest possible name,
-    /// and a job has moved another file.
+    /// Recovers one entry of many directories with few JVMs. One file has the longest possible
+    /// name, and a job has moved another file.
     fn recover_partitions(&self) -> Result<()> {
-        let (client, long) = (&self.cluster.client, "x".repeat(255));
+        let client = &self.cluster.client;
+        let long = "x".repeat(255);
         let files = (0..20)
             .flat_map(|day| [0, 1].map(|hour| format!("create /{day}/hour={hour}/part {day}")));
         let script = format!(
@@ -463,7 +468,8 @@ impl Scenario {
 
 fn ensure_equal(expected: &Tree, found: &Tree) -> Result<()> {
     for path in expected.keys().chain(found.keys()) {
-        let (expected, found) = (expected.get(path), found.get(path));
+        let expected = expected.get(path);
+        let found = found.get(path);
         ensure!(expected == found, "{path}\n  expected: {expected:?}\n     found: {found:?}");
     }
     Ok(())

@@ -14,8 +14,8 @@ pub(super) const REQUEST_ROLL: &str = "dfs.journalnode.restart.request-roll";
 /// A JournalNode logs this when it waits for its peers before it exits.
 pub(super) const DELAYED: &str = "delaying the shutdown";
 
-/// Returns a cluster with Hadoop's own timing. The standby requests no rolls, so that every roll is one
-/// that a JournalNode has requested.
+/// Returns a cluster with Hadoop's own timing. The standby requests no rolls, so that every roll is
+/// one that a JournalNode has requested.
 pub(super) fn builder(root: &Path) -> ClusterBuilder {
     Cluster::builder(root)
         .set("dfs.ha.log-roll.period", -1)
@@ -66,8 +66,8 @@ pub(super) fn await_logged(node: &mut JournalNode, text: &str) -> Result<()> {
     wait_until(&what, WAIT_TIMEOUT, || Ok((times_logged(node, text)? > 0).then_some(())))
 }
 
-/// Runs a tool with the site files and the launcher of a JournalNode, and returns its exit status and
-/// its output.
+/// Runs a tool with the site files and the launcher of a JournalNode, and returns its exit status
+/// and its output.
 pub(super) fn tool_through(
     launcher: &Launcher,
     node: &JournalNode,

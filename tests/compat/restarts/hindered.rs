@@ -41,9 +41,10 @@ fn a_hindered_namenode_survives_restarts_with_hadoop_2_7() {
 
 fn survive(builder: ClusterBuilder) -> Result<(Cluster, Relay)> {
     let mut cluster = builder.build()?;
-    let (second, port) =
-        (cluster.journalnodes[1].rpc_address(), cluster.namenodes[0].rpc_address().port());
-    let (relay, mut site) = (Relay::to(second)?, cluster.site().clone());
+    let second = cluster.journalnodes[1].rpc_address();
+    let port = cluster.namenodes[0].rpc_address().port();
+    let relay = Relay::to(second)?;
+    let mut site = cluster.site().clone();
     let direct = site.get(SHARED_EDITS).context("no shared edits")?.to_owned();
     site.set(SHARED_EDITS, direct.replace(&second.to_string(), &relay.address.to_string()))
         .set(format!("ipc.{port}.backoff.enable"), true)
@@ -57,7 +58,8 @@ fn survive(builder: ClusterBuilder) -> Result<(Cluster, Relay)> {
 }
 
 fn restart_in_safe_mode(cluster: &mut Cluster) -> Result<()> {
-    let (active, before) = (cluster.active()?.uri(), rolls(cluster)?);
+    let active = cluster.active()?.uri();
+    let before = rolls(cluster)?;
     // The NameNode's connections are open when the first node stops.
     cluster.mkdirs("/before-safe-mode")?;
     cluster.client()?.dfsadmin(&["-fs", &active, "-safemode", "enter"])?;

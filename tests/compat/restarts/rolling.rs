@@ -1,4 +1,5 @@
-//! Rolling restarts beside a client that writes. With `--nocapture`, the scenarios print their times.
+//! Rolling restarts beside a client that writes. With `--nocapture`, the scenarios print their
+//! times.
 
 use std::fs;
 
@@ -143,7 +144,8 @@ fn stop_after_the_namenodes(cluster: &mut Cluster) -> Result<()> {
     cluster.namenodes.iter_mut().try_for_each(|namenode| namenode.terminate().map(drop))?;
     ensure_tool(&cluster.journalnodes[0], &["ok-to-stop"], 0, "can be stopped")?;
     for node in &mut cluster.journalnodes {
-        let (before, log) = (times_logged(node, DELAYED)?, node.daemon()?.log().to_owned());
+        let before = times_logged(node, DELAYED)?;
+        let log = node.daemon()?.log().to_owned();
         node.terminate()?;
         let log = fs::read_to_string(log)?;
         ensure!(log.matches(DELAYED).count() == before, "{} waited:\n{log}", node.name());

@@ -1,5 +1,5 @@
-//! A user's cluster with Hadoop's default timeouts and a DataNode, on which commands run as the manual
-//! prints them.
+//! A user's cluster with Hadoop's default timeouts and a DataNode, on which commands run as the
+//! manual prints them.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -87,8 +87,8 @@ impl Console {
         }
     }
 
-    /// Runs commands that are joined with `&&`. The harness performs those that manage a daemon, once
-    /// Hadoop's script has accepted them.
+    /// Runs commands that are joined with `&&`. The harness performs those that manage a daemon,
+    /// once Hadoop's script has accepted them.
     pub(super) fn run_as_printed(&mut self, host: &str, line: &str) -> Result<()> {
         for command in line.split(" && ") {
             println!("{host}$ {command}");
@@ -155,8 +155,8 @@ impl Console {
             .env("COPIES", copies)
             .stdin(Stdio::null())
             .output()?;
-        let (printed, errors) =
-            (String::from_utf8(output.stdout)?, String::from_utf8_lossy(&output.stderr));
+        let printed = String::from_utf8(output.stdout)?;
+        let errors = String::from_utf8_lossy(&output.stderr);
         let errors: Vec<_> = errors
             .lines()
             .filter(|line| !line.contains(" INFO ") && !line.contains("_MSG"))
@@ -235,7 +235,8 @@ impl Console {
     /// Writes a file that contains its own name, and rolls the edit log.
     pub(super) fn write(&mut self, host: &str) -> Result<()> {
         self.attempts += 1;
-        let (path, local) = (format!("/file{}", self.attempts), self.root.join("content"));
+        let path = format!("/file{}", self.attempts);
+        let local = self.root.join("content");
         fs::write(&local, &path)?;
         self.hosts.client().dfs(&[
             "-put",

@@ -1,4 +1,5 @@
-//! Whether the tools notice a standby that does not follow the edit log, with Hadoop's default periods.
+//! Whether the tools notice a standby that does not follow the edit log, with Hadoop's default
+//! periods.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -86,7 +87,8 @@ fn a_busy_healthy_standby_raises_no_alarm() {
         let mut site = Site::new();
         site.set("dfs.namenode.plugins", "LargeClusterPlugin").set("test.edits-per-second", 4000);
         let hosts = start(root, &site, FailoverControllerKind::Rust, JournalNodeKind::Rust)?;
-        let (begun, mut polls) = (Instant::now(), 0);
+        let begun = Instant::now();
+        let mut polls = 0;
         while begun.elapsed() < WATCH_TIME {
             let verdict = verdict(&hosts)?;
             ensure!(verdict["margins"]["namenodes"]["spare"] == 1, "{verdict}");

@@ -51,7 +51,8 @@ struct Model {
 
 #[test]
 fn the_advice_repairs_every_sequence_of_up_to_three_faults() {
-    let (all, mut failures) = (sequences(), Vec::new());
+    let all = sequences();
+    let mut failures = Vec::new();
     for (faults, is_busy) in all.iter().flat_map(|faults| [(faults, false), (faults, true)]) {
         let mut model = Model::broken(faults, is_busy);
         if let Err(error) = follow_advice(&mut model).and_then(|()| model.ensure_healthy()) {
@@ -271,8 +272,8 @@ impl Model {
 impl Cluster for Model {
     fn status(&mut self) -> Result<Verdict> {
         let mut cluster = ClusterInfo::from(&serde_json::from_str::<Overview>(HEALTHY)?);
-        let (ns, id) =
-            (&mut cluster.nameservices[0], |index| format!("nsd1907/nn{}", index + 1).into());
+        let ns = &mut cluster.nameservices[0];
+        let id = |index| format!("nsd1907/nn{}", index + 1).into();
         let nodes = (0..3).map(|index| self.poll_journalnode(index)).collect();
         ns.journal =
             JournalInfo::compare(nodes, Some(LAST_TXID), self.active.is_some(), cluster.at_ms);

@@ -55,8 +55,8 @@ impl Host {
     }
 }
 
-/// The nameservices ns1 and ns2 on the same three JournalNodes, a DataNode, and a Router that the site
-/// files list as the nameservice `routers`.
+/// The nameservices ns1 and ns2 on the same three JournalNodes, a DataNode, and a Router that the
+/// site files list as the nameservice `routers`.
 pub(super) struct Federation {
     pub(super) root: PathBuf,
     pub(super) site: Site,
@@ -127,7 +127,8 @@ impl Federation {
                 .set(own("namenode.http-address"), namenode.http_address())
                 .set(own("ha.zkfc.port"), controller.rpc_address().port());
         }
-        // One process serves as both Routers. The other two keys keep the tools off the default ports.
+        // One process serves as both Routers. The other two keys keep the tools off the default
+        // ports.
         for id in ["r1", "r2"] {
             site.set(format!("dfs.namenode.rpc-address.routers.{id}"), self.router_port.address())
                 .set(format!("dfs.namenode.http-address.routers.{id}"), self.closed_port.address())
@@ -267,8 +268,8 @@ impl User {
 
     fn output(&self, status: i32, line: &str) -> Result<(String, String)> {
         let output = self.command(line)?.output()?;
-        let (stdout, stderr) =
-            (String::from_utf8(output.stdout)?, String::from_utf8(output.stderr)?);
+        let stdout = String::from_utf8(output.stdout)?;
+        let stderr = String::from_utf8(output.stderr)?;
         let code = output.status.code();
         ensure!(code == Some(status), "{line}: {code:?} and not {status}\n{stdout}\n{stderr}");
         Ok((stdout, stderr))

@@ -63,11 +63,12 @@ fn a_fencing_script_outlasts_the_failover_and_a_reload() {
     });
 }
 
-/// Freezes all processes of the active's host, as a paused VM does. The host stays partitioned after it
-/// wakes up, so only the clock tells the controller that the lease has expired.
+/// Freezes all processes of the active's host, as a paused VM does. The host stays partitioned
+/// after it wakes up, so only the clock tells the controller that the lease has expired.
 fn pause_host(testbed: &mut Testbed) -> Result<()> {
     // The NameNode wakes up first. Otherwise its SIGCONT could undo the controller's SIGSTOP.
-    let (frozen, mut is_awake) = ([NameNodeFrozen(Active), ControllerFrozen(Active)], false);
+    let frozen = [NameNodeFrozen(Active), ControllerFrozen(Active)];
+    let mut is_awake = false;
     let mut faults = frozen.map(|fault| fault.during(0..22)).to_vec();
     faults.push(Partitioned(Active, Peers::All, Dropped).during(0..28));
     testbed.signal_watchdog(Active, Signal::STOP)?;
@@ -89,7 +90,8 @@ fn a_namenode_that_is_pid_1_gets_no_lease() {
         let name = testbed.host(Standby);
         testbed.hosts.kill(name, UserProcess::Controller)?;
         testbed.hosts.kill(name, UserProcess::NameNode)?;
-        let (host, conf) = (testbed.hosts.lab.host(name)?, testbed.hosts.conf());
+        let host = testbed.hosts.lab.host(name)?;
+        let conf = testbed.hosts.conf();
         fs::write(host.log("zkfc"), "")?;
         let container = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"];
         let mut command = host.launcher().then(container).command("sh");

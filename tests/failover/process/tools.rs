@@ -26,7 +26,8 @@ pub(crate) async fn check_operator_tools(ensemble: &mut ZooKeeperEnsemble) -> Re
     let lock = formatted(&protected(ensemble.quorum())?).await?;
     let active = FakeNameNode::active().await;
     let standby = FakeNameNode::standby().await;
-    let (zkfc1, zkfc2) = (listener().await?, listener().await?);
+    let zkfc1 = listener().await?;
+    let zkfc2 = listener().await?;
     let holder = lock.open().await?;
     let nn1 = node("nsd1907", "nn1", active.address, zkfc1.local_addr()?.port());
     holder.create_lock(nn1.clone()).await?;

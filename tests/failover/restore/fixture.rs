@@ -1,4 +1,5 @@
-//! A user's cluster with Hadoop's default settings and a running DataNode, and the commands of the manual.
+//! A user's cluster with Hadoop's default settings and a running DataNode, and the commands of the
+//! manual.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -52,12 +53,13 @@ impl Accident {
     }
 
     fn command(&self, host: &str, line: &str) -> Result<Command> {
-        let (ours, hadoops) =
-            (built_binary("journalnode")?.with_file_name(""), self.root.join("bin"));
+        let ours = built_binary("journalnode")?.with_file_name("");
+        let hadoops = self.root.join("bin");
         let path = format!("{}:{}:{}", ours.display(), hadoops.display(), std::env::var("PATH")?);
         let mut command = self.hosts.lab.host(host)?.launcher().command("bash");
         command.args(["-ec", line]).env("PATH", path).env("HADOOP_CONF_DIR", self.hosts.conf());
-        // A process on a host of the lab has a copy of the home directory, and would not see a change.
+        // A process on a host of the lab has a copy of the home directory, and would not see a
+        // change.
         let credentials = self.hosts.lab.host(host)?.home().join(".aws/credentials");
         command.env("AWS_SHARED_CREDENTIALS_FILE", credentials);
         command.env("PLACE", &self.place).env("LC_ALL", "C.UTF-8").stdin(Stdio::null());

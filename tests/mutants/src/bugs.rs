@@ -65,7 +65,8 @@ pub(crate) fn edits() -> Result<BTreeMap<String, Vec<Edit>>> {
             let found = edit::find(&copy::read(&file)?, &old);
             let [range] = found.as_slice() else {
                 bail!(
-                    "cannot plant {name}: `{old}` occurs {} times in {file} instead of once; update \
+                    "cannot plant {name}: `{old}` occurs {} times in {file} instead of once; \
+                     update \
                      the bug in tests/mutants/bugs",
                     found.len()
                 );

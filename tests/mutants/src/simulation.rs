@@ -45,7 +45,8 @@ pub(crate) struct Simulation<'a> {
     copy: &'a SourceCopy,
     /// The flag that selects the simulation.
     flag: Option<&'static str>,
-    /// The directory for the output of each baseline, and for the seed that last caught each mutant.
+    /// The directory for the output of each baseline, and for the seed that last caught each
+    /// mutant.
     cache: PathBuf,
 }
 

@@ -26,7 +26,8 @@ pub(crate) struct Records {
 
 impl History {
     pub(crate) fn new() -> Self {
-        let (trace, ledger) = (Trace::new(), Ledger::default());
+        let trace = Trace::new();
+        let ledger = Ledger::default();
         let recorded = Records { now: Duration::ZERO, trace, ledger, violations: Vec::new() };
         Self(Rc::new(RefCell::new(recorded)))
     }

@@ -1,5 +1,5 @@
-//! Runs the cluster simulation for a fixed list of seeds, and for the schedules that have shown a bug.
-//! `scripts/mutants` puts each of those bugs back, and checks that its schedule fails.
+//! Runs the cluster simulation for a fixed list of seeds, and for the schedules that have shown a
+//! bug. `scripts/mutants` puts each of those bugs back, and checks that its schedule fails.
 
 use std::process::Command;
 
@@ -183,7 +183,8 @@ schedules! {
     zookeeper_fails_during_a_reactivation:
         "idle; GcPause(Active) 0..15; Reconnection(Active) 1..2; ZooKeeperDown(Killed) 4..40",
     controller_stalls_during_a_promotion:
-        "idle; transitions of 3 s; NameNodeUnhealthy(Active) 0..50; ControllerFrozen(Standby) 2..28; \
+        "idle; transitions of 3 s; NameNodeUnhealthy(Active) 0..50; ControllerFrozen(Standby) \
+         2..28; \
          JournalNodeDown(1, Crash) 6..7; JournalNodeDown(2, Crash) 8..9",
     namenode_recovers_after_many_reconnections:
         "idle; NameNodeDown(Standby) 0..90; Reconnection(Active) 1..2; Reconnection(Active) 4..5; \
@@ -219,7 +220,8 @@ schedules! {
         "idle; Partitioned(Active, ZooKeeper, Dropped) 1..45; ZooKeeperDataLost 2..3; \
          Reconfigured(Standby, NoKeptLogin) 90..91",
     sigterm_while_the_standby_cannot_reach_the_journalnodes:
-        "idle; Partitioned(Standby, JournalNodes, Dropped) 0..40; ControllerDown(Active, Stop) 6..60",
+        "idle; Partitioned(Standby, JournalNodes, Dropped) 0..40; ControllerDown(Active, Stop) \
+         6..60",
     zookeeper_fails_during_a_slow_transition:
         "idle; transitions of 20 s; FailoverTo(Standby) 0..1; ZooKeeperDown(Killed) 5..50",
 }
@@ -277,7 +279,8 @@ mod restarts {
 
     #[test]
     fn all_nodes_restart_beside_a_busy_namenode() {
-        let all = "JournalNodeDown(0, Stop) 1..3; JournalNodeDown(1, Stop) 1..3; JournalNodeDown(2, Stop) 1..3";
+        let all = "JournalNodeDown(0, Stop) 1..3; JournalNodeDown(1, Stop) 1..3; \
+            JournalNodeDown(2, Stop) 1..3";
         check(&format!("busy; Journal(Backoff) 0..30; {all}"));
         check(
             "NameNodeBusy(Active) 0..30; JournalNodeDown(0, Crash) 1..2; Journal(OkToStop(1)) 5..6",

@@ -52,14 +52,16 @@ impl JournalWriter {
 
     /// Formats the journal, even if it contains data.
     pub async fn format(&self) -> Result<(), ClientError> {
-        let (jid, ns_info) = (self.jid(), namespace());
+        let jid = self.jid();
+        let ns_info = namespace();
         let request = FormatRequestProto { jid, ns_info, name_service_id: None, force: Some(true) };
         self.call("format", &request).await.map(|_: FormatResponseProto| ())
     }
 
     /// Becomes the writer.
     pub async fn new_epoch(&mut self, epoch: u64) -> Result<(), ClientError> {
-        let (jid, ns_info) = (self.jid(), namespace());
+        let jid = self.jid();
+        let ns_info = namespace();
         let request = NewEpochRequestProto { jid, ns_info, epoch, name_service_id: None };
         (self.epoch, self.serial) = (epoch, 0);
         self.call("newEpoch", &request).await.map(|_: NewEpochResponseProto| ())
@@ -136,7 +138,8 @@ impl JournalWriter {
         since: u64,
         max_txns: u32,
     ) -> Result<GetJournaledEditsResponseProto, ClientError> {
-        let (jid, since_tx_id) = (self.jid(), since);
+        let jid = self.jid();
+        let since_tx_id = since;
         let request =
             GetJournaledEditsRequestProto { jid, since_tx_id, max_txns, name_service_id: None };
         self.call("getJournaledEdits", &request).await

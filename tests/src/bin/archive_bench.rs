@@ -1,8 +1,8 @@
-//! `scripts/bench archive`: measures the duration of a recovery of deleted files and of a restore, and
-//! the overhead of the archiver.
+//! `scripts/bench archive`: measures the duration of a recovery of deleted files and of a restore,
+//! and the overhead of the archiver.
 //!
-//! For a restore and for the archiver, the edits are written directly to the JournalNodes, because a NameNode on the same cores would
-//! take longer than everything that is measured.
+//! For a restore and for the archiver, the edits are written directly to the JournalNodes, because
+//! a NameNode on the same cores would take longer than everything that is measured.
 
 use std::fs;
 use std::io::Write;
@@ -54,13 +54,15 @@ fn measure_recovery(root: &Path) -> Result<()> {
     let files = std::env::var("SMALL_FILES").map_or(Ok(SMALL_FILES), |text| text.parse())?;
     let cluster = Federation::start(root, Site::new())?;
     let run = |line: &str| {
-        let (begun, output) = (Instant::now(), cluster.command("client", line)?.output()?);
+        let begun = Instant::now();
+        let output = cluster.command("client", line)?.output()?;
         ensure!(output.status.success(), "{line}: {output:?}");
         Ok(begun.elapsed())
     };
     // A call to the client has a timeout.
     for (part, first) in (0..files).step_by(1000).enumerate() {
-        let (directory, count) = (format!("/data/table/{part}"), (files - first).min(1000));
+        let directory = format!("/data/table/{part}");
+        let count = (files - first).min(1000);
         cluster.client.call(&["small-files", URI, &directory, &count.to_string()])?;
     }
     let archive = r#"journalnode archive --to "$PLACE" --journal ns2 --once"#;
@@ -74,7 +76,8 @@ fn measure_recovery(root: &Path) -> Result<()> {
     let copy = if cluster.dfs("-usage cp")?.contains("[-t ") { "-cp -t 16" } else { "-cp" };
     let copied = run(&format!("hdfs dfs -fs {URI} {copy} '/data/.snapshot/*/table' /data/copy"))?;
     println!(
-        "{files} small files: recovered in {recovered:.0?}, which is {:.2} times as long as `hdfs dfs \
+        "{files} small files: recovered in {recovered:.0?}, which is {:.2} times as long as \
+         `hdfs dfs \
          {copy}` ({copied:.0?})",
         recovered.div_duration_f64(copied)
     );
@@ -129,7 +132,8 @@ fn restore(cluster: &mut Cluster, files: u64, last: TxId) -> Result<()> {
 
 /// Returns the time that the raw disk needs for as many bytes as a NameNode's directory contains.
 fn copy_time(directory: &Path) -> Result<Duration> {
-    let (begun, mut copy) = (Instant::now(), fs::File::create(directory.join("copy"))?);
+    let begun = Instant::now();
+    let mut copy = fs::File::create(directory.join("copy"))?;
     for file in fs::read_dir(directory.join("current"))? {
         copy.write_all(&fs::read(file?.path())?)?;
     }
@@ -139,7 +143,8 @@ fn copy_time(directory: &Path) -> Result<Duration> {
 
 fn measure_cost(root: &Path, kind: JournalNodeKind, rounds: usize) -> Result<()> {
     let (cluster, mut writer) = start(root, kind)?;
-    let (log, metrics) = (root.join("archiver.log"), root.join("archiver.prom"));
+    let log = root.join("archiver.log");
+    let metrics = root.join("archiver.prom");
     // Warm up the JIT compiler.
     writer.write_for(2 * TURN, &mut Vec::new())?;
     writer.roll()?;
@@ -147,7 +152,8 @@ fn measure_cost(root: &Path, kind: JournalNodeKind, rounds: usize) -> Result<()>
     let mut command = cluster.archiver()?;
     command.arg("--metrics-file").arg(&metrics);
     let archiver = Daemon::spawn("archiver", command, &log)?;
-    let (mut acknowledged, mut passes) = (Vec::new(), Vec::new());
+    let mut acknowledged = Vec::new();
+    let mut passes = Vec::new();
     for length in std::iter::repeat_n(SEGMENT, rounds).chain([TURN]) {
         for _ in 0..length.as_secs() {
             writer.write_for(Duration::from_secs(1), &mut acknowledged)?;
@@ -251,7 +257,8 @@ impl Writer {
         let nodes: Vec<_> =
             nodes.map(|node| Target::new(node.ip().to_string(), node.port())).collect();
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        let (journal, options) = (JournalId::new(NAMESERVICE)?, QuorumOptions::default());
+        let journal = JournalId::new(NAMESERVICE)?;
+        let options = QuorumOptions::default();
         let mut quorum =
             runtime.block_on(QuorumWriter::open(&journal, &nodes, &namespace, options))?;
         runtime.block_on(quorum.start_segment(TxId(1)))?;
@@ -260,7 +267,8 @@ impl Writer {
 
     /// Writes one batch.
     fn create(&mut self, files: u64) -> Result<()> {
-        let (first, mut records) = (self.next, Vec::new());
+        let first = self.next;
+        let mut records = Vec::new();
         for (opcode, body) in (self.files..self.files + files).flat_map(operations) {
             records.extend(encode_op(opcode, self.next, &body));
             self.next = self.next.next();
@@ -300,7 +308,8 @@ fn operations(file: u64) -> impl Iterator<Item = (u8, Vec<u8>)> {
     let text = |text: &str| [&(text.len() as u16).to_be_bytes(), text.as_bytes()].concat();
     let longs =
         |values: &[u64]| values.iter().flat_map(|value| value.to_be_bytes()).collect::<Vec<_>>();
-    let (inode, times) = (20_000 + 2 * file, longs(&[hadoop_common::tools::time::now_ms(); 2]));
+    let inode = 20_000 + 2 * file;
+    let times = longs(&[hadoop_common::tools::time::now_ms(); 2]);
     let directory = format!("/table-{}", file / FILES_PER_DIRECTORY);
     let mkdir =
         [&longs(&[inode]), &text(&directory), &times, OWNER, NO_ACL_NOR_ATTRIBUTES].concat();

@@ -60,8 +60,10 @@ fn run(arguments: &Arguments, root: &std::path::Path) -> Result<()> {
 
 impl Arguments {
     fn parse(mut words: impl Iterator<Item = String>) -> Result<Self> {
-        let (mut sections, mut extent) = (Vec::new(), Extent::full());
-        let (mut json, mut plot) = (None, None);
+        let mut sections = Vec::new();
+        let mut extent = Extent::full();
+        let mut json = None;
+        let mut plot = None;
         while let Some(word) = words.next() {
             match word.as_str() {
                 "--quick" => extent = Extent::quick(),

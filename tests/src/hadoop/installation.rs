@@ -20,9 +20,9 @@ const QUIET: &str = "log4j.rootLogger=WARN,console\n\
     log4j.appender.console.layout.ConversionPattern=%p %c{2}: %m%n\n\
     log4j.logger.org.apache.hadoop.util.NativeCodeLoader=ERROR\n";
 
-/// Installs the release that `conf` names into `bin/hadoop-home`, and writes the commands `hdfs` and
-/// `hadoop-daemon.sh` into `bin`. Each runs the shell commands in `prelude` first. Returns the path
-/// of `hdfs`.
+/// Installs the release that `conf` names into `bin/hadoop-home`, and writes the commands `hdfs`
+/// and `hadoop-daemon.sh` into `bin`. Each runs the shell commands in `prelude` first. Returns the
+/// path of `hdfs`.
 pub fn install_hadoop(bin: &Path, conf: &Path, prelude: &str) -> Result<PathBuf> {
     let home = bin.join("hadoop-home");
     if home.exists() {

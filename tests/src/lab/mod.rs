@@ -111,7 +111,8 @@ impl Lab {
 
     /// Silently drops all packets from one host to another. The opposite direction still works.
     pub fn lose(&self, from: &str, to: &str) -> Result<()> {
-        let (from, to) = (self.host(from)?, self.host(to)?);
+        let from = self.host(from)?;
+        let to = self.host(to)?;
         ip(&[
             "-n",
             &from.namespace,
@@ -178,7 +179,8 @@ impl Lab {
         ip(&["-n", switch, "link", "add", BRIDGE, "type", "bridge"])?;
         ip(&["-n", switch, "link", "set", BRIDGE, "up"])?;
         for host in &self.hosts {
-            let (space, port) = (host.namespace.as_str(), host.port.as_str());
+            let space = host.namespace.as_str();
+            let port = host.port.as_str();
             let address = format!("{}/24", host.address);
             ip(&["netns", "add", space])?;
             ip(&[
@@ -267,12 +269,12 @@ fn ip_output(args: &[&str]) -> Result<String> {
 
 /// Run by `sh` inside a process's own mount and host-name namespaces, with what stands for
 /// `/var/hadoop`, the hosts file, the host name, what replaces entries of `/root` (or nothing),
-/// the directories below `/var` that stay visible (one per line), and then the command as arguments.
-/// The rest of `/var` is hidden by a tmpfs, so that the mount point needs no folder on the machine
-/// itself. The shell's working directory still leads to the hidden files.
-/// `/root` is put together from its own entries: what replaces some
-/// may lie in another one, and an overlay refuses that. Outgoing connections keep off the ports of
-/// Hadoop 2, of which 50070 is in the usual range.
+/// the directories below `/var` that stay visible (one per line), and then the command as
+/// arguments. The rest of `/var` is hidden by a tmpfs, so that the mount point needs no folder on
+/// the machine itself. The shell's working directory still leads to the hidden files. `/root` is
+/// put together from its own entries: what replaces some may lie in another one, and an overlay
+/// refuses that. Outgoing connections keep off the ports of Hadoop 2, of which 50070 is in the
+/// usual range.
 const ENTER: &str = r#"set -e
 mount --bind "$2" /etc/hosts
 for file in resolv.conf nsswitch.conf; do
@@ -361,7 +363,8 @@ impl LabHost {
     /// Runs commands on this host.
     pub fn launcher(&self) -> Launcher {
         let net = format!("--net=/var/run/netns/{}", self.namespace);
-        let (var, hosts) = (self.var_hadoop(), self.hosts_file());
+        let var = self.var_hadoop();
+        let hosts = self.hosts_file();
         let mut prefix = vec!["nsenter".to_owned(), net];
         let unshare = ["unshare", "--mount", "--uts", "--propagation", "private", "--"];
         prefix.extend(unshare.into_iter().map(str::to_owned));

@@ -76,7 +76,8 @@ impl<'a> Commands<'a> {
 5  bin/nn02 hdfs --daemon stop zkfc; rm nn02/java; bin/nn02 hdfs --daemon start zkfc
 6  bin/hdfs haadmin -failover nn1 nn2; then repeat step 5 on nn01
 
-A host starts Hadoop's daemons if the file HOST/java exists. To roll back, use `touch` instead of `rm`.",
+A host starts Hadoop's daemons if the file HOST/java exists. To roll back, use `touch` instead \
+of `rm`.",
             self.folder.display()
         )
     }

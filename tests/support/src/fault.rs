@@ -115,7 +115,8 @@ pub enum Fault {
     NotificationLost(Role),
     /// All JournalNodes fail.
     JournalNodesDown(Outage),
-    /// The JournalNode with this index stops, and is started again afterwards or when it has exited.
+    /// The JournalNode with this index stops, and is started again afterwards or when it has
+    /// exited.
     JournalNodeDown(usize, Shutdown),
     /// The JournalNode with this index gets SIGSTOP.
     JournalNodeFrozen(usize),

@@ -50,14 +50,15 @@ impl EvidenceCollector {
         let journal = SharedJournal::new(&namenodes.settings.conf, self.settings.journal.clone());
         let promise = raise_epoch(namenodes, &journal, session).await;
         let promise = promise.map_err(|why| format!("{silent}, but {why}"))?;
-        let (written_epoch, promised_epoch) = (promise.before, promise.epoch);
+        let written_epoch = promise.before;
+        let promised_epoch = promise.epoch;
         Ok(Evidence { silent_for, written_epoch, promised_epoch })
     }
 }
 
 /// Makes a majority of JournalNodes promise a new epoch, so that they reject edits from every
-/// earlier writer. The caller must hold the lock with a valid session; otherwise the new epoch could
-/// fence the NameNode of another lock holder.
+/// earlier writer. The caller must hold the lock with a valid session; otherwise the new epoch
+/// could fence the NameNode of another lock holder.
 pub(super) async fn raise_epoch(
     namenodes: &NameNodes,
     journal: &SharedJournal,
@@ -80,7 +81,8 @@ pub(super) async fn raise_epoch(
 }
 
 fn not_silent(silence: &Silence, needed: Duration) -> String {
-    let (lasted, needed) = (silence.lasted().as_secs(), needed.as_secs());
+    let lasted = silence.lasted().as_secs();
+    let needed = needed.as_secs();
     let progress = format!(
         "the NameNode's host has been unreachable for only {lasted} s of the required {needed} s"
     );

@@ -96,7 +96,8 @@ impl LeaseExpiry<'_> {
             .unwrap_or_else(|| SharedJournal::new(&settings.conf, journal));
         let promise = raise_epoch(self.namenodes, &journal, self.session).await?;
         info!(
-            "waiting for the lease of {} to expire: a majority of JournalNodes has promised epoch {}",
+            "waiting for the lease of {} to expire: a majority of JournalNodes has promised \
+             epoch {}",
             self.node, promise.epoch
         );
         Ok(())

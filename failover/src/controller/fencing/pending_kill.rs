@@ -18,12 +18,13 @@ pub(super) struct PendingKill {
 }
 
 impl PendingKill {
-    /// Whether the command may be sent. `failed_after` is the time at which a repeated graceful step
-    /// last failed. It counts from the response of SSH, or from the start of that step if the step
-    /// began earlier.
+    /// Whether the command may be sent. `failed_after` is the time at which a repeated graceful
+    /// step last failed. It counts from the response of SSH, or from the start of that step if the
+    /// step began earlier.
     ///
-    /// The passing of time alone never allows the kill, because a slow step may be about to succeed.
-    /// An early failure does not allow it either, because the NameNode may be starting or busy.
+    /// The passing of time alone never allows the kill, because a slow step may be about to
+    /// succeed. An early failure does not allow it either, because the NameNode may be starting or
+    /// busy.
     pub(super) fn is_allowed(self, failed_after: Option<Duration>) -> bool {
         self.port != PortState::Open || failed_after >= Some(self.timeout)
     }

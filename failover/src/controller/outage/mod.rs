@@ -136,7 +136,8 @@ impl OutageTracker {
         self.awaits_quorum = false;
     }
 
-    /// Records that self-fencing has suspended the local NameNode, or that the suspension has ended.
+    /// Records that self-fencing has suspended the local NameNode, or that the suspension has
+    /// ended.
     pub(super) fn note_suspension(&mut self, now: Instant, is_suspended: bool) {
         self.suspension = match is_suspended {
             true => Some((now, None)),
@@ -205,7 +206,8 @@ impl OutageTracker {
         peers: &PeerActivities<'_>,
         record: &mut FailoverRecord,
     ) {
-        let (start, last) = (self.start(now, peers), self.last_active(peers));
+        let start = self.start(now, peers);
+        let last = self.last_active(peers);
         if let Some(last) = last {
             // The old active may have served for a long time after the lock became free.
             record.limit(millis(now.duration_since(last.seen_at)));
@@ -229,8 +231,8 @@ impl OutageTracker {
         }
     }
 
-    /// Extends a reactivation to the suspension that has preceded it. Clients could not write before
-    /// the suspension either, so the result is a lower bound.
+    /// Extends a reactivation to the suspension that has preceded it. Clients could not write
+    /// before the suspension either, so the result is a lower bound.
     fn add_suspension(&mut self, now: Instant, record: &mut FailoverRecord) {
         let Some((since, until)) = self.suspension.take().filter(|_| record.is_own()) else {
             return;

@@ -64,7 +64,8 @@ impl Harness {
     }
 
     fn decide(&mut self, reason: Reason) -> Option<Timeline> {
-        let (now, time) = (self.now(), Time::from_start(Duration::from_secs(self.seconds)));
+        let now = self.now();
+        let time = Time::from_start(Duration::from_secs(self.seconds));
         let peers: Vec<_> = self.peers.iter().map(|(id, activity)| (id, *activity)).collect();
         self.tracker.note_decision(now, &reason);
         self.recorder.note_with(time, self.seconds, &reason, |record| {

@@ -183,7 +183,9 @@ impl Peer {
         let limit = self.settings.transitions.graceful_fence_timeout;
         let period = (limit / POLLS_PER_TIMEOUT).max(MIN_POLL_INTERVAL);
         let client = self.client_at(address);
-        let (mut answers, mut looked_up, mut suspected) = (true, None::<Instant>, None);
+        let mut answers = true;
+        let mut looked_up = None::<Instant>;
+        let mut suspected = None;
         let mut last_poll = Instant::now();
         loop {
             if !answers || looked_up.is_none_or(|at| at.elapsed() >= LOOKUP_INTERVAL) {

@@ -29,8 +29,8 @@ impl RecordSightings {
         self.last_read_began = Some(read.start);
     }
 
-    /// Returns the record's age at a time: the age that ZooKeeper's stamps give, corrected as far as
-    /// the reads contradict it.
+    /// Returns the record's age at a time: the age that ZooKeeper's stamps give, corrected as far
+    /// as the reads contradict it.
     pub(super) fn age_at(&self, time: Duration, by_stamps: Duration) -> Duration {
         let at_most = self.written_after.map_or(Duration::MAX, |after| time.saturating_sub(after));
         by_stamps.min(at_most).max(time.saturating_sub(self.written_before))

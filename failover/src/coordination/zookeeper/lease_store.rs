@@ -129,8 +129,8 @@ impl LeaseStore {
         Ok(self.find(node).await?.map(|(record, _)| record))
     }
 
-    /// Whether the NameNode may have been promoted again since its lease record was written. The epochs
-    /// in the record may then be older than the NameNode's own epoch.
+    /// Whether the NameNode may have been promoted again since its lease record was written. The
+    /// epochs in the record may then be older than the NameNode's own epoch.
     pub(crate) async fn may_predate_promotion(
         &self,
         own: &ActiveNode,

@@ -59,8 +59,9 @@ impl ZooKeeperLedger {
     }
 
     /// Adds the failure report of the old active NameNode's controller, if there is a report. The
-    /// elapsed time is computed from ZooKeeper timestamps, because the hosts' clocks may differ. The
-    /// clocks of two ZooKeeper leaders may differ too, so a report is ignored after a leader change.
+    /// elapsed time is computed from ZooKeeper timestamps, because the hosts' clocks may differ.
+    /// The clocks of two ZooKeeper leaders may differ too, so a report is ignored after a leader
+    /// change.
     async fn explained(&self, mut failover: FailoverRecord) -> FailoverRecord {
         let noted = self.read(&self.failed_path).await.ok().flatten();
         let Some(noted) = noted else { return failover };
@@ -160,7 +161,8 @@ impl ZooKeeperLedger {
     }
 
     async fn take(&self, version: i32) -> Result<Option<Confirmation>, LedgerError> {
-        let (path, breadcrumb_path) = (&self.confirmed_path, &self.znodes.paths().breadcrumb);
+        let path = &self.confirmed_path;
+        let breadcrumb_path = &self.znodes.paths().breadcrumb;
         let Some(left) = self.read(path).await? else { return Ok(None) };
         let Some(confirmation) = readable(path, &left) else { return Ok(None) };
         let breadcrumb = self.read(breadcrumb_path).await?;

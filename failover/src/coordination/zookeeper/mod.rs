@@ -111,7 +111,9 @@ impl Ensemble {
         events: mpsc::UnboundedSender<SessionEvent>,
     ) -> Result<Client, LockError> {
         let client = Client::open(self.clone(), events).await?;
-        let (id, asked, negotiated) = (client.id(), self.session_timeout, client.timeout());
+        let id = client.id();
+        let asked = self.session_timeout;
+        let negotiated = client.timeout();
         if asked == negotiated {
             debug!("ZooKeeper session {id} has a timeout of {asked:?}");
         } else {

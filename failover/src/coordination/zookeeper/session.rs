@@ -56,7 +56,8 @@ impl ZooKeeperSession {
     }
 
     async fn read_lock_owner(&self) -> Result<Option<LockOwner>, LockError> {
-        let (client, path) = (self.client(), &self.paths().lock);
+        let client = self.client();
+        let path = &self.paths().lock;
         // Always set the watch, because the previous watch can fire at any moment.
         let (synced, stat) = tokio::join!(biased; client.sync(path), client.watch_lock(path));
         synced?;
@@ -87,7 +88,8 @@ impl LockSession for ZooKeeperSession {
 
     fn create_lock(&self, data: Bytes) -> BoxFuture<'_, Result<(), LockError>> {
         Box::pin(async move {
-            let (path, acl) = (&self.paths().lock, &self.znodes.acl);
+            let path = &self.paths().lock;
+            let acl = &self.znodes.acl;
             self.client().create(path, &data, acl, CreateMode::Ephemeral).await
         })
     }
@@ -95,8 +97,10 @@ impl LockSession for ZooKeeperSession {
     fn restore_lock(&self, data: Bytes) -> BoxFuture<'_, Result<(), LockError>> {
         Box::pin(async move {
             let ElectionPaths { parent, lock, breadcrumb } = self.paths();
-            let (client, acl) = (self.client(), &self.znodes.acl);
-            let (stays, mode) = (CreateMode::Persistent, CreateMode::Ephemeral);
+            let client = self.client();
+            let acl = &self.znodes.acl;
+            let stays = CreateMode::Persistent;
+            let mode = CreateMode::Ephemeral;
             for ancestor in self.paths().components().into_iter().filter(|path| path != parent) {
                 match client.create(ancestor, b"", acl, stays).await {
                     // ZooKeeper checks the permission first, so it can return `NoAuth` for an
@@ -159,7 +163,8 @@ impl LockSession for ZooKeeperSession {
     ) -> BoxFuture<'_, Result<(), LockError>> {
         Box::pin(async move {
             let (ElectionPaths { lock, breadcrumb, .. }, data) = (self.paths(), &data[..]);
-            let (acl, mode) = (&self.znodes.acl, CreateMode::Ephemeral);
+            let acl = &self.znodes.acl;
+            let mode = CreateMode::Ephemeral;
             let version = Some(breadcrumb_version);
             let operations = [
                 Operation::SetData { path: breadcrumb, data, version },
@@ -196,8 +201,8 @@ impl Drop for ZooKeeperSession {
     }
 }
 
-/// The number of `sync` calls per session timeout. The resulting interval shortens the validity by at
-/// most a sixth of the timeout.
+/// The number of `sync` calls per session timeout. The resulting interval shortens the validity by
+/// at most a sixth of the timeout.
 const SYNCS_PER_TIMEOUT: u32 = 6;
 
 /// Confirms with the leader that the session is alive, often enough to keep the session valid.

@@ -132,8 +132,8 @@ impl Controller {
             {
                 self.give_up_reclaiming();
             }
-            // `transitionToActive` does nothing on an active NameNode, which would keep its old epoch
-            // and its outdated namespace.
+            // `transitionToActive` does nothing on an active NameNode, which would keep its old
+            // epoch and its outdated namespace.
             Ok(Some(breadcrumb)) if self.is_active_but_replaced(breadcrumb) => {
                 self.out.note(Note::ActiveButReplaced);
                 self.give_up("another controller has taken over".to_owned(), BackOff::FIRST);
@@ -164,7 +164,8 @@ impl Controller {
             return self.abort_for_unconfirmed_session();
         }
         self.out.explain(Reason::WritingBreadcrumb);
-        let (session, data) = (activation.session, self.data.clone());
+        let session = activation.session;
+        let data = self.data.clone();
         let call = self.out.call(Call::WriteBreadcrumb { session, data, expected });
         activation.stage = Stage::Writing(call, expected);
         self.work.task = Some(Task::Activate(activation));
@@ -185,7 +186,8 @@ impl Controller {
                 activation.retries += 1;
                 self.write_breadcrumb(activation, expected);
             }
-            // The write whose response was lost may have succeeded. Reading the breadcrumb again shows that.
+            // The write whose response was lost may have succeeded. Reading the breadcrumb again
+            // shows that.
             Err(LockError::BadVersion | LockError::NodeExists) if activation.retries > 0 => {
                 (activation.retries, activation.cleared) = (0, false);
                 activation.stage =
@@ -261,10 +263,13 @@ impl Controller {
         self.promotion_failed(&activation, why);
     }
 
-    /// Keeps the lock and tries again if the NameNode has been active throughout. A busy NameNode or a
-    /// silent ZooKeeper is no reason to demote that NameNode.
+    /// Keeps the lock and tries again if the NameNode has been active throughout. A busy NameNode
+    /// or a silent ZooKeeper is no reason to demote that NameNode.
     pub(super) fn promotion_not_sent(&mut self, call: CallId, why: String) {
-        let is_reclaiming = |task: &mut Task| matches!(task, Task::Activate(one) if one.waits_for(call) && one.was_active && one.was_last_active);
+        let is_reclaiming = |task: &mut Task| {
+            matches!(task, Task::Activate(one)
+                if one.waits_for(call) && one.was_active && one.was_last_active)
+        };
         if self.work.task.take_if(is_reclaiming).is_none() {
             return self.answered(call, Answer::Transition(Err(why)));
         }
@@ -288,7 +293,8 @@ impl Controller {
         let took = self.out.now.since(activation.begun);
         self.out.explain(Reason::Activated { took });
         if self.graceful.is_none() && !self.takes_lock_back() {
-            let (now, window) = (self.out.now, self.settings.flap_guard.window);
+            let now = self.out.now;
+            let window = self.settings.flap_guard.window;
             self.elector.activations.retain(|at| now.since(*at) < window);
             self.elector.activations.push_back(now);
         }

@@ -10,8 +10,8 @@ use crate::engine::{
 };
 use crate::types::ServiceState;
 
-/// The longest wait between two attempts to open a session. Hadoop's ZKFC waits this long too, and a
-/// longer wait would delay a failover after an outage.
+/// The longest wait between two attempts to open a session. Hadoop's ZKFC waits this long too, and
+/// a longer wait would delay a failover after an outage.
 const MAX_REOPEN_INTERVAL: Duration = Duration::from_secs(5);
 
 /// This node's election state. It corresponds to the fields of Hadoop's `ActiveStandbyElector`.
@@ -236,7 +236,8 @@ impl Controller {
                 self.elector.lock_retry.reset();
                 self.elector.parent_retry.reset();
                 // After a lost connection, the first attempt may have created the lock. An active
-                // NameNode is demoted only after a check has shown that another node holds the lock.
+                // NameNode is demoted only after a check has shown that another node holds the
+                // lock.
                 if self.elector.create_retries == 0 && !self.is_still_active() {
                     self.out.explain(Reason::LockElsewhere);
                     self.become_standby();
@@ -415,7 +416,8 @@ impl Controller {
     }
 
     pub(super) fn note_contact(&mut self, session: SessionSeq, at: Time) {
-        let (is_current, at) = (self.elector.open_no() == Some(session), at.min(self.out.now));
+        let is_current = self.elector.open_no() == Some(session);
+        let at = at.min(self.out.now);
         let Some(open) = self.elector.open_mut().filter(|_| is_current) else { return };
         let was_partitioned = !open.is_session_valid(at);
         open.contact = open.contact.max(at);

@@ -127,7 +127,8 @@ impl Controller {
         };
         let Evidence { silent_for, written_epoch, promised_epoch } = evidence;
         if *silent_for < policy.silent_for {
-            let (silent, needed) = (silent_for.as_secs(), policy.silent_for.as_secs());
+            let silent = silent_for.as_secs();
+            let needed = policy.silent_for.as_secs();
             return Some(format!(
                 "the NameNode's host has been unreachable for only {silent} s of the required \
                  {needed} s"

@@ -45,7 +45,8 @@ impl Controller {
         if let Some(graceful) = &mut self.graceful {
             return graceful.requests.push(request);
         }
-        let (phase, asked) = (Phase::OpeningSession, Vec::new());
+        let phase = Phase::OpeningSession;
+        let asked = Vec::new();
         self.graceful = Some(Graceful { requests: vec![request], phase, asked, attempt: None });
         self.out.set_timer(Timer::Graceful, self.out.now.after(self.failover_phase_timeout()));
         if self.elector.session.is_none() {
@@ -110,7 +111,8 @@ impl Controller {
     }
 
     pub(super) fn failover_not_healthy(&mut self) {
-        let (node, health) = (self.settings.own.id.clone(), self.namenode.health);
+        let node = self.settings.own.id.clone();
+        let health = self.namenode.health;
         self.end_failover(Err(Refusal::NotHealthy { node, health }));
     }
 
@@ -193,7 +195,8 @@ impl Controller {
     fn ask_peers_to_cede(&mut self, active: ActiveNode) {
         let others: Vec<NameNodeId> =
             self.settings.peers.iter().filter(|peer| **peer != active.id).cloned().collect();
-        let (active_id, count) = (active.id.clone(), others.len());
+        let active_id = active.id.clone();
+        let count = others.len();
         self.out.explain(Reason::AskingToCede { active: active_id, others: count });
         self.out.set_timer(Timer::Graceful, self.out.now.after(self.failover_phase_timeout()));
         let mut waiting = BTreeMap::new();

@@ -53,8 +53,9 @@ impl Controller {
         self.namenode.service_state = ServiceState::Standby;
         self.report_demotion(&result);
         if result.is_err() && after == AfterRelease::Stop {
-            // The NameNode may have aborted in the transition. If its health check fails before the stop
-            // timeout, the lock is released, and the standby need not wait for the session to expire.
+            // The NameNode may have aborted in the transition. If its health check fails before the
+            // stop timeout, the lock is released, and the standby need not wait for the session to
+            // expire.
             return self.apply_deferred_health();
         }
         let why = match after {

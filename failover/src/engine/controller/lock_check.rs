@@ -35,8 +35,8 @@ impl Controller {
         self.elector.earlier_session == Some(owner) && self.is_still_active()
     }
 
-    /// Tries to take over the lock until the earlier session expires. No other node can become active
-    /// before then, so the NameNode stays active.
+    /// Tries to take over the lock until the earlier session expires. No other node can become
+    /// active before then, so the NameNode stays active.
     pub(super) fn take_over_earlier_lock(&mut self) {
         if !self.out.has_timer(Timer::RetryLock) {
             self.create_lock();

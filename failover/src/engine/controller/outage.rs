@@ -47,8 +47,8 @@ impl Controller {
         ended.is_some_and(|ended| self.out.now.since(ended) < timeout * 2)
     }
 
-    /// Whether the NameNode has been active and healthy since this controller promoted it. Reacquiring
-    /// the lock then does not count as flapping, however often ZooKeeper fails.
+    /// Whether the NameNode has been active and healthy since this controller promoted it.
+    /// Reacquiring the lock then does not count as flapping, however often ZooKeeper fails.
     pub(super) fn takes_lock_back(&self) -> bool {
         self.namenode.service_state == ServiceState::Active
     }
@@ -68,7 +68,8 @@ impl Controller {
         if !self.is_after_outage() || self.is_still_active() || self.graceful.is_some() {
             return false;
         }
-        let (now, outage) = (self.out.now, &mut self.elector.outage);
+        let now = self.out.now;
+        let outage = &mut self.elector.outage;
         if now >= *outage.waits_until.get_or_insert(now.after(timeout)) {
             return false;
         }
@@ -90,7 +91,8 @@ impl Controller {
 
     pub(super) fn take_other_active(&mut self, found: &Observed<Option<NameNodeId>>) {
         let timeout = self.elector.open().map(|open| open.timeout).unwrap_or_default();
-        let (now, outage) = (self.out.now, &mut self.elector.outage);
+        let now = self.out.now;
+        let outage = &mut self.elector.outage;
         outage.active_query = None;
         let until = match found {
             Observed::Known(Some(_)) => Some(outage.waits_until.unwrap_or(now)),

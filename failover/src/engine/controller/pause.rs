@@ -9,10 +9,10 @@ impl Controller {
     /// running activation completes, because a partial activation is worse than a complete one or
     /// none at all.
     ///
-    /// A pause is safe, because another node that takes the lock fences this node as usual. But there
-    /// is no automatic failover: a paused controller keeps the lock if its NameNode crashes, and
-    /// takes a free lock only if its NameNode is already active. `cedeActive` and a graceful failover
-    /// still work, because an operator requests them.
+    /// A pause is safe, because another node that takes the lock fences this node as usual. But
+    /// there is no automatic failover: a paused controller keeps the lock if its NameNode crashes,
+    /// and takes a free lock only if its NameNode is already active. `cedeActive` and a graceful
+    /// failover still work, because an operator requests them.
     pub(super) fn pause(&mut self, caller: String) {
         self.lifecycle.paused = true;
         self.out.explain(Reason::Paused { caller });
@@ -23,8 +23,9 @@ impl Controller {
         self.lifecycle.paused && !self.has_asked_active_to_cede()
     }
 
-    /// Whether a pause keeps this node from joining or leaving the election. The controller of the active
-    /// NameNode still takes its lock back, because a standby could otherwise win when the pause ends.
+    /// Whether a pause keeps this node from joining or leaving the election. The controller of the
+    /// active NameNode still takes its lock back, because a standby could otherwise win when the
+    /// pause ends.
     pub(super) fn is_held_by_pause(&self) -> bool {
         let reclaims = self.namenode.reported == Some(ServiceState::Active)
             && self.is_still_active()
@@ -41,8 +42,8 @@ impl Controller {
         self.out.explain(Reason::IdleWhilePaused);
     }
 
-    /// Opens a session if a paused controller has none, because only a session can report the end of
-    /// the pause. This runs after every step, since many steps close the session.
+    /// Opens a session if a paused controller has none, because only a session can report the end
+    /// of the pause. This runs after every step, since many steps close the session.
     pub(super) fn keep_session_during_pause(&mut self) {
         let is_running = self.lifecycle.stopping.is_none() && !self.lifecycle.exited;
         let has_session = self.elector.session.is_some() || self.out.has_timer(Timer::Reopen);

@@ -1,8 +1,8 @@
 //! The shutdown of the controller.
 //!
-//! Hadoop's ZKFC simply exits, and its lock stays until the session expires. This controller releases
-//! the lock earlier only if its NameNode has confirmed that it is standby. It demotes an active
-//! NameNode only if a ready standby's controller has agreed to take over.
+//! Hadoop's ZKFC simply exits, and its lock stays until the session expires. This controller
+//! releases the lock earlier only if its NameNode has confirmed that it is standby. It demotes an
+//! active NameNode only if a ready standby's controller has agreed to take over.
 
 use super::{AfterRelease, Controller};
 use crate::engine::{
@@ -73,8 +73,9 @@ impl Controller {
 
     /// Asks the controllers of the ready standbys in turn to take over.
     ///
-    /// A standby in safe mode is never asked, because it would reject writes. Until the lock expires,
-    /// the local NameNode keeps serving, and the controller of a ready standby has time to start.
+    /// A standby in safe mode is never asked, because it would reject writes. Until the lock
+    /// expires, the local NameNode keeps serving, and the controller of a ready standby has time to
+    /// start.
     pub(super) fn find_successor(&mut self, mut standbys: Vec<Standby>) {
         standbys.retain(|standby| standby.is_ready);
         standbys.reverse();
@@ -99,7 +100,8 @@ impl Controller {
         }
     }
 
-    /// Steps down without a `cedeActive` request, because the standby has shown that it can take over.
+    /// Steps down without a `cedeActive` request, because the standby has shown that it can take
+    /// over.
     pub(super) fn takeover_obstructed(&mut self, call: CallId) {
         if self.lifecycle.succession.request == Some(call)
             && self.work.task.is_none()
@@ -153,7 +155,8 @@ impl Controller {
         self.exit();
     }
 
-    /// Leaves the election as usual if the NameNode has failed its health check during the shutdown.
+    /// Leaves the election as usual if the NameNode has failed its health check during the
+    /// shutdown.
     pub(super) fn apply_deferred_health(&mut self) {
         let health = self.work.deferred.iter().rfind(|event| matches!(event, Event::Health(_)));
         if let (Some(Event::Health(health)), None) = (health, &self.work.task) {

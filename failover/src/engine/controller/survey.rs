@@ -65,7 +65,8 @@ impl Controller {
 
     fn takeover_surveyed(&mut self, survey: Survey) {
         let obstacle = self.obstacle_to_takeover(&survey);
-        let (now, checks) = (self.out.now, &mut self.elector.checks);
+        let now = self.out.now;
+        let checks = &mut self.elector.checks;
         checks.survey = None;
         if let Err(why) = survey.journal_quorum {
             if !std::mem::replace(&mut checks.awaits_quorum, true) {
@@ -116,14 +117,12 @@ impl Controller {
             (Err(why), _) => {
                 format!("the NameNode would abort during the transition to standby: {why}")
             }
-            _ if survey.is_paused == Observed::Unknown =>
-            {
+            _ if survey.is_paused == Observed::Unknown => {
                 "ZooKeeper is not responding, so no other NameNode could take over".to_owned()
             }
             // The caller of `cedeActive` is the successor, and acts on an operator's request.
             (_, AfterRelease::Cede { .. }) => return self.step_down(after),
-            _ if survey.is_paused == Observed::Known(true) =>
-            {
+            _ if survey.is_paused == Observed::Known(true) => {
                 "automatic failover is paused".to_owned()
             }
             _ if survey.is_ready == Observed::Unknown => {
@@ -133,7 +132,8 @@ impl Controller {
                 "no standby NameNode responds and has a running controller".to_owned()
             }
             _ if !survey.standbys.iter().any(|standby| standby.is_ready) => {
-                "no standby NameNode with a reachable controller reports that it is ready to become \
+                "no standby NameNode with a reachable controller reports that it is ready to \
+                 become \
                  active"
                     .to_owned()
             }

@@ -275,7 +275,8 @@ impl World {
             Action::Crash(n) => self.crash(n),
             Action::Cede(n) => {
                 self.faults.cedes -= 1;
-                let (request, caller) = (RequestId(0), String::new());
+                let request = RequestId(0);
+                let caller = String::new();
                 self.step(n, Event::CedeActive { request, period_ms: 10_000, caller });
             }
             Action::Unresponsive(action) => self.act_unresponsive(action),
@@ -339,7 +340,8 @@ impl World {
 
     fn open(&mut self, n: usize, no: SessionSeq) {
         self.last_session += 1;
-        let (id, clock) = (self.last_session, self.nodes[n].clock);
+        let id = self.last_session;
+        let clock = self.nodes[n].clock;
         self.nodes[n].session = Some((no, id));
         self.nodes[n].last_contact = clock;
         let opened = Event::SessionOpened {

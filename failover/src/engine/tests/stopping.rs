@@ -91,7 +91,8 @@ fn a_stop_waits_for_a_graceful_failover_to_this_node() {
     assert!(has_exited(&sim), "{:?}", sim.did);
     assert_eq!(sim.replies, [(RequestId(1), Ok(()))]);
 
-    let (mut refused, mut timed_out) = (postponed(), postponed());
+    let mut refused = postponed();
+    let mut timed_out = postponed();
     refused.ceded("nn2", Err(Fault { java_class: String::new(), message: "down".to_owned() }));
     timed_out.fires(Timer::Stop, SECOND * 4);
     for sim in [refused, timed_out] {

@@ -168,7 +168,8 @@ impl Kill<'_> {
 
     /// Checks the port until it is free.
     async fn wait_until_port_is_free(&self, done: &str, mut seen: Option<Listening>) -> Outcome {
-        let (port, started) = (self.probe.port, Instant::now());
+        let port = self.probe.port;
+        let started = Instant::now();
         loop {
             match self.check_port(seen.take()).await {
                 Listening::No(by) => {

@@ -190,7 +190,8 @@ impl SshMethod<'_> {
     /// Returns a suggested fix for a failed login, including the ssh command that reproduces the
     /// failure.
     fn login_remedy(&self, target: &FenceTarget, why: &str) -> String {
-        let (host, port) = (&target.node.hostname, self.login.port);
+        let host = &target.node.hostname;
+        let port = self.login.port;
         let user = self.login.user.as_ref().map(|user| format!("{user}@")).unwrap_or_default();
         let key = self.options.key_files.first();
         let key = key.map_or_else(|| "KEY".to_owned(), |key| key.display().to_string());

@@ -175,7 +175,8 @@ impl HealthMonitor {
         let sent_at = Instant::now();
         let answer = self.call(self.namenode.get_service_status(self.settings.rpc_timeout)).await;
         match answer {
-            // Hadoop's ZKFC does not send these polls, so a busy NameNode must not fail because of them.
+            // Hadoop's ZKFC does not send these polls, so a busy NameNode must not fail because of
+            // them.
             Err(fault) if fault.kind == FaultKind::NotStartedYet => Ok(()),
             Err(fault) => {
                 self.first_sign.get_or_insert(sent_at);
@@ -229,7 +230,8 @@ impl HealthMonitor {
     async fn pass_on_timeout(&mut self, fault: &Fault) {
         let (since, stopped) = *locked(&self.last_call);
         let check = TimedOutCheck { since, why: fault.to_string(), stopped };
-        let (namenode, process) = (&self.namenode, self.process.as_ref());
+        let namenode = &self.namenode;
+        let process = self.process.as_ref();
         let recovery = async {
             recovers_after_timeout(namenode, process, &self.web_servers).await
                 || self.watch.is_initializing() && completes_transition(namenode, process).await

@@ -142,7 +142,8 @@ async fn obtain_namespace(
     directories: &Directories,
     hadoop: &Hadoop<'_>,
 ) -> Result<()> {
-    let (mut awaited, mut failures) = (String::new(), 0);
+    let mut awaited = String::new();
+    let mut failures = 0;
     loop {
         if was_interrupted(directories)?.is_none() {
             return Ok(());
@@ -255,7 +256,8 @@ impl Hadoop<'_> {
         }
         let status =
             command.args(action).args(["-force", "-nonInteractive"]).stdin(Stdio::null()).status();
-        let (program, action) = (self.program.display(), action.join(" "));
+        let program = self.program.display();
+        let action = action.join(" ");
         let status = status.with_context(|| {
             format!("cannot run {program}; specify the path to Hadoop's hdfs command with --hdfs")
         })?;

@@ -9,8 +9,8 @@ use hadoop_common::internal::cluster::{AccessResult, Sources, StartObstacle};
 use super::survey::Survey;
 use crate::cluster::{LocalHost, NameDirectories};
 
-/// Fails if the NameNode is known to be unable to start. Otherwise returns whether a majority of the
-/// JournalNodes has confirmed that it can; an outage of the journal must not prevent a start.
+/// Fails if the NameNode is known to be unable to start. Otherwise returns whether a majority of
+/// the JournalNodes has confirmed that it can; an outage of the journal must not prevent a start.
 pub(super) async fn check(survey: &Survey<'_>, credentials: Credentials) -> Result<bool> {
     let id = &survey.settings.local.id;
     let directories =

@@ -119,7 +119,8 @@ fn zookeeper(settings: &NameserviceSettings) -> Vec<Finding> {
             )),
             (Ok(zookeeper), None) => first = Some((id, zookeeper)),
             (Ok(zookeeper), Some((other, its))) => {
-                let (mine, theirs) = (lock_location(zookeeper), lock_location(its));
+                let mine = lock_location(zookeeper);
+                let theirs = lock_location(its);
                 if mine.0 != theirs.0 {
                     findings.push(Finding::bad(
                         AREA,

@@ -20,7 +20,8 @@ const AREA: &str = "deletions";
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// A snapshot that is older than this protects little, unless the snapshots are this rare by design.
+/// A snapshot that is older than this protects little, unless the snapshots are this rare by
+/// design.
 const SNAPSHOT_TTL_MS: u64 = 48 * 3_600_000;
 
 /// The time by which a snapshot may be overdue, for example during a failover.
@@ -111,14 +112,24 @@ impl Protections {
                     "the archiver's last snapshot of {root} was taken {}",
                     ago(last.modified_ms, now_ms)
                 );
-                findings.push(warn(text, "run `journalnode archive` with --snapshot for that directory, or delete its snapshots"));
+                findings.push(warn(
+                    text,
+                    "run `journalnode archive` with --snapshot for that \
+                    directory, or delete its snapshots",
+                ));
             }
         }
         if self.snapshots.iter().any(|(_, all)| !all.is_empty()) {
-            let advice = "unless your distribution has those fixes, upgrade Hadoop or use the trash instead of snapshots";
+            let advice = "unless your distribution has those fixes, upgrade Hadoop or use the \
+                trash instead of snapshots";
             findings.extend(match &self.hadoop_version {
                 Some(version) => snapshot_bug_warning(version).map(|warning| warn(warning, advice)),
-                None => Some(Finding::unknown(AREA, nameservice, "the NameNode's version cannot be read, so it was not checked for snapshot bugs")),
+                None => Some(Finding::unknown(
+                    AREA,
+                    nameservice,
+                    "the NameNode's version cannot \
+                    be read, so it was not checked for snapshot bugs",
+                )),
             });
         }
         findings
@@ -142,7 +153,8 @@ impl Protections {
             }
             (_, []) => return Finding::good(AREA, nameservice, format!("protected by: {present}")),
             _ => format!(
-                "protected by: {present}; no recent snapshot that this user can see covers all of {}",
+                "protected by: {present}; no recent snapshot that this user can see covers all \
+                 of {}",
                 listed(&exposed)
             ),
         };
@@ -150,8 +162,12 @@ impl Protections {
             return Finding::good(AREA, nameservice, text);
         }
         let advice = match self.hadoop_version.as_deref().map(snapshot_bug_warning) {
-            Some(Some(warning)) => format!("set fs.trash.interval. Avoid rolling snapshots: {warning}"),
-            Some(None) => "set fs.trash.interval, and run `journalnode archive` with --snapshot DIRECTORY (see docs/restore.md)".to_owned(),
+            Some(Some(warning)) => {
+                format!("set fs.trash.interval. Avoid rolling snapshots: {warning}")
+            }
+            Some(None) => "set fs.trash.interval, and run `journalnode archive` with --snapshot \
+                DIRECTORY (see docs/restore.md)"
+                .to_owned(),
             None => "set fs.trash.interval, and read about snapshots in docs/restore.md".to_owned(),
         };
         Finding::doubtful(AREA, nameservice, text, advice)
@@ -162,7 +178,8 @@ fn is_rolling(snapshot: &DirectoryEntry) -> bool {
     snapshot.name.starts_with(SNAPSHOT_PREFIX)
 }
 
-/// Whether the newest snapshot is recent. The archiver's interval follows from its earlier snapshots.
+/// Whether the newest snapshot is recent. The archiver's interval follows from its earlier
+/// snapshots.
 fn is_current(snapshots: &[DirectoryEntry], now_ms: u64) -> bool {
     let times: Vec<_> =
         snapshots.iter().filter(|one| is_rolling(one)).map(|one| one.modified_ms).collect();

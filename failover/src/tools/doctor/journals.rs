@@ -117,21 +117,21 @@ fn majority(name: &str, journal: &JournalInfo) -> Finding {
     let nodes = &journal.nodes;
     // A JournalNode whose journal is not formatted accepts no edits.
     let answers = |node: &&JournalNodeInfo| node.state.is_ok() && !node.is(SyncState::NotFormatted);
-    let (all, up) = (nodes.len(), nodes.iter().filter(answers).count());
+    let all = nodes.len();
+    let up = nodes.iter().filter(answers).count();
     let needed = all / 2 + 1;
     let empty = journal.count(SyncState::NotFormatted);
     let formatted = if empty > 0 { format!(", {up} with the journal") } else { String::new() };
-    let (subject, found) = (
-        majority_of(name),
-        format!("{} of {all} responding{formatted}, {needed} needed", up + empty),
-    );
+    let subject = majority_of(name);
+    let found = format!("{} of {all} responding{formatted}, {needed} needed", up + empty);
     if journal.has_empty_majority() {
         let remedy = "run `zkfc-rs status` for the steps; after a conversion to HA, \
             `hdfs namenode -initializeSharedEdits` creates the journal";
         return Finding::bad(AREA, subject, found, remedy);
     }
     if up < needed {
-        let remedy = "start the missing JournalNodes, or check the network if they are running; no NameNode \
+        let remedy = "start the missing JournalNodes, or check the network if they are running; \
+            no NameNode \
              can become active without a quorum of JournalNodes";
         return Finding::bad(AREA, subject, found, remedy);
     }

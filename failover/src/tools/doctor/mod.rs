@@ -80,7 +80,8 @@ async fn examine(
     view: &NameserviceSnapshot,
     ensemble: &EnsembleInfo,
 ) -> Vec<Finding> {
-    let (local, overview) = (context.local(), &view.info);
+    let local = context.local();
+    let overview = &view.info;
     let (names, fences) = tokio::join!(
         configuration::check_names(context, settings),
         check_fence::check(&context.conf, settings, local.as_ref()),

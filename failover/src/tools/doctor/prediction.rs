@@ -1,4 +1,5 @@
-//! Predicts whether a standby would take over if the active NameNode crashed, or its host lost power.
+//! Predicts whether a standby would take over if the active NameNode crashed, or its host lost
+//! power.
 
 use hadoop_common::conf::HostPort;
 use hadoop_common::internal::cluster::{
@@ -64,7 +65,8 @@ fn standbys(info: &NameserviceInfo) -> impl Iterator<Item = &NameNodeInfo> {
 }
 
 fn after_crash(info: &NameserviceInfo, active: &NameNodeInfo) -> Finding {
-    let (subject, margin) = (format!("failure of {}", active.id), &info.verdict.margins.namenodes);
+    let subject = format!("failure of {}", active.id);
+    let margin = &info.verdict.margins.namenodes;
     let is_paused = info.election.as_ref().is_ok_and(|election| election.paused.is_some());
     let is_starting =
         standbys(info).any(|node| matches!(node.readiness, Ok(Readiness::NotReady(_))));
@@ -106,8 +108,8 @@ fn unchecked_condition(info: &NameserviceInfo, active: &NameNodeInfo) -> Option<
     }
 }
 
-/// Whether a new writer finds a quorum among the JournalNodes whose addresses remain; `None` if that
-/// is unknown.
+/// Whether a new writer finds a quorum among the JournalNodes whose addresses remain; `None` if
+/// that is unknown.
 fn has_journal_quorum(info: &NameserviceInfo, remains: impl Fn(&str) -> bool) -> Option<bool> {
     let nodes = info.journal.nodes.iter().filter(|node| remains(&node.address));
     let states: Vec<_> = nodes.map(|node| is_usable(info, node)).collect();
@@ -229,7 +231,8 @@ mod tests {
         let mut cluster = ClusterInfo::from(&serde_json::from_str::<Overview>(json).unwrap());
         cluster.nameservices[0].namenodes[0].controller.self_fencing = Some(SelfFencing::On);
         change(&mut cluster.nameservices[0], &mut cluster.zookeeper);
-        let (cluster, settings) = (cluster.judge(), crate::tools::doctor::tests::nameservice(&[]));
+        let cluster = cluster.judge();
+        let settings = crate::tools::doctor::tests::nameservice(&[]);
         check(&settings, &cluster.nameservices[0], &cluster.zookeeper)
             .iter()
             .map(|one| one.verdict)

@@ -54,8 +54,8 @@ pub(super) struct Follower {
     /// transaction ID. The rewritten segment must not replace the archived parts.
     open_deletions: HashSet<TxId>,
     /// Whether the timeline has yet to copy the segments of the restore that started it: it has no
-    /// edits, or it ends among those segments. At any other time, a segment that a restore generated
-    /// belongs to the next timeline.
+    /// edits, or it ends among those segments. At any other time, a segment that a restore
+    /// generated belongs to the next timeline.
     accepts_restore: bool,
     /// The first transaction of the in-progress segment; `None` before the first pass.
     segment: Option<TxId>,
@@ -69,7 +69,9 @@ impl Follower {
         let namespace = timeline.namespace(timeline.newest_image()?).await?;
         let mut pieces: Vec<_> = timeline.catalog.pieces.iter().collect();
         pieces.sort_by_key(|piece| (piece.last, piece.is_finished));
-        let (mut last, mut dated, mut open_deletions) = (None, None, HashSet::new());
+        let mut last = None;
+        let mut dated = None;
+        let mut open_deletions = HashSet::new();
         let mut accepts_restore = pieces.is_empty();
         for (age, piece) in pieces.into_iter().rev().enumerate() {
             let is_open = !piece.is_finished && timeline.catalog.replacement(piece).is_none();
@@ -77,8 +79,8 @@ impl Follower {
             if !(is_searched || is_open && age < SEARCHED_PARTS) {
                 break;
             }
-            let (mut ops, mut newest_dated) =
-                (OpStream::of_piece(&timeline.store, piece).await?, None);
+            let mut ops = OpStream::of_piece(&timeline.store, piece).await?;
+            let mut newest_dated = None;
             while let Some(op) = ops.next_op().await? {
                 open_deletions.extend((is_open && opcode(&op) == DELETE).then_some(op.txid));
                 if Meaning::of(&op).at_ms.is_some() {
@@ -92,7 +94,8 @@ impl Follower {
             }
             dated = dated.or(newest_dated);
         }
-        let (segment, position) = (None, None);
+        let segment = None;
+        let position = None;
         Ok(Self {
             timeline,
             namespace,
@@ -322,7 +325,8 @@ impl Follower {
                 ensure!(reread == archived, "{DIVERGED}: the last archived operation differs");
             }
             if let Some((first, last)) = ops.first().zip(ops.last()) {
-                let (first, last) = (first.txid, last.txid);
+                let first = first.txid;
+                let last = last.txid;
                 ops.iter().try_for_each(|op| self.ensure_belongs(op, &(segment..=last)))?;
                 self.confirm(journal, ops.iter().find(|op| replaces_deletion(op, segment))).await?;
                 let piece =

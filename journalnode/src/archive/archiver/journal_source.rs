@@ -263,7 +263,8 @@ pub(super) async fn gather<T>(
     is_enough: impl Fn(&[T]) -> bool,
 ) -> (Vec<T>, Vec<String>) {
     let mut calls: FuturesUnordered<_> = calls.collect();
-    let (mut answers, mut failures) = (Vec::new(), Vec::new());
+    let mut answers = Vec::new();
+    let mut failures = Vec::new();
     loop {
         let limit = if is_enough(&answers) { STRAGGLER_TIMEOUT } else { Duration::MAX };
         match timeout(limit, calls.next()).await {

@@ -254,7 +254,8 @@ impl Archiver {
              archiver to start a new archive",
             self.archive
         );
-        let (epoch, c_time) = (self.journal.epoch().await?, self.journal.c_time().await?);
+        let epoch = self.journal.epoch().await?;
+        let c_time = self.journal.c_time().await?;
         let namespace = match self.cluster.namespace().await {
             Ok(namespace) => namespace,
             Err(namenode_error) => {
@@ -314,7 +315,8 @@ impl Archiver {
         epoch: u64,
     ) -> Result<()> {
         self.journal.ensure_epoch(epoch).await?;
-        let (owner, generation) = (Some(self.cluster.owner()), Some(Generation::of_epoch(epoch)));
+        let owner = Some(self.cluster.owner());
+        let generation = Some(Generation::of_epoch(epoch));
         timeline.add_image(image, &Namespace { owner, generation, ..namespace }).await
     }
 
@@ -360,8 +362,10 @@ impl Archiver {
             return Ok(());
         }
         self.image_requested_at = Some(Instant::now());
-        let (namenodes, known) = (Arc::clone(&self.namenodes), timeline.newest_image()?.txid);
-        let (store, namespace) = (timeline.store.clone(), namespace.clone());
+        let namenodes = Arc::clone(&self.namenodes);
+        let known = timeline.newest_image()?.txid;
+        let store = timeline.store.clone();
+        let namespace = namespace.clone();
         let upload = async move { namenodes.copy_newest(&store, &namespace, Some(known)).await };
         self.image = Some(AbortOnDropHandle::new(task::spawn(upload)));
         Ok(())

@@ -16,8 +16,8 @@ pub(crate) struct Edit {
     /// The time by the clock of the active NameNode. Some operations have no timestamp.
     pub(crate) at_ms: Option<u64>,
     pub(crate) effect: Effect,
-    /// Whether the target of a rename may be the directory into which the path was moved. Hadoop 2.7
-    /// logs the target as the client gave it.
+    /// Whether the target of a rename may be the directory into which the path was moved. Hadoop
+    /// 2.7 logs the target as the client gave it.
     pub(crate) may_move_inside: bool,
 }
 

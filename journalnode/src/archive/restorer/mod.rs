@@ -73,7 +73,8 @@ impl Restorer {
     pub(crate) async fn open_all(archive: &Store) -> Result<Vec<Self>> {
         let mut all = Vec::new();
         for name in archive.folders().await?.into_iter().filter(|name| Namespace::is_folder(name)) {
-            let (parent, mut timelines) = (archive.folder(&name), Vec::new());
+            let parent = archive.folder(&name);
+            let mut timelines = Vec::new();
             for number in Timeline::numbers(&parent).await? {
                 timelines.push(Timeline::read(&parent, number).await?);
             }

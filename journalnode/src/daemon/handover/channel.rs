@@ -315,7 +315,8 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let body = vec![7; 3_000_000];
         let sender = std::thread::spawn({
-            let (listener, body) = (listener.try_clone().unwrap(), body.clone());
+            let listener = listener.try_clone().unwrap();
+            let body = body.clone();
             move || {
                 from.send_plain(&Message::Ready, MESSAGE_TIMEOUT).unwrap();
                 from.send(&Message::Verified, &body, &[listener.as_fd()], MESSAGE_TIMEOUT).unwrap();

@@ -101,7 +101,8 @@ impl Candidate {
     async fn prepare(&mut self, offer: &HandOverState) -> Result<(), HandOverError> {
         let sockets: Result<Vec<_>, _> =
             offer.sockets.iter().map(|socket| socket.try_clone()).collect();
-        let (sockets, addresses) = (sockets?, offer.addresses);
+        let sockets = sockets?;
+        let addresses = offer.addresses;
         let sent = self.with_channel(move |channel| {
             let hello = Message::Hello {
                 version: Message::VERSION,

@@ -11,7 +11,8 @@ pub fn accept_recovery(state: &State, facts: &Facts, request: &AcceptRecovery) -
         check::formatted(draft)?;
         check::request(draft, &request.info)?;
         draft.abort_segment();
-        let (segment, epoch) = (request.segment, request.info.epoch);
+        let segment = request.segment;
+        let epoch = request.info.epoch;
         if segment.end.0 <= 0 || segment.end < segment.start {
             return Err(Refusal::BadRecoveryState { segment }.into());
         }
@@ -48,7 +49,8 @@ fn may_differ(draft: &Draft<'_>, before: Option<PaxosRecord>, recovering: Epoch)
 fn in_order(facts: &Facts, request: &AcceptRecovery) -> Result<Option<PaxosRecord>, Stop> {
     match facts.paxos(request.segment.start)? {
         Some(old) if old.accepted_in > request.info.epoch => {
-            let (old, new) = (old.accepted_in, request.info.epoch);
+            let old = old.accepted_in;
+            let new = request.info.epoch;
             Err(Refusal::OutOfOrderEpochs { old, new }.into())
         }
         before => Ok(before),

@@ -44,7 +44,8 @@ fn check_copy_is_from_writer(
     facts: &Facts,
     request: &FinalizeLogSegment,
 ) -> Result<(), Stop> {
-    let (first, epoch) = (request.start, request.info.epoch);
+    let first = request.start;
+    let epoch = request.info.epoch;
     let writer = draft.state.last_writer_epoch;
     if writer == epoch {
         return Ok(());

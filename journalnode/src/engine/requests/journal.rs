@@ -13,10 +13,12 @@ pub fn journal(state: &State, request: &Journal) -> Decision<()> {
         let Some(open) = &draft.state.open else { return Err(not_open(state, request)) };
         if open.first != request.segment {
             draft.push(Effect::AbortSegment);
-            let (theirs, ours) = (request.segment, open.first);
+            let theirs = request.segment;
+            let ours = open.first;
             return Err(Refusal::OtherSegment { theirs, ours }.into());
         }
-        let (first, expected) = (request.first, open.next_txid());
+        let first = request.first;
+        let expected = open.next_txid();
         if first != expected {
             return Err(Refusal::TxIdGap { first, expected }.into());
         }

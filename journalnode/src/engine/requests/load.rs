@@ -209,7 +209,8 @@ mod tests {
         for (what, change) in changes {
             let mut memory = before.memory().unwrap();
             change(&mut memory);
-            let (mut after, unread) = (read_again(&before), read_again(&before));
+            let mut after = read_again(&before);
+            let unread = read_again(&before);
             assert_eq!(after.resume(&memory), Err(Mismatch(what)));
             assert_eq!(after, unread, "{what}");
         }

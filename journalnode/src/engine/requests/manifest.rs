@@ -83,7 +83,8 @@ fn entry(
     file: SegmentFile,
     in_progress_ok: bool,
 ) -> Result<Option<ManifestEntry>, Stop> {
-    let (start, in_progress) = (file.first, file.is_in_progress());
+    let start = file.first;
+    let in_progress = file.is_in_progress();
     if !in_progress {
         if state.withheld(file).is_some() {
             return Ok(None);
@@ -108,7 +109,8 @@ fn disjoint(logs: &[ManifestEntry]) -> Result<(), Refusal> {
         if let [previous, next] = pair
             && Some(next.start) <= previous.end
         {
-            let (previous, next) = (previous.range(), next.range());
+            let previous = previous.range();
+            let next = next.range();
             return Err(Refusal::ManifestOverlap { previous, next });
         }
     }
@@ -183,7 +185,8 @@ mod tests {
     #[test]
     fn jn_095_097_manifest_lists_finalized_segments_from_the_requested_txid() {
         let given = || Given::written_by(1).files([file(1, 4), file(5, 9)]).open(10, 12);
-        let (one, five) = (entry_of(1, 4, false), entry_of(5, 9, false));
+        let one = entry_of(1, 4, false);
+        let five = entry_of(5, 9, false);
         for (since, expected) in [
             (0, listing([one, five], None)),
             (1, listing([one, five], None)),

@@ -8,7 +8,8 @@ pub fn new_epoch(state: &State, facts: &Facts, request: &NewEpoch) -> Decision<O
     decide(state, |draft| {
         let ours = check::formatted(draft)?;
         same_namespace(draft, ours, &request.namespace)?;
-        let (epoch, promised) = (request.epoch, draft.promised);
+        let epoch = request.epoch;
+        let promised = draft.promised;
         if epoch <= promised {
             return Err(Refusal::ProposedEpoch { epoch, promised }.into());
         }
@@ -22,11 +23,13 @@ pub fn new_epoch(state: &State, facts: &Facts, request: &NewEpoch) -> Decision<O
 fn same_namespace(draft: &Draft<'_>, ours: &StorageInfo, theirs: &StorageInfo) -> Result<(), Stop> {
     let directory = draft.state.directory.clone();
     if theirs.namespace_id != ours.namespace_id {
-        let (theirs, ours) = (theirs.namespace_id, ours.namespace_id);
+        let theirs = theirs.namespace_id;
+        let ours = ours.namespace_id;
         return Err(Refusal::NamespaceId { directory, theirs, ours }.into());
     }
     if theirs.cluster_id != ours.cluster_id {
-        let (theirs, ours) = (theirs.cluster_id.clone(), ours.cluster_id.clone());
+        let theirs = theirs.cluster_id.clone();
+        let ours = ours.cluster_id.clone();
         return Err(Refusal::ClusterId { directory, theirs, ours }.into());
     }
     Ok(())
@@ -65,19 +68,21 @@ mod tests {
         let namespace = StorageInfo { namespace_id: 9, ..fixture::namespace() };
         let request = NewEpoch { namespace, epoch: Epoch(5) };
         decided(&state, new_epoch(&state, &Facts::default(), &request))
-        .fails(
-            "IOException",
-            "Incompatible namespaceID for journal /jn/ns1: NameNode has nsId 9 but storage has nsId 12345",
-        )
-        .changes_nothing();
+            .fails(
+                "IOException",
+                "Incompatible namespaceID for journal /jn/ns1: NameNode has nsId 9 but storage has \
+             nsId 12345",
+            )
+            .changes_nothing();
         let namespace = StorageInfo { cluster_id: "CID-y".into(), ..fixture::namespace() };
         let request = NewEpoch { namespace, epoch: Epoch(5) };
         decided(&state, new_epoch(&state, &Facts::default(), &request))
-        .fails(
-            "IOException",
-            "Incompatible clusterID for journal /jn/ns1: NameNode has clusterId 'CID-y' but storage has clusterId 'CID-x'",
-        )
-        .changes_nothing();
+            .fails(
+                "IOException",
+                "Incompatible clusterID for journal /jn/ns1: NameNode has clusterId 'CID-y' but \
+             storage has clusterId 'CID-x'",
+            )
+            .changes_nothing();
     }
 
     #[test]

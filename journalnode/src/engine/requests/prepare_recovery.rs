@@ -51,7 +51,8 @@ fn roll_forward(
     facts: &Facts,
     record: &PaxosRecord,
 ) -> Result<Option<SegmentState>, Stop> {
-    let (first, epoch) = (record.segment.start, record.accepted_in);
+    let first = record.segment.start;
+    let epoch = record.accepted_in;
     let own = segments::starting_at(draft.state, first)?;
     let finalized = own.is_some_and(|file| !file.is_in_progress());
     if finalized || !facts.download(first, epoch)? {
@@ -93,7 +94,8 @@ mod tests {
     }
 
     fn with_download(record: PaxosRecord, found: Option<Tail>) -> Facts {
-        let (first, epoch) = (TxId(5), record.accepted_in);
+        let first = TxId(5);
+        let epoch = record.accepted_in;
         let mut facts = with_paxos(Some(record));
         let exists = Answer::Download(found.is_some());
         facts.learn(Query::Download { first, epoch }, Ok(exists));
@@ -191,7 +193,8 @@ mod tests {
         for before in [Given::written_by(2), Given::written_by(2).known(file(5, None), tail(6))] {
             let state = before.state();
             let facts = with_download(accepted(5, 9, 1), Some(tail(9)));
-            let (first, epoch) = (TxId(5), Epoch(1));
+            let first = TxId(5);
+            let epoch = Epoch(1);
             decided(&state, prepare_recovery(&state, &facts, &prepare(5)))
                 .does([Effect::NoteIpcSerial(4), Effect::InstallDownload { first, epoch }])
                 .answers(PreparedRecovery {

@@ -102,7 +102,8 @@ mod tests {
     }
 
     fn opened(txid: i64, state: &mut State) {
-        let (first, layout_version) = (TxId(txid), LayoutVersion::CURRENT);
+        let first = TxId(txid);
+        let layout_version = LayoutVersion::CURRENT;
         state.ipc_serial = 4;
         state.last_writer_epoch = Epoch(2);
         state.segments.insert(file(txid, None));

@@ -3,9 +3,9 @@
 //! module does no I/O, and all times are measured from the start of the test.
 //!
 //! The evidence always comes from the tested node. A busy writer delivers new edits. An idle writer
-//! is made to read, and the node has to complete a test write. The read waits until the writer should
-//! have closed its connections. On an open connection, TCP would retransmit the read with a growing
-//! back-off, which could delay a write long after a partition has healed.
+//! is made to read, and the node has to complete a test write. The read waits until the writer
+//! should have closed its connections. On an open connection, TCP would retransmit the read with a
+//! growing back-off, which could delay a write long after a partition has healed.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::collections::BTreeMap;
@@ -13,8 +13,8 @@ use std::time::Duration;
 
 use super::quorum::{Member, MemberState, QuorumState};
 
-/// A writer that has been silent for this long is idle. A busy writer is never made to read, because
-/// it would have to scan a long segment.
+/// A writer that has been silent for this long is idle. A busy writer is never made to read,
+/// because it would have to scan a long segment.
 const IDLE_GAP: Duration = Duration::from_secs(1);
 
 /// The time within which the reads must reach the nodes. A NameNode tries to connect once a second.
@@ -24,8 +24,8 @@ pub(super) const REACH_TIMEOUT: Duration = Duration::from_secs(2);
 /// connection, and the second opens a new connection.
 const PROMPT_READS: u32 = 2;
 
-/// Twice Linux's minimum retransmission timeout, after which TCP sends no new data until the earlier
-/// data is acknowledged.
+/// Twice Linux's minimum retransmission timeout, after which TCP sends no new data until the
+/// earlier data is acknowledged.
 const ACK_TIMEOUT: Duration = Duration::from_millis(400);
 
 /// The number of idle timeouts for which the test waits if other reads keep the connections open.
@@ -161,9 +161,10 @@ impl<'a> ReachTest<'a> {
         })
     }
 
-    /// Whether packets pass in both directions between the writer and a node. A new connection shows
-    /// that, and so does a second call on a connection that Hadoop's client has kept. The client does
-    /// not close an idle connection on which it once cancelled a call before sending the call.
+    /// Whether packets pass in both directions between the writer and a node. A new connection
+    /// shows that, and so does a second call on a connection that Hadoop's client has kept. The
+    /// client does not close an idle connection on which it once cancelled a call before sending
+    /// the call.
     fn is_reached(&self, node: &Member, now: Duration, quorum: &QuorumState) -> bool {
         let first_call = self.first_calls.get(&node.address);
         let is_called_again =
@@ -174,9 +175,9 @@ impl<'a> ReachTest<'a> {
                 && (is_called_again || self.is_urgent(quorum))
     }
 
-    /// Whether an event is recent enough to count. A read may wait for many seconds, and an event from
-    /// its start is then no evidence. The operator who plans a stop is told about the present, so an
-    /// event from before the test does not count for a stop.
+    /// Whether an event is recent enough to count. A read may wait for many seconds, and an event
+    /// from its start is then no evidence. The operator who plans a stop is told about the present,
+    /// so an event from before the test does not count for a stop.
     fn is_recent(&self, age: Option<Duration>, now: Duration) -> bool {
         let reading_for = now.saturating_sub(self.first_read_at.unwrap_or(now)).min(REACH_TIMEOUT);
         let max_age = match self.purpose {
@@ -197,8 +198,8 @@ impl<'a> ReachTest<'a> {
         }
     }
 
-    /// Whether waiting is the greater danger, because the quorum is about to lose a node, or because
-    /// the writer has a broken connection. The test then accepts a call on any connection.
+    /// Whether waiting is the greater danger, because the quorum is about to lose a node, or
+    /// because the writer has a broken connection. The test then accepts a call on any connection.
     fn is_urgent(&self, quorum: &QuorumState) -> bool {
         match self.purpose {
             Purpose::Roll => quorum.depends_on_stopping_node(),

@@ -63,8 +63,8 @@ impl JournalStorage {
         note: impl Serialize,
     ) -> Result<(), DiskError> {
         let JournalFiles { disk, layout } = self.files();
-        // Removing the lock file changes the directory's time, so the note is written afterwards. If
-        // another process has started by then, that process has removed the empty file.
+        // Removing the lock file changes the directory's time, so the note is written afterwards.
+        // If another process has started by then, that process has removed the empty file.
         let file =
             disk.open(&layout.clean_shutdown(), OpenMode::Truncate { sync_on_write: false })?;
         self.close();

@@ -80,7 +80,8 @@ pub(super) async fn with_progress<T>(
     bytes: u64,
     work: impl Future<Output = T>,
 ) -> T {
-    let (progress, before) = (Progress::on_terminal(), store.downloaded_bytes());
+    let progress = Progress::on_terminal();
+    let before = store.downloaded_bytes();
     progress.expect(bytes);
     let mut work = std::pin::pin!(work);
     loop {

@@ -95,9 +95,8 @@ impl Recovery<'_> {
                     "The trash and the snapshots were not checked: {}",
                     describe(&error)
                 ));
-                say(
-                    "The files may still be there. To find out, run this command as an HDFS superuser while",
-                );
+                say("The files may still be there. To find out, run this command as an HDFS \
+                     superuser while");
                 say("HDFS is running. A path that was only moved needs no restore.");
                 self.print_restore(&accident, |one| {
                     one.kind == RemovalKind::Overwritten || one.change.paths().len() == 1
@@ -122,16 +121,18 @@ impl Recovery<'_> {
         }
         let end = restorer.end().1.0;
         match last {
-            None => say(
-                "Not checked: whether the archive is up to date (this user is not an HDFS superuser).",
-            ),
+            None => {
+                say("Not checked: whether the archive is up to date (this user is not an HDFS \
+                 superuser).")
+            }
             Some(last) if last > end => {
                 say(format_args!(
-                    "Transactions {} to {last} are not archived, and were not searched. To archive them, run:",
+                    "Transactions {} to {last} are not archived, and were not searched. To \
+                     archive them, run:",
                     end + 1
                 ));
-                let (place, options) =
-                    (quote(&self.store.to_string()), self.site.options_for(cluster));
+                let place = quote(&self.store.to_string());
+                let options = self.site.options_for(cluster);
                 say(format_args!("  journalnode archive --to {place} --once{options}"));
             }
             Some(_) => {}
@@ -149,12 +150,12 @@ impl Recovery<'_> {
         let Accident { pattern, operations, edits, has_all_edits } = accident;
         // A copy that is still running would change the quota usage while the plan is being made.
         let lock = self.apply.map(|_| fs_shell::lock(hdfs.client.address())).transpose()?;
-        let (files, snapshots) = (Listings::new(hdfs), hdfs.snapshots(operations).await?);
+        let files = Listings::new(hdfs);
+        let snapshots = hdfs.snapshots(operations).await?;
         let plan = planner::plan(edits, &files, &snapshots, pattern, operations).await?;
         if plan.inventory.items.0.is_empty() && plan.inventory.count_missing() == 0 {
-            say(
-                "No matching path existed before these operations. To see older operations, add --all.",
-            );
+            say("No matching path existed before these operations. To see older operations, add \
+                 --all.");
             return Ok(ToolExit::Found);
         }
         self.print_plan(&plan, accident, *is_archived && *has_all_edits);
@@ -189,9 +190,8 @@ impl Recovery<'_> {
         if !lossy.is_empty() {
             report::print_losses(&plan.inventory, has_all_edits && !plan.has_gaps);
             if self.only.is_empty() {
-                say(
-                    "If the accident was an earlier deletion, list it with --all, and select it with --only TXID.",
-                );
+                say("If the accident was an earlier deletion, list it with --all, and select it \
+                     with --only TXID.");
             }
             self.print_restore(accident, |operation| lossy.contains(&operation.txid));
         }
@@ -199,8 +199,8 @@ impl Recovery<'_> {
 
     fn print_restore(&self, accident: &Accident<'_>, is_lost: impl Fn(&Removal) -> bool) {
         let lost: Vec<_> = accident.operations.iter().filter(|one| is_lost(one)).cloned().collect();
-        let (restore, namespace) =
-            (self.site.restore_command(&self.store), self.point.namespace_option());
+        let restore = self.site.restore_command(&self.store);
+        let namespace = self.point.namespace_option();
         report::print_restore(
             &lost,
             &format!("{restore}{namespace} --timeline {}", accident.edits.timeline()),
@@ -215,7 +215,8 @@ impl Recovery<'_> {
         consent: Consent,
         lock: &File,
     ) -> Result<bool> {
-        let (hdfs, mut shell) = (files.files, None);
+        let hdfs = files.files;
+        let mut shell = None;
         let entries = steps.iter().map(|step| step.entries.len()).sum();
         if entries > 0 {
             ensure!(
@@ -223,7 +224,8 @@ impl Recovery<'_> {
                 "only an HDFS superuser can copy owners, quotas and encrypted files. Run this \
                  command as the NameNode's user; nothing was changed"
             );
-            let (conf, namenode) = (self.site.conf()?, hdfs.client.address());
+            let conf = self.site.conf()?;
+            let namenode = hdfs.client.address();
             shell = Some(FsShell::open(self.hdfs_program, conf, namenode, lock, entries).await?);
         }
         let is_content = |step: &&Step| matches!(step.action, Action::Move | Action::Copy);
@@ -257,7 +259,8 @@ impl Recovery<'_> {
         let program = Some(self.hdfs_program.to_string_lossy()).filter(|program| program != "hdfs");
         let program =
             program.map_or_else(String::new, |program| format!(" --hdfs {}", quote(&program)));
-        let (restore, point) = (self.site.restore_command(&self.store), self.point.as_options());
+        let restore = self.site.restore_command(&self.store);
+        let point = self.point.as_options();
         format!("{restore}{point}{program} --deleted {}", quote(self.path))
     }
 

@@ -30,7 +30,8 @@ struct RunningNameNode<'a> {
 pub(super) async fn run(cluster: &Cluster, consent: Consent, options: &str) -> Result<()> {
     let (running, mut problems) = poll(cluster, options).await;
     let active = running.iter().find(|one| one.is_active).context(
-        "no NameNode is active. Start the restored NameNode and its controller. If the controller does \
+        "no NameNode is active. Start the restored NameNode and its controller. If the \
+         controller does \
          not start because ZooKeeper is empty, run `zkfc-rs -formatZK`",
     )?;
     let hold_files = active.client.hold_files().await.map_err(|error| active.failure(&error))?;
@@ -60,7 +61,8 @@ pub(super) async fn run(cluster: &Cluster, consent: Consent, options: &str) -> R
         let has_left = one.client.leave_safe_mode().await.map_err(|error| one.failure(&error))?;
         ensure!(
             has_left,
-            "NameNode {} refused to leave safe mode; see its log. A NameNode refuses if DataNodes have \
+            "NameNode {} refused to leave safe mode; see its log. A NameNode refuses if \
+             DataNodes have \
              blocks that are newer than its namespace. Do not use -forceExit, which deletes those \
              blocks, if the archive has a newer state to restore",
             one.namenode.name
@@ -81,7 +83,8 @@ pub(super) async fn run(cluster: &Cluster, consent: Consent, options: &str) -> R
 
 /// Returns the NameNodes that respond, and an error message for each NameNode that does not.
 async fn poll<'a>(cluster: &'a Cluster, options: &str) -> (Vec<RunningNameNode<'a>>, Vec<String>) {
-    let (mut running, mut problems) = (Vec::new(), Vec::new());
+    let mut running = Vec::new();
+    let mut problems = Vec::new();
     for namenode in &cluster.namenodes {
         let client = namenode.file_system();
         let pages =
@@ -89,7 +92,8 @@ async fn poll<'a>(cluster: &'a Cluster, options: &str) -> (Vec<RunningNameNode<'
         match client.is_active().await {
             Ok(is_active) => running.push(RunningNameNode { namenode, client, pages, is_active }),
             Err(error) => problems.push(format!(
-                "NameNode {} is not responding ({}). Run `journalnode restore --join{options}` on its host, \
+                "NameNode {} is not responding ({}). Run `journalnode restore --join{options}` \
+                 on its host, \
                  then start the NameNode.",
                 namenode.name,
                 reason(&error)

@@ -38,8 +38,9 @@ use crate::types::TxId;
 /// NameNode host, --join on the other NameNode hosts, and then --finish. docs/restore.md shows both
 /// procedures.
 ///
-/// Exit status: 0 on success, 1 if nothing was found, if --deleted needs --only, or if --apply left a
-/// path unrecovered, 2 on failure. --abandon exits with 1 if the NameNode needs a further step before it can start.
+/// Exit status: 0 on success, 1 if nothing was found, if --deleted needs --only, or if --apply left
+/// a path unrecovered, 2 on failure. --abandon exits with 1 if the NameNode needs a further step
+/// before it can start.
 #[derive(Clone, Debug, Args)]
 #[command(group = ArgGroup::new("restores").args(["into", "in_place", "dry_run"]).multiple(true))]
 #[command(after_help = "\
@@ -59,8 +60,8 @@ pub struct RestoreArgs {
     /// List the time ranges that can be restored.
     #[arg(long, group = "task")]
     list: bool,
-    /// Show which operations removed this path, and the simplest way to recover it. Accepts the glob
-    /// patterns of `hdfs dfs`. 'DIRECTORY/*' matches anything in that directory.
+    /// Show which operations removed this path, and the simplest way to recover it. Accepts the
+    /// glob patterns of `hdfs dfs`. 'DIRECTORY/*' matches anything in that directory.
     #[arg(long, value_name = "PATH", group = "task")]
     deleted: Option<String>,
     /// Search the whole archive instead of stopping at the latest deletion.
@@ -68,7 +69,8 @@ pub struct RestoreArgs {
     all: bool,
     /// Consider only these transactions instead of the latest deletion. Accepts a transaction ID
     /// (5082), a list (5082,5085) or a range (5082-5090).
-    #[arg(long, value_name = "TXIDS", requires = "deleted", value_delimiter = ',', value_parser = point::parse_range)]
+    #[arg(long, value_name = "TXIDS", requires = "deleted", value_delimiter = ',')]
+    #[arg(value_parser = point::parse_range)]
     only: Vec<RangeInclusive<TxId>>,
     /// Recover the deleted files from the trash or from snapshots, without overwriting anything.
     #[arg(long, requires = "deleted")]
@@ -190,7 +192,8 @@ impl RestoreArgs {
         directories[1..].iter().try_for_each(|other| written.directory.copy_to(other, true))?;
         for directory in &directories {
             NameDirectory::activate(directory)?;
-            let (shown, version) = (directory.display(), &written.namespace.software_version);
+            let shown = directory.display();
+            let version = &written.namespace.software_version;
             say(format_args!(
                 "{shown} contains the namespace as of transaction {} (Hadoop {version}).",
                 plan.last
@@ -241,11 +244,13 @@ impl RestoreArgs {
     }
 }
 
-/// Runs `--in-place` or `--abandon` in a simulation, on the host of the NameNode with this position.
+/// Runs `--in-place` or `--abandon` in a simulation, on the host of the NameNode with this
+/// position.
 #[cfg(feature = "testing")]
 pub(crate) async fn simulate(
     options: &RestoreArgs,
-    (conf, namenode): (&hadoop_common::conf::Configuration, usize),
+    conf: &hadoop_common::conf::Configuration,
+    namenode: usize,
     store: Store,
     starts_generation: bool,
 ) -> Result<ToolExit> {

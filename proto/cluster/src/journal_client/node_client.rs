@@ -158,7 +158,8 @@ impl JournalNodeClient {
         &self,
         restore_ms: u64,
     ) -> Result<Option<String>, ClientError> {
-        let (journal, nameservice) = (self.journal.identifier.clone(), self.nameservice.clone());
+        let journal = self.journal.identifier.clone();
+        let nameservice = self.nameservice.clone();
         let request = KeepJournalRequest { journal, nameservice, restore_ms };
         let request = JsonProto { json: serde_json::to_string(&request).unwrap_or_default() };
         match self.writers.call(KEEP_JOURNAL_METHOD, &request).await {

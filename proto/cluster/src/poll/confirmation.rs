@@ -15,8 +15,8 @@ const HEALTH_CHECK_DELAY: Duration = Duration::from_secs(3);
 /// The time in which Hadoop renews its cached metrics, and in which DataNodes find a new NameNode.
 const METRICS_DELAY: Duration = Duration::from_secs(12);
 
-/// Returns the time, from its first poll, for which a tool should poll again while the cluster stays
-/// in this state.
+/// Returns the time, from its first poll, for which a tool should poll again while the cluster
+/// stays in this state.
 pub fn confirmation_time(cluster: &ClusterInfo) -> Duration {
     let of_nameservice = |ns: &NameserviceInfo| {
         ns.namenodes.iter().map(|node| of_namenode(ns, node, cluster.at_ms)).max()

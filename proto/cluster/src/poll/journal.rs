@@ -58,8 +58,13 @@ impl PolledJournal {
 
     /// Compares the nodes with each other.
     pub fn compare(self, has_active_namenode: bool) -> JournalInfo {
-        let expected = (self.committed_txid, self.newest);
-        JournalInfo::compare_with(self.nodes, expected, has_active_namenode, now_ms())
+        JournalInfo::compare_with(
+            self.nodes,
+            self.committed_txid,
+            self.newest,
+            has_active_namenode,
+            now_ms(),
+        )
     }
 }
 
@@ -77,7 +82,8 @@ impl JournalPoller {
     /// Creates the clients for [`Reader::Restart`].
     pub fn for_restarts(
         conf: &Configuration,
-        (journal, nameservice): (SharedJournal, Option<&str>),
+        journal: SharedJournal,
+        nameservice: Option<&str>,
         access: &ClusterAccess,
         timeout: Duration,
     ) -> Self {
@@ -165,7 +171,8 @@ impl JournalPoller {
                 JournalNodePoller::new(
                     address,
                     client,
-                    (Arc::clone(&self.http), web_server),
+                    Arc::clone(&self.http),
+                    web_server,
                     self.timeout,
                 )
             });
@@ -187,7 +194,8 @@ async fn poll_nodes(
     };
     let mut nodes = join_all(pollers.iter().map(|poller| poller.poll(first, sources))).await;
     set_aside_foreign_nodes(&mut nodes);
-    let (expected, newest) = (ExpectedTxids::of(&nodes), LogEnd::of(&nodes));
+    let expected = ExpectedTxids::of(&nodes);
+    let newest = LogEnd::of(&nodes);
     let is_doubtful = |node: &JournalNodeInfo| {
         let lags = node.last_txid.is_some() && node.last_txid < expected.highest();
         node.is_available()

@@ -68,7 +68,8 @@ impl JournalNodePoller {
     pub(super) fn new(
         address: HostPort,
         client: JournalNodeClient,
-        (http, fallback_web_server): (Arc<HttpClient>, Option<String>),
+        http: Arc<HttpClient>,
+        fallback_web_server: Option<String>,
         timeout: Duration,
     ) -> Self {
         Self {
@@ -88,7 +89,8 @@ impl JournalNodePoller {
     pub(super) async fn poll(&self, detail: Detail, sources: &Sources) -> JournalNodeInfo {
         let result = self.call_denials.call(self.read(detail, sources)).await;
         record_poll(sources, format!("JournalNode {}", self.address), &result);
-        let (address, mut history) = (self.address.to_string().into(), locked(&self.history));
+        let address = self.address.to_string().into();
+        let mut history = locked(&self.history);
         match result {
             Ok(node) => {
                 history.last.insert((JournalNodeInfo { address, ..node }, now_ms())).0.clone()
@@ -293,7 +295,8 @@ impl JournalNodePoller {
 fn add_manifest(node: &mut JournalNodeInfo, response: &GetEditLogManifestResponseProto) {
     // Hadoop sends a negative number if a transaction ID is unknown.
     let known = |txid: u64| i64::try_from(txid).is_ok().then_some(txid);
-    let (logs, cached_txid) = (&response.manifest.logs, node.last_txid);
+    let logs = &response.manifest.logs;
+    let cached_txid = node.last_txid;
     // An in-progress segment is open if it has grown since the metrics were cached. For the first
     // ten seconds after startup the node has no metrics, and a segment left over from before the
     // restart must not count as open.

@@ -56,7 +56,8 @@ impl NameNodeAddresses {
         let service = address(NAMENODE_SERVICERPC_ADDRESS).or_else(|| client.clone())?;
         let port = conf.int_or(&effective_key(conf, HA_ZKFC_PORT, nameservice, id), ZKFC_PORT);
         let port = u16::try_from(port.ok()?).ok()?;
-        let (nameservice, namenode) = (Some(nameservice.to_owned()), id.map(str::to_owned));
+        let nameservice = Some(nameservice.to_owned());
+        let namenode = id.map(str::to_owned);
         let namenode = NameNodeAddress { nameservice, namenode, address: service.clone() };
         Some(Self {
             client: client.unwrap_or_else(|| service.clone()),
@@ -111,7 +112,8 @@ impl NameNodePoller {
         access: &ClusterAccess,
         reader: Reader,
     ) -> Self {
-        let (identity, timeout) = (&access.to_namenodes, reader.timeout());
+        let identity = &access.to_namenodes;
+        let timeout = reader.timeout();
         let client = |address| rpc_client(HA_PROTOCOL, address, identity, timeout);
         Self {
             id,

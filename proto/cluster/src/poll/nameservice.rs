@@ -134,10 +134,8 @@ impl NameservicePoller {
         polled: &PolledNameNode,
     ) {
         let active = &mut nameservice.namenodes[index];
-        let (own_txid, threshold_ms) = (
-            active.known_progress().last_txid,
-            self.sync_policy.threshold_ms(active.known_progress().major_version),
-        );
+        let own_txid = active.known_progress().last_txid;
+        let threshold_ms = self.sync_policy.threshold_ms(active.known_progress().major_version);
         let earlier = locked(&self.history).unsynced_edits;
         let observe = |journal: &JournalInfo| {
             let mut watch = earlier;
@@ -196,8 +194,8 @@ impl NameservicePoller {
         }
     }
 
-    /// Lists the segments of Hadoop's JournalNodes if a NameNode may have stopped following the edit
-    /// log. Web pages do not list them at every poll, because that loads those nodes.
+    /// Lists the segments of Hadoop's JournalNodes if a NameNode may have stopped following the
+    /// edit log. Web pages do not list them at every poll, because that loads those nodes.
     async fn add_finalized_segments(&self, nameservice: &mut NameserviceInfo) {
         let has_missed_roll =
             |node: &NameNodeInfo| self.tailing.has_missed_roll(&node.known_progress());
@@ -217,7 +215,8 @@ impl NameservicePoller {
     /// observed to serve writes, or the time of the last journal write if that is later. The actual
     /// outage may have begun earlier.
     fn add_down_since(&self, nameservice: &mut NameserviceInfo, polled: &[PolledNameNode]) {
-        let (now_ms, mut history) = (now_ms(), locked(&self.history));
+        let now_ms = now_ms();
+        let mut history = locked(&self.history);
         if now_ms.saturating_sub(std::mem::replace(&mut history.last_poll_ms, now_ms))
             > MAX_POLL_GAP_MS
         {

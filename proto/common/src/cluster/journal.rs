@@ -17,7 +17,8 @@ use super::text::Text;
 /// cluster writes every two minutes, when a standby triggers an edit log roll.
 const WRITER_TIMEOUT_MS: u64 = 240_000;
 
-/// The reason for a node that would refuse every new writer, although it may accept the current one.
+/// The reason for a node that would refuse every new writer, although it may accept the current
+/// one.
 const FOREIGN_NAMESPACE: &str = "the journal has a different namespace ID than on the other nodes";
 
 /// The JournalNodes of a nameservice.
@@ -211,7 +212,8 @@ pub struct IndexProgress {
 
 /// Returns a "disk full" message if there is no room for another segment, and otherwise `None`.
 pub fn full_disk(free_bytes: Option<u64>, reserve_bytes: Option<u64>) -> Option<String> {
-    let (free, reserve) = (free_bytes?, reserve_bytes?);
+    let free = free_bytes?;
+    let reserve = reserve_bytes?;
     (free < reserve).then(|| {
         format!("the disk is full ({} MiB free, {} MiB required)", free >> 20, reserve >> 20)
     })
@@ -339,13 +341,14 @@ impl JournalInfo {
         now_ms: u64,
     ) -> Self {
         let newest = LogEnd::of(&nodes);
-        Self::compare_with(nodes, (committed_txid, newest), has_active_namenode, now_ms)
+        Self::compare_with(nodes, committed_txid, newest, has_active_namenode, now_ms)
     }
 
     /// Like [`Self::compare`], for nodes that were polled again after `newest` had been determined.
     pub fn compare_with(
         mut nodes: Vec<JournalNodeInfo>,
-        (committed_txid, newest): (Option<u64>, LogEnd),
+        committed_txid: Option<u64>,
+        newest: LogEnd,
         has_active_namenode: bool,
         now_ms: u64,
     ) -> Self {
@@ -411,7 +414,8 @@ impl JournalInfo {
     /// Returns the newest transactions that no node has, although the nodes have both earlier and
     /// later ones. Returns `None` unless every node has listed its segments.
     pub fn gap(&self) -> Option<RangeInclusive<u64>> {
-        let (mut segments, mut starts) = (Vec::new(), Vec::new());
+        let mut segments = Vec::new();
+        let mut starts = Vec::new();
         for node in self.nodes.iter().filter(|node| !node.is(SyncState::NotFormatted)) {
             let details = node.details.as_ref()?;
             let finalized = details.finalized.as_ref()?;
@@ -422,7 +426,8 @@ impl JournalInfo {
         segments.sort_unstable();
         starts.sort_unstable();
         // A node that has missed a purge keeps older segments than the majority.
-        let (mut next, mut gap) = (*starts.get(self.nodes.len() / 2)?, None);
+        let mut next = *starts.get(self.nodes.len() / 2)?;
+        let mut gap = None;
         for (first, last) in segments {
             if first > next {
                 gap = Some(next..=first - 1);
@@ -432,8 +437,8 @@ impl JournalInfo {
         gap
     }
 
-    /// Returns the oldest transaction that any node has. Returns `None` unless every node has listed
-    /// its segments.
+    /// Returns the oldest transaction that any node has. Returns `None` unless every node has
+    /// listed its segments.
     pub fn first_txid(&self) -> Option<u64> {
         let formatted = self.nodes.iter().filter(|node| !node.is(SyncState::NotFormatted));
         let firsts = formatted.map(|node| {

@@ -115,7 +115,8 @@ impl NameNodeInfo {
         self.progress.clone().unwrap_or_default()
     }
 
-    /// Whether the directory that the controller sees has another namespace than the running process.
+    /// Whether the directory that the controller sees has another namespace than the running
+    /// process.
     pub fn has_replaced_directory(&self) -> bool {
         let stored = self.controller.host_faults.namespace.as_ref();
         let stored = stored.and_then(|stored| stored.block_pool_id.as_ref());
@@ -350,8 +351,8 @@ pub struct ControllerInfo {
 
 impl Default for ControllerInfo {
     fn default() -> Self {
-        let (listens, implementation) =
-            (Err(PollError::not_polled()), Err(PollError::not_polled()));
+        let listens = Err(PollError::not_polled());
+        let implementation = Err(PollError::not_polled());
         Self {
             listens,
             implementation,

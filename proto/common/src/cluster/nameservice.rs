@@ -92,8 +92,8 @@ impl NameserviceInfo {
                 let image = || node.controller.host_faults.image_txid()?.checked_add(1);
                 first_needed(node).or_else(image).map(|first| first <= *gap.end())
             };
-            // JournalNodes copy old segments from a node that has missed a purge, which leaves a gap
-            // before the checkpoint.
+            // JournalNodes copy old segments from a node that has missed a purge, which leaves a
+            // gap before the checkpoint.
             let may_be_needed = self.active().and_then(needs).unwrap_or(true);
             self.journal.count(SyncState::NotFormatted) > 0
                 || self.namenodes.iter().any(|node| needs(node).unwrap_or(may_be_needed))

@@ -32,8 +32,8 @@ impl ControllerReport {
     /// The method of `ZKFCProtocol` that returns the report. Hadoop's ZKFC does not have it.
     pub const METHOD: &'static str = "getControllerReport";
 
-    /// Asks the controller to test fencing and its own host anew before it reports. Earlier releases ignore
-    /// this request.
+    /// Asks the controller to test fencing and its own host anew before it reports. Earlier
+    /// releases ignore this request.
     pub const TEST_FENCING: &'static str = "test-fencing";
 }
 

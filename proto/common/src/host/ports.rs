@@ -155,7 +155,8 @@ impl PortOwner {
 /// Whether two listen addresses conflict. A wildcard address conflicts with any address on its
 /// port.
 pub fn overlap(one: SocketAddr, other: SocketAddr) -> bool {
-    let (ip, other_ip) = (one.ip().to_canonical(), other.ip().to_canonical());
+    let ip = one.ip().to_canonical();
+    let other_ip = other.ip().to_canonical();
     let same_host = ip == other_ip || ip.is_unspecified() || other_ip.is_unspecified();
     one.port() == other.port() && same_host
 }

@@ -66,7 +66,8 @@ fn nameservice(ns: &NameserviceInfo) -> Nameservice {
 }
 
 fn namenode(node: &NameNodeInfo) -> NameNode {
-    let (progress, controller) = (node.known_progress(), &node.controller);
+    let progress = node.known_progress();
+    let controller = &node.controller;
     let (healthy, health_error) = match &node.health {
         Ok(Health::Healthy) => (Some(true), None),
         Ok(Health::Unhealthy(why)) => (Some(false), non_empty(why)),

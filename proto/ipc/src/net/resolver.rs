@@ -189,7 +189,8 @@ impl Resolver {
         }
         let entry = names.entry(name.to_owned()).or_insert_with(|| Name::new(now));
         entry.used = now;
-        let (known, is_slow) = (entry.known.clone(), entry.is_slow);
+        let known = entry.known.clone();
+        let is_slow = entry.is_slow;
         // A lookup that failed to start has no sender.
         let running = entry.lookup.as_ref().filter(|lookup| lookup.found.has_changed().is_ok());
         if let Some(running) = running {

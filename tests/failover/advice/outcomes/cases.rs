@@ -1,4 +1,5 @@
-//! Generates the single faults: each blocked port between two roles, and each bad state of a directory.
+//! Generates the single faults: each blocked port between two roles, and each bad state of a
+//! directory.
 
 use std::fmt;
 use std::time::Duration;
@@ -108,8 +109,8 @@ impl Case {
         matches!(self, Self::Port { from: Role::Operator, .. })
     }
 
-    /// Whether the firewall may reject connections. The tools cannot tell a rejected connection to a
-    /// standby's controller from a stopped controller, as docs/monitoring.md says.
+    /// Whether the firewall may reject connections. The tools cannot tell a rejected connection to
+    /// a standby's controller from a stopped controller, as docs/monitoring.md says.
     pub(super) fn may_reject(self) -> bool {
         self != Self::Port { from: Role::Operator, to: Role::Standby, port: 8019 }
     }

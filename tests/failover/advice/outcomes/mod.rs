@@ -1,6 +1,6 @@
-//! Breaks a real cluster in one way at a time, asks `status` and `doctor` whether a standby would take
-//! over, and kills the active NameNode. The answers must match the outcome, and the advice must then
-//! repair the cluster. docs/testing.md lists the variables that select cases.
+//! Breaks a real cluster in one way at a time, asks `status` and `doctor` whether a standby would
+//! take over, and kills the active NameNode. The answers must match the outcome, and the advice
+//! must then repair the cluster. docs/testing.md lists the variables that select cases.
 
 mod cases;
 mod testbed;
@@ -59,7 +59,8 @@ fn selected() -> Result<Vec<(Case, bool)>> {
 }
 
 fn run(root: &Path, part: usize) -> Result<()> {
-    let (mut kept, mut failed) = (None, Vec::new());
+    let mut kept = None;
+    let mut failed = Vec::new();
     for (case, rejects) in selected()?.into_iter().skip(part).step_by(PARTS) {
         // A failed case may leave its cluster broken.
         let mut testbed = match kept.take() {
@@ -73,7 +74,8 @@ fn run(root: &Path, part: usize) -> Result<()> {
         match result {
             Ok(summary) => {
                 println!("passed: {name}: {summary}\n{transcript}");
-                // The JournalNodes copy the outdated segments, which leaves a gap until the next purge.
+                // The JournalNodes copy the outdated segments, which leaves a gap until the next
+                // purge.
                 match case == Case::Directory(Directory::JournalNode, State::Outdated) {
                     true => testbed.console.ensure_all_files()?,
                     false => kept = Some(testbed),
@@ -148,7 +150,8 @@ fn predict_by_doctor(testbed: &mut Testbed) -> Result<Option<bool>> {
 
 /// Whether the standby becomes active, accepts a file, and serves the last acknowledged file.
 fn takes_over(testbed: &mut Testbed, standby: &'static str) -> Result<bool> {
-    let (begun, console) = (Instant::now(), &mut testbed.console);
+    let begun = Instant::now();
+    let console = &mut testbed.console;
     let id = standby.replace('0', "");
     let last = console.written.last().context("nothing was written")?.clone();
     while begun.elapsed() < TAKEOVER_TIMEOUT

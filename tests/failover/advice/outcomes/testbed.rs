@@ -1,4 +1,5 @@
-//! A cluster that is broken in one way at a time, and repaired by an operator who follows the advice.
+//! A cluster that is broken in one way at a time, and repaired by an operator who follows the
+//! advice.
 
 use std::path::Path;
 use std::process::Command;
@@ -81,7 +82,8 @@ impl Testbed {
         })
     }
 
-    /// Returns the hosts of the active NameNode and of the other NameNode, without asking our tools.
+    /// Returns the hosts of the active NameNode and of the other NameNode, without asking our
+    /// tools.
     pub(super) fn namenodes(&self) -> Option<(&'static str, &'static str)> {
         let active = self.console.hosts.active()?;
         Some((active, NAMENODES[usize::from(active == NAMENODES[0])]))
@@ -154,7 +156,8 @@ impl Testbed {
             }
             State::Empty => format!("find {directory} -mindepth 1 -delete"),
             _ => format!(
-                "rsync -a --delete --exclude in_use.lock $COPIES/{state:?}-$(basename {directory})/ {directory}"
+                "rsync -a --delete --exclude in_use.lock $COPIES/{state:?}-$(basename \
+                 {directory})/ {directory}"
             ),
         };
         let Some(process) = restarted else { return self.console.shell(host, &script).map(drop) };

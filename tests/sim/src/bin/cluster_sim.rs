@@ -46,8 +46,8 @@ struct Arguments {
     /// Prints each seed with its impact, as input for --recheck.
     #[arg(long)]
     print_impact: bool,
-    /// Runs these seeds again until one fails, and reports each impact that has grown. The reference
-    /// runs only for those seeds. `scripts/mutants` uses this option.
+    /// Runs these seeds again until one fails, and reports each impact that has grown. The
+    /// reference runs only for those seeds. `scripts/mutants` uses this option.
     #[arg(long, value_name = "SEED:IMPACT", num_args = 1.., value_parser = parse_baseline)]
     recheck: Vec<(u64, Impact)>,
     /// Simulates restarts of JournalNodes instead, and compares
@@ -159,8 +159,9 @@ fn recheck(arguments: &Arguments) -> bool {
 
 fn explore(arguments: &Arguments) -> bool {
     let jobs = arguments.jobs.or(thread::available_parallelism().ok()).map_or(1, usize::from);
-    let (next, totals, started) =
-        (AtomicU64::new(0), Mutex::new(Totals::default()), Instant::now());
+    let next = AtomicU64::new(0);
+    let totals = Mutex::new(Totals::default());
+    let started = Instant::now();
     let work = || loop {
         let offset = next.fetch_add(1, Relaxed);
         if offset >= arguments.seeds || totals.lock().unwrap().failures >= arguments.max_failures {
@@ -176,9 +177,11 @@ fn explore(arguments: &Arguments) -> bool {
     for (name, count) in &exceptions {
         println!("accepted difference in {count} seeds: {name}");
     }
-    let (hours, seconds) = (simulated.as_secs_f64() / 3600.0, started.elapsed().as_secs_f64());
+    let hours = simulated.as_secs_f64() / 3600.0;
+    let seconds = started.elapsed().as_secs_f64();
     println!(
-        "{seeds} seeds, {failures} failed; {hours:.1} h simulated in {seconds:.1} s with {jobs} threads"
+        "{seeds} seeds, {failures} failed; {hours:.1} h simulated in {seconds:.1} s with {jobs} \
+         threads"
     );
     // The expected counts hold only for random schedules.
     let deviations = match arguments.schedule {

@@ -55,7 +55,8 @@ impl<'a> Cluster<'a> {
         Self::with_daemons(schedule, Some(daemons), None)
     }
 
-    /// Like [`Cluster::new`], with standbys that tail and JournalNodes that run their restart logic.
+    /// Like [`Cluster::new`], with standbys that tail and JournalNodes that run their restart
+    /// logic.
     pub(super) fn for_restarts(schedule: &'a Schedule, journalnodes: Daemons) -> Self {
         let controllers = schedule.has_controllers.then_some(Daemons::Shipped);
         Self::with_daemons(schedule, controllers, Some(journalnodes))
@@ -260,7 +261,8 @@ impl<'a> Cluster<'a> {
         self.faults.contains(&fault)
     }
 
-    /// Starts the processes that should be running, and applies the conditions of the current faults.
+    /// Starts the processes that should be running, and applies the conditions of the current
+    /// faults.
     pub(super) fn supervise(&mut self) {
         if self.controllers.is_some() {
             self.zookeeper.supervise(&self.faults);

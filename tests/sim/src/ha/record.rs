@@ -187,8 +187,8 @@ pub(super) struct Sample {
     pub(super) lock_holder: Option<Role>,
     pub(super) breadcrumb: Option<Role>,
     pub(super) is_formatted: bool,
-    /// For each host, whether its controller is in the election without a watch on the lock, although
-    /// no notification was lost.
+    /// For each host, whether its controller is in the election without a watch on the lock,
+    /// although no notification was lost.
     pub(super) lacks_watch: [bool; 3],
 }
 

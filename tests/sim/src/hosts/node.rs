@@ -57,7 +57,9 @@ impl Node {
         sync_on_write: bool,
         cache_bytes: Option<usize>,
     ) -> Self {
-        let (clock, running, starts) = (Clock::default(), RefCell::default(), Cell::new(0));
+        let clock = Clock::default();
+        let running = RefCell::default();
+        let starts = Cell::new(0);
         Self { index, disk, clock, sync_on_write, cache_bytes, running, starts }
     }
 
@@ -98,7 +100,8 @@ impl Node {
         signal: impl Future<Output = ()>,
     ) -> turmoil::Result {
         let (rpc, http, site) = self.bind(default_sync_options()).await?;
-        let own = (Arc::clone(&site.node), (Host::Node(self.index).address(), RPC_PORT).into());
+        let node = Arc::clone(&site.node);
+        let address = (Host::Node(self.index).address(), RPC_PORT).into();
         let (stop, stopped) = oneshot::channel::<()>();
         let rpc = task::spawn(rpc.serve(stopped.map(drop)));
         task::spawn(http.serve(site, pending()));
@@ -106,7 +109,7 @@ impl Node {
             drop(stop);
             let _ = rpc.await;
         };
-        Ok(coordinate_restarts(&conf, own, signal, stop_servers).await?)
+        Ok(coordinate_restarts(&conf, node, address, signal, stop_servers).await?)
     }
 
     async fn bind(&self, sync: SyncOptions) -> turmoil::Result<(Server, HttpServer, Arc<Site>)> {
@@ -159,7 +162,8 @@ fn peers() -> Configuration {
 }
 
 fn default_sync_options() -> SyncOptions {
-    let (interval, settle) = (Duration::from_secs(120), Duration::from_secs(120));
+    let interval = Duration::from_secs(120);
+    let settle = Duration::from_secs(120);
     SyncOptions { interval, settle, transfer_timeout: Duration::from_secs(60), ..sync_options() }
 }
 

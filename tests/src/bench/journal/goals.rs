@@ -8,8 +8,8 @@ use super::Section::{
 use super::Who::{Bare, Empty, Floor, Java};
 use super::{Section, Who};
 
-// Each limit leaves some headroom above the ratios in `docs/performance.md`. A ratio to the raw disk
-// depends on the hardware, so it has no limit.
+// Each limit leaves some headroom above the ratios in `docs/performance.md`. A ratio to the raw
+// disk depends on the hardware, so it has no limit.
 const ROUND_TRIP: &[Goal] = &[AtMost(0.9, Java), Shown(Floor), Shown(Bare)];
 
 const TAIL: &[Goal] = &[AtMost(0.8, Java), Shown(Bare)];

@@ -92,7 +92,9 @@ fn one(figures: &Figures, line: &Line) -> Value {
     for who in ALL {
         let series = figures.series(line.key, who);
         if !series.values().is_empty() {
-            let (min, median, max) = (series.min(), series.median(), series.max());
+            let min = series.min();
+            let median = series.median();
+            let max = series.max();
             let rounds = series.values();
             let value = json!({ "min": min, "median": median, "max": max, "rounds": rounds });
             values.insert(who.key().to_owned(), value);

@@ -114,7 +114,8 @@ impl Testbed {
 
     /// Starts or ends a fault. A fault that overlaps itself lasts until its last occurrence ends.
     pub(super) fn apply(&mut self, change: FaultChange, probe: &Probe) -> Result<()> {
-        let (fault, current) = (change.fault, &mut self.faults.current);
+        let fault = change.fault;
+        let current = &mut self.faults.current;
         let earlier = current.iter().position(|other| *other == fault);
         if change.is_start {
             current.push(fault);
@@ -253,7 +254,8 @@ impl Testbed {
             Peers::NameNodeHosts => (NAMENODES.into(), vec![None]),
             Peers::QuorumHost(index) => (vec![QUORUM[index]], vec![None]),
         };
-        let (host, mut filter) = (self.hosts.lab.host(self.host(role))?, PacketFilter::default());
+        let host = self.hosts.lab.host(self.host(role))?;
+        let mut filter = PacketFilter::default();
         let block = match packets {
             Packets::Rejected => PacketFilter::reject_packets,
             _ => PacketFilter::drop_packets,
@@ -274,7 +276,8 @@ impl Testbed {
 
     fn begin_heap_dump(&mut self, name: &'static str) -> Result<()> {
         let Some(pid) = self.hosts.pid(name, UserProcess::NameNode)? else { return Ok(()) };
-        let (host, file) = (self.hosts.lab.host(name)?, format!("dump-{}", rand::random::<u32>()));
+        let host = self.hosts.lab.host(name)?;
+        let file = format!("dump-{}", rand::random::<u32>());
         let path = host.var_hadoop().join(&file);
         mkfifoat(CWD, &path, Mode::RUSR | Mode::WUSR)?;
         let pipe =

@@ -1,4 +1,5 @@
-//! The state that all servers share: the tree, the sessions, and the connections with their watches.
+//! The state that all servers share: the tree, the sessions, and the connections with their
+//! watches.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -125,8 +126,11 @@ impl EnsembleState {
         host: IpAddr,
         mut request: Decoder,
     ) -> Result<(), ErrorCode> {
-        let (_version, seen_zxid, millis) = (request.int()?, request.long()?, request.int()?);
-        let (mut session, offered_password) = (request.long()?, request.buffer()?);
+        let _version = request.int()?;
+        let seen_zxid = request.long()?;
+        let millis = request.int()?;
+        let mut session = request.long()?;
+        let offered_password = request.buffer()?;
         if seen_zxid > self.tree.zxid {
             return Err(ErrorCode::BadArguments);
         }
@@ -217,7 +221,8 @@ fn password(session: i64) -> [u8; 16] {
 }
 
 fn connect_response(session: i64, timeout: Duration) -> Bytes {
-    let (version, is_read_only) = (0, false);
+    let version = 0;
+    let is_read_only = false;
     let record = Encoder::default().int(version).int(timeout.as_millis() as i32);
     record.long(session).buffer(password(session)).flag(is_read_only).finish()
 }

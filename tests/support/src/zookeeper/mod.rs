@@ -69,7 +69,8 @@ impl SimulatedEnsemble {
     /// Only the leader reads the clock, because the instants of different simulated hosts are not
     /// comparable. The other methods can therefore be called on any host, or outside a runtime.
     pub async fn lead(self) {
-        let (started, offset) = (Instant::now(), self.state().now);
+        let started = Instant::now();
+        let offset = self.state().now;
         loop {
             let next_tick = self.state().step(offset + started.elapsed());
             let deadline = started + next_tick.saturating_sub(offset);
@@ -116,8 +117,8 @@ impl SimulatedEnsemble {
         self.state().expire(|session| session.host == host);
     }
 
-    /// Reports the host's sessions as expired, but keeps their znodes until the sessions time out. A
-    /// leader does this if it loses its quorum before the expiry is committed.
+    /// Reports the host's sessions as expired, but keeps their znodes until the sessions time out.
+    /// A leader does this if it loses its quorum before the expiry is committed.
     pub fn report_expiry_to(&self, host: IpAddr) {
         for session in self.state().sessions.values_mut() {
             session.seems_expired |= session.host == host;

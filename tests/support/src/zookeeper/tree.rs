@@ -81,7 +81,9 @@ impl Tree {
 
     /// Applies the operation, and returns the body of its response. A failure changes nothing.
     pub(super) fn apply(&mut self, path: &str, operation: Operation) -> Result<Encoder, ErrorCode> {
-        let (zxid, time, body) = (self.zxid, self.time, Encoder::default());
+        let zxid = self.zxid;
+        let time = self.time;
+        let body = Encoder::default();
         match operation {
             Operation::Create { data, acl, owner } => {
                 self.create(path, Znode { data, acl, owner, ..Znode::default() })?;
@@ -122,7 +124,8 @@ impl Tree {
         self.create(path, Znode { data, acl: open_acl(), ..Znode::default() })
     }
 
-    /// Deletes the selected znodes, children first. The root and unselected children's parents stay.
+    /// Deletes the selected znodes, children first. The root and unselected children's parents
+    /// stay.
     pub(super) fn delete_all(&mut self, is_selected: impl Fn(&str, &Znode) -> bool) {
         let selected = self.znodes.iter().rev().filter(|(path, znode)| is_selected(path, znode));
         for path in selected.map(|(path, _)| path.clone()).collect::<Vec<_>>() {

@@ -76,7 +76,8 @@ impl Worker {
 
     /// Runs until the session is over.
     pub(super) async fn run(mut self, connection: Connection) {
-        let (id, stop) = (self.session.id, self.shared.stop.clone());
+        let id = self.session.id;
+        let stop = self.shared.stop.clone();
         let mut connection = Some(connection);
         let over = tokio::select! {
             biased;
@@ -173,7 +174,8 @@ impl Worker {
         if request.answer.is_closed() {
             return Ok(());
         }
-        let (at, xid) = (Instant::now(), self.next_xid());
+        let at = Instant::now();
+        let xid = self.next_xid();
         connection.request(xid, request.operation, &request.record).await?;
         sent.push_back(Sent { xid, at, request });
         Ok(())
@@ -196,7 +198,8 @@ impl Worker {
         }
         match answer.xid {
             xid::NOTICE => {
-                let (change, _state) = (answer.fields.int()?, answer.fields.int()?);
+                let change = answer.fields.int()?;
+                let _state = answer.fields.int()?;
                 let event = self.watches.fire(&answer.fields.text()?, Change::of_code(change));
                 if let Some(event) = event {
                     debug!("{event}");
@@ -380,8 +383,8 @@ mod tests {
     #[test]
     fn all_watchers_of_a_znode_are_notified_once() {
         let mut watches = Watches::default();
-        let (mut one, mut other) =
-            (watch(&mut watches, "/a", true), watch(&mut watches, "/a", true));
+        let mut one = watch(&mut watches, "/a", true);
+        let mut other = watch(&mut watches, "/a", true);
         let mut elsewhere = watch(&mut watches, "/b", true);
         assert_eq!(watches.fire("/a", Change::Deleted), None);
         assert_eq!(watches.fire("/a", Change::Created), None);

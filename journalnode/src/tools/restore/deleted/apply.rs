@@ -21,7 +21,9 @@ pub(super) async fn run(
     steps: &[Step],
     is_forced: bool,
 ) -> Result<usize> {
-    let (hdfs, mut pending, mut failures) = (files.files, Vec::from_iter(steps), 0);
+    let hdfs = files.files;
+    let mut pending = Vec::from_iter(steps);
+    let mut failures = 0;
     while !pending.is_empty() {
         let mut ready = Vec::new();
         for step in extract_ready(&mut pending) {
@@ -47,8 +49,8 @@ pub(super) async fn run(
     Ok(failures)
 }
 
-/// Extracts the steps whose parent directory exists. Copies wait until no other step is ready, so that
-/// they can share their JVMs.
+/// Extracts the steps whose parent directory exists. Copies wait until no other step is ready, so
+/// that they can share their JVMs.
 fn extract_ready<'a>(pending: &mut Vec<&'a Step>) -> Vec<&'a Step> {
     let targets: HashSet<_> = pending.iter().map(|step| step.to.as_str()).collect();
     let is_ready = |step: &Step| !lineage(split_path(&step.to).0).any(|up| targets.contains(up));

@@ -42,8 +42,8 @@ impl Demand {
         Self { names: 1, bytes, reserved_bytes, reserved_names: 0, copied_bytes: bytes }
     }
 
-    /// Returns the demand for a temporary directory with this many entries of its own. An interrupted run
-    /// may have used part of the quota already.
+    /// Returns the demand for a temporary directory with this many entries of its own. An
+    /// interrupted run may have used part of the quota already.
     async fn of_work_directory(hdfs: &RunningHdfs, path: &str, own_names: usize) -> Result<Self> {
         let QuotaUsage { names, bytes, .. } = match hdfs.client.exists(path).await? {
             true => hdfs.client.content_summary(path).await?,
@@ -68,7 +68,9 @@ fn stripe(policy: &str) -> Option<[u64; 3]> {
         .strip_suffix('k')?
         .rsplit('-')
         .map_while(|it| it.parse::<u64>().ok().filter(|it| *it > 0));
-    let (cell, parity, data) = (numbers.next()?, numbers.next()?, numbers.next()?);
+    let cell = numbers.next()?;
+    let parity = numbers.next()?;
+    let data = numbers.next()?;
     Some([data, parity, cell * 1024])
 }
 
@@ -81,7 +83,8 @@ pub(super) async fn check(
     mirror_names: usize,
     dfsadmin: &str,
 ) -> Result<bool> {
-    let (demands, mut suffices) = (demands(hdfs, steps, mirror_names).await?, true);
+    let demands = demands(hdfs, steps, mirror_names).await?;
+    let mut suffices = true;
     for (directory, demand) in &demands {
         let directory = if directory.is_empty() { "/" } else { directory };
         if !hdfs.client.exists(directory).await? {
@@ -168,7 +171,8 @@ fn check_quotas(directory: &str, usage: &QuotaUsage, demand: &Demand, dfsadmin: 
         if added > 0 && (0..used + added).contains(&quota) {
             say(format_args!(
                 "The {kind} quota of {directory} is {quota}, which is too small. Deleted files \
-                 count against a quota for as long as a snapshot contains them. Raise the quota first:"
+                 count against a quota for as long as a snapshot contains them. Raise the quota \
+                 first:"
             ));
             say(format_args!("  {dfsadmin} {option} {} {directory}", used + added));
             suffices = false;

@@ -1,8 +1,8 @@
 //! Divides the files of a recovery among few runs of `hdfs dfs -cp`.
 //!
-//! One run copies entries of one directory, with everything below them, and writes all files with the
-//! same block layout. It skips an entry only if a file has that name in the target. A job therefore has
-//! a placeholder for each entry that it must not copy.
+//! One run copies entries of one directory, with everything below them, and writes all files with
+//! the same block layout. It skips an entry only if a file has that name in the target. A job
+//! therefore has a placeholder for each entry that it must not copy.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -39,7 +39,8 @@ pub(super) async fn divide<'a>(
 ) -> Result<Vec<CopyJob<'a>>> {
     let (mut jobs, mut groups) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
     for file in files {
-        let (base, status) = (file.location.as_str(), &file.status);
+        let base = file.location.as_str();
+        let status = &file.status;
         if split_path(base).1.len() > MAX_NAME_BYTES {
             jobs.push(CopyJob {
                 base,

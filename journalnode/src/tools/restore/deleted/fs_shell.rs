@@ -28,8 +28,8 @@ const PARALLEL_COPIES: usize = 16;
 /// Fewer files do not justify the start of another JVM.
 const FILES_PER_JVM: usize = 200;
 
-/// By default, a client sleeps for 400 ms if the DataNodes have not reported a file's last block yet.
-/// These settings retry sooner, and give up after about the same total time.
+/// By default, a client sleeps for 400 ms if the DataNodes have not reported a file's last block
+/// yet. These settings retry sooner, and give up after about the same total time.
 const THREAD_OPTIONS: [&str; 2] = [
     "-Ddfs.client.block.write.locateFollowingBlock.initial.delay.ms=25",
     "-Ddfs.client.block.write.locateFollowingBlock.retries=9",
@@ -70,7 +70,8 @@ impl<'a> FsShell<'a> {
         lock: &'a File,
         files: usize,
     ) -> Result<Self> {
-        let (uri, locale) = (format!("hdfs://{namenode}"), utf8_locale().await);
+        let uri = format!("hdfs://{namenode}");
+        let locale = utf8_locale().await;
         let mut shell = Self { program, conf, uri, locale, has_threads: false, lock };
         let errors = run(shell.command(&["-test", "-d"], ["/"])?).await.with_context(|| {
             format!(
@@ -80,7 +81,8 @@ impl<'a> FsShell<'a> {
         })?;
         ensure!(
             errors.is_none(),
-            "`hdfs dfs` cannot access HDFS: {}. With Kerberos, run kinit as an HDFS superuser first",
+            "`hdfs dfs` cannot access HDFS: {}. With Kerberos, run kinit as an HDFS superuser \
+             first",
             errors.unwrap_or_default().join("; ")
         );
         if files > PARALLEL_COPIES {
@@ -95,8 +97,9 @@ impl<'a> FsShell<'a> {
         if self.has_threads { total } else { total.div_ceil(max_jvms()).max(FILES_PER_JVM) }
     }
 
-    /// Copies trees into a directory, or one file to a new name. Skips each entry whose name is taken by
-    /// a file. The copies get the block layout of `model`. Returns the last error messages.
+    /// Copies trees into a directory, or one file to a new name. Skips each entry whose name is
+    /// taken by a file. The copies get the block layout of `model`. Returns the last error
+    /// messages.
     pub(super) async fn copy(
         &self,
         sources: &[&str],
@@ -143,7 +146,8 @@ impl<'a> FsShell<'a> {
                 let mut child = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
                 anyhow::Ok((child.stdout.take().context("no pipe")?, child))
             };
-            let (mut source, mut copy) = (cat(|pair| &pair.source)?, cat(|pair| &pair.copy)?);
+            let mut source = cat(|pair| &pair.source)?;
+            let mut copy = cat(|pair| &pair.copy)?;
             for pair in batch {
                 if equal_bytes(&mut source.0, &mut copy.0, pair.bytes).await? != Some(pair.bytes) {
                     return Ok(Some(pair));

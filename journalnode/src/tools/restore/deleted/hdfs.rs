@@ -30,7 +30,8 @@ pub(super) struct RunningHdfs {
 /// A file or directory in a tree.
 #[derive(Clone, Debug)]
 pub(super) struct TreeEntry {
-    /// The path relative to the root of the tree. It starts with a slash, and is empty for the root.
+    /// The path relative to the root of the tree. It starts with a slash, and is empty for the
+    /// root.
     pub(super) path: String,
     pub(super) status: FileStatus,
 }
@@ -143,8 +144,8 @@ impl RunningHdfs {
 
     /// Lists a tree level by level.
     pub(super) async fn walk(&self, root: &str) -> Result<Vec<TreeEntry>> {
-        let (mut entries, mut listed) =
-            (vec![TreeEntry { path: String::new(), status: self.status(root).await? }], 0);
+        let mut entries = vec![TreeEntry { path: String::new(), status: self.status(root).await? }];
+        let mut listed = 0;
         while listed < entries.len() {
             let directories = entries[listed..].iter().filter(|entry| entry.status.is_directory());
             let level = for_all(directories, async |TreeEntry { path, .. }| {
@@ -171,8 +172,8 @@ impl RunningHdfs {
         Ok(xattrs.iter().find_map(XAttr::zone).map(|zone| zone.key_name))
     }
 
-    /// Gives `copy` the attributes of `source`, and reads them back. `status` is the present status of
-    /// the copy. Returns a description of each attribute that still differs.
+    /// Gives `copy` the attributes of `source`, and reads them back. `status` is the present status
+    /// of the copy. Returns a description of each attribute that still differs.
     pub(super) async fn copy_attributes(
         &self,
         source: &Source,
@@ -182,7 +183,8 @@ impl RunningHdfs {
         let wanted =
             self.attributes(&source.location, source.status.clone(), &source.later_access).await?;
         let mut found = self.attributes(copy, status, &[]).await?;
-        let (differences, mut refusals) = (wanted.differences(&found), Vec::new());
+        let differences = wanted.differences(&found);
+        let mut refusals = Vec::new();
         for &attribute in &differences {
             match self.set(copy, attribute, &wanted).await {
                 Err(error @ ClientError::Remote(_)) => refusals.push((attribute, reason(&error))),
@@ -237,11 +239,12 @@ impl RunningHdfs {
     pub(super) async fn create_work_directory(&self, directory: &str) -> Result<()> {
         let client = &self.client;
         client.create_private_directory(directory).await?;
-        // The name is predictable, and a user who has created the directory could read the copies. A new
-        // entry shows under which name the NameNode knows this user.
+        // The name is predictable, and a user who has created the directory could read the copies.
+        // A new entry shows under which name the NameNode knows this user.
         let probe = format!("{directory}/{:x}", rand::random::<u128>());
         client.create_private_directory(&probe).await?;
-        let (user, status) = (self.status(&probe).await?.owner, self.status(directory).await?);
+        let user = self.status(&probe).await?.owner;
+        let status = self.status(directory).await?;
         client.delete_file(&probe).await?;
         ensure!(
             user == status.owner,
@@ -262,7 +265,8 @@ impl RunningHdfs {
         attribute: Attribute,
         wanted: &Attributes,
     ) -> Result<(), ClientError> {
-        let (client, status) = (&self.client, &wanted.status);
+        let client = &self.client;
+        let status = &wanted.status;
         match (attribute, &wanted.quotas) {
             (Attribute::XAttrs, _) => {
                 for xattr in &wanted.xattrs {
@@ -291,7 +295,8 @@ impl RunningHdfs {
 
 impl Attributes {
     fn differences(&self, copy: &Self) -> Vec<Attribute> {
-        let (one, other) = (&self.status, &copy.status);
+        let one = &self.status;
+        let other = &copy.status;
         let has_xattrs = self.xattrs.len() == copy.xattrs.len()
             && self.xattrs.iter().all(|xattr| copy.xattrs.contains(xattr));
         let all = [

@@ -1,5 +1,5 @@
-//! Runs the copy jobs in a private directory, where the files have the names of their sources. A later
-//! run finds the same jobs, and keeps the files that are there.
+//! Runs the copy jobs in a private directory, where the files have the names of their sources. A
+//! later run finds the same jobs, and keeps the files that are there.
 
 use std::collections::HashMap;
 use std::pin::pin;
@@ -46,9 +46,11 @@ pub(super) async fn count_names(
 }
 
 impl Mirror<'_> {
-    /// Copies the missing files of `steps` to their targets. Returns the error messages of `hdfs dfs`.
+    /// Copies the missing files of `steps` to their targets. Returns the error messages of
+    /// `hdfs dfs`.
     pub(super) async fn copy(&self, steps: &[&Step]) -> Result<Vec<String>> {
-        let (hdfs, sources) = (self.files.files, sources(steps));
+        let hdfs = self.files.files;
+        let sources = sources(steps);
         let mut errors = Vec::new();
         if !self.targets.is_empty() {
             hdfs.create_work_directory(&self.directory).await?;
@@ -81,14 +83,17 @@ impl Mirror<'_> {
         format!("{}{below}", self.job_directory(job))
     }
 
-    /// Creates the directory of a job with the policies that determine where blocks are written, and
-    /// creates the placeholders. If a policy is refused, the comparison of attributes names the files.
+    /// Creates the directory of a job with the policies that determine where blocks are written,
+    /// and creates the placeholders. If a policy is refused, the comparison of attributes names the
+    /// files.
     async fn prepare(&self, job: &CopyJob<'_>) -> Result<Vec<String>> {
-        let (hdfs, directory, model) =
-            (self.files.files, self.job_directory(job), &job.files[0].status);
+        let hdfs = self.files.files;
+        let directory = self.job_directory(job);
+        let model = &job.files[0].status;
         let client = &hdfs.client;
         client.create_private_directory(&directory).await?;
-        let (status, mut errors) = (hdfs.status(&directory).await?, Vec::new());
+        let status = hdfs.status(&directory).await?;
+        let mut errors = Vec::new();
         if status.erasure_coding_name() != model.erasure_coding_name() {
             errors.extend(
                 client.set_erasure_coding(&directory, model.erasure_coding_name()).await.err(),

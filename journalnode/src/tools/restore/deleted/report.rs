@@ -13,7 +13,8 @@ use crate::archive::Change;
 use crate::tools::restore::console::{say, size, time_and_age};
 use crate::tools::restore::point::format_ranges;
 
-/// The maximum number of ranges in a suggested option. Beyond that, one range covers all transactions.
+/// The maximum number of ranges in a suggested option. Beyond that, one range covers all
+/// transactions.
 const LISTED_RANGES: usize = 2000;
 
 pub(super) fn print_removal(timeline: u64, Removal { txid, at_ms, change, .. }: &Removal) {
@@ -33,9 +34,8 @@ pub(super) fn txids(operations: &[Removal]) -> String {
 
 /// Asks the operator to choose the accident. `command` is the command line without `--only`.
 pub(super) fn print_candidates(candidates: &[Vec<Removal>], command: &str) {
-    say(
-        "Several commands have removed matching paths, so it is unclear which of them was the accident.",
-    );
+    say("Several commands have removed matching paths, so it is unclear which of them was the \
+         accident.");
     say(
         "Nothing was changed. Choose one of the following commands, or combine their transactions:",
     );
@@ -104,13 +104,15 @@ fn print_step(step: &Step) {
             format!("A snapshot contains {path} ({amount}). It can be copied {place}.")
         }
         Action::Copy => format!(
-            "{path} was moved, but cannot be moved back as it is. It can be copied {place} from {from} or from snapshots ({amount})."
+            "{path} was moved, but cannot be moved back as it is. It can be copied {place} from \
+             {from} or from snapshots ({amount})."
         ),
         Action::CopyParent => {
             format!("The directory {to} has to be created, with the attributes of {from}.")
         }
         Action::CreateParent => format!(
-            "The directory {to} has to be created. Its old attributes are unknown, so only the owner \
+            "The directory {to} has to be created. Its old attributes are unknown, so only the \
+             owner \
              of the recovered files gets access."
         ),
     });
@@ -128,26 +130,28 @@ pub(super) fn print_sources(inventory: &Inventory) {
         sources.filter_map(|one| Some((one.snapshot.as_ref()?, one.is_unchecked))).collect();
     for (snapshot, is_unchecked) in snapshots {
         say(format_args!(
-            "The snapshot {} dates from {}. Files that were open at that time may be truncated. Of later \
+            "The snapshot {} dates from {}. Files that were open at that time may be truncated. \
+             Of later \
              changes to attributes, only those of owners, permissions and ACLs are applied.",
             quote(&snapshot.path()),
             utc(snapshot.created_ms)
         ));
         if is_unchecked {
-            say(
-                "Not checked: which files were written, removed or given other permissions after that time.",
-            );
+            say("Not checked: which files were written, removed or given other permissions after \
+                 that time.");
         }
     }
     print_list(
-        "These files grew after the snapshot. Their beginning comes back, but the rest CANNOT BE RECOVERED:",
+        "These files grew after the snapshot. Their beginning comes back, but the rest CANNOT BE \
+         RECOVERED:",
         inventory.incomplete_files(),
     );
     let has_changed = |item: &Item| {
         !item.is_parent && item.source.as_ref().is_some_and(|one| one.has_later_changes)
     };
     print_list(
-        "These paths were written or given other permissions after the accident, and keep those changes:",
+        "These paths were written or given other permissions after the accident, and keep those \
+         changes:",
         inventory.items.0.iter().filter(|(_, item)| has_changed(item)).map(|(path, _)| path),
     );
     print_list(
@@ -155,7 +159,8 @@ pub(super) fn print_sources(inventory: &Inventory) {
         inventory.newcomers.iter(),
     );
     print_list(
-        "The edit log of Hadoop 2 does not show whether these paths were moved to the logged target or into it. Move them back by hand:",
+        "The edit log of Hadoop 2 does not show whether these paths were moved to the logged \
+         target or into it. Move them back by hand:",
         inventory.unclear_moves.iter(),
     );
 }
@@ -189,9 +194,8 @@ pub(super) fn print_no_match(text: &str, pattern: &Pattern, has_gaps: bool, has_
 /// Names the paths for which no source was found. `is_certain` means that the search saw every
 /// later operation and every snapshot.
 pub(super) fn print_losses(inventory: &Inventory, is_certain: bool) {
-    say(
-        "Neither the trash nor a snapshot has these paths as they were, so they CANNOT BE RECOVERED while HDFS runs:",
-    );
+    say("Neither the trash nor a snapshot has these paths as they were, so they CANNOT BE \
+         RECOVERED while HDFS runs:");
     for (path, item) in inventory.losses() {
         let doubt = match &item.remains {
             Some(file) => format!(" (some of its data may be in {})", quote(file)),
@@ -211,9 +215,8 @@ pub(super) fn print_losses(inventory: &Inventory, is_certain: bool) {
 pub(super) fn print_restore(operations: &[Removal], restore: &str) {
     let Some(first) = operations.first() else { return };
     say("DataNodes delete blocks a few seconds after a deletion, unless a snapshot references the");
-    say(
-        "blocks or the NameNodes are stopped first. If the blocks are gone, a restore recovers only",
-    );
+    say("blocks or the NameNodes are stopped first. If the blocks are gone, a restore recovers \
+         only");
     say("names and attributes. HDFS is unavailable during a restore. To see its effect, run:");
     if operations.iter().all(|operation| matches!(operation.change, Change::Deleted(_))) {
         let without = txids(operations);

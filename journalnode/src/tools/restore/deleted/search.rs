@@ -39,13 +39,16 @@ pub(super) async fn search<'a>(
     only: &[RangeInclusive<TxId>],
     is_exhaustive: bool,
 ) -> Result<(Option<(EditReader<'a>, Choice)>, bool)> {
-    let (mut chosen, mut has_gaps, mut has_stopped) = (None, false, false);
+    let mut chosen = None;
+    let mut has_gaps = false;
+    let mut has_stopped = false;
     for edits in restorer.edit_readers() {
         if chosen.is_some() && !is_exhaustive {
             has_stopped = true;
             break;
         }
-        let (mut search, mut printed) = (Search::new(pattern, only), 0);
+        let mut search = Search::new(pattern, only);
+        let mut printed = 0;
         let mut print = |search: &Search<'_>| {
             let new = &search.found()[printed..];
             new.iter()

@@ -1,5 +1,6 @@
-//! Builds copies in a private directory, and renames each copy into place once it equals its source.
-//! Users therefore never see a partial copy, and a later run continues with the files that are there.
+//! Builds copies in a private directory, and renames each copy into place once it equals its
+//! source. Users therefore never see a partial copy, and a later run continues with the files that
+//! are there.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -46,8 +47,8 @@ pub(super) fn digest(path: &str) -> String {
     hex::encode(&Md5::digest(path)[..6])
 }
 
-/// Returns the directory in which the copy of a step is prepared. It is next to the target, so that the
-/// copy inherits the same policies. Steps that come from one directory share it.
+/// Returns the directory in which the copy of a step is prepared. It is next to the target, so that
+/// the copy inherits the same policies. Steps that come from one directory share it.
 pub(super) fn staging_directory(step: &Step) -> String {
     format!("{}/{STAGING_PREFIX}{}", split_path(&step.to).0, digest(split_path(&step.from).0))
 }
@@ -88,7 +89,8 @@ impl<'a> Staging<'a> {
         let staged = self.remove_leftovers().await?;
         self.create_directories(&staged).await?;
         let errors = self.copy_files(&staged).await?;
-        let (staged, mut problems) = (self.remove_leftovers().await?, Problems::new());
+        let staged = self.remove_leftovers().await?;
+        let mut problems = Problems::new();
         for item in self.items.iter().filter(|item| !staged.contains_key(&item.copy)) {
             self.note(&mut problems, item, "cannot copy the content");
         }
@@ -202,9 +204,11 @@ impl<'a> Staging<'a> {
         )
     }
 
-    /// Removes the empty staging directories, and names the others, including those of other attempts.
+    /// Removes the empty staging directories, and names the others, including those of other
+    /// attempts.
     async fn clean_up(&self) -> Result<()> {
-        let (client, mirror) = (&self.hdfs.client, mirror_directory(self.steps));
+        let client = &self.hdfs.client;
+        let mirror = mirror_directory(self.steps);
         let remove_if_empty =
             async |directory: &String| match client.list(directory, "").await?.is_empty() {
                 true => Ok(client.delete_file(directory).await?),

@@ -76,7 +76,11 @@ impl PendingRestore {
             content => content.with_context(|| format!("cannot read {}", path.display()))?,
         };
         serde_json::from_slice(&content).map(Some).with_context(|| {
-            format!("the record of an interrupted restore is damaged. To start a new restore, delete {}", path.display())
+            format!(
+                "the record of an interrupted restore is damaged. To start a new restore, \
+                delete {}",
+                path.display()
+            )
         })
     }
 

@@ -221,7 +221,8 @@ fn survival(situation: &Situation<'_>, namenodes: &Margin) -> String {
     let servers = list(&weakest, "or");
     let mut sentence = format!("HDFS can tolerate the loss of {number} more {servers}.");
     if situation.ns.has_manual_failover() {
-        sentence += " Failover is manual: if the active NameNode fails, HDFS is down until you make \
+        sentence += " Failover is manual: if the active NameNode fails, HDFS is down until you \
+            make \
                      a standby active.";
     }
     match situation.is_complete {

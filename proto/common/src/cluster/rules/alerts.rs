@@ -54,7 +54,8 @@ fn provoke(alert: &str, ns: &mut NameserviceInfo) {
             ns.journal.archive = Some(Archive { at_ms: now_ms, ..Archive::default() });
             ns.journal.snapshot_failure = Some(SNAPSHOT_FAILURE.into());
         }
-        // The alert also covers standbys. The verdict does not, because it is about the next failure.
+        // The alert also covers standbys. The verdict does not, because it is about the next
+        // failure.
         "HdfsFencingWouldFail" => ns.namenodes[0].fencing[0].ok = Some(false),
         "HdfsNoSpareServer" => ns.namenodes.truncate(1),
         "HdfsNeedsAttention" => {
@@ -96,8 +97,8 @@ fn rules_and_alerts_have_the_same_thresholds() {
     }
 }
 
-/// The inputs that only the tools poll, each with the file whose rule reads it. These rules raise no
-/// alert, because listing all segments at every scrape would load Hadoop's JournalNodes.
+/// The inputs that only the tools poll, each with the file whose rule reads it. These rules raise
+/// no alert, because listing all segments at every scrape would load Hadoop's JournalNodes.
 const RULES_WITHOUT_ALERT: [&str; 5] = [
     "edit_log.rs: .first_txid(",
     "edit_log.rs: gap()",
@@ -125,10 +126,8 @@ fn every_rule_raises_an_alert() {
         // The subdirectories contain tests and the wording of commands, but no rules.
         .filter(|entry| entry.path().is_file())
     {
-        let (name, text) = (
-            file.file_name().into_string().unwrap(),
-            std::fs::read_to_string(file.path()).unwrap(),
-        );
+        let name = file.file_name().into_string().unwrap();
+        let text = std::fs::read_to_string(file.path()).unwrap();
         let inputs =
             [".details", ".first_txid(", "gap()"].into_iter().filter(|input| text.contains(input));
         found

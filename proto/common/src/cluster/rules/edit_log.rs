@@ -34,7 +34,8 @@ pub(super) fn empty_majority(situation: &Situation<'_>) -> Vec<Step> {
         docs/recovery.md. Never format a NameNode that has data.";
     steps.push(advice(lost));
     if are_all_empty {
-        let convert = "If you are converting a single NameNode to HA, stop that NameNode, and create the \
+        let convert = "If you are converting a single NameNode to HA, stop that NameNode, and \
+            create the \
             journal from its edits:";
         let command = "hdfs namenode -initializeSharedEdits -nonInteractive";
         steps.push(step(convert, command, Some("that NameNode's host")));
@@ -46,7 +47,8 @@ pub(super) fn empty_majority(situation: &Situation<'_>) -> Vec<Step> {
 pub(super) fn gap(situation: &Situation<'_>) -> Option<Step> {
     let (first, last) = situation.ns.needed_gap()?.into_inner();
     Some(advice(format!(
-        "Transactions {first} to {last} are missing on every JournalNode. A NameNode that needs them \
+        "Transactions {first} to {last} are missing on every JournalNode. A NameNode that needs \
+         them \
          cannot start or catch up. Follow \"Fill a gap in the journal\" in docs/recovery.md."
     )))
 }
@@ -73,7 +75,8 @@ pub(super) fn diverged(situation: &Situation<'_>, node: &NameNodeInfo) -> Option
         && namespace::foreign(situation, node).is_none();
     if node.is_stopped() && is_image_ahead {
         return Some(advice(format!(
-            "Do not start {id}, because its fsimage has transactions that the journal lacks. It may \
+            "Do not start {id}, because its fsimage has transactions that the journal lacks. It \
+             may \
              have missed a rollback. Follow \"Repair a diverged standby\" in docs/hdfs-upgrade.md."
         )));
     }
@@ -116,7 +119,8 @@ pub(super) fn overrule_without_active(situation: &Situation<'_>, opinion: Opinio
 }
 
 pub(super) fn checkpoint(situation: &Situation<'_>, active: &NameNodeInfo) -> Option<Step> {
-    let (id, progress) = (brief(&active.id), active.known_progress());
+    let id = brief(&active.id);
+    let progress = active.known_progress();
     let age_ms = progress.checkpoint_ms.map_or(0, |at| situation.cluster.at_ms.saturating_sub(at));
     let symptom = match progress.txns_since_checkpoint {
         _ if age_ms > OLD_CHECKPOINT_HOURS * 3_600_000 + CHECKPOINT_MARGIN_MS => {
@@ -128,7 +132,8 @@ pub(super) fn checkpoint(situation: &Situation<'_>, active: &NameNodeInfo) -> Op
         _ => return None,
     };
     Some(advice(format!(
-        "{symptom}. The edit log keeps growing, and so does the time that a NameNode needs to start. \
+        "{symptom}. The edit log keeps growing, and so does the time that a NameNode needs to \
+         start. \
          Search the standby NameNode's log for StandbyCheckpointer."
     )))
 }

@@ -25,7 +25,8 @@ pub(super) fn fault(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Ho
 }
 
 fn storage(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<HostFault> {
-    let (id, faults) = (brief(&node.id), &node.controller.host_faults);
+    let id = brief(&node.id);
+    let faults = &node.controller.host_faults;
     if faults.lacks_namespace {
         let why = format!("the controller for {id} finds no namespace in dfs.namenode.name.dir");
         let remedy = "Check that the disk is mounted. If the directory is lost, copy the namespace \
@@ -44,7 +45,8 @@ fn storage(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<HostFault> 
     Some(HostFault::new(node, why, MAKE_WRITABLE, "dmesg"))
 }
 
-const MAKE_WRITABLE: &str = "Make the directory writable for the NameNode's user. If its file system \
+const MAKE_WRITABLE: &str = "Make the directory writable for the NameNode's user. If its file \
+    system \
                              has become read-only, the kernel log gives the reason";
 
 /// Compares the running processes, because the site files may have been corrected since.
@@ -71,7 +73,8 @@ fn settings(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<HostFault>
 }
 
 fn journal(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<HostFault> {
-    let (id, faults) = (brief(&node.id), &node.controller.host_faults);
+    let id = brief(&node.id);
+    let faults = &node.controller.host_faults;
     let journal = &situation.ns.journal;
     let network = |why| {
         let remedy = "Check DNS and the firewalls between that host and the JournalNodes";
@@ -111,7 +114,8 @@ fn journal(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<HostFault> 
 }
 
 fn election(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<HostFault> {
-    let (id, faults) = (brief(&node.id), &node.controller.host_faults);
+    let id = brief(&node.id);
+    let faults = &node.controller.host_faults;
     let election = situation.election()?;
     if faults.lacks_zookeeper {
         let servers = &situation.cluster.zookeeper.servers;
@@ -134,7 +138,8 @@ fn election(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<HostFault>
 
 /// Returns the step for a fault that leaves a takeover possible, but slow or fragile.
 pub(super) fn weakness(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
-    let (id, faults) = (brief(&node.id), &node.controller.host_faults);
+    let id = brief(&node.id);
+    let faults = &node.controller.host_faults;
     let at = Some(host(&node.address));
     if faults.is_disk_silent {
         let text = format!("The disk of {id} is not responding. Check the kernel log:");
@@ -148,7 +153,8 @@ pub(super) fn weakness(situation: &Situation<'_>, node: &NameNodeInfo) -> Option
     if node.has_replaced_directory() {
         return Some(advice(format!(
             "The directory in dfs.namenode.name.dir of {id} has another namespace than the running \
-             NameNode, so {id} could not restart. Check that the right disk is mounted, and that the \
+             NameNode, so {id} could not restart. Check that the right disk is mounted, and that \
+             the \
              controller and the NameNode use the same site files."
         )));
     }

@@ -47,8 +47,8 @@ pub(super) fn of_journalnodes(ns: &NameserviceInfo) -> Margin {
 
 /// Marks a margin as unknown because this user is not allowed to read the state of every server.
 fn unchecked(margin: Margin) -> Margin {
-    let (summary, detail) =
-        (summary(None).into(), "this user is not allowed to check all servers".into());
+    let summary = summary(None).into();
+    let detail = "this user is not allowed to check all servers".into();
     Margin { spare: None, summary, detail, ..margin }
 }
 

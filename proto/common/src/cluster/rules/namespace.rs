@@ -107,7 +107,8 @@ fn copy(situation: &Situation<'_>, node: &NameNodeInfo, why: String) -> HostFaul
     HostFault { why, step, replaces_start: true }
 }
 
-/// Returns a command line that stops a NameNode if it runs, runs `command`, and starts the NameNode.
+/// Returns a command line that stops a NameNode if it runs, runs `command`, and starts the
+/// NameNode.
 pub(super) fn while_stopped(
     situation: &Situation<'_>,
     node: &NameNodeInfo,

@@ -130,7 +130,8 @@ fn usual(failovers: &[Failover]) -> String {
         .collect();
     match (took.iter().min(), took.iter().max()) {
         (Some(least), Some(most)) if took.len() > 1 => {
-            let (least, most) = (seconds(*least), seconds(*most));
+            let least = seconds(*least);
+            let most = seconds(*most);
             format!(
                 "Wait for the failover to complete. The last {} failovers took between {least} \
                  and {most}.",
@@ -162,7 +163,8 @@ fn outlook(situation: &Situation<'_>, holder: &str) -> String {
                 .to_owned()
         }
         Some(limit_ms) if holder.is_hidden() => format!(
-            " If the NameNode stops responding to its controller for {} s, a standby will take over.",
+            " If the NameNode stops responding to its controller for {} s, a standby will take \
+             over.",
             limit_ms.div_ceil(1000)
         ),
         Some(limit_ms) => format!(
@@ -270,12 +272,13 @@ fn manual_transition(situation: &Situation<'_>) -> Option<Step> {
     (ns.has_manual_failover() && has_quorum).then(|| step(text, command, None))
 }
 
-/// Returns the step for a ZKFC of Hadoop that has held the lock for too long without a promotion. Its
-/// sshfence can hang forever.
+/// Returns the step for a ZKFC of Hadoop that has held the lock for too long without a promotion.
+/// Its sshfence can hang forever.
 fn hung_hadoop_controller(situation: &Situation<'_>) -> Option<Step> {
     let holder = situation.ns.namenode(situation.holder()?)?;
     let text = format!(
-        "Hadoop's ZKFC for {} holds the lock, but has not promoted its NameNode. If its log shows no \
+        "Hadoop's ZKFC for {} holds the lock, but has not promoted its NameNode. If its log \
+         shows no \
          progress, restart it:",
         brief(&holder.id)
     );
@@ -288,7 +291,8 @@ fn hung_hadoop_controller(situation: &Situation<'_>) -> Option<Step> {
 /// `confirm-fenced` is suggested only if the old active NameNode is unresponsive, and only after a
 /// step that ensures it is down.
 fn stuck(situation: &Situation<'_>, old: &str, run: &OngoingFailover) -> (String, Vec<Step>) {
-    let (name, next) = (brief(old), namenode(&run.to));
+    let name = brief(old);
+    let next = namenode(&run.to);
     let sentence = format!(
         "{} is waiting to take over because {name} may still be running and cannot be fenced.",
         brief(next)

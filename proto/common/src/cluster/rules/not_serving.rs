@@ -72,7 +72,8 @@ fn stalled(
     stall: Stall,
     usual: Opinion,
 ) -> Opinion {
-    let (id, at) = (brief(&active.id), Some(host(&active.address)));
+    let id = brief(&active.id);
+    let at = Some(host(&active.address));
     let duration = span(Duration::from_millis(stall.duration_ms));
     let (sign, check) = match stall.sign {
         StallSign::NoReply => (
@@ -116,7 +117,8 @@ fn stalled(
 /// NameNode that has not joined the restore cannot load its namespace.
 fn unfinished_restore(situation: &Situation<'_>, active: &NameNodeInfo, usual: Opinion) -> Opinion {
     let restored_txid = active.known_progress().last_txid;
-    let (namenodes, journal) = (situation.ns.namenodes.iter(), situation.option("--journal "));
+    let namenodes = situation.ns.namenodes.iter();
+    let journal = situation.option("--journal ");
     let mut steps: Vec<_> =
         namenodes.filter_map(|node| join_step(node, restored_txid, &journal)).collect();
     let finish = "Verify the restored files, then finish the restore, which allows the DataNodes \

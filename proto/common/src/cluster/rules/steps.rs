@@ -96,11 +96,13 @@ fn backup(situation: &Situation<'_>) -> Option<Step> {
     let old = span(Duration::from_millis(old_ms));
     let why = archive.error.as_deref().unwrap_or("the archiver has stopped reporting");
     let text = format!(
-        "The backup was last up to date {old} ago: {}. Run the archiver once to find the fault, and \
+        "The backup was last up to date {old} ago: {}. Run the archiver once to find the fault, \
+         and \
          then restart its service:",
         why.trim_end_matches('.')
     );
-    let (place, journal) = (quote(&archive.place), situation.option("--journal "));
+    let place = quote(&archive.place);
+    let journal = situation.option("--journal ");
     Some(step(text, format!("journalnode archive --to {place} --once{journal}"), None))
 }
 
@@ -135,9 +137,11 @@ fn excluded(situation: &Situation<'_>, active: &NameNodeInfo, names: &[String]) 
     let journal = &situation.ns.journal;
     if journal.has_lost_writer_quorum() {
         let text = format!(
-            "Too many JournalNodes are excluded or empty, so the next write, edit log roll or graceful \
+            "Too many JournalNodes are excluded or empty, so the next write, edit log roll or \
+             graceful \
              failover will abort {}. Only a new active NameNode can use those nodes again. If \
-             nothing has changed after 30 seconds, make sure that a majority of the JournalNodes is \
+             nothing has changed after 30 seconds, make sure that a majority of the JournalNodes \
+             is \
              running, and restart this NameNode, which also ends a manual safe mode:",
             brief(&active.id)
         );
@@ -164,7 +168,8 @@ fn excluded(situation: &Situation<'_>, active: &NameNodeInfo, names: &[String]) 
     let roll = (!others.is_empty() && has_quorum).then(|| {
         let text = format!(
             "The active NameNode has excluded {} from writes until the next segment. If \
-             `journalnode ok-to-stop` succeeds for an excluded node, the other nodes form a quorum. \
+             `journalnode ok-to-stop` succeeds for an excluded node, the other nodes form a \
+             quorum. \
              Then start a new segment as the HDFS superuser:",
             list(&others, "and")
         );
@@ -242,7 +247,8 @@ fn unresponsive_journalnode(situation: &Situation<'_>, node: &JournalNodeInfo, n
         namenode.controller.host_faults.result_for(&node.address) == Some(AccessResult::Works)
     };
     if let Some(witness) = situation.ns.namenodes.iter().find(reaches) {
-        let (witness, by) = (brief(&witness.id), brief(&situation.cluster.by));
+        let witness = brief(&witness.id);
+        let by = brief(&situation.cluster.by);
         return advice(format!(
             "{name} responds to the host of {witness}, but not to {by}. Check that no firewall \
              blocks {}.",
@@ -339,7 +345,8 @@ fn election(situation: &Situation<'_>) -> Vec<Step> {
     });
     let pause = election.paused.as_ref().map(|pause| {
         let why = if pause.why.is_empty() { String::new() } else { format!(" ({})", pause.why) };
-        let (by, at) = (brief(&pause.by), utc(pause.at_ms));
+        let by = brief(&pause.by);
+        let at = utc(pause.at_ms);
         let text =
             format!("{by} paused automatic failover at {at}{why}. To resume automatic failover:");
         step(text, format!("{RESUME_COMMAND}{}", situation.option("--nameservice ")), None)
@@ -404,7 +411,8 @@ fn start_namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Step {
 }
 
 fn start_controller(situation: &Situation<'_>, node: &NameNodeInfo) -> Step {
-    let (id, at) = (brief(&node.id), Some(host(&node.address)));
+    let id = brief(&node.id);
+    let at = Some(host(&node.address));
     // If the controller has never responded, infer its implementation from the other controllers.
     let others = situation.ns.namenodes.iter();
     let mut controllers = [node].into_iter().chain(others).map(|node| &node.controller);
@@ -417,7 +425,8 @@ fn start_controller(situation: &Situation<'_>, node: &NameNodeInfo) -> Step {
             false => "is unreachable",
         };
         let text = format!(
-            "The failover controller for {id} {state}. Planned failovers need {port}, so check that \
+            "The failover controller for {id} {state}. Planned failovers need {port}, so check \
+             that \
              no firewall blocks it. Check whether the controller is running:"
         );
         return step(text, "pgrep -af zkfc", at);
@@ -435,7 +444,8 @@ fn start_controller(situation: &Situation<'_>, node: &NameNodeInfo) -> Step {
 
 /// Returns the step for the first problem of a NameNode or its controller.
 fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
-    let (id, at) = (brief(&node.id), Some(host(&node.address)));
+    let id = brief(&node.id);
+    let at = Some(host(&node.address));
     if node.role.as_ref().is_err_and(|error| error.is_fault()) {
         return hidden(situation, node).or_else(|| Some(start_namenode(situation, node)));
     }
@@ -473,7 +483,8 @@ pub(super) fn leave_safe_mode(
     node: &NameNodeInfo,
     safe_mode: &SafeMode,
 ) -> Step {
-    let (id, at) = (brief(&node.id), Some(host(&node.address)));
+    let id = brief(&node.id);
+    let at = Some(host(&node.address));
     match safe_mode.cause {
         SafeModeCause::Manual => {
             let text = format!(
@@ -509,8 +520,8 @@ pub(super) fn leave_safe_mode(
     }
 }
 
-/// Returns the command that ends a NameNode's safe mode. Unless it names the NameNode, `dfsadmin` fails
-/// at the first NameNode that is down, and also ends a safe mode that has a different cause.
+/// Returns the command that ends a NameNode's safe mode. Unless it names the NameNode, `dfsadmin`
+/// fails at the first NameNode that is down, and also ends a safe mode that has a different cause.
 fn leave_command(situation: &Situation<'_>, node: &NameNodeInfo) -> String {
     let cause = |node: &NameNodeInfo| node.known_safe_mode().map(|safe_mode| safe_mode.cause);
     let is_alike = |other: &NameNodeInfo| {
@@ -540,7 +551,8 @@ fn outdated_controller(node: &NameNodeInfo) -> Option<Step> {
             key.starts_with(HA_ZOOKEEPER_QUORUM) || key.starts_with("ha.zookeeper.parent")
         }) {
             true => advice(format!(
-                "{text} Controllers that use different ensembles or znodes can cause split-brain, so follow \
+                "{text} Controllers that use different ensembles or znodes can cause \
+                 split-brain, so follow \
              \"Change the ZooKeeper servers\" in docs/reconfiguration.md."
             )),
             false => step(
@@ -566,7 +578,8 @@ pub(super) fn fencing_tests(situation: &Situation<'_>, active: &NameNodeInfo) ->
         }
         let mut tests = active.fencing.iter().filter(|test| test.by == standby.id);
         tests.find_map(|test| remedy(situation, test)).or_else(|| {
-            let (id, active_id) = (brief(&standby.id), brief(&active.id));
+            let id = brief(&standby.id);
+            let active_id = brief(&active.id);
             let text = match obstacle.is_known {
                 true => format!("{}. To find the cause, test fencing:", obstacle.why),
                 false => format!("Test whether {id} can fence {active_id}:"),

@@ -35,7 +35,8 @@ pub(super) fn of_namenodes(
     active: &NameNodeInfo,
 ) -> (Margin, Vec<Obstacle>) {
     let others = situation.ns.namenodes.iter().filter(|other| may_stand_by(other, active));
-    let (mut ready, mut obstacles) = (Vec::new(), Vec::new());
+    let mut ready = Vec::new();
+    let mut obstacles = Vec::new();
     for other in others {
         match nameservice_obstacle(situation).or_else(|| obstacle(situation, active, other)) {
             Some(obstacle) => obstacles.push(obstacle),
@@ -121,7 +122,8 @@ pub(super) fn own_obstacle(situation: &Situation<'_>, node: &NameNodeInfo) -> Op
 }
 
 fn unfinished_host_check(node: &NameNodeInfo) -> Option<Obstacle> {
-    let (id, faults) = (brief(&node.id), &node.controller.host_faults);
+    let id = brief(&node.id);
+    let faults = &node.controller.host_faults;
     if faults.is_disk_silent {
         return Some(Obstacle::missing(format!("the disk of {id} is not responding")));
     }
@@ -251,7 +253,8 @@ pub(super) fn fencing(
     active: &NameNodeInfo,
     other: &NameNodeInfo,
 ) -> Option<Obstacle> {
-    let (id, active_id) = (brief(&other.id), brief(&active.id));
+    let id = brief(&other.id);
+    let active_id = brief(&active.id);
     let tests = active.fencing.iter().filter(|test| test.by == other.id);
     let Some(test) = tests.max_by_key(|test| test.tested_ms) else {
         let untested =

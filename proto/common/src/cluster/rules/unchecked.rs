@@ -115,7 +115,8 @@ fn hosts(ns: &NameserviceInfo) -> Option<String> {
     let standby = ns.namenodes.iter().find(|node| node.is(NameNodeState::Standby))?;
     ns.has_manual_failover().then(|| {
         format!(
-            "Whether the host of {} can reach the JournalNodes. To check that, run this command on {} too.",
+            "Whether the host of {} can reach the JournalNodes. To check that, run this command \
+             on {} too.",
             brief(&standby.id),
             brief(host(&standby.address))
         )

@@ -131,7 +131,8 @@ const SEEDS: usize = 2_000;
 #[test]
 fn no_state_panics_or_is_ok_without_an_active_namenode() {
     let states = STATES.map(without_hours);
-    let (mut read, mut well) = (0, 0);
+    let mut read = 0;
+    let mut well = 0;
     for seed in 0..SEEDS {
         let mut rng = StdRng::seed_from_u64(seed as u64);
         let mut state = states.choose(&mut rng).unwrap().clone();

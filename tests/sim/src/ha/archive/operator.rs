@@ -221,7 +221,7 @@ impl Operator<'_> {
         let counts_all_steps = percent(15);
         let process =
             kernel::start(namenode_host(Role::ALL[host]), "restore".to_owned(), async move {
-                let mut tool = pin!(restore((&conf, host), bucket, &arguments, starts_generation));
+                let mut tool = pin!(restore(&conf, host, bucket, &arguments, starts_generation));
                 let result = poll_fn(|context| {
                     if may_be_killed && (counts_all_steps || record.exists()) {
                         let Some(fewer) = steps.checked_sub(1) else { return Poll::Ready(None) };

@@ -104,7 +104,8 @@ fn check_breadcrumb(run: Run<'_>, verdict: &mut Verdict) {
     }
 }
 
-/// Whether the host of `silent` neither accepts nor refuses connections from the host of `observer`.
+/// Whether the host of `silent` neither accepts nor refuses connections from the host of
+/// `observer`.
 pub(super) fn is_silent_host(run: Run<'_>, sample: &Sample, observer: Role, silent: Role) -> bool {
     let rejects = |fault| matches!(fault, Fault::Partitioned(_, _, Packets::Rejected));
     !sample.host(observer).reaches_host[silent as usize]
@@ -125,8 +126,8 @@ impl Action<'_> {
         since.is_some_and(|since| self.run.record.holds_in(since..self.at, holds))
     }
 
-    /// Like [`Self::has_held`], including the sample after the step. The condition may otherwise have
-    /// ended between the last sample and the step.
+    /// Like [`Self::has_held`], including the sample after the step. The condition may otherwise
+    /// have ended between the last sample and the step.
     fn still_holds(self, length: u64, holds: impl Fn(&Sample) -> bool) -> bool {
         Self { at: self.at + SAMPLE_INTERVAL, ..self }.has_held(length, holds)
     }
@@ -178,7 +179,8 @@ impl Action<'_> {
         let lacks_lock =
             |it: &Sample| it.host(killer).reaches_zookeeper && it.lock_holder != Some(killer);
         let lacks_quorum = |it: &Sample| !it.host(killer).reaches_journal;
-        // A partition delays the news of a lost lock, and separates the login from the quorum check.
+        // A partition delays the news of a lost lock, and separates the login from the quorum
+        // check.
         let is_partition = |fault| matches!(fault, Fault::Partitioned(..) | Fault::Journal(_));
         let is_informed = !self.run.recent_faults(self.at, 30).any(is_partition);
         let locked_at = self.run.record.last(Event::Controller(killer, LockCreated), self.at);

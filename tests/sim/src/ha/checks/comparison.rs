@@ -1,8 +1,8 @@
 //! Compares a run of `zkfc-rs` with runs of the reference.
 //!
-//! Both implementations have races, so the comparison counts how often each suffers a harm under the
-//! same orders of tasks. The reference also runs the [variants](super::variants) of the schedule that
-//! take away its luck.
+//! Both implementations have races, so the comparison counts how often each suffers a harm under
+//! the same orders of tasks. The reference also runs the [variants](super::variants) of the
+//! schedule that take away its luck.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -166,8 +166,8 @@ pub(super) fn check(first: Run<'_>, order: u64, verdict: &mut Verdict) {
     verdict.require(property, tally.is_comparable() || is_bad_luck, detail);
 }
 
-/// Returns the worst harm to the reference under one order of tasks. Once that harm `is_enough`, the
-/// remaining variants are skipped.
+/// Returns the worst harm to the reference under one order of tasks. Once that harm `is_enough`,
+/// the remaining variants are skipped.
 fn harm_to_reference(plan: &RunPlan, shipped: &Record, is_enough: impl Fn(Harm) -> bool) -> Harm {
     let reference = run(plan);
     let mut worst = Harm::of(&reference, ALWAYS, None);

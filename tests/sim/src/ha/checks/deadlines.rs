@@ -108,7 +108,8 @@ impl Takeover<'_> {
             && let Some(at) = last(Event::FencingConfirmed(old))
             && self.can_use_confirmation(at..sample.at)
             // A confirmation is used after the first attempt, which may wait for SSH's timeout.
-            && (at + seconds(15) <= sample.at || sample.host(self.candidate).reaches_host[old as usize])
+            && (at + seconds(15) <= sample.at
+                || sample.host(self.candidate).reaches_host[old as usize])
             && self
                 .run
                 .record
@@ -146,8 +147,8 @@ impl Takeover<'_> {
         }
     }
 
-    /// Whether no controller can have claimed a confirmation, which is used only once, and have lost
-    /// its session or its process before it wrote the breadcrumb.
+    /// Whether no controller can have claimed a confirmation, which is used only once, and have
+    /// lost its session or its process before it wrote the breadcrumb.
     fn can_use_confirmation(&self, period: Range<Duration>) -> bool {
         let is_undisturbed = |role: Role| {
             let locked_at = self.run.record.last(Event::Controller(role, LockCreated), period.end);
@@ -162,7 +163,8 @@ impl Takeover<'_> {
         Role::ALL.into_iter().filter(|role| Some(*role) != old).all(is_undisturbed)
     }
 
-    /// Whether a NameNode had a lease when it stopped responding, and nothing else has failed since.
+    /// Whether a NameNode had a lease when it stopped responding, and nothing else has failed
+    /// since.
     fn has_hung_with_lease(&self, now: &Sample, old: Role) -> bool {
         let earlier = self.run.record.samples_in(Duration::ZERO..now.at);
         let healthy = earlier.iter().rfind(|it| it.host(old).health == Health::Healthy);
@@ -211,7 +213,8 @@ impl Takeover<'_> {
             && hosts().all(|host| host.is_candidate() && host.supports_leases)
             && outage() < MAX_ZOOKEEPER_OUTAGE
             && !self.was_disturbed(lease, at)
-            // The watchdog withdraws the lease if the controller hangs during the shutdown of its host.
+            // The watchdog withdraws the lease if the controller hangs during the shutdown of its
+            // host.
             && !since.iter().any(|it| self.hangs_in_shutdown(it, lease.holder))
             && !since.iter().any(survives_shutdown)
             && record.last(Event::PauseRequested, at) < Some(lease.period.start)
@@ -227,7 +230,8 @@ impl Takeover<'_> {
     }
 
     /// Whether a later fault has hit a standby's session, or has delayed the lock until the lease
-    /// record looked too old. The controller then waits for a fencing method, as Hadoop's ZKFC does.
+    /// record looked too old. The controller then waits for a fencing method, as Hadoop's ZKFC
+    /// does.
     fn was_disturbed(&self, lease: &BindingLease, at: Duration) -> bool {
         use Fault::*;
         let begun = lease.period.start;

@@ -104,8 +104,9 @@ fn has_lost_watchdog(run: Run<'_>, role: Role, at: Duration) -> bool {
     })
 }
 
-/// Whether a controller may still wait because its NameNode has failed and recovered more than three
-/// times, with no other lock holder in between. The wait starts at 5 s, and doubles each time.
+/// Whether a controller may still wait because its NameNode has failed and recovered more than
+/// three times, with no other lock holder in between. The wait starts at 5 s, and doubles each
+/// time.
 pub(super) fn is_flapping(run: Run<'_>, role: Role, at: Duration) -> bool {
     let failures = [Fault::NameNodeDown(role), Fault::NameNodeUnhealthy(role)];
     if run.faults_in(Duration::ZERO..at).filter(|fault| failures.contains(fault)).count() <= 3 {
@@ -232,9 +233,9 @@ fn was_active(run: Run<'_>, role: Role, at: Duration) -> bool {
     })
 }
 
-/// Whether a hung NameNode had the whole timeout of the graceful step, in an attempt that began while
-/// the lock of a stopped standby would still have existed with Hadoop's ZKFC, or that
-/// a stop would have interrupted during the slower SSH login of Hadoop's ZKFC.
+/// Whether a hung NameNode had the whole timeout of the graceful step, in an attempt that began
+/// while the lock of a stopped standby would still have existed with Hadoop's ZKFC, or that a stop
+/// would have interrupted during the slower SSH login of Hadoop's ZKFC.
 fn is_early_retry(run: Run<'_>, role: Role, at: Duration) -> bool {
     let is_hung = |it: &Sample| matches!(it.host(role).health, Health::Hung | Health::Stopped);
     let recently =
@@ -379,9 +380,9 @@ fn has_lost_release(run: Run<'_>, sample: &Sample) -> bool {
     sample.service(holder) == Service::Down && recent.windows(2).any(has_exited)
 }
 
-/// Whether the last candidate has failed within two seconds after the JournalNodes returned, so that
-/// its controller had no time to take over. Hadoop's ZKFC promotes without a quorum, and the NameNode
-/// survives that if the JournalNodes return within ten seconds.
+/// Whether the last candidate has failed within two seconds after the JournalNodes returned, so
+/// that its controller had no time to take over. Hadoop's ZKFC promotes without a quorum, and the
+/// NameNode survives that if the JournalNodes return within ten seconds.
 fn has_missed_quorum(run: Run<'_>, sample: &Sample) -> bool {
     let outage = run.record.samples_in(served_at(run, sample)..sample.at + SAMPLE_INTERVAL);
     let is_waiting = |host: &HostState| host.is_candidate() && !host.reaches_journal;
@@ -398,8 +399,8 @@ fn has_missed_quorum(run: Run<'_>, sample: &Sample) -> bool {
 fn is_interrupted(run: Run<'_>, sample: &Sample) -> bool {
     let served_at = served_at(run, sample);
     let is_stuck = !sample.hosts.iter().any(HostState::can_become_active);
-    // The other controllers have ceded, or wait for a session to expire. The failover began with the
-    // accepted event, or when a controller took the lock.
+    // The other controllers have ceded, or wait for a session to expire. The failover began with
+    // the accepted event, or when a controller took the lock.
     let is_recovering = |accepted_at: Duration| {
         let mut locked = run.record.times(|it| matches!(it, Event::Controller(_, LockCreated)));
         let since = locked

@@ -68,7 +68,8 @@ pub(super) fn must_have_lease(run: Run<'_>, holder: Role, at: Duration) -> bool 
         .record
         .times(is_new_session)
         .any(|opened| (opened + expiry / 2..opened + expiry + seconds(7)).contains(&at));
-    // A reactivation writes a new breadcrumb, and the lease record follows a few milliseconds later.
+    // A reactivation writes a new breadcrumb, and the lease record follows a few milliseconds
+    // later.
     let reactivated_at = run.record.last(Event::Controller(holder, PromotionDecided), at);
     (holder == Role::Active || !before.is_empty())
         && reactivated_at.is_none_or(|time| time + SAMPLE_INTERVAL * 2 < at)
@@ -102,7 +103,10 @@ fn check_expiry(run: Run<'_>, lease: &BindingLease, verdict: &mut Verdict) {
         if run.record.recent_samples(sample.at, limit).iter().all(is_isolated)
             && !run.faults_in(lease.period.start..sample.at).any(|fault| obstacles.contains(&fault))
             // The host can reach one JournalNode after another within a single poll.
-            && run.recent_faults(sample.at, limit).filter(|it| matches!(it, Fault::Journal(IsolatedWithActive(_)))).count() < 2
+            && run.recent_faults(sample.at, limit)
+                .filter(|it| matches!(it, Fault::Journal(IsolatedWithActive(_))))
+                .count()
+                < 2
         {
             let detail = || format!("{role:?} serves at {:?}", sample.at);
             verdict.require(EXPIRES, !sample.service(role).serves_reads(), detail);

@@ -1,5 +1,6 @@
 //! Checks the moments at which a controller must leave the lock to another, or must release it. A
-//! mistake here costs only seconds or one failover, which the comparison with Hadoop's ZKFC accepts.
+//! mistake here costs only seconds or one failover, which the comparison with Hadoop's ZKFC
+//! accepts.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -139,7 +140,8 @@ impl Contender<'_> {
         })
     }
 
-    /// Returns the times at which the active NameNode has exited, and its controller had to notice that.
+    /// Returns the times at which the active NameNode has exited, and its controller had to notice
+    /// that.
     fn exits_of_namenode(self) -> impl Iterator<Item = Duration> {
         let Self { run, role } = self;
         let has_exited = move |pair: &&[Sample]| {

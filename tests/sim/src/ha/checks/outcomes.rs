@@ -20,8 +20,8 @@ pub(super) const TRUE_SUCCESS: &str =
     "a planned failover reports success only for an active NameNode";
 pub(super) const TRUE_HISTORY: &str = "the history reports no outage that is longer than the run";
 
-/// The time after which an earlier fault no longer delays anything. For two session timeouts after a
-/// reconnection, a controller leaves a free lock to an active NameNode.
+/// The time after which an earlier fault no longer delays anything. For two session timeouts after
+/// a reconnection, a controller leaves a free lock to an active NameNode.
 const AFTERMATH: Duration = seconds(26);
 
 pub(super) fn check(run: Run<'_>, verdict: &mut Verdict) {
@@ -149,8 +149,8 @@ impl Trigger<'_> {
                 transition > 55 || self.has(Event::FailoverSucceeded(target), deadline);
             let sample = self.run.record.sample_before(deadline);
             let service = sample.map(|it| it.service(target));
-            // The controllers that have ceded must be ready for the next failover. The controller of a
-            // NameNode in safe mode first gives the others a head start.
+            // The controllers that have ceded must be ready for the next failover. The controller
+            // of a NameNode in safe mode first gives the others a head start.
             let has_rejoined = |it: &Sample| {
                 it.hosts.iter().all(|host| host.watches_lock || !host.is_candidate())
                     || self.others(deadline).next().is_some()

@@ -152,8 +152,8 @@ fn check_stops(run: Run<'_>, verdict: &mut Verdict) {
     }
 }
 
-/// Looks for a controller that saw its own lock before it learned that it had created the lock. Such
-/// a controller activates its NameNode twice.
+/// Looks for a controller that saw its own lock before it learned that it had created the lock.
+/// Such a controller activates its NameNode twice.
 fn check_order_of_responses(run: Run<'_>, verdict: &mut Verdict) {
     let mut is_confirmed = [false; 3];
     for &(at, event) in &run.record.events {

@@ -1,8 +1,8 @@
 //! Variants of a schedule that take away the luck of the reference.
 //!
 //! The two clusters may be in different positions when a later fault begins. For example, `zkfc-rs`
-//! may be in the middle of a failover that Hadoop's ZKFC begins two seconds later. No controller can
-//! foresee the fault, so the reference has to face the fault in the position of `zkfc-rs` too.
+//! may be in the middle of a failover that Hadoop's ZKFC begins two seconds later. No controller
+//! can foresee the fault, so the reference has to face the fault in the position of `zkfc-rs` too.
 
 use std::time::Duration;
 
@@ -26,7 +26,8 @@ const LEAD_TIME: Duration = Duration::from_secs(1);
 /// The time by which Hadoop's ZKFC may begin a promotion later than `zkfc-rs` does.
 const LATER_PROMOTION: Duration = Duration::from_secs(4);
 
-/// The time by which a fault may be moved. It is half of the downtime that `zkfc-rs` may add anyway.
+/// The time by which a fault may be moved. It is half of the downtime that `zkfc-rs` may add
+/// anyway.
 const MAX_SHIFT: Duration = Duration::from_secs(5);
 
 /// A run of the reference from the position of `zkfc-rs`.
@@ -170,7 +171,9 @@ struct Position {
 
 impl Position {
     fn of(record: &Record, at: Duration, decided_until: Duration) -> Self {
-        let (mut active, mut previous, mut failover_began) = (Role::Active, Role::Active, None);
+        let mut active = Role::Active;
+        let mut previous = Role::Active;
+        let mut failover_began = None;
         for (time, event) in record.events.iter().take_while(|(time, _)| *time < decided_until) {
             match *event {
                 Event::Demoting(role) if is_demoted_at_restart(record, role, *time) => {}
@@ -240,8 +243,8 @@ impl Position {
     }
 }
 
-/// Whether Hadoop's ZKFC has demoted its NameNode because it found the lock of the previous process.
-/// No failover begins until that lock expires.
+/// Whether Hadoop's ZKFC has demoted its NameNode because it found the lock of the previous
+/// process. No failover begins until that lock expires.
 fn is_demoted_at_restart(record: &Record, role: Role, at: Duration) -> bool {
     let is_restarted = record
         .samples_in(at..at + Duration::from_secs(1))

@@ -42,7 +42,8 @@ const KINDS: [(usize, Kind); 21] = [
     (1, |_, role| Fault::Observer(role)),
 ];
 
-/// The number of entries at the start of [`KINDS`] that cost a controller its lock or its connection.
+/// The number of entries at the start of [`KINDS`] that cost a controller its lock or its
+/// connection.
 const LOSSES_OF_LOCK: usize = 6;
 
 /// The length of the first run. Later steps are not aimed at.

@@ -101,8 +101,8 @@ fn split_links(seed: &mut Seed, schedule: &mut Schedule) {
     }
 }
 
-/// The active NameNode's controller fails while its NameNode keeps serving and cannot be fenced. The
-/// other controllers must not rely on a lease that nobody enforces.
+/// The active NameNode's controller fails while its NameNode keeps serving and cannot be fenced.
+/// The other controllers must not rely on a lease that nobody enforces.
 fn lost_enforcer(seed: &mut Seed, schedule: &mut Schedule) {
     let obstacles: &[Fault] =
         seed.pick(&[&[ISOLATED][..], &[const { partition(Peers::NameNodeHosts) }], &UNFENCEABLE]);
@@ -189,8 +189,8 @@ fn slow_fencing(seed: &mut Seed, schedule: &mut Schedule) {
     add(schedule, fault, seed.millis(50, 2000), seed.millis(5000, 20_000));
 }
 
-/// The standby takes over from a partitioned NameNode, and then fails. The old NameNode's controller
-/// gets the lock, but its NameNode has missed the edits of its successor.
+/// The standby takes over from a partitioned NameNode, and then fails. The old NameNode's
+/// controller gets the lock, but its NameNode has missed the edits of its successor.
 fn failed_successor(seed: &mut Seed, schedule: &mut Schedule) {
     (schedule.has_third_namenode, schedule.transition_seconds) = (false, 0);
     let has_lease = seed.percent(60);
@@ -281,7 +281,8 @@ fn enable_evidence(schedule: &mut Schedule) {
     add_background(schedule, Fault::Reconfigured(Role::Standby, Setting::Evidence));
 }
 
-/// The standby hangs in its transition, for about as long as the timeout of the promotion or longer.
+/// The standby hangs in its transition, for about as long as the timeout of the promotion or
+/// longer.
 fn hung_promotion(seed: &mut Seed, schedule: &mut Schedule) {
     let trigger = seed.pick(&[
         Fault::FailoverTo(Role::Standby),

@@ -43,7 +43,8 @@ impl Edit {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum EditSource {
     FinalizedSegment,
-    /// The cache of a node that wrote the edit, and has heard of no exclusion or higher epoch since.
+    /// The cache of a node that wrote the edit, and has heard of no exclusion or higher epoch
+    /// since.
     UninformedCache,
     Other,
 }

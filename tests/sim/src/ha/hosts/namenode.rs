@@ -213,7 +213,8 @@ impl NameNode {
     }
 
     pub(super) fn as_process(&self, process: ProcessId) -> SimulatedProcess {
-        let (state, is_stopped) = (self.state(), kernel::is_frozen_by(process, Freeze::Signal));
+        let state = self.state();
+        let is_stopped = kernel::is_frozen_by(process, Freeze::Signal);
         SimulatedProcess { is_stopped, cpu_time: state.cpu_time, has_open_segment: state.is_active }
     }
 

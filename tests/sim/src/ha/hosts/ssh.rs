@@ -43,7 +43,8 @@ pub(in crate::ha) async fn run_sshd() {
 async fn serve(mut stream: TcpStream) -> io::Result<()> {
     sleep(kernel::choose(|seed| seed.millis(100, 400))).await;
     loop {
-        let (port, sent_ms) = (stream.read_u16().await?, stream.read_u64().await?);
+        let port = stream.read_u16().await?;
+        let sent_ms = stream.read_u64().await?;
         if port != KEEP_ALIVE {
             if kernel::uptime() > Duration::from_millis(sent_ms) + DELIVERY_TIMEOUT {
                 return Ok(());

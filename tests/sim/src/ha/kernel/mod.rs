@@ -173,8 +173,8 @@ pub(super) fn power_off(host: IpAddr) {
 struct SeededScheduler;
 
 impl Scheduler for SeededScheduler {
-    /// Lets the seed defer a task, because tokio alone would always run the ready tasks in the order
-    /// in which they were woken.
+    /// Lets the seed defer a task, because tokio alone would always run the ready tasks in the
+    /// order in which they were woken.
     fn poll_turn(&self, process: ProcessId, cx: &mut Context<'_>) -> Poll<()> {
         with(|kernel| {
             let process = &mut kernel.processes[process.0];
@@ -185,7 +185,8 @@ impl Scheduler for SeededScheduler {
                 return Poll::Ready(());
             } else if kernel.seed.percent(10) {
                 // A thread that has lost its CPU is overtaken even by messages from other hosts.
-                let (waker, delay) = (cx.waker().clone(), kernel.seed.millis(1, 6));
+                let waker = cx.waker().clone();
+                let delay = kernel.seed.millis(1, 6);
                 tokio::spawn(async move {
                     sleep(delay).await;
                     waker.wake();

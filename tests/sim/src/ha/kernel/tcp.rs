@@ -195,7 +195,8 @@ impl Tcp {
 
     /// Retransmits a segment until it arrives or is rejected, and returns when that happens.
     fn transmit(&mut self, id: EndpointId, mut at: Instant) -> (Fate, Instant) {
-        let (from, to) = (self.endpoints[id].address, self.endpoints[id ^ 1].address);
+        let from = self.endpoints[id].address;
+        let to = self.endpoints[id ^ 1].address;
         let mut timeout = FIRST_RETRANSMISSION_TIMEOUT;
         loop {
             match self.route(from, to, at) {

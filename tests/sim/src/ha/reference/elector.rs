@@ -98,9 +98,13 @@ impl Elector {
         loop {
             let delay = self.delayed_until;
             let mut step = tokio::select! {
-                Some(event) = self.events.recv(), if self.session.is_some() => self.handle_event(event).await,
+                Some(event) = self.events.recv(), if self.session.is_some() => {
+                    self.handle_event(event).await
+                }
                 Some(call) = calls.recv() => self.handle_call(call).await?,
-                () = sleep_until(delay.unwrap_or_else(Instant::now)), if delay.is_some() => self.recheck().await,
+                () = sleep_until(delay.unwrap_or_else(Instant::now)), if delay.is_some() => {
+                    self.recheck().await
+                }
             };
             while step != Step::Idle {
                 step = self.execute(step).await?;
@@ -232,7 +236,8 @@ impl Elector {
     }
 
     async fn fence_and_promote(&mut self) -> Result<(), String> {
-        let (data, namenode) = (self.data(), calls::namenode(&self.own.hostname));
+        let data = self.data();
+        let namenode = calls::namenode(&self.own.hostname);
         let session = self.session().await?;
         let breadcrumb = with_retries(|| session.read_breadcrumb()).await?;
         if let Some(other) = breadcrumb.as_ref().filter(|found| found.data != data) {

@@ -137,7 +137,8 @@ fn first_abort(record: &Record) -> Option<Duration> {
     record.times(|event| matches!(event, Event::Lost(..))).next()
 }
 
-/// Whether no NameNode aborted, and the schedule killed none that was suspended or stuck in a write.
+/// Whether no NameNode aborted, and the schedule killed none that was suspended or stuck in a
+/// write.
 fn keeps_namenodes(schedule: &Schedule, record: &Record) -> bool {
     let hides_abort = |TimedFault(fault, span): &TimedFault| {
         let Fault::NameNodeDown(role) = fault else { return false };
@@ -160,7 +161,8 @@ fn is_routine(TimedFault(fault, span): &TimedFault) -> bool {
 }
 
 /// Whether the NameNode aborted in a requested roll, and another node failed or became unreachable
-/// between the decision to request that roll and its first calls. No check can foresee such a fault.
+/// between the decision to request that roll and its first calls. No check can foresee such a
+/// fault.
 fn has_fault_during_roll(schedule: &Schedule, record: &Record, aborted_at: Duration) -> bool {
     use Fault::{Journal, JournalNodeDown, JournalNodeFrozen};
     use JournalEvent::{DiskReverted, DiskStalled};
@@ -221,8 +223,8 @@ fn split_brain(schedule: &Schedule, record: &Record) -> Option<Violation> {
     Some(Violation::new("two NameNodes never serve", format!("both serve at {:?}", sample.at)))
 }
 
-/// Finds a yes from `ok-to-stop` although another node was unusable throughout its last poll, or was
-/// already partitioned from the writer when the command began.
+/// Finds a yes from `ok-to-stop` although another node was unusable throughout its last poll, or
+/// was already partitioned from the writer when the command began.
 fn wrong_yes(schedule: &Schedule, record: &Record) -> Option<Violation> {
     let sample = |at: Duration| (at.as_millis() / SAMPLE_INTERVAL.as_millis()) as usize;
     let is_role_change =

@@ -53,9 +53,11 @@ pub fn generate(seed: u64) -> Schedule {
         (0..seed.pick(&[0, 1, 1, 2, 2, 3, 4])).map(|_| seed.pick_weighted(&KINDS)).collect();
     enabled.extend(vec![(|_, node| Fault::Journal(OkToStop(node))) as Kind; seed.index(4)]);
     for kind in enabled {
-        let (node, other) = (seed.index(3), faults[seed.index(faults.len())].1.clone());
-        let (fault, anchor, gap) =
-            (kind(seed, node), seed.pick(&[other.start, other.end]), gap(seed));
+        let node = seed.index(3);
+        let other = faults[seed.index(faults.len())].1.clone();
+        let fault = kind(seed, node);
+        let anchor = seed.pick(&[other.start, other.end]);
+        let gap = gap(seed);
         let is_command =
             matches!(fault, Fault::Journal(Write | Roll | OkToStop(_)) | Fault::FailoverTo(_));
         let is_later = seed.percent(if is_command { 75 } else { 30 });
@@ -119,8 +121,10 @@ fn single_decision(seed: &mut Seed) -> Schedule {
 
 /// Restarts nodes in turn or at once.
 fn restarts(seed: &mut Seed) -> Vec<TimedFault> {
-    let (crash_percent, first) = (seed.pick(&[0, 0, 30, 100]), seed.index(3));
-    let (mut faults, mut start) = (Vec::new(), FIRST_RESTART);
+    let crash_percent = seed.pick(&[0, 0, 30, 100]);
+    let first = seed.index(3);
+    let mut faults = Vec::new();
+    let mut start = FIRST_RESTART;
     for turn in 0..seed.pick(&[1, 1, 2, 3, 3, 5]) {
         let shutdown = if seed.percent(crash_percent) { Shutdown::Crash } else { Shutdown::Stop };
         let longest_ms = seed.pick(&[600, 600, 600, 3000, 30_000]);

@@ -1,5 +1,5 @@
-//! Checks what the manual promises for each restart. The comparison with Hadoop's JournalNodes cannot
-//! do this, because they neither delay a shutdown nor get back in sync by themselves.
+//! Checks what the manual promises for each restart. The comparison with Hadoop's JournalNodes
+//! cannot do this, because they neither delay a shutdown nor get back in sync by themselves.
 
 use std::ops::Range;
 use std::time::Duration;

@@ -166,8 +166,8 @@ fn a_namenode_that_is_not_configured_steps_down_unless_it_is_of_another_cluster(
         let nn9 = NameNodeProcess::new(namenode::start(Role::Third, true));
         nn9.promote().await;
         nn9.set_behaviour(Behaviour::InAnotherCluster);
-        let (id, hostname) =
-            (NameNodeId::new("ns1", "nn9"), namenode_host(Role::Third).to_string());
+        let id = NameNodeId::new("ns1", "nn9");
+        let hostname = namenode_host(Role::Third).to_string();
         world.set_breadcrumb(&ActiveNode { id, hostname, ..world.leave_breadcrumb_of_nn2() });
         let node = world.run(NN1).await;
         let outcome = node.failover().await.outcome;

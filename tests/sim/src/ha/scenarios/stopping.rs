@@ -24,7 +24,8 @@ async fn start_both(world: &World) -> (ControllerProcess, ControllerProcess) {
     (first, second)
 }
 
-/// Stops the controller of the active nn1 while nn1 hangs, and returns the duration of the shutdown.
+/// Stops the controller of the active nn1 while nn1 hangs, and returns the duration of the
+/// shutdown.
 async fn stop_during_hang(world: &World, hang: Behaviour) -> Duration {
     let (first, _) = start_both(world).await;
     world.nn1.set_behaviour(hang);

@@ -58,8 +58,8 @@ pub(crate) enum RemovalKind {
 /// The result of a search. All lists of operations are in transaction order.
 #[derive(Debug, Default)]
 pub(crate) struct Choice {
-    /// The operations, grouped by the command that they probably came from. The accident is known if
-    /// there is exactly one group.
+    /// The operations, grouped by the command that they probably came from. The accident is known
+    /// if there is exactly one group.
     pub(crate) candidates: Vec<Vec<Removal>>,
     /// The operations from the same time that are not part of the accident.
     pub(crate) left_out: Vec<Removal>,
@@ -73,11 +73,11 @@ pub(crate) struct Search<'a> {
     only: &'a [RangeInclusive<TxId>],
     /// The removals, the newest first.
     found: Vec<Removal>,
-    /// The latest creation of each matching file, until an older edit shows whether it has overwritten
-    /// a file. The log does not say so itself.
+    /// The latest creation of each matching file, until an older edit shows whether it has
+    /// overwritten a file. The log does not say so itself.
     creations: PathMap<Removal>,
-    /// The overwrites that only a wildcard matches. Jobs overwrite files all the time, so these do not
-    /// end the search for a deletion.
+    /// The overwrites that only a wildcard matches. Jobs overwrite files all the time, so these do
+    /// not end the search for a deletion.
     overwrites: Vec<Removal>,
     scratch: Vec<Removal>,
     /// The last file that `hdfs dfs -put` has completed.
@@ -141,7 +141,8 @@ impl<'a> Search<'a> {
     }
 
     fn settle_creations(&mut self, older: &Edit) {
-        let (mut existed, mut gone) = (Vec::new(), None);
+        let mut existed = Vec::new();
+        let mut gone = None;
         match &older.effect {
             Effect::Changed(Change::Created(path) | Change::Truncated(path))
             | Effect::Written(path) => existed.push(path.clone()),
@@ -277,8 +278,8 @@ impl<'a> Search<'a> {
         Choice { candidates, left_out, creations }
     }
 
-    /// Extracts the uploads and overwrites that have replaced an earlier version of a removed file, if
-    /// a snapshot was taken after them.
+    /// Extracts the uploads and overwrites that have replaced an earlier version of a removed file,
+    /// if a snapshot was taken after them.
     fn extract_replaced_versions(&self, newest_first: &mut Vec<Removal>) -> Vec<Removal> {
         let newest = newest_first.first().map(|newest| newest.txid);
         let snapshot = self.snapshots.iter().find(|txid| Some(**txid) < newest);
@@ -291,8 +292,8 @@ impl<'a> Search<'a> {
         newest_first.extract_if(newer.., is_replacement).collect()
     }
 
-    /// Extracts the moves next to deletions, which a job has probably made, and the operations inside
-    /// a directory that was removed later.
+    /// Extracts the moves next to deletions, which a job has probably made, and the operations
+    /// inside a directory that was removed later.
     fn extract_side_effects(&self, newest_first: &mut Vec<Removal>) -> Vec<Removal> {
         let deletions = newest_first.iter().filter(|one| one.kind == RemovalKind::Deleted);
         let deleted: HashSet<_> = deletions.map(|one| one.path.clone()).collect();
@@ -342,7 +343,8 @@ fn removed_paths(change: &Change) -> Vec<(&str, RemovalKind)> {
 
 /// One command removes different paths of the same depth in the same way, and without a pause.
 fn group_by_command(newest_first: Vec<Removal>) -> Vec<Vec<Removal>> {
-    let (mut groups, mut paths) = (Vec::<Vec<Removal>>::new(), HashSet::new());
+    let mut groups = Vec::<Vec<Removal>>::new();
+    let mut paths = HashSet::new();
     let shape = |one: &Removal| (one.kind, one.path.matches('/').count());
     for next in newest_first.into_iter().rev() {
         let continues = groups.last().and_then(|group| group.last()).is_some_and(|last| {

@@ -40,7 +40,8 @@ pub(crate) trait Files {
 /// The entries of a directory by name.
 pub(crate) type Listing = Rc<BTreeMap<String, FileStatus>>;
 
-/// Remembers listings, so that a plan needs one call for each directory instead of one for each file.
+/// Remembers listings, so that a plan needs one call for each directory instead of one for each
+/// file.
 pub(crate) struct Listings<'a, F> {
     pub(crate) files: &'a F,
     listed: RefCell<HashMap<String, Listing>>,

@@ -1,5 +1,5 @@
-//! A model of the namespace over a window of edits. It contains only the inodes that the edits name.
-//! Any other entry of an old directory was there, unchanged, throughout the window.
+//! A model of the namespace over a window of edits. It contains only the inodes that the edits
+//! name. Any other entry of an old directory was there, unchanged, throughout the window.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -85,8 +85,8 @@ impl History {
         &self.inodes[id.0]
     }
 
-    /// Returns the entry of a directory after a transaction. An old directory is assumed to have any
-    /// entry that no edit names.
+    /// Returns the entry of a directory after a transaction. An old directory is assumed to have
+    /// any entry that no edit names.
     pub(super) fn entry(&mut self, directory: InodeId, name: &str, txid: TxId) -> Option<InodeId> {
         match self.inode(directory).entries.get(name) {
             Some(timeline) => value_at(timeline, txid).copied(),
@@ -174,7 +174,8 @@ impl History {
     }
 
     fn rename(&mut self, edit: &Edit, from: &str, to: &str, is_move_inside: bool) {
-        let (txid, old_name) = (edit.txid, split_path(from).1);
+        let txid = edit.txid;
+        let old_name = split_path(from).1;
         let moved = self.take(from, txid);
         let (parent, name) = self.parent_of(to, txid);
         let known = self.inode(parent).entries.get(name);

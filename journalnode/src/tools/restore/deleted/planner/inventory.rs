@@ -23,7 +23,8 @@ pub(crate) struct Source {
     pub(crate) later_access: Vec<AccessChange>,
     /// Whether the file has grown between the snapshot and the accident.
     pub(crate) is_incomplete: bool,
-    /// Whether the file was written, or its access was changed, between the accident and the source.
+    /// Whether the file was written, or its access was changed, between the accident and the
+    /// source.
     pub(crate) has_later_changes: bool,
     /// Whether the archive lacks the edits that followed the snapshot.
     pub(crate) is_unchecked: bool,
@@ -55,7 +56,8 @@ pub(crate) struct Inventory {
     pub(super) root: String,
     /// What was put into a moved directory after the accident, and stays there.
     pub(crate) newcomers: Vec<String>,
-    /// The paths that a rename of Hadoop 2 may have taken to either of two places. They are not items.
+    /// The paths that a rename of Hadoop 2 may have taken to either of two places. They are not
+    /// items.
     pub(crate) unclear_moves: Vec<String>,
 }
 
@@ -330,7 +332,8 @@ impl<'a, F: Files> Surveyor<'a, F> {
         Ok(names.into_iter().filter_map(entry).collect())
     }
 
-    /// Finds the newest view that has the inode as it was before a removal, or at least its beginning.
+    /// Finds the newest view that has the inode as it was before a removal, or at least its
+    /// beginning.
     async fn source(&self, id: InodeId, removal: &Removal) -> Result<Option<Source>> {
         let inode = self.history.inode(id);
         for view in &self.views {

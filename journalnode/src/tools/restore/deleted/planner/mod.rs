@@ -1,7 +1,7 @@
 //! Decides what a recovery brings back, from where, and to where. It does no I/O of its own.
 //!
-//! The goal is the tree as it was just before the accident. Each file of that tree is either taken from
-//! the newest source that has it, or is named as lost. Nothing else appears.
+//! The goal is the tree as it was just before the accident. Each file of that tree is either taken
+//! from the newest source that has it, or is named as lost. Nothing else appears.
 //!
 //! 1. [`accident`] chooses the operations that were the accident.
 //! 2. [`window`] collects the edits that concern their paths, and [`history`] replays those edits. The
@@ -54,8 +54,8 @@ pub(super) async fn plan(
     loop {
         let window = Window::read(edits, snapshots, accident, reach).await?;
         let inventory = take_inventory(&window, files, snapshots, pattern, accident).await?;
-        // A file may have come from the directory of another snapshot, and earlier edits may decide a
-        // rename.
+        // A file may have come from the directory of another snapshot, and earlier edits may decide
+        // a rename.
         let may_find_more = !snapshots.is_empty() && inventory.losses().next().is_some();
         if window.is_final || !may_find_more && inventory.unclear_moves.is_empty() {
             let placement = placement::place(files, &inventory, accident).await?;

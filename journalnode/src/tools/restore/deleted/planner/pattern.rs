@@ -73,8 +73,8 @@ impl Pattern {
         self.alternatives.iter().map(relation).max().unwrap_or(Relation::Outside)
     }
 
-    /// Returns how many names of `path` are spelled out in the pattern although they look like a glob.
-    /// Among several matches, only those with the highest number are meant.
+    /// Returns how many names of `path` are spelled out in the pattern although they look like a
+    /// glob. Among several matches, only those with the highest number are meant.
     pub(super) fn literalness(&self, path: &str) -> usize {
         let is_literal = |(name, one): &(&str, &Component)| one.is_special() && one.spells(name);
         names(path).zip(&self.alternatives[0]).filter(is_literal).count()
@@ -132,7 +132,8 @@ impl Component {
 /// Translates one name of a pattern; `None` if it is not a valid glob.
 fn compile(glob: &str) -> Option<Regex> {
     let escaped = |c: char| regex::escape(c.encode_utf8(&mut [0; 4]));
-    let (mut regex, mut chars) = (String::from("^(?s:"), glob.chars().peekable());
+    let mut regex = String::from("^(?s:");
+    let mut chars = glob.chars().peekable();
     while let Some(c) = chars.next() {
         match c {
             '*' => regex += ".*",
@@ -157,7 +158,9 @@ fn compile(glob: &str) -> Option<Regex> {
 
 /// Expands the first pair of braces; `None` if there is none.
 fn expand_braces(path: &str) -> Option<Vec<String>> {
-    let (mut depth, mut cuts, mut chars) = (0, Vec::new(), path.char_indices());
+    let mut depth = 0;
+    let mut cuts = Vec::new();
+    let mut chars = path.char_indices();
     while let Some((at, c)) = chars.next() {
         match (c, depth) {
             ('\\', _) => drop(chars.next()),
@@ -167,7 +170,8 @@ fn expand_braces(path: &str) -> Option<Vec<String>> {
         match (c, depth) {
             ('{', _) => depth += 1,
             ('}', 1) => {
-                let (before, after) = (&path[..cuts[0]], &path[at + 1..]);
+                let before = &path[..cuts[0]];
+                let after = &path[at + 1..];
                 let choices = cuts.windows(2).map(|pair| &path[pair[0] + 1..pair[1]]);
                 return Some(choices.map(|choice| format!("{before}{choice}{after}")).collect());
             }

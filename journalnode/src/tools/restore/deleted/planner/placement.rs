@@ -1,5 +1,5 @@
-//! Decides where the tree goes. Nothing is overwritten, old and new files are never mixed, and every
-//! file is protected by the same kind of parent directories as before.
+//! Decides where the tree goes. Nothing is overwritten, old and new files are never mixed, and
+//! every file is protected by the same kind of parent directories as before.
 
 use std::collections::{HashMap, HashSet};
 
@@ -53,8 +53,8 @@ pub(crate) struct Entry {
     pub(crate) source: Source,
 }
 
-/// Tries the original place first, then `ROOT.recovered-TXID`, `ROOT.recovered-TXID-2` and so on. If an
-/// ancestor of the root is in the way, that ancestor gets the new name.
+/// Tries the original place first, then `ROOT.recovered-TXID`, `ROOT.recovered-TXID-2` and so on.
+/// If an ancestor of the root is in the way, that ancestor gets the new name.
 pub(super) async fn place(
     files: &Listings<'_, impl Files>,
     inventory: &Inventory,
@@ -139,11 +139,11 @@ struct Attempt<'a, F> {
     placement: Placement,
     /// A path that is in use by something else.
     conflict: Option<String>,
-    /// A path whose new content would be mixed with recovered files, or that would protect them less.
-    /// That does no harm if the tree is complete already.
+    /// A path whose new content would be mixed with recovered files, or that would protect them
+    /// less. That does no harm if the tree is complete already.
     mixture: Option<String>,
-    /// Whether the current directory is in an encryption zone that the recovery creates. HDFS cannot
-    /// move a file into another zone.
+    /// Whether the current directory is in an encryption zone that the recovery creates. HDFS
+    /// cannot move a file into another zone.
     is_in_new_zone: bool,
 }
 
@@ -196,7 +196,8 @@ impl<'a, F: Files> Attempt<'a, F> {
 
     /// Returns whether the entry is in its place already.
     async fn place(&mut self, path: &'a str, parent: Parent<'a>) -> Result<bool> {
-        let (to, item) = (self.target(path), self.tree.item(path));
+        let to = self.target(path);
+        let item = self.tree.item(path);
         let occupant = if parent == Parent::Exists { self.files.find(&to).await? } else { None };
         match (occupant, self.tree.wanted.contains_key(path)) {
             (None, false) => {}
@@ -312,7 +313,8 @@ impl<'a, F: Files> Attempt<'a, F> {
     }
 
     fn add_step(&mut self, path: &str, from: &str, action: Action) -> usize {
-        let (from, to) = (from.to_owned(), self.target(path));
+        let from = from.to_owned();
+        let to = self.target(path);
         self.placement.steps.push(Step {
             path: path.to_owned(),
             from,

@@ -7,8 +7,8 @@ use super::history::{AssumedRename, Origin};
 use super::inventory::Surveyor;
 use crate::types::TxId;
 
-/// Returns the last rename whose target has turned out to be an existing directory. Marks the inodes
-/// of the later renames that cannot be decided.
+/// Returns the last rename whose target has turned out to be an existing directory. Marks the
+/// inodes of the later renames that cannot be decided.
 pub(super) async fn find_move_inside(
     surveyor: &mut Surveyor<'_, impl Files>,
 ) -> Result<Option<TxId>> {

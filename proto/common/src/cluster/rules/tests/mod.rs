@@ -401,8 +401,10 @@ fn only_exact_answers_of_a_majority_show_where_the_journal_ends() {
         }
         journal.ends_before(10)
     };
-    let (shorter, complete) = ((Some(9), None), (Some(10), None));
-    let (cached, silent) = ((Some(9), Some(1)), (None, None));
+    let shorter = (Some(9), None);
+    let complete = (Some(10), None);
+    let cached = (Some(9), Some(1));
+    let silent = (None, None);
     assert!(ends_before_10([shorter, shorter, silent]));
     let empty = (Some(0), None);
     for other in [complete, cached, silent, empty] {

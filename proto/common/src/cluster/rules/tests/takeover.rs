@@ -202,7 +202,8 @@ fn the_commands_are_those_of_the_clusters_release() {
         });
         commands(&ns.verdict).concat()
     };
-    let (old, new) = ("hadoop-daemon.sh start namenode", "hdfs --daemon start namenode");
+    let old = "hadoop-daemon.sh start namenode";
+    let new = "hdfs --daemon start namenode";
     assert_eq!([Some(2), Some(3), None].map(command), [old, new, &format!("{new} || {old}")]);
 }
 

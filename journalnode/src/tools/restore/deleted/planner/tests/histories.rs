@@ -125,7 +125,8 @@ impl Generator {
     fn job(&mut self) -> Option<Accident> {
         let table =
             self.existing(|path, inode| inode.content.is_none() && !ROOTS.contains(&path))?;
-        let (old, kind) = (self.hdfs.children(&table), self.random.random_range(0..3));
+        let old = self.hdfs.children(&table);
+        let kind = self.random.random_range(0..3);
         let scratch = match kind {
             0 => format!("{table}/.hive-staging_hive_1/-ext-10000"),
             1 => format!("{table}/_temporary/0"),
@@ -196,9 +197,11 @@ impl Generator {
     }
 
     fn accident(&mut self) -> Option<Accident> {
-        let (uses_trash, before) = (self.random.random(), self.hdfs.tree.clone());
+        let uses_trash = self.random.random();
+        let before = self.hdfs.tree.clone();
         let remove = |this: &mut Self, path: &str| this.remove(path, uses_trash);
-        let (path, directory) = (self.entry()?, self.directory()?);
+        let path = self.entry()?;
+        let directory = self.directory()?;
         let mut paths = self.hdfs.children(&directory);
         Some(match self.random.random_range(0..8) {
             0 => self.record(path.clone(), vec![path], remove),
@@ -281,8 +284,8 @@ async fn check(
     let txids =
         candidates.iter().map(|group| group.iter().map(|one| one.txid).collect_vec()).collect_vec();
     assert_eq!(txids, std::slice::from_ref(&accident.txids), "{context}");
-    let (plan, unrecovered) =
-        (plan_for(hdfs, &accident.pattern, &candidates[0]).await, hdfs.clone());
+    let plan = plan_for(hdfs, &accident.pattern, &candidates[0]).await;
+    let unrecovered = hdfs.clone();
     plan.placement.steps.iter().for_each(|step| hdfs.perform(step));
     let recovery = Recovery {
         accident,
@@ -341,8 +344,10 @@ impl Recovery<'_> {
 
     /// Checks that each path is back or is named, and that nothing is named without a reason.
     fn check_removed_paths(&self) -> Vec<&'static str> {
-        let (context, inventory) = (self.context, &self.plan.inventory);
-        let (mut outcomes, mut is_complete) = (Vec::new(), inventory.unclear_moves.is_empty());
+        let context = self.context;
+        let inventory = &self.plan.inventory;
+        let mut outcomes = Vec::new();
+        let mut is_complete = inventory.unclear_moves.is_empty();
         for (path, inode) in self.removed() {
             let found = self.recovered.tree.0.get(&self.target(path));
             if let Some(content) = &inode.content {
@@ -372,7 +377,8 @@ impl Recovery<'_> {
         content: &[u64],
         found: Option<&Inode>,
     ) -> &'static str {
-        let (context, inventory) = (self.context, &self.plan.inventory);
+        let context = self.context;
+        let inventory = &self.plan.inventory;
         let shared_writes = |one: &Inode| {
             let other = one.content.as_ref()?;
             (other.first() == content.first()).then(|| other.len().min(content.len()))
@@ -391,7 +397,8 @@ impl Recovery<'_> {
         assert_eq!(found.and_then(shared_writes), best, "{context}: {path} has the wrong content");
         let is_incomplete = inventory.incomplete_files().contains(path);
         assert_eq!(is_incomplete, best < Some(content.len()), "{context}: {path}");
-        let (found, source) = (found.unwrap(), inventory.items.0[path].source.as_ref().unwrap());
+        let found = found.unwrap();
+        let source = inventory.items.0[path].source.as_ref().unwrap();
         let is_intact =
             found.mode == inode.mode && found.content.as_ref().unwrap().len() <= content.len();
         assert!(is_intact || source.has_later_changes, "{context}: {path} has changed silently");
@@ -402,10 +409,12 @@ impl Recovery<'_> {
         }
     }
 
-    /// Checks that nothing else appears, nothing is overwritten, and no new file is among the old ones.
+    /// Checks that nothing else appears, nothing is overwritten, and no new file is among the old
+    /// ones.
     fn check_other_paths(&self) {
-        let (context, tree, before) =
-            (self.context, &self.recovered.tree, &self.unrecovered.tree.0);
+        let context = self.context;
+        let tree = &self.recovered.tree;
+        let before = &self.unrecovered.tree.0;
         let removed = self.removed();
         let allowed: HashSet<_> =
             removed.keys().flat_map(|path| lineage(path)).map(|path| self.target(path)).collect();
@@ -437,8 +446,8 @@ impl Recovery<'_> {
 
 #[tokio::test]
 async fn each_file_comes_back_or_is_named_and_nothing_else_appears() {
-    let (first, mut outcomes) =
-        (std::env::var("RECOVERY_SEED").map_or(0, |seed| seed.parse().unwrap()), Vec::new());
+    let first = std::env::var("RECOVERY_SEED").map_or(0, |seed| seed.parse().unwrap());
+    let mut outcomes = Vec::new();
     for seed in first..first + SEEDS {
         if let Some((mut hdfs, accident, is_busy)) = generate(seed, false) {
             if seed == first {
@@ -455,12 +464,13 @@ async fn each_file_comes_back_or_is_named_and_nothing_else_appears() {
     assert!(counts.get("unclear") < Some(&40), "many renames are undecided: {counts:?}");
 }
 
-/// Writes histories with different outcomes for the scenario `recovery::random_tree`. Each has a line
-/// with the pattern and the exit status, a line of edits in which `!` marks the accident, and a line
-/// with the tree after the recovery.
+/// Writes histories with different outcomes for the scenario `recovery::random_tree`. Each has a
+/// line with the pattern and the exit status, a line of edits in which `!` marks the accident, and
+/// a line with the tree after the recovery.
 #[tokio::test]
 async fn the_histories_for_real_hadoop_are_up_to_date() {
-    let (mut text, mut seen) = (String::new(), HashSet::new());
+    let mut text = String::new();
+    let mut seen = HashSet::new();
     for seed in 0.. {
         let Some((mut hdfs, accident, _)) = generate(seed, true) else { continue };
         let script = hdfs.script(&accident.txids);

@@ -9,8 +9,8 @@ use crate::tools::restore::deleted::copy_jobs::divide;
 use crate::types::TxId;
 
 fn choose(hdfs: &Namespace, pattern: &str, only: &[TxId]) -> Vec<Vec<Removal>> {
-    let (pattern, only) =
-        (Pattern::parse(pattern).unwrap(), only.iter().map(|one| *one..=*one).collect_vec());
+    let pattern = Pattern::parse(pattern).unwrap();
+    let only = only.iter().map(|one| *one..=*one).collect_vec();
     let mut search = Search::new(&pattern, &only);
     if hdfs.edits.iter().rev().try_for_each(|edit| search.observe(edit)).is_continue() {
         search.finish();
@@ -19,13 +19,13 @@ fn choose(hdfs: &Namespace, pattern: &str, only: &[TxId]) -> Vec<Vec<Removal>> {
 }
 
 async fn plan_for(hdfs: &Namespace, pattern: &str, accident: &[Removal]) -> Plan {
-    let (pattern, snapshots) =
-        (Pattern::parse(pattern).unwrap(), hdfs.snapshots.keys().cloned().collect_vec());
+    let pattern = Pattern::parse(pattern).unwrap();
+    let snapshots = hdfs.snapshots.keys().cloned().collect_vec();
     plan(hdfs, &Listings::new(hdfs), &snapshots, &pattern, accident).await.unwrap()
 }
 
-/// Returns the files that a recovery adds, each with the path that its content had at `mark`, and the
-/// paths that the recovery names as missing.
+/// Returns the files that a recovery adds, each with the path that its content had at `mark`, and
+/// the paths that the recovery names as missing.
 async fn recover(is_hadoop_2: bool, script: &str, pattern: &str) -> String {
     let ((before, after), mut hdfs) =
         (script.split_once("; mark; ").unwrap(), Namespace::new(is_hadoop_2));
@@ -34,7 +34,8 @@ async fn recover(is_hadoop_2: bool, script: &str, pattern: &str) -> String {
     hdfs.run(after);
     let candidates = choose(&hdfs, pattern, &[]);
     let [accident] = &candidates[..] else { return format!("{} candidates", candidates.len()) };
-    let (plan, unrecovered) = (plan_for(&hdfs, pattern, accident).await, hdfs.tree.clone());
+    let plan = plan_for(&hdfs, pattern, accident).await;
+    let unrecovered = hdfs.tree.clone();
     plan.placement.steps.iter().for_each(|step| hdfs.perform(step));
     let new = hdfs
         .tree
@@ -57,7 +58,8 @@ async fn recover(is_hadoop_2: bool, script: &str, pattern: &str) -> String {
 async fn reported_accidents_are_undone() {
     for (script, pattern, expected) in [
         (
-            "create /c/1/h/f; create /c/2/h/f; create /c/2/i; snapshot /c; mark; rm /c/1/h; rm /c/2/h",
+            "create /c/1/h/f; create /c/2/h/f; create /c/2/i; snapshot /c; mark; rm /c/1/h; rm \
+             /c/2/h",
             "/c/*",
             "/c/1/h/f /c/2/h/f",
         ),
@@ -74,7 +76,8 @@ async fn reported_accidents_are_undone() {
         ),
         ("put /d/f; snapshot /d; pause; put /d/f; pause; mark; create /d/f", "/d/f", "lost:/d/f"),
         (
-            "create /w/t/0; create /w/t/2; mark; create /w/t/.hive-staging_1/0; trash /w/t/0; trash /w/t/2; \
+            "create /w/t/0; create /w/t/2; mark; create /w/t/.hive-staging_1/0; trash /w/t/0; \
+             trash /w/t/2; \
              mv /w/t/.hive-staging_1/0 /w/t/0; rm /w/t/.hive-staging_1",
             "/w/t/*",
             "/w/t.recovered/0=/w/t/0 /w/t.recovered/2=/w/t/2",
@@ -85,7 +88,8 @@ async fn reported_accidents_are_undone() {
             "/d/s/g /d/s/s/f",
         ),
         (
-            "create /d/t/1; create /d/t/2; create /d/t/3; mkdir /p; snapshot /d; mv /d/t/1 /p; rm /d/t/2; mark; rm /d/t",
+            "create /d/t/1; create /d/t/2; create /d/t/3; mkdir /p; snapshot /d; mv /d/t/1 /p; \
+             rm /d/t/2; mark; rm /d/t",
             "/d/t",
             "/d/t/3",
         ),

@@ -95,8 +95,8 @@ impl Namespace {
         self.txid = self.txid.next();
         let is_rename = matches!(effect, Effect::Changed(Change::Renamed(..)));
         let has_time = !matches!(effect, Effect::AccessSet(..) | Effect::SnapshotCreated(_));
-        let (at_ms, may_move_inside) =
-            (has_time.then_some(self.now_ms), is_rename && self.is_hadoop_2);
+        let at_ms = has_time.then_some(self.now_ms);
+        let may_move_inside = is_rename && self.is_hadoop_2;
         self.edits.push(Edit { txid: self.txid, at_ms, effect, may_move_inside });
         self.now_ms += 1;
     }
@@ -300,8 +300,8 @@ impl Namespace {
                     }
                 }
                 for (copy, source) in copies() {
-                    let (original, mode) =
-                        (self.inode(&source.location).unwrap().clone(), mode_of(source));
+                    let original = self.inode(&source.location).unwrap().clone();
+                    let mode = mode_of(source);
                     *self.inode_mut(&copy) = Inode { id: self.tree.0[&copy].id, mode, ..original };
                 }
                 self.rename_exactly(&format!("{staging}/copy"), &step.to);
