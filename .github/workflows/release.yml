@@ -8,6 +8,9 @@ permissions:
   contents: read
 
 jobs:
+  tests:
+    uses: ./.github/workflows/tests.yml
+
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
@@ -31,7 +34,7 @@ jobs:
 
   # This job is separate, so that the build and its dependencies never have permission to write to the repository.
   publish:
-    needs: build
+    needs: [build, tests]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:

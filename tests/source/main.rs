@@ -4,6 +4,7 @@
 mod compat;
 mod configuration;
 mod documents;
+mod ignored;
 mod imports;
 mod metrics;
 mod simulated;

@@ -23,7 +23,7 @@ const STATUS_INTERVAL: Duration = Duration::from_secs(5);
 macro_rules! cases {
     ($($name:ident: $faults:expr,)*) => {$(
         #[test]
-        #[ignore = "on the release checklist"]
+        #[ignore = "slow: `scripts/test release`"]
         fn $name() {
             WorkDir::run(concat!("failover.advice.", stringify!($name)), |root| run(root, &$faults));
         }

@@ -12,7 +12,7 @@ fn await_advice(console: &Console, text: &str) -> Result<()> {
 }
 
 #[test]
-#[ignore = "on the release checklist"]
+#[ignore = "slow: `scripts/test release`"]
 fn faults_on_the_standbys_host_are_seen_from_other_hosts() {
     check_procedure("standby_host", |console| {
         for (port, text) in
@@ -42,7 +42,7 @@ fn faults_on_the_standbys_host_are_seen_from_other_hosts() {
 }
 
 #[test]
-#[ignore = "on the release checklist"]
+#[ignore = "slow: `scripts/test release`"]
 fn a_journal_of_another_namespace_is_replaced() {
     check_procedure("foreign_journal", |console| {
         console.run("node3", "systemctl stop journalnode")?;
