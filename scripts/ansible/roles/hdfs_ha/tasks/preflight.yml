@@ -65,6 +65,13 @@
   loop: "{{ hdfs_ha_plan.change }}"
   changed_when: ansible_check_mode
 
+- name: Point out that the migration turns on self-fencing
+  ansible.builtin.debug:
+    msg: >-
+      Unless dfs.ha.zkfc.rs.self-fencing is false, zkfc-rs fails over and kills the active NameNode if its host is partitioned
+      for 12 s. Clients benefit only if their timeouts are set. See "Decide on self-fencing" in docs/swap.md.
+  when: hdfs_ha_action == 'migrate' and 'zkfc-rs' in hdfs_ha_plan.change
+
 - name: Point out that scripts may start Hadoop's daemon again
   ansible.builtin.debug:
     msg: >-
