@@ -134,10 +134,6 @@ impl Daemon {
     /// Checks the prerequisites and binds the ports, in the same order as Hadoop's ZKFC. The
     /// controller does not contact its peers before [`Daemon::serve`]. `secure` is its Kerberos
     /// identity, if any.
-    #[expect(
-        clippy::too_many_lines,
-        reason = "the order of the steps determines which error is reported"
-    )]
     pub async fn start(
         settings: Arc<ControllerSettings>,
         secure: Option<Service>,

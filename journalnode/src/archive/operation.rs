@@ -278,7 +278,6 @@ impl Meaning {
 /// `Options.Rename.OVERWRITE`.
 const OVERWRITE: u8 = 1;
 
-#[expect(clippy::too_many_lines, reason = "one arm for each opcode")]
 fn read(opcode: u8, fields: &mut Fields<'_>) -> Option<Meaning> {
     let mut made = None;
     let mut made_inside = None;

@@ -90,10 +90,6 @@ impl Daemon {
         Ok(Self { predecessor: Some(predecessor), ..daemon })
     }
 
-    #[expect(
-        clippy::too_many_lines,
-        reason = "the order of the steps determines which error is reported"
-    )]
     async fn start_on(
         mut conf: Configuration,
         logging: Arc<LogLevels>,

@@ -381,7 +381,6 @@ pub enum Refusal {
 
 impl Refusal {
     /// Returns the class that Hadoop's JournalNode throws in this case.
-    #[expect(clippy::too_many_lines, reason = "one arm for each variant")]
     pub fn java_class(&self) -> &'static str {
         use Refusal::*;
         match self {

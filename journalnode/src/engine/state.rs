@@ -167,7 +167,6 @@ impl State {
     /// # Panics
     /// If the effect breaks an invariant of the acceptor: that is a bug, and continuing could lose
     /// an acknowledged edit.
-    #[expect(clippy::too_many_lines, reason = "one arm for each variant")]
     pub fn commit(&mut self, effect: &Effect, outcome: Outcome) {
         match effect {
             Effect::NoteIpcSerial(serial) => self.ipc_serial = *serial,

@@ -31,7 +31,6 @@ impl Model {
         }
     }
 
-    #[expect(clippy::too_many_lines, reason = "one arm for each variant")]
     fn apply(&mut self, effect: &Effect) {
         match effect {
             Effect::PromiseEpoch(epoch) => self.promised = *epoch,

@@ -64,7 +64,6 @@ fn assert_first_line(config: &ConfigDir, command: Command, expected: &str) {
 }
 
 #[test]
-#[expect(clippy::too_many_lines, reason = "a table of cases")]
 fn it_names_the_key_the_file_and_the_remedy() {
     let rows: [(&[(&str, &str)], &str); 12] = [
         (

@@ -220,7 +220,6 @@ impl World {
                 && self.nodes.iter().all(Node::has_received_all)
     }
 
-    #[expect(clippy::too_many_lines, reason = "one arm for each variant")]
     pub(super) fn act(&mut self, action: Action) {
         match action {
             Action::FromLock(n) => {
@@ -354,7 +353,6 @@ impl World {
         self.nodes[n].from_lock.push_back((clock, opened));
     }
 
-    #[expect(clippy::too_many_lines, reason = "one arm for each variant")]
     fn execute_call(&mut self, n: usize, call: CallId, asked: Call) {
         let alive = self.nodes[n].session.map(|(_, id)| id);
         let expired = LockError::SessionExpired;

@@ -164,7 +164,6 @@ impl World {
         }
     }
 
-    #[expect(clippy::too_many_lines, reason = "one arm for each variant")]
     pub(super) fn act(&mut self, action: Action) {
         match action {
             Action::Open(s) => {

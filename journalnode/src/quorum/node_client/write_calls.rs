@@ -29,7 +29,6 @@ impl NodeClient {
         }
     }
 
-    #[expect(clippy::too_many_lines, reason = "one arm for each variant")]
     async fn write(&self, call: Call, req_info: RequestInfoProto) -> Result<Answer, NodeFailure> {
         match call {
             Call::PrepareRecovery(first) => {

@@ -123,7 +123,7 @@ impl Recovery<'_> {
         match last {
             None => {
                 say("Not checked: whether the archive is up to date (this user is not an HDFS \
-                 superuser).")
+                     superuser).");
             }
             Some(last) if last > end => {
                 say(format_args!(

@@ -209,7 +209,6 @@ mod tests {
 
     /// JN-141. The expected values come from Hadoop 3.4.3's `Configuration`.
     #[test]
-    #[expect(clippy::too_many_lines, reason = "a table of cases")]
     fn variables_are_replaced_as_java_replaces_them() {
         let rows = [
             ("${a}", "A"),

@@ -270,7 +270,6 @@ mod tests {
     /// Each row has the results for the `hadoop` and `MIT` mechanisms. A result is absent if Hadoop
     /// throws an exception for the rule or the name.
     #[test]
-    #[expect(clippy::too_many_lines, reason = "a table of cases")]
     fn principals_are_mapped_as_java_maps_them() {
         let rows = [
             ("DEFAULT", "u@EX.COM", Some("u"), Some("u")),

@@ -90,7 +90,6 @@ fn preambles() -> Vec<Case> {
     cases
 }
 
-#[expect(clippy::too_many_lines, reason = "a table of cases")]
 fn packets() -> Vec<Case> {
     let rpc = |to, code, text| fatal(to, (code, RPC, text));
     let call_header = |fields: &[Vec<u8>]| none(&packet(&fields.concat(), b""));
@@ -209,7 +208,6 @@ fn simple_sasl() -> Vec<Case> {
 }
 
 /// JN-034: the misuse table.
-#[expect(clippy::too_many_lines, reason = "a table of cases")]
 fn kerberos_misuse() -> Vec<Case> {
     let offer = || {
         [bytes(1, "KERBEROS"), bytes(2, "GSSAPI"), bytes(3, "jn"), bytes(4, "jn1.example.com")]

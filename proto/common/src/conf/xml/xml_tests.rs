@@ -39,7 +39,6 @@ fn parse_declared(declarations: &str, body: &str) -> Result<String, ConfError> {
 
 /// JN-141, JN-142. Compared with Hadoop 3.4.3's own parser, file by file.
 #[test]
-#[expect(clippy::too_many_lines, reason = "a table of cases")]
 fn properties_are_read_as_java_reads_them() {
     let rows = [
         ("<property><name> k </name><value> v </value></property>", "[k| v |false]"),
