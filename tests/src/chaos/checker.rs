@@ -5,7 +5,10 @@ use std::path::Path;
 use anyhow::Result;
 use thiserror::Error;
 
-use super::{Answer, Applied, Fault, Operation, Replica, Service};
+use test_support::schedule::Schedule;
+
+use super::plan::can_expire_lease;
+use super::{Answer, Applied, Operation, Replica};
 use crate::ha::QUORUM;
 
 /// Checks the responses that clients received, and the contents of the JournalNodes, against the
@@ -97,9 +100,8 @@ impl Checker {
 
     /// Checks that controllers suspended their NameNode only in a round whose faults can make both
     /// ZooKeeper and a majority of JournalNodes unreachable from a host.
-    pub fn stops(faults: &[Fault], stops: usize) -> Vec<Violation> {
-        let is_due = Fault::can_hide(Service::ZooKeeper, faults)
-            && Fault::can_hide(Service::Journals, faults);
+    pub fn stops(schedule: &Schedule, stops: usize) -> Vec<Violation> {
+        let is_due = can_expire_lease(schedule);
         Vec::from_iter((stops > 0 && !is_due).then_some(Violation::StoppedUndue { stops }))
     }
 
@@ -310,7 +312,7 @@ fn value<'a>(line: &'a str, key: &str) -> Option<&'a str> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Node, OperationKind, Role, Transaction};
+    use super::super::{OperationKind, Transaction};
     use super::*;
 
     const FOLDER: &str = "/chaos";
@@ -345,18 +347,19 @@ mod tests {
 
     #[test]
     fn namenode_may_be_stopped_only_if_both_services_can_be_unreachable() {
-        let (one, two) = (Node(1), Node(2));
-        for (faults, is_due) in [
-            ([Fault::FreezeZooKeeper, Fault::KillJournalNode(one)], false),
-            ([Fault::KillAllButOne(one), Fault::KillController(Role::Active)], false),
-            ([Fault::KillController(Role::Active), Fault::RestartControllers], false),
-            ([Fault::FreezeController(Role::Active), Fault::RestartControllers], true),
-            ([Fault::FreezeZooKeeper, Fault::CutFromJournals(Role::Active)], true),
-            ([Fault::IsolateNode(one), Fault::FreezeJournalNode(two)], true),
-            ([Fault::FillDisk(one), Fault::Isolate(Role::Active)], true),
+        for (first, second, is_due) in [
+            ("ZooKeeperDown(Frozen)", "JournalNodeDown(0, Crash)", false),
+            ("JournalNodesDown(Killed)", "ControllerDown(Active, Crash)", false),
+            ("ControllerDown(Active, Crash)", "ControllerDown(Active, Reload)", false),
+            ("ControllerFrozen(Active)", "ControllerDown(Active, Reload)", true),
+            ("ZooKeeperDown(Frozen)", "Partitioned(Active, JournalNodes, Dropped)", true),
+            ("Machine(Isolated(Quorum(0)))", "JournalNodeFrozen(1)", true),
+            ("Machine(Isolated(Quorum(0)))", "JournalNodeFrozen(0)", false),
+            ("Machine(DiskFull(0))", "Machine(Isolated(NameNode(Active)))", true),
         ] {
-            assert_eq!(Checker::stops(&faults, 1).is_empty(), is_due, "{faults:?}");
-            assert_eq!(Checker::stops(&faults, 0), []);
+            let schedule = format!("{first} 0..9; {second} 3..9").parse().unwrap();
+            assert_eq!(Checker::stops(&schedule, 1).is_empty(), is_due, "{schedule}");
+            assert_eq!(Checker::stops(&schedule, 0), []);
         }
     }
 

@@ -490,14 +490,18 @@ impl UserHosts {
     /// standby. Each journal has its own file system, and each host its own clock.
     pub fn bring_up(root: &std::path::Path, more: &Site) -> Result<Self> {
         let mut hosts = Self::create(root, KeyKind::EcdsaPem, more)?;
-        for node in QUORUM {
-            JournalDisk::of(hosts.lab.host(node)?).create()?;
-        }
-        for name in QUORUM.into_iter().chain(NAMENODES2.map(|(name, _)| name)) {
-            HostClock::of(hosts.lab.host(name)?).create()?;
-        }
+        hosts.create_disks_and_clocks()?;
         hosts.format_and_start([Rust, Rust], JournalNodeKind::Rust, &[])?;
         Ok(hosts)
+    }
+
+    /// Gives each journal a file system, and each host a clock. No HDFS daemon may be running.
+    pub fn create_disks_and_clocks(&self) -> Result<()> {
+        for node in QUORUM {
+            JournalDisk::of(self.lab.host(node)?).create()?;
+        }
+        let mut names = QUORUM.into_iter().chain(NAMENODES);
+        names.try_for_each(|name| HostClock::of(self.lab.host(name)?).create())
     }
 
     /// Formats ZooKeeper, the journals and nn01, carries its folder over to nn02, and starts

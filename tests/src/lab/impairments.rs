@@ -5,7 +5,7 @@ use std::process::Command;
 use anyhow::{Context, Result, bail};
 
 use super::slow_link::QUEUE;
-use super::{Lab, LabHost, SlowLink};
+use super::{LabHost, SlowLink};
 
 /// A set of firewall rules that can be removed without affecting other rules, even identical rules.
 #[derive(Debug, Default)]
@@ -20,6 +20,13 @@ impl PacketFilter {
     pub fn drop_packets(&mut self, from: &LabHost, to: &LabHost, port: Option<u16>) -> Result<()> {
         // The `mangle` table comes first, so a packet that is dropped is never also rejected.
         self.add(to, format!("INPUT -t mangle {} -j DROP", selector(from, port)))
+    }
+
+    /// Silently drops a random share of the packets from one host to another.
+    pub fn drop_share(&mut self, from: &LabHost, to: &LabHost, percent: u32) -> Result<()> {
+        let share = f64::from(percent) / 100.0;
+        let chance = format!("-m statistic --mode random --probability {share:.2}");
+        self.add(to, format!("INPUT -t mangle -s {} {chance} -j DROP", from.address))
     }
 
     /// Answers the TCP packets from one host to another with a reset.
@@ -63,59 +70,6 @@ fn change_rule(namespace: &str, action: &str, rule: &str) -> Result<()> {
     iptables(namespace, &[action].into_iter().chain(rule.split_whitespace()).collect::<Vec<_>>())
 }
 
-/// Impairments of links that still work. They use the packet filters of the hosts, which every
-/// kernel has; the one on which this is developed has no netem.
-impl Lab {
-    /// Loses that share of the packets that a host sends to others and others to it, by chance.
-    pub fn lose_share(&self, name: &str, percent: u32) -> Result<()> {
-        let share = format!("{:.2}", f64::from(percent) / 100.0);
-        let chance = ["-m", "statistic", "--mode", "random", "--probability", &share];
-        self.drop_both_ways(name, &chance)
-    }
-
-    /// Loses whatever goes between a host and others to or from one of these TCP ports.
-    pub fn lose_ports(&self, name: &str, ports: &[u16]) -> Result<()> {
-        let ports = ports.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
-        self.drop_both_ways(name, &["-p", "tcp", "-m", "multiport", "--ports", &ports])
-    }
-
-    /// Delays each packet that a host sends by a random time in this range. To end the delay, call
-    /// `unfilter` and drop the returned link.
-    pub fn delay(&self, name: &str, delay_ms: Range<u64>, seed: u64) -> Result<SlowLink> {
-        let host = self.host(name)?;
-        let link = SlowLink::of(host, delay_ms, seed)?;
-        let queue = QUEUE.to_string();
-        let rule = ["-t", "mangle", "-A", "POSTROUTING", "-o", "eth0", "-j", "NFQUEUE"];
-        let rule = [&rule[..], &["--queue-num", &queue, "--queue-bypass"]].concat();
-        iptables(&host.namespace, &rule)?;
-        Ok(link)
-    }
-
-    /// Removes the packet filters from all hosts.
-    pub fn unfilter(&self) -> Result<()> {
-        for host in self.hosts() {
-            iptables(&host.namespace, &["-F"])?;
-            iptables(&host.namespace, &["-t", "mangle", "-F"])?;
-        }
-        Ok(())
-    }
-
-    /// Drops packets where they arrive, not where they leave: a sender must not learn of it.
-    fn drop_both_ways(&self, name: &str, which: &[&str]) -> Result<()> {
-        let host = self.host(name)?;
-        for receiver in self.hosts() {
-            let mut rule = vec!["-A", "INPUT", "-i", "eth0"];
-            if receiver.name() != name {
-                rule.extend(["-s", &host.address]);
-            }
-            rule.extend(which);
-            rule.extend(["-j", "DROP"]);
-            iptables(&receiver.namespace, &rule)?;
-        }
-        Ok(())
-    }
-}
-
 fn iptables(namespace: &str, args: &[&str]) -> Result<()> {
     let command = [&["netns", "exec", namespace, "iptables", "-w"], args].concat();
     let output = match Command::new("ip").args(&command).output() {
@@ -138,6 +92,7 @@ mod tests {
     use std::time::{Duration, Instant};
 
     use super::*;
+    use crate::lab::Lab;
 
     /// Fewer than a socket's buffer holds.
     const PACKETS: usize = 200;
@@ -186,15 +141,14 @@ mod tests {
     }
 
     #[test]
-    fn packet_loss_affects_both_directions_until_filters_are_removed() {
+    fn a_share_of_the_packets_is_lost_until_the_filter_is_removed() {
         with_two_hosts(|lab| {
-            for name in ["a", "b"] {
-                lab.lose_share(name, 30)?;
-                let arrived = received(lab)?.0.len();
-                assert!((PACKETS / 2..PACKETS * 9 / 10).contains(&arrived), "{arrived}");
-                lab.unfilter()?;
-                assert_eq!(received(lab)?.0.len(), PACKETS);
-            }
+            let mut filter = PacketFilter::default();
+            filter.drop_share(lab.host("a")?, lab.host("b")?, 30)?;
+            let arrived = received(lab)?.0.len();
+            assert!((PACKETS / 2..PACKETS * 9 / 10).contains(&arrived), "{arrived}");
+            filter.remove()?;
+            assert_eq!(received(lab)?.0.len(), PACKETS);
             Ok(())
         });
     }
@@ -202,13 +156,13 @@ mod tests {
     #[test]
     fn delay_reorders_packets_without_loss() {
         with_two_hosts(|lab| {
-            let link = lab.delay("a", 50..150, 1)?;
+            let mut filter = PacketFilter::default();
+            filter.delay_packets(lab.host("a")?, 50..150)?;
             let (numbers, first) = received(lab)?;
             assert!(first >= Duration::from_millis(50), "{first:?}");
             assert_eq!(numbers.len(), PACKETS);
             assert!(!numbers.is_sorted(), "none was overtaken");
-            lab.unfilter()?;
-            drop(link);
+            filter.remove()?;
             let (numbers, first) = received(lab)?;
             assert!(numbers.len() == PACKETS && numbers.is_sorted());
             assert!(first < Duration::from_millis(50), "{first:?}");
@@ -244,7 +198,8 @@ mod tests {
             let b = lab.host("b")?;
             let listen = |port| b.inside(move || Ok(TcpListener::bind(("0.0.0.0", port))?));
             let _listeners = (listen(2181)?, listen(8485)?);
-            lab.lose_ports("a", &[2181])?;
+            let mut filter = PacketFilter::default();
+            filter.drop_packets(lab.host("a")?, b, Some(2181))?;
             let reaches = |port: u16| {
                 let to =
                     (b.address.as_str(), port).to_socket_addrs()?.next().context("no address")?;
@@ -252,7 +207,7 @@ mod tests {
                 lab.host("a")?.inside(move || Ok(TcpStream::connect_timeout(&to, limit).is_ok()))
             };
             assert!(!reaches(2181)? && reaches(8485)?);
-            lab.unfilter()?;
+            filter.remove()?;
             assert!(reaches(2181)?);
             Ok(())
         });

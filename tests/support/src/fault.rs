@@ -177,6 +177,60 @@ pub enum Fault {
     /// An event of the restart simulation. The cluster simulation supports only the partitions and
     /// the reverted disk.
     Journal(JournalEvent),
+    /// A fault that no simulation supports.
+    Machine(MachineFault),
+}
+
+/// Any host of the cluster's servers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Host {
+    /// A NameNode's host.
+    NameNode(Role),
+    /// The host with this index, which runs one ZooKeeper server and one JournalNode.
+    Quorum(usize),
+}
+
+/// The direction in which a clock jumps by an hour.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Jump {
+    /// Into the future.
+    Forward,
+    /// Into the past.
+    Back,
+}
+
+/// A fault that needs a real kernel or real processes. The numbers are indexes of JournalNodes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MachineFault {
+    /// The host is partitioned from all other hosts, including the clients.
+    Isolated(Host),
+    /// A share of the packets to and from the host is lost.
+    PacketLoss(Host),
+    /// Every packet to or from this node's host is delayed by up to 200 ms.
+    SlowQuorumHost(usize),
+    /// The wall clock of the host's HDFS daemons jumps, and is corrected afterwards.
+    ClockJump(Host, Jump),
+    /// The journal's file system is full. The node is restarted afterwards.
+    DiskFull(usize),
+    /// The journal's file system aborts and becomes read-only. The node is restarted afterwards.
+    DiskError(usize),
+    /// The node hands over to a new process, or is restarted if it cannot.
+    JournalNodeReloaded(usize),
+}
+
+impl MachineFault {
+    /// Returns every possible fault of a cluster whose NameNode hosts have these roles.
+    pub fn all(roles: &[Role]) -> Vec<Self> {
+        let mut faults = Vec::new();
+        for host in roles.iter().copied().map(Host::NameNode).chain((0..3).map(Host::Quorum)) {
+            faults.extend([Self::Isolated(host), Self::PacketLoss(host)]);
+            faults.extend([Jump::Forward, Jump::Back].map(|jump| Self::ClockJump(host, jump)));
+        }
+        let of_node =
+            [Self::SlowQuorumHost, Self::DiskFull, Self::DiskError, Self::JournalNodeReloaded];
+        faults.extend((0..3).flat_map(|index| of_node.map(|fault| fault(index))));
+        faults
+    }
 }
 
 /// An event around the restart of a JournalNode. The numbers are indexes of JournalNodes.
@@ -210,7 +264,8 @@ pub enum JournalEvent {
 }
 
 impl Fault {
-    /// Returns every possible fault of a cluster whose NameNode hosts have these roles.
+    /// Returns every fault that can be simulated in a cluster whose NameNode hosts have these
+    /// roles.
     pub fn all(roles: &[Role]) -> Vec<Self> {
         use JournalEvent::*;
         let mut faults =

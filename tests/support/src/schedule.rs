@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::str::FromStr;
 use std::time::Duration;
 
-use crate::fault::{Fault, Role};
+use crate::fault::{Fault, MachineFault, Role};
 
 /// The latest time at which a fault may end, in seconds.
 const MAX_SECONDS: f64 = 86_400.0;
@@ -52,6 +52,11 @@ impl Schedule {
         self.faults.iter().map(|TimedFault(_, span)| span.end).max().unwrap_or_default()
     }
 
+    /// Whether the schedule can run only on real hosts.
+    pub fn has_machine_faults(&self) -> bool {
+        self.faults.iter().any(|TimedFault(fault, _)| matches!(fault, Fault::Machine(_)))
+    }
+
     /// Returns the faults that are in effect at this time.
     pub fn faults_at(&self, time: Duration) -> impl Iterator<Item = Fault> + '_ {
         self.faults.iter().filter(move |timed| timed.1.contains(&time)).map(|timed| timed.0)
@@ -60,7 +65,8 @@ impl Schedule {
     fn parse_fault(&self, text: &str) -> Option<TimedFault> {
         let (name, span) = text.rsplit_once(' ')?;
         let compact = |name: &str| name.replace(' ', "");
-        let mut faults = Fault::all(self.roles()).into_iter();
+        let of_machines = MachineFault::all(self.roles()).into_iter().map(Fault::Machine);
+        let mut faults = Fault::all(self.roles()).into_iter().chain(of_machines);
         let fault = faults.find(|fault| compact(&format!("{fault:?}")) == compact(name))?;
         let (start, end) = span.split_once("..")?;
         let span = parse_seconds(start)?..parse_seconds(end)?;

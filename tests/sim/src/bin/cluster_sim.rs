@@ -41,7 +41,7 @@ struct Arguments {
     #[arg(long, requires = "seed")]
     reference: bool,
     /// Runs this schedule. The seeds then determine only the order of tasks.
-    #[arg(long)]
+    #[arg(long, value_parser = parse_schedule)]
     schedule: Option<Schedule>,
     /// Prints each seed with its impact, as input for --recheck.
     #[arg(long)]
@@ -57,6 +57,14 @@ struct Arguments {
     /// Simulates archivers and interrupted restores instead.
     #[arg(long, conflicts_with_all = ["restarts", "schedule", "reference"])]
     archive: bool,
+}
+
+fn parse_schedule(text: &str) -> Result<Schedule, String> {
+    let schedule: Schedule = text.parse()?;
+    match schedule.has_machine_faults() {
+        true => Err("Machine(..) needs real hosts; use scripts/chaos --replay".to_owned()),
+        false => Ok(schedule),
+    }
 }
 
 fn parse_baseline(text: &str) -> Result<(u64, Impact), String> {

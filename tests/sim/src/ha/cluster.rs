@@ -151,6 +151,7 @@ impl<'a> Cluster<'a> {
             | DemotionFails(_)
             | SafeMode(_)
             | Journal(_) => {}
+            Machine(_) => unreachable!("the command line refuses such a schedule"),
             // `kernel::Routes` applies the faults of the network.
             Partitioned(..) | SlowNetwork(_) => {}
         }

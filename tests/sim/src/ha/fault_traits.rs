@@ -74,6 +74,7 @@ pub(super) fn traits(fault: Fault) -> FaultTraits {
         | JournalNodesDown(_)
         | JournalNodeDown(..)
         | JournalNodeFrozen(_)
-        | Journal(_) => serious,
+        | Journal(_)
+        | Machine(_) => serious,
     }
 }

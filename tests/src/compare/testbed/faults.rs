@@ -5,7 +5,7 @@ use std::fs::File;
 use std::thread;
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use rustix::fs::{CWD, Mode, OFlags, fcntl_setfl, mkfifoat};
 use rustix::process::Signal;
 use test_support::fault::{Fault, Outage, Packets, Peers, Role, Shutdown};
@@ -60,7 +60,7 @@ pub(super) struct InjectedFaults {
     pub(super) killed_namenodes: BTreeSet<&'static str>,
     /// The hosts whose NameNode has exited for any other reason.
     pub(super) lost_namenodes: BTreeSet<&'static str>,
-    filters: Vec<(Fault, PacketFilter)>,
+    pub(super) filters: Vec<(Fault, PacketFilter)>,
     heap_dumps: BTreeMap<&'static str, HeapDump>,
 }
 
@@ -105,7 +105,8 @@ impl Testbed {
                 | Partitioned(..)
                 | SlowNetwork(_)
                 | PowerLoss(_)
-                | HostShutdown(_) => false,
+                | HostShutdown(_)
+                | Machine(_) => false,
             };
             ensure!(!is_simulated, "cannot replay {fault:?}: {REASON}");
         }
@@ -113,7 +114,7 @@ impl Testbed {
     }
 
     /// Starts or ends a fault. A fault that overlaps itself lasts until its last occurrence ends.
-    pub(super) fn apply(&mut self, change: FaultChange, probe: &Probe) -> Result<()> {
+    pub(super) fn apply(&mut self, change: FaultChange, probe: Option<&Probe>) -> Result<()> {
         let fault = change.fault;
         let current = &mut self.faults.current;
         let earlier = current.iter().position(|other| *other == fault);
@@ -132,7 +133,7 @@ impl Testbed {
         Ok(())
     }
 
-    fn inject(&mut self, fault: Fault, probe: &Probe) -> Result<()> {
+    fn inject(&mut self, fault: Fault, probe: Option<&Probe>) -> Result<()> {
         self.record_lost_namenodes()?;
         let stopped = self.processes_stopped_by(fault);
         let namenodes = stopped.iter().filter(|(_, process)| *process == UserProcess::NameNode);
@@ -147,6 +148,7 @@ impl Testbed {
             Fault::HadoopController(role) => self.stop_controller(role, Shutdown::Stop),
             Fault::GcPause(role) => self.begin_heap_dump(self.host(role)),
             Fault::FailoverTo(role) => {
+                let probe = probe.context("a planned failover needs the probe")?;
                 probe.request_failover(lab.host(self.host(role))?.address());
                 Ok(())
             }
@@ -168,6 +170,7 @@ impl Testbed {
                 lab.terminate_processes(self.host(role), "hdfs-lease-watchdog")
             }
             Fault::PowerLoss(role) => lab.power_off(self.host(role)),
+            Fault::Machine(fault) => self.inject_into_machine(fault),
             Fault::Paused | Fault::SafeMode(_) => self.run_operator_commands(),
             _ => {
                 for (host, process) in self.processes_frozen_by(fault) {
@@ -185,10 +188,8 @@ impl Testbed {
             Fault::HadoopController(role) => self.stop_controller(role, Shutdown::Stop),
             Fault::GcPause(role) => self.end_heap_dump(self.host(role)),
             Fault::PowerLoss(role) => self.hosts.power_on(self.host(role)),
-            Fault::Partitioned(..) | Fault::SlowNetwork(_) => {
-                let mut filters = self.faults.filters.extract_if(.., |(owner, _)| *owner == fault);
-                filters.try_for_each(|(_, filter)| filter.remove())
-            }
+            Fault::Partitioned(..) | Fault::SlowNetwork(_) => self.remove_filters(fault),
+            Fault::Machine(fault) => self.heal_machine(fault),
             _ => {
                 let mut resumed = self.processes_frozen_by(fault);
                 for other in &self.faults.current {
@@ -199,6 +200,11 @@ impl Testbed {
                     .try_for_each(|(host, process)| self.hosts.signal(host, process, Signal::CONT))
             }
         }
+    }
+
+    pub(super) fn remove_filters(&mut self, fault: Fault) -> Result<()> {
+        let mut filters = self.faults.filters.extract_if(.., |(owner, _)| *owner == fault);
+        filters.try_for_each(|(_, filter)| filter.remove())
     }
 
     /// Returns the processes that must not be restarted during a fault.

@@ -1,4 +1,5 @@
 mod faults;
+mod machines;
 mod operator;
 mod supervisor;
 
@@ -59,6 +60,7 @@ pub struct Testbed {
     /// The index of the active NameNode's host when the last recovery ended.
     active: usize,
     has_short_sessions: bool,
+    supports_machine_faults: bool,
     /// The implementation with which each host's controller was last restarted.
     controller_kinds: BTreeMap<&'static str, FailoverControllerKind>,
     faults: InjectedFaults,
@@ -68,44 +70,69 @@ pub struct Testbed {
 impl Testbed {
     /// Starts a cluster under `root`, with additional properties.
     pub fn start(root: &Path, daemons: Daemons, more: &Site) -> Result<Self> {
-        let mut site = Site::new();
-        // A roll during an outage of the JournalNodes aborts the NameNode. The standby's timer would
-        // make that hit one cluster of a comparison and not the other.
-        site.set("dfs.ha.log-roll.period", -1);
-        site.set("dfs.namenode.plugins", "LargeClusterPlugin").extend(more);
-        let hosts = UserHosts::create_with_default_ticks(root, KeyKind::EcdsaPem, &site)?;
-        let mut testbed = Self {
+        Self::create(root, daemons, more)?.bring_up()
+    }
+
+    /// Takes over a running cluster from [`UserHosts::bring_up`], which has its own settings.
+    pub fn adopt(hosts: UserHosts) -> Self {
+        Self { supports_machine_faults: true, ..Self::new(hosts, Daemons::Ours) }
+    }
+
+    fn new(hosts: UserHosts, daemons: Daemons) -> Self {
+        Self {
             hosts,
             daemons,
             active: 0,
             has_short_sessions: false,
+            supports_machine_faults: false,
             controller_kinds: BTreeMap::new(),
             faults: InjectedFaults::default(),
             modes: OperatorModes::default(),
-        };
-        let (controller, journalnode) = (testbed.controller_kind(), testbed.journalnode_kind(1));
-        testbed.hosts.format_and_start([controller; 2], journalnode, &[])?;
-        if daemons == Daemons::Mixed {
-            testbed.hosts.end(QUORUM[0], UserProcess::JournalNode)?;
-            testbed.restart_processes()?;
         }
-        testbed.hosts.start_datanode(QUORUM[0])?;
-        testbed.recover()?;
-        Ok(testbed)
     }
 
-    /// Starts a cluster with the session timeout of this schedule.
+    fn create(root: &Path, daemons: Daemons, more: &Site) -> Result<Self> {
+        let mut site = Site::new();
+        // A roll during an outage of the JournalNodes aborts the NameNode. The standby's timer
+        // would make that hit one cluster of a comparison and not the other.
+        site.set("dfs.ha.log-roll.period", -1);
+        site.set("dfs.namenode.plugins", "LargeClusterPlugin").extend(more);
+        Ok(Self::new(
+            UserHosts::create_with_default_ticks(root, KeyKind::EcdsaPem, &site)?,
+            daemons,
+        ))
+    }
+
+    fn bring_up(mut self) -> Result<Self> {
+        let (controller, journalnode) = (self.controller_kind(), self.journalnode_kind(1));
+        self.hosts.format_and_start([controller; 2], journalnode, &[])?;
+        if self.daemons == Daemons::Mixed {
+            self.hosts.end(QUORUM[0], UserProcess::JournalNode)?;
+            self.restart_processes()?;
+        }
+        self.hosts.start_datanode(QUORUM[0])?;
+        self.recover()?;
+        Ok(self)
+    }
+
+    /// Starts a cluster with the session timeout, the disks and the clocks that this schedule needs.
     pub fn start_for(root: &Path, daemons: Daemons, schedule: &Schedule) -> Result<Self> {
         let (mut site, has_short_sessions) = (Site::new(), schedule.has_short_sessions);
         if has_short_sessions {
             site.set("ha.zookeeper.session-timeout.ms", 5000);
         }
-        Ok(Self { has_short_sessions, ..Self::start(root, daemons, &site)? })
+        let mut testbed = Self { has_short_sessions, ..Self::create(root, daemons, &site)? };
+        if schedule.has_machine_faults() {
+            testbed.hosts.create_disks_and_clocks()?;
+            testbed.supports_machine_faults = true;
+        }
+        testbed.bring_up()
     }
 
-    /// Whether the cluster has the session timeout of this schedule.
+    /// Whether the cluster was started in the way that this schedule needs.
     pub fn is_configured_for(&self, schedule: &Schedule) -> bool {
         self.has_short_sessions == schedule.has_short_sessions
+            && (self.supports_machine_faults || !schedule.has_machine_faults())
     }
 
     fn controller_kind(&self) -> FailoverControllerKind {
@@ -139,7 +166,7 @@ impl Testbed {
         mut observe: impl FnMut(&mut Self, Duration) -> Result<()>,
     ) -> Result<Outcome> {
         Self::ensure_supported(schedule)?;
-        ensure!(self.is_configured_for(schedule), "the cluster has another session timeout");
+        ensure!(self.is_configured_for(schedule), "the cluster was started for another schedule");
         self.set_transition_seconds(schedule.transition_seconds)?;
         let logged = self.controller_logs()?.map(|log| log.len());
         let probe = Probe::start(&self.hosts.lab, schedule.is_busy)?;
@@ -148,7 +175,7 @@ impl Testbed {
         loop {
             let previous = std::mem::replace(&mut now, probe.start.elapsed());
             while let Some(change) = changes.pop_front_if(|change| change.time <= now) {
-                self.apply(change, &probe).with_context(|| format!("apply {change:?}"))?;
+                self.apply(change, Some(&probe)).with_context(|| format!("apply {change:?}"))?;
             }
             self.restart_processes()?;
             self.run_operator_commands()?;
@@ -173,6 +200,29 @@ impl Testbed {
         let controller_logs = [&logs[0][logged[0]..], &logs[1][logged[1]..]].concat();
         self.set_transition_seconds(0)?;
         Ok(Outcome { lost, controller_logs, ..outcome })
+    }
+
+    /// Injects and heals the faults of a schedule, without observing the cluster. `active` is the
+    /// host of the active NameNode.
+    pub fn inflict(&mut self, schedule: &Schedule, active: &str) -> Result<()> {
+        self.active = usize::from(active != NAMENODES[0]);
+        let mut changes = timeline(schedule);
+        let start = Instant::now();
+        while let Some(next) = changes.front() {
+            sleep(STEP_INTERVAL.min(next.time.saturating_sub(start.elapsed())));
+            while let Some(change) = changes.pop_front_if(|change| change.time <= start.elapsed()) {
+                self.apply(change, None).with_context(|| format!("apply {change:?}"))?;
+            }
+            self.restart_processes()?;
+        }
+        self.faults = InjectedFaults::default();
+        Ok(())
+    }
+
+    /// Starts every process that has exited, including the NameNodes.
+    pub fn restart_exited(&mut self) -> Result<()> {
+        self.restart_processes()?;
+        self.dead_namenodes()?.into_iter().try_for_each(|host| self.hosts.start_namenode(host))
     }
 
     /// Extends an outage that has just ended until ZooKeeper serves again. On a busy machine the
@@ -217,16 +267,13 @@ impl Testbed {
     pub fn recover(&mut self) -> Result<()> {
         let mut begun = Instant::now();
         let active = wait_until("a healthy cluster", RECOVERY_TIMEOUT, || {
-            for host in self.dead_namenodes()? {
-                self.hosts.start_namenode(host)?;
-            }
             if begun.elapsed() > STUCK_CONTROLLER_TIMEOUT {
                 begun = Instant::now();
                 NAMENODES
                     .iter()
                     .try_for_each(|host| self.hosts.kill(host, UserProcess::Controller))?;
             }
-            self.restart_processes()?;
+            self.restart_exited()?;
             self.run_operator_commands()?;
             ensure!(
                 self.modes.is_empty(),
