@@ -3,9 +3,8 @@
 
 use std::time::Duration;
 
-use super::Situation;
 use super::names::{advice, brief};
-use super::takeover::Obstacle;
+use super::{Obstacle, Situation};
 use crate::cluster::host::AccessResult;
 use crate::cluster::namenode::NameNodeInfo;
 use crate::cluster::tailing::TailingDelay;

@@ -146,6 +146,23 @@ impl<'a> Situation<'a> {
     }
 }
 
+/// The reason why a NameNode cannot take over.
+struct Obstacle {
+    why: String,
+    /// `true` for a confirmed fault, `false` if information is missing.
+    is_known: bool,
+}
+
+impl Obstacle {
+    fn known(why: impl Into<String>) -> Self {
+        Self { why: why.into(), is_known: true }
+    }
+
+    fn missing(why: impl Into<String>) -> Self {
+        Self { why: why.into(), is_known: false }
+    }
+}
+
 /// A fault that keeps a NameNode from starting or from taking over.
 struct HostFault {
     why: String,

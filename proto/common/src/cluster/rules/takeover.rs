@@ -2,7 +2,7 @@
 
 use super::margins::summary;
 use super::names::{brief, host, list};
-use super::{Situation, edit_log, following, margins};
+use super::{Obstacle, Situation, edit_log, following, margins};
 use crate::cluster::election::FencingTest;
 use crate::cluster::namenode::{Health, NameNodeInfo, NameNodeState, Readiness, SelfFencing};
 use crate::cluster::poll_error::{PollErrorKind, Polled, error_kind, is_restricted};
@@ -10,23 +10,6 @@ use crate::cluster::verdict::Margin;
 
 /// How long the result of a fencing test is trusted. Controllers repeat the test every few minutes.
 const FENCING_TEST_TTL_MS: u64 = 3_600_000;
-
-/// The reason why a NameNode cannot take over.
-pub(super) struct Obstacle {
-    pub(super) why: String,
-    /// `true` for a confirmed fault, `false` if information is missing.
-    pub(super) is_known: bool,
-}
-
-impl Obstacle {
-    pub(super) fn known(why: impl Into<String>) -> Self {
-        Self { why: why.into(), is_known: true }
-    }
-
-    pub(super) fn missing(why: impl Into<String>) -> Self {
-        Self { why: why.into(), is_known: false }
-    }
-}
 
 /// Returns how many NameNodes may fail, including the active NameNode, and the reasons why any
 /// standbys cannot take over.
