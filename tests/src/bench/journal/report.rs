@@ -190,7 +190,7 @@ mod tests {
         let text = table(&figures, &[Section::Latency]);
         let row = text.lines().find(|row| row.contains("of 1 KB, p50")).unwrap();
         let words: Vec<_> = row.split_whitespace().skip(4).collect();
-        let expected = "µs 20.0 / 20.0 / 20.0 Hadoop 3.4.3 100 / 100 / 100 0.200 ≤ 0.5 1.00 met";
+        let expected = "µs 20.0 / 20.0 / 20.0 Hadoop 3.4.3 100 / 100 / 100 0.200 ≤ 0.9 1.00 met";
         assert_eq!(words.join(" "), format!("p50 {expected}"));
     }
 
