@@ -17,10 +17,11 @@ restart_hadoop_journalnode() {
   hdfs dfsadmin -rollEdits
 }
 
-# The script needs two variables from hadoop-env.sh, a working `hdfs`, and write access below /usr.
+# The script needs two variables from hadoop-env.sh, a working `hdfs`, Hadoop's working directory, and write access
+# below /usr.
 install_fencing_script() {
   local conf=/etc/hadoop/conf
-  append "$1" $SITE_HOME/fence.sh '#!/bin/sh -e' 'hdfs version >/dev/null' 'printf "%s\n" "$SITE_SECRET" >>"$SITE_HOME/fenced"' \
+  append "$1" $SITE_HOME/fence.sh '#!/bin/sh -e' 'hdfs version >/dev/null' 'test -x bin/hdfs' 'printf "%s\n" "$SITE_SECRET" >>"$SITE_HOME/fenced"' \
     '! nc -z "$target_host" 8020'
   append "$1" $conf/hadoop-env.sh "export SITE_HOME=$SITE_HOME SITE_SECRET=${SITE_SECRET@Q}"
   on "$1" "chmod +x $SITE_HOME/fence.sh && chown -R hdfs $SITE_HOME"
@@ -45,6 +46,20 @@ case_customize() {
   on node1 systemctl start hadoop-hdfs-zkfc
   for host in "${nodes[@]}"; do on "$host" 'install -d -o hdfs /srv/index && sed -i "1i umask 077" /root/.bashrc'; done
   echo hdfs_ha_writable_paths=/srv/index >>"$work/inventory"
+}
+
+# Restarts the JournalNode on node3 as a user who reaches the PID directory only through a supplementary group.
+case_other_user() {
+  on node3 "systemctl disable --now hadoop-hdfs-journalnode && useradd --groups hdfs journal && chown -R journal ${edits%/*} &&
+    chmod g+w /run/hadoop-hdfs /var/log/hadoop-hdfs && mv /lib/systemd/system/hadoop-hdfs-journalnode.service /root &&
+    systemctl daemon-reload && cd / && runuser -u journal -- sh -c 'umask 027 && hdfs --daemon start journalnode'" >"$log" 2>&1
+  wait_until "the JournalNode listens" on node3 nc -z node3 8485
+  hdfs dfsadmin -rollEdits
+  local status="grep -E '^(Umask|Uid|Gid)' /proc/\$(cat /run/hadoop-hdfs/hadoop-journal-journalnode.pid)/status" before
+  before="$(on node3 "$status")"
+  playbook migrate -e hdfs_ha_daemons=journalnode
+  playbook rollback -e hdfs_ha_daemons=journalnode
+  assert_equal "the user, group and umask" "$before" "$(on node3 "$status")"
 }
 
 case_refusals() {
@@ -109,7 +124,7 @@ case_shim() {
     fi
   done
   pid="$(unit_property node3 journalnode MainPID)"
-  if on node3 "$hadoop_home/sbin/hadoop-daemon.sh" start journalnode >"$log" 2>&1; then fail "a second JournalNode has started"; fi
+  on node3 "$hadoop_home/sbin/hadoop-daemon.sh" start journalnode >"$log" 2>&1
   assert_logged "already running as process $pid"
   on node3 "$hadoop_home/sbin/hadoop-daemon.sh" stop journalnode >"$log" 2>&1
   assert_equal "the state of the unit" inactive "$(unit_property node3 journalnode ActiveState)"

@@ -138,7 +138,7 @@ stop() {
   case "$(whose "$pid")" in
     gone) echo "no $daemon to stop"; rm -f "$pid_file"; return 0 ;;
     other)
-      ! is_java_daemon "$pid" || fail "process $pid is Hadoop's $daemon. Stop it with Hadoop's own script."
+      ! is_java_daemon "$pid" || fail "process $pid is Hadoop's $daemon. The shim does not stop that daemon, so run: kill $pid"
       echo "no $daemon to stop: PID $pid now belongs to another program ($(command_of "$pid"))" >&2
       rm -f "$pid_file"
       return 0 ;;
@@ -203,6 +203,7 @@ status() {
   case "$(whose "$pid")" in
     ours) echo "$daemon is running as process $pid"; return 0 ;;
     *)
+      if is_java_daemon "$pid"; then echo "Hadoop's $daemon is running as process $pid"; return 0; fi
       if [ -e "$pid_file" ]; then echo "$daemon is dead, but its PID file $pid_file exists"; return 1; fi
       echo "$daemon is not running"
       return 3 ;;
@@ -227,7 +228,8 @@ forward_to_systemd() {
   case "$verb $pid" in
     "status 0") echo "$daemon is not running"; return 3 ;;
     "status "*) echo "$daemon is running as process $pid"; return 0 ;;
-    "start "[1-9]*) fail "$daemon is already running as process $pid. Stop it first." ;;
+    # At boot, the unit may be faster than rc.local, which must go on to start the NameNode.
+    "start "[1-9]*) echo "$daemon is already running as process $pid, started by systemd"; return 0 ;;
   esac
   echo "systemd manages $daemon on this host; running systemctl $verb $binary_name"
   systemctl --no-ask-password "$verb" "$binary_name" || fail "cannot $verb $daemon. As root, run: systemctl $verb $binary_name"

@@ -84,6 +84,7 @@ conf_dir_of() {
 read_hadoop_installation() {
   HADOOP_DIR="$(java_property_of "$1" hadoop.home.dir)"
   : "${HADOOP_DIR:=$(variable_of "$1" HADOOP_HOME)}" "${HADOOP_DIR:=$(variable_of "$1" HADOOP_PREFIX)}"
+  HADOOP_UMASK="$(sed -n 's/^Umask:\s*//p' "/proc/$1/status")"
   select_hadoop_environment
 }
 
@@ -91,7 +92,7 @@ read_hadoop_installation() {
 load_daemon() {
   DAEMON="$1" HADOOP_NAME="${1%-rs}" RUNNING=none
   RUN_USER="" RUN_GROUP="" EXTRA_GROUPS="" CONF_DIR="" HADOOP_UNIT="" WAS_ENABLED=false UNIT_LINKS="" HADOOP_DIR=""
-  HADOOP_ENV=("PATH=$PATH")
+  HADOOP_ENV=("PATH=$PATH") HADOOP_UMASK="" WORK_DIR=/
   if [ -e "$STATE/$DAEMON.hadoop" ]; then
     # shellcheck disable=SC1090
     . "$STATE/$DAEMON.hadoop"
@@ -106,7 +107,8 @@ load_daemon() {
   if [ $RUNNING != none ]; then
     RUN_USER="$(stat -c %U "/proc/$PID")" RUN_GROUP="$(stat -c %G "/proc/$PID")" CONF_DIR="$(conf_dir_of "$PID")"
     read_environment "$PID"
-    [ -e "$STATE/$DAEMON.hadoop" ] || read_hadoop_installation "$PID"
+    # The umask of this process may be the unit's.
+    [ -e "$STATE/$DAEMON.hadoop" ] || { read_hadoop_installation "$PID" && HADOOP_UMASK=""; }
   fi
   # During an unfinished switch, only the record knows whether the unit was enabled.
   if [ $RUNNING = hadoop ] && [ ! -e "$STATE/$DAEMON.switching" ]; then
@@ -135,10 +137,18 @@ save_record() {
   install -d "$STATE"
   {
     printf '%s=%q\n' RUN_USER "$RUN_USER" RUN_GROUP "$RUN_GROUP" CONF_DIR "$CONF_DIR" HADOOP_UNIT "$HADOOP_UNIT" \
-      WAS_ENABLED "$WAS_ENABLED" UNIT_LINKS "$UNIT_LINKS" HADOOP_DIR "$HADOOP_DIR" EXTRA_GROUPS "$EXTRA_GROUPS"
+      WAS_ENABLED "$WAS_ENABLED" UNIT_LINKS "$UNIT_LINKS" HADOOP_DIR "$HADOOP_DIR" EXTRA_GROUPS "$EXTRA_GROUPS" \
+      HADOOP_UMASK "$HADOOP_UMASK"
     echo "HADOOP_ENV=($(printf '%q ' "${HADOOP_ENV[@]}"))"
   } | (umask 077 && dd of="$STATE/$DAEMON.partial" conv=fsync status=none)
   mv "$STATE/$DAEMON.partial" "$STATE/$DAEMON.hadoop"
+}
+
+# Prints the installation of a NameNode or DataNode on this host, which may have been upgraded since the migration.
+current_hadoop_dir() {
+  local pid
+  pid="$(java_pids 'org\.apache\.hadoop\.hdfs\.server\..*' | sed -n 1p)"
+  [ -z "$pid" ] || java_property_of "$pid" hadoop.home.dir
 }
 
 # Prints the reasons why the role cannot switch between the two implementations of DAEMON, one per line.
@@ -148,13 +158,17 @@ obstacles() {
   if [ -z "$HADOOP_UNIT" ] && [ ! -x "$HADOOP_DIR/sbin/hadoop-daemon.sh" ] && [ ! -x "$HADOOP_DIR/bin/hdfs" ]; then
     echo "Cannot find a unit or a script that starts Hadoop's $HADOOP_NAME. Set hdfs_ha_hadoop_home."
   fi
-  local manual="Follow the manual steps in docs/swap.md." parent dependents property
+  local manual="Follow the manual steps in docs/swap.md." parent dependents property current
   if [ -n "$HADOOP_UNIT" ] && [ "$(unit_property "$HADOOP_UNIT" LoadState)" != loaded ]; then
     echo "Hadoop's unit $HADOOP_UNIT is masked or missing. Unmask or restore the unit, and run systemctl daemon-reload."
   fi
   if [ "$RUNNING" = rust ]; then
     # If Hadoop's daemon did not start, the role could not start the previous daemon again.
     [[ -z "$(shim_pids)" || -e "$STATE/$DAEMON.hadoop" ]] || echo "$DAEMON (process $PID) was not started by its systemd unit. $manual"
+    current="$(current_hadoop_dir)"
+    if [[ -z "$HADOOP_UNIT$GIVEN_HADOOP_HOME" && -n "$current" && -d "$HADOOP_DIR" && ! "$current" -ef "$HADOOP_DIR" ]]; then
+      echo "Hadoop's $HADOOP_NAME ran from $HADOOP_DIR, but HDFS now runs from $current. Set hdfs_ha_hadoop_home to the release to use."
+    fi
     return 0
   fi
   [ "$(pid_of hadoop)" = "$PID" ] || echo "Several $HADOOP_NAME processes are running. $manual"
@@ -196,7 +210,7 @@ describe_daemon() {
   json_object name "$(json_string "$DAEMON")" running "$(json_string $RUNNING)" \
     user "$(json_string "$RUN_USER")" group "$(json_string "$RUN_GROUP")" conf_dir "$(json_string "$CONF_DIR")" \
     extra_groups "$(json_string "$EXTRA_GROUPS")" uses_kerberos "$(json_boolean uses_kerberos)" \
-    is_outside_unit "$(json_boolean test -n "$(shim_pids)")" \
+    work_dir "$(json_string "$WORK_DIR")" is_outside_unit "$(json_boolean test -n "$(shim_pids)")" \
     hadoop_unit "$(json_string "$HADOOP_UNIT")" obstacles "$(obstacles | json_lines)" \
     is_switching "$(json_boolean test -e "$STATE/$DAEMON.switching")" \
     is_upgrading "$(json_boolean test -e "$STATE/$DAEMON.tar")" \

@@ -16,7 +16,9 @@ declare -A VARIABLE_OF_PROPERTY=(
   [hadoop.policy.file]=HADOOP_POLICYFILE [hadoop.home.dir]=HADOOP_HOME
 )
 
-# read_environment PID: sets DAEMON_ENV for journalnode and zkfc-rs, and EXTRA_GROUPS.
+has_fencing_script() { grep -ohs 'shell([^)]*' "$CONF_DIR"/{core,hdfs}-site.xml | grep -vE '^shell\( *(/usr)?(/bin/)?true *$' >/dev/null; }
+
+# read_environment PID: sets DAEMON_ENV for journalnode and zkfc-rs, EXTRA_GROUPS and WORK_DIR.
 read_environment() {
   local entry property value group omitted="^($SESSION_VARIABLES|$UNIT_VARIABLES|$JVM_VARIABLES|$RUST_VARIABLES)\$"
   DAEMON_ENV=("PATH=$PATH") EXTRA_GROUPS=""
@@ -30,6 +32,10 @@ read_environment() {
       DAEMON_ENV+=("${VARIABLE_OF_PROPERTY[$property]}=$value")
     fi
   done
+  # A fencing script may use relative paths. Hadoop's scripts start the daemon in Hadoop's directory.
+  WORK_DIR=/
+  # shellcheck disable=SC2034
+  if [ "$DAEMON" = zkfc-rs ] && has_fencing_script && [ -d "$(readlink "/proc/$1/cwd")" ]; then WORK_DIR="$(readlink "/proc/$1/cwd")"; fi
   # A unit can add groups, for example to give access to a keytab.
   # shellcheck disable=SC2013
   for group in $(sed -n 's/^Groups://p' "/proc/$1/status"); do
@@ -43,6 +49,8 @@ select_hadoop_environment() {
   local entry
   HADOOP_ENV=()
   for entry in "${DAEMON_ENV[@]}"; do
+    # After an upgrade of Hadoop, a default path would still lead into the old release.
+    [[ "$entry" != HADOOP_LOG_DIR="$HADOOP_DIR/logs" && "$entry" != HADOOP_LIBEXEC_DIR="$HADOOP_DIR"/* ]] || continue
     case "${entry%%=*}" in
       HADOOP_PID_DIR | HADOOP_LOG_DIR | HADOOP_IDENT_STRING | HADOOP_LIBEXEC_DIR | HADOOP_CREDSTORE_PASSWORD | HADOOP_USER_NAME) ;;
       *_OPTS | *JAVA*_OPTIONS) ! grep -qsE "^[^#]*\<${entry%%=*}=" "$CONF_DIR/hadoop-env.sh" || continue ;;

@@ -48,7 +48,8 @@ run_start_script() {
   local command=("$HADOOP_DIR/sbin/hadoop-daemon.sh" --config "$CONF_DIR") log="$STATE/$DAEMON.start.log"
   [ -x "${command[0]}" ] || command=("$HADOOP_DIR/bin/hdfs" --config "$CONF_DIR" --daemon)
   # The daemon must not inherit Ansible's pipes, or the task would never return.
-  as_daemon_user "${HADOOP_ENV[@]}" -- "${command[@]}" start "$HADOOP_NAME" >"$log" 2>&1 ||
+  # shellcheck disable=SC2016
+  as_daemon_user "${HADOOP_ENV[@]}" -- sh -c 'umask "$0" && exec "$@"' "${HADOOP_UMASK:-022}" "${command[@]}" start "$HADOOP_NAME" >"$log" 2>&1 ||
     fail "${command[0]} could not start $HADOOP_NAME: $(cat "$log")"
 }
 

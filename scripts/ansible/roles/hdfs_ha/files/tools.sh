@@ -9,10 +9,14 @@ TICKET=""
 as_daemon_user() {
   local variables=() groups=(-g "$RUN_GROUP") group
   while [ "$1" != -- ]; do variables+=("$1"); shift; done
-  for group in ${EXTRA_GROUPS:+$(id -G "$RUN_USER") $EXTRA_GROUPS}; do groups+=(-G "$(getent group "$group" | cut -d: -f1)"); done
+  # With -g, runuser sets only the groups that are named.
+  for group in $(id -G "$RUN_USER") $EXTRA_GROUPS; do
+    if group="$(getent group "$group")"; then groups+=(-G "${group%%:*}"); fi
+  done
   # shellcheck disable=SC2016
   runuser -u "$RUN_USER" "${groups[@]}" -- env -i "HOME=$(getent passwd "$RUN_USER" | cut -d: -f6)" "USER=$RUN_USER" \
-    "LOGNAME=$RUN_USER" "$BASH" --norc -c 'while IFS= read -r -d "" entry; do export "$entry"; done <&8; exec "$@" 8<&-' "$@" \
+    "LOGNAME=$RUN_USER" "$BASH" --norc -c 'cd "$0" 2>/dev/null
+      while IFS= read -r -d "" entry; do export "$entry"; done <&8; exec "$@" 8<&-' "$WORK_DIR" "${@:2}" \
     8< <(printf '%s\0' "${variables[@]}" "HADOOP_CONF_DIR=$CONF_DIR") 9>&-
 }
 
