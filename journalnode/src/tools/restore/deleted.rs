@@ -11,6 +11,7 @@ mod planner;
 mod report;
 mod search;
 mod staging;
+mod work_paths;
 
 use std::collections::HashSet;
 use std::fs::File;

@@ -10,7 +10,7 @@ use hadoop_proto::internal::{FileStatus, QuotaUsage};
 use super::fs_shell::escape_glob;
 use super::hdfs::RunningHdfs;
 use super::planner::{Action, Step};
-use super::staging::{mirror_directory, staging_directory};
+use super::work_paths::{mirror_directory, staging_directory};
 use crate::archive::{is_within, lineage, split_path};
 use crate::tools::restore::console::{say, size};
 

@@ -14,7 +14,7 @@ use super::copy_jobs::{CopyJob, divide};
 use super::fs_shell::{FsShell, max_jvms};
 use super::hdfs::{RunningHdfs, describe, for_all, for_all_shown};
 use super::planner::{Action, Listings, Source, Step};
-use super::staging::{digest, mirror_directory};
+use super::work_paths::{digest, mirror_directory};
 use crate::tools::restore::console::Stage;
 
 /// How often the progress is measured. Each measurement makes the NameNode walk the mirror.

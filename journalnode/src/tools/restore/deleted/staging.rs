@@ -8,13 +8,13 @@ use anyhow::{Result, bail};
 use hadoop_common::internal::quote;
 use hadoop_proto::internal::FileStatus;
 use itertools::Itertools;
-use md5::{Digest, Md5};
 
 use super::fs_shell::{FilePair, FsShell};
 use super::hdfs::{RunningHdfs, TreeEntry, describe, for_all, for_all_shown, or_root};
 use super::mirror::Mirror;
 use super::planner::{Entry, Listings, STAGING_PREFIX, Step};
-use crate::archive::{common_ancestor, lineage, split_path};
+use super::work_paths::{mirror_directory, staging_directory};
+use crate::archive::{lineage, split_path};
 use crate::tools::restore::console::{Stage, say};
 
 /// Steps whose targets are in the same encryption zone, and their staging directories.
@@ -41,26 +41,6 @@ type Staged = HashMap<String, FileStatus>;
 
 /// The messages about whatever was not copied, for each position in `steps`.
 type Problems = BTreeMap<usize, Vec<String>>;
-
-/// Returns a short name that stands for a path.
-pub(super) fn digest(path: &str) -> String {
-    hex::encode(&Md5::digest(path)[..6])
-}
-
-/// Returns the directory in which the copy of a step is prepared. It is next to the target, so that
-/// the copy inherits the same policies. Steps that come from one directory share it.
-pub(super) fn staging_directory(step: &Step) -> String {
-    format!("{}/{STAGING_PREFIX}{}", split_path(&step.to).0, digest(split_path(&step.from).0))
-}
-
-/// Returns the directory into which `hdfs dfs` copies the files of all these steps.
-pub(super) fn mirror_directory(steps: &[&Step]) -> String {
-    let parent = common_ancestor(steps.iter().map(|step| split_path(&step.to).0));
-    format!(
-        "{parent}/{STAGING_PREFIX}{}-mirror",
-        digest(steps.first().map_or("", |step| &step.from))
-    )
-}
 
 impl<'a> Staging<'a> {
     pub(super) fn new(

@@ -7,11 +7,28 @@ use std::rc::Rc;
 use anyhow::Result;
 use hadoop_proto::internal::FileStatus;
 
-use super::inventory::Source;
-use crate::archive::split_path;
+use crate::archive::{AccessChange, split_path};
 
 /// The number of lookups in a directory after which the directory is listed instead.
 const MAX_SINGLE_LOOKUPS: usize = 100;
+
+/// The place where a file or a directory has survived.
+#[derive(Clone, Debug)]
+pub(crate) struct Source {
+    pub(crate) location: String,
+    pub(crate) status: FileStatus,
+    /// The snapshot that contains `location`; `None` if the inode is still in the namespace.
+    pub(crate) snapshot: Option<Snapshot>,
+    /// The changes of the owner, the mode and the ACL between the snapshot and the accident.
+    pub(crate) later_access: Vec<AccessChange>,
+    /// Whether the file has grown between the snapshot and the accident.
+    pub(crate) is_incomplete: bool,
+    /// Whether the file was written, or its access was changed, between the accident and the
+    /// source.
+    pub(crate) has_later_changes: bool,
+    /// Whether the archive lacks the edits that followed the snapshot.
+    pub(crate) is_unchecked: bool,
+}
 
 /// A snapshot that exists now.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -3,32 +3,13 @@
 use std::collections::{BTreeSet, HashSet};
 
 use anyhow::Result;
-use hadoop_proto::internal::FileStatus;
 
 use super::accident::Removal;
-use super::files::{Files, Listings, Snapshot};
+use super::files::{Files, Listings, Snapshot, Source};
 use super::history::{BEGINNING, History, InodeId, NOW, Origin, ROOT};
 use super::pattern::{Pattern, Relation};
-use crate::archive::{AccessChange, Change, PathMap, common_ancestor, lineage, split_path};
+use crate::archive::{Change, PathMap, common_ancestor, lineage, split_path};
 use crate::types::TxId;
-
-/// The place where a file or a directory has survived.
-#[derive(Clone, Debug)]
-pub(crate) struct Source {
-    pub(crate) location: String,
-    pub(crate) status: FileStatus,
-    /// The snapshot that contains `location`; `None` if the inode is still in the namespace.
-    pub(crate) snapshot: Option<Snapshot>,
-    /// The changes of the owner, the mode and the ACL between the snapshot and the accident.
-    pub(crate) later_access: Vec<AccessChange>,
-    /// Whether the file has grown between the snapshot and the accident.
-    pub(crate) is_incomplete: bool,
-    /// Whether the file was written, or its access was changed, between the accident and the
-    /// source.
-    pub(crate) has_later_changes: bool,
-    /// Whether the archive lacks the edits that followed the snapshot.
-    pub(crate) is_unchecked: bool,
-}
 
 /// An entry of the tree.
 #[derive(Clone, Debug)]

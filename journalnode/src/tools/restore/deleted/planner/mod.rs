@@ -25,10 +25,10 @@ use std::collections::HashSet;
 use anyhow::Result;
 
 pub(crate) use self::accident::{Choice, Removal, RemovalKind, STAGING_PREFIX, Search};
-pub(crate) use self::files::{Files, Listings, Snapshot};
+pub(crate) use self::files::{Files, Listings, Snapshot, Source};
 use self::history::History;
 use self::inventory::Surveyor;
-pub(crate) use self::inventory::{Inventory, Item, Source};
+pub(crate) use self::inventory::{Inventory, Item};
 pub(crate) use self::pattern::Pattern;
 pub(crate) use self::placement::{Action, Entry, Placement, Step};
 pub(crate) use self::window::Edits;

@@ -7,8 +7,8 @@ use anyhow::Result;
 use hadoop_proto::internal::FileStatus;
 
 use super::accident::Removal;
-use super::files::{Files, Listings};
-use super::inventory::{Inventory, Item, Source};
+use super::files::{Files, Listings, Source};
+use super::inventory::{Inventory, Item};
 use crate::archive::{is_within, lineage, recovered_path, split_path};
 
 /// The mode of a directory whose old attributes are unknown.
