@@ -50,6 +50,8 @@ case_customize() {
 
 # Restarts the JournalNode on node3 as a user who reaches the PID directory only through a supplementary group.
 case_other_user() {
+  # A JournalNode that an earlier case has restarted is excluded until the next roll.
+  hdfs dfsadmin -rollEdits
   on node3 "systemctl disable --now hadoop-hdfs-journalnode && useradd --groups hdfs journal && chown -R journal ${edits%/*} &&
     chmod g+w /run/hadoop-hdfs /var/log/hadoop-hdfs && mv /lib/systemd/system/hadoop-hdfs-journalnode.service /root &&
     systemctl daemon-reload && cd / && runuser -u journal -- sh -c 'umask 027 && hdfs --daemon start journalnode'" >"$log" 2>&1
