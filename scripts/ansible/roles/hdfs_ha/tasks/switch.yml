@@ -52,4 +52,5 @@
       ansible.builtin.fail:
         msg: >-
           {{ hdfs_ha_titles[hdfs_ha_daemon][hdfs_ha_origin] }} is running again on {{ inventory_hostname }}.
-          {{ 'If the shim was active there, it stays deactivated. ' if hdfs_ha_action == 'rollback' }}Correct the problem, and run the playbook again. The failure was: {{ hdfs_ha_failure }}
+          {{ 'If the shim was active there, it stays deactivated. ' if hdfs_ha_action == 'rollback' }}Correct the problem,
+          and run the playbook again. The failure was: {{ hdfs_ha_failure }}
