@@ -11,7 +11,7 @@ use rustix::io::Errno;
 use rustix::process::Pid;
 
 use crate::lab::LabHost;
-use crate::process::{Launcher, wait_until};
+use crate::process::{Launcher, compile_c, wait_until};
 
 /// The source of a library that overrides the wall clock and leaves timed waits alone. libfaketime
 /// overrides waits too, and an idle JVM under it was seen to use a whole CPU.
@@ -36,13 +36,7 @@ impl<'a> HostClock<'a> {
     /// Creates the clock with no offset. Daemons that are already running do not use it.
     pub fn create(&self) -> Result<()> {
         fs::write(self.file(OFFSET), 0i64.to_ne_bytes())?;
-        let source = self.file("clock.c");
-        fs::write(&source, SOURCE)?;
-        let mut compiler = Command::new("cc");
-        compiler.args(["-O2", "-shared", "-fPIC", "-o"]).args([self.file(LIBRARY), source]);
-        let status = compiler.status().context("run cc: apt-get install gcc libc6-dev")?;
-        ensure!(status.success(), "cc: {status}");
-        Ok(())
+        compile_c(SOURCE, &["-O2", "-shared", "-fPIC"], &self.file(LIBRARY))
     }
 
     /// Sets the clock ahead or back by this many seconds, also for running daemons.
