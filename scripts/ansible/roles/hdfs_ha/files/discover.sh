@@ -84,7 +84,6 @@ conf_dir_of() {
 read_hadoop_installation() {
   HADOOP_DIR="$(java_property_of "$1" hadoop.home.dir)"
   : "${HADOOP_DIR:=$(variable_of "$1" HADOOP_HOME)}" "${HADOOP_DIR:=$(variable_of "$1" HADOOP_PREFIX)}"
-  HADOOP_UMASK="$(sed -n 's/^Umask:\s*//p' "/proc/$1/status")"
   select_hadoop_environment
 }
 
@@ -107,12 +106,12 @@ load_daemon() {
   if [ $RUNNING != none ]; then
     RUN_USER="$(stat -c %U "/proc/$PID")" RUN_GROUP="$(stat -c %G "/proc/$PID")" CONF_DIR="$(conf_dir_of "$PID")"
     read_environment "$PID"
-    # The umask of this process may be the unit's.
-    [ -e "$STATE/$DAEMON.hadoop" ] || { read_hadoop_installation "$PID" && HADOOP_UMASK=""; }
   fi
+  if [ $RUNNING = rust ] && [ ! -e "$STATE/$DAEMON.hadoop" ]; then read_hadoop_installation "$PID"; fi
   # During an unfinished switch, only the record knows whether the unit was enabled.
   if [ $RUNNING = hadoop ] && [ ! -e "$STATE/$DAEMON.switching" ]; then
     read_hadoop_installation "$PID"
+    HADOOP_UMASK="$(sed -n 's/^Umask:\s*//p' "/proc/$PID/status")"
     HADOOP_UNIT="$(own_unit "$PID" "$HADOOP_NAME")" WAS_ENABLED=false UNIT_LINKS=""
     if [ -n "$HADOOP_UNIT" ]; then
       UNIT_LINKS="$(unit_links)"

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Runs the status and check tools with the user and the site files of DAEMON.
 
-# The directory of the ticket cache that log_in has created.
+# The directory of the ticket cache that log_in has created. All later commands of the step use that cache.
 TICKET=""
 
 # as_daemon_user NAME=VALUE... -- COMMAND...: runs the command with only these variables. They go through a pipe, because
@@ -17,14 +17,14 @@ as_daemon_user() {
   runuser -u "$RUN_USER" "${groups[@]}" -- env -i "HOME=$(getent passwd "$RUN_USER" | cut -d: -f6)" "USER=$RUN_USER" \
     "LOGNAME=$RUN_USER" "$BASH" --norc -c 'cd "$0" 2>/dev/null
       while IFS= read -r -d "" entry; do export "$entry"; done <&8; exec "$@" 8<&-' "$WORK_DIR" "${@:2}" \
-    8< <(printf '%s\0' "${variables[@]}" "HADOOP_CONF_DIR=$CONF_DIR") 9>&-
+    8< <(printf '%s\0' "${variables[@]}" "HADOOP_CONF_DIR=$CONF_DIR" ${TICKET:+"KRB5CCNAME=FILE:$TICKET/cache"}) 9>&-
 }
 
 # Takes the same arguments as as_daemon_user. With Kerberos, call log_in first.
 as_superuser() {
   local variables=()
   while [ "$1" != -- ]; do variables+=("$1"); shift; done
-  as_daemon_user "${variables[@]}" "HADOOP_USER_NAME=${SUPERUSER:-$RUN_USER}" ${TICKET:+"KRB5CCNAME=FILE:$TICKET/cache"} "$@"
+  as_daemon_user "${variables[@]}" "HADOOP_USER_NAME=${SUPERUSER:-$RUN_USER}" "$@"
 }
 
 uses_kerberos() { grep -qsiE '<value>[[:space:]]*kerberos[[:space:]]*</value>' "$CONF_DIR/core-site.xml"; }
@@ -87,8 +87,7 @@ step_check() {
   local tool=doctor report journal
   [ "$DAEMON" != journalnode ] || tool=check
   log_in
-  report="$(report_of as_daemon_user "${DAEMON_ENV[@]}" ${TICKET:+"KRB5CCNAME=FILE:$TICKET/cache"} -- \
-    "$(tool_path "$DAEMON")" $tool --json)"
+  report="$(report_of daemon_tool "$DAEMON" $tool --json)"
   # The site files may have changed since the daemon started, or may refer to a property of the JVM.
   if [[ "$report" != *'"part":"directories"'* ]]; then echo "$report"; return; fi
   while read -r journal; do
