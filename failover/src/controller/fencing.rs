@@ -17,7 +17,7 @@ use tokio_util::task::AbortOnDropHandle;
 use tracing::{info, warn};
 
 use super::namenodes::NameNodes;
-use super::peer::{Peer, PortState};
+use super::peer::{Logins, Peer, PortState};
 use crate::coordination::LockSession;
 use crate::engine::{Evidence, FenceOutcome, Settings};
 use crate::fence::{FenceReport, FenceTarget, Fencer, MethodAttempt, Outcome, PreparedLogin};
@@ -155,7 +155,7 @@ impl Fencing {
         peer: &Peer,
         fencer: &Fencer,
         target: &FenceTarget,
-        (open_login, fresh_login): (Option<PreparedLogin>, AbortOnDropHandle<PreparedLogin>),
+        logins: Logins,
         fault: &Fault,
     ) -> FenceReport {
         let is_host_silent = is_host_silent(fault);
@@ -164,7 +164,7 @@ impl Fencing {
         let retry = GracefulRetry { timeout: limit, failures: watch::Sender::new(Instant::now()) };
         let fresh_login = Box::pin(async {
             let mut login = tokio::select! {
-                login = fresh_login => login.unwrap_or_default(),
+                login = logins.fresh => login.unwrap_or_default(),
                 Some(login) = log_in_when_back(fencer, target, old), if is_host_silent => login,
             };
             if was_unreachable && login.is_open() {
@@ -174,7 +174,7 @@ impl Fencing {
         });
         // The future is large, and a debug build would copy it on the stack several times.
         let methods = Box::pin(async {
-            let open_login = match open_login {
+            let open_login = match logins.open {
                 Some(login) if is_host_silent => verify_login(login, old, &retry).await,
                 login => login,
             };
@@ -295,8 +295,7 @@ struct ForcedFencing {
 struct Ready {
     fencer: Fencer,
     target: FenceTarget,
-    open_login: Option<PreparedLogin>,
-    fresh_login: AbortOnDropHandle<PreparedLogin>,
+    logins: Logins,
     evidence: Option<EvidenceCollector>,
 }
 
@@ -339,7 +338,7 @@ impl ForcedFencing {
             Ok(Err(why)) => return (FenceOutcome::Failed(why.clone()), why),
             Err(died) => return (FenceOutcome::Failed(died.to_string()), String::new()),
         };
-        let Ready { fencer, target, open_login, fresh_login, evidence } = ready;
+        let Ready { fencer, target, logins, evidence } = ready;
         let peer = self.peer.as_ref();
         let expiry = LeaseExpiry {
             namenodes,
@@ -350,8 +349,7 @@ impl ForcedFencing {
             delay: fencing.delay,
             is_host_silent: is_host_silent(fault),
         };
-        let methods =
-            fencing.run_methods(old, peer, &fencer, &target, (open_login, fresh_login), fault);
+        let methods = fencing.run_methods(old, peer, &fencer, &target, logins, fault);
         let Some(report) = expiry.fence_or_await_lease(methods).await else {
             self.peer.stop_watching_host();
             let text = "the lease has expired before any fencing method succeeded, so the old \
@@ -415,6 +413,6 @@ async fn prepare(
         .map_err(|problem| format!("cannot fence {}: {problem}", namenode.id))?;
     let evidence = EvidenceCollector::begin(namenodes, peer, namenode, &fencer);
     let target = FenceTarget::look_up(node, namenode).await;
-    let (open_login, fresh_login) = peer.take_logins(&fencer, &target);
-    Ok(Ready { fencer, target, open_login, fresh_login, evidence })
+    let logins = peer.take_logins(&fencer, &target);
+    Ok(Ready { fencer, target, logins, evidence })
 }

@@ -65,7 +65,8 @@ pub(crate) fn common_ancestor<'a>(paths: impl Iterator<Item = &'a str>) -> &'a s
 pub(crate) fn recovered_path(path: &str, label: impl fmt::Display) -> String {
     /// The default of `dfs.namenode.fs-limits.max-component-length`.
     const MAX_NAME_BYTES: usize = 255;
-    let ((parent, name), suffix) = (split_path(path), format!(".recovered-{label}"));
+    let (parent, name) = split_path(path);
+    let suffix = format!(".recovered-{label}");
     let end = name.floor_char_boundary(MAX_NAME_BYTES - suffix.len());
     format!("{parent}/{}{suffix}", &name[..end])
 }

@@ -156,7 +156,8 @@ fn the_owner_of_the_port_is_named() {
     let mut java = javas.command();
     java.arg0("java").arg(JAVAS_CLASS);
     let javas = Node::start(java);
-    let (other, own) = (listener.local_addr().unwrap(), std::process::id());
+    let other = listener.local_addr().unwrap();
+    let own = std::process::id();
     for (address, who, remedy) in [
         (
             other,

@@ -56,7 +56,8 @@ impl HookedDisk {
         method: &'static str,
         path: PathBuf,
     ) -> (oneshot::Receiver<()>, mpsc::Sender<()>) {
-        let ((begin, begun), (release, released)) = (oneshot::channel(), mpsc::channel());
+        let (begin, begun) = oneshot::channel();
+        let (release, released) = mpsc::channel();
         self.before(method, path, move || {
             let _ = begin.send(());
             let waited = released.recv_timeout(WAIT_TIMEOUT);

@@ -37,7 +37,8 @@ impl Checker {
     pub fn twice(history: &[Operation], applied: &Applied) -> Vec<Violation> {
         let mut found = Vec::new();
         for operation in history {
-            let (name, txids) = (operation.name.clone(), applied.txids(operation));
+            let name = operation.name.clone();
+            let txids = applied.txids(operation);
             match (operation.answer, txids) {
                 (_, [_, _, ..]) => found.push(Violation::LoggedTwice { name, txids: txids.into() }),
                 (Answer::DoneBefore, _) => found.push(Violation::RefusedAsDone { name }),
@@ -146,7 +147,8 @@ fn shared(epoch: u64, one: (&str, &str), other: (&str, &str)) -> Option<Violatio
 /// `begun` is in the order of transactions.
 fn old_writers_ahead(begun: &BTreeSet<(u64, u64)>) -> Vec<Violation> {
     let mut found = Vec::new();
-    let (mut newer_first, mut newer) = (0, 0);
+    let mut newer_first = 0;
+    let mut newer = 0;
     for (first, epoch) in begun.iter().copied() {
         if epoch < newer && first > newer_first {
             found.push(Violation::OldWriterAhead { epoch, first, newer, newer_first });
@@ -415,7 +417,8 @@ mod tests {
 
     #[test]
     fn a_replica_that_differs_is_found() {
-        let (one, other) = ("node1".to_owned(), "node3".to_owned());
+        let one = "node1".to_owned();
+        let other = "node3".to_owned();
         assert_eq!(
             three([&["a", "b"], &["a", "b"], &["a", "c"]]),
             [Violation::Differs { txid: 2, one, other }]
@@ -425,7 +428,8 @@ mod tests {
     #[test]
     fn a_replica_that_lacks_the_end_is_found() {
         let found = three([&["a", "b"], &["a"], &["a", "b"]]);
-        let (one, other) = ("node1".to_owned(), "node2".to_owned());
+        let one = "node1".to_owned();
+        let other = "node2".to_owned();
         let missing = Violation::Missing { txid: 2, node: other.clone() };
         assert_eq!(found, [missing, Violation::Segments { one, other }]);
     }

@@ -81,7 +81,8 @@ impl Run {
         self.report.add(&found);
         self.report.totals.count(&self.clients.history()?);
         let totals = &self.report.totals;
-        let (acknowledged, unknown) = (totals.acknowledged, totals.unknown);
+        let acknowledged = totals.acknowledged;
+        let unknown = totals.unknown;
         let lost = found.len();
         self.say(round, &format!("{acknowledged} acknowledged, {unknown} unknown, {lost} lost"));
         Ok(())
@@ -117,7 +118,8 @@ impl Run {
 
     fn say(&mut self, round: usize, what: &str) {
         let at_ms = self.at_ms();
-        let (seconds, millis) = (at_ms / 1000, at_ms % 1000);
+        let seconds = at_ms / 1000;
+        let millis = at_ms % 1000;
         let label = if round == 0 { String::new() } else { format!("round {round}") };
         println!("{seconds:>6}.{millis:03} s  {label:9}  {what}");
         self.report.timeline.push(Event { at_ms, round, what: what.to_owned() });

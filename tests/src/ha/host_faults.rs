@@ -52,7 +52,8 @@ impl<'a> HostClock<'a> {
             return launcher.clone();
         }
         let seen = |name: &str| format!("/var/hadoop/{name}");
-        let (preload, offset) = (seen(LIBRARY), seen(OFFSET));
+        let preload = seen(LIBRARY);
+        let offset = seen(OFFSET);
         let preload = format!("LD_PRELOAD={preload}");
         launcher.then(["env", &preload, &format!("CLOCK_OFFSET_FILE={offset}")])
     }
@@ -203,7 +204,8 @@ mod tests {
                 let text = fs::read_to_string(log)?;
                 let line = text.lines().rev().nth(1).context("nothing yet")?;
                 let (wall, monotonic) = line.split_once(' ').context("half a line")?;
-                let (wall, monotonic) = (wall.parse::<i64>()?, monotonic.parse()?);
+                let wall = wall.parse::<i64>()?;
+                let monotonic = monotonic.parse()?;
                 let now = SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs().cast_signed();
                 Ok(((wall - now - wrong_seconds).abs() <= 2).then_some((wall, monotonic)))
             },

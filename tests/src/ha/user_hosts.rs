@@ -543,7 +543,8 @@ impl UserHosts {
     /// Returns the host of the active NameNode if the other one is standby.
     pub fn settled(&self) -> Result<Option<&'static str>> {
         let [one, other] = NAMENODES2.map(|(_, id)| self.state(id));
-        let (one, other) = (one?, other?);
+        let one = one?;
+        let other = other?;
         Ok(match (one.as_str(), other.as_str()) {
             ("active", "standby") => Some(NAMENODES2[0].0),
             ("standby", "active") => Some(NAMENODES2[1].0),

@@ -101,7 +101,8 @@ mod tests {
     /// Sends `PACKETS` packets from `a` to `b`. Returns the received ones, and the time to the
     /// first.
     fn received(lab: &Lab) -> Result<(Vec<u32>, Duration)> {
-        let (a, b) = (lab.host("a")?, lab.host("b")?);
+        let a = lab.host("a")?;
+        let b = lab.host("b")?;
         let receiver = b.inside(|| Ok(UdpSocket::bind(("0.0.0.0", PORT))?))?;
         receiver.set_read_timeout(Some(Duration::from_millis(600)))?;
         let begun = Instant::now();
@@ -113,7 +114,8 @@ mod tests {
             }
             Ok(())
         })?;
-        let (mut numbers, mut first) = (Vec::new(), None);
+        let mut numbers = Vec::new();
+        let mut first = None;
         let mut bytes = [0; 4];
         while numbers.len() < PACKETS {
             match receiver.recv(&mut bytes) {
@@ -134,7 +136,8 @@ mod tests {
         let lab = Lab::create(folder.path(), &["a", "b"]).unwrap();
         // A burst to a neighbour that is not known yet is cut short.
         let port = lab.host("b").unwrap().inside(|| Ok(TcpListener::bind(("0.0.0.0", PORT))?));
-        let (_port, to) = (port.unwrap(), lab.host("b").unwrap().address.clone());
+        let _port = port.unwrap();
+        let to = lab.host("b").unwrap().address.clone();
         let call = move || Ok(TcpStream::connect((to.as_str(), PORT))?);
         lab.host("a").unwrap().inside(call).unwrap();
         test(&lab).unwrap();
@@ -173,7 +176,8 @@ mod tests {
     #[test]
     fn overlapping_filters_are_removed_independently() {
         with_two_hosts(|lab| {
-            let (a, b) = (lab.host("a")?, lab.host("b")?);
+            let a = lab.host("a")?;
+            let b = lab.host("b")?;
             let (to, timeout) =
                 (format!("{}:{PORT}", b.address).parse()?, Duration::from_millis(300));
             let error = || a.inside(|| Ok(TcpStream::connect_timeout(&to, timeout).err()));

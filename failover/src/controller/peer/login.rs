@@ -139,6 +139,14 @@ impl PeerLogin {
     }
 }
 
+/// The SSH logins with which a peer is fenced.
+pub(in crate::controller) struct Logins {
+    /// The login that was already open, if any.
+    pub open: Option<PreparedLogin>,
+    /// The login that has just begun.
+    pub fresh: AbortOnDropHandle<PreparedLogin>,
+}
+
 impl Peer {
     /// Returns the login that was already open, if any, and starts a second login, because the open
     /// connection may be dead.
@@ -146,10 +154,12 @@ impl Peer {
         self: &Arc<Self>,
         fencer: &Fencer,
         target: &FenceTarget,
-    ) -> (Option<PreparedLogin>, AbortOnDropHandle<PreparedLogin>) {
+    ) -> Logins {
         let open = self.login.take_open(target);
         let pause = if open.is_some() { SECOND_LOGIN_DELAY } else { Duration::ZERO };
-        let (peer, fencer, target) = (Arc::clone(self), fencer.clone(), target.clone());
+        let peer = Arc::clone(self);
+        let fencer = fencer.clone();
+        let target = target.clone();
         let fresh = task::spawn(async move {
             sleep(pause).await;
             if !peer.login.has_begun() {
@@ -164,7 +174,7 @@ impl Peer {
                 else => fencer.begin(&target).await,
             }
         });
-        (open, AbortOnDropHandle::new(fresh))
+        Logins { open, fresh: AbortOnDropHandle::new(fresh) }
     }
 }
 

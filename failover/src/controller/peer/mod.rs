@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use hadoop_common::conf::HostPort;
 use hadoop_ipc::net;
+pub(super) use login::Logins;
 use login::PeerLogin;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 

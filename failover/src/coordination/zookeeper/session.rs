@@ -162,7 +162,8 @@ impl LockSession for ZooKeeperSession {
         breadcrumb_version: i32,
     ) -> BoxFuture<'_, Result<(), LockError>> {
         Box::pin(async move {
-            let (ElectionPaths { lock, breadcrumb, .. }, data) = (self.paths(), &data[..]);
+            let ElectionPaths { lock, breadcrumb, .. } = self.paths();
+            let data = &data[..];
             let acl = &self.znodes.acl;
             let mode = CreateMode::Ephemeral;
             let version = Some(breadcrumb_version);

@@ -238,7 +238,8 @@ impl Controller {
         let Some(Graceful { phase: Phase::CedingPeers { active, .. }, .. }) = &self.graceful else {
             return;
         };
-        let (active, zkfc_port) = (active.id.clone(), Some(active.zkfc_port));
+        let zkfc_port = Some(active.zkfc_port);
+        let active = active.id.clone();
         let call = self.ask_to_cede(CedeRequest { peer: active.clone(), zkfc_port });
         self.set_phase(Phase::CedingActive { active, call });
         self.clear_delays();

@@ -372,7 +372,8 @@ impl Oracle {
     }
 
     pub(super) fn compare_epochs(&mut self, before: &Node, after: &Node) {
-        let (before, after) = (&before.directory, &after.directory);
+        let before = &before.directory;
+        let after = &after.directory;
         if after.promised < before.promised || after.writer < before.writer {
             self.record_violation(Broken::EpochWentDown);
         }

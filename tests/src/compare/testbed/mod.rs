@@ -104,7 +104,8 @@ impl Testbed {
     }
 
     fn bring_up(mut self) -> Result<Self> {
-        let (controller, journalnode) = (self.controller_kind(), self.journalnode_kind(1));
+        let controller = self.controller_kind();
+        let journalnode = self.journalnode_kind(1);
         self.hosts.format_and_start([controller; 2], journalnode, &[])?;
         if self.daemons == Daemons::Mixed {
             self.hosts.end(QUORUM[0], UserProcess::JournalNode)?;
@@ -117,7 +118,8 @@ impl Testbed {
 
     /// Starts a cluster with the session timeout, the disks and the clocks that this schedule needs.
     pub fn start_for(root: &Path, daemons: Daemons, schedule: &Schedule) -> Result<Self> {
-        let (mut site, has_short_sessions) = (Site::new(), schedule.has_short_sessions);
+        let mut site = Site::new();
+        let has_short_sessions = schedule.has_short_sessions;
         if has_short_sessions {
             site.set("ha.zookeeper.session-timeout.ms", 5000);
         }
@@ -170,8 +172,10 @@ impl Testbed {
         self.set_transition_seconds(schedule.transition_seconds)?;
         let logged = self.controller_logs()?.map(|log| log.len());
         let probe = Probe::start(&self.hosts.lab, schedule.is_busy)?;
-        let (mut changes, mut measured) = (timeline(schedule), schedule.clone());
-        let (mut now, mut earliest_end) = (Duration::ZERO, probe.start);
+        let mut changes = timeline(schedule);
+        let mut measured = schedule.clone();
+        let mut now = Duration::ZERO;
+        let mut earliest_end = probe.start;
         loop {
             let previous = std::mem::replace(&mut now, probe.start.elapsed());
             while let Some(change) = changes.pop_front_if(|change| change.time <= now) {
@@ -243,7 +247,8 @@ impl Testbed {
     }
 
     fn has_settled(&mut self, schedule: &Schedule, probe: &Probe) -> Result<bool> {
-        let (now, healed) = (probe.start.elapsed(), schedule.end());
+        let now = probe.start.elapsed();
+        let healed = schedule.end();
         let last_gap = gaps(schedule, &probe.samples(), now).pop();
         let serves_since = last_gap.map_or(healed, |(_, end)| end.max(healed));
         let timeout = SETTLE_TIMEOUT + Duration::from_secs(schedule.transition_seconds * 2);

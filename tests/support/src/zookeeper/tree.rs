@@ -158,7 +158,8 @@ impl Tree {
     }
 
     fn update_parent(&mut self, path: &str, event: EventType) -> Result<(), ErrorCode> {
-        let ((parent_path, name), zxid) = (split(path)?, self.zxid);
+        let (parent_path, name) = split(path)?;
+        let zxid = self.zxid;
         let parent = self.get_mut(parent_path)?;
         match event {
             EventType::Created => parent.children.insert(name.to_owned()),

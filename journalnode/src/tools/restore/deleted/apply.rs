@@ -62,7 +62,8 @@ fn extract_ready<'a>(pending: &mut Vec<&'a Step>) -> Vec<&'a Step> {
 
 /// Groups steps by the encryption zone of their targets. HDFS cannot move a file into another zone.
 async fn group_by_zone<'a>(hdfs: &RunningHdfs, steps: Vec<&'a Step>) -> Result<Vec<Vec<&'a Step>>> {
-    let (mut is_zone, mut groups) = (HashMap::new(), BTreeMap::<_, Vec<_>>::new());
+    let mut is_zone = HashMap::new();
+    let mut groups = BTreeMap::<_, Vec<_>>::new();
     for step in steps {
         let mut zone = None;
         for ancestor in lineage(split_path(&step.to).0) {

@@ -118,7 +118,8 @@ async fn demands(
     steps: &[Step],
     mirror_names: usize,
 ) -> Result<BTreeMap<String, Demand>> {
-    let (mut demands, mut stagings) = (BTreeMap::<_, Demand>::new(), HashSet::new());
+    let mut demands = BTreeMap::<_, Demand>::new();
+    let mut stagings = HashSet::new();
     let snapshottable = hdfs.client.snapshottable_directories().await?;
     for step in steps {
         let mut demand =

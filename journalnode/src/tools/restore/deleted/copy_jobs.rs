@@ -37,7 +37,8 @@ pub(super) async fn divide<'a>(
     target: &str,
     share: usize,
 ) -> Result<Vec<CopyJob<'a>>> {
-    let (mut jobs, mut groups) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
+    let mut jobs = Vec::new();
+    let mut groups = BTreeMap::<_, Vec<_>>::new();
     for file in files {
         let base = file.location.as_str();
         let status = &file.status;

@@ -6,8 +6,10 @@ struct OneFile;
 
 impl Includes for OneFile {
     fn include(&mut self, href: &str) -> Result<Option<Vec<ParsedProperty>>, ConfError> {
-        let (key, value) = ("k".to_owned(), Some("inc".to_owned()));
-        let (sources, file) = (Vec::new(), None);
+        let key = "k".to_owned();
+        let value = Some("inc".to_owned());
+        let sources = Vec::new();
+        let file = None;
         let property = ParsedProperty { key, value, is_final: false, sources, file };
         Ok((href == "inc.xml").then(|| vec![property]))
     }

@@ -122,7 +122,8 @@ impl Operator<'_> {
     /// Tries a restore until it is complete or abandoned. Returns the host whose NameNode to start.
     async fn restore_on(&mut self, host: usize) -> usize {
         self.stop_namenode();
-        let (mut point, image) = (self.choose_point(), newest_image(&self.directory(host)));
+        let mut point = self.choose_point();
+        let image = newest_image(&self.directory(host));
         let record = self.directory(host).join("restore-pending.json");
         let mut is_journal_intact = true;
         for attempt in 0.. {
@@ -248,7 +249,8 @@ impl Operator<'_> {
 
     /// Starts a NameNode, and returns whether it has become active.
     async fn start_namenode(&mut self, host: usize) -> bool {
-        let (namenode, role) = (Rc::<NameNode>::default(), Role::ALL[host]);
+        let namenode = Rc::<NameNode>::default();
+        let role = Role::ALL[host];
         record::note(format_args!("** starting {}", namenode_id(role)));
         let process = kernel::start(
             namenode_host(role),
@@ -315,7 +317,8 @@ impl Operator<'_> {
 /// Keeps an archiver running, and kills or suspends it from time to time.
 async fn supervise_archiver(index: usize, conf: Configuration, bucket: Arc<Bucket>) {
     loop {
-        let (conf, bucket) = (conf.clone(), Arc::clone(&bucket));
+        let conf = conf.clone();
+        let bucket = Arc::clone(&bucket);
         let process = kernel::start(operator_host(), format!("archiver{index}"), async move {
             archive(&conf, bucket, async || pause(1500).await)
                 .await
