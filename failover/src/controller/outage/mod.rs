@@ -237,6 +237,11 @@ impl OutageTracker {
         let Some((since, until)) = self.suspension.take().filter(|_| record.is_own()) else {
             return;
         };
+        // If the NameNode was active after it had been resumed, its later failure is a new outage.
+        let Activity { last_active, symptom, .. } = self.own_activity;
+        if until.is_some() && last_active > until && symptom == Some(Observation::Down) {
+            return;
+        }
         let suspended_ms = millis(until.unwrap_or(now).duration_since(since));
         if suspended_ms > record.phases.total_ms {
             record.why = format!("self-fencing had suspended {}", self.own.id.namenode);

@@ -292,3 +292,16 @@ fn a_reactivation_covers_the_suspension_before_it() {
     );
     assert_lower_bound(&timeline, 20);
 }
+
+#[test]
+fn a_failure_after_the_resumption_is_not_blamed_on_the_suspension() {
+    let mut harness = Harness::new(&["nn2"]);
+    harness.take_lock(None).promote();
+    for (second, is_suspended) in [(100, true), (125, false)] {
+        let now = harness.at(second).now();
+        harness.tracker.note_suspension(now, is_suspended);
+    }
+    harness.at(179).see("nn1", Active).see("nn2", Inactive).at(180).see("nn1", Down);
+    let timeline = harness.at(191).take_lock(breadcrumb("nn1", 1)).promote();
+    assert_outage(&timeline, 12, "nn1 stopped responding");
+}
