@@ -39,6 +39,10 @@ impl Suspension {
         Self { pid, by: SuspendedBy::Unknown, since_ms: None }
     }
 
+    pub(super) fn is_by_controller(&self) -> bool {
+        self.by == SuspendedBy::Controller
+    }
+
     /// Returns a description of the suspension and its cause.
     pub fn description(&self) -> String {
         let since = self.since_ms.map(|at| format!(" at {}", utc(at))).unwrap_or_default();

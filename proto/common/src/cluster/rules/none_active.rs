@@ -3,8 +3,9 @@
 use super::names::{advice, argument, brief, list, namenode, step};
 use super::{Opinion, Situation, host, not_serving, steps, takeover};
 use crate::cluster::election::{Failover, OngoingFailover, Outcome};
-use crate::cluster::namenode::{Health, NameNodeInfo, NameNodeState};
+use crate::cluster::namenode::{Condition, Health, NameNodeInfo, NameNodeState};
 use crate::cluster::poll_error::{PollError, is_restricted};
+use crate::cluster::suspension::Suspension;
 use crate::cluster::verdict::{Level, Margin, Step};
 
 /// A failover that takes longer than this needs an operator's attention.
@@ -39,6 +40,12 @@ pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
             "No status is available yet.",
             "No NameNode has been polled.".to_owned(),
         );
+    }
+    if let [node] = silent[..]
+        && let Some(Condition::Suspended(suspension)) = &node.condition
+        && suspension.is_by_controller()
+    {
+        return self_fenced(situation, node, suspension);
     }
     let by = brief(&situation.cluster.by);
     if let Some(holder) = situation.holder().filter(|id| silent.iter().any(|node| *node.id == **id))
@@ -83,6 +90,24 @@ fn roles_unchecked(situation: &Situation<'_>) -> Opinion {
         namenodes: margin(situation, None),
         steps,
         ..Opinion::default()
+    }
+}
+
+/// Handles the case where self-fencing has suspended the only NameNode that could be active.
+fn self_fenced(situation: &Situation<'_>, node: &NameNodeInfo, suspension: &Suspension) -> Opinion {
+    let name = brief(&node.id);
+    let mut steps = steps::servers(situation, None);
+    steps.push(advice(format!(
+        "Make sure that the host of {name} can reach ZooKeeper and all JournalNodes. The \
+         controller then resumes {name}, unless another NameNode has taken over."
+    )));
+    Opinion {
+        level: Some(Level::Trouble),
+        headline: "No NameNode is serving.".to_owned(),
+        sentence: format!("{name} was {}.", suspension.description()),
+        since_ms: situation.ns.down_since_ms,
+        namenodes: margin(situation, Some(-1)),
+        steps,
     }
 }
 

@@ -7,9 +7,9 @@ use crate::cluster::PollErrorKind::{
     Denied, NotLoggedIn, Refused, Silent, Unavailable, UnknownProtocol,
 };
 use crate::cluster::{
-    ClusterInfo, Election, Health, Implementation, JournalInfo, Level, NameNodeState,
+    ClusterInfo, Condition, Election, Health, Implementation, JournalInfo, Level, NameNodeState,
     NameserviceInfo, PollError, PollErrorKind, Polled, SafeMode, ServiceCheck, Stall, StallSign,
-    SyncState, Verdict, ZooKeeperRole,
+    Suspension, SyncState, Verdict, ZooKeeperRole,
 };
 use crate::overview::Overview;
 
@@ -438,4 +438,26 @@ fn no_step_promotes_a_diverged_standby_while_no_namenode_is_active() {
             assert_eq!(verdict.steps[0].host.as_deref(), Some("nn02"));
         }
     }
+}
+
+#[test]
+fn a_namenode_that_self_fencing_has_suspended_is_an_outage() {
+    let verdict = |suspension, standby_role| {
+        let ns = judged(|ns| {
+            ns.election = failed(Silent);
+            ns.namenodes[0].role = failed(Silent);
+            ns.namenodes[0].explain_silence(Condition::Suspended(suspension));
+            ns.namenodes[1].role = standby_role;
+        });
+        ns.verdict
+    };
+    let outage = verdict(Suspension::by_controller(7, 0), Ok(NameNodeState::Standby));
+    assert_eq!(
+        (outage.level, &*outage.headline),
+        (Some(Level::Trouble), "No NameNode is serving.")
+    );
+    assert!(outage.sentence.starts_with("nn1 was suspended by its controller"), "{outage}");
+    assert!(!outage.to_string().contains("from a host other than"), "{outage}");
+    // The standby may have taken over on the other side of a partition.
+    assert_eq!(verdict(Suspension::by_controller(7, 0), failed(Silent)).level, None);
 }
