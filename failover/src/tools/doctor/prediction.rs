@@ -185,7 +185,8 @@ fn fencing_without_power(
         (Some(true), _) => Finding::good(
             AREA,
             subject,
-            "the controller would suspend the NameNode, and a standby would take over",
+            "self-fencing is on: the controller would suspend the NameNode, and a standby would \
+             take over",
         ),
         _ if uses_evidence => {
             Finding::good(AREA, subject, "a standby would take over after fencing by evidence")
@@ -210,7 +211,8 @@ fn fencing_without_power(
         _ => Finding::doubtful(
             AREA,
             subject,
-            "no standby would take over, because sshfence cannot reach a host without power",
+            "no standby would take over, because self-fencing is off and sshfence cannot reach a \
+             host without power",
             "run zkfc-rs with self-fencing on all NameNode hosts, or add a power fencing script",
         ),
     }
