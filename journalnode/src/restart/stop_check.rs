@@ -1,5 +1,7 @@
 //! The check behind `journalnode ok-to-stop`, for one journal.
 
+use std::time::Duration;
+
 use tokio::time::sleep;
 
 use super::namenodes::{NameNodes, RollError};
@@ -8,6 +10,9 @@ use super::quorum::{Member, QuorumState, WriterState};
 use super::reach_test::Purpose;
 use super::shutdown_guard::NO_WRITER_GAP;
 use super::writer_reach::WriterReach;
+
+/// The time within which a NameNode normally completes an edit log roll.
+const ROLL_DURATION: Duration = Duration::from_millis(400);
 
 pub(crate) struct StopCheck {
     pub(crate) probe: QuorumProbe,
@@ -27,7 +32,18 @@ pub(crate) struct StopVerdict<'a> {
 }
 
 impl StopCheck {
+    /// During a roll no node has an open segment, so every node appears to be excluded. A refusal
+    /// for that reason is therefore checked again.
     pub(crate) async fn judge(&self) -> StopVerdict<'_> {
+        let verdict = self.judge_once().await;
+        if verdict.is_ok() || !verdict.others().any(Member::needs_roll) {
+            return verdict;
+        }
+        sleep(ROLL_DURATION).await;
+        self.judge_once().await
+    }
+
+    async fn judge_once(&self) -> StopVerdict<'_> {
         let writer = self.namenodes.writer().await;
         let quorum = self.probe.poll().await;
         let mut verdict =
