@@ -51,7 +51,10 @@ pub async fn is_ok_to_stop(conf: &Configuration, node: HostPort) -> Result<bool>
     let access = user_access(conf)?;
     let namenodes = NameNodes::new(journal.namenodes.clone(), access.to_namenodes.clone());
     let probe = QuorumProbe::new(conf, journal, &access);
-    Ok(StopCheck { probe, namenodes, node: node.to_string() }.judge().await.is_ok())
+    let check = StopCheck { probe, namenodes, node: node.to_string() };
+    let verdict = check.judge().await;
+    verdict.problems().iter().for_each(|problem| tracing::info!("{problem}"));
+    Ok(verdict.is_ok())
 }
 
 /// Runs the passes of `journalnode archive`, and awaits `pause` after each. Returns only an error.

@@ -311,6 +311,32 @@ mod restarts {
     }
 
     #[test]
+    fn a_reverted_disk_forgets_a_pending_write_a_finalized_segment_or_an_epoch() {
+        let pending = "busy; in-progress tailing; JournalNodeDown(2, Stop) 5..6.659; \
+            Journal(DiskReverted(2)) 5..20.512; Journal(IsolatedWithActive(2)) 19.839..21.372; \
+            Journal(IsolatedWithActive(1)) 20.158..71.417";
+        simulate(&["--restarts", "--seed", "13043", "--schedule", pending]);
+        let finalized = "busy; JournalNodeDown(2, Stop) 5..19.151; \
+            Journal(DiskReverted(2)) 5..23.066; JournalNodeDown(0, Stop) 5.007..5.558; \
+            JournalNodeDown(1, Stop) 6.454..6.976; Journal(Roll) 6.984..7.084; \
+            Journal(DiskStalled(1)) 8.186..50.897";
+        simulate(&["--restarts", "--seed", "10009", "--schedule", finalized]);
+        let epoch = "busy; controllers; JournalNodeDown(0, Stop) 5..5.562; \
+            Journal(DiskReverted(0)) 5..46; Journal(IsolatedWithActive(2)) 13.798..64.215; \
+            NameNodeDown(Standby) 56.518..72.901; JournalNodeDown(2, Stop) 59.247..59.747; \
+            NameNodeDown(Active) 64.219..64.719";
+        simulate(&["--restarts", "--seed", "4648", "--schedule", epoch]);
+    }
+
+    #[test]
+    fn ok_to_stop_during_a_roll() {
+        for start in 1..5 {
+            let roll = format!("Journal(Roll) 1.{start:03}..2");
+            check(&format!("{roll}; Journal(OkToStop(0)) 1.005..2"));
+        }
+    }
+
+    #[test]
     fn a_block_is_lost_during_a_restart() {
         check("JournalNodeDown(2, Stop) 1..2; Journal(BlockLost(2)) 1..5");
     }

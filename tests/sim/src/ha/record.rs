@@ -92,6 +92,8 @@ pub(super) enum Event {
     AppliedFromUninformedNode,
     /// A reverted disk has left an acknowledged edit on fewer than a majority of the disks.
     RevertedAcknowledgedEdit,
+    /// A node refuses the writer, which got its epoch from a majority with a reverted disk.
+    RefusedLowerEpoch,
     /// A JournalNode exited after a signal.
     JournalNodeExited(usize),
     /// `journalnode ok-to-stop` said no, after running for this long.
@@ -225,6 +227,8 @@ pub struct Record {
     pub(super) usable_nodes: Vec<[bool; 3]>,
     /// Like `usable_nodes`, without the nodes that are frozen or partitioned from the writer.
     pub(super) writable_nodes: Vec<[bool; 3]>,
+    /// For each sample, the JournalNodes that have received the last acknowledged edit.
+    pub(super) complete_nodes: Vec<[bool; 3]>,
     /// The longest outage that the failover history in ZooKeeper reports at the end of the run.
     pub(super) longest_recorded_outage: Option<Duration>,
     /// The violations that were noticed during the run.

@@ -56,8 +56,12 @@ struct History {
     applied: Vec<(Edit, EditSource)>,
     /// The highest epoch in which a NameNode has completed a recovery.
     latest_epoch: Epoch,
+    /// The highest value that `latest_epoch` has had.
+    highest_epoch: Epoch,
     /// The edits that a reverted disk has left on a minority of the disks.
     reverted: Vec<Edit>,
+    /// The reverted edits whose fate the next recovery decides.
+    undecided: Vec<Edit>,
     /// Whether a reverted disk has left the promise of the latest epoch on a minority.
     is_epoch_forgotten: bool,
 }
@@ -75,6 +79,11 @@ pub(in crate::ha) fn latest_epoch() -> Epoch {
     HISTORY.with_borrow(|history| history.latest_epoch)
 }
 
+/// Whether a writer had this epoch before a reverted disk let the latest writer get a lower one.
+pub(in crate::ha) fn is_forgotten(epoch: Epoch) -> bool {
+    HISTORY.with_borrow(|history| history.latest_epoch < epoch && epoch <= history.highest_epoch)
+}
+
 /// Records a recovery after which the log continues at `next`. `known_end` is the result of
 /// [`committed_end`] from before the recovery.
 pub(super) fn record_recovery(epoch: Epoch, next: TxId, known_end: TxId) {
@@ -83,6 +92,8 @@ pub(super) fn record_recovery(epoch: Epoch, next: TxId, known_end: TxId) {
     let is_uninformed = HISTORY.with_borrow_mut(|history| {
         let is_uninformed = std::mem::take(&mut history.is_epoch_forgotten);
         history.latest_epoch = if is_uninformed { epoch } else { history.latest_epoch.max(epoch) };
+        history.highest_epoch = history.highest_epoch.max(epoch);
+        history.undecided.clear();
         is_uninformed
     });
     // A disk may have been reverted during the recovery.
@@ -92,13 +103,18 @@ pub(super) fn record_recovery(epoch: Epoch, next: TxId, known_end: TxId) {
 }
 
 /// Returns the transaction that follows the last committed edit.
-pub(super) fn committed_end() -> TxId {
+pub(in crate::ha) fn committed_end() -> TxId {
     HISTORY.with_borrow(|history| {
         history.committed.keys().next_back().map_or(TxId(1), |last| last.next())
     })
 }
 
 pub(super) fn record_committed(edit: Edit) {
+    // The writer may count an acknowledgement from before the revert, and a standby may read the
+    // edit from the minority. Neither puts the edit on a majority again.
+    if HISTORY.with_borrow(|history| history.undecided.contains(&edit)) {
+        return record::silent_event(Event::RevertedAcknowledgedEdit);
+    }
     let earlier = HISTORY.with_borrow_mut(|history| history.committed.insert(edit.txid, edit));
     if let Some(earlier) = earlier.filter(|earlier| *earlier != edit) {
         record::violation(NO_LOSS, format!("{edit:?} has replaced {earlier:?}"));
@@ -117,6 +133,7 @@ pub(super) fn record_applied(edit: Edit, source: EditSource) {
 pub(super) fn record_reverted(edit: Edit) {
     HISTORY.with_borrow_mut(|history| {
         history.reverted.push(edit);
+        history.undecided.push(edit);
         if history.committed.get(&edit.txid) == Some(&edit) {
             history.committed.remove(&edit.txid);
             record::silent_event(Event::RevertedAcknowledgedEdit);

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use test_support::fault::{Fault, JournalEvent, Peers, Role, Shutdown};
+use test_support::fault::{Fault, JournalEvent, Packets, Peers, Role, Shutdown};
 use test_support::schedule::{Schedule, TimedFault};
 
 use super::cluster::run;
@@ -25,14 +25,19 @@ const MAX_LATENCY: Duration = Duration::from_millis(200);
 /// The time for which the writer keeps an unused connection.
 const MAX_IDLE: Duration = Duration::from_secs(11);
 
+/// The longest time for which a node delays its response to a read that tests the writer.
+const READ_DELAY: Duration = Duration::from_millis(600);
+
 /// The longest time that the last poll of `ok-to-stop` takes.
 const POLL_DURATION: Duration = Duration::from_millis(2500);
 
 const DELAYED_RECONNECTION: &str = "a read changes when TCP recovers from a partition";
+const RESET_CONNECTION: &str = "a firewall resets a connection that a read has opened";
 const FAULT_DURING_ROLL: &str = "a fault begins during a requested roll";
 const STALE_TAILER_CONNECTION: &str = "a promotion reuses connections from before a restart";
 const UNINFORMED_NODE: &str = "a node that has not heard of the new writer serves its cache";
 const REVERTED_EDIT: &str = "a reverted disk leaves an edit on a minority";
+const FORGOTTEN_EPOCH: &str = "a reverted disk lets a writer get a lower epoch";
 
 const NO_ABORT: &str = "restarts alone never abort a NameNode";
 const NO_HARM: &str = "no NameNode aborts that Hadoop's JournalNodes keep";
@@ -42,10 +47,12 @@ const TRUE_YES: &str = "ok-to-stop never says yes wrongly";
 pub const EXPECTED: Expected = Expected {
     exceptions: &[
         (DELAYED_RECONNECTION, 2),
+        (RESET_CONNECTION, 1),
         (FAULT_DURING_ROLL, 2),
         (STALE_TAILER_CONNECTION, 150),
         (UNINFORMED_NODE, 35),
         (REVERTED_EDIT, 250),
+        (FORGOTTEN_EPOCH, 1),
     ],
     exercised: &[
         (NO_ABORT, 640),
@@ -70,6 +77,7 @@ pub fn judge(schedule: &Schedule, order: u64) -> Verdict {
         exceptions.extend(match event {
             Event::AppliedFromUninformedNode => Some(UNINFORMED_NODE),
             Event::RevertedAcknowledgedEdit => Some(REVERTED_EDIT),
+            Event::RefusedLowerEpoch => Some(FORGOTTEN_EPOCH),
             _ => None,
         });
     }
@@ -91,6 +99,9 @@ pub fn judge(schedule: &Schedule, order: u64) -> Verdict {
             return None;
         } else if has_read_near_partition(schedule, &record, at) {
             exceptions.insert(DELAYED_RECONNECTION);
+            return None;
+        } else if has_reset_after_read(schedule, &record, at) {
+            exceptions.insert(RESET_CONNECTION);
             return None;
         } else {
             NO_HARM
@@ -201,6 +212,23 @@ fn has_read_near_partition(schedule: &Schedule, record: &Record, aborted_at: Dur
         span.end < aborted_at
             && (0..NODES).any(|node| separates_first_writer(*fault, node) && is_awaited(node))
             && record.times(|event| event == Event::Reading).any(|at| open.contains(&at))
+    })
+}
+
+/// Whether a firewall has reset the writer's connection to a node while a read was waiting for the
+/// response, and the writer has been unable to use that node from then until its abort.
+fn has_reset_after_read(schedule: &Schedule, record: &Record, aborted_at: Duration) -> bool {
+    schedule.faults.iter().any(|TimedFault(fault, span)| {
+        let pending = span.start.saturating_sub(READ_DELAY)..=span.start;
+        let is_lost = |node: usize| {
+            let usable_in = |period| outcomes::samples_in(&record.usable_nodes, period).iter();
+            usable_in(span.start.saturating_sub(SAMPLE_INTERVAL)..span.start).all(|it| it[node])
+                && usable_in(span.start + READ_DELAY..aborted_at).all(|it| !it[node])
+        };
+        matches!(fault, Fault::Partitioned(_, _, Packets::Rejected))
+            && span.end < aborted_at
+            && record.times(|event| event == Event::Reading).any(|at| pending.contains(&at))
+            && (0..NODES).any(|node| separates_first_writer(*fault, node) && is_lost(node))
     })
 }
 

@@ -89,10 +89,12 @@ impl RestartRun<'_> {
             }
             let usable = [0, 1, 2].map(|index| self.is_usable(index));
             let writable = [0, 1, 2].map(|index| usable[index] && self.is_reached(index));
+            let complete = [0, 1, 2].map(|index| self.has_last_edit(index));
             let sample = self.cluster.sample(now);
             record::with(|record| {
                 record.usable_nodes.push(usable);
                 record.writable_nodes.push(writable);
+                record.complete_nodes.push(complete);
                 record.samples.push(sample);
             });
             if now.checked_sub(schedule.end()).is_some_and(|quiet| self.has_settled(quiet, usable))
@@ -105,7 +107,15 @@ impl RestartRun<'_> {
     fn has_settled(&self, quiet_for: Duration, usable: [bool; 3]) -> bool {
         let count = usable.into_iter().filter(|is_usable| *is_usable).count();
         if quiet_for >= RECOVERY_TIMEOUT {
-            record::violation("a quorum brings every node back in sync", format!("{usable:?}"));
+            let refuses_writer = |index| {
+                let status = self.cluster.journalnode(index).status();
+                status.is_some_and(|status| edits::is_forgotten(status.last_promised_epoch))
+            };
+            if (0..NODES).all(|index| usable[index] || refuses_writer(index)) {
+                record::event(Event::RefusedLowerEpoch);
+            } else {
+                record::violation("a quorum brings every node back in sync", format!("{usable:?}"));
+            }
             return true;
         }
         let can_recover = self.plan.daemons == Daemons::Shipped && count > NODES / 2;
@@ -128,6 +138,11 @@ impl RestartRun<'_> {
         writer.nodes[index].in_sync
             && self.cluster.journalnode(index).can_append(writer.nodes[index].acked)
             && kernel::link(process, journalnode_address(index)) != Link::Stale
+    }
+
+    fn has_last_edit(&self, index: usize) -> bool {
+        let status = self.cluster.journalnode(index).status();
+        status.is_some_and(|status| status.highest_written.next() >= edits::committed_end())
     }
 
     fn is_reached(&self, index: usize) -> bool {

@@ -82,7 +82,11 @@ impl<'a> Run<'a> {
 
     fn check_answer(self, run_time: Range<Duration>, is_yes: bool, verdict: &mut Verdict) {
         let period = run_time.start.saturating_sub(TEST_DURATION)..run_time.end;
-        if self.faults_in(period.clone()).next().is_none() && self.is_whole(period) {
+        // After a long partition, the writer's calls to a node may wait for TCP for even longer.
+        let samples = samples_in(&self.record.complete_nodes, period.clone());
+        let has_lagged = |node: usize| samples.iter().all(|complete| !complete[node]);
+        let is_lagging = !samples.is_empty() && (0..NODES).any(has_lagged);
+        if self.faults_in(period.clone()).next().is_none() && self.is_whole(period) && !is_lagging {
             verdict.require(TRUE_NO, is_yes, || format!("it said no at {:?}", run_time.end));
         }
     }
@@ -111,7 +115,11 @@ impl<'a> Run<'a> {
             }
             _ => false,
         };
-        let samples = samples_in(&self.record.writable_nodes, recently.start..at + SAMPLE_INTERVAL);
+        // The next sample shows a fault that has only just ended. It must not be from within the
+        // roll, when no node has an open segment.
+        let rolled_at = self.record.last(Event::Rolled, at + SAMPLE_INTERVAL).unwrap_or(at).max(at);
+        let period = recently.start..rolled_at + SAMPLE_INTERVAL;
+        let samples = samples_in(&self.record.writable_nodes, period);
         if !samples.is_empty()
             && !self.faults_in(at.saturating_sub(TEST_DURATION)..at).any(is_delay)
         {
@@ -201,7 +209,7 @@ impl<'a> Run<'a> {
 }
 
 /// Returns the samples of a period. The samples end once a run has settled.
-fn samples_in(all: &[[bool; NODES]], period: Range<Duration>) -> &[[bool; NODES]] {
+pub(super) fn samples_in(all: &[[bool; NODES]], period: Range<Duration>) -> &[[bool; NODES]] {
     let index =
         |at: Duration| all.len().min(at.as_millis().div_ceil(SAMPLE_INTERVAL.as_millis()) as usize);
     &all[index(period.start)..index(period.end)]
