@@ -69,7 +69,8 @@
   ansible.builtin.debug:
     msg: >-
       Unless dfs.ha.zkfc.rs.self-fencing is false, zkfc-rs fails over and kills the active NameNode if its host is partitioned
-      for 12 s. Clients benefit only if their timeouts are set. See "Decide on self-fencing" in docs/swap.md.
+      for about as long as ha.zookeeper.session-timeout.ms (10 s by default). Clients benefit only if their timeouts are set.
+      See "Decide on self-fencing" in docs/swap.md.
   when: hdfs_ha_action == 'migrate' and 'zkfc-rs' in hdfs_ha_plan.change
 
 - name: Point out that scripts may start Hadoop's daemon again
