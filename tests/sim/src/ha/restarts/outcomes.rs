@@ -120,9 +120,8 @@ impl<'a> Run<'a> {
         let rolled_at = self.record.last(Event::Rolled, at + SAMPLE_INTERVAL).unwrap_or(at).max(at);
         let period = recently.start..rolled_at + SAMPLE_INTERVAL;
         let samples = samples_in(&self.record.writable_nodes, period);
-        if !samples.is_empty()
-            && !self.faults_in(at.saturating_sub(TEST_DURATION)..at).any(is_delay)
-        {
+        let is_sampled = !self.usable_in(at..at + SAMPLE_INTERVAL).is_empty();
+        if is_sampled && !self.faults_in(at.saturating_sub(TEST_DURATION)..at).any(is_delay) {
             verdict.require(SAFE_ROLL, samples.iter().any(is_majority), detail);
         }
     }
