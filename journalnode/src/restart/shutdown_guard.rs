@@ -145,7 +145,12 @@ impl<'a> GuardedJournal<'a> {
             .insert(format!("journal {journal} needs this node for its quorum: {missing}"));
         // A NameNode that is busy, paused or unreachable from this host may write at any moment.
         let writer = self.namenodes.writer().await;
-        if writer == WriterState::None && !local.receives_edits_within(NO_WRITER_GAP).await {
+        // A promotion that begins during the wait for edits has not written any yet, so the
+        // NameNodes are polled again afterwards.
+        if writer == WriterState::None
+            && !local.receives_edits_within(NO_WRITER_GAP).await
+            && self.namenodes.writer().await == WriterState::None
+        {
             (self.has_no_writer, self.obstacle) = (true, None);
         } else if quorum.members.iter().any(Member::needs_roll)
             && self.namenodes.is_in_safe_mode(&writer).await

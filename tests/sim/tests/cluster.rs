@@ -329,6 +329,14 @@ mod restarts {
     }
 
     #[test]
+    fn a_promotion_begins_while_two_stopping_nodes_find_no_writer() {
+        let schedule = "busy; controllers; Journal(Backoff) 4.605..9.404; \
+            JournalNodeDown(1, Stop) 5..6.718; JournalNodeDown(2, Stop) 6.929..7.472; \
+            JournalNodeDown(0, Stop) 9.545..11.82";
+        simulate(&["--restarts", "--seed", "19825", "--schedule", schedule]);
+    }
+
+    #[test]
     fn ok_to_stop_during_a_roll() {
         for start in 1..5 {
             let roll = format!("Journal(Roll) 1.{start:03}..2");
