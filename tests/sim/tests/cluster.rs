@@ -306,7 +306,7 @@ mod restarts {
             "controllers; Journal(IsolatedWithActive(0)) 15..40; Journal(Write) 43..44",
             "FailoverTo(Standby) 15..16; Journal(NotSuperuser(2)) 0..45",
         ] {
-            check_accepting(&format!("{revert}; {failover}"), &["a reverted disk"]);
+            check_accepting(&format!("{revert}; {failover}"), &["leaves an edit on a minority"]);
         }
     }
 

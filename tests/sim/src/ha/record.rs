@@ -92,6 +92,8 @@ pub(super) enum Event {
     AppliedFromUninformedNode,
     /// A reverted disk has left an acknowledged edit on fewer than a majority of the disks.
     RevertedAcknowledgedEdit,
+    /// A reverted disk has left the promise of the latest epoch on a minority of the disks.
+    RevertedPromise,
     /// A node refuses the writer, which got its epoch from a majority with a reverted disk.
     RefusedLowerEpoch,
     /// A JournalNode exited after a signal.

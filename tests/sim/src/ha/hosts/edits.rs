@@ -143,7 +143,10 @@ pub(super) fn record_reverted(edit: Edit) {
 
 /// Records the epoch that a majority of the disks has promised after one disk was reverted.
 pub(super) fn record_promise_of_majority(epoch: Epoch) {
-    HISTORY.with_borrow_mut(|history| history.is_epoch_forgotten |= epoch < history.latest_epoch);
+    if epoch < latest_epoch() {
+        HISTORY.with_borrow_mut(|history| history.is_epoch_forgotten = true);
+        record::silent_event(Event::RevertedPromise);
+    }
 }
 
 /// Compares the edits that the standbys have applied with the final history.

@@ -38,6 +38,7 @@ const STALE_TAILER_CONNECTION: &str = "a promotion reuses connections from befor
 const UNINFORMED_NODE: &str = "a node that has not heard of the new writer serves its cache";
 const REVERTED_EDIT: &str = "a reverted disk leaves an edit on a minority";
 const FORGOTTEN_EPOCH: &str = "a reverted disk lets a writer get a lower epoch";
+const SILENT_WITNESS: &str = "the only node that remembers the failover does not respond";
 
 const NO_ABORT: &str = "restarts alone never abort a NameNode";
 const NO_HARM: &str = "no NameNode aborts that Hadoop's JournalNodes keep";
@@ -53,6 +54,7 @@ pub const EXPECTED: Expected = Expected {
         (UNINFORMED_NODE, 35),
         (REVERTED_EDIT, 250),
         (FORGOTTEN_EPOCH, 1),
+        (SILENT_WITNESS, 1),
     ],
     exercised: &[
         (NO_ABORT, 640),
@@ -108,13 +110,20 @@ pub fn judge(schedule: &Schedule, order: u64) -> Verdict {
         };
         Some(Violation::new(property, format!("a NameNode aborted at {at:?}")))
     });
+    let stale_reads = split_brain(schedule, &record).and_then(|at| {
+        if has_resumed_without_witness(schedule, &record, at) {
+            exceptions.insert(SILENT_WITNESS);
+            return None;
+        }
+        Some(Violation::new("two NameNodes never serve", format!("both serve at {at:?}")))
+    });
     let violation = record
         .violations
         .first()
         .cloned()
         .or(harm)
         .or_else(|| wrong_yes(schedule, &record))
-        .or_else(|| split_brain(schedule, &record));
+        .or(stale_reads);
     let simulated = SAMPLE_INTERVAL * record.usable_nodes.len() as u32;
     let impact = Impact::of(&record);
     let exercised = exercised(schedule, &record);
@@ -244,11 +253,36 @@ fn separates_first_writer(fault: Fault, node: usize) -> bool {
 }
 
 /// Finds a time at which the controllers let two NameNodes serve.
-fn split_brain(schedule: &Schedule, record: &Record) -> Option<Violation> {
+fn split_brain(schedule: &Schedule, record: &Record) -> Option<Duration> {
     let sample = record.samples.iter().filter(|_| schedule.has_controllers).find(|sample| {
         sample.services.iter().filter(|service| service.serves_reads()).count() > 1
     })?;
-    Some(Violation::new("two NameNodes never serve", format!("both serve at {:?}", sample.at)))
+    Some(sample.at)
+}
+
+/// Whether self-fencing has just resumed the first NameNode after a reverted disk had forgotten the
+/// failover, while a fault kept its controller from getting the response of another node.
+fn has_resumed_without_witness(schedule: &Schedule, record: &Record, at: Duration) -> bool {
+    let resumed_at = record.last(Event::Continued(Role::Active), at);
+    let Some(resumed_at) = resumed_at.filter(|resumed_at| at <= *resumed_at + SAMPLE_INTERVAL)
+    else {
+        return false;
+    };
+    let is_reverted = |node: usize| {
+        schedule.faults.iter().any(|it| it.0 == Fault::Journal(JournalEvent::DiskReverted(node)))
+    };
+    let hides_node = |TimedFault(fault, span): &TimedFault| {
+        let is_hidden = match *fault {
+            Fault::SlowNetwork(Role::Active) => true,
+            Fault::JournalNodeDown(node, _)
+            | Fault::JournalNodeFrozen(node)
+            | Fault::Partitioned(Role::Active, Peers::QuorumHost(node), _) => !is_reverted(node),
+            _ => false,
+        };
+        is_hidden && span.contains(&resumed_at)
+    };
+    record.last(Event::RevertedPromise, resumed_at).is_some()
+        && schedule.faults.iter().any(hides_node)
 }
 
 /// Finds a yes from `ok-to-stop` although another node was unusable throughout its last poll, or
