@@ -1,3 +1,4 @@
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::StreamExt;
@@ -10,6 +11,7 @@ use hadoop_proto::qjournal::{
     GetJournalStateRequestProto, GetJournalStateResponseProto, JournalIdProto,
     NewEpochRequestProto, NewEpochResponseProto,
 };
+use tokio::time::sleep;
 
 use crate::namenode::{BoundedClient, CallOptions, Fault, FaultKind, rpc_target};
 
@@ -17,6 +19,9 @@ const PROTOCOL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtoco
 
 /// The timeout of each call.
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The pause before an unreachable JournalNode is called again, while the quorum is undecided.
+const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The substring of an error message that indicates that the JournalNode has already promised the
 /// requested epoch or a higher one (`Journal.newEpoch`).
@@ -96,24 +101,37 @@ impl JournalQuorum {
         };
         // A node that closes the connection may have denied access or crashed. A second call shows
         // which.
-        let call = async |node: &BoundedClient| match call_once(node).await {
-            Err(Fault { kind: FaultKind::Broken(_), .. }) => call_once(node).await,
-            result => result,
+        let call = async |index: usize, delay: Option<Duration>| {
+            if let Some(delay) = delay {
+                sleep(delay).await;
+            }
+            let node = &this.clients[index];
+            match call_once(node).await {
+                Err(Fault { kind: FaultKind::Broken(_), .. }) => (index, call_once(node).await),
+                result => (index, result),
+            }
         };
-        let mut calls: FuturesUnordered<_> = this.clients.iter().map(call).collect();
         let total = this.clients.len();
+        let mut calls: FuturesUnordered<_> = (0..total).map(|index| call(index, None)).collect();
         let mut reachable = 0;
-        let mut faults = Vec::new();
-        while let Some(result) = calls.next().await {
+        let mut faults = BTreeMap::new();
+        while let Some((index, result)) = calls.next().await {
             match result {
-                Err(fault) if is_unreachable(&fault) => faults.push(fault.to_string()),
-                _ => reachable += 1,
+                Err(fault) if is_unreachable(&fault) => {
+                    faults.insert(index, fault.to_string());
+                    // This node may return long before the call to a hung node times out.
+                    calls.push(call(index, Some(RETRY_INTERVAL)));
+                }
+                _ => {
+                    faults.remove(&index);
+                    reachable += 1;
+                }
             }
             if reachable > total / 2 {
                 break;
             } else if total - faults.len() <= total / 2 {
                 let count = faults.len();
-                let faults = faults.join("; ");
+                let faults = faults.into_values().collect::<Vec<_>>().join("; ");
                 return Err(format!("{count} of {total} JournalNodes are unreachable ({faults})"));
             }
         }

@@ -222,6 +222,8 @@ schedules! {
     sigterm_while_the_standby_cannot_reach_the_journalnodes:
         "idle; Partitioned(Standby, JournalNodes, Dropped) 0..40; ControllerDown(Active, Stop) \
          6..60",
+    one_journalnode_returns_while_another_hangs:
+        "idle; JournalNodeDown(2, Crash) 2..6; JournalNodeFrozen(1) 5..28; ActiveKilled 5..6",
     zookeeper_fails_during_a_slow_transition:
         "idle; transitions of 20 s; FailoverTo(Standby) 0..1; ZooKeeperDown(Killed) 5..50",
 }
