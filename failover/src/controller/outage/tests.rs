@@ -84,6 +84,13 @@ impl Harness {
         self
     }
 
+    fn suspend_between(&mut self, start: u64, end: u64) {
+        for (second, is_suspended) in [(start, true), (end, false)] {
+            let now = self.at(second).now();
+            self.tracker.note_suspension(now, is_suspended);
+        }
+    }
+
     fn fail(&mut self, reason: Reason) {
         self.decide(reason);
         self.decide(Reason::Rejoining { wait: Duration::from_secs(1) });
@@ -280,10 +287,7 @@ fn the_time_without_an_active_namenode_is_known_from_the_failure_to_the_promotio
 fn a_reactivation_covers_the_suspension_before_it() {
     let mut harness = Harness::new(&["nn2"]);
     harness.take_lock(None).promote();
-    for (second, is_suspended) in [(100, true), (120, false)] {
-        let now = harness.at(second).now();
-        harness.tracker.note_suspension(now, is_suspended);
-    }
+    harness.suspend_between(100, 120);
     let timeline = harness.take_lock(breadcrumb("nn1", 1)).promote();
     assert_outage(
         &timeline,
@@ -297,10 +301,7 @@ fn a_reactivation_covers_the_suspension_before_it() {
 fn a_failure_after_the_resumption_is_not_blamed_on_the_suspension() {
     let mut harness = Harness::new(&["nn2"]);
     harness.take_lock(None).promote();
-    for (second, is_suspended) in [(100, true), (125, false)] {
-        let now = harness.at(second).now();
-        harness.tracker.note_suspension(now, is_suspended);
-    }
+    harness.suspend_between(100, 125);
     harness.at(179).see("nn1", Active).see("nn2", Inactive).at(180).see("nn1", Down);
     let timeline = harness.at(191).take_lock(breadcrumb("nn1", 1)).promote();
     assert_outage(&timeline, 12, "nn1 stopped responding");
