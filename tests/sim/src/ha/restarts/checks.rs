@@ -235,7 +235,7 @@ fn has_reset_after_read(schedule: &Schedule, record: &Record, aborted_at: Durati
                 && usable_in(span.start + READ_DELAY..aborted_at).all(|it| !it[node])
         };
         matches!(fault, Fault::Partitioned(_, _, Packets::Rejected))
-            && span.end < aborted_at
+            && span.end.max(span.start + READ_DELAY + SAMPLE_INTERVAL) < aborted_at
             && record.times(|event| event == Event::Reading).any(|at| pending.contains(&at))
             && (0..NODES).any(|node| separates_first_writer(*fault, node) && is_lost(node))
     })
