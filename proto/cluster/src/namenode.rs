@@ -100,7 +100,8 @@ impl NameNodePages {
     /// NameNode has copied the values for its nameservice to the keys without a suffix.
     pub(crate) async fn settings(&self) -> Option<NameNodeSettings> {
         for server in &self.servers {
-            let Ok(page) = self.http.page(&format!("{server}/conf?format=json")).await else {
+            // Hadoop 2.7 takes the format from the query, and Hadoop 3 from the Accept header.
+            let Ok(page) = self.http.json_page(&format!("{server}/conf?format=json")).await else {
                 continue;
             };
             let page: Value = serde_json::from_slice(&page).ok()?;

@@ -9,7 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 use hadoop_ipc::net::connect_within;
 use http_body_util::{BodyExt, Empty, Limited};
 use hyper::body::{Bytes, Incoming};
-use hyper::header::{AUTHORIZATION, RANGE};
+use hyper::header::{ACCEPT, AUTHORIZATION, HeaderMap, HeaderValue, RANGE};
 use hyper::http::uri::Scheme;
 use hyper::{Request, Response, StatusCode, Uri};
 use hyper_util::client::legacy::Client;
@@ -54,28 +54,44 @@ impl HttpClient {
     /// Requests the content starting at `first_byte`. A server without support for ranges responds
     /// with 200 and the whole content.
     pub async fn get_from(&self, url: Uri, first_byte: u64) -> io::Result<Response<Incoming>> {
+        let mut headers = HeaderMap::new();
+        if first_byte > 0 {
+            let range = format!("bytes={first_byte}-").try_into().map_err(io::Error::other)?;
+            headers.insert(RANGE, range);
+        }
+        self.get_with(url, headers).await
+    }
+
+    async fn get_with(&self, url: Uri, headers: HeaderMap) -> io::Result<Response<Incoming>> {
         let request = match &self.introduction {
             Some(introduction) => authenticated(url, Arc::clone(introduction)).await,
             None => Request::get(url).body(Empty::new()),
         };
         let mut request = request.map_err(io::Error::other)?;
-        if first_byte > 0 {
-            let range = format!("bytes={first_byte}-").try_into().map_err(io::Error::other)?;
-            request.headers_mut().insert(RANGE, range);
-        }
+        request.headers_mut().extend(headers);
         let answer = self.client.request(request).await;
         answer.map_err(|error| io::Error::other(causes(&error)))
     }
 
     /// Downloads a small page. The client's timeout applies to the whole request.
     pub async fn page(&self, url: &str) -> io::Result<Bytes> {
+        self.page_with(url, HeaderMap::new()).await
+    }
+
+    /// Downloads a small page that the server offers in several formats, and requests JSON.
+    pub(crate) async fn json_page(&self, url: &str) -> io::Result<Bytes> {
+        let json = HeaderValue::from_static("application/json");
+        self.page_with(url, HeaderMap::from_iter([(ACCEPT, json)])).await
+    }
+
+    async fn page_with(&self, url: &str, headers: HeaderMap) -> io::Result<Bytes> {
         if url.starts_with("https:") {
             // Load the local keystores first, so that loading does not count against the request
             // timeout.
             self.tls.check().await.map_err(io::Error::other)?;
         }
         let page = async {
-            let response = self.get(url.parse().map_err(io::Error::other)?).await?;
+            let response = self.get_with(url.parse().map_err(io::Error::other)?, headers).await?;
             if response.status() != StatusCode::OK {
                 let kind = match response.status() {
                     StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => {
