@@ -1,5 +1,5 @@
 # `make verify` only checks the sources. `make fix` modifies them.
-.PHONY: verify format lint dependencies advisories workflows playbooks documentation compile crates parts packages models seeds fix test fuzz model sim mutants benches rocksdb
+.PHONY: verify format lint dependencies advisories workflows playbooks documentation compile crates each-crate parts packages models seeds fix test fuzz model sim mutants benches rocksdb
 
 # Links against the cached RocksDB library, if there is one. See `make rocksdb`.
 CARGO = . scripts/env; cargo
@@ -45,6 +45,12 @@ compile:
 crates:
 	$(CARGO) test $(CRATES) --tests --quiet
 
+# Checks that `cargo test -p CRATE` compiles. In a workspace build, one crate can enable a feature that another lacks.
+each-crate:
+	for crate in hadoop-proto hadoop-common hadoop-ipc hadoop-cluster gss-credentials shared-heaps journalnode failover; do \
+	  $(CARGO) check --package $$crate --all-targets --quiet || exit; \
+	done
+
 # Tests the journalnode process, tests components against a real sshd and KDC, and replays the fuzzing corpus.
 parts:
 	$(CARGO) test $(CRATES) --test processes --test fence --test fuzz --test kerberos --quiet
@@ -72,7 +78,7 @@ fuzz:
 
 # Checks both models with their largest bounds. This takes several minutes.
 model:
-	$(CARGO) test --package journalnode --package failover --lib -- --include-ignored --nocapture --test-threads=1 model_tests
+	$(CARGO) test $(CRATES) --lib -- --include-ignored --nocapture --test-threads=1 model_tests
 
 # Mutation testing: enables one known bug at a time, and checks that a test fails for each.
 mutants:
