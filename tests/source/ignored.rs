@@ -54,7 +54,7 @@ fn selections() -> Vec<Selection> {
     let steps = read("tests/release-steps.txt");
     let makefile = read("Makefile");
     let mut commands = steps.clone();
-    for called in Regex::new(r"make (\w+)|scripts/\w+/[\w-]+").unwrap().captures_iter(&steps) {
+    for called in Regex::new(r"make ([\w-]+)|scripts/\w+/[\w-]+").unwrap().captures_iter(&steps) {
         commands += &match called.get(1) {
             Some(target) => {
                 let recipe = makefile.split_once(&format!("\n{}:", target.as_str())).unwrap().1;
