@@ -514,8 +514,9 @@ impl World {
             }
             node.controller.handle(node.clock, EngineInput::Event(Event::Tick));
         }
-        let clock = node.clock;
-        self.contact(n, clock);
+        // If the timer is overdue, no time has passed, so there has been no new contact.
+        let last_contact = node.last_contact;
+        self.contact(n, last_contact);
         self.step(n, Event::Timer(timer));
     }
 
