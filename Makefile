@@ -76,7 +76,7 @@ test:
 fuzz:
 	scripts/fuzz $(TARGET) $(SECONDS)
 
-# Checks both models with their largest bounds. This takes several minutes.
+# Checks all models, including those with the largest bounds.
 model:
 	$(CARGO) test $(CRATES) --lib -- --include-ignored --nocapture --test-threads=1 model_tests
 
