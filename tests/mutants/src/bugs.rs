@@ -12,6 +12,9 @@ use crate::switches;
 const TABLES: [&str; 2] =
     ["tests/mutants/bugs/failover.toml", "tests/mutants/bugs/journalnode.toml"];
 const TEST_TIMEOUT_SECONDS: &str = "400";
+/// The test target gives the dependencies the same features as in the tests, to avoid a rebuild.
+const BUILD_DAEMONS: &str = "cargo build --quiet --workspace --exclude simulation --test failover \
+    --bin journalnode --bin zkfc-rs";
 
 #[derive(Deserialize)]
 struct Table {
@@ -115,6 +118,10 @@ pub(crate) fn check(names: &[String]) -> Result<bool> {
     // Build first, so that the timeout applies only to the tests.
     for line in BTreeSet::from_iter(selected.iter().map(|(_, test)| test.command_line())) {
         copy.build(&format!("{line} --no-run"))?;
+    }
+    // The tests on real Hadoop run the daemons, which `cargo test` does not build for them.
+    if selected.iter().any(|(_, test)| test.target == "failover") {
+        copy.build(BUILD_DAEMONS)?;
     }
     let mut sound = BTreeSet::new();
     let mut escaped = 0;

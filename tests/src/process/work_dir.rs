@@ -81,7 +81,7 @@ pub fn built_binary(name: &str) -> Result<PathBuf> {
     };
     if !path.is_file() {
         bail!(
-            "no {name} binary at {}: run `cargo build -p {name}` or set {variable}",
+            "no {name} binary at {}: run `cargo build --bin {name}` or set {variable}",
             path.display()
         );
     }
