@@ -125,12 +125,56 @@ fn resume_after_the_old_lock_has_expired() {
     assert_survived(&format!("{reload}; SlowNetwork(Active) 19..22"), &[("** Demoting", 0)]);
 }
 
+#[test]
+fn planned_failover_to_a_namesake() {
+    assert_survived(
+        "idle; Renamed(Standby) 0..10; FailoverTo(Standby) 2..3",
+        &[("RuntimeException: the lock in ZooKeeper does not name a known NameNode", 1)],
+    );
+}
+
+/// Runs a schedule under this many orders of tasks.
+fn check_schedule(orders: usize, schedule: &str) {
+    let seeds = format!("--seeds={orders}");
+    simulate(&[&seeds, "--max-failures=1", "--no-shrink", "--schedule", schedule]);
+}
+
+/// About one order of tasks in twelve produces the race.
+#[test]
+fn request_and_check_of_the_lock_race() {
+    check_schedule(
+        100,
+        "idle; Paused 0..15; ControllerDown(Active, Reload) 1..1.5; ControllerDown(Standby, Stop) \
+         1..17",
+    );
+}
+
+/// About one order of tasks in ten produces the race.
+#[test]
+fn change_and_check_of_the_lock_race() {
+    check_schedule(
+        100,
+        "idle; Reconnection(Standby) 0..0.5; SlowNetwork(Standby) 0..12.161; \
+         ControllerDown(Active, Reload) 0.492..0.992",
+    );
+}
+
+/// The difference between the leaders' clocks is noticeable in about one seed in seventy.
+#[test]
+fn zookeeper_elects_a_leader_during_an_outage() {
+    check_schedule(
+        400,
+        "idle; ControllerDown(Standby, Crash) 0..12; NameNodeDown(Active) 1..30; \
+         ZooKeeperServerDown(0) 3..4; ZooKeeperServerDown(1) 6..7; ZooKeeperServerDown(2) 8..9",
+    );
+}
+
 /// Defines a test for each schedule, which runs the schedule under several orders of tasks.
 macro_rules! schedules {
     ($($name:ident: $schedule:literal,)*) => {$(
         #[test]
         fn $name() {
-            simulate(&["--seeds=16", "--max-failures=1", "--no-shrink", "--schedule", $schedule]);
+            check_schedule(16, $schedule);
         }
     )*};
 }
@@ -151,9 +195,6 @@ schedules! {
         "idle; HostShutdown(Active) 0..40",
     notification_about_the_lock_is_lost:
         "idle; NotificationLost(Standby) 0..10; ActiveKilled 2..3",
-    request_and_check_of_the_lock_race:
-        "idle; Paused 0..15; ControllerDown(Active, Reload) 1..1.5; ControllerDown(Standby, Stop) \
-         1..17",
     sigterm_during_a_pause:
         "idle; Paused 0..20; ControllerDown(Active, Stop) 2..10",
     sigterm_next_to_a_hung_controller:
@@ -191,9 +232,6 @@ schedules! {
          Reconnection(Active) 7..8; Reconnection(Active) 10..11; Reconnection(Active) 13..14; \
          Reconnection(Active) 16..17; Reconnection(Active) 19..20; Reconnection(Active) 22..23; \
          NameNodeUnhealthy(Active) 25..28",
-    zookeeper_elects_a_leader_during_an_outage:
-        "idle; ControllerDown(Standby, Crash) 0..12; NameNodeDown(Active) 1..30; \
-         ZooKeeperServerDown(0) 3..4; ZooKeeperServerDown(1) 6..7; ZooKeeperServerDown(2) 8..9",
     partitioned_host_still_reaches_the_journalnodes:
         "idle; Partitioned(Active, ZooKeeper, Dropped) 0..30; Partitioned(Active, NameNodeHosts, \
          Dropped) 0..30",
@@ -214,8 +252,6 @@ schedules! {
          NameNodeFrozen(Active) 2.711..3.753",
     planned_failover_to_a_restarted_namenode_just_after_a_pause:
         "idle; Paused 0..22.525; NameNodeDown(Active) 6..17; FailoverTo(Active) 22.545..23",
-    planned_failover_to_a_namesake:
-        "idle; Renamed(Standby) 0..10; FailoverTo(Standby) 2..3",
     active_controller_returns_long_after_zookeeper_has_lost_its_data:
         "idle; Partitioned(Active, ZooKeeper, Dropped) 1..45; ZooKeeperDataLost 2..3; \
          Reconfigured(Standby, NoKeptLogin) 90..91",
