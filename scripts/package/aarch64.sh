@@ -43,7 +43,9 @@ fetch_system() {
 }
 
 if ! command -v qemu-aarch64 >/dev/null || ! command -v aarch64-linux-gnu-strip >/dev/null; then
-  { apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends qemu-user binutils-aarch64-linux-gnu; } >&2
+  apt-get update -qq >&2
+  DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=300 install -y -qq --no-install-recommends \
+    qemu-user binutils-aarch64-linux-gnu >&2
 fi
 if [ ! -d "$(rustc --print target-libdir --target aarch64-unknown-linux-gnu)" ]; then
   once "rust-$RUST" fetch_rust
