@@ -127,8 +127,10 @@ fn resume_after_the_old_lock_has_expired() {
 
 #[test]
 fn planned_failover_to_a_namesake() {
+    let schedule = "idle; Renamed(Standby) 0..10; FailoverTo(Standby) 2..3";
+    check_schedule(16, schedule);
     assert_survived(
-        "idle; Renamed(Standby) 0..10; FailoverTo(Standby) 2..3",
+        schedule,
         &[("RuntimeException: the lock in ZooKeeper does not name a known NameNode", 1)],
     );
 }
