@@ -18,6 +18,10 @@ concurrency:
 jobs:
   test:
     if: github.event_name != 'schedule'
+    strategy:
+      fail-fast: false
+      matrix:
+        suites: [all lint long, packages]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     # The tests need Debian 12 and root. They create network namespaces and loop devices.
@@ -39,9 +43,9 @@ jobs:
           path: |
             /opt/hdfs-ha-quorum
             /usr/local/cargo/registry
-          key: tools-${{ hashFiles('Cargo.lock', 'scripts/lib/*', 'tests/java/*.xml') }}
-          restore-keys: tools-
-      - run: CARGO_TARGET_DIR="$PWD/target" .ci/run
+          key: tools-${{ strategy.job-index }}-${{ hashFiles('Cargo.lock', 'scripts/lib/*', 'tests/java/*.xml') }}
+          restore-keys: tools-${{ strategy.job-index }}-
+      - run: CARGO_TARGET_DIR="$PWD/target" .ci/run ${{ matrix.suites }}
         env:
           HDFS_HA_QUORUM_CACHE: /opt/hdfs-ha-quorum
       - name: Pack the logs of failed scenarios, which include sparse disk images
@@ -50,7 +54,7 @@ jobs:
       - uses: actions/upload-artifact@v4
         if: failure()
         with:
-          name: failures
+          name: failures-${{ strategy.job-index }}
           path: failures.tar.gz
           retention-days: 14
 
