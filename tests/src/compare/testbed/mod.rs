@@ -19,7 +19,7 @@ use self::operator::OperatorModes;
 use super::Outcome;
 use super::judge::gaps;
 use super::probe::Probe;
-use crate::ha::{NAMENODES, QUORUM, UserHosts, UserProcess};
+use crate::ha::{NAMENODES, QUORUM, UserHosts, UserProcess, ZOOKEEPERS};
 use crate::hadoop::{FailoverControllerKind, JournalNodeKind, Site};
 use crate::process::{Launcher, wait_until};
 use crate::ssh::KeyKind;
@@ -37,6 +37,10 @@ const RECOVERY_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// The time after which recovery restarts the controllers. Hadoop's `sshfence` sometimes hangs.
 const STUCK_CONTROLLER_TIMEOUT: Duration = Duration::from_secs(50);
+
+/// The time after which recovery restarts ZooKeeper. If the servers of version 3.8.4 are suspended
+/// and the leader keeps its role, the ensemble sometimes commits nothing until it is restarted.
+const STUCK_ZOOKEEPER_TIMEOUT: Duration = Duration::from_secs(100);
 
 /// The implementation of the JournalNodes and the controllers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -271,7 +275,13 @@ impl Testbed {
     /// with a new segment on all JournalNodes.
     pub fn recover(&mut self) -> Result<()> {
         let mut begun = Instant::now();
+        let mut zookeeper_deadline = Some(begun + STUCK_ZOOKEEPER_TIMEOUT);
         let active = wait_until("a healthy cluster", RECOVERY_TIMEOUT, || {
+            if zookeeper_deadline.take_if(|deadline| Instant::now() > *deadline).is_some() {
+                ZOOKEEPERS
+                    .iter()
+                    .try_for_each(|host| self.hosts.kill(host, UserProcess::ZooKeeper))?;
+            }
             if begun.elapsed() > STUCK_CONTROLLER_TIMEOUT {
                 begun = Instant::now();
                 NAMENODES
