@@ -39,7 +39,7 @@ const RECOVERY_TIMEOUT: Duration = Duration::from_secs(180);
 const STUCK_CONTROLLER_TIMEOUT: Duration = Duration::from_secs(50);
 
 /// The time after which recovery restarts ZooKeeper. If the servers of version 3.8.4 are suspended
-/// and the leader keeps its role, the ensemble sometimes commits nothing until it is restarted.
+/// and the leader keeps its role, the ensemble can stop committing transactions.
 const STUCK_ZOOKEEPER_TIMEOUT: Duration = Duration::from_secs(100);
 
 /// The implementation of the JournalNodes and the controllers.
