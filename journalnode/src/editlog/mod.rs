@@ -6,6 +6,7 @@ mod format;
 mod frame;
 mod records;
 mod scan;
+mod survey;
 mod verify;
 
 pub use edits_reader::{EditsError, EditsReader, Position};
@@ -16,6 +17,7 @@ pub use format::{
 pub use frame::ReadAt;
 pub use records::{Damage, HeaderFault, Record, Records};
 pub use scan::{Checkpoint, Scan, ScanError, Tail, scan, scan_from};
+pub(crate) use survey::{Defect, Survey, survey};
 pub use verify::{Extent, SegmentError, verify};
 
 // Deprecated aliases.

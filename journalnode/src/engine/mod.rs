@@ -39,6 +39,7 @@ pub use requests::manifest::{
     Manifest, ManifestEntry, is_formatted, journal_c_time, journal_state, manifest,
 };
 pub use requests::new_epoch::new_epoch;
+pub(crate) use requests::prepare_recovery::recovery_delay;
 pub use requests::prepare_recovery::{PreparedRecovery, prepare_recovery};
 pub use requests::purge::{discard_segments, purge_logs};
 pub use requests::repair::{install_synced, note_damaged, note_sound, rejoin, replace_damaged};

@@ -1,5 +1,6 @@
 use super::decision::{Draft, Stop};
 use super::{Effect, Facts, Refusal, ScanTarget, State, Tail};
+use crate::editlog::Defect;
 use crate::types::{SegmentFile, SegmentState, TxId};
 
 /// Returns the edits file that starts at the given transaction. A finalized file takes precedence
@@ -51,8 +52,18 @@ pub(super) fn tail(state: &State, facts: &Facts, file: SegmentFile) -> Result<Ta
     }
 }
 
+/// Returns the last transaction that this node may have acknowledged in a corrupt segment; `None`
+/// if no scan has found corruption.
+pub(super) fn lost_up_to(state: &State, file: SegmentFile) -> Option<TxId> {
+    match state.defect(file)? {
+        Defect::Corrupt { acknowledged } => Some(acknowledged),
+        Defect::Torn => None,
+    }
+}
+
 /// Returns the newest segment that contains a transaction. Newer empty segments are moved aside
-/// (`Journal.scanStorageForLatestEdits`).
+/// (`Journal.scanStorageForLatestEdits`). A corrupt segment never counts as empty, because its
+/// file is the only evidence of the lost edits.
 pub(super) fn latest(
     draft: &mut Draft<'_>,
     facts: &Facts,
@@ -60,6 +71,9 @@ pub(super) fn latest(
     for file in draft.state.segments.iter().rev() {
         match tail(draft.state, facts, *file)?.last {
             Some(last) => return Ok(Some((*file, last))),
+            None if lost_up_to(draft.state, *file).is_some() => {
+                return Ok(Some((*file, file.first.previous())));
+            }
             None => draft.push(Effect::MoveAsideEmpty(*file)),
         }
     }
@@ -82,6 +96,7 @@ pub(super) fn state_of(
         Some(end) => {
             Ok(Some(SegmentState { start: first, end, in_progress: file.is_in_progress() }))
         }
+        None if lost_up_to(draft.state, file).is_some() => Ok(None),
         None => {
             draft.push(Effect::MoveAsideEmpty(file));
             Ok(None)

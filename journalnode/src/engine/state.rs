@@ -3,6 +3,7 @@ use std::path::PathBuf;
 
 use super::edits::cache::EditsCache;
 use super::{Contents, Effect, Outcome, SegmentDamage, SegmentFault, SegmentFiles, Tail};
+use crate::editlog::{Defect, Survey};
 use crate::types::{Epoch, LayoutVersion, SegmentFile, StorageInfo, TxId};
 
 /// The in-memory state of a journal. [`State::commit`] applies an effect only after the disk has
@@ -44,7 +45,8 @@ pub struct State {
     /// Set when a sync failed and the damage could not be confined to one segment: the journal
     /// accepts no more changes until the process restarts.
     pub out_of_service: Option<String>,
-    tails: BTreeMap<SegmentFile, Tail>,
+    /// What is known about the content of closed segments.
+    tails: BTreeMap<SegmentFile, Survey>,
 }
 
 /// The segment being written.
@@ -111,16 +113,26 @@ impl State {
             Some(open) if file == SegmentFile::in_progress(open.first) => {
                 Some(Tail { header: Some(open.layout_version), last: open.last })
             }
-            _ => self.tails.get(&file).copied(),
+            _ => self.tails.get(&file).map(|survey| survey.intact),
         }
     }
 
     /// Caches the result of a scan, so that no file is read twice. The caller must hold the
     /// journal's owner lock; otherwise the file may have changed since the scan.
     pub fn remember_tail(&mut self, file: SegmentFile, tail: Tail) {
+        self.remember_survey(file, Survey { intact: tail, defect: None });
+    }
+
+    /// Like [`remember_tail`](Self::remember_tail), for a file that may be damaged.
+    pub(crate) fn remember_survey(&mut self, file: SegmentFile, survey: Survey) {
         if self.segments.contains(&file) {
-            self.tails.insert(file, tail);
+            self.tails.insert(file, survey);
         }
+    }
+
+    /// Returns the damage that a scan has found in a segment.
+    pub(super) fn defect(&self, file: SegmentFile) -> Option<Defect> {
+        self.tails.get(&file)?.defect
     }
 
     /// Returns the damage that keeps a segment from being served; `None` if the segment is served.
@@ -323,7 +335,7 @@ impl State {
         assert!(self.segments.overlapping(first, last).is_none(), "finalized segments overlap");
         self.segments.insert(file);
         if let Some(tail) = tail {
-            self.tails.insert(file, tail);
+            self.remember_tail(file, tail.intact);
         }
     }
 

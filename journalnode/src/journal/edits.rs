@@ -1,12 +1,13 @@
 use std::collections::VecDeque;
 use std::fmt::Debug;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::time::Duration;
 
-use tracing::warn;
+use tracing::{error, warn};
 
 use super::Journal;
 use super::history_event::HistoryEvent;
-use crate::editlog::{Checkpoint, Position};
+use crate::editlog::{Checkpoint, Defect, Position};
 use crate::engine;
 use crate::engine::cache::CachedEdits;
 use crate::engine::{
@@ -84,18 +85,37 @@ impl Journal {
     }
 
     /// Finds the end of the intact part of a file. The index's checkpoint is not used, because a
-    /// recovery that chose a damaged copy for its length could not download that copy.
-    pub(super) fn scan(&self, target: ScanTarget) -> Result<Tail, StorageError> {
-        let scan = self.files.scan(target)?;
-        if let (ScanTarget::Segment(file), Some(last)) = (target, scan.last)
-            && scan.whole != scan.last
-        {
-            let first_bad = scan.whole.map_or(file.first, TxId::next);
-            warn!(journal = %self.id, "{file} is damaged at transaction {first_bad}, so its edits \
-                from there to {last} are ignored. Unless this host has just lost power, check the \
-                disk for errors");
+    /// recovery that chose a damaged copy for its length could not download that copy. The result
+    /// is cached only under the owner lock, because otherwise the file may change.
+    pub(super) fn scan(&self, target: ScanTarget, is_owner: bool) -> Result<Tail, StorageError> {
+        let ScanTarget::Segment(file) = target else {
+            return Ok(self.files.scan(target)?.whole_tail());
+        };
+        let committed = self.state().committed_txid;
+        let survey = self.files.survey(file, committed)?;
+        if !is_owner {
+            return Ok(survey.intact);
         }
-        Ok(scan.whole_tail())
+        let first_bad = survey.intact.last.map_or(file.first, TxId::next);
+        match survey.defect {
+            // The scrub reports and repairs finalized segments.
+            Some(Defect::Corrupt { acknowledged }) if file.is_in_progress() => {
+                error!(journal = %self.id, "{file} is corrupt at transaction {first_bad}, and this \
+                    node may have acknowledged edits up to {acknowledged}. A recovery that needs \
+                    this node fails unless another JournalNode has those edits. Keep the other \
+                    JournalNodes running, and check the disk for errors");
+            }
+            Some(_) => warn!(journal = %self.id, "{file} is unreadable from transaction \
+                {first_bad}. Unless this host has just crashed, check the disk for errors"),
+            None => {}
+        }
+        self.state_mut().remember_survey(file, survey);
+        Ok(survey.intact)
+    }
+
+    /// Returns how long the response to `prepareRecovery` for a segment must wait.
+    pub(crate) fn recovery_delay(&self, first: TxId) -> Option<Duration> {
+        engine::recovery_delay(&self.state(), first)
     }
 }
 

@@ -37,8 +37,7 @@ use writer_watch::WriterWatch;
 use crate::engine;
 use crate::engine::cache::EditsCache;
 use crate::engine::{
-    Answer, Contents, Decision, Effect, Facts, Failure, Fault, Outcome, Query, ScanTarget,
-    SegmentFault, State,
+    Answer, Contents, Decision, Effect, Facts, Failure, Fault, Outcome, Query, SegmentFault, State,
 };
 use crate::fetch::SegmentFetcher;
 use crate::metrics::{JournalMetrics, ScrubMetrics};
@@ -284,10 +283,8 @@ impl Journal {
         answer
     }
 
-    /// Runs the engine and answers its queries until it reaches a decision. Scan results are cached
-    /// only if the caller holds the owner lock, because otherwise the file may change. Likewise,
-    /// only queries made under the lock are tracked as in flight, because only they block other
-    /// requests.
+    /// Runs the engine and answers its queries until it reaches a decision. Only queries made under
+    /// the owner lock are tracked as in flight, because only they block other requests.
     async fn decide<R>(
         &self,
         decide: impl Fn(&State, &Facts) -> Decision<R>,
@@ -301,11 +298,8 @@ impl Journal {
                 Decision::Ask(query) => {
                     let name = query.of_disk().filter(|_| is_owner);
                     let running = name.map(|name| self.waiting.in_flight.begin(name));
-                    let answer = self.answer_query(&query).await;
+                    let answer = self.answer_query(&query, is_owner).await;
                     drop(running);
-                    if is_owner {
-                        self.remember(&query, &answer);
-                    }
                     facts.learn(query, answer);
                 }
             }
@@ -467,12 +461,6 @@ impl Journal {
         }
     }
 
-    fn remember(&self, query: &Query, answer: &Result<Answer, Fault>) {
-        if let (Query::Scan(ScanTarget::Segment(file)), Ok(Answer::Tail(tail))) = (query, answer) {
-            self.state_mut().remember_tail(*file, *tail);
-        }
-    }
-
     /// Locks the state for reading. Poisoning is ignored, because a panic under the lock has
     /// already taken the journal out of service.
     fn state(&self) -> RwLockReadGuard<'_, State> {
@@ -508,7 +496,7 @@ fn fault(error: &StorageError) -> Fault {
 
 /// Runs the queries that the engine needs for a decision.
 impl Journal {
-    async fn answer_query(&self, query: &Query) -> Result<Answer, Fault> {
+    async fn answer_query(&self, query: &Query, is_owner: bool) -> Result<Answer, Fault> {
         let files = &self.files;
         let blocking = self.options.blocking;
         let read = match query {
@@ -517,7 +505,7 @@ impl Journal {
                 let fetched = self.fetcher.fetch(files, fetch, blocking).await;
                 return fetched.map(|()| Answer::Fetched).map_err(|error| Fault::from(&error));
             }
-            Query::Scan(target) => blocking.run(|| self.scan(*target)).map(Answer::Tail),
+            Query::Scan(target) => blocking.run(|| self.scan(*target, is_owner)).map(Answer::Tail),
             Query::Edits(query) => Ok(blocking.run(|| self.read_edits(query))),
             Query::Paxos(first) => blocking.run(|| files.paxos(*first)).map(Answer::Paxos),
             Query::FreeSpace => blocking.run(|| files.free_space_bytes()).map(Answer::FreeSpace),

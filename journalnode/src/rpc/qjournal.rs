@@ -11,7 +11,7 @@ use hadoop_ipc::call::{RpcException, class_name};
 use hadoop_ipc::server::{Call, CallError, Protocol, ProtocolDescriptor, decode_request};
 use hadoop_proto::JsonProto;
 use hadoop_proto::qjournal::*;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 use url::Url;
 
 use super::inter_qjournal::{call_extension, manifest};
@@ -248,6 +248,10 @@ impl QJournalProtocol {
                 engine::prepare_recovery(state, facts, &prepare)
             })
             .await?;
+        let journal = self.find_for_writer(&request.req_info).await?;
+        if let Some(delay) = journal.recovery_delay(prepare.segment) {
+            sleep(delay).await;
+        }
         Ok(PrepareRecoveryResponseProto {
             segment_state: prepared.segment.map(wire::segment_state_proto),
             accepted_in_epoch: prepared.accepted_in.map(|epoch| epoch.0 as u64),

@@ -10,7 +10,7 @@ use super::small_files::sync_parent;
 use super::upgrade::remove_if_there;
 use super::{layout, paxos_file, small_files, version_file};
 use crate::editlog;
-use crate::editlog::{Checkpoint, EditsError, EditsReader, Position, ReadAt, Scan};
+use crate::editlog::{Checkpoint, EditsError, EditsReader, Position, ReadAt, Scan, Survey};
 use crate::engine::cache::CachedEdits;
 use crate::engine::{EditsQuery, ScanTarget, Tail};
 use crate::types::{Epoch, PaxosRecord, SegmentFile, StorageInfo, TxId};
@@ -113,6 +113,18 @@ impl JournalFiles {
         let path = self.target_path(target)?;
         let file = self.disk.open(&path, OpenMode::Read)?;
         editlog::scan(file.as_ref(), limit).map_err(|error| StorageError::scan(&path, error))
+    }
+
+    /// Finds the intact part of a segment, and the cause of any damage.
+    pub(crate) fn survey(
+        &self,
+        segment: SegmentFile,
+        committed: Option<TxId>,
+    ) -> Result<Survey, StorageError> {
+        let path = self.target_path(ScanTarget::Segment(segment))?;
+        let file = self.disk.open(&path, OpenMode::Read)?;
+        editlog::survey(file.as_ref(), segment.first, committed)
+            .map_err(|error| StorageError::scan(&path, error))
     }
 
     /// Finds the end of an edits file without rereading the part before the checkpoint.

@@ -212,3 +212,29 @@ fn answer(status: &str, headers: &[(&str, &str)], body: &[u8]) -> Vec<u8> {
 fn segment_answer(body: &[u8]) -> Vec<u8> {
     answer("200 OK", &[("Content-Length", &body.len().to_string())], body)
 }
+
+/// The first block holds the header, and the third block holds the end of the log.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_corrupt_copy_requires_every_edit_that_the_node_has_acknowledged() {
+    futures_util::future::join_all([0, 4096, 8192].map(async |block| {
+        let mut served = Served::with_writer().await;
+        served.start_segment(1).await.unwrap();
+        served.write(1, 1, 400).await.unwrap();
+        served.write(1, 401, 1).await.unwrap();
+        served.heartbeat(served.info_committed(400)).await.unwrap();
+        let mut content = served.read(&in_progress(1));
+        content[block..block + 4096].fill(0);
+        std::fs::write(served.file(&in_progress(1)), content).unwrap();
+        served.restart().await;
+        // Neither a failed recovery nor another restart may remove the evidence.
+        served.new_epoch(2).await.unwrap();
+        served.accept((1, 401), "http://127.0.0.1:1/").await.unwrap_err();
+        served.restart().await;
+
+        assert_eq!(served.new_epoch(3).await.unwrap(), Some(1), "{block}");
+        let prepared = served.prepare(1).await.unwrap();
+        assert_eq!(prepared.last_committed_tx_id, Some(401), "{block}");
+        assert!(prepared.segment_state.unwrap().end_tx_id < 400, "{block}");
+    }))
+    .await;
+}

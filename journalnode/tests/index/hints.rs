@@ -6,7 +6,8 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use journalnode::types::{SegmentFile, TxId};
+use journalnode::engine::{PrepareRecovery, RequestInfo, prepare_recovery};
+use journalnode::types::{Epoch, SegmentFile, TxId};
 
 use super::followed_node::{FollowedNode, Place, Writer, finished, id, until};
 
@@ -45,7 +46,8 @@ async fn positions_lead_close_to_every_transaction() {
 }
 
 /// A full scan of this file stops early, because the length of its second operation points past the
-/// end. A recovery must not be offered the unreadable part, whatever the index has validated.
+/// end. A recovery must not be offered the unreadable part, whatever the index has validated, and
+/// must not choose a log that is shorter than the acknowledged log either.
 #[cfg_attr(not(feature = "rocksdb"), ignore = "an index in memory is gone with the process")]
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restart_finds_damage_in_what_the_index_has_validated() {
@@ -62,16 +64,25 @@ async fn a_restart_finds_damage_in_what_the_index_has_validated() {
 
     let node = FollowedNode::start(&place);
     node.until_ready().await;
-    let loaded = node.journal().await.status();
-    assert_eq!(loaded.highest_written, TxId(1));
+    assert_offers_1_and_requires_1000(&node, Epoch(2)).await;
     node.stop().await;
 
     fs::remove_dir_all(place.index()).unwrap();
     let node = FollowedNode::start(&place);
     node.until_ready().await;
-    let loaded = node.journal().await.status();
-    assert_eq!(loaded.highest_written, TxId(1), "the damage has no effect");
+    assert_offers_1_and_requires_1000(&node, Epoch(3)).await;
     node.stop().await;
+}
+
+async fn assert_offers_1_and_requires_1000(node: &FollowedNode, epoch: Epoch) {
+    let info = RequestInfo { epoch, ipc_serial: 0, committed_txid: None };
+    let request = PrepareRecovery { info, segment: TxId(1) };
+    let journal = node.journal().await;
+    assert_eq!(journal.status().highest_written, TxId(1));
+    let prepared = journal.change(|state, facts| prepare_recovery(state, facts, &request)).await;
+    let prepared = prepared.unwrap();
+    assert_eq!(prepared.segment.unwrap().end, TxId(1));
+    assert_eq!(prepared.committed_txid, Some(TxId(1000)));
 }
 
 fn damage_second_operation(place: &Place) {

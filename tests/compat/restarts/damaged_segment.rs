@@ -2,6 +2,7 @@
 
 use std::fs::{self, OpenOptions};
 use std::os::unix::fs::{FileExt, MetadataExt};
+use std::path::PathBuf;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
@@ -43,6 +44,34 @@ fn a_recovery_replaces_the_damaged_copy() {
     });
 }
 
+/// Only jn1 and jn3 have the last edit. Without jn1, the recovery must fail instead of choosing
+/// the copy of jn2.
+#[test]
+fn a_damaged_copy_does_not_help_a_shorter_copy_to_win() {
+    WorkDir::run("restarts.damaged_segment.shorter", |root| {
+        let mut cluster = builder(root).build()?;
+        cluster.bring_up()?;
+        (0..300).try_for_each(|number| cluster.mkdirs(&format!("/directory-{number}")))?;
+        cluster.await_all_equal()?;
+        cluster.journalnodes[1].terminate()?;
+        cluster.mkdirs("/last")?;
+        cluster.journalnodes[0].kill()?;
+        cluster.journalnodes[2].kill()?;
+        zero_second_block(&cluster.journalnodes[2], BLOCK_BYTES)?;
+        cluster.journalnodes[1].start()?;
+        cluster.journalnodes[2].start()?;
+        cluster.namenodes[0].kill()?;
+
+        ensure!(restart_and_promote_nn2(&mut cluster).is_err(), "the shorter copy has won");
+        let log = fs::read_to_string(cluster.namenodes[1].log())?;
+        ensure!(log.contains("had seen txid"), "the recovery failed for another reason");
+        cluster.journalnodes[0].start()?;
+        restart_and_promote_nn2(&mut cluster)?;
+        ensure!(cluster.exists("/last")?, "the last edit is lost");
+        Ok(())
+    });
+}
+
 /// Starts the cluster, fills several blocks of a segment, and zeroes the second block on jn3.
 fn start_with_damage(cluster: &mut Cluster) -> Result<Load> {
     cluster.bring_up()?;
@@ -72,18 +101,24 @@ fn await_index_checkpoint(cluster: &Cluster) -> Result<()> {
     )
 }
 
-fn restart_with_zeroes(node: &mut JournalNode, len_bytes: usize) -> Result<()> {
-    node.terminate()?;
+/// Returns the path of the damaged segment.
+fn zero_second_block(node: &JournalNode, len_bytes: usize) -> Result<PathBuf> {
     let dir = node.journal_dir(NAMESERVICE);
     let first = dir.in_progress()?.pop().context("no in-progress segment")?;
     let path = dir.current().join(format!("edits_inprogress_{first:019}"));
     let mut bytes = fs::read(&path)?;
     bytes[BLOCK_BYTES..][..len_bytes].fill(0);
     OpenOptions::new().write(true).open(&path)?.write_all_at(&bytes, 0)?;
+    Ok(path)
+}
+
+fn restart_with_zeroes(node: &mut JournalNode, len_bytes: usize) -> Result<()> {
+    node.terminate()?;
+    let path = zero_second_block(node, len_bytes)?;
 
     // A failing disk does not change the file's ctime, so hide the change from the next process.
     let metadata = fs::metadata(path)?;
-    let note_path = dir.root().join("clean-shutdown.json");
+    let note_path = node.journal_dir(NAMESERVICE).root().join("clean-shutdown.json");
     let mut note: Value = serde_json::from_slice(&fs::read(&note_path)?)?;
     *note.pointer_mut("/change_times/2").context("no change time of the segment")? =
         json!({ "secs_since_epoch": metadata.ctime(), "nanos_since_epoch": metadata.ctime_nsec() });
@@ -91,12 +126,16 @@ fn restart_with_zeroes(node: &mut JournalNode, len_bytes: usize) -> Result<()> {
     node.start()
 }
 
-fn recover_without_jn1(cluster: &mut Cluster, loads: &[Load]) -> Result<()> {
-    cluster.journalnodes[0].kill()?;
+fn restart_and_promote_nn2(cluster: &mut Cluster) -> Result<()> {
     // A call on a connection from before the JournalNodes' restarts would fail the recovery.
     cluster.namenodes[1].kill()?;
     cluster.namenodes[1].start(&[])?;
-    cluster.activate(1)?;
+    cluster.activate(1)
+}
+
+fn recover_without_jn1(cluster: &mut Cluster, loads: &[Load]) -> Result<()> {
+    cluster.journalnodes[0].kill()?;
+    restart_and_promote_nn2(cluster)?;
     loads.iter().try_for_each(|load| load.ensure_all_there(&cluster.namenodes[1].uri()))?;
     cluster.mkdirs("/after-the-recovery")?;
     wait_until("every finalized segment to be intact", WAIT_TIMEOUT, || {

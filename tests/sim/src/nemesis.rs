@@ -33,6 +33,8 @@ pub(crate) enum Event {
     EmptyDisk(usize),
     /// A node's disk is replaced with an empty one.
     Wipe(usize),
+    /// A node crashes, and its disk corrupts a part of the in-progress segment.
+    Corrupt(usize),
     /// A writer crashes immediately.
     WriterDown(usize),
     /// Two hosts are partitioned in both directions.
@@ -69,6 +71,7 @@ impl fmt::Display for Event {
                 write!(f, "the disk of {} has free space again", Host::Node(*node))
             }
             Self::Wipe(node) => write!(f, "the disk of {} is replaced", Host::Node(*node)),
+            Self::Corrupt(node) => write!(f, "the disk of {} corrupts a block", Host::Node(*node)),
             Self::WriterDown(writer) => write!(f, "{} goes down", Host::Writer(*writer)),
             Self::Partition(a, b) => write!(f, "{a} and {b} are partitioned"),
             Self::PartitionOneway(from, to) => write!(f, "{from} cannot reach {to}"),
@@ -160,7 +163,24 @@ impl Schedule {
                 self.at(at, Event::Latency(seed.millis(50, 1500)));
                 self.at(until, Event::Latency(USUAL_LATENCY));
             }
-            _ => self.at(at, Event::Wipe(node)),
+            13 => self.at(at, Event::Wipe(node)),
+            _ => self.corrupt(seed, node, writers, at),
+        }
+    }
+
+    /// Corrupts a node's copy just after a second node has begun to miss batches, and hides the
+    /// third node from the next recoveries.
+    fn corrupt(&mut self, seed: &mut Seed, node: usize, writers: usize, at: Duration) {
+        let lagging = Host::Node((node + 1) % NODES);
+        let intact = Host::Node((node + 2) % NODES);
+        let corrupted_at = at + seed.millis(20, 200);
+        let until = corrupted_at + seed.millis(0, 10_000);
+        self.at(corrupted_at, Event::Corrupt(node));
+        for writer in (0..writers).map(Host::Writer) {
+            self.at(at, Event::Partition(writer, lagging));
+            self.at(corrupted_at, Event::Release(writer, lagging));
+            self.at(corrupted_at, Event::Partition(writer, intact));
+            self.at(until, Event::Release(writer, intact));
         }
     }
 
@@ -200,7 +220,7 @@ impl Schedule {
 /// The longest latency of messages when nothing is wrong.
 pub(crate) const USUAL_LATENCY: Duration = Duration::from_millis(50);
 
-const KINDS: u64 = 14;
+const KINDS: u64 = 15;
 
 fn long_or_short(seed: &mut Seed) -> Duration {
     if seed.percent(30) { seed.millis(2000, 8000) } else { seed.millis(50, 2000) }

@@ -1,13 +1,16 @@
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
+use journalnode::editlog::{HEADER_BYTES, split};
 use journalnode::quorum::engine::OpDecoder;
 use journalnode::storage::disk::faulty::FaultyDisk;
 use journalnode::storage::disk::{Disk, EntryKind, OpenMode};
-use journalnode::types::TxId;
+use journalnode::types::{SegmentFile, TxId};
 
 use crate::hosts::{EDITS, ROOT};
+use crate::seed::Seed;
 
 const LIMIT_BYTES: usize = 64 << 20;
 
@@ -37,6 +40,33 @@ pub(crate) fn finished(disk: &FaultyDisk) -> BTreeMap<TxId, Vec<(TxId, Bytes)>> 
         Some((first, ops.map(|op| (op.txid, op.bytes)).collect()))
     };
     names(disk).into_iter().filter_map(segment).collect()
+}
+
+/// Zeroes a block or flips a bit in an in-progress segment, and returns the affected bytes. The
+/// damage begins in a committed edit, because damage to the last batch alone can be identical to a
+/// torn write. For the same reason, `committed-txid` reaches the disk too.
+pub(crate) fn corrupt(
+    disk: &FaultyDisk,
+    first: TxId,
+    committed: TxId,
+    seed: &mut Seed,
+) -> Option<Range<usize>> {
+    let current = Path::new(ROOT).join("current");
+    let path = current.join(SegmentFile::in_progress(first).to_string());
+    let content = read(disk, &path);
+    let ops = split(content.get(HEADER_BYTES..)?).flatten();
+    let last = ops.take_while(|op| op.txid <= committed).last()?;
+    let offset = HEADER_BYTES + seed.index(last.range.end);
+    let bytes = match seed.index(3) {
+        0 => vec![content[offset] ^ (1 << seed.index(8))],
+        1 => vec![0; 512],
+        _ => vec![0; 4096],
+    };
+    let start = offset - offset % bytes.len();
+    disk.open(&current.join("committed-txid"), OpenMode::Update).ok()?.sync_all().ok()?;
+    let file = disk.open(&path, OpenMode::Update).ok()?;
+    file.write_all_at(&bytes, start as u64).and_then(|()| file.sync_all()).ok()?;
+    Some(start..start + bytes.len())
 }
 
 /// Every file on a disk, by its path.

@@ -1,6 +1,14 @@
+use std::time::Duration;
+
+use crate::editlog::Defect;
 use crate::engine::decision::{Draft, Stop, decide};
 use crate::engine::{Decision, Effect, Facts, PrepareRecovery, ScanTarget, State, check, segments};
-use crate::types::{Epoch, PaxosRecord, SegmentState, TxId};
+use crate::types::{Epoch, PaxosRecord, SegmentFile, SegmentState, TxId};
+
+const TORN_COPY_DELAY: Duration = Duration::from_secs(1);
+
+/// Longer than [`TORN_COPY_DELAY`], because only a corrupt copy can make a recovery fail.
+const CORRUPT_COPY_DELAY: Duration = Duration::from_secs(3);
 
 /// The response to `prepareRecovery`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -13,7 +21,8 @@ pub struct PreparedRecovery {
     /// The epoch of the last writer that started a segment. Recovery uses it to break ties between
     /// nodes.
     pub last_writer_epoch: Epoch,
-    /// The last transaction that is known to be committed on the node.
+    /// The last transaction that is known to be committed on the node, or that may be committed
+    /// if the node's copy is corrupt. A writer never recovers a segment to an earlier end.
     pub committed_txid: Option<TxId>,
 }
 
@@ -34,12 +43,40 @@ pub fn prepare_recovery(
         };
         let finalized = own.is_some_and(|segment| !segment.in_progress);
         let accepted = accepted.filter(|_| !finalized);
-        Ok(PreparedRecovery {
+        let prepared = PreparedRecovery {
             segment: accepted.map(|record| record.segment).or(own),
             accepted_in: accepted.map(|record| record.accepted_in),
             last_writer_epoch: draft.state.last_writer_epoch,
             committed_txid: draft.committed,
+        };
+        // A finalized segment and a Paxos record state their ends, whatever the file contains.
+        let lost = segments::lost_up_to(state, SegmentFile::in_progress(request.segment));
+        Ok(match lost.filter(|_| !finalized && accepted.is_none()) {
+            Some(lost) => require_edits(prepared, request.segment, lost),
+            None => prepared,
         })
+    })
+}
+
+/// Makes the recovery fail unless another node has the edits up to `lost`. A node must not help a
+/// log to win that is shorter than the log that the node has acknowledged.
+fn require_edits(prepared: PreparedRecovery, first: TxId, lost: TxId) -> PreparedRecovery {
+    // A writer skips its check of the committed transaction if no node reports the segment.
+    let unreadable = SegmentState { start: first, end: first, in_progress: true };
+    PreparedRecovery {
+        segment: prepared.segment.or((lost > first).then_some(unreadable)),
+        committed_txid: prepared.committed_txid.max(Some(lost)),
+        ..prepared
+    }
+}
+
+/// Returns how long a node with a damaged copy delays its response. A writer uses the first
+/// majority that responds, so the intact copies decide the recovery if there are enough of them.
+pub(crate) fn recovery_delay(state: &State, first: TxId) -> Option<Duration> {
+    let file = segments::starting_at(state, first).ok()??;
+    Some(match state.defect(file)? {
+        Defect::Torn => TORN_COPY_DELAY,
+        Defect::Corrupt { .. } => CORRUPT_COPY_DELAY,
     })
 }
 

@@ -29,7 +29,7 @@ use super::{Clock, Host, wall_clock};
 
 /// The edits directory of every node.
 pub(crate) const EDITS: &str = "/tmp";
-/// The space that must stay free for a new segment to start, in bytes.
+/// The space that downloads leave free, in bytes.
 const RESERVE_BYTES: u64 = 3 * 1024 * 1024;
 /// A transfer fails if the peer sends nothing for this long.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);

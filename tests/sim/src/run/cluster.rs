@@ -35,6 +35,8 @@ pub(super) struct Cluster<'a> {
     nodes: Vec<Rc<Node>>,
     /// Crashes that are scheduled to happen during a node's disk operation.
     planned: Vec<Loss>,
+    /// The only node whose disk may still lose data, once that disk has corrupted a block.
+    corrupted: Option<usize>,
     watches: Vec<Watch>,
     writers: Vec<Rc<WriterHost>>,
     reader_clock: Clock,
@@ -59,6 +61,7 @@ impl<'a> Cluster<'a> {
             number,
             nodes: Vec::new(),
             planned: vec![Loss::Process; NODES],
+            corrupted: None,
             watches: (0..NODES).map(|_| Watch::default()).collect(),
             writers: Vec::new(),
             reader_clock: Clock::default(),
@@ -256,6 +259,7 @@ impl<'a> Cluster<'a> {
             Event::FillDisk(node, left) => self.nodes[node].disk.set_free_space_bytes(left),
             Event::EmptyDisk(node) => self.nodes[node].disk.set_free_space_bytes(ROOM_BYTES),
             Event::Wipe(node) => self.wipe(node),
+            Event::Corrupt(node) => self.corrupt(node),
             Event::WriterDown(writer) => self.sim.crash(Host::Writer(writer).address()),
             Event::Partition(a, b) => self.sim.partition(a.address(), b.address()),
             Event::PartitionOneway(from, to) => {
@@ -297,12 +301,31 @@ impl<'a> Cluster<'a> {
         }
     }
 
-    /// Wipes a disk. Only one disk may be lost at a time, because the other nodes must still know
-    /// the promises that the blank node made.
+    /// Whether a node's disk may lose data now. Only one disk may do so at a time, because the
+    /// other nodes must still have its promises and its edits.
+    fn may_lose_data(&self, node: usize) -> bool {
+        self.corrupted.is_none_or(|corrupted| corrupted == node)
+            && self.nodes.iter().all(|node| replica::is_formatted(&node.disk))
+    }
+
+    fn corrupt(&mut self, node: usize) {
+        let status = self.nodes[node].status().filter(|_| self.may_lose_data(node));
+        let open = status.and_then(|status| status.open_segment.zip(status.committed_txid));
+        let Some((first, committed)) = open else {
+            return self.history.note("the node is not writing, or another disk has lost data");
+        };
+        self.down(node, Loss::Process);
+        if let Some(bytes) =
+            replica::corrupt(&self.nodes[node].disk, first, committed, &mut self.seed)
+        {
+            self.corrupted = Some(node);
+            self.history.note(&format!("bytes {bytes:?} of segment {first} are corrupt"));
+        }
+    }
+
     fn wipe(&mut self, node: usize) {
-        let formatted = |other: usize| replica::is_formatted(&self.nodes[other].disk);
-        if !(0..NODES).all(formatted) {
-            return self.history.note("another node is blank, so the disk is not replaced");
+        if !self.may_lose_data(node) {
+            return self.history.note("another disk has lost data, so the disk is not replaced");
         }
         self.down(node, Loss::Process);
         let disk = &self.nodes[node].disk;
