@@ -45,6 +45,8 @@ pub struct State {
     /// Set when a sync failed and the damage could not be confined to one segment: the journal
     /// accepts no more changes until the process restarts.
     pub out_of_service: Option<String>,
+    /// Whether the writer has stopped using the open segment.
+    is_excluded: bool,
     /// What is known about the content of closed segments.
     tails: BTreeMap<SegmentFile, Survey>,
 }
@@ -103,6 +105,7 @@ impl State {
             failed_segments: BTreeMap::new(),
             damaged_segments: BTreeMap::new(),
             out_of_service: None,
+            is_excluded: false,
             tails: BTreeMap::new(),
         }
     }
@@ -161,9 +164,17 @@ impl State {
         self.open.filter(|_| !self.is_writer_superseded())
     }
 
-    /// Stops serving the edits that are not known to be committed. Only the cache serves such
-    /// edits.
+    /// Returns the last transaction that a tailing NameNode may read from the files. A node learns
+    /// of a commit only with the next batch, so a node that is in sync includes its last batch.
+    pub(super) fn served_to_standbys(&self) -> Option<TxId> {
+        let open = self.current_segment().filter(|_| !self.is_excluded);
+        let end = self.committed_and_served().max(open.and_then(|open| open.last));
+        end.min(Some(self.highest_written))
+    }
+
+    /// Stops serving the edits that are not known to be committed, until the next segment starts.
     pub(crate) fn withhold_uncommitted(&mut self) {
+        self.is_excluded = self.current_segment().is_some();
         self.forget_cached(self.committed_and_served().map_or(TxId(0), TxId::next));
     }
 
@@ -321,6 +332,7 @@ impl State {
     }
 
     fn close_segment(&mut self) {
+        self.is_excluded = false;
         if let Some(open) = self.open.take() {
             let tail = Tail { header: Some(open.layout_version), last: open.last };
             self.remember_tail(SegmentFile::in_progress(open.first), tail);

@@ -72,6 +72,9 @@ impl Journal {
         let cache = options.cache_bytes.map(EditsCache::new);
         let mut state = State::new(directory.clone(), contents, options.reserve_bytes, cache);
         state.resume(&memory)?;
+        if passed.out_of_step {
+            state.withhold_uncommitted();
+        }
         if segment.map(|segment| (segment.first, segment.last, segment.layout_version))
             != memory.open.map(|open| (open.first, open.last, open.layout_version))
         {

@@ -61,6 +61,41 @@ fn a_standby_tails_the_in_progress_segment() {
     });
 }
 
+/// A new process has an empty cache, and no further batch tells it that the last one is committed.
+#[test]
+fn an_observer_gets_the_last_edit_after_reloads_and_restarts() {
+    WorkDir::run("tailing.quiet", |root| {
+        let mut cluster = Cluster::builder(root)
+            .set("dfs.ha.tail-edits.in-progress", true)
+            .set(PERIOD, "100ms")
+            .set("dfs.ha.log-roll.period", -1)
+            .set("dfs.client.failover.random.order", false)
+            .build()?;
+        cluster.bring_up()?;
+        let segments = cluster.journal_dirs()[0].in_progress()?;
+        for is_reload in [true, false] {
+            cluster.namenodes[1].kill()?;
+            cluster.mkdirs(&format!("/reload-{is_reload}"))?;
+            cluster.await_all_equal()?;
+            for node in &mut cluster.journalnodes {
+                if is_reload {
+                    node.hand_over()?;
+                } else {
+                    node.terminate()?;
+                    node.start()?;
+                }
+            }
+            cluster.namenodes[1].start(&["-observer"])?;
+            let last = cluster.namenodes[0].last_txid()?;
+            wait_until(&format!("the last edit (reload: {is_reload})"), TAIL_TIMEOUT, || {
+                Ok((cluster.namenodes[1].last_txid()? == last).then_some(()))
+            })?;
+        }
+        ensure!(cluster.journal_dirs()[0].in_progress()? == segments, "the segment was rolled");
+        Ok(())
+    });
+}
+
 fn follow(cluster: &mut Cluster) -> Result<()> {
     let segments = cluster.journal_dirs()[0].in_progress()?;
     for round in 0..3 {

@@ -20,7 +20,7 @@ pub(super) fn from_disk(
     if let Some((query, edits)) = facts.edits()? {
         let end = TxId(query.since.0.saturating_add(i64::from(edits.count))).previous();
         let counts = edits.count > 0 && query.promised == state.last_promised_epoch;
-        return Ok((counts && end <= state.highest_written).then_some(edits));
+        return Ok((counts && end <= up_to.min(state.highest_written)).then_some(edits));
     }
     let segments = holding(state, since, up_to, max);
     if segments.is_empty() {

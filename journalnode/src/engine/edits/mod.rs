@@ -17,7 +17,7 @@ use crate::types::TxId;
 pub use super::decision::EditsQuery;
 pub use from_disk::committed_edits;
 
-/// `Journal.getJournaledEdits`. The cache holds only durable edits. Committed edits that are not
+/// `Journal.getJournaledEdits`. The cache holds only durable edits. Edits that are not
 /// cached are read from the files, unless the standby would catch up sooner after a cache miss
 /// ([`TailPeriod`]).
 pub fn journaled_edits(
@@ -43,15 +43,14 @@ pub fn journaled_edits(
             Ok(edits) => return Ok((edits, EditsSource::Cache)),
             Err(miss) => miss,
         };
-        let committed = state.committed_and_served().min(Some(highest));
-        let Some(committed) = committed.filter(|committed| since <= *committed) else {
+        let Some(end) = state.served_to_standbys().filter(|end| since <= *end) else {
             return Err(miss.into());
         };
-        let rest = committed.0.saturating_sub(since.0).saturating_add(1) as u64;
+        let rest = end.0.saturating_sub(since.0).saturating_add(1) as u64;
         if !pace.keeps_up(rest, u64::from(max)) {
             return Err(miss.into());
         }
-        match from_disk(state, facts, since, committed, max)? {
+        match from_disk(state, facts, since, end, max)? {
             // The files may have returned fewer transactions than requested, so check again.
             Some(edits) if pace.keeps_up(rest, u64::from(edits.count)) => {
                 Ok((edits, EditsSource::Disk))
@@ -312,13 +311,16 @@ mod tests {
     }
 
     #[test]
-    fn the_files_are_read_only_up_to_the_committed_transaction() {
+    fn an_excluded_node_reads_the_files_only_up_to_the_committed_transaction() {
         let mut state = three_segments().committed(10).state();
-        assert_eq!(query(&state, 3, 99).up_to, TxId(10));
+        assert_eq!(query(&state, 3, 99).up_to, TxId(12));
         assert!(!missed(&ask(&state, 11, 99)));
         state.withhold_uncommitted();
         assert!(missed(&ask(&state, 11, 99)));
         assert_eq!(query(&state, 10, 99).up_to, TxId(10));
+        // The node is excluded while it reads.
+        let before = three_segments().committed(10).state();
+        assert!(missed(&given_by_the_files(&before, &state, 10, 99, AT_ONCE, log(10..=12))));
     }
 
     #[test]
