@@ -35,7 +35,7 @@
 //! | syncing a batch | that segment, until the writer starts the next | the journal |
 //! | any other sync, or the truncation after a failure | that journal, until a restart | the other journals |
 //! | reading a journal's directory | the request; the next one tries again | everything else |
-//! | a finalized segment cannot be read to its end | serving that segment, until a peer's copy has replaced it | everything else |
+//! | a finalized segment cannot be read to its end | nothing: a peer's copy replaces it | everything |
 //! | the index | nothing: it is rebuilt | everything |
 //! | too little free space | new segments | open segments; new segments can start again as soon as there is enough space |
 //!

@@ -68,7 +68,8 @@ pub const OP_INVALID: u8 = 0xFF;
 /// The shortest operation: opcode, length, txid and checksum around an empty body.
 pub const MIN_OP_BYTES: usize = 17;
 
-/// The longest operation that a scan accepts (`dfs.namenode.max.op.size`).
+/// The default of `dfs.namenode.max.op.size`. A longer operation is valid if its checksum is
+/// correct, because the key may be raised on the NameNodes alone.
 pub const MAX_OP_BYTES: usize = 52_428_800;
 
 /// The length of the opcode and the checksum, which the length field does not count.
@@ -111,12 +112,12 @@ impl OpPrefix {
     /// Returns the length of the operation, or `None` if the length is invalid.
     pub(super) fn size_bytes(self) -> Option<usize> {
         let size = usize::try_from(self.total_bytes).ok()?;
-        (MIN_OP_BYTES..=MAX_OP_BYTES).contains(&size).then_some(size)
+        (size >= MIN_OP_BYTES).then_some(size)
     }
 }
 
-/// Frames an operation in the format of layout -56 and newer. The body may be up to
-/// [`MAX_OP_BYTES`] - [`MIN_OP_BYTES`] bytes long.
+/// Frames an operation in the format of layout -56 and newer. The operation must be shorter than
+/// 2 GiB.
 pub fn encode_op(opcode: u8, txid: TxId, body: &[u8]) -> Vec<u8> {
     let length = (body.len() + MIN_OP_BYTES - UNCOUNTED_BYTES) as u32;
     let mut op = vec![opcode];

@@ -1,7 +1,9 @@
 use std::convert::Infallible;
 
 use super::format;
-use super::format::{CHECKSUM_BYTES, OP_INVALID, OpPrefix, PREFIX_BYTES, UNCOUNTED_BYTES};
+use super::format::{
+    CHECKSUM_BYTES, MAX_OP_BYTES, OP_INVALID, OpPrefix, PREFIX_BYTES, UNCOUNTED_BYTES,
+};
 
 static PADDING: [u8; 16 * 1024] = [OP_INVALID; 16 * 1024];
 
@@ -31,6 +33,24 @@ pub(super) fn read_frame<S: ReadAt + ?Sized>(
     window: &mut Window<'_, S>,
     offset: u64,
 ) -> Result<Frame, S::Error> {
+    let frame = probe_frame(window, offset)?;
+    if matches!(frame, Frame::Bad { .. })
+        && let Some(prefix) = window.bytes(offset, PREFIX_BYTES)?.first_chunk().map(OpPrefix::read)
+        && let Some(size) = prefix.size_bytes().filter(|size| *size > MAX_OP_BYTES)
+        && prefix.opcode != OP_INVALID
+        && let (true, end) = check(window, offset, size)?
+    {
+        return Ok(Frame::Op { opcode: prefix.opcode, txid: prefix.txid, end });
+    }
+    Ok(frame)
+}
+
+/// Like [`read_frame`], for a search through damaged data. Operations above [`MAX_OP_BYTES`] count
+/// as damage, because half of all random length fields would describe such an operation.
+pub(super) fn probe_frame<S: ReadAt + ?Sized>(
+    window: &mut Window<'_, S>,
+    offset: u64,
+) -> Result<Frame, S::Error> {
     let begin = window.bytes(offset, PREFIX_BYTES)?;
     let try_next = offset + 1;
     match begin.first() {
@@ -42,7 +62,7 @@ pub(super) fn read_frame<S: ReadAt + ?Sized>(
     // The length is checked before the txid, so an invalid length stops the reader just after the
     // length field.
     if let Some(prefix) = partial_prefix(begin)
-        && prefix.size_bytes().is_none()
+        && prefix.size_bytes().is_none_or(|size| size > MAX_OP_BYTES)
     {
         return Ok(Frame::Bad { stopped_at: offset + format::UNCOUNTED_BYTES as u64, try_next });
     }

@@ -1,7 +1,7 @@
 use thiserror::Error;
 
-use super::format::{OP_INVALID, OpPrefix, PREFIX_BYTES, UNCOUNTED_BYTES, is_known};
-use super::frame::{Frame, WINDOW_BYTES, Window, read_frame};
+use super::format::{MAX_OP_BYTES, OP_INVALID, OpPrefix, PREFIX_BYTES, UNCOUNTED_BYTES, is_known};
+use super::frame::{Frame, WINDOW_BYTES, Window, probe_frame, read_frame};
 use super::{HEADER_BYTES, Header, ReadAt, read_header};
 use crate::types::LayoutVersion;
 
@@ -171,7 +171,7 @@ impl<'a, S: ReadAt + ?Sized> Records<'a, S> {
         let mut prefix = [0; PREFIX_BYTES];
         prefix[..begin.len()].copy_from_slice(begin);
         let prefix = OpPrefix::read(&prefix);
-        Ok(match prefix.size_bytes() {
+        Ok(match prefix.size_bytes().filter(|size| *size <= MAX_OP_BYTES) {
             None => Damage::Length { len_bytes: prefix.total_bytes },
             Some(size) if stopped_at - offset == size as u64 => Damage::Checksum,
             Some(_) => Damage::CutOff,
@@ -183,7 +183,7 @@ impl<'a, S: ReadAt + ?Sized> Records<'a, S> {
     fn resume(&mut self, from: u64) -> Result<Option<u64>, S::Error> {
         let mut at = from;
         loop {
-            match read_frame(&mut self.window, at)? {
+            match probe_frame(&mut self.window, at)? {
                 Frame::End => return Ok(None),
                 Frame::Bad { try_next, .. } => at = try_next,
                 Frame::Op { opcode, .. } if !is_known(opcode) => at += 1,

@@ -1,7 +1,7 @@
 use thiserror::Error;
 
 use super::format::is_known;
-use super::frame::{Frame, Window, read_frame};
+use super::frame::{Frame, Window, probe_frame, read_frame};
 use super::{HEADER_BYTES, Header, ReadAt, read_header};
 use crate::types::{LayoutVersion, TxId};
 
@@ -141,7 +141,7 @@ fn resynchronise<S: ReadAt + ?Sized>(
 ) -> Result<Frame, S::Error> {
     let mut at = from;
     loop {
-        match read_frame(window, at)? {
+        match probe_frame(window, at)? {
             Frame::Bad { try_next, .. } => at = try_next,
             Frame::Op { opcode, txid, .. }
                 if !is_known(opcode) && TxId::from_java(txid).is_some() =>

@@ -258,9 +258,7 @@ pub struct Fault {
 pub struct SegmentDamage {
     /// A description of the damage and its location.
     pub what: String,
-    /// Whether the segment is hidden from readers because it cannot be read to its end. A segment
-    /// whose only fault is a digest mismatch is still served, until a peer's copy shows whether the
-    /// file or the recorded digest is wrong.
+    /// Whether the segment is hidden from readers. The scrub never hides a segment.
     pub withheld: bool,
 }
 

@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use crate::editlog::MAX_OP_BYTES;
-
 /// The maximum number of concurrent connections. Further connections are closed immediately.
 pub(super) const MAX_CONNECTIONS: usize = 32;
 
@@ -20,7 +18,7 @@ pub(super) const MAX_REQUEST_BYTES: usize = 64 << 10;
 pub(super) const MAX_HEADER_BYTES: u32 = 16 << 10;
 
 /// The maximum size of a response. It is large enough for any operation and its metadata.
-pub(super) const MAX_ANSWER_BYTES: usize = MAX_OP_BYTES + (8 << 20);
+pub(super) const MAX_ANSWER_BYTES: usize = i32::MAX as usize;
 
 /// The maximum number of responses that a streaming call queues for a slow caller.
 pub(super) const MAX_QUEUED_ANSWERS: usize = 4;

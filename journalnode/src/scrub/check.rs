@@ -64,7 +64,7 @@ fn check_opened(
         Err(SegmentError::Header(fault @ HeaderFault::NotFramed(_))) => {
             ScrubVerdict::Unknown(fault.to_string())
         }
-        Err(flaw) => damaged(flaw.to_string(), true, None),
+        Err(flaw) => damaged(flaw.to_string(), None),
     };
     Checked { bytes: file.bytes_read(), verdict }
 }
@@ -102,11 +102,13 @@ fn compare(
          MD5 {digest}, and previously had {} bytes with MD5 {}",
         record.len_bytes, record.digest
     );
-    damaged(what, false, Some(content))
+    damaged(what, Some(content))
 }
 
-fn damaged(what: String, withheld: bool, content: Option<Content>) -> ScrubVerdict {
-    ScrubVerdict::Damaged(SegmentDamage { what, withheld }, content)
+/// A damaged segment is served until a peer's copy replaces it, as Hadoop's JournalNode would serve
+/// it. Every node may have reached the same verdict, and a NameNode can read up to the damage.
+fn damaged(what: String, content: Option<Content>) -> ScrubVerdict {
+    ScrubVerdict::Damaged(SegmentDamage { what, withheld: false }, content)
 }
 
 /// Classifies a failed read. A missing file or a disk error counts as damage. A resource or
@@ -125,7 +127,7 @@ fn unreadable(error: &DiskError) -> ScrubVerdict {
     let passes =
         PASSING.iter().any(|errno| error.source.raw_os_error() == Some(errno.raw_os_error()));
     let text = error.to_string();
-    if passes { ScrubVerdict::Unknown(text) } else { damaged(text, true, None) }
+    if passes { ScrubVerdict::Unknown(text) } else { damaged(text, None) }
 }
 
 /// The result of checking a finalized segment.
@@ -231,7 +233,7 @@ mod tests {
     fn an_unreadable_segment_is_damaged_and_an_unknown_one_is_not() {
         let unreadable = found(&segment(-67), None, false);
         assert!(
-            matches!(&unreadable, ScrubVerdict::Damaged(damage, None) if damage.withheld),
+            matches!(&unreadable, ScrubVerdict::Damaged(damage, None) if !damage.withheld),
             "{unreadable:?}"
         );
         let ancient = found(&segment(-40), None, true);

@@ -1,7 +1,7 @@
 use bytes::{Bytes, BytesMut};
 use thiserror::Error;
 
-use crate::editlog::{HEADER_BYTES, Header, MAX_OP_BYTES, MIN_OP_BYTES, OP_INVALID, read_header};
+use crate::editlog::{HEADER_BYTES, Header, MIN_OP_BYTES, OP_INVALID, read_header};
 use crate::types::{LayoutVersion, TxId};
 
 /// The length of the opcode and the checksum, which the length field does not count.
@@ -55,7 +55,7 @@ impl OpDecoder {
         };
         let total = i64::from(i32::from_be_bytes(*length)) + UNCOUNTED_BYTES;
         let size = usize::try_from(total).ok();
-        let size = size.filter(|size| (MIN_OP_BYTES..=MAX_OP_BYTES).contains(size));
+        let size = size.filter(|size| (MIN_OP_BYTES..=i32::MAX as usize).contains(size));
         let size = size.ok_or(BadOp::Length(total))?;
         if self.buffer.len() < size {
             return Ok(None);
