@@ -19,7 +19,7 @@
 //! | 6 | the Paxos record is the commit point of a recovery: before it nothing has changed, after it a crash is rolled forward | `engine::requests::accept_recovery` and `prepare_recovery` |
 //! | 7 | after a failed sync a file is never trusted again: it is truncated to what was synced, or the journal goes out of service | `storage::segment_writer`, `State::segment_failed` |
 //! | 8 | every rename, except within `edits.sync/`, is followed by a sync of its directory | `storage` |
-//! | 9 | data that an earlier process may have left only in the page cache is rewritten before it is reported | `storage::rewrite_unsynced` |
+//! | 9 | data that an earlier process may have left only in the page cache is rewritten before it is reported, or synced if it cannot be rewritten | `storage::rewrite_unsynced` |
 //!
 //! The assertions in `State::commit` are also enabled in release builds. A panic takes the journal
 //! out of service, but does not terminate the process.
@@ -34,10 +34,11 @@
 //! | writing a batch | that batch | the segment, which is truncated to the end of the previous batch |
 //! | syncing a batch | that segment, until the writer starts the next | the journal |
 //! | any other sync, or the truncation after a failure | that journal, until a restart | the other journals |
-//! | reading a journal's directory | the request; the next one tries again | everything else |
+//! | inspecting the directory for external changes | nothing: the next request inspects it again | everything |
+//! | loading a journal | the request; the next one tries again | everything else |
 //! | a finalized segment cannot be read to its end | nothing: a peer's copy replaces it | everything |
 //! | the index | nothing: it is rebuilt | everything |
-//! | too little free space | new segments | open segments; new segments can start again as soon as there is enough space |
+//! | a full disk | the writes that need more space, until there is space again | everything else |
 //!
 //! # Threads
 //!

@@ -225,13 +225,6 @@ impl Facts {
         }
     }
 
-    pub(super) fn free_space_bytes(&self) -> Result<u64, Stop> {
-        match self.require_answer(Query::FreeSpace)? {
-            Answer::FreeSpace(bytes) => Ok(bytes),
-            other => Err(mismatch(&other)),
-        }
-    }
-
     pub(super) fn download(&self, first: TxId, epoch: Epoch) -> Result<bool, Stop> {
         match self.require_answer(Query::Download { first, epoch })? {
             Answer::Download(exists) => Ok(exists),
@@ -351,9 +344,11 @@ mod tests {
     #[test]
     fn mismatched_query_result_is_a_fault_instead_of_a_panic() {
         let mut facts = Facts::default();
-        facts.learn(Query::FreeSpace, Ok(Answer::Fetched));
+        facts.learn(Query::CurrentVersion, Ok(Answer::Fetched));
         facts.learn(Query::Paxos(TxId(1)), Ok(Answer::FreeSpace(1)));
-        for stop in [facts.free_space_bytes().unwrap_err(), facts.paxos(TxId(1)).unwrap_err()] {
+        for stop in
+            [facts.version(Query::CurrentVersion).unwrap_err(), facts.paxos(TxId(1)).unwrap_err()]
+        {
             assert!(
                 matches!(stop, Stop::Fail(failure) if failure.java_class() == "java.io.IOException")
             );

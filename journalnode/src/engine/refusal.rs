@@ -144,7 +144,8 @@ pub enum Refusal {
     /// Two files start with the same transaction.
     #[error("More than one log segment found starting at txid {0}")]
     MoreThanOneSegment(TxId),
-    /// `startLogSegment` was called while the disk is nearly full.
+    /// `startLogSegment` was called while the disk is nearly full. Only versions before 0.1.4
+    /// refuse that call.
     #[error(
         "Can't start segment {segment}: only {free_bytes} bytes are free in {directory}, but \
          dfs.journalnode.free-space.reserve.bytes requires {reserve_bytes}. Free some disk space; \

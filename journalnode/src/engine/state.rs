@@ -13,7 +13,7 @@ use crate::types::{Epoch, LayoutVersion, SegmentFile, StorageInfo, TxId};
 pub struct State {
     /// The journal's directory, for messages.
     pub directory: PathBuf,
-    /// The space that must stay free for a new segment to start, in bytes.
+    /// The free space below which the node warns, in bytes.
     pub reserve_bytes: u64,
     /// The namespace; `None` if the journal is not formatted.
     pub info: Option<StorageInfo>,

@@ -168,7 +168,8 @@ impl SegmentFetcher {
         url: &str,
         needed_bytes: u64,
     ) -> Result<(), FetchError> {
-        let (free_bytes, reserve_bytes) = (files.free_space_bytes()?, self.reserve_bytes);
+        let Ok(free_bytes) = files.free_space_bytes() else { return Ok(()) };
+        let reserve_bytes = self.reserve_bytes;
         if free_bytes >= needed_bytes.saturating_add(reserve_bytes) {
             return Ok(());
         }
@@ -302,8 +303,8 @@ pub enum FetchError {
     /// The download would use up the reserved disk space.
     #[error(
         "not enough disk space to fetch {url}: the segment needs {needed_bytes} bytes, \
-         {free_bytes} bytes are free, and dfs.journalnode.free-space.reserve.bytes reserves \
-         {reserve_bytes}; free some space so that the segment can be fetched"
+         {free_bytes} bytes are free, and {reserve_bytes} bytes must stay free for new edits; \
+         free some space so that the segment can be fetched"
     )]
     NoSpace {
         /// The requested URL.

@@ -187,7 +187,7 @@ fn health_gauges(status: &JournalStatus, now: Instant) -> Vec<JournalMetric<Read
         )
         .bean("OutOfService"),
         metric("free_space_bytes", FREE, free).bean("FreeSpaceBytes"),
-        metric("free_space_reserve_bytes", "Free disk space required to start a segment.", reserve)
+        metric("free_space_reserve_bytes", "Free disk space below which the node warns.", reserve)
             .bean("FreeSpaceReserveBytes"),
         metric("cache_bytes", "Size of the edits cache.", cached).bean("EditsCacheBytes"),
         metric("damaged_segments", DAMAGED, count(damaged)).bean("DamagedSegments"),

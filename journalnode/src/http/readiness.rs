@@ -321,13 +321,21 @@ mod tests {
 
     #[test]
     fn full_disk_is_reported_instead_of_its_consequences() {
-        let edits = tempfile::tempdir().unwrap();
-        let (directory, standing) = (edits.path().to_owned(), WriterRelation::OutOfStep);
+        // This file system never has free space.
+        let directory = "/proc".into();
+        let standing = WriterRelation::OutOfStep;
         let full =
             JournalStatus { directory, standing, reserve_bytes: u64::MAX, ..status("a", true) };
         let readiness = Readiness::new(&[full]).finish();
         let [reason] = readiness.reasons.as_slice() else { panic!("{readiness:?}") };
         assert!(reason.contains("the disk is full") && !reason.contains("roll"), "{reason}");
+    }
+
+    #[test]
+    fn a_node_below_its_reserve_is_ready() {
+        let directory = std::env::temp_dir();
+        let low = JournalStatus { directory, reserve_bytes: u64::MAX, ..status("a", true) };
+        assert!(Readiness::new(&[low]).finish().is_ready());
     }
 
     #[test]

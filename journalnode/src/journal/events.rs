@@ -41,6 +41,7 @@ impl Journal {
             }
             Effect::OpenSegment { first, .. } => {
                 info!(%journal, segment = first.0, peer, "segment started");
+                self.warn_about_low_space();
             }
             Effect::AbortSegment => warn!(%journal, "segment left in progress"),
             Effect::FinalizeSegment { first, last } => {
@@ -79,6 +80,16 @@ impl Journal {
             Effect::FinalizeUpgrade => info!(%journal, "finalized the upgrade"),
             Effect::Rollback => info!(%journal, "rolled back the upgrade"),
             _ => {}
+        }
+    }
+
+    fn warn_about_low_space(&self) {
+        if let Ok(free_bytes) = self.files.free_space_bytes()
+            && free_bytes < self.options.reserve_bytes
+        {
+            warn!(journal = %self.id, "only {} MiB are free in {}, which is less than \
+                dfs.journalnode.free-space.reserve.bytes. Free some disk space before writes fail",
+                free_bytes >> 20, self.files.root().display());
         }
     }
 

@@ -113,7 +113,7 @@ enum Owner {
 pub struct JournalOptions {
     /// The storage options.
     pub storage: StorageOptions,
-    /// The space that must stay free for a new segment to start, in bytes.
+    /// The free space below which the node warns, in bytes.
     pub reserve_bytes: u64,
     /// Size of the edits cache in bytes; `None` for no cache.
     pub cache_bytes: Option<usize>,

@@ -9,6 +9,8 @@ use tokio::sync::watch;
 use super::{Blocking, Journal, Running, Writer, WriterRelation};
 use crate::engine::{Failure, Refusal, SegmentDamage, State};
 use crate::metrics::ScrubMetrics;
+use crate::storage::PREALLOCATION_BYTES;
+use crate::storage::disk::{Disk, RealDisk};
 use crate::types::{Epoch, JournalId, SegmentFile, StorageInfo, TxId};
 
 /// A snapshot of a journal's status, for operators and monitoring.
@@ -53,7 +55,7 @@ pub struct JournalStatus {
     pub writer: Option<Writer>,
     /// The time of the last batch since the process started.
     pub last_write: Option<SystemTime>,
-    /// The space that must stay free for a new segment to start, in bytes.
+    /// The free space below which the node warns, in bytes.
     pub reserve_bytes: u64,
     /// The reason why the journal accepts no more changes; `None` if it accepts them.
     pub out_of_service: Option<String>,
@@ -92,15 +94,20 @@ impl JournalStatus {
     /// Queries the free space of the journal's file system, in bytes; `None` if unknown.
     pub fn free_space_bytes(&self) -> Option<u64> {
         let here = self.directory.ancestors().find(|directory| directory.exists())?;
-        let stat = rustix::fs::statvfs(here).ok()?;
-        Some(stat.f_bavail.saturating_mul(stat.f_frsize))
+        RealDisk.free_space_bytes(here).ok()
+    }
+
+    /// Returns the free space below which the disk counts as full. A reserve of 0 disables the
+    /// check, for file systems that do not report their free space.
+    pub(crate) fn required_bytes(&self) -> u64 {
+        self.reserve_bytes.min(PREALLOCATION_BYTES as u64)
     }
 
     /// Queries the free space, and returns a description of the problem if the disk has no room for
     /// another segment.
     pub fn full_disk(&self) -> Option<String> {
         let free_bytes = self.free_space_bytes();
-        let reserve_bytes = Some(self.reserve_bytes);
+        let reserve_bytes = Some(self.required_bytes());
         let node = overview::JournalNode { free_bytes, reserve_bytes, ..Default::default() };
         node.full_disk()
     }

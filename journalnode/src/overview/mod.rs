@@ -156,7 +156,7 @@ pub(crate) fn report(journal: &Journal) -> JournalReport {
             sync_p50_micros: has_synced.then_some(syncs.p50),
             sync_p99_micros: has_synced.then_some(syncs.p99),
             free_bytes: status.free_space_bytes(),
-            reserve_bytes: Some(status.reserve_bytes),
+            reserve_bytes: Some(status.required_bytes()),
             last_write_ms: Some(metrics.last_journal_timestamp_ms()).filter(|at| *at > 0),
             ..JournalNode::default()
         },

@@ -10,7 +10,7 @@ use crate::editlog::{HEADER_BYTES, OP_INVALID, Record, Records, encode_header};
 use crate::types::{LayoutVersion, TxId};
 
 /// The unit by which a segment file grows, in bytes (`MIN_PREALLOCATION_LENGTH`).
-const PREALLOCATION_BYTES: usize = 1024 * 1024;
+pub(crate) const PREALLOCATION_BYTES: usize = 1024 * 1024;
 
 /// The largest step by which a long segment grows, in bytes. Larger steps help because each
 /// extension makes the writer wait for a file system commit.

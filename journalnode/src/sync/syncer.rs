@@ -323,8 +323,10 @@ impl Syncers {
 }
 
 fn fetcher(options: &SyncOptions) -> SegmentFetcher {
+    /// The space that a background download leaves for the writers' next segments.
+    const WRITER_ROOM_BYTES: u64 = 4 << 20;
     SegmentFetcher::throttled(options.transfer_timeout, options.bandwidth)
-        .with_reserve(options.reserve_bytes)
+        .with_reserve(options.reserve_bytes.min(WRITER_ROOM_BYTES))
 }
 
 impl fmt::Debug for Syncers {
@@ -382,7 +384,7 @@ pub struct SyncOptions {
     pub transfer_timeout: Duration,
     /// `dfs.edit.log.transfer.bandwidthPerSec`, in bytes; `None` for no limit.
     pub bandwidth: Option<u64>,
-    /// `dfs.journalnode.free-space.reserve.bytes`: the space that no download may use up.
+    /// `dfs.journalnode.free-space.reserve.bytes`: downloads leave up to 4 MiB of this space free.
     pub reserve_bytes: u64,
     /// `dfs.journalnode.enable.sync.format`: whether an unformatted node rejoins automatically.
     pub rejoin: bool,

@@ -304,9 +304,9 @@ fn check_edits(checked: &Checked, settings: &Settings, directory: &Path) -> Find
     let free = statvfs(existing).map(|found| found.f_bavail * found.f_frsize).unwrap_or(0);
     let found = format!("{prefix}{owner}; {} MiB free", free >> 20);
     if free < settings.journals.reserve_bytes {
-        let remedy = "free up disk space; the JournalNode does not start new segments while free \
-            space is below dfs.journalnode.free-space.reserve.bytes";
-        return Finding::bad(DIRECTORIES, subject, found, remedy);
+        let remedy = "free up disk space; the free space is below \
+            dfs.journalnode.free-space.reserve.bytes, and a full disk stops all writes";
+        return Finding::doubtful(DIRECTORIES, subject, found, remedy);
     }
     if directory.starts_with("/tmp") || directory.starts_with("/var/tmp") {
         let found = format!("{found}; the directory may be emptied on reboot");

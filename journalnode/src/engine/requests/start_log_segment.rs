@@ -12,7 +12,6 @@ pub fn start_log_segment(state: &State, facts: &Facts, request: &StartLogSegment
         }
         draft.abort_segment();
         replaceable(draft, facts, request)?;
-        check_free_space(draft, facts, request)?;
         if draft.state.last_writer_epoch != request.info.epoch {
             move_stale_aside(draft, facts, request)?;
             draft.push(Effect::SetWriterEpoch(request.info.epoch));
@@ -62,25 +61,6 @@ fn move_stale_aside(
             None => {}
         }
         draft.push(Effect::MoveAsideStale(*file));
-    }
-    Ok(())
-}
-
-/// Refuses a new segment before the disk is full, so that the open segments can still be written.
-fn check_free_space(
-    draft: &Draft<'_>,
-    facts: &Facts,
-    request: &StartLogSegment,
-) -> Result<(), Stop> {
-    let reserve_bytes = draft.state.reserve_bytes;
-    if reserve_bytes == 0 {
-        return Ok(());
-    }
-    let free_bytes = facts.free_space_bytes()?;
-    if free_bytes < reserve_bytes {
-        let directory = draft.state.directory.clone();
-        let segment = request.txid;
-        return Err(Refusal::NoSpace { segment, directory, free_bytes, reserve_bytes }.into());
     }
     Ok(())
 }
@@ -271,28 +251,6 @@ mod tests {
         decided(&state, start_log_segment(&state, &Facts::default(), &start(5)))
             .does([Effect::NoteIpcSerial(4), Effect::DeletePaxos(TxId(5)), open(5)])
             .answers(());
-    }
-
-    #[test]
-    fn a_nearly_full_disk_refuses_a_new_segment_before_it_is_full() {
-        let state = Given::written_by(2).with(|state| state.reserve_bytes = 100).state();
-        let free = |bytes| {
-            let mut facts = Facts::default();
-            facts.learn(Query::FreeSpace, Ok(Answer::FreeSpace(bytes)));
-            facts
-        };
-        let asked = start_log_segment(&state, &Facts::default(), &start(1));
-        assert_eq!(asked, Decision::Ask(Query::FreeSpace));
-        decided(&state, start_log_segment(&state, &free(99), &start(1)))
-            .fails(
-                "IOException",
-                "99 bytes are free in /jn/ns1, but dfs.journalnode.free-space.reserve.bytes \
-                 requires 100",
-            )
-            .changes_only_the_serial();
-        decided(&state, start_log_segment(&state, &free(100), &start(1)))
-            .answers(())
-            .leaves(|state| opened(1, state));
     }
 
     #[test]

@@ -125,9 +125,11 @@ impl Disk for RealDisk {
     }
 
     fn free_space_bytes(&self, path: &Path) -> Result<u64, DiskError> {
-        rustix::fs::statvfs(path)
-            .map(|stat| stat.f_bavail.saturating_mul(stat.f_frsize))
-            .map_err(|e| DiskError::new("stat", path, e))
+        let stat = rustix::fs::statvfs(path).map_err(|e| DiskError::new("stat", path, e))?;
+        // Root may also use the blocks that the file system reserves.
+        let blocks =
+            if rustix::process::geteuid().is_root() { stat.f_bfree } else { stat.f_bavail };
+        Ok(blocks.saturating_mul(stat.f_frsize))
     }
 }
 
