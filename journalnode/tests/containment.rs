@@ -5,7 +5,9 @@ use crate::support::writer;
 
 use std::sync::Arc;
 
+use journalnode::editlog::{MAX_OP_BYTES, verify};
 use journalnode::engine::{Failure, Refusal};
+use journalnode::quorum::engine::OpDecoder;
 use journalnode::storage::disk::RealDisk;
 use journalnode::types::TxId;
 use writer::{PLENTY_BYTES, RESERVE_BYTES, Writer, faulty, node};
@@ -53,19 +55,59 @@ async fn a_batch_that_is_not_durable_is_never_served() {
 }
 
 #[tokio::test]
-async fn a_nearly_full_disk_refuses_new_segments_and_resumes_by_itself() {
+async fn only_a_full_disk_refuses_new_segments_and_resumes_by_itself() {
     let (base, disk) = (tempfile::tempdir().unwrap(), faulty());
     let node = node(base.path(), Arc::new(disk.clone()));
     let mut writer = Writer::of(&node, "j").await;
-    writer.start(1).await.unwrap();
-
     disk.set_free_space_bytes(RESERVE_BYTES - 1);
-    writer.write(1, 1).await.unwrap();
-    let refused = writer.start(2).await.unwrap_err();
-    assert!(refused.to_string().contains("dfs.journalnode.free-space.reserve.bytes"), "{refused}");
+    writer.segment(1, 2).await;
 
+    disk.set_free_space_bytes(0);
+    writer.start(3).await.unwrap_err();
     disk.set_free_space_bytes(PLENTY_BYTES);
-    writer.start(2).await.unwrap();
+    writer.segment(5, 6).await;
+}
+
+#[tokio::test]
+async fn a_journal_is_loaded_from_a_full_disk_after_a_crash() {
+    let (base, disk) = (tempfile::tempdir().unwrap(), faulty());
+    let crashed = node(base.path(), Arc::new(disk.clone()));
+    let mut writer = Writer::of(&crashed, "j").await;
+    writer.segment(1, 2).await;
+    writer.start(3).await.unwrap();
+    writer.write(3, 3).await.unwrap();
+    writer.new_epoch().await;
+    writer.accept(3, 3).await;
+    disk.kill();
+    disk.set_free_space_bytes(0);
+
+    let restarted = node(base.path(), Arc::new(disk.clone()));
+    let journal = restarted.journal("j", None).await.unwrap();
+    assert_eq!(journal.edits_from(TxId(1), 10).await.unwrap().count, 2);
+    disk.set_free_space_bytes(PLENTY_BYTES);
+    assert_eq!(Writer::after(&restarted, "j").await.last_of(3).await, Some(TxId(3)));
+}
+
+#[tokio::test]
+async fn an_edit_above_the_default_size_limit_is_recovered_verified_and_served() {
+    let base = tempfile::tempdir().unwrap();
+    let stopped = node(base.path(), Arc::new(RealDisk));
+    let mut writer = Writer::of(&stopped, "j").await;
+    writer.start(1).await.unwrap();
+    writer.write_op(1, 1, &vec![7; MAX_OP_BYTES]).await.unwrap();
+    writer.write(1, 2).await.unwrap();
+    stopped.close().await;
+
+    let restarted = node(base.path(), Arc::new(RealDisk));
+    let mut writer = Writer::after(&restarted, "j").await;
+    assert_eq!(writer.last_of(1).await, Some(TxId(2)));
+    writer.accept(1, 2).await;
+    writer.finalize(1, 2).await;
+    let segment = writer.journal.open_segment(TxId(1), false).unwrap().unwrap();
+    verify(segment.file.as_ref(), TxId(1), TxId(2)).unwrap();
+    let mut decoder = OpDecoder::default();
+    decoder.feed(&writer.journal.edits_from(TxId(1), 1).await.unwrap().edit_log);
+    assert_eq!(decoder.next_op().unwrap().unwrap().txid, TxId(1));
 }
 
 /// JN-042

@@ -87,7 +87,10 @@ impl Journal {
     async fn check_directory(&self) -> Result<(), Failure> {
         let version = {
             let mut owner = self.owner.lock().await;
-            self.restore_deleted(&mut owner)?;
+            if !self.restore_deleted(&mut owner)? {
+                self.directory_watch.request_check();
+                return Ok(());
+            }
             // Purged segments would be mistaken for added files. Their deletion requests a check.
             if !matches!(&*owner, Owner::Serving(storage) if !storage.has_purged_segments()) {
                 return Ok(());
@@ -105,8 +108,10 @@ impl Journal {
         }
         let mut owner = self.owner.lock().await;
         // If the journal changed its segments during the listing, another check follows.
-        if self.segments_version() == version && matches!(*owner, Owner::Serving(_)) {
-            self.restore_deleted(&mut owner)?;
+        if self.segments_version() == version
+            && matches!(*owner, Owner::Serving(_))
+            && self.restore_deleted(&mut owner)?
+        {
             self.reread(&mut owner).await?;
         }
         Ok(())

@@ -1,3 +1,4 @@
+use std::fmt::Display;
 use std::net::SocketAddr;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, PoisonError};
@@ -10,6 +11,7 @@ use tracing::{error, warn};
 
 use super::{Journal, Owner, fault};
 use crate::engine::{self, Decision, Effect, Failure, Format};
+use crate::storage::StorageError;
 use crate::types::{Epoch, SegmentFile};
 
 /// Detects changes that an operator or another program makes in the directory of a running journal.
@@ -41,9 +43,10 @@ impl Journal {
         self.note_turn(Some(by), asked.elapsed(), asked);
         self.refresh(&mut owner).await?;
         let is_wiped = match &*owner {
-            Owner::Serving(storage) => {
-                self.options.blocking.run(|| storage.has_only_restored_files())
-            }
+            Owner::Serving(storage) => self
+                .options
+                .blocking
+                .run(|| storage.has_only_restored_files() || storage.is_moved_away()),
             _ => false,
         };
         let request = Format { force: request.force || is_wiped, ..request };
@@ -62,9 +65,12 @@ impl Journal {
     }
 
     /// Recreates files that another program deleted, provided that the directory was not changed in
-    /// any other way. A failure is logged and returned.
-    pub(super) fn restore_deleted(&self, owner: &mut Owner) -> Result<(), Failure> {
-        let Owner::Serving(storage) = owner else { return Ok(()) };
+    /// any other way. Returns whether the directory could be inspected and repaired.
+    ///
+    /// If not, the journal writes on through its open files, as Hadoop's JournalNode does. An error
+    /// is returned only if that would lose edits or share the directory with another process.
+    pub(super) fn restore_deleted(&self, owner: &mut Owner) -> Result<bool, Failure> {
+        let Owner::Serving(storage) = owner else { return Ok(true) };
         let (newest, committed) = {
             let state = self.state();
             (state.segments.iter().next_back().copied(), state.committed_txid)
@@ -72,25 +78,34 @@ impl Journal {
         let _running = self.waiting.in_flight.begin("reading the journal directory");
         let directory = self.files.root().display();
         match self.options.blocking.run(|| storage.restore_deleted(newest, committed)) {
-            Ok(files) if files.is_empty() => Ok(()),
+            Ok(_) if self.options.blocking.run(|| storage.is_moved_away()) => {
+                self.report_inaccessible(&"the directory was moved or unmounted");
+                Ok(false)
+            }
+            Ok(files) if files.is_empty() => Ok(true),
             Ok(files) => {
                 let files = files.join(", ");
                 warn!(journal = %self.id, "another program deleted or replaced files in \
                     {directory}/current; recreated the following files: {files}. If a temporary \
                     file cleaner is responsible, set dfs.journalnode.edits.dir to a directory that \
                     is never cleaned up");
-                Ok(())
+                Ok(true)
             }
             Err(error) => {
-                if let Some(unreported) =
-                    self.waiting.not_restored.report(std::time::Instant::now())
-                {
-                    error!(journal = %self.id, untold = unreported,
-                        "cannot recreate the files that another program \
-                        deleted in {directory}/current: {error}");
-                }
-                Err(fault(&error).into())
+                self.report_inaccessible(&error);
+                let is_unsafe = matches!(error, StorageError::Locked { .. })
+                    || error.is_sync_failure()
+                    || storage.is_segment_unlinked();
+                if is_unsafe { Err(fault(&error).into()) } else { Ok(false) }
             }
+        }
+    }
+
+    fn report_inaccessible(&self, cause: &dyn Display) {
+        if let Some(unreported) = self.waiting.not_restored.report(std::time::Instant::now()) {
+            error!(journal = %self.id, untold = unreported, "cannot check or recreate the files in \
+                {}/current: {cause}. Correct this before the next edit log roll",
+                self.files.root().display());
         }
     }
 
@@ -101,8 +116,11 @@ impl Journal {
             return Ok(());
         }
         let changes = self.files.changes();
-        // After a failure, the next request tries again.
-        self.restore_deleted(owner).inspect_err(|_| self.note_changes([None; 2]))?;
+        // After a failure the old timestamps remain, so the next request tries again.
+        self.directory_watch.request_check();
+        if !self.restore_deleted(owner)? {
+            return Ok(());
+        }
         let reread = self.reread(owner).await;
         // Readers trust the state as soon as the timestamps match, so the timestamps come last.
         self.note_changes(changes);

@@ -412,8 +412,10 @@ impl Journal {
         if was_up_to_date {
             self.note_change();
         }
+        // A directory that was moved is given up when a request needs more than the open files.
+        let is_gone = done.is_err() && self.options.blocking.run(|| storage.is_moved_away());
         done.map_err(|(effect, error)| {
-            if effect.replaces_directory() && !error.is_refusal() {
+            if is_gone || effect.replaces_directory() && !error.is_refusal() {
                 *owner = Owner::Unread;
             }
             self.failed(effect, &error)

@@ -213,7 +213,7 @@ static PADDING: [u8; PIECE_BYTES] = [OP_INVALID; PIECE_BYTES];
 /// Durably truncates a segment after its last transaction, before the segment is finalized. If only
 /// padding follows, the file is left unchanged, as in Hadoop.
 pub(super) fn cut(disk: &dyn Disk, path: &Path, last: TxId) -> Result<(), StorageError> {
-    let file = disk.open(path, OpenMode::Update)?;
+    let file = disk.open(path, OpenMode::Read)?;
     let scan = editlog::scan(file.as_ref(), Some(last))
         .map_err(|error| StorageError::scan(path, error))?;
     if scan.whole != Some(last) || is_padding(file.as_ref(), scan.valid_bytes)? {
@@ -221,6 +221,7 @@ pub(super) fn cut(disk: &dyn Disk, path: &Path, last: TxId) -> Result<(), Storag
     }
     tracing::warn!(path = %path.display(), bytes = scan.valid_bytes,
         "truncating a partially written batch that was never acknowledged");
+    let file = disk.open(path, OpenMode::Update)?;
     file.set_len(scan.valid_bytes)?;
     Ok(file.sync_all()?)
 }

@@ -104,7 +104,8 @@ impl JournalStorage {
         info: Option<StorageInfo>,
     ) -> Result<Self, StorageError> {
         let (promised, writer) = load_epochs(disk.as_ref(), &layout)?;
-        let committed = BestEffortLong::new(layout.current.join(COMMITTED_TXID));
+        let mut committed = BestEffortLong::new(layout.current.join(COMMITTED_TXID));
+        committed.keep_open(disk.as_ref());
         let accepted = paxos_file::read_all(disk.as_ref(), &layout);
         let current = disk.open(&layout.current, OpenMode::Read).ok();
         let lock = None;
@@ -239,10 +240,7 @@ impl JournalStorage {
             Effect::FinalizeSegment { first, last } => self.finalize_segment(*first, *last)?,
             Effect::MoveAsideEmpty(file) => self.move_aside(*file, ".empty")?,
             Effect::MoveAsideStale(file) => self.move_aside(*file, ".stale")?,
-            Effect::DeletePaxos(first) => {
-                paxos_file::delete(self.disk.as_ref(), &self.layout, *first)?;
-                self.accepted.remove(first);
-            }
+            Effect::DeletePaxos(first) => self.delete_paxos(*first)?,
             Effect::WritePaxos(record) => {
                 paxos_file::write(self.disk.as_ref(), &self.layout, record)?;
                 self.accepted.insert(record.segment.start, *record);
@@ -369,6 +367,17 @@ impl JournalStorage {
         if !self.lock.as_ref().is_some_and(|lock| lock.is_in_place()) {
             self.lock = Some(lock(self.disk.as_ref(), &self.layout)?);
         }
+        Ok(())
+    }
+
+    fn delete_paxos(&mut self, first: TxId) -> Result<(), StorageError> {
+        match paxos_file::delete(self.disk.as_ref(), &self.layout, first) {
+            // A roll has no record to delete, so it must not depend on access to `paxos/`.
+            Err(StorageError::Disk(error))
+                if error.is_denied() && !self.accepted.contains_key(&first) => {}
+            deleted => deleted?,
+        }
+        self.accepted.remove(&first);
         Ok(())
     }
 

@@ -2,7 +2,8 @@
 //! killed before it synced or its sync failed. After a failed sync, the kernel may mark unwritten
 //! pages as clean, so another sync proves nothing. A power loss could then remove data that this
 //! process has already reported to clients. All data that this node relies on is therefore
-//! rewritten before it is read.
+//! rewritten before it is read. A file that cannot be rewritten for lack of space or permission is
+//! only synced, which is enough unless an earlier sync of that file has failed.
 //!
 //! Finalized segments without a Paxos record are skipped, since there may be 100,000 of them. If
 //! the rename that finalized a segment is lost, the segment reverts to in-progress with its content
@@ -35,19 +36,48 @@ pub(super) fn settle(
     layout: &Layout,
     segments: &BTreeSet<SegmentFile>,
 ) -> Result<(), StorageError> {
-    let recovered = settle_records(disk, layout)?;
+    let recovered = unless_denied(settle_records(disk, layout))?.unwrap_or_default();
     for file in segments {
         let path = || layout::path_of(disk, layout, *file);
         if recovered.contains(&file.first) {
-            renew_segment(disk, &path()?)?;
+            rewrite_or_sync(disk, &path()?, renew_segment)?;
         } else if file.is_in_progress() {
-            rewrite_end(disk, &path()?)?;
+            rewrite_or_sync(disk, &path()?, rewrite_end)?;
         }
     }
     for name in [VERSION, LAST_PROMISED_EPOCH, LAST_WRITER_EPOCH] {
-        renew_small(disk, &layout.current.join(name))?;
+        rewrite_or_sync(disk, &layout.current.join(name), renew_small)?;
     }
     Ok(disk.sync_dir(&layout.current)?)
+}
+
+fn rewrite_or_sync(
+    disk: &dyn Disk,
+    path: &Path,
+    rewrite: fn(&dyn Disk, &Path) -> Result<(), DiskError>,
+) -> Result<(), DiskError> {
+    if unless_denied(rewrite(disk, path))?.is_some() {
+        return Ok(());
+    }
+    // No response can rely on a file that cannot be read.
+    if let Some(file) = unless_denied(disk.open(path, OpenMode::Read))? {
+        file.sync_all()?;
+    }
+    sync_parent(disk, path)
+}
+
+/// Turns a lack of space or permission into a warning and `None`.
+fn unless_denied<T>(result: Result<T, DiskError>) -> Result<Option<T>, DiskError> {
+    match result {
+        Err(error) if error.is_denied() => {
+            tracing::warn!(
+                "{error}. The journal is loaded anyway, but writes may fail; check the free space \
+                 and the permissions"
+            );
+            Ok(None)
+        }
+        result => result.map(Some),
+    }
 }
 
 /// Rewrites the Paxos records, and returns the segments that they belong to. An empty `paxos/` is
@@ -61,7 +91,7 @@ fn settle_records(disk: &dyn Disk, layout: &Layout) -> Result<BTreeSet<TxId>, Di
     let records: BTreeSet<_> =
         entries.iter().filter_map(|entry| layout::paxos(&entry.name)).collect();
     for first in &records {
-        renew_small(disk, &layout.paxos_record(*first))?;
+        rewrite_or_sync(disk, &layout.paxos_record(*first), renew_small)?;
     }
     Ok(records)
 }

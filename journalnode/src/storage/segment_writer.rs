@@ -121,6 +121,12 @@ impl SegmentWriter {
         disk.open(&self.path, OpenMode::Read).is_ok_and(|file| file.is_same(self.file.as_ref()))
     }
 
+    /// Whether the open file has no name anywhere, so that its content is lost when it is closed.
+    pub(super) fn is_unlinked(&self) -> bool {
+        let status = self.file.descriptor().and_then(|file| rustix::fs::fstat(file).ok());
+        status.is_some_and(|status| status.st_nlink == 0)
+    }
+
     /// Recreates the file after it was deleted. Its content remains readable through the open
     /// descriptor.
     pub(super) fn restore(&mut self, disk: &dyn Disk) -> Result<(), DiskError> {

@@ -33,7 +33,12 @@ pub(super) fn replace(disk: &dyn Disk, path: &Path, content: &[u8]) -> Result<()
 fn write(disk: &dyn Disk, path: &Path, content: &[u8]) -> Result<(), DiskError> {
     let file = disk.open(path, OpenMode::Truncate { sync_on_write: false })?;
     file.write_all_at(content, 0)?;
-    file.sync_all()
+    // Some file systems report a full disk only now. The temporary file is then discarded, so the
+    // error must not take the journal out of service as a failed sync would.
+    file.sync_all().map_err(|error| match error.is_denied() {
+        true => DiskError { operation: "write", ..error },
+        false => error,
+    })
 }
 
 /// Makes the directory entry of `path` durable.
@@ -171,8 +176,13 @@ impl BestEffortLong {
         }
         match &self.file {
             Some(file) => file.write_all_at(&value, 0),
-            None => replace(disk, &self.path, &value),
+            None => replace(disk, &self.path, &value).map(|()| self.keep_open(disk)),
         }
+    }
+
+    /// Opens the file now if possible, so that later batches do not depend on its permissions.
+    pub(super) fn keep_open(&mut self, disk: &dyn Disk) {
+        self.file = self.open_whole(disk).ok().flatten();
     }
 
     /// Opens the file, unless it is missing or empty.

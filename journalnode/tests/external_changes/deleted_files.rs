@@ -142,3 +142,40 @@ async fn a_format_is_refused_if_hadoops_journalnode_would_find_a_file() {
         assert_eq!(listed(&served).await.last(), Some(&(4, 5)));
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_failed_inspection_refuses_a_batch_only_if_the_segment_is_deleted() {
+    let served = writing().await;
+    delete(&served, &["VERSION"]);
+    fs::create_dir(served.file("VERSION")).unwrap();
+    served.write(4, 6, 1).await.unwrap();
+    assert_eq!(listed(&served).await, [(1, 3), (4, 6)]);
+    delete(&served, &[&in_progress(4)]);
+    served.write(4, 7, 1).await.unwrap_err();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_writer_continues_while_the_directory_is_renamed() {
+    let served = writing().await;
+    let aside = served.edits().with_file_name("aside");
+    fs::rename(served.edits(), &aside).unwrap();
+    served.write(4, 6, 1).await.unwrap();
+    fs::rename(&aside, served.edits()).unwrap();
+    served.finalize(4, 6).await.unwrap();
+    assert_eq!(served.read(&finalized(4, 6)), segment(4, 6));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_directory_that_stays_away_is_given_up_at_the_next_roll_epoch_or_format() {
+    for request in ["roll", "epoch", "format"] {
+        let served = writing().await;
+        fs::rename(served.edits().join(J), served.edits().join("aside")).unwrap();
+        match request {
+            "roll" => drop(served.finalize(4, 5).await.unwrap_err()),
+            "epoch" => drop(served.new_epoch(2).await.unwrap_err()),
+            _ => served.format().await,
+        }
+        served.write(4, 6, 1).await.unwrap_err();
+        assert_eq!(served.is_formatted().await, request == "format", "{request}");
+    }
+}

@@ -126,7 +126,10 @@ fn take_among(
         if !is_still_at(&file, &path) {
             continue;
         }
-        file.write_all_at(owner.as_bytes(), 0).map_err(|e| DiskError::new("write", &path, e))?;
+        // The lock holds even if a full disk has no room for the owner's name.
+        if let Err(error) = file.write_all_at(owner.as_bytes(), 0) {
+            warn!("{}", DiskError::new("write the owner's name to", &path, error));
+        }
         let mut process_lock = None;
         if locks_now.are_used {
             let file = id(&file.metadata().map_err(|e| DiskError::new("stat", &path, e))?);
@@ -197,10 +200,12 @@ fn absolute(path: &Path) -> io::Result<PathBuf> {
 }
 
 /// Whether the path still refers to this file. An owner removes the file before releasing the lock,
-/// and a lock on a removed file excludes no other process.
+/// and a lock on a removed file excludes no other process. A path that this user may not inspect is
+/// no evidence of a removal.
 fn is_still_at(file: &File, path: &Path) -> bool {
     match (file.metadata(), metadata(path)) {
         (Ok(ours), Ok(there)) => id(&ours) == id(&there),
+        (_, Err(error)) => error.kind() == io::ErrorKind::PermissionDenied,
         _ => false,
     }
 }

@@ -106,6 +106,12 @@ impl DiskError {
         matches!(self.source.kind(), io::ErrorKind::InvalidInput | io::ErrorKind::Unsupported)
     }
 
+    /// Whether space, a resource limit or a permission was lacking, although the disk works.
+    pub(super) fn is_denied(&self) -> bool {
+        use io::ErrorKind::{FileTooLarge, PermissionDenied, QuotaExceeded, StorageFull};
+        matches!(self.source.kind(), StorageFull | QuotaExceeded | FileTooLarge | PermissionDenied)
+    }
+
     /// Whether the target exists already.
     pub fn is_already_exists(&self) -> bool {
         self.source.kind() == io::ErrorKind::AlreadyExists

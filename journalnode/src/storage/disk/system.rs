@@ -113,7 +113,11 @@ impl Disk for RealDisk {
         // A failure to open, for example for lack of descriptors, is not a failed sync: no data was
         // lost.
         let directory = fs::File::open(path).map_err(|e| DiskError::new("open", path, e))?;
-        directory.sync_all().map_err(|e| DiskError::new("sync", path, e))
+        match directory.sync_all().map_err(|e| DiskError::new("sync", path, e)) {
+            // Some network file systems cannot sync a directory. Hadoop's JournalNode never tries.
+            Err(error) if error.is_unsupported() => Ok(()),
+            synced => synced,
+        }
     }
 
     fn lock(&self, path: &Path, owner: &str) -> Result<LockAttempt, DiskError> {

@@ -33,6 +33,18 @@ impl JournalStorage {
         Ok(restored)
     }
 
+    /// Whether the open segment was deleted, so that further batches would be lost.
+    pub(crate) fn is_segment_unlinked(&self) -> bool {
+        self.segment.as_ref().is_some_and(|segment| segment.is_unlinked())
+    }
+
+    /// Whether the directory was renamed or hidden together with the open segment, and no other
+    /// directory has taken its place.
+    pub(crate) fn is_moved_away(&self) -> bool {
+        self.segment.as_ref().is_some_and(|segment| !segment.is_unlinked())
+            && matches!(self.disk.kind(&self.layout.current), Ok(None))
+    }
+
     /// Whether `current` would be empty if this process had not recreated deleted files.
     pub(crate) fn has_only_restored_files(&self) -> bool {
         let is_restored = |directory: &Path, prefix: &str| {
