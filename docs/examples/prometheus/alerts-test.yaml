@@ -283,8 +283,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, journal: nsd1907, instance: "node3:8480"}
             exp_annotations:
-              summary: The journal disk on node3:8480 is full
-              description: The JournalNode cannot start a new segment of nsd1907. If the disks of two out of three JournalNodes fill up, HDFS will become unavailable.
+              summary: The journal disk on node3:8480 is almost full
+              description: The JournalNode is about to run out of space for nsd1907. If the disks of two out of three JournalNodes fill up, HDFS will become unavailable.
               manual: docs/monitoring.md#alert-journalnodediskfull
 
   - name: one server has trouble

@@ -162,8 +162,8 @@ groups:
         expr: journalnode_free_space_bytes < journalnode_free_space_reserve_bytes
         labels: {severity: critical}
         annotations:
-          summary: The journal disk on {{ $labels.instance }} is full
-          description: The JournalNode cannot start a new segment of {{ $labels.journal }}. If the disks of two out of three JournalNodes fill up, HDFS will become unavailable.
+          summary: The journal disk on {{ $labels.instance }} is almost full
+          description: The JournalNode is about to run out of space for {{ $labels.journal }}. If the disks of two out of three JournalNodes fill up, HDFS will become unavailable.
           manual: docs/monitoring.md#alert-journalnodediskfull
 
       - alert: JournalNodeDiskFills
