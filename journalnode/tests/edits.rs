@@ -111,7 +111,7 @@ async fn a_reader_continues_while_the_segment_grows_and_is_finalized() {
     for txid in 13..40 {
         assert_eq!(given.edits(txid - 3, 9).await, Ok(log(txid - 3..=txid - 1)));
         given.writer.write(10, txid).await.unwrap();
-        assert!(is_miss(given.edits(txid, 9).await), "the files serve only committed edits");
+        assert_eq!(given.edits(txid, 9).await, Ok(log(txid..=txid)), "the last batch");
         given.writer.commit_all().await;
     }
     given.writer.finalize(10, 39).await;

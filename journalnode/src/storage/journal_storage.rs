@@ -104,8 +104,7 @@ impl JournalStorage {
         info: Option<StorageInfo>,
     ) -> Result<Self, StorageError> {
         let (promised, writer) = load_epochs(disk.as_ref(), &layout)?;
-        let mut committed = BestEffortLong::new(layout.current.join(COMMITTED_TXID));
-        committed.keep_open(disk.as_ref());
+        let committed = BestEffortLong::new(layout.current.join(COMMITTED_TXID));
         let accepted = paxos_file::read_all(disk.as_ref(), &layout);
         let current = disk.open(&layout.current, OpenMode::Read).ok();
         let lock = None;
@@ -160,7 +159,8 @@ impl JournalStorage {
         });
         let segment = segment.transpose()?;
         let segments = layout::segments(disk.as_ref(), &layout)?;
-        let unlocked = Self::unlocked(disk, layout, options, info)?;
+        let mut unlocked = Self::unlocked(disk, layout, options, info)?;
+        unlocked.committed.keep_open(unlocked.disk.as_ref());
         Self { lock: Some(lock), segment, ..unlocked }.with_contents(segments)
     }
 
@@ -391,6 +391,7 @@ impl JournalStorage {
         let sync_on_write = self.options.sync_on_write;
         let disk = self.disk.as_ref();
         self.segment = Some(SegmentWriter::create(disk, path, layout_version, sync_on_write)?);
+        self.committed.keep_open(disk);
         Ok(())
     }
 

@@ -182,7 +182,9 @@ impl BestEffortLong {
 
     /// Opens the file now if possible, so that later batches do not depend on its permissions.
     pub(super) fn keep_open(&mut self, disk: &dyn Disk) {
-        self.file = self.open_whole(disk).ok().flatten();
+        if let Ok(file) = self.open_whole(disk) {
+            self.file = file;
+        }
     }
 
     /// Opens the file, unless it is missing or empty.

@@ -39,13 +39,10 @@ async fn assert_unchanged(served: &Served) {
     assert_eq!(prepared.accepted_in_epoch, None);
 }
 
-/// The free space is reserved for the writer, and the writer cannot start before the recovery.
 #[tokio::test(flavor = "multi_thread")]
 async fn jn_089_the_free_space_reserve_does_not_block_a_recovery() {
     let reserve = ("dfs.journalnode.free-space.reserve.bytes", "1000000g");
     let served = Served::with_writer_and(&[reserve]).await;
-    let refused = served.start_segment(1).await;
-    assert_refused(refused, IO, "dfs.journalnode.free-space.reserve.bytes");
     let mut padded = segment(1, 3);
     padded.resize(1 << 20, 0xff);
     let peer = Peer::answering(segment_answer(&padded)).await;

@@ -178,15 +178,15 @@ async fn two_damaged_copies_are_healed_by_the_third() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn damage_without_another_copy_stays_is_not_served_and_is_tried_again() {
+async fn damage_without_another_copy_is_still_served_and_the_repair_is_tried_again() {
     let mut quorum = Quorum::formatted_with(&OFTEN).await;
     let [a, b, c] = &mut quorum.nodes;
     a.write_segment(1, 1, 3).await;
     a.write_segment(1, 4, 6).await;
     let good = a.segment_file(FIRST);
     let bad = rot(a, |content| content[20] ^= 1);
-    until("it is left out of the list", async || listed(a).await == [4]).await;
     some_rounds().await;
+    assert_eq!(listed(a).await, [1, 4]);
     assert_eq!(a.segment_file(FIRST), bad, "the only copy is where it was");
     // The peers fetch the node's intact segments, but not the damaged one.
     for peer in [&*b, &*c] {

@@ -63,6 +63,7 @@ async fn a_rejoin_goal_does_not_outlive_a_format() {
     start_writing(b, 7).await;
     start_writing(c, 7).await;
     fs::rename(b.root().join("current"), b.root().join("lost")).unwrap();
+    fs::remove_dir_all(b.root().join("lost")).unwrap();
     assert_rejoins_with_segment_7(&quorum.nodes).await;
 }
 

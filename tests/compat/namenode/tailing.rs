@@ -85,7 +85,10 @@ fn an_observer_gets_the_last_edit_after_reloads_and_restarts() {
                     node.start()?;
                 }
             }
-            cluster.namenodes[1].start(&["-observer"])?;
+            cluster.namenodes[1].spawn(&["-observer"])?;
+            wait_until("the observer to start", CATCH_UP_TIMEOUT, || {
+                Ok((cluster.namenodes[1].state()? == "observer").then_some(()))
+            })?;
             let last = cluster.namenodes[0].last_txid()?;
             wait_until(&format!("the last edit (reload: {is_reload})"), TAIL_TIMEOUT, || {
                 Ok((cluster.namenodes[1].last_txid()? == last).then_some(()))

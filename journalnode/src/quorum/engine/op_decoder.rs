@@ -169,7 +169,7 @@ mod tests {
     #[test]
     fn impossible_lengths_and_headers_are_refused() {
         let mut bytes = log(1);
-        bytes[9] = 0x7F;
+        bytes[9] = 0x80;
         assert!(matches!(decode(&[&bytes]), (_, Err(BadOp::Length(_)))));
         assert_eq!(decode(&[&[0; 8]]).1, Err(BadOp::Header));
         assert_eq!(decode(&[&log(1)[..20]]).1, Ok(false), "cut inside an operation");

@@ -85,6 +85,7 @@ impl JournalStorage {
             SegmentWriter::resume(self.disk.as_ref(), path, segment, self.options.sync_on_write)?;
         accept()?;
         self.segment = Some(writer);
+        self.committed.keep_open(self.disk.as_ref());
         Ok(())
     }
 }
