@@ -14,8 +14,9 @@ use crate::types::TxId;
 /// The smallest unit that a disk writes either completely or not at all.
 const SECTOR_BYTES: u64 = 512;
 
-/// Every JournalNode syncs this much padding before it accepts the first batch of a segment.
-const INITIAL_PADDING_BYTES: u64 = 1 << 20;
+/// Every JournalNode syncs this much padding before it accepts the first batch of a segment, and
+/// extends the padding by multiples of this length.
+const PADDING_UNIT_BYTES: u64 = 1 << 20;
 
 /// The reason why a segment has data after its intact part.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -165,7 +166,7 @@ impl<S: ReadAt + ?Sized> SurveyReader<'_, S> {
         let size = prefix.and_then(OpPrefix::size_bytes);
         let end = self.at + size.unwrap_or(PREFIX_BYTES) as u64;
         if let Some(appearance) =
-            self.find_blank_sector(next_op.map_or(end, |next| next.min(end)))?
+            self.find_blank_sector(next_op.map_or(end, |next| next.min(end)), has_later_op)?
         {
             return Ok(appearance);
         }
@@ -179,21 +180,33 @@ impl<S: ReadAt + ?Sized> SurveyReader<'_, S> {
     }
 
     /// Searches the sectors from the current offset to `end` for one that is padding or zeros.
-    fn find_blank_sector(&mut self, end: u64) -> Result<Option<Appearance>, S::Error> {
+    fn find_blank_sector(
+        &mut self,
+        end: u64,
+        has_later_op: bool,
+    ) -> Result<Option<Appearance>, S::Error> {
         let mut zeros = None;
         let mut from = self.at;
         while from < end {
             let len = SECTOR_BYTES - from % SECTOR_BYTES;
             let bytes = self.window.bytes(from, len as usize)?;
+            let is_zero = bytes.iter().all(|byte| *byte == 0);
+            // The file may have ended here before the write.
+            let is_old_end = is_zero && !has_later_op && from.is_multiple_of(PADDING_UNIT_BYTES);
+            if is_old_end || !is_zero && bytes.iter().all(|byte| *byte == OP_INVALID) {
+                return Ok(Some(Appearance::Unwritten));
+            }
             if bytes.is_empty() {
                 return Ok(Some(Appearance::Ambiguous));
             }
-            if bytes.iter().all(|byte| *byte == OP_INVALID) {
-                return Ok(Some(Appearance::Unwritten));
-            }
-            if zeros.is_none() && bytes.iter().all(|byte| *byte == 0) {
-                let was_padding = len == SECTOR_BYTES && from < INITIAL_PADDING_BYTES;
-                zeros = Some(if was_padding { Appearance::Altered } else { Appearance::Ambiguous });
+            if is_zero {
+                // Zeros before valid edits need a reordered extension of the file, which is far
+                // less likely than a lost block.
+                let was_written = has_later_op || zeros.is_none() && from < PADDING_UNIT_BYTES;
+                zeros = match len == SECTOR_BYTES && was_written {
+                    true => Some(Appearance::Altered),
+                    false => zeros.or(Some(Appearance::Ambiguous)),
+                };
             }
             from += len;
         }
@@ -241,20 +254,30 @@ mod tests {
 
     #[test]
     fn no_subset_of_the_last_batchs_sectors_counts_as_corruption() {
-        // The second batch extends the file, so its missing sectors are zeros.
-        for (committed, blank) in [(7, OP_INVALID), (10_400, 0)] {
-            let whole = segment(committed + 22);
-            let batch = offset_of(committed + 1);
-            for lost in 1..32 {
-                let mut file = whole.clone();
-                for index in (0..5).filter(|index| lost >> index & 1 == 1) {
-                    let sector = (batch / SECTOR + index) * SECTOR;
-                    file[sector.max(batch)..sector + SECTOR].fill(blank);
-                }
-                let found = defect(&file, committed);
-                assert!(matches!(found, None | Some(Defect::Torn)), "{lost:b}: {found:?}");
+        let batch = offset_of(8);
+        for lost in 1..32 {
+            let mut file = segment(29);
+            for index in (0..5).filter(|index| lost >> index & 1 == 1) {
+                let sector = (batch / SECTOR + index) * SECTOR;
+                file[sector.max(batch)..sector + SECTOR].fill(OP_INVALID);
             }
+            let found = defect(&file, 7);
+            assert!(matches!(found, None | Some(Defect::Torn)), "{lost:b}: {found:?}");
         }
+    }
+
+    #[test]
+    fn a_lost_extension_is_torn_but_a_hole_in_a_long_segment_is_not() {
+        let old_end = PADDING_UNIT_BYTES as usize;
+        let mut file = segment(10_420);
+        file[old_end + SECTOR..][..SECTOR].fill(0);
+        assert_eq!(defect(&file, 10_000), corrupt(10_420));
+        file[old_end + SECTOR..].fill(0);
+        assert_eq!(defect(&file, 10_000), Some(Defect::Torn));
+        // A lagging node does not sync the batches that are already committed.
+        file[old_end..].fill(0);
+        assert_eq!(defect(&file, 10_420), Some(Defect::Torn));
+        assert_eq!(defect(&file[..old_end], 10_420), Some(Defect::Torn));
     }
 
     #[test]

@@ -53,10 +53,11 @@ pub(super) fn tail(state: &State, facts: &Facts, file: SegmentFile) -> Result<Ta
 }
 
 /// Returns the last transaction that this node may have acknowledged in a corrupt segment; `None`
-/// if no scan has found corruption.
+/// if no scan has found corruption. The first transaction does not count, because it only marks
+/// the start of the segment.
 pub(super) fn lost_up_to(state: &State, file: SegmentFile) -> Option<TxId> {
     match state.defect(file)? {
-        Defect::Corrupt { acknowledged } => Some(acknowledged),
+        Defect::Corrupt { acknowledged } => (acknowledged > file.first).then_some(acknowledged),
         Defect::Torn => None,
     }
 }

@@ -161,7 +161,7 @@ impl SegmentFetcher {
     }
 
     /// Checks the free space before a download starts, because filling the disk would also block
-    /// writes to the journal.
+    /// writes to the journal. Without a reserve, as in a recovery, the download is always tried.
     fn check_space(
         &self,
         files: &JournalFiles,
@@ -170,7 +170,7 @@ impl SegmentFetcher {
     ) -> Result<(), FetchError> {
         let Ok(free_bytes) = files.free_space_bytes() else { return Ok(()) };
         let reserve_bytes = self.reserve_bytes;
-        if free_bytes >= needed_bytes.saturating_add(reserve_bytes) {
+        if reserve_bytes == 0 || free_bytes >= needed_bytes.saturating_add(reserve_bytes) {
             return Ok(());
         }
         Err(FetchError::NoSpace { url: url.to_owned(), needed_bytes, free_bytes, reserve_bytes })

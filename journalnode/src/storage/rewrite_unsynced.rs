@@ -3,7 +3,7 @@
 //! pages as clean, so another sync proves nothing. A power loss could then remove data that this
 //! process has already reported to clients. All data that this node relies on is therefore
 //! rewritten before it is read. A file that cannot be rewritten for lack of space or permission is
-//! only synced, which is enough unless an earlier sync of that file has failed.
+//! synced and evicted from the page cache instead.
 //!
 //! Finalized segments without a Paxos record are skipped, since there may be 100,000 of them. If
 //! the rename that finalized a segment is lost, the segment reverts to in-progress with its content
@@ -37,11 +37,13 @@ pub(super) fn settle(
     segments: &BTreeSet<SegmentFile>,
 ) -> Result<(), StorageError> {
     let recovered = unless_denied(settle_records(disk, layout))?.unwrap_or_default();
+    // An in-progress file before a finalized segment is stale, and is never served.
+    let last_finalized = segments.iter().rfind(|file| !file.is_in_progress());
     for file in segments {
         let path = || layout::path_of(disk, layout, *file);
         if recovered.contains(&file.first) {
             rewrite_or_sync(disk, &path()?, renew_segment)?;
-        } else if file.is_in_progress() {
+        } else if Some(file) > last_finalized {
             rewrite_or_sync(disk, &path()?, rewrite_end)?;
         }
     }
@@ -62,6 +64,8 @@ fn rewrite_or_sync(
     // No response can rely on a file that cannot be read.
     if let Some(file) = unless_denied(disk.open(path, OpenMode::Read))? {
         file.sync_all()?;
+        // If a failed sync has dropped pages, later reads must see what the disk really holds.
+        file.forget_cached();
     }
     sync_parent(disk, path)
 }

@@ -5,7 +5,7 @@ use bytes::Bytes;
 use super::disk::{Disk, DiskError, DiskFile, OpenMode};
 use super::error::{AppendFault, AppendPhase, StorageError};
 use super::layout::with_suffix;
-use super::small_files::sync_parent;
+use super::small_files::{sync_new_file, sync_parent};
 use crate::editlog::{HEADER_BYTES, OP_INVALID, Record, Records, encode_header};
 use crate::types::{LayoutVersion, TxId};
 
@@ -73,7 +73,7 @@ impl SegmentWriter {
         let mut begin = vec![OP_INVALID; PREALLOCATION_BYTES];
         begin[..HEADER_BYTES].copy_from_slice(&encode_header(layout_version));
         file.fill_at(&begin, 0)?;
-        file.sync_all()?;
+        sync_new_file(file.as_ref())?;
         sync_parent(disk, &path)?;
         let offset = HEADER_BYTES as u64;
         let len = PREALLOCATION_BYTES as u64;

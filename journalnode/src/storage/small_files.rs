@@ -33,8 +33,12 @@ pub(super) fn replace(disk: &dyn Disk, path: &Path, content: &[u8]) -> Result<()
 fn write(disk: &dyn Disk, path: &Path, content: &[u8]) -> Result<(), DiskError> {
     let file = disk.open(path, OpenMode::Truncate { sync_on_write: false })?;
     file.write_all_at(content, 0)?;
-    // Some file systems report a full disk only now. The temporary file is then discarded, so the
-    // error must not take the journal out of service as a failed sync would.
+    sync_new_file(file.as_ref())
+}
+
+/// Syncs a file on which nothing relies yet. Some file systems report a full disk only now, which
+/// must not take the journal out of service as other failed syncs do.
+pub(super) fn sync_new_file(file: &dyn DiskFile) -> Result<(), DiskError> {
     file.sync_all().map_err(|error| match error.is_denied() {
         true => DiskError { operation: "write", ..error },
         false => error,

@@ -21,8 +21,9 @@ use super::rejoin::Rejoining;
 use super::{Peer, Peers, QuorumMembers};
 use crate::engine;
 use crate::engine::{Failure, ManifestEntry, Refusal};
-use crate::fetch::{Credentials, SegmentFetcher};
+use crate::fetch::{Credentials, FetchError, SegmentFetcher};
 use crate::journal::{Generation, Journal};
+use crate::storage::StorageError;
 use crate::types::{JournalId, SegmentFile, StorageInfo, TxId};
 
 /// The maximum interval between two rejoin attempts of an unformatted node. No writer can use the
@@ -141,7 +142,11 @@ impl Syncer<'_> {
         if let Err(error) = self.peers.fetcher.fetch_finalized(files, segment, &url, blocking).await
         {
             error!(journal = %id, "cannot fetch missing segment {segment}: {error}");
-            return false;
+            // One damaged or unreadable copy says nothing about the peer's other segments.
+            return matches!(
+                error,
+                FetchError::Storage(StorageError::Corrupt { .. }) | FetchError::Length { .. }
+            );
         }
         match journal
             .change_in(generation, |state| engine::install_synced(state, first, last))

@@ -64,7 +64,7 @@ fn require_edits(prepared: PreparedRecovery, first: TxId, lost: TxId) -> Prepare
     // A writer skips its check of the committed transaction if no node reports the segment.
     let unreadable = SegmentState { start: first, end: first, in_progress: true };
     PreparedRecovery {
-        segment: prepared.segment.or((lost > first).then_some(unreadable)),
+        segment: prepared.segment.or(Some(unreadable)),
         committed_txid: prepared.committed_txid.max(Some(lost)),
         ..prepared
     }

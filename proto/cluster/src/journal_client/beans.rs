@@ -86,7 +86,8 @@ impl JournalBeans {
             sync_p50_micros: self.sync_micros(50),
             sync_p99_micros: self.sync_micros(99),
             free_bytes: self.number("FreeSpaceBytes"),
-            reserve_bytes: self.number("FreeSpaceReserveBytes"),
+            // The reserve only causes a warning. A new segment needs 1 MiB.
+            reserve_bytes: self.number("FreeSpaceReserveBytes").map(|bytes| bytes.min(1 << 20)),
             details: Some(self.details()),
             ..JournalNodeInfo::default()
         }
