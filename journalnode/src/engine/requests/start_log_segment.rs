@@ -53,12 +53,13 @@ fn move_stale_aside(
     let state = draft.state;
     let before = state.segments.iter().take_while(|file| file.first < request.txid);
     for file in before.filter(|file| file.is_in_progress()) {
-        match facts.paxos(file.first)? {
-            Some(record) if record.accepted_in == request.info.epoch => continue,
-            // Delete the Paxos record first. Without its segment, the record would refer to data
-            // that this node no longer has.
-            Some(_) => draft.push(Effect::DeletePaxos(file.first)),
-            None => {}
+        match facts.paxos(file.first) {
+            Ok(Some(record)) if record.accepted_in == request.info.epoch => continue,
+            // Delete the Paxos record first, even if it is unreadable. Without its segment, the
+            // record would refer to data that this node no longer has.
+            Ok(Some(_)) | Err(Stop::Fail(_)) => draft.push(Effect::DeletePaxos(file.first)),
+            Ok(None) => {}
+            Err(query) => return Err(query),
         }
         draft.push(Effect::MoveAsideStale(*file));
     }
