@@ -3,10 +3,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::conf::Configuration;
+use crate::conf::{ConfError, Configuration};
 use crate::overview::{OngoingFailover, Response, json_response};
 use crate::tools::time::utc;
 
+pub use crate::conf::advice::fallbacks::Fallbacks;
 pub use crate::conf::own_journal::{JournalLookupError, own_journal};
 pub use crate::host::dns::is_name_absent;
 pub use crate::logging::without_error_codes;
@@ -55,6 +56,11 @@ pub fn simple_user(conf: &Configuration) -> Option<String> {
     let environment = conf.environment();
     let named = environment.variable("HADOOP_USER_NAME").filter(|name| !name.is_empty());
     named.or_else(|| environment.property("user.name")).map(str::to_owned)
+}
+
+/// Whether the cluster's web servers use only HTTPS.
+pub fn is_https_only(conf: &Configuration) -> Result<bool, ConfError> {
+    crate::conf::nameservices::is_https_only(conf)
 }
 
 /// Formats milliseconds since 1970 for use in a name, as `20261224T091500Z`.

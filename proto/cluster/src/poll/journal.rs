@@ -8,9 +8,8 @@ use hadoop_common::conf::{Configuration, HostPort};
 use hadoop_common::internal::cluster::{
     ExpectedTxids, JournalInfo, JournalNodeInfo, LogEnd, Sources, set_aside_foreign_nodes,
 };
-use hadoop_common::internal::keys::{
-    HTTP_POLICY, JOURNALNODE_HTTP_ADDRESS, JOURNALNODE_HTTPS_ADDRESS,
-};
+use hadoop_common::internal::is_https_only;
+use hadoop_common::internal::keys::{JOURNALNODE_HTTP_ADDRESS, JOURNALNODE_HTTPS_ADDRESS};
 use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_common::tools::time::now_ms;
 use hadoop_ipc::client::{ClientError, Identity, Target};
@@ -87,9 +86,8 @@ impl JournalPoller {
         access: &ClusterAccess,
         timeout: Duration,
     ) -> Self {
-        let policy = conf.trimmed(HTTP_POLICY).ok().flatten();
-        let (scheme, key, port) = match policy.as_deref() {
-            Some("HTTPS_ONLY") => ("https", JOURNALNODE_HTTPS_ADDRESS, 8481),
+        let (scheme, key, port) = match is_https_only(conf) {
+            Ok(true) => ("https", JOURNALNODE_HTTPS_ADDRESS, 8481),
             _ => ("http", JOURNALNODE_HTTP_ADDRESS, 8480),
         };
         let port = conf.socket_address(key, port).map_or(port, |address| address.port);

@@ -2,6 +2,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use hadoop_common::conf::{ConfError, Configuration};
+use hadoop_common::internal::Fallbacks;
 use hadoop_common::security::{
     AuthToLocal, HostNames, SecurityError, SystemHostNames, default_realm,
 };
@@ -127,7 +128,7 @@ fn options(conf: &Configuration) -> Result<(ClientTlsOptions, Wildcard), ConfErr
             resource.store("truststore")?.map(|(path, passwords)| TrustSource { path, passwords })
         }
     };
-    let identity = match pem_identity(conf)? {
+    let identity = match conf.defaulting(pem_identity)? {
         Some(identity) => Some(identity),
         None => resource
             .store("keystore")?

@@ -50,7 +50,8 @@ impl HostPort {
             digits => parse_port(digits)
                 .ok_or_else(|| reject("the port is not a number from 0 to 65535"))?,
         };
-        Ok(HostPort { host: host.to_owned(), port })
+        let host = ipv4_address(host).map_or_else(|| host.to_owned(), |ip| ip.to_string());
+        Ok(HostPort { host, port })
     }
 
     /// Whether this is a wildcard address (`0.0.0.0` or `::`).
@@ -109,13 +110,20 @@ fn split_port(address: &str) -> Result<(&str, &str), &'static str> {
 /// must not begin or end with `-`. If there are several labels, the last must begin with a letter,
 /// unless the host is an IPv4 address.
 fn is_host(host: &str) -> bool {
-    if Ipv4Addr::from_str(host).is_ok() {
+    if ipv4_address(host).is_some() {
         return true;
     }
     let labels: Vec<&str> = host.strip_suffix('.').unwrap_or(host).split('.').collect();
     let top_is_alphabetic =
         labels.last().is_some_and(|top| top.starts_with(|c: char| c.is_ascii_alphabetic()));
     labels.iter().all(|label| is_label(label)) && (labels.len() == 1 || top_is_alphabetic)
+}
+
+/// Parses an IPv4 address as Java does: a number with a leading zero is decimal.
+fn ipv4_address(host: &str) -> Option<Ipv4Addr> {
+    let octet = |digits| u8::try_from(parse_port(digits)?).ok();
+    let [a, b, c, d] = host.split('.').collect_array()?;
+    Some(Ipv4Addr::new(octet(a)?, octet(b)?, octet(c)?, octet(d)?))
 }
 
 fn is_label(label: &str) -> bool {

@@ -1,3 +1,4 @@
+pub(crate) mod fallbacks;
 mod look_alikes;
 
 use std::collections::BTreeSet;
@@ -7,7 +8,7 @@ use std::sync::{MutexGuard, PoisonError};
 pub(super) use look_alikes::look_alike;
 use strsim::osa_distance;
 
-use super::configuration::{Configuration, Noted, StoredValue};
+use super::configuration::{Configuration, Noted, StoredValue, UnusableSetting};
 use super::generic_options::{BY_DEFAULT, COMMAND_LINE};
 use super::values::{java_trim, trimmed_strings};
 
@@ -56,12 +57,22 @@ impl Configuration {
     /// any copy of it.
     pub fn log_warnings(&self) {
         let warnings = self.warnings().iter().map(ToString::to_string);
+        let warnings = warnings.chain(self.unusable().into_iter().map(|setting| setting.message));
         let misspellings = self.misspellings();
         for line in warnings.chain(misspellings.iter().map(ToString::to_string)) {
             if self.noted().logged.insert(line.clone()) {
                 tracing::warn!("configuration: {line}");
             }
         }
+    }
+
+    /// Returns the unusable settings that have been found so far.
+    pub(crate) fn unusable(&self) -> BTreeSet<UnusableSetting> {
+        self.noted().unusable.clone()
+    }
+
+    fn note_unusable(&self, setting: UnusableSetting) {
+        self.noted().unusable.insert(setting);
     }
 
     pub(super) fn note_read(&self, key: &str) {

@@ -288,6 +288,17 @@ fn current_name(key: &str) -> &str {
 pub(super) struct Noted {
     pub(super) read: BTreeSet<String>,
     pub(super) logged: BTreeSet<String>,
+    pub(super) unusable: BTreeSet<UnusableSetting>,
+}
+
+/// A setting that the daemon cannot honour.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct UnusableSetting {
+    pub(crate) key: String,
+    /// The problem and its consequence.
+    pub(crate) message: String,
+    /// Whether NameNodes need the function that is disabled.
+    pub(crate) is_severe: bool,
 }
 
 #[cfg(test)]

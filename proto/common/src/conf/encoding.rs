@@ -33,6 +33,8 @@ fn declared(bytes: &[u8], path: &Path) -> Result<&'static Encoding, ConfError> {
         // The declaration was readable as single bytes, so the declared wide encoding is wrong.
         Some(wide) if !wide.is_ascii_compatible() => Ok(UTF_8),
         Some(encoding) => Ok(encoding),
+        // Java knows more names for encodings, such as `ISO8859_1`. They all agree on ASCII.
+        None if bytes.is_ascii() => Ok(UTF_8),
         None => Err(ConfError::UnknownEncoding { path: path.to_owned(), name }),
     }
 }

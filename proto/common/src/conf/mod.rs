@@ -9,7 +9,7 @@
 //! `HdfsConfiguration`, `GenericOptionsParser`, `DFSUtil` and `NetUtils` (`createSocketAddr`).
 
 mod address;
-mod advice;
+pub(crate) mod advice;
 mod configuration;
 mod defaults;
 mod encoding;

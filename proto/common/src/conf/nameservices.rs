@@ -113,14 +113,17 @@ fn or_none(ids: Vec<String>) -> Vec<Option<String>> {
     if ids.is_empty() { vec![None] } else { ids.into_iter().map(Some).collect() }
 }
 
+pub(crate) fn is_https_only(conf: &Configuration) -> Result<bool, ConfError> {
+    Ok(conf.trimmed(HTTP_POLICY)?.is_some_and(|policy| policy.eq_ignore_ascii_case("HTTPS_ONLY")))
+}
+
 /// Returns the possible base URLs of a NameNode's web server. There can be several, because the
 /// default port changed in Hadoop 3.
 pub fn namenode_web_servers(
     conf: &Configuration,
     namenode: &NameNodeAddress,
 ) -> Result<Vec<String>, ConfError> {
-    let is_secure = conf.trimmed(HTTP_POLICY)?.as_deref() == Some("HTTPS_ONLY");
-    let (scheme, key, ports) = match is_secure {
+    let (scheme, key, ports) = match is_https_only(conf)? {
         true => ("https", NAMENODE_HTTPS_ADDRESS, [9871, 50_470]),
         false => ("http", NAMENODE_HTTP_ADDRESS, [9870, 50_070]),
     };
@@ -205,7 +208,7 @@ pub fn shared_journal(
     Ok(Some(QuorumJournalUri::parse(&dir)?))
 }
 
-/// Checks the addresses of the JournalNodes, as Hadoop's JournalNode does at startup.
+/// Checks the addresses of the JournalNodes.
 pub fn check_journal_addresses(conf: &Configuration) -> Result<(), ConfError> {
     let nameservices = internal_nameservices(conf)?;
     let named = nameservices.iter().map(|name| Some(name.as_str()));

@@ -47,7 +47,8 @@ impl Configuration {
     /// A number of bytes, with an optional k, m, g, t, p or e (powers of 1024).
     pub fn long_bytes(&self, key: &str) -> Result<i64, ConfError> {
         let form = "a size in bytes, with an optional suffix k, m, g, t, p or e (powers of 1024)";
-        self.parsed(key, form, parse_long_bytes)
+        // Hadoop reads some sizes as plain integers, which may be hexadecimal.
+        self.parsed(key, form, |text| parse_long(text).or_else(|| parse_long_bytes(text)))
     }
 
     /// Like [`Configuration::long_bytes`], with a default.
@@ -86,6 +87,9 @@ impl Configuration {
     /// is in `default_unit`. Negative durations are rejected; see [`Configuration::duration_in`].
     pub fn duration(&self, key: &str, default_unit: TimeUnit) -> Result<Duration, ConfError> {
         let read = |text: &str| {
+            // Hadoop reads some durations as plain integers, which may be hexadecimal.
+            let decimal = parse_long(text).map(|number| number.to_string());
+            let text = decimal.as_deref().unwrap_or(text);
             let nanos = parse_duration(text, default_unit, TimeUnit::Nanoseconds)?;
             let millis = parse_duration(text, default_unit, TimeUnit::Milliseconds)?;
             // Nanoseconds overflow after 292 years. Longer durations use milliseconds.
@@ -145,8 +149,10 @@ impl Configuration {
         default_port: u16,
     ) -> Result<HostPort, ConfError> {
         let address = self.socket_address(address_key, default_port)?;
-        let bind = self.optional_address(bind_host_key, address.port)?;
-        Ok(bind.unwrap_or(address))
+        let bind_host = self.trimmed(bind_host_key)?.filter(|host| !host.is_empty());
+        let Some(host) = bind_host else { return Ok(address) };
+        // Hadoop passes a bind host straight to the resolver, so `::` and `a_b` are valid.
+        Ok(HostPort::parse(&host, address.port).unwrap_or(HostPort { host, ..address }))
     }
 
     fn parse_address(

@@ -1,4 +1,7 @@
+use std::sync::LazyLock;
+
 use itertools::Itertools;
+use regex::Regex;
 
 /// Parses like Hadoop's `Configuration.getInt`: the text is trimmed, `0x` hexadecimal may follow an
 /// optional `-`, and overflow is rejected.
@@ -8,11 +11,25 @@ pub(super) fn parse_int(text: &str) -> Option<i32> {
 
 /// Parses like Hadoop's `Configuration.getLong`.
 pub(super) fn parse_long(text: &str) -> Option<i64> {
-    let text = java_trim(text);
-    match hex_digits(text) {
+    let text = with_ascii_digits(java_trim(text));
+    match hex_digits(&text) {
         Some(hex) => i64::from_str_radix(&hex, 16).ok(),
         None => text.parse().ok(),
     }
+}
+
+/// Replaces the digits of other scripts, such as full-width digits, which Java accepts in integers.
+fn with_ascii_digits(text: &str) -> String {
+    static DIGIT: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(r"\d").ok());
+    let is_foreign_digit = |c: &char| {
+        !c.is_ascii() && DIGIT.as_ref().is_some_and(|digit| digit.is_match(&c.to_string()))
+    };
+    // Unicode encodes the digits of each script consecutively, from 0 to 9.
+    let convert = |c: char| {
+        let lower_digits = ('\0'..=c).rev().take_while(is_foreign_digit);
+        lower_digits.zip(('0'..='9').cycle()).last().map_or(c, |(_, ascii)| ascii)
+    };
+    text.chars().map(convert).collect()
 }
 
 fn hex_digits(text: &str) -> Option<String> {
@@ -24,7 +41,7 @@ fn hex_digits(text: &str) -> Option<String> {
 /// Parses like Hadoop's `getLongBytes`: a decimal number with an optional suffix k, m, g, t, p or e
 /// (powers of 1024).
 pub(super) fn parse_long_bytes(text: &str) -> Option<i64> {
-    let text = java_trim(text);
+    let text = with_ascii_digits(java_trim(text));
     let last = text.chars().next_back()?;
     let shift = match last.to_ascii_lowercase() {
         'k' => 10,
@@ -46,7 +63,7 @@ pub(super) fn parse_duration(
     default_unit: TimeUnit,
     answer_unit: TimeUnit,
 ) -> Option<i64> {
-    let text = java_trim(text).to_ascii_lowercase();
+    let text = with_ascii_digits(java_trim(text)).to_ascii_lowercase();
     let with_unit = |(suffix, unit)| Some((text.strip_suffix(suffix)?, unit));
     let (number, unit) = BY_SUFFIX.into_iter().find_map(with_unit).unwrap_or((&text, default_unit));
     Some(answer_unit.convert(number.parse().ok()?, unit))

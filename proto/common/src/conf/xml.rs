@@ -5,6 +5,7 @@ use std::{
 };
 
 use roxmltree::{Document, Node, ParsingOptions};
+use url::Url;
 
 use super::encoding::{Entities, decode};
 use super::error::{ConfError, MAX_FILE_BYTES, MAX_INCLUDE_DEPTH, MAX_INCLUDES};
@@ -187,8 +188,9 @@ impl PropertyParser {
 ///
 /// As in Hadoop, an included file is looked up first in the configuration directory (Hadoop uses
 /// the class path), and then next to the site file. Finally, it is looked up next to the including
-/// file, so that a tree of includes can live in a subdirectory. URLs other than `file:` are never
-/// fetched, and are treated as missing. Java: `Configuration.Parser.handleInclude`.
+/// file, so that a tree of includes can live in a subdirectory, and in the working directory. URLs
+/// other than `file:` are never fetched, and are treated as missing. Java:
+/// `Configuration.Parser.handleInclude`.
 pub(super) struct ResourceReader<'a> {
     conf_dir: Option<&'a Path>,
     /// Files being read, outermost first.
@@ -211,16 +213,20 @@ impl<'a> ResourceReader<'a> {
     }
 
     fn locate(&self, href: &str) -> Option<PathBuf> {
+        let url = Url::parse(href).ok().filter(|url| url.scheme() == "file");
+        let decoded = url.and_then(|url| url.to_file_path().ok());
         let href =
             href.strip_prefix("file://").or_else(|| href.strip_prefix("file:")).unwrap_or(href);
         if href.contains("://") {
-            return None;
+            return decoded;
         }
         let beside = |file: Option<&PathBuf>| Some(file?.parent()?.join(href));
         let candidates = [
             self.conf_dir.map(|dir| dir.join(href)),
             beside(self.open.first()),
             beside(self.open.last()),
+            Some(PathBuf::from(href)),
+            decoded,
         ];
         candidates.into_iter().flatten().find(|path| path.is_file())
     }

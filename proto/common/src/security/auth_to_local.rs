@@ -6,6 +6,7 @@ use super::{
     replacement::Replacement,
 };
 use crate::conf::Configuration;
+use crate::conf::advice::fallbacks::Fallbacks;
 use crate::keys::{SECURITY_AUTH_TO_LOCAL, SECURITY_AUTH_TO_LOCAL_MECHANISM};
 
 /// The semantics of the rules: `hadoop.security.auth_to_local.mechanism`.
@@ -28,6 +29,8 @@ pub struct AuthToLocal {
 
 /// The default rules without Kerberos: the first component of any principal.
 const RULES_WITHOUT_SECURITY: &str = "RULE:[1:$1] RULE:[2:$1]";
+
+const JAVA_ONLY: &str = "only Java supports the syntax of this regular expression";
 
 impl AuthToLocal {
     /// Parses the rules. `default_realm` is the realm that the `DEFAULT` rule accepts, and is empty
@@ -57,11 +60,17 @@ impl AuthToLocal {
             Some(name) if name.eq_ignore_ascii_case("mit") => Mechanism::Mit,
             Some(value) => return Err(SecurityError::UnknownMechanism { value }),
         };
-        AuthToLocal::new(
-            rules.as_deref().unwrap_or(fallback),
-            mechanism,
-            default_realm.unwrap_or_default(),
-        )
+        let rules = rules.as_deref().unwrap_or(fallback);
+        let mapping = AuthToLocal::new(rules, mechanism, default_realm.unwrap_or_default())?;
+        let rewrites = mapping.rules.iter().filter_map(|rule| rule.rewrite.as_ref());
+        for pattern in rewrites.filter_map(|rewrite| rewrite.unsupported.as_ref()) {
+            let message = format!(
+                "{SECURITY_AUTH_TO_LOCAL}: {pattern}: {JAVA_ONLY}; a principal that needs this rule \
+                 is not mapped to any user"
+            );
+            conf.note_ignored(SECURITY_AUTH_TO_LOCAL, message);
+        }
+        Ok(mapping)
     }
 
     /// Returns the short name of a principal. A name without a host and a realm is returned
@@ -106,6 +115,8 @@ struct Rewrite {
     matches: Option<Regex>,
     substitution: Option<Substitution>,
     to_lower_case: bool,
+    /// A pattern of the rule that only Java can compile.
+    unsupported: Option<String>,
 }
 
 #[derive(Debug, Clone)]
@@ -160,6 +171,10 @@ impl Rewrite {
         let base = fill(&self.format, parts)?;
         if self.matches.as_ref().is_some_and(|pattern| !pattern.is_match(&base)) {
             return Ok(None);
+        }
+        // Skipping the rule could map the principal to a more privileged user.
+        if let Some(pattern) = self.unsupported.clone() {
+            return Err(NameError::BadReplacement { pattern, reason: JAVA_ONLY.to_owned() });
         }
         match &self.substitution {
             Some(substitution) => substitution.apply(base).map(Some),
@@ -229,30 +244,47 @@ fn parse_rewrite(body: &str) -> Result<(Rewrite, &str), String> {
     let components =
         components.parse().map_err(|_| "expected the number of components after '['")?;
     let (format, rest) = rest.split_once(']').ok_or("expected ']' after the format")?;
+    let mut unsupported = None;
     let (matches, rest) = match rest.strip_prefix('(').and_then(|inner| inner.split_once(')')) {
-        Some((pattern, rest)) => (Some(compile(&format!(r"\A(?:{pattern})\z"))?), rest),
+        Some((pattern, rest)) => (compile(&format!(r"\A(?:{pattern})\z"), &mut unsupported)?, rest),
         None => (None, rest),
     };
-    let (substitution, rest) = parse_substitution(rest)?;
+    let (substitution, rest) = parse_substitution(rest, &mut unsupported)?;
     let format = format.to_owned();
-    Ok((Rewrite { components, format, matches, substitution, to_lower_case: false }, rest))
+    Ok((
+        Rewrite { components, format, matches, substitution, to_lower_case: false, unsupported },
+        rest,
+    ))
 }
 
-fn parse_substitution(text: &str) -> Result<(Option<Substitution>, &str), String> {
+fn parse_substitution<'a>(
+    text: &'a str,
+    unsupported: &mut Option<String>,
+) -> Result<(Option<Substitution>, &'a str), String> {
     let mut fields = text.splitn(4, '/');
     let (Some("s"), Some(from), Some(to), Some(rest)) =
         (fields.next(), fields.next(), fields.next(), fields.next())
     else {
         return Ok((None, text));
     };
-    let from = compile(from)?;
-    let to = Replacement::parse(to, &from);
     let (repeat, rest) = rest.strip_prefix('g').map_or((false, rest), |rest| (true, rest));
+    let Some(from) = compile(from, unsupported)? else { return Ok((None, rest)) };
+    let to = Replacement::parse(to, &from);
     Ok((Some(Substitution { from, to, repeat }), rest))
 }
 
-fn compile(pattern: &str) -> Result<Regex, String> {
-    Regex::new(pattern).map_err(|error| error.to_string())
+/// Compiles a pattern. A pattern with look-around, a back reference or one of Java's own escapes is
+/// stored in `unsupported` instead.
+fn compile(pattern: &str, unsupported: &mut Option<String>) -> Result<Option<Regex>, String> {
+    let java_syntax = || Regex::new(r"\(\?(?:[=!>]|<[=!])|\\[0-9QGHPRVXZcehkp]");
+    match Regex::new(pattern) {
+        Ok(compiled) => Ok(Some(compiled)),
+        Err(_) if java_syntax().is_ok_and(|syntax| syntax.is_match(pattern)) => {
+            *unsupported = Some(pattern.to_owned());
+            Ok(None)
+        }
+        Err(error) => Err(error.to_string()),
+    }
 }
 
 #[cfg(test)]
@@ -352,5 +384,13 @@ mod tests {
             let _ = short(&rules, Mechanism::Hadoop, &principal);
             let _ = short(&rules, Mechanism::Mit, &principal);
         }
+    }
+
+    #[test]
+    fn a_rule_that_only_java_can_evaluate_excludes_only_its_own_principals() {
+        let rules = "RULE:[2:$1@$0](etl.*@R)s/(?<=etl).*// DEFAULT";
+        let rules = AuthToLocal::new(rules, Mechanism::Hadoop, "R").unwrap();
+        assert_eq!(rules.short_name("nn/host@R").unwrap(), "nn");
+        assert!(rules.short_name("etl1/host@R").is_err());
     }
 }

@@ -7,7 +7,8 @@ use std::{
 
 use super::expiring_cache::ExpiringCache;
 use crate::{
-    conf::{ConfError, Configuration, trimmed_strings},
+    conf::{ConfError, Configuration, advice::fallbacks::Fallbacks, trimmed_strings},
+    keys::SECURITY_AUTHORIZATION,
     process::{LOOKUP_TIMEOUT, run_with_timeout},
 };
 
@@ -85,6 +86,7 @@ impl CachedGroups {
         conf: &Configuration,
         source: Arc<dyn GroupMapping>,
     ) -> Result<CachedGroups, ConfError> {
+        note_unsupported_mapping(conf);
         let seconds = |key, default| {
             let value = conf.long_or(key, default)?;
             Ok::<_, ConfError>(Duration::from_secs(u64::try_from(value).unwrap_or(0)))
@@ -110,6 +112,21 @@ impl GroupMapping for CachedGroups {
             let ttl = if groups.is_empty() { self.negative_ttl } else { self.ttl };
             (groups, ttl)
         })
+    }
+}
+
+/// Warns if the access control lists may name groups that the operating system does not know.
+fn note_unsupported_mapping(conf: &Configuration) {
+    const KEY: &str = "hadoop.security.group.mapping";
+    if let Ok(Some(class)) = conf.trimmed(KEY)
+        && !class.contains("UnixGroupsMapping")
+        && conf.boolean(SECURITY_AUTHORIZATION).unwrap_or(false)
+    {
+        let message = format!(
+            "{KEY} = {class} is not supported; access control lists, including lists of blocked \
+             groups, are checked against the groups of the operating system"
+        );
+        conf.note_ignored(KEY, message);
     }
 }
 

@@ -1,6 +1,7 @@
-use std::{fmt, fs, net::IpAddr};
+use std::{fmt, fs, net::IpAddr, path::Path};
 
 use globset::{GlobBuilder, GlobMatcher};
+use itertools::Itertools;
 
 use super::{SecurityError, error::NameError, hosts::HostNames};
 use crate::conf::{Configuration, Environment};
@@ -117,11 +118,34 @@ impl PrincipalPattern {
 }
 
 /// Returns `default_realm` from the files in `KRB5_CONFIG`, or from `/etc/krb5.conf` if that
-/// variable is not set. Included files and DNS are not consulted.
+/// variable is not set. DNS is not consulted.
 pub fn default_realm(environment: &Environment) -> Option<String> {
     let paths = environment.variable("KRB5_CONFIG").unwrap_or("/etc/krb5.conf");
-    let texts = paths.split(':').filter_map(|path| fs::read_to_string(path).ok());
-    texts.filter_map(|text| realm_in(&text)).next()
+    paths.split(':').find_map(|path| realm_in(&with_includes(Path::new(path), MAX_KRB5_DEPTH)))
+}
+
+/// The maximum nesting of Kerberos configuration files. The limit ends a cycle of includes.
+const MAX_KRB5_DEPTH: usize = 5;
+
+/// Returns the text of a Kerberos configuration file, followed by the files that it includes.
+fn with_includes(path: &Path, depth: usize) -> String {
+    let Some(depth) = depth.checked_sub(1) else { return String::new() };
+    let text = fs::read_to_string(path).unwrap_or_default();
+    let is_included = |name: &str| {
+        let is_plain = name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
+        is_plain || (name.ends_with(".conf") && !name.starts_with('.'))
+    };
+    let included = text.lines().flat_map(|line| match line.trim().split_once(' ') {
+        Some(("include", file)) => vec![file.trim().into()],
+        Some(("includedir", directory)) => {
+            let entries = fs::read_dir(directory.trim()).into_iter().flatten().flatten();
+            let entries = entries.filter(|entry| is_included(&entry.file_name().to_string_lossy()));
+            entries.map(|entry| entry.path()).sorted().collect()
+        }
+        _ => Vec::new(),
+    });
+    let included = included.map(|path| with_includes(&path, depth)).join("\n");
+    format!("{text}\n{included}")
 }
 
 fn realm_in(text: &str) -> Option<String> {
@@ -133,7 +157,8 @@ fn realm_in(text: &str) -> Option<String> {
             && let Some((key, value)) = line.split_once('=')
             && key.trim() == "default_realm"
         {
-            return Some(value.trim().to_owned()).filter(|realm| !realm.is_empty());
+            let realm = value.trim().trim_matches(['"', '\'']);
+            return Some(realm.to_owned()).filter(|realm| !realm.is_empty());
         }
     }
     None
@@ -353,5 +378,18 @@ mod tests {
         }
         assert!(matcher("[").is_none());
         assert!(matcher("\\").is_none());
+    }
+
+    #[test]
+    fn the_default_realm_may_be_quoted_and_in_an_included_file() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = |name| directory.path().join(name).display().to_string();
+        fs::write(path("a.bak"), "[libdefaults]\ndefault_realm = OLD").unwrap();
+        fs::write(path("b.conf"), "[libdefaults]\ndefault_realm = \"NEW\"").unwrap();
+        let environment = Environment::empty().with_variable("KRB5_CONFIG", &path("krb5.conf"));
+        for line in [format!("include {}", path("b.conf")), format!("includedir {}", path(""))] {
+            fs::write(path("krb5.conf"), &line).unwrap();
+            assert_eq!(default_realm(&environment).as_deref(), Some("NEW"), "{line}");
+        }
     }
 }

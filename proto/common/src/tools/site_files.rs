@@ -21,7 +21,14 @@ pub fn check(conf: &Configuration) -> Vec<Finding> {
         let remedy = format!("rename the key to {}, or remove it", misspelling.meant);
         Finding::doubtful(AREA, &misspelling.found, &misspelling, remedy)
     });
-    [directory(conf)].into_iter().chain(warnings).chain(misspellings).collect()
+    let unusable = conf.unusable().into_iter().map(|setting| {
+        let remedy = remedy(conf, &setting.key);
+        match setting.is_severe {
+            true => Finding::bad(AREA, setting.key, setting.message, remedy),
+            false => Finding::doubtful(AREA, setting.key, setting.message, remedy),
+        }
+    });
+    [directory(conf)].into_iter().chain(warnings).chain(unusable).chain(misspellings).collect()
 }
 
 /// The remedy for a key whose value is wrong or missing: where to correct it.

@@ -43,7 +43,7 @@ impl QopMask {
     /// `authentication`, `integrity` and `privacy`. An empty list means `authentication`.
     pub fn parse(protection: &str) -> Result<Self, UnknownProtection> {
         let mut mask = Self { in_order: [None; 3] };
-        for word in protection.split(',').map(str::trim).filter(|word| !word.is_empty()) {
+        for word in protection.split([',', '\n']).map(str::trim).filter(|word| !word.is_empty()) {
             mask.add(match word.to_ascii_lowercase().as_str() {
                 "authentication" => Qop::Auth,
                 "integrity" => Qop::AuthInt,

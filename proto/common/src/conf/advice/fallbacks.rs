@@ -1,0 +1,67 @@
+//! Settings that a daemon cannot honour, but that must not keep the daemon from starting.
+//!
+//! All hosts share the site files, so a refusal to start would affect all daemons at once.
+
+use std::borrow::Cow;
+use std::fmt::Display;
+
+use crate::conf::configuration::{Configuration, UnusableSetting};
+use crate::conf::error::ConfError;
+
+/// Records unusable settings. The daemons log the records at startup, and `journalnode check` and
+/// `zkfc-rs doctor` list them.
+pub trait Fallbacks {
+    /// Records that the daemon works without a setting.
+    fn note_ignored(&self, key: &str, message: impl Display);
+
+    /// Records that a setting disables a function that NameNodes need.
+    fn note_broken(&self, key: &str, message: impl Display);
+
+    /// Runs `read` with the default in place of each invalid value. `read` must not read a key
+    /// whose default grants more access than another value.
+    fn defaulting<T>(
+        &self,
+        read: impl Fn(&Configuration) -> Result<T, ConfError>,
+    ) -> Result<T, ConfError>;
+
+    /// Returns the value of `result`, or records its error together with the consequence.
+    fn tolerate<T>(
+        &self,
+        key: &str,
+        result: Result<T, impl Display>,
+        consequence: &str,
+    ) -> Option<T> {
+        result.map_err(|error| self.note_ignored(key, format!("{error}; {consequence}"))).ok()
+    }
+}
+
+impl Fallbacks for Configuration {
+    fn note_ignored(&self, key: &str, message: impl Display) {
+        let key = key.to_owned();
+        self.note_unusable(UnusableSetting { key, message: message.to_string(), is_severe: false });
+    }
+
+    fn note_broken(&self, key: &str, message: impl Display) {
+        let key = key.to_owned();
+        self.note_unusable(UnusableSetting { key, message: message.to_string(), is_severe: true });
+    }
+
+    fn defaulting<T>(
+        &self,
+        read: impl Fn(&Configuration) -> Result<T, ConfError>,
+    ) -> Result<T, ConfError> {
+        let mut conf = Cow::Borrowed(self);
+        loop {
+            let error = match read(&conf) {
+                Ok(value) => return Ok(value),
+                Err(error) => error,
+            };
+            let Some(key) = error.key().filter(|key| !conf.is_default(key)) else {
+                return Err(error);
+            };
+            let problem = conf.explain(&error, Some(key));
+            self.note_ignored(key, format!("{problem}; the value is ignored"));
+            conf.to_mut().reset(key);
+        }
+    }
+}
