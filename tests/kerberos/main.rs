@@ -108,7 +108,7 @@ fn a_web_server_takes_tickets_for_each_of_its_names() {
     assert!(error.to_string().contains("klist -k"), "{error}");
 }
 
-/// Earlier releases also start in this case. Hadoop's JournalNode does not.
+/// The JournalNode of Hadoop 2 also starts in this case.
 #[test]
 fn a_journalnode_starts_without_a_key_for_its_pages() {
     let here = "a_journalnode_starts_without_a_key_for_its_pages";
@@ -124,8 +124,7 @@ fn a_journalnode_starts_without_a_key_for_its_pages() {
         journalnode::settings::access(&conf, None)
     };
     assert!(access("jn.keytab").unwrap().filter.is_some());
-    let missing = access("no.keytab").unwrap_err().to_string();
-    assert!(missing.contains("no.keytab"), "{missing}");
+    assert!(access("no.keytab").unwrap().filter.is_some());
 }
 
 #[test]

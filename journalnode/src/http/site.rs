@@ -4,6 +4,7 @@ use std::time::{Duration, SystemTime};
 
 use axum::http::{HeaderName, HeaderValue};
 use hadoop_common::conf::{ConfError, Configuration};
+use hadoop_common::internal::Fallbacks;
 use hadoop_common::security::GroupMapping;
 use hadoop_ipc::kerberos::Login;
 use hadoop_ipc::server::RpcMetrics;
@@ -133,7 +134,7 @@ impl HttpOptions {
 }
 
 fn positive(conf: &Configuration, key: &str, default: i32) -> Result<usize, ConfError> {
-    let value = conf.int_or(key, default)?;
+    let value = conf.defaulting(|conf| conf.int_or(key, default))?;
     Ok(if value > 0 { value as usize } else { default as usize })
 }
 

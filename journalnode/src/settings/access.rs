@@ -5,11 +5,12 @@ use hadoop_common::conf::nameservices::{
     effective_key, internal_nameservices, namenode_rpc_addresses, shared_journal,
 };
 use hadoop_common::conf::{ConfError, Configuration};
+use hadoop_common::internal::Fallbacks;
 use hadoop_common::security::{
     AuthToLocal, HostNames, PrincipalPattern, SecurityError, SystemHostNames, default_realm,
 };
 use hadoop_ipc::kerberos::Login;
-use tracing::{error, warn};
+use tracing::warn;
 
 use super::{SettingsError, keys};
 use crate::http::{
@@ -20,48 +21,106 @@ use crate::http::{
 /// the NameNode's user.
 const SEGMENTS: &str = "/getJournal";
 
+const ANONYMOUS: &str = "hadoop.http.authentication.simple.anonymous.allowed";
+const FILTERS: &str = "hadoop.http.filter.initializers";
 const SECRET_FILE: &str = "hadoop.http.authentication.signature.secret.file";
 
 /// Returns the access rules of the web server. `login` is this node's Kerberos login on a secure
 /// cluster.
 pub fn access(conf: &Configuration, login: Option<&Login>) -> Result<Access, SettingsError> {
-    let options = FilterOptions::from_conf(conf)?.ok_or_else(|| SettingsError::Value {
-        key: keys::HTTP_AUTHENTICATION,
-        value: conf.raw(keys::HTTP_AUTHENTICATION).unwrap_or_default().to_owned(),
-        reason: "must be simple or kerberos; custom Java authentication classes are not supported",
-    })?;
+    note_custom_filters(conf);
+    let Some(options) = FilterOptions::from_conf(conf)? else {
+        return closed_pages(conf, login, "only simple and kerberos are supported");
+    };
     if login.is_none() && options.is_open() {
         return Ok(Access::default());
     }
     let names = SystemHostNames::new();
     let users = local_users(conf)?;
     let (keys, guarded) = match (options.kind(), login) {
-        (Kind::Kerberos, _) => (Some(filter_keys(conf, &users)?), &[][..]),
+        (Kind::Kerberos, _) => match web_keys(conf, keys::HTTP_KEYTAB, &users) {
+            Ok(keys) => (Some(keys), &[][..]),
+            Err(error) => return closed_pages(conf, login, &error.to_string()),
+        },
         (Kind::Simple { .. }, Some(login)) => {
             (segment_keys(conf, login, &users, &names)?, &[SEGMENTS][..])
         }
-        (Kind::Simple { .. }, None) => (None, &[][..]),
+        (Kind::Simple { .. }, None) => {
+            let message = format!(
+                "{ANONYMOUS} is not true, so NameNodes cannot download edits from this node, as \
+                 with the JournalNode of Hadoop 3.4; to allow downloads, start this daemon with -D \
+                 {ANONYMOUS}=true"
+            );
+            conf.note_broken(ANONYMOUS, message);
+            (None, &[][..])
+        }
     };
     let guarded = if keys.is_some() { guarded } else { &[] };
     let mut filter = Filter::new(options, keys).guarding(guarded);
-    if !filter.has_secret() {
-        return Err(SettingsError::Value {
-            key: SECRET_FILE,
-            value: conf.raw(SECRET_FILE).unwrap_or_default().to_owned(),
-            reason: "cannot sign authentication cookies, because this file provides no secret and \
-                     the system provides no random numbers; write a secret to the file, or allow \
-                     the getrandom system call",
-        });
-    }
     if let Some(login) = login.filter(|_| !guarded.is_empty()) {
         filter =
             filter.knowing(Arc::new(KnownCallers::new(Arc::new(login.clone()), users.clone())));
     }
-    let requestors = match login {
-        Some(login) => Some(requestors(conf, &users.short_name(login.principal())?, &names)?),
-        None => None,
+    with_requestors(conf, login, filter)
+}
+
+/// Returns the access rules for an authentication type that this daemon cannot provide. Edits are
+/// written over RPC, so the node still starts. On a secure cluster, NameNodes and peers can still
+/// download segments with Kerberos, which is the only method that their HTTP clients support.
+fn closed_pages(
+    conf: &Configuration,
+    login: Option<&Login>,
+    reason: &str,
+) -> Result<Access, SettingsError> {
+    let users = local_users(conf)?;
+    let mut keytabs = [keys::HTTP_KEYTAB, keys::WEB_KEYTAB, keys::KEYTAB].into_iter();
+    let spnego = login.and_then(|_| keytabs.find_map(|key| web_keys(conf, key, &users).ok()));
+    let key = keys::HTTP_AUTHENTICATION;
+    let value = conf.required(key)?;
+    let problem = format!("cannot provide {key} = {value}: {reason}. The web pages are closed");
+    let guarded = if spnego.is_some() {
+        conf.note_ignored(key, problem);
+        &[SEGMENTS][..]
+    } else {
+        let message = format!(
+            "{problem}, and NameNodes cannot download edits from this node, so a failover may \
+             fail. Use Kerberos with a key for HTTP/_HOST, or open the web server with -D \
+             {key}=simple"
+        );
+        conf.note_broken(key, message);
+        &[]
     };
-    Ok(Access { filter: Some(filter), requestors })
+    let filter = Filter::new(FilterOptions::closed(conf)?, spnego).guarding(guarded);
+    with_requestors(conf, login, filter)
+}
+
+fn with_requestors(
+    conf: &Configuration,
+    login: Option<&Login>,
+    filter: Filter,
+) -> Result<Access, SettingsError> {
+    if !filter.has_secret() {
+        let message = format!(
+            "cannot sign authentication cookies, because {SECRET_FILE} provides no secret and the \
+             system provides no random numbers; write a secret to the file, or allow the \
+             getrandom system call"
+        );
+        conf.note_broken(SECRET_FILE, message);
+    }
+    let Some(login) = login else { return Ok(Access { filter: Some(filter), requestors: None }) };
+    let own_user = local_users(conf)?.short_name(login.principal())?;
+    let requestors = requestors(conf, &own_user, &SystemHostNames::new())?;
+    Ok(Access { filter: Some(filter), requestors: Some(requestors) })
+}
+
+/// Warns about servlet filters that are not part of Hadoop, because they may restrict access.
+fn note_custom_filters(conf: &Configuration) {
+    let classes = conf.strings(FILTERS).unwrap_or_default();
+    for class in classes.iter().filter(|class| !class.starts_with("org.apache.hadoop.")) {
+        let message =
+            format!("{FILTERS}: the Java class {class} is not run, so it protects no web page");
+        conf.note_ignored(FILTERS, message);
+    }
 }
 
 /// Returns the rules that map principals to local users.
@@ -72,28 +131,11 @@ pub(super) fn local_users(conf: &Configuration) -> Result<AuthToLocal, SettingsE
 
 type Keys = Arc<dyn Negotiator>;
 
-/// Returns the Kerberos keys that protect all pages if `hadoop.http.authentication.type` is
-/// `kerberos`.
-///
-/// Clients request a ticket for `HTTP/host` regardless of the configured principal, and Hadoop's
-/// JournalNode looks for that key in the keytab. Hadoop's JournalNode does not start without the
-/// key. `journalnode` starts anyway if the keytab has a key for the configured service, because
-/// edits matter more than web pages.
-fn filter_keys(conf: &Configuration, users: &AuthToLocal) -> Result<Keys, SettingsError> {
-    let principal = conf.required(keys::HTTP_PRINCIPAL)?;
-    let keytab = PathBuf::from(conf.required(keys::HTTP_KEYTAB)?);
-    let spnego = Spnego::with_all_keys(&keytab, users.clone()).or_else(|error| {
-        let service = principal.split(['/', '@']).next().unwrap_or_default();
-        let others = Spnego::of_service(service, &keytab, users.clone());
-        let others = others.map_err(|_| SecurityError::from(error.clone()))?;
-        error!(
-            "the web server will reject all clients, so NameNodes cannot read edits from this \
-             node: {error}. Add a key for HTTP/_HOST to {}",
-            keytab.display()
-        );
-        Ok::<_, SettingsError>(others)
-    })?;
-    Ok(Arc::new(spnego))
+/// Returns the `HTTP/` keys in the keytab that `key` names. Clients request a ticket for
+/// `HTTP/host` regardless of the configured principal.
+fn web_keys(conf: &Configuration, key: &str, users: &AuthToLocal) -> Result<Keys, SecurityError> {
+    let keytab = PathBuf::from(conf.required(key)?);
+    Ok(Arc::new(Spnego::with_all_keys(&keytab, users.clone())?))
 }
 
 /// Returns the keys that protect segment downloads. Unless all pages require Kerberos, Hadoop's
@@ -165,7 +207,7 @@ pub(super) fn requestors(
     names: &dyn HostNames,
 ) -> Result<Requestors, ConfError> {
     let mut requestors = Requestors { own_user: own_user.to_owned(), ..Requestors::default() };
-    for namenode in namenode_rpc_addresses(conf)? {
+    for namenode in conf.defaulting(namenode_rpc_addresses)? {
         let key = match &namenode.nameservice {
             Some(service) => {
                 let id = namenode.namenode.as_deref();
@@ -178,7 +220,9 @@ pub(super) fn requestors(
             |text: String| PrincipalPattern::new(&text).on_host(&namenode.address.host, names);
         requestors.principals.extend(principal.map(on_host));
     }
-    let secondary = conf.optional_address(keys::SECONDARY_HTTP_ADDRESS, 0)?;
+    let secondary = conf.optional_address(keys::SECONDARY_HTTP_ADDRESS, 0);
+    let consequence = "a SecondaryNameNode cannot download edits";
+    let secondary = conf.tolerate(keys::SECONDARY_HTTP_ADDRESS, secondary, consequence).flatten();
     if let (Some(principal), Some(address)) = (conf.trimmed(keys::SECONDARY_PRINCIPAL)?, secondary)
     {
         let principal = PrincipalPattern::new(&principal).on_host(&address.host, names);

@@ -8,6 +8,7 @@ use std::time::Duration;
 use std::{fs, process};
 
 use hadoop_common::conf::{ConfError, Configuration, Environment, TimeUnit};
+use hadoop_common::internal::Fallbacks;
 
 use super::{Settings, SettingsError};
 use crate::restart::RestartOptions;
@@ -40,7 +41,7 @@ pub(crate) struct DaemonSettings {
 impl DaemonSettings {
     /// Reads and checks the configuration.
     pub(crate) fn from_conf(conf: &Configuration) -> Result<Self, SettingsError> {
-        Ok(Self { base: Settings::read_fields(conf)?, restart: restart_options(conf)? })
+        Ok(Self { base: Settings::read_fields(conf)?, restart: conf.defaulting(restart_options)? })
     }
 }
 

@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use hadoop_common::conf::nameservices::check_journal_addresses;
 use hadoop_common::conf::{ConfError, Configuration, TimeUnit};
+use hadoop_common::internal::Fallbacks;
 
-use super::{SettingsError, bandwidth, keys};
+use super::{SettingsError, bandwidth, keys, socket_timeout};
 use crate::index::IndexOptions;
 use crate::scrub::ScrubOptions;
 use crate::sync::SyncOptions;
@@ -17,38 +18,16 @@ const DEFAULT_BYTES: usize = 64 << 20;
 
 /// Returns the size of each journal's edits cache in bytes, or `None` if in-progress tailing is
 /// disabled.
-pub(super) fn cache_bytes(conf: &Configuration) -> Result<Option<usize>, SettingsError> {
+pub(super) fn cache_bytes(conf: &Configuration) -> Result<Option<usize>, ConfError> {
     if !conf.boolean(keys::TAIL_IN_PROGRESS)? {
         return Ok(None);
     }
     if conf.trimmed(keys::CACHE_SIZE)?.is_some() {
         let bytes = conf.long_bytes(keys::CACHE_SIZE)?;
-        let size = usize::try_from(bytes).map_err(|_| SettingsError::Value {
-            key: keys::CACHE_SIZE,
-            value: bytes.to_string(),
-            reason: "must not be negative",
-        })?;
-        return Ok(Some(size));
+        let negative = |_| conf.bad_value(keys::CACHE_SIZE, &bytes.to_string(), "0 or more");
+        return usize::try_from(bytes).map(Some).map_err(negative);
     }
-    check_fraction(conf)?;
     Ok(Some(DEFAULT_BYTES))
-}
-
-/// Rejects the fractions that Hadoop's JournalNode rejects, although the key has no effect without
-/// a JVM heap.
-fn check_fraction(conf: &Configuration) -> Result<(), SettingsError> {
-    if conf.trimmed(keys::CACHE_FRACTION)?.is_none() {
-        return Ok(());
-    }
-    let fraction = conf.float(keys::CACHE_FRACTION)?;
-    if fraction > 0.0 && fraction < 1.0 {
-        return Ok(());
-    }
-    Err(SettingsError::Value {
-        key: keys::CACHE_FRACTION,
-        value: fraction.to_string(),
-        reason: "must be greater than 0 and less than 1",
-    })
 }
 
 /// The default edit log roll period from `DFSConfigKeys`, used if no configuration file sets one.
@@ -91,13 +70,14 @@ pub(super) fn sync_options(
     let elections = millis(keys::NEW_EPOCH_TIMEOUT, DEFAULT_WRITER_TIMEOUT)?;
     let recoveries = millis(keys::ACCEPT_RECOVERY_TIMEOUT, DEFAULT_WRITER_TIMEOUT)?;
     let enabled = conf.boolean_or(keys::ENABLE_SYNC, true)?;
-    if enabled {
-        check_journal_addresses(conf)?;
+    if let Err(error) = check_journal_addresses(conf) {
+        let message = format!("{error}; this node cannot contact the other nodes of that journal");
+        conf.note_ignored(error.key().unwrap_or_default(), message);
     }
     Ok(SyncOptions {
         enabled,
         interval: millis(keys::SYNC_INTERVAL, DEFAULT_SYNC_INTERVAL)?.max(SHORTEST_INTERVAL),
-        transfer_timeout: millis(keys::EDITS_TRANSFER_TIMEOUT, TRANSFER_TIMEOUT)?,
+        transfer_timeout: socket_timeout(conf, keys::EDITS_TRANSFER_TIMEOUT, TRANSFER_TIMEOUT)?,
         bandwidth,
         reserve_bytes,
         rejoin: conf.boolean_or(keys::SYNC_FORMAT, true)?,
@@ -207,10 +187,12 @@ mod tests {
     }
 
     #[test]
-    fn jn_140_invalid_journalnode_address_fails_startup() {
+    fn jn_140_invalid_journalnode_address_is_reported() {
         let dir = ("dfs.namenode.shared.edits.dir", "qjournal://node1:8485;node2:848S/ns");
-        let error = sync_options(&conf_of(&[dir]), 7).unwrap_err();
-        assert!(error.to_string().contains("node2:848S") && error.key() == Some(dir.0), "{error}");
+        let conf = conf_of(&[dir]);
+        sync_options(&conf, 7).unwrap();
+        let finding = hadoop_common::tools::site_files::check(&conf).pop().unwrap();
+        assert!(finding.found.contains("node2:848S") && finding.subject == dir.0, "{finding:?}");
         let off = ("dfs.journalnode.enable.sync", "false");
         assert!(!sync(&[dir, off]).enabled);
     }
@@ -311,5 +293,11 @@ mod tests {
         }
         let relative = options(&[(keys::INDEX_DIR, "index")]).unwrap_err().to_string();
         assert!(relative.contains("absolute"), "{relative}");
+    }
+
+    #[test]
+    fn a_transfer_timeout_of_0_means_no_timeout() {
+        let timeout = sync(&[(keys::EDITS_TRANSFER_TIMEOUT, "0")]).transfer_timeout;
+        assert!(timeout > Duration::from_secs(86_400), "{timeout:?}");
     }
 }

@@ -24,7 +24,6 @@ pub(super) const SSL_SERVER_RESOURCE: &str = "dfs.https.server.keystore.resource
 pub(super) const CLIENT_NEEDS_CERTIFICATE: &str = "dfs.client.https.need-auth";
 pub(super) const HANDLER_COUNT: &str = "dfs.journalnode.handler.count";
 pub(super) const CACHE_SIZE: &str = "dfs.journalnode.edit-cache-size.bytes";
-pub(super) const CACHE_FRACTION: &str = "dfs.journalnode.edit-cache-size.fraction";
 /// The interval at which a standby polls for edits. This is a NameNode key in the same site file.
 pub(super) const TAIL_PERIOD: &str = shared::HA_TAIL_EDITS_PERIOD;
 pub(super) const TAIL_IN_PROGRESS: &str = shared::HA_TAIL_EDITS_IN_PROGRESS;
@@ -39,7 +38,6 @@ pub(super) const AUTH_TO_LOCAL: &str = shared::SECURITY_AUTH_TO_LOCAL;
 
 /// How the web server authenticates callers.
 pub(super) const HTTP_AUTHENTICATION: &str = shared::HTTP_AUTHENTICATION_TYPE;
-pub(super) const HTTP_PRINCIPAL: &str = "hadoop.http.authentication.kerberos.principal";
 pub(super) const HTTP_KEYTAB: &str = "hadoop.http.authentication.kerberos.keytab";
 pub(super) const SPNEGO_PRINCIPAL: &str = "dfs.journalnode.kerberos.internal.spnego.principal";
 pub(super) const WEB_PRINCIPAL: &str = "dfs.web.authentication.kerberos.principal";

@@ -6,6 +6,7 @@ pub(crate) mod daemon_settings;
 mod journals;
 mod keys;
 mod login;
+mod permission;
 mod servers;
 mod ssl;
 
@@ -17,6 +18,7 @@ use std::time::Duration;
 
 use hadoop_common::conf::nameservices::{internal_nameservices, suffixed_key};
 use hadoop_common::conf::{ConfError, Configuration, TimeUnit};
+use hadoop_common::internal::Fallbacks;
 use hadoop_common::security::{NameError, SecurityError, SystemHostNames};
 use hadoop_ipc::kerberos::KerberosOptions;
 use hadoop_ipc::server::ServerOptions;
@@ -49,6 +51,12 @@ pub use ssl::server_store;
 
 /// The NameNode's default interval at which standbys poll for edits.
 const TAIL_PERIOD: Duration = Duration::from_secs(60);
+
+/// Hadoop's default timeout for downloading a segment during a recovery.
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The substitute for an unlimited timeout. It is about 24 days.
+const NO_TIMEOUT: Duration = Duration::from_millis(i32::MAX as u64);
 
 /// The settings of the daemon's servers, journals and background tasks.
 #[derive(Clone)]
@@ -96,7 +104,9 @@ impl Settings {
         let kerberos = kerberos_options(conf, &SystemHostNames::new())?;
         let edits_dirs_by_nameservice = suffixed_edits_dirs(conf)?;
         let edits_dir = PathBuf::from(conf.required(keys::EDITS_DIR)?);
-        let index = index_options(conf, &edits_dir, &edits_dirs_by_nameservice)?;
+        let index = index_options(conf, &edits_dir, &edits_dirs_by_nameservice);
+        let index = conf.tolerate(keys::INDEX_DIR, index, "the index is disabled");
+        let reserve_bytes = conf.defaulting(reserve_bytes)?;
         Ok(Self {
             edits_dir,
             edits_dirs_at_start: edits_dirs_at_start(conf)?,
@@ -106,19 +116,22 @@ impl Settings {
             credentials: credentials(conf),
             rpc: rpc_options(conf)?,
             journals: JournalOptions {
-                storage: storage_options(conf)?,
-                reserve_bytes: reserve_bytes(conf)?,
-                cache_bytes: cache_bytes(conf)?,
+                storage: conf.defaulting(storage_options)?,
+                reserve_bytes,
+                cache_bytes: conf.defaulting(cache_bytes)?,
                 tail_period: tail_period(conf),
                 blocking: Blocking::InPlace,
-                idle_after: idle_after(conf)?,
+                idle_after: conf.defaulting(idle_after)?,
             },
-            transfer_timeout: conf.duration(keys::TRANSFER_TIMEOUT, TimeUnit::Milliseconds)?,
+            transfer_timeout: conf.defaulting(|conf| {
+                socket_timeout(conf, keys::TRANSFER_TIMEOUT, TRANSFER_TIMEOUT)
+            })?,
             transfer_bandwidth: bandwidth(conf, keys::TRANSFER_BANDWIDTH, 50 << 20)?,
-            sync: sync_options(conf, reserve_bytes(conf)?)?,
-            scrub: scrub_options(conf)?,
-            index,
-            inspect: inspect_options(conf, kerberos.is_some())?,
+            sync: conf.defaulting(|conf| sync_options(conf, reserve_bytes))?,
+            scrub: conf.defaulting(scrub_options)?,
+            index: index.unwrap_or(IndexOptions { directory: None, bandwidth: None }),
+            inspect: inspect_options(conf, kerberos.is_some())
+                .unwrap_or_else(|error| without_inspection(conf, &error)),
             kerberos,
         })
     }
@@ -127,6 +140,12 @@ impl Settings {
     pub fn directories(&self) -> EditsDirectories {
         EditsDirectories::new(self.edits_dir.clone(), self.edits_dirs_by_nameservice.clone())
     }
+}
+
+fn without_inspection(conf: &Configuration, error: &SettingsError) -> InspectOptions {
+    let key = error.key().unwrap_or(keys::INSPECT_ADDRESS);
+    conf.note_ignored(key, format!("{error}; the inspection service is disabled"));
+    InspectOptions::Off { reason: format!("{key} is not valid"), asked_for: true }
 }
 
 fn suffixed_edits_dirs(conf: &Configuration) -> Result<BTreeMap<String, PathBuf>, ConfError> {
@@ -158,25 +177,28 @@ fn edits_dirs_at_start(conf: &Configuration) -> Result<Vec<Option<String>>, Conf
     })
 }
 
-fn storage_options(conf: &Configuration) -> Result<StorageOptions, SettingsError> {
+fn storage_options(conf: &Configuration) -> Result<StorageOptions, ConfError> {
     let permission = conf.trimmed(keys::EDITS_DIR_PERM)?.unwrap_or_else(|| "700".to_owned());
-    let mode = u32::from_str_radix(&permission, 8).ok().filter(|mode| *mode <= 0o7777);
-    let mode = mode.ok_or(SettingsError::Value {
-        key: keys::EDITS_DIR_PERM,
-        value: permission,
-        reason: "must be an octal mode such as 700",
+    let mode = permission::parse_mode(&permission).ok_or_else(|| {
+        conf.bad_value(keys::EDITS_DIR_PERM, &permission, "a mode such as 700 or u=rwx")
     })?;
     let sync_on_write = conf.boolean_or(keys::NO_CHANNEL_FLUSH, false)?;
     Ok(StorageOptions { permission: mode, sync_on_write, ..StorageOptions::default() })
 }
 
-fn reserve_bytes(conf: &Configuration) -> Result<u64, SettingsError> {
+fn reserve_bytes(conf: &Configuration) -> Result<u64, ConfError> {
     let bytes = conf.long_bytes_or(keys::RESERVE, keys::DEFAULT_RESERVE_BYTES)?;
-    u64::try_from(bytes).map_err(|_| SettingsError::Value {
-        key: keys::RESERVE,
-        value: bytes.to_string(),
-        reason: "must not be negative; use 0 to disable the reserve",
-    })
+    u64::try_from(bytes).map_err(|_| conf.bad_value(keys::RESERVE, &bytes.to_string(), "0 or more"))
+}
+
+/// Reads a timeout in milliseconds. As for a Java socket, 0 means no timeout.
+fn socket_timeout(
+    conf: &Configuration,
+    key: &str,
+    default: Duration,
+) -> Result<Duration, ConfError> {
+    let timeout = conf.duration_or(key, TimeUnit::Milliseconds, default)?;
+    Ok(if timeout.is_zero() { NO_TIMEOUT } else { timeout })
 }
 
 /// Returns the interval at which standbys poll for edits. An invalid value prevents the NameNode
@@ -187,7 +209,7 @@ fn tail_period(conf: &Configuration) -> Duration {
 
 /// Returns a bandwidth limit in bytes per second. A value of 0 or less means no limit.
 fn bandwidth(conf: &Configuration, key: &str, default: i64) -> Result<Option<u64>, ConfError> {
-    let bytes_per_second = conf.long_bytes_or(key, default)?;
+    let bytes_per_second = conf.defaulting(|conf| conf.long_bytes_or(key, default))?;
     Ok(u64::try_from(bytes_per_second).ok().filter(|rate| *rate > 0))
 }
 

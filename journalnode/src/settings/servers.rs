@@ -2,6 +2,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use hadoop_common::conf::{ConfError, Configuration, HostPort, TimeUnit};
+use hadoop_common::internal::Fallbacks;
 use hadoop_common::internal::keys::{
     IPC_CLIENT_CONNECTION_MAXIDLETIME, IPC_SERVER_LISTEN_QUEUE_SIZE, IPC_SERVER_MAX_CONNECTIONS,
 };
@@ -91,17 +92,23 @@ pub(super) fn rpc_options(conf: &Configuration) -> Result<ServerOptions, ConfErr
     let queue = conf.int_or("ipc.server.handler.queue.size", 100)?.max(1);
     let max_data_length =
         conf.int_or("ipc.maximum.data.length", defaults.max_data_length_bytes as i32)?;
+    let purge_interval = conf.defaulting(|conf| {
+        conf.duration_or("ipc.server.purge.interval", TimeUnit::Minutes, Duration::ZERO)
+    })?;
     Ok(ServerOptions {
         max_data_length_bytes: max_data_length.max(0) as usize,
         max_queued_calls: handlers.saturating_mul(queue) as usize,
         max_connections: conf.int_or(IPC_SERVER_MAX_CONNECTIONS, 0)?.max(0) as usize,
-        listen_backlog: conf.int_or(IPC_SERVER_LISTEN_QUEUE_SIZE, 256)?.max(1) as u32,
-        purge_interval: conf.duration_or(
-            "ipc.server.purge.interval",
-            TimeUnit::Minutes,
-            defaults.purge_interval,
-        )?,
-        idle: idle_rules(conf)?,
+        listen_backlog: match conf.int_or(IPC_SERVER_LISTEN_QUEUE_SIZE, 256)? {
+            backlog @ 1.. => backlog as u32,
+            _ => defaults.listen_backlog,
+        },
+        purge_interval: if purge_interval.is_zero() {
+            defaults.purge_interval
+        } else {
+            purge_interval
+        },
+        idle: conf.defaulting(idle_rules)?,
         reuse_addr: conf.boolean_or("ipc.server.reuseaddr", true)?,
         max_response_size_bytes: conf
             .int_or("ipc.server.max.response.size", defaults.max_response_size_bytes as i32)?
@@ -144,7 +151,7 @@ pub(super) fn inspect_options(
 ) -> Result<InspectOptions, SettingsError> {
     let text = conf.trimmed(keys::INSPECT_ADDRESS)?;
     let asked_for = text.is_some();
-    if text.as_deref() == Some(OFF) {
+    if text.is_some_and(|text| text.eq_ignore_ascii_case(OFF)) {
         let reason = format!("{} = {OFF}", keys::INSPECT_ADDRESS);
         return Ok(InspectOptions::Off { reason, asked_for: false });
     }
@@ -159,7 +166,7 @@ pub(super) fn inspect_options(
 /// Returns the configured address of the inspection service, or the default address if the service
 /// is disabled.
 pub fn inspect_host_port(conf: &Configuration) -> Result<HostPort, SettingsError> {
-    let text = conf.trimmed(keys::INSPECT_ADDRESS)?.filter(|text| text != OFF);
+    let text = conf.trimmed(keys::INSPECT_ADDRESS)?.filter(|text| !text.eq_ignore_ascii_case(OFF));
     let Some(text) = text else {
         return Ok(HostPort { host: DEFAULT_HOST.to_owned(), port: DEFAULT_PORT });
     };

@@ -1,16 +1,61 @@
-use hadoop_common::conf::{Configuration, trimmed_strings};
+use hadoop_common::conf::{ConfError, Configuration, ProviderProblem, trimmed_strings};
+use hadoop_common::internal::{Fallbacks, is_https_only};
 use hadoop_common::tls::{SslResource, pem_authorities, pem_identity, reload_interval};
 
 use super::{SettingsError, keys};
-use crate::tls::{CipherRules, IdentitySource, ServerTlsOptions, TrustSource};
+use crate::tls::{CipherRules, IdentitySource, ServerTls, ServerTlsOptions, TlsError, TrustSource};
 
 const SERVER_PREFIX: &str = "ssl.server";
 
-/// Returns the TLS options of the HTTPS port. They come from the PEM settings of `journalnode` if
-/// present, and otherwise from `ssl-server.xml`.
+/// Returns the TLS options of the HTTPS port. If only Java could serve HTTPS with the configured
+/// keystore and cipher suites, the port rejects all clients.
 pub(super) fn server_tls(conf: &Configuration) -> Result<ServerTlsOptions, SettingsError> {
+    let options = configured_tls(conf);
+    let Some(reason) = unsupported_part(conf, &options) else { return options };
+    let message = format!("the HTTPS port rejects all clients: {reason}");
+    if is_https_only(conf)? {
+        let message = format!("NameNodes cannot download edits from this node, because {message}");
+        conf.note_broken(keys::HTTP_POLICY, message);
+    } else {
+        conf.note_ignored(keys::HTTP_POLICY, message);
+    }
+    Ok(ServerTlsOptions::closed())
+}
+
+/// Returns a problem that Hadoop's JournalNode may not have. A missing file or a wrong password
+/// also prevents Hadoop's JournalNode from starting.
+fn unsupported_part(
+    conf: &Configuration,
+    options: &Result<ServerTlsOptions, SettingsError>,
+) -> Option<String> {
+    match options {
+        Err(SettingsError::Conf(error @ ConfError::Provider { problem, .. })) => {
+            matches!(**problem, ProviderProblem::Elsewhere).then(|| error.to_string())
+        }
+        Ok(options @ ServerTlsOptions { identity: IdentitySource::KeyStore { .. }, .. }) => {
+            match ServerTls::open(options.clone()).err()? {
+                TlsError::KeyStore(_) if !has_foreign_store(conf) => None,
+                error => Some(error.to_string()),
+            }
+        }
+        _ => None,
+    }
+}
+
+/// Whether a store has a type that needs a Java security provider, such as BCFKS or PKCS11.
+fn has_foreign_store(conf: &Configuration) -> bool {
+    let resource = SslResource::read(conf, keys::SSL_SERVER_RESOURCE, SERVER_PREFIX);
+    let Ok(Some(resource)) = resource else { return false };
+    let types = ["keystore.type", "truststore.type"].map(|key| resource.value(key).ok().flatten());
+    let is_known =
+        |name: String| matches!(&*name.to_lowercase(), "jks" | "jceks" | "pkcs12" | "pem");
+    !types.into_iter().flatten().all(is_known)
+}
+
+/// Reads the PEM settings of `journalnode` if they are present, and otherwise `ssl-server.xml`.
+fn configured_tls(conf: &Configuration) -> Result<ServerTlsOptions, SettingsError> {
     let resource = SslResource::read(conf, keys::SSL_SERVER_RESOURCE, SERVER_PREFIX)?;
-    let own = pem_identity(conf)?;
+    let own = if resource.is_some() { conf.defaulting(pem_identity) } else { pem_identity(conf) }?;
     let identity = match (own, &resource) {
         (Some(identity), _) => identity,
         (None, Some(resource)) => key_store(resource)?,
@@ -52,7 +97,12 @@ fn callers(
     if let Some(authorities) = pem_authorities(conf)? {
         return Ok(authorities);
     }
-    let store = resource.map(|resource| resource.store("truststore")).transpose()?.flatten();
+    let read = |kind| resource.map_or(Ok(None), |resource| resource.store(kind));
+    let store = match read("truststore")? {
+        // Without a truststore, Hadoop's web server trusts the certificates in its keystore.
+        None => read("keystore")?,
+        store => store,
+    };
     let (path, passwords) = store.ok_or(SettingsError::Value {
         key: keys::CLIENT_NEEDS_CERTIFICATE,
         value: "true".to_owned(),

@@ -1,4 +1,5 @@
 use std::io;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -30,6 +31,18 @@ pub struct ServerTlsOptions {
     pub reload_interval: Option<Duration>,
 }
 
+impl ServerTlsOptions {
+    /// Returns the options of a port that has no certificate, and thus fails every handshake.
+    pub(crate) fn closed() -> Self {
+        let identity = IdentitySource::Pem { certificate: PathBuf::new(), key: PathBuf::new() };
+        Self { identity, callers: None, ciphers: CipherRules::default(), reload_interval: None }
+    }
+
+    pub(crate) fn is_closed(&self) -> bool {
+        self.identity.files() == Self::closed().identity.files()
+    }
+}
+
 /// The server side of TLS. It reloads the certificate when the files on disk change.
 #[derive(Debug)]
 pub struct ServerTls(Arc<Renewed<Served>>);
@@ -49,8 +62,11 @@ impl ServerTls {
         let mut files = options.identity.files();
         files.extend(options.callers.as_ref().map(|trust| trust.path.clone()));
         let interval = options.reload_interval;
+        let is_closed = options.is_closed();
         let renewed = Renewed::new(files, interval, move || config(&options));
-        renewed.refresh()?;
+        if !is_closed {
+            renewed.refresh()?;
+        }
         Ok(Self(Arc::new(renewed)))
     }
 

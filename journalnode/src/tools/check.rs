@@ -219,7 +219,7 @@ async fn check_security(checked: &Checked, settings: &DaemonSettings) -> Vec<Fin
     }
     let rules = check_rules(conf, settings, login.as_ref());
     findings.extend(rules.err().map(|error| bad(SECURITY, conf, &error)));
-    if let Some(https) = &settings.web.https {
+    if let Some(https) = settings.web.https.as_ref().filter(|https| !https.tls.is_closed()) {
         findings.push(match ServerTls::open(https.tls.clone()) {
             Ok(_) => match https.tls.identity.weakness().ok().flatten() {
                 Some(weak) => Finding::doubtful(SECURITY, "HTTPS", weak.found, weak.remedy),

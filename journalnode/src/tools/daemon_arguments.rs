@@ -1,7 +1,9 @@
 //! The arguments that start scripts pass to Hadoop's JournalNode, which ignores them. Any other
-//! argument is a mistake, and must not start a server.
+//! argument that an operator types is a mistake, and must not start a server.
 
 use std::ffi::OsString;
+
+const MAIN_CLASS: &str = "org.apache.hadoop.hdfs.qjournal.server.JournalNode";
 
 /// Arguments that select the daemon, Hadoop's main class, and the startup options of HDFS daemons.
 /// The empty string is included because a quoted, unset shell variable expands to it.
@@ -9,7 +11,7 @@ const EXACT: [&str; 11] = [
     "start",
     "run",
     "journalnode",
-    "org.apache.hadoop.hdfs.qjournal.server.JournalNode",
+    MAIN_CLASS,
     "-regular",
     "-rollback",
     "-upgrade",
@@ -53,4 +55,13 @@ pub(super) fn after_ignored(mut arguments: &[OsString]) -> &[OsString] {
             return arguments;
         }
     }
+}
+
+/// Whether a start script or a systemd unit has built the command line. Both mark the process, so
+/// that `pgrep` finds it.
+pub(super) fn is_from_start_script(arguments: &[OsString]) -> bool {
+    let mut arguments = arguments.iter().filter_map(|argument| argument.to_str());
+    arguments.any(|argument| {
+        argument == MAIN_CLASS || argument.trim_start_matches("-D").starts_with("proc_journalnode")
+    })
 }

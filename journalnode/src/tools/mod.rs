@@ -24,7 +24,7 @@ use std::ffi::{OsStr, OsString};
 
 use clap::error::ErrorKind;
 use clap::{Command, CommandFactory, FromArgMatches, Parser, Subcommand};
-use daemon_arguments::after_ignored;
+use daemon_arguments::{after_ignored, is_from_start_script};
 use hadoop_common::command_line::{Documents, generic_options, other_command};
 use hadoop_common::conf::{Configuration, Environment, GenericOptions};
 use hadoop_common::tools::ToolExit;
@@ -115,6 +115,8 @@ const NAMES: [&str; 13] = [
     "man-pages",
 ];
 
+const FLAGS: [&str; 4] = ["-h", "--help", "-V", "--version"];
+
 /// The help and version flags in the single-dash form that `java` uses.
 const JAVA_STYLE_FLAGS: [&str; 2] = ["-help", "-version"];
 
@@ -158,11 +160,16 @@ fn reads_configuration(tool: &Command) -> bool {
 impl Tools {
     /// Whether the arguments, without the program's name, are to be parsed by [`Tools::of`].
     ///
-    /// The daemon starts only if the arguments consist of Hadoop's generic options and the
-    /// arguments that start scripts pass. A mistyped command must not start another JournalNode.
+    /// A mistyped command must not start another JournalNode. A start script, however, may pass any
+    /// argument that does not request a tool, the help or the version.
     pub fn accepts(arguments: &[OsString]) -> bool {
         let (_, own) = GenericOptions::split(arguments.iter().cloned());
-        !after_ignored(&own).is_empty()
+        let unknown = after_ignored(&own);
+        if !is_from_start_script(arguments) {
+            return !unknown.is_empty();
+        }
+        let mut requests = NAMES.iter().chain(&JAVA_STYLE_FLAGS).chain(&FLAGS);
+        requests.any(|request| unknown.iter().any(|word| word == request))
     }
 
     /// Whether the first argument is the name of a tool. Only an exact match counts.
@@ -302,6 +309,7 @@ mod tests {
             "-- status",
             "--confg d",
             "-Xmx1g stop",
+            "-Dproc_journalnode check",
         ] {
             assert!(Tools::accepts(&words(line)), "{line}");
         }
@@ -313,6 +321,8 @@ mod tests {
             "-rollback",
             "start",
             "--daemon start journalnode",
+            "-Dproc_journalnode --config d -d64 -rollingUpgrade started",
+            "-D proc_journalnode=x --illegal-access=permit",
             "-Dproc_journalnode -Xmx1g -server -cp a.jar --add-opens=a/b=c \
              org.apache.hadoop.hdfs.qjournal.server.JournalNode -regular",
         ] {

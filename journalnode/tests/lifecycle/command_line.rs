@@ -25,6 +25,7 @@ fn arguments_of_start_scripts_are_ignored_and_end_the_options() {
         &["-regular", "-D"],
         &["-Xmx1g", "org.apache.hadoop.hdfs.qjournal.server.JournalNode"],
         &["--", "-D", "a"],
+        &["-Dproc_journalnode", "-rollingUpgrade", "started"],
     ] {
         let mut command = config.command();
         command.args(arguments);

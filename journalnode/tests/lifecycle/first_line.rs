@@ -65,7 +65,7 @@ fn assert_first_line(config: &ConfigDir, command: Command, expected: &str) {
 
 #[test]
 fn it_names_the_key_the_file_and_the_remedy() {
-    let rows: [(&[(&str, &str)], &str); 12] = [
+    let rows: [(&[(&str, &str)], &str); 11] = [
         (
             &[("dfs.http.policy", "HTTP")],
             "dfs.http.policy = HTTP: must be HTTP_ONLY, HTTPS_ONLY or HTTP_AND_HTTPS; \
@@ -123,11 +123,6 @@ fn it_names_the_key_the_file_and_the_remedy() {
             &[("dfs.http.policy", "HTTPS_ONLY")],
             "dfs.http.policy requires HTTPS, which needs a certificate, but ssl-server.xml was not \
              found in the directory of hdfs-site.xml; …; dfs.http.policy is set by DIR/hdfs-site.xml",
-        ),
-        (
-            &[("dfs.journalnode.index.dir", "index")],
-            "dfs.journalnode.index.dir = index: must be an absolute path or \"off\"; \
-             dfs.journalnode.index.dir is set by DIR/hdfs-site.xml",
         ),
     ];
     for ((settings, expected), saved) in rows.iter().zip(WAYS.iter().cycle()) {

@@ -122,13 +122,8 @@ fn values_that_make_no_sense() {
         ("dfs.journalnode.handler.count", "many"),
         ("dfs.journalnode.rpc-address", "127.0.0.1:99999"),
         ("dfs.journalnode.http-address", "host:port"),
-        ("dfs.journalnode.edits.dir.perm", "rwx"),
-        ("dfs.journalnode.free-space.reserve.bytes", "-1"),
-        ("dfs.image.transfer.timeout", "soon"),
-        ("dfs.image.transfer.bandwidthPerSec", "fast"),
         ("ipc.maximum.data.length", "12345678901"),
         ("ipc.server.max.connections", "x"),
-        ("ipc.server.purge.interval", "1 week"),
         ("ipc.server.listen.queue.size", "${dfs.no.such.key}"),
     ] {
         let ended = end_of(&[(key, value)]);
@@ -137,15 +132,46 @@ fn values_that_make_no_sense() {
 }
 
 #[test]
-fn values_of_the_edits_cache_are_checked_when_there_is_one() {
-    for (key, value) in [
-        ("dfs.journalnode.edit-cache-size.fraction", "1.5"),
+fn invalid_values_that_the_node_can_do_without_are_logged() {
+    let invalid = [
+        ("dfs.journalnode.edits.dir.perm", "rwx"),
+        ("dfs.journalnode.free-space.reserve.bytes", "-1"),
         ("dfs.journalnode.edit-cache-size.bytes", "-5"),
+        ("dfs.journalnode.index.dir", "relative"),
+        ("dfs.journalnode.inspect-address", "a:b"),
+        ("dfs.journalnode.restart.shutdown-wait", "long"),
+        ("dfs.image.transfer.timeout", "soon"),
+        ("dfs.image.transfer.bandwidthPerSec", "fast"),
+        ("ipc.server.purge.interval", "1 week"),
+    ];
+    let config =
+        ConfigDir::new(&[&invalid[..], &[("dfs.ha.tail-edits.in-progress", "true")]].concat());
+    let log = Node::start(config.command()).log();
+    for (key, value) in invalid {
+        let is_reported = |line: &str| ["WARN", key, value].iter().all(|text| line.contains(text));
+        assert!(log.lines().any(is_reported), "no {key} in:\n{log}");
+    }
+}
+
+#[test]
+fn https_that_only_java_can_serve_closes_only_the_https_port() {
+    let keystore =
+        concat!(env!("CARGO_MANIFEST_DIR"), "/../proto/common/src/keystore/testdata/identity.p12");
+    let location = ("ssl.server.keystore.location", keystore);
+    let password = ("ssl.server.keystore.password", "storepass");
+    let ciphers = ("ssl.server.include.cipher.list", "TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256");
+    for settings in [
+        &[location, password, ciphers][..],
+        &[location, ("hadoop.security.credential.provider.path", "jceks://hdfs/ssl.jceks")],
+        &[(location.0, "NONE"), ("ssl.server.keystore.type", "PKCS11")],
     ] {
-        let ended = end_of(&[("dfs.ha.tail-edits.in-progress", "true"), (key, value)]);
-        assert_refused(&ended, &[key]);
-        let config = ConfigDir::new(&[(key, value)]);
-        Node::start(config.command());
+        let config = ConfigDir::new(&[
+            ("dfs.http.policy", "HTTP_AND_HTTPS"),
+            ("dfs.journalnode.https-address", "127.0.0.1:0"),
+        ]);
+        config.write("ssl-server.xml", &site_file(settings));
+        let log = Node::start(config.command()).log();
+        assert!(log.contains("the HTTPS port rejects all clients"), "{log}");
     }
 }
 

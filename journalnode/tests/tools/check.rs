@@ -75,7 +75,7 @@ fn every_mistake_is_found_at_once() {
     let file = config.path().join("hdfs-site.xml").display().to_string();
     for (part, what, state, remedy) in [
         ("configuration", "dfs.journalnode.handler.count", "bad", file.as_str()),
-        ("configuration", "dfs.journalnode.edits.dir.perm", "bad", &file),
+        ("configuration", "dfs.journalnode.edits.dir.perm", "doubtful", &file),
         ("configuration", "dfs.journalnode.kerberos.principal", "bad", "(from --config)"),
         ("configuration", "dfs.journalnode.keytab.file", "bad", "belongs in hdfs-site.xml"),
         ("configuration", "dfs.journalnode.sync.intervall", "doubtful", "sync.interval,"),
@@ -126,4 +126,13 @@ fn unreadable_input_is_a_finding_and_a_wrong_option_exits_with_2() {
     let found = ran.json()["findings"][0]["found"].to_string();
     assert!(found.contains("core-site.xml:3"), "{found}");
     assert_eq!(check(&config, &["--jsn"]).status, 2);
+}
+
+#[test]
+fn an_authentication_type_that_locks_out_the_namenodes_is_bad() {
+    let key = "hadoop.http.authentication.type";
+    let report = check(&ConfigDir::new(&[(key, "ldap")]), &["--json"]).json();
+    let row = row(&report, "configuration", key);
+    let found = row["found"].as_str().unwrap();
+    assert!(row["state"] == "bad" && found.contains("NameNodes cannot download"), "{row:#}");
 }

@@ -20,6 +20,8 @@ const NEGOTIATE: &str = "Negotiate";
 
 /// The scheme that Hadoop's clients expect for pseudo authentication.
 const PSEUDO: &str = "PseudoAuth";
+const CLOSED: &str = "This JournalNode cannot provide the authentication that \
+    hadoop.http.authentication.type requires; run `journalnode check` for the reason";
 
 /// The equivalent of Hadoop's `AuthenticationFilter`. It admits callers that give a user name or
 /// prove their identity.
@@ -90,7 +92,11 @@ impl Filter {
         &self,
         request: &Parts,
     ) -> Result<Admission, Box<Response<Body>>> {
-        let kind = self.kind(request.uri.path());
+        let path = request.uri.path();
+        if self.options.is_closed && !self.guarded.contains(&path) && !self.is_whitelisted(path) {
+            return Err(Box::new(self.refuse(request, &Denial::forbid(CLOSED))));
+        }
+        let kind = self.kind(path);
         let (token, ignored) = match self.token(&request.headers, kind) {
             Ok(token) => (token, None),
             // The caller may still authenticate without the cookie.
@@ -109,6 +115,10 @@ impl Filter {
     /// Whether the configured authentication type is Kerberos.
     pub(in crate::http) fn is_kerberos(&self) -> bool {
         matches!(self.options.kind, Kind::Kerberos)
+    }
+
+    fn is_whitelisted(&self, path: &str) -> bool {
+        self.options.open_paths.iter().any(|open| open == path)
     }
 
     fn kind(&self, path: &str) -> Kind {
@@ -145,11 +155,7 @@ impl Filter {
     async fn authenticate(&self, request: &Parts, kind: Kind) -> Result<Admission, Denial> {
         let (caller, answer) = match kind {
             Kind::Simple { anonymous } => (claimed(request.uri.query(), anonymous)?, None),
-            Kind::Kerberos
-                if self.options.open_paths.iter().any(|path| path == request.uri.path()) =>
-            {
-                (Caller::Anonymous, None)
-            }
+            Kind::Kerberos if self.is_whitelisted(request.uri.path()) => (Caller::Anonymous, None),
             Kind::Kerberos => match self.known(request).await {
                 Some(caller) => return Ok(Admission { caller, headers: Vec::new() }),
                 None => self.negotiate(&request.headers).await?,

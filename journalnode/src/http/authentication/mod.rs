@@ -59,17 +59,7 @@ impl Spnego {
     /// Accepts tickets for every `HTTP/` principal in the keytab, whichever name a client uses for
     /// this host. Fails if the keytab has no such principal.
     pub fn with_all_keys(keytab: &Path, names: AuthToLocal) -> Result<Self, KerberosError> {
-        Self::of_service(WEB_SERVICE, keytab, names)
-    }
-
-    /// Like [`Self::with_all_keys`], for the principals of any service. Web clients only request
-    /// `HTTP/`.
-    pub(crate) fn of_service(
-        service: &str,
-        keytab: &Path,
-        names: AuthToLocal,
-    ) -> Result<Self, KerberosError> {
-        Ok(Self { acceptor: Acceptor::of_service(service, keytab, Mech::Spnego)?, names })
+        Ok(Self { acceptor: Acceptor::of_service(WEB_SERVICE, keytab, Mech::Spnego)?, names })
     }
 }
 

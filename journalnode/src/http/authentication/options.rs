@@ -12,6 +12,15 @@ const PREFIX: &str = "hadoop.http.authentication";
 /// The default validity of a token: ten hours, as in Hadoop.
 const VALIDITY_SECONDS: i64 = 36_000;
 
+/// The handlers that admit every caller with a valid Kerberos ticket, without their package.
+const KERBEROS_HANDLERS: [&str; 3] =
+    ["kerberos", "kerberosauthenticationhandler", "jwtredirectauthenticationhandler"];
+const HANDLER_PACKAGE: &str = "org.apache.hadoop.security.authentication.server.";
+
+/// The paths that can be whitelisted even if the pages are closed. Hadoop has none of these paths,
+/// and applies the whitelist only to Kerberos.
+const OWN_PATHS: [&str; 3] = ["/live", "/ready", "/metrics"];
+
 /// The authentication type (`hadoop.http.authentication.type`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
@@ -37,12 +46,26 @@ pub struct FilterOptions {
     pub(super) cookie: CookieRules,
     /// `kerberos.endpoint.whitelist`: paths that need no authentication.
     pub(super) open_paths: Vec<String>,
+    /// Whether the configured authentication is unavailable, so that no caller can read the pages.
+    pub(super) is_closed: bool,
 }
 
 impl FilterOptions {
-    /// Reads the keys. Returns `None` for a custom authentication type, which only a JVM can load.
+    /// Reads the keys. Returns `None` for an authentication type that only a JVM can provide.
     pub fn from_conf(conf: &Configuration) -> Result<Option<Self>, ConfError> {
-        let full = |key: &str| format!("{PREFIX}.{key}");
+        configured_kind(conf)?.map(|kind| Self::of_kind(conf, kind)).transpose()
+    }
+
+    /// Returns options that reject every caller, except on the paths that are guarded by Kerberos.
+    pub(crate) fn closed(conf: &Configuration) -> Result<Self, ConfError> {
+        let mut options = Self::of_kind(conf, Kind::Kerberos)?;
+        if configured_kind(conf)? != Some(Kind::Kerberos) {
+            options.open_paths.retain(|path| OWN_PATHS.contains(&path.as_str()));
+        }
+        Ok(Self { is_closed: true, ..options })
+    }
+
+    fn of_kind(conf: &Configuration, kind: Kind) -> Result<Self, ConfError> {
         let text = |key: &str| -> Result<Option<String>, ConfError> {
             Ok(conf.trimmed(&full(key))?.filter(|text| !text.is_empty()))
         };
@@ -50,14 +73,8 @@ impl FilterOptions {
             let seconds = u64::try_from(conf.long_or(&full(key), default)?).ok();
             Ok(seconds.filter(|seconds| *seconds > 0).map(Duration::from_secs))
         };
-        let anonymous = conf.boolean_or(&full("simple.anonymous.allowed"), false)?;
-        let kind = match text("type")?.as_deref() {
-            None | Some("simple") => Kind::Simple { anonymous },
-            Some("kerberos") => Kind::Kerberos,
-            Some(_) => return Ok(None),
-        };
         let open_paths = text("kerberos.endpoint.whitelist")?.unwrap_or_default();
-        Ok(Some(Self {
+        Ok(Self {
             kind,
             validity: seconds("token.validity", VALIDITY_SECONDS)?.unwrap_or_default(),
             max_inactive: seconds("token.max-inactive-interval", -1)?,
@@ -67,7 +84,8 @@ impl FilterOptions {
                 is_persistent: conf.boolean_or(&full("cookie.persistent"), false)?,
             },
             open_paths: hadoop_common::conf::trimmed_strings(&open_paths),
-        }))
+            is_closed: false,
+        })
     }
 
     /// Whether anonymous callers are accepted.
@@ -79,4 +97,30 @@ impl FilterOptions {
     pub fn kind(&self) -> Kind {
         self.kind
     }
+}
+
+fn full(key: &str) -> String {
+    format!("{PREFIX}.{key}")
+}
+
+/// Returns the supported type that admits the same callers as the configured type, or fewer.
+fn configured_kind(conf: &Configuration) -> Result<Option<Kind>, ConfError> {
+    let name = |key: &str| -> Result<String, ConfError> {
+        let name = conf.trimmed(&full(key))?.unwrap_or_default();
+        Ok(name.trim_start_matches(HANDLER_PACKAGE).to_ascii_lowercase())
+    };
+    let mut handler = name("type")?;
+    match handler.as_str() {
+        "" | "simple" | "pseudoauthenticationhandler" => {
+            let anonymous = conf.boolean_or(&full("simple.anonymous.allowed"), false)?;
+            return Ok(Some(Kind::Simple { anonymous }));
+        }
+        "multi-scheme" | "multischemeauthenticationhandler"
+            if name("multi-scheme-auth-handler.schemes")?.contains("negotiate") =>
+        {
+            handler = name("multi-scheme-auth-handler.schemes.negotiate.handler")?;
+        }
+        _ => {}
+    }
+    Ok(KERBEROS_HANDLERS.contains(&handler.as_str()).then_some(Kind::Kerberos))
 }
