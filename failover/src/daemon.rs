@@ -143,7 +143,6 @@ impl Daemon {
         check_parent(&settings, session.as_ref()).await?;
         let (settings, invalid) = DaemonSettings::parse(settings);
         check_fencing(&settings).await?;
-        invalid.error.map_or(Ok(()), Err)?;
         let (handle, mailbox) = ControllerHandle::new(settings.local.id.clone());
         let options = call_options(&settings, secure.as_ref())?;
         let fencing_tests = FencingTests::default();
@@ -304,8 +303,7 @@ pub(crate) async fn run_watchdog(
     secure: Option<Service>,
     lock: Arc<dyn LockService>,
 ) -> anyhow::Result<()> {
-    let (settings, invalid) = DaemonSettings::parse(Arc::new(settings));
-    invalid.error.map_or(Ok(()), Err)?;
+    let (settings, _) = DaemonSettings::parse(Arc::new(settings));
     let journal =
         settings.self_fencing_journal().context("self-fencing is disabled in the site files")?;
     let options = call_options(&settings, secure.as_ref())?;

@@ -42,12 +42,9 @@ pub(crate) struct DaemonSettings {
     pub(crate) site_files: Arc<SiteFiles>,
 }
 
-/// The invalid values that [`DaemonSettings::parse`] has found. The caller decides when to report
-/// them, because the order of the startup checks determines the exit status.
+/// The invalid values that [`DaemonSettings::parse`] has found.
 #[derive(Debug, Default)]
 pub(crate) struct InvalidValues {
-    /// The first error that must prevent the controller from starting.
-    pub(crate) error: Option<ConfError>,
     /// A message for each optional feature that an invalid value has disabled.
     pub(crate) warnings: Vec<String>,
 }
@@ -60,7 +57,8 @@ impl DaemonSettings {
         let settings = Self {
             // Ignore an invalid shared edits URI here, because the NameNode reports it.
             journal: shared_journal(conf, Some(nameservice)).ok().flatten(),
-            is_self_fencing_enabled: invalid.or_error(conf.boolean_or(SELF_FENCING, true)),
+            is_self_fencing_enabled: invalid
+                .or_warning(conf.boolean_or(SELF_FENCING, true), "self-fencing is off"),
             fence_options: FenceOptions::from_conf(conf),
             keeps_logins: invalid.or_warning(
                 conf.boolean_or(KEEP_LOGIN, true),
@@ -68,7 +66,7 @@ impl DaemonSettings {
             ),
             fencing_test_interval: invalid
                 .or_warning(fencing_test_interval(conf), "periodic fencing tests are disabled"),
-            are_pages_local: invalid.or_error(are_pages_local(conf)),
+            are_pages_local: invalid.or_warning(are_pages_local(conf), "the HTTP server is off"),
             site_files: Arc::new(SiteFiles::new(conf, nameservice)),
             base,
         };
@@ -88,13 +86,6 @@ impl DaemonSettings {
 }
 
 impl InvalidValues {
-    fn or_error<T: Default>(&mut self, value: Result<T, ConfError>) -> T {
-        value.unwrap_or_else(|error| {
-            self.error.get_or_insert(error);
-            T::default()
-        })
-    }
-
     fn or_warning<T: Default>(&mut self, value: Result<T, ConfError>, consequence: &str) -> T {
         value.unwrap_or_else(|error| {
             self.warnings.push(format!("{consequence}: {error}"));
@@ -131,10 +122,7 @@ mod tests {
     fn describe(pairs: Pairs<'_>) -> Result<String, String> {
         let (settings, invalid) = parse(pairs)?;
         let mut settings = Arc::into_inner(settings).unwrap();
-        if invalid.error.is_some()
-            || !invalid.warnings.is_empty()
-            || settings.fence_options.is_err()
-        {
+        if !invalid.warnings.is_empty() || settings.fence_options.is_err() {
             return Err(format!("{invalid:?} {:?}", settings.fence_options));
         }
         // Compare the parsed values, without the configurations from which they come.
@@ -193,9 +181,9 @@ mod tests {
     }
 
     #[test]
-    fn an_invalid_value_for_self_fencing_is_an_error() {
+    fn an_invalid_value_for_self_fencing_disables_it_with_a_warning() {
         let (settings, invalid) = parse(&with_endless_substitution(SELF_FENCING)).unwrap();
-        assert!(invalid.error.unwrap().to_string().contains(SELF_FENCING));
+        assert!(invalid.warnings[0].contains(SELF_FENCING));
         assert_eq!(settings.self_fencing_journal(), None);
     }
 
@@ -204,7 +192,6 @@ mod tests {
         let interval = ("dfs.ha.zkfc.rs.fencing.test-interval", "often");
         let pairs = [with_endless_substitution(KEEP_LOGIN), vec![interval]].concat();
         let (settings, invalid) = parse(&pairs).unwrap();
-        assert!(invalid.error.is_none());
         assert_eq!(invalid.warnings.len(), 2, "{invalid:?}");
         assert_eq!((settings.keeps_logins, settings.fencing_test_interval), (false, None));
     }

@@ -34,7 +34,7 @@ pub(crate) async fn run_with(
     let settings = ControllerSettings::from_conf(conf)?;
     settings.warning().iter().for_each(|warning| warn!("{warning}"));
     let secure = log_in(&settings).await?;
-    let lock = ZooKeeperLock::new(&settings.zookeeper)?;
+    let lock = ZooKeeperLock::of_controller(&settings)?;
     match arguments.action() {
         Ok(Action::Serve) => {
             serve(conf, settings, secure, lock, generic_options, stop_signal).await
@@ -57,7 +57,7 @@ pub(crate) async fn run_with(
 pub(crate) async fn watch_lease(conf: &Configuration) -> anyhow::Result<()> {
     let settings = ControllerSettings::from_conf(conf)?;
     let secure = log_in(&settings).await?;
-    let lock = Arc::new(ZooKeeperLock::new(&settings.zookeeper)?);
+    let lock = Arc::new(ZooKeeperLock::of_controller(&settings)?);
     run_watchdog(settings, secure, lock).await
 }
 

@@ -6,7 +6,7 @@ use hadoop_common::internal::cluster::NameserviceInfo;
 use crate::coordination::ledger::{Confirmation, FailoverRecord, Pause};
 use crate::coordination::zookeeper::{ElectionPaths, Znode};
 use crate::coordination::{AclEntry, SessionId};
-use crate::settings::ZOOKEEPER_PORT;
+use crate::settings::{ZOOKEEPER_PORT, parse_server};
 use crate::types::ActiveNode;
 
 /// One nameservice, with the ZooKeeper details that only the `zkfc-rs` tools show.
@@ -140,9 +140,9 @@ pub(crate) fn count(config: &str) -> Option<(usize, usize)> {
 /// Returns the servers in `ha.zookeeper.quorum`, without the chroot path.
 pub fn servers_of(quorum: &str) -> Vec<HostPort> {
     let servers = quorum.split('/').next().unwrap_or_default().split(',');
-    let read = |server: &str| match HostPort::parse(server.trim(), ZOOKEEPER_PORT) {
-        Ok(address) => address,
-        Err(_) => HostPort { host: server.trim().to_owned(), port: ZOOKEEPER_PORT },
+    let read = |server: &str| match parse_server(server.trim()) {
+        Some(address) => address,
+        None => HostPort { host: server.trim().to_owned(), port: ZOOKEEPER_PORT },
     };
     servers.filter(|server| !server.trim().is_empty()).map(read).collect()
 }

@@ -26,15 +26,21 @@ pub struct Fencer {
 impl Fencer {
     /// Reads the value of `dfs.ha.fencing.methods`.
     pub fn parse(methods: &str, options: FenceOptions) -> Result<Self, FenceConfigError> {
-        let Methods { list, mut warnings } = Methods::parse(methods)?;
+        Ok(Self::new(Methods::parse(methods)?, options))
+    }
+
+    fn new(Methods { list, mut warnings }: Methods, options: FenceOptions) -> Self {
         for method in &list {
+            if let Some(problem) = method.problem() {
+                warnings.push(format!("the fencing method {method} will always fail: {problem}"));
+            }
             if let Method::Shell { command } = method
                 && let Err(why) = options.shell.comma.command(command)
             {
                 warnings.push(format!("{method} will always fail: {why}"));
             }
         }
-        Ok(Self { methods: list, options, warnings })
+        Self { methods: list, options, warnings }
     }
 
     /// Returns the fencer with the methods that are configured for this NameNode.
@@ -50,7 +56,8 @@ impl Fencer {
         namenode: &NameNodeSettings,
         options: FenceOptions,
     ) -> Result<Self, FenceConfigError> {
-        Self::parse(namenode.fencing_methods.as_deref().unwrap_or_default(), options)
+        let methods = namenode.fencing_methods.as_deref().ok_or(FenceConfigError::NoMethods)?;
+        Ok(Self::new(Methods::parse_like_hadoop(methods)?, options))
     }
 
     /// Returns the startup warnings about settings that are valid but suspicious.
@@ -79,7 +86,7 @@ impl Fencer {
     pub fn ssh_ports(&self) -> Vec<u16> {
         let port = |method: &Method| match method {
             Method::Ssh { login, .. } => Some(login.port),
-            Method::Shell { .. } => None,
+            Method::Shell { .. } | Method::Unusable { .. } => None,
         };
         self.methods.iter().filter_map(port).collect()
     }
@@ -174,6 +181,10 @@ impl Fencer {
             rows.extend(match method {
                 Method::Shell { command } => self.shell(command).check(&text, target).await,
                 Method::Ssh { login, .. } => self.ssh(login).check(&text, target).await,
+                Method::Unusable { problem, .. } => {
+                    let remedy = "correct dfs.ha.fencing.methods, and reload the controllers";
+                    vec![CheckResult::bad(&text, "method", problem.to_string(), remedy)]
+                }
             });
         }
         rows
@@ -188,6 +199,7 @@ impl Fencer {
     ) -> MethodAttempt {
         let started = Instant::now();
         let outcome = match method {
+            Method::Unusable { problem, .. } => Outcome::NotFenced(problem.to_string()),
             Method::Shell { command } => {
                 ShellMethod { lock: scripts, ..self.shell(command) }.fence(target).await
             }
@@ -303,5 +315,14 @@ mod tests {
         assert!(fencer.warnings()[0].contains("always fail"));
         let calm = Fencer::parse("sshfence\nshell(a b)", FenceOptions::default()).unwrap();
         assert!(calm.warnings().is_empty());
+    }
+
+    #[tokio::test]
+    async fn fc_093_a_java_class_fails_and_the_next_method_runs() {
+        let methods = Methods::parse_like_hadoop("org.example.Power\nshell(test a = a)").unwrap();
+        let fencer = Fencer::new(methods, FenceOptions::default());
+        let report = fencer.fence(&target()).await;
+        assert!(!report.attempts[0].outcome.is_fenced(), "{report}");
+        assert_eq!(report.fenced_by.as_deref(), Some("shell(test a = a)"));
     }
 }

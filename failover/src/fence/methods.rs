@@ -18,15 +18,45 @@ impl Methods {
     /// Parses the value, like Hadoop's `NodeFencer.parseMethods`. Unlike in Hadoop, an empty list
     /// is an error, because it cannot fence a NameNode.
     pub(super) fn parse(value: &str) -> Result<Self, FenceConfigError> {
+        let methods = Self::parse_like_hadoop(value)?;
+        methods.list.iter().find_map(Method::problem).cloned().map_or(Ok(methods), Err)
+    }
+
+    /// Like [`Methods::parse`], but accepts the values with which Hadoop's ZKFC starts. A method
+    /// that this controller cannot run always fails.
+    pub(super) fn parse_like_hadoop(value: &str) -> Result<Self, FenceConfigError> {
         let mut methods = Self { list: Vec::new(), warnings: Vec::new() };
         for whole in value.split('\n') {
             let line = whole.split('#').next().unwrap_or_default().trim_matches(BLANK);
             if !line.is_empty() {
-                methods.list.push(Method::parse(line)?);
+                methods.push(line)?;
                 methods.suspect(whole.trim_matches(BLANK), line);
             }
         }
-        if methods.list.is_empty() { Err(FenceConfigError::NoMethods) } else { Ok(methods) }
+        if methods.list.is_empty() {
+            let problem = FenceConfigError::NoMethods;
+            methods.list.push(Method::Unusable { text: "(none)".to_owned(), problem });
+        }
+        Ok(methods)
+    }
+
+    fn push(&mut self, line: &str) -> Result<(), FenceConfigError> {
+        let method = match Method::parse(line) {
+            Err(problem) if is_valid_for_hadoop(&problem) => {
+                Method::Unusable { text: line.to_owned(), problem }
+            }
+            method => method?,
+        };
+        // Hadoop's ZKFC would fence with the Java class, whereas this controller would skip the
+        // class and report success while the old NameNode still serves.
+        let is_class = |problem: &&_| matches!(problem, FenceConfigError::UnknownMethod { .. });
+        if method.always_succeeds()
+            && let Some(problem) = self.list.iter().filter_map(Method::problem).find(is_class)
+        {
+            return Err(problem.clone());
+        }
+        self.list.push(method);
+        Ok(())
     }
 
     fn suspect(&mut self, whole: &str, line: &str) {
@@ -54,9 +84,28 @@ pub(super) enum Method {
         /// The login that the argument describes.
         login: SshLogin,
     },
+    /// A method that this controller cannot run, such as a Java class.
+    Unusable {
+        /// The whole method as written in the configuration.
+        text: String,
+        /// The reason why the method always fails.
+        problem: FenceConfigError,
+    },
 }
 
 impl Method {
+    pub(super) fn problem(&self) -> Option<&FenceConfigError> {
+        if let Self::Unusable { problem, .. } = self { Some(problem) } else { None }
+    }
+
+    /// Whether this is one of the usual commands that report success without fencing.
+    fn always_succeeds(&self) -> bool {
+        let Self::Shell { command } = self else { return false };
+        let program = command.split_whitespace().next().unwrap_or_default();
+        matches!(program.rsplit('/').next(), Some("true" | ":" | "echo"))
+            || command.trim() == "exit 0"
+    }
+
     /// Parses a line whose comment has been removed, like Hadoop's `NodeFencer.createFenceMethod`.
     fn parse(line: &str) -> Result<Self, FenceConfigError> {
         let unreadable = || FenceConfigError::Unreadable { line: line.to_owned() };
@@ -80,6 +129,18 @@ impl Method {
     }
 }
 
+/// Whether Hadoop's ZKFC may start despite this problem. A name without a package is taken for a
+/// misspelling, not for a Java class.
+fn is_valid_for_hadoop(problem: &FenceConfigError) -> bool {
+    match problem {
+        FenceConfigError::UnknownMethod { name } => name.contains('.') || name == "powershell",
+        FenceConfigError::BadUserPort { argument } => {
+            argument.split_once(':').is_none_or(|(_, port)| port.parse::<u32>().is_ok())
+        }
+        _ => false,
+    }
+}
+
 fn is_name(text: &str) -> bool {
     let allowed = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'.' || byte == b'$';
     !text.is_empty() && text.bytes().all(allowed)
@@ -95,7 +156,7 @@ impl fmt::Display for Method {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Shell { command } => write!(f, "shell({command})"),
-            Self::Ssh { text, .. } => f.write_str(text),
+            Self::Ssh { text, .. } | Self::Unusable { text, .. } => f.write_str(text),
         }
     }
 }
@@ -144,7 +205,7 @@ mod tests {
     fn login(value: &str) -> SshLogin {
         match &Methods::parse(value).unwrap().list[0] {
             Method::Ssh { login, .. } => login.clone(),
-            Method::Shell { .. } => panic!("{value} is not sshfence"),
+            _ => panic!("{value} is not sshfence"),
         }
     }
 
@@ -224,6 +285,17 @@ mod tests {
         for argument in ["-oProxyCommand=x", "a b"] {
             let error = refused(&format!("sshfence({argument})"));
             assert!(matches!(error, FenceConfigError::BadUserPort { .. }), "{error}");
+        }
+    }
+
+    #[test]
+    fn fc_093_a_java_class_is_refused_only_before_a_method_that_always_succeeds() {
+        let parse = |next| Methods::parse_like_hadoop(&format!("org.example.Power(a)\n{next}"));
+        for next in ["", "sshfence", "shell(/opt/fence)"] {
+            assert!(parse(next).unwrap().list[0].problem().is_some(), "{next}");
+        }
+        for next in ["shell(/bin/true)", "sshfence\nshell(true)", "shell(exit 0)"] {
+            assert!(matches!(parse(next), Err(FenceConfigError::UnknownMethod { .. })), "{next}");
         }
     }
 }

@@ -2,6 +2,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use hadoop_common::conf::{ConfError, Configuration, TimeUnit};
+use hadoop_common::internal::Fallbacks;
 use thiserror::Error;
 
 use super::shell::{CommaRule, ShellOptions};
@@ -38,6 +39,7 @@ const CLIENT_CONFIG: &str = "dfs.ha.zkfc.rs.fencing.ssh.config-file";
 
 /// The key for the directory of ssh's control sockets. Each open login has one socket.
 pub(super) const RUN_DIR: &str = "dfs.ha.zkfc.rs.run-dir";
+pub(super) const DEFAULT_RUN_DIR: &str = "/tmp";
 
 /// The key for the timeout of a `shell` method; 0 disables the timeout.
 const SHELL_TIMEOUT: &str = "dfs.ha.zkfc.rs.fencing.shell.timeout";
@@ -50,14 +52,14 @@ const SHELL_COMMA: &str = "dfs.ha.zkfc.rs.fencing.shell.comma";
 const SHELL_SECRETS: &str = "dfs.ha.zkfc.rs.fencing.shell.export-secrets";
 
 impl FenceOptions {
-    /// Reads the fencing options from Hadoop's keys and the `zkfc-rs` keys. Unset keys use their
-    /// defaults.
+    /// Reads the fencing options from Hadoop's keys and the `zkfc-rs` keys. Unset keys and
+    /// invalid values use the defaults, except that an invalid host key policy counts as `strict`.
     pub fn from_conf(conf: &Configuration) -> Result<Self, FenceConfigError> {
-        Ok(Self { ssh: ssh_options(conf)?, shell: shell_options(conf)? })
+        Ok(Self { ssh: conf.defaulting(ssh_options)?, shell: conf.defaulting(shell_options)? })
     }
 }
 
-fn ssh_options(conf: &Configuration) -> Result<SshOptions, FenceConfigError> {
+fn ssh_options(conf: &Configuration) -> Result<SshOptions, ConfError> {
     let default = SshOptions::default();
     let connect_ms = conf.int_or(CONNECT_TIMEOUT, millis(SshOptions::DEFAULT_CONNECT_TIMEOUT))?;
     // In Hadoop, 0 means no timeout; this controller uses the default instead.
@@ -76,18 +78,24 @@ fn ssh_options(conf: &Configuration) -> Result<SshOptions, FenceConfigError> {
     })
 }
 
-fn known_hosts(conf: &Configuration) -> Result<KnownHosts, FenceConfigError> {
+fn known_hosts(conf: &Configuration) -> Result<KnownHosts, ConfError> {
     let file = path(conf, KNOWN_HOSTS_FILE)?;
-    let mode = conf.trimmed(KNOWN_HOSTS)?.unwrap_or_default();
-    match mode.as_str() {
+    let mode = conf.trimmed(KNOWN_HOSTS);
+    let mode =
+        mode.unwrap_or_else(|_| conf.raw(KNOWN_HOSTS).map(str::to_owned)).unwrap_or_default();
+    match mode.to_ascii_lowercase().as_str() {
         "" | "accept" => Ok(KnownHosts::Accept),
         "accept-new" => Ok(KnownHosts::AcceptNew(file)),
         "strict" => Ok(KnownHosts::Strict(file)),
-        _ => Err(bad_value(KNOWN_HOSTS, mode, "accept, accept-new or strict")),
+        _ => {
+            let error = conf.bad_value(KNOWN_HOSTS, &mode, "accept, accept-new or strict");
+            conf.note_ignored(KNOWN_HOSTS, format!("{error}; using strict"));
+            Ok(KnownHosts::Strict(file))
+        }
     }
 }
 
-fn shell_options(conf: &Configuration) -> Result<ShellOptions, FenceConfigError> {
+fn shell_options(conf: &Configuration) -> Result<ShellOptions, ConfError> {
     let comma = conf.trimmed(SHELL_COMMA)?.unwrap_or_default();
     let deadline =
         conf.duration_or(SHELL_TIMEOUT, TimeUnit::Milliseconds, ShellOptions::DEFAULT_DEADLINE)?;
@@ -97,18 +105,14 @@ fn shell_options(conf: &Configuration) -> Result<ShellOptions, FenceConfigError>
             "" => CommaRule::default(),
             "java" => CommaRule::Java,
             "whole-text" => CommaRule::WholeText,
-            _ => return Err(bad_value(SHELL_COMMA, comma, "java or whole-text")),
+            _ => return Err(conf.bad_value(SHELL_COMMA, &comma, "java or whole-text")),
         },
         export_secrets: conf.boolean_or(SHELL_SECRETS, true)?,
     })
 }
 
-fn path(conf: &Configuration, key: &str) -> Result<Option<PathBuf>, FenceConfigError> {
+fn path(conf: &Configuration, key: &str) -> Result<Option<PathBuf>, ConfError> {
     Ok(non_empty(conf, key)?.map(Into::into))
-}
-
-fn bad_value(key: &'static str, value: String, expected: &'static str) -> FenceConfigError {
-    FenceConfigError::BadValue { key, value, expected }
 }
 
 fn millis(duration: Duration) -> i32 {
@@ -121,8 +125,7 @@ impl From<ConfError> for FenceConfigError {
     }
 }
 
-/// An invalid fencing configuration. The controller does not start if the fencing configuration of
-/// its own NameNode is invalid.
+/// An invalid fencing configuration.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum FenceConfigError {
     /// No method is configured, or the value has only comments.
@@ -214,7 +217,7 @@ impl Default for SshOptions {
             command_deadline: Self::DEFAULT_COMMAND_DEADLINE,
             known_hosts: KnownHosts::Accept,
             client_config: None,
-            run_dir: PathBuf::from("/tmp"),
+            run_dir: PathBuf::from(DEFAULT_RUN_DIR),
         }
     }
 }
@@ -313,11 +316,16 @@ mod tests {
     }
 
     #[test]
-    fn a_mode_that_does_not_exist_is_named() {
+    fn an_invalid_mode_is_reported_and_accepts_no_unknown_host() {
         for key in [KNOWN_HOSTS, SHELL_COMMA] {
-            let error = options(&[(key, "maybe")]).unwrap_err().to_string();
-            assert!(error.contains(key) && error.contains("maybe"), "{error}");
+            let mut conf = Configuration::empty(Environment::empty());
+            conf.set(key, "maybe", "test");
+            FenceOptions::from_conf(&conf).unwrap();
+            let found = hadoop_common::tools::site_files::check(&conf).pop().unwrap().found;
+            assert!(found.contains(key) && found.contains("maybe"), "{found}");
         }
+        let read = options(&[(KNOWN_HOSTS, "maybe")]).unwrap();
+        assert_eq!(read.ssh.known_hosts, KnownHosts::Strict(None));
     }
 
     #[test]

@@ -1,6 +1,7 @@
 use std::time::Duration;
 
 use hadoop_common::conf::{ConfError, Configuration, HostPort};
+use hadoop_common::internal::Fallbacks;
 use hadoop_common::internal::keys::{
     IPC_CLIENT_CONNECTION_MAXIDLETIME, JOURNALNODE_KERBEROS_PRINCIPAL,
 };
@@ -117,7 +118,9 @@ impl CallOptions {
             connect_timeout: transitions.connect_timeout,
             connect_retries: timing::health(conf)?.connect_retries,
             connect_retry_interval: transitions.connect_retry_pause,
-            max_idle: timing::millis(conf, IPC_CLIENT_CONNECTION_MAXIDLETIME, 10_000)?,
+            max_idle: conf.defaulting(|conf| {
+                timing::millis(conf, IPC_CLIENT_CONNECTION_MAXIDLETIME, 10_000)
+            })?,
             ..Self::new(user)
         })
     }

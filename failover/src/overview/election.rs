@@ -117,7 +117,7 @@ pub(super) async fn servers(
 ) -> (Vec<Member>, Vec<ZooKeeperServerInfo>) {
     let Ok(zookeeper) = settings.first_zookeeper() else { return Default::default() };
     let addresses = servers_of(&zookeeper.quorum);
-    let answers = match Ensemble::new(zookeeper) {
+    let answers = match Ensemble::with_passwords(zookeeper, &settings.store_passwords()) {
         Ok(ensemble) => {
             let asked =
                 addresses.iter().map(|address| query_member(&ensemble, address, request_timeout));

@@ -80,6 +80,11 @@ impl AclEntry {
         Ok(Self { scheme: scheme.to_owned(), id: id.to_owned(), permissions })
     }
 
+    /// Whether the entry grants the permissions that an election needs.
+    pub(super) fn allows_election(&self) -> bool {
+        (self.permissions | ADMIN) == ALL
+    }
+
     /// Returns an explanation if no client can ever match this entry. ZooKeeper accepts most
     /// unmatchable entries, and then denies every client access to the znode. The explanation never
     /// contains a password.

@@ -2,6 +2,7 @@ use std::net::IpAddr;
 
 use hadoop_common::conf::nameservices::namenode_ids;
 use hadoop_common::conf::{Configuration, HostPort};
+use hadoop_common::internal::Fallbacks;
 use hadoop_common::security::ADMINISTRATORS;
 use hadoop_ipc::kerberos::KerberosOptions;
 use thiserror::Error;
@@ -65,12 +66,18 @@ impl ControllerSettings {
         }
         let kerberos = kerberos_options(&promoted)?;
         let zookeeper = zookeeper::settings(&promoted, &id.nameservice)?;
+        let evidence = nameservice::settings(&promoted, &id.nameservice, zookeeper.session_timeout);
+        let evidence =
+            conf.tolerate(keys::EVIDENCE_SILENCE, evidence, "fencing by evidence is off");
+        let http_address = status_address(&promoted);
+        let http_address =
+            conf.tolerate(keys::STATUS_HTTP_ADDRESS, http_address, "the HTTP server is off");
         Ok(Self {
             local_host_name: host_name(&local.service_address.host, host),
             peers: namenodes::others(conf, &id)?,
             rpc_bind: rpc_bind(&promoted, &local)?,
-            http_address: status_address(&promoted)?,
-            evidence: nameservice::settings(&promoted, &id.nameservice, zookeeper.session_timeout)?,
+            http_address: http_address.flatten(),
+            evidence: evidence.flatten(),
             kerberos,
             zookeeper,
             health: timing::health(&promoted)?,
@@ -259,6 +266,7 @@ fn rpc_bind(conf: &Configuration, local: &NameNodeSettings) -> Result<HostPort, 
         None => non_empty(conf, keys::RPC_BIND_HOST)?,
         host => host,
     };
+    let host = host.map(|host| host.trim_matches(['[', ']']).to_owned());
     let host = host.unwrap_or_else(|| local.service_address.host.clone());
     Ok(HostPort { host, port: local.zkfc_port })
 }

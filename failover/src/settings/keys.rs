@@ -17,7 +17,6 @@ pub(super) const SERVICE_RPC_BIND_HOST: &str = "dfs.namenode.servicerpc-bind-hos
 pub(super) const LIFELINE_RPC_ADDRESS: &str = shared::NAMENODE_LIFELINE_RPC_ADDRESS;
 pub(super) const HTTP_ADDRESS: &str = shared::NAMENODE_HTTP_ADDRESS;
 pub(super) const HTTPS_ADDRESS: &str = shared::NAMENODE_HTTPS_ADDRESS;
-pub(super) const HTTP_POLICY: &str = shared::HTTP_POLICY;
 pub(super) const AUTHENTICATION: &str = shared::SECURITY_AUTHENTICATION;
 /// The principal of NameNodes and of their controllers.
 pub const KERBEROS_PRINCIPAL: &str = shared::NAMENODE_KERBEROS_PRINCIPAL;

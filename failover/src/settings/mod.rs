@@ -32,8 +32,8 @@ pub use status_pages::{
     LOCAL_PAGES, OPEN_PAGES, are_pages_local, fencing_test_interval, pages_for_others,
 };
 pub use timing::{HealthSettings, TransitionSettings};
-pub(crate) use zookeeper::ZOOKEEPER_PORT;
 pub use zookeeper::{SaslLogin, TlsFiles, ZooKeeperSettings};
+pub(crate) use zookeeper::{StorePasswords, ZOOKEEPER_PORT, parse_server};
 
 // Deprecated aliases.
 pub use self::UnknownNode as StrangeNode;

@@ -3,6 +3,7 @@ use hadoop_common::conf::{ConfError, Configuration, HostPort};
 use hadoop_common::internal::keys::{
     NAMENODE_EDITS_DIR, NAMENODE_NAME_DIR, NAMENODE_SECONDARY_HTTP_ADDRESS, SHARED_EDITS_DIR,
 };
+use hadoop_common::internal::{Fallbacks, is_https_only};
 
 use super::{StartFailure, keys, non_empty};
 use crate::types::NameNodeId;
@@ -44,14 +45,14 @@ pub(super) fn settings_at(
     service: HostPort,
 ) -> Result<NameNodeSettings, StartFailure> {
     let own = promoted(conf, id)?;
-    let https = own.trimmed(keys::HTTP_POLICY)?.as_deref() == Some("HTTPS_ONLY");
+    let https = is_https_only(&own)?;
     Ok(NameNodeSettings {
         lifeline_address: lifeline(conf, id)?,
         http_address: http_address(&own, https, &service)?,
         addresses: addresses(conf, &own, id, &service, https)?,
         https,
         zkfc_port: zkfc_port(&own)?,
-        fencing_methods: own.string(keys::FENCING_METHODS)?.filter(|text| !text.trim().is_empty()),
+        fencing_methods: own.string(keys::FENCING_METHODS)?.filter(|text| !text.is_empty()),
         principal: non_empty(&own, keys::KERBEROS_PRINCIPAL)?,
         properties: own.written().map(|(key, value)| (key.to_owned(), value.to_owned())).collect(),
         service_address: service,
@@ -59,14 +60,20 @@ pub(super) fn settings_at(
     })
 }
 
-/// Returns all other NameNodes of the nameservice.
+/// Returns the other NameNodes of the nameservice whose settings are valid. Hadoop's ZKFC reads the
+/// settings of another NameNode only when it needs that NameNode.
 pub(super) fn others(
     conf: &Configuration,
     local: &NameNodeId,
 ) -> Result<Vec<NameNodeSettings>, StartFailure> {
     let ids = namenode_ids(conf, &local.nameservice)?;
     let others = ids.into_iter().filter(|id| *id != local.namenode);
-    others.map(|id| settings_of(conf, &NameNodeId::new(&local.nameservice, id))).collect()
+    let read = |id: String| {
+        let settings = settings_of(conf, &NameNodeId::new(&local.nameservice, &id));
+        let key = settings.as_ref().err().and_then(StartFailure::key).unwrap_or_default();
+        conf.tolerate(&key, settings, &format!("this controller treats {id} as not configured"))
+    };
+    Ok(others.filter_map(read).collect())
 }
 
 fn address(
@@ -100,7 +107,7 @@ fn http_address(
 ) -> Result<HostPort, StartFailure> {
     let (key, port) =
         if https { (keys::HTTPS_ADDRESS, HTTPS_PORT) } else { (keys::HTTP_ADDRESS, HTTP_PORT) };
-    let listens = own.optional_address(key, port)?;
+    let listens = own.defaulting(|own| own.optional_address(key, port))?;
     Ok(match listens {
         Some(address) if !address.is_wildcard() => address,
         Some(HostPort { port, .. }) => HostPort { host: service.host.clone(), port },

@@ -2,6 +2,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use hadoop_common::conf::{ConfError, Configuration, TimeUnit, trimmed_strings};
+use hadoop_common::internal::is_https_only;
 use hadoop_common::internal::keys::{
     self as shared, HTTP_AUTHENTICATION_TYPE, SECURITY_AUTHORIZATION,
     SECURITY_INSTRUMENTATION_REQUIRES_ADMIN,
@@ -13,13 +14,13 @@ use super::{keys, non_empty};
 pub const OPEN_PAGES: &str = shared::HTTP_AUTHENTICATION_KERBEROS_ENDPOINT_WHITELIST;
 
 /// Returns the pages that other hosts may read, or `None` if they may read all pages. The
-/// controller's HTTP port supports neither Kerberos nor TLS. So if the cluster's web pages require
+/// controller's HTTP port has no authentication and no TLS. So if the cluster's web pages require
 /// either, or if its metrics are restricted to administrators, other hosts can read only the pages
 /// listed in [`OPEN_PAGES`].
 pub fn pages_for_others(conf: &Configuration) -> Result<Option<Vec<String>>, ConfError> {
-    let is = |key, value| conf.trimmed(key).map(|set| set.as_deref() == Some(value));
-    let is_closed = is(HTTP_AUTHENTICATION_TYPE, "kerberos")?
-        || is(keys::HTTP_POLICY, "HTTPS_ONLY")?
+    let authentication = non_empty(conf, HTTP_AUTHENTICATION_TYPE)?;
+    let is_closed = authentication.is_some_and(|kind| !kind.eq_ignore_ascii_case("simple"))
+        || is_https_only(conf)?
         || conf.boolean_or(SECURITY_AUTHORIZATION, false)?
             && conf.boolean_or(SECURITY_INSTRUMENTATION_REQUIRES_ADMIN, false)?;
     let open = conf.trimmed(OPEN_PAGES)?.unwrap_or_default();
@@ -61,6 +62,10 @@ mod tests {
         assert_eq!(pages(&[]), None);
         assert_eq!(pages(&[("hadoop.security.authorization", "true")]), None);
         assert_eq!(pages(&[("dfs.http.policy", "HTTPS_ONLY")]), Some(vec![]));
+        assert_eq!(pages(&[("dfs.http.policy", "https_only")]), Some(vec![]));
+        for kind in ["ldap", "Kerberos", "org.example.Handler"] {
+            assert_eq!(pages(&[(HTTP_AUTHENTICATION_TYPE, kind)]), Some(vec![]), "{kind}");
+        }
         let kerberos = ("hadoop.http.authentication.type", "kerberos");
         let open = pages(&[kerberos, (OPEN_PAGES, "/live, /metrics")]);
         assert_eq!(open, Some(vec!["/live".to_owned(), "/metrics".to_owned()]));

@@ -1,6 +1,7 @@
 use std::time::Duration;
 
 use hadoop_common::conf::{ConfError, Configuration};
+use hadoop_common::internal::Fallbacks;
 
 use super::keys;
 
@@ -9,11 +10,12 @@ const NO_TIMEOUT: Duration = Duration::from_millis(i32::MAX as u64);
 
 /// Reads the settings of the health checks.
 pub(crate) fn health(conf: &Configuration) -> Result<HealthSettings, ConfError> {
-    let dump = millis(conf, keys::THREAD_DUMP_TIMEOUT, 20_000)?;
+    let tolerant = |key, default| conf.defaulting(|conf| millis(conf, key, default));
+    let dump = tolerant(keys::THREAD_DUMP_TIMEOUT, 20_000)?;
     Ok(HealthSettings {
-        check_interval: millis(conf, keys::CHECK_INTERVAL, 1000)?,
-        sleep_after_disconnect: millis(conf, keys::SLEEP_AFTER_DISCONNECT, 1000)?,
-        connect_retry_interval: millis(conf, keys::CONNECT_RETRY_INTERVAL, 1000)?,
+        check_interval: tolerant(keys::CHECK_INTERVAL, 1000)?,
+        sleep_after_disconnect: tolerant(keys::SLEEP_AFTER_DISCONNECT, 1000)?,
+        connect_retry_interval: tolerant(keys::CONNECT_RETRY_INTERVAL, 1000)?,
         connect_retries: count(conf, keys::HEALTH_CONNECT_RETRIES, 1)?,
         rpc_timeout: limit(conf, keys::HEALTH_RPC_TIMEOUT, 45_000)?,
         thread_dump_timeout: (!dump.is_zero()).then_some(dump),
@@ -22,6 +24,10 @@ pub(crate) fn health(conf: &Configuration) -> Result<HealthSettings, ConfError> 
 
 /// Reads the timeouts for connections and HA transitions.
 pub(crate) fn transitions(conf: &Configuration) -> Result<TransitionSettings, ConfError> {
+    conf.defaulting(read_transitions)
+}
+
+fn read_transitions(conf: &Configuration) -> Result<TransitionSettings, ConfError> {
     let connect_timeout = limit(conf, keys::CONNECT_TIMEOUT, 20_000)?;
     let graceful = limit(conf, keys::GRACEFUL_FENCE_TIMEOUT, 5000)?;
     let graceful_connect = match conf.raw(keys::GRACEFUL_CONNECT_TIMEOUT) {
@@ -52,10 +58,10 @@ pub(crate) fn millis(
     u64::try_from(millis).map(Duration::from_millis).map_err(negative)
 }
 
-/// Like [`millis`], but 0 means no timeout.
+/// Like [`millis`], but 0 or less means no timeout.
 fn limit(conf: &Configuration, key: &'static str, default: i32) -> Result<Duration, ConfError> {
-    let limit = millis(conf, key, default)?;
-    Ok(if limit.is_zero() { NO_TIMEOUT } else { limit })
+    let millis = u64::try_from(conf.int_or(key, default)?).ok().filter(|millis| *millis > 0);
+    Ok(millis.map_or(NO_TIMEOUT, Duration::from_millis))
 }
 
 /// Reads a retry count. As in Hadoop, a negative value means 0.

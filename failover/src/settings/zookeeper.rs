@@ -1,14 +1,17 @@
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 use std::time::Duration;
 use std::{fmt, fs};
 
-use hadoop_common::conf::{ConfError, Configuration, HostPort};
+use hadoop_common::conf::{ConfError, Configuration, Environment, HostPort};
 use hadoop_common::host::files;
+use hadoop_common::internal::Fallbacks;
+use hadoop_common::keystore::Passwords;
 
 use super::acl::{AclEntry, AuthEntry, DIGEST};
 use super::jaas::LoginModule;
 use super::kerberos::kerberos_options;
-use super::{StartFailure, keys, non_empty, required, timing};
+use super::{NameNodeSettings, StartFailure, keys, non_empty, required, timing};
 
 const PARENT: &str = "/hadoop-ha";
 
@@ -46,11 +49,17 @@ fn acl(conf: &Configuration) -> Result<Vec<AclEntry>, StartFailure> {
     let text = or_file(keys::ACL, text)?;
     let shown = if text.contains(DIGEST) { "(not shown)" } else { &text };
     let bad = |reason| StartFailure::value(keys::ACL, shown, reason);
-    let acl = AclEntry::parse_list(&text).map_err(|error| bad(error.to_string()))?;
-    match acl.iter().find_map(AclEntry::objection) {
-        Some(objection) => Err(bad(objection)),
-        None => Ok(acl),
+    let mut acl = AclEntry::parse_list(&text).map_err(|error| bad(error.to_string()))?;
+    let Some(objection) = acl.iter().find_map(AclEntry::objection) else { return Ok(acl) };
+    // Such an entry admits no client, and storing it in ZooKeeper could reveal a password.
+    acl.retain(|entry| entry.objection().is_none());
+    if !acl.iter().any(AclEntry::allows_election) {
+        return Err(bad(objection));
     }
+    // The objection may contain the hash of a password, so it is not logged at every start.
+    let message = format!("{}: ignoring the entries whose ID no client can have", keys::ACL);
+    conf.note_ignored(keys::ACL, message);
+    Ok(acl)
 }
 
 fn auth(conf: &Configuration) -> Result<Vec<AuthEntry>, StartFailure> {
@@ -98,12 +107,12 @@ fn quorum(conf: &Configuration) -> Result<String, StartFailure> {
         return Err(StartFailure::value(keys::QUORUM, quorum, reason));
     }
     let quorum = without_blanks(&quorum);
-    check_servers(&quorum)?;
+    check_servers(conf, &quorum)?;
     Ok(quorum)
 }
 
 /// Validates `host:port,host:port/path`, so that a typo is not mistaken for a server that is down.
-fn check_servers(quorum: &str) -> Result<(), StartFailure> {
+fn check_servers(conf: &Configuration, quorum: &str) -> Result<(), StartFailure> {
     let servers = quorum.split('/').next().unwrap_or_default().split(',');
     for server in servers {
         let reason = match HostPort::parse(server, ZOOKEEPER_PORT) {
@@ -113,9 +122,24 @@ fn check_servers(quorum: &str) -> Result<(), StartFailure> {
         };
         let reason =
             format!("{server:?} is not a valid ZooKeeper address (host or host:port): {reason}");
-        return Err(StartFailure::value(keys::QUORUM, quorum, reason));
+        if parse_server(server).is_none() {
+            return Err(StartFailure::value(keys::QUORUM, quorum, reason));
+        }
+        let message = format!("{}: {reason}; the address is tried anyway", keys::QUORUM);
+        conf.note_ignored(keys::QUORUM, message);
     }
     Ok(())
+}
+
+/// Parses one server of the quorum. ZooKeeper's Java client accepts any host name, and uses the
+/// other servers if the name does not resolve.
+pub(crate) fn parse_server(server: &str) -> Option<HostPort> {
+    HostPort::parse(server, ZOOKEEPER_PORT).ok().or_else(|| {
+        let (host, port) = server.rsplit_once(':').unwrap_or((server, ""));
+        let port = if port.is_empty() { ZOOKEEPER_PORT } else { port.parse().ok()? };
+        let is_name = !host.is_empty() && !host.starts_with('[');
+        is_name.then(|| HostPort { host: host.to_owned(), port })
+    })
 }
 
 /// Removes empty entries, and the spaces around each entry, from the server list. ZooKeeper's Java
@@ -161,29 +185,33 @@ fn tls(conf: &Configuration) -> Result<Option<TlsFiles>, StartFailure> {
     required(conf, keys::KEYSTORE_PASSWORD, why)?;
     let truststore = required(conf, keys::TRUSTSTORE, why)?;
     required(conf, keys::TRUSTSTORE_PASSWORD, why)?;
-    Ok(Some(TlsFiles {
-        keystore: pem(keys::KEYSTORE, keystore)?,
-        truststore: pem(keys::TRUSTSTORE, truststore)?,
-    }))
+    Ok(Some(TlsFiles { keystore: keystore.into(), truststore: truststore.into() }))
 }
 
-/// Returns the path of a store in PEM format. As in Java, the file name determines the type.
-fn pem(key: &'static str, location: String) -> Result<PathBuf, StartFailure> {
-    let path = PathBuf::from(&location);
-    let is_pem = path.extension().is_some_and(|kind| kind.eq_ignore_ascii_case("pem"));
-    if is_pem {
-        return Ok(path);
-    }
-    let convert = match key {
-        keys::KEYSTORE => {
-            "keytool -importkeystore -srckeystore STORE -destkeystore zk.p12 -deststoretype PKCS12 \
-             && openssl pkcs12 -in zk.p12 -nodes -out keystore.pem"
+/// The passwords of the [`TlsFiles`], which cannot gain fields.
+#[derive(Clone, Debug, Default)]
+#[cfg_attr(not(feature = "tls"), allow(dead_code))]
+pub(crate) struct StorePasswords {
+    pub(crate) keystore: Passwords,
+    pub(crate) truststore: Passwords,
+}
+
+impl StorePasswords {
+    pub(crate) fn from_conf(conf: &Configuration) -> Self {
+        let read = |key| Passwords { store: conf.string(key).ok().flatten(), key: None };
+        Self {
+            keystore: read(keys::KEYSTORE_PASSWORD),
+            truststore: read(keys::TRUSTSTORE_PASSWORD),
         }
-        _ => "keytool -list -rfc -keystore STORE > truststore.pem",
-    };
-    let reason =
-        format!("only PEM files (*.pem) are supported; to convert this file, run: {convert}");
-    Err(StartFailure::File { key, path, reason })
+    }
+
+    pub(super) fn of_namenode(namenode: &NameNodeSettings) -> Self {
+        // Building the environment looks up the user, which may block.
+        static ENVIRONMENT: LazyLock<Environment> = LazyLock::new(Environment::of_process);
+        let mut conf = Configuration::empty(ENVIRONMENT.clone());
+        namenode.properties.iter().for_each(|(key, value)| conf.set(key, value, "the site files"));
+        Self::from_conf(&conf)
+    }
 }
 
 /// The settings of the ZooKeeper client.
@@ -290,7 +318,7 @@ impl fmt::Debug for SaslLogin {
     }
 }
 
-/// The PEM files for mutual TLS with ZooKeeper.
+/// The keystores or PEM files for mutual TLS with ZooKeeper.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TlsFiles {
     /// The client certificate, followed by its chain, and its private key.

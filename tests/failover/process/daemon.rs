@@ -86,11 +86,27 @@ impl Drop for Running {
 #[test]
 fn fc_052_without_a_fencing_method_the_controller_exits_with_4() {
     with_server("failover-daemon-fencer", async |server| {
-        for methods in ["", "# later", "sshfence()", "org.example.Fencer"] {
+        for methods in ["", "sshfence()", "SshFence", "org.example.Fencer\nshell(true)"] {
             let lonely = LoneController::new(&server, methods)?;
             lonely.controller.stderr(0, &["-formatZK", "-force"], "").await?;
             let text = lonely.controller.stderr(4, &[], "").await?;
             ensure!(text.contains("dfs.ha.fencing.methods"), "{text}");
+        }
+        Ok(())
+    });
+}
+
+#[test]
+fn fc_093_a_method_that_cannot_run_is_reported_and_the_controller_starts() {
+    with_server("failover-daemon-class", async |server| {
+        for methods in ["# later", "org.example.Fencer", "powershell(x)", "sshfence(u:65536)"] {
+            let lonely = LoneController::new(&server, methods)?;
+            lonely.controller.stderr(0, &["-formatZK", "-force"], "").await?;
+            let log = tempfile::NamedTempFile::new()?;
+            let _running = tokio::task::block_in_place(|| lonely.start_into(log.reopen()?.into()))?;
+            wait_until("the warning", EVENT_TIMEOUT, || {
+                Ok(std::fs::read_to_string(log.path())?.contains("will always fail").then_some(()))
+            })?;
         }
         Ok(())
     });

@@ -29,7 +29,7 @@ use tokio::sync::mpsc;
 use tracing::{debug, warn};
 
 use super::{AclEntry, AuthEntry, LockError, LockService, LockSession, SessionEvent};
-use crate::settings::{StartFailure, ZooKeeperSettings};
+use crate::settings::{ControllerSettings, StartFailure, StorePasswords, ZooKeeperSettings};
 use crate::types::locked;
 
 pub use administration::{Administration, AncestorAcls};
@@ -72,6 +72,15 @@ impl Ensemble {
     /// Returns the configured ensemble. Reads the certificates and the keytab, if they are
     /// configured.
     pub fn new(settings: &ZooKeeperSettings) -> Result<Self, StartFailure> {
+        Self::with_passwords(settings, &StorePasswords::default())
+    }
+
+    /// Like [`Ensemble::new`], for keystores that need passwords.
+    #[cfg_attr(not(feature = "tls"), allow(unused_variables))]
+    pub(crate) fn with_passwords(
+        settings: &ZooKeeperSettings,
+        passwords: &StorePasswords,
+    ) -> Result<Self, StartFailure> {
         #[cfg(not(feature = "tls"))]
         if let Some(files) = &settings.tls {
             return Err(StartFailure::File {
@@ -88,7 +97,7 @@ impl Ensemble {
             auth: settings.auth.clone(),
             sasl: settings.sasl.as_ref().map(Sasl::new).transpose()?,
             #[cfg(feature = "tls")]
-            tls: settings.tls.as_ref().map(tls::Tls::read).transpose()?,
+            tls: settings.tls.as_ref().map(|files| tls::Tls::read(files, passwords)).transpose()?,
             refusals: None,
             sightings: Arc::default(),
         })
@@ -163,8 +172,20 @@ pub struct ZooKeeperLock {
 impl ZooKeeperLock {
     /// Returns the lock of the configured nameservice, without connecting.
     pub fn new(settings: &ZooKeeperSettings) -> Result<Self, StartFailure> {
+        Self::with_passwords(settings, &StorePasswords::default())
+    }
+
+    pub(crate) fn of_controller(settings: &ControllerSettings) -> Result<Self, StartFailure> {
+        Self::with_passwords(&settings.zookeeper, &StorePasswords::from_conf(&settings.conf))
+    }
+
+    /// Like [`ZooKeeperLock::new`], for keystores that need passwords.
+    pub(crate) fn with_passwords(
+        settings: &ZooKeeperSettings,
+        passwords: &StorePasswords,
+    ) -> Result<Self, StartFailure> {
         Ok(Self {
-            ensemble: Ensemble::new(settings)?,
+            ensemble: Ensemble::with_passwords(settings, passwords)?,
             paths: ElectionPaths::below(&settings.parent),
             acl: settings.acl.clone(),
             operation_retries: settings.operation_retries,

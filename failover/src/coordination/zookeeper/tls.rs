@@ -17,7 +17,7 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
 use crate::settings::keys::{KEYSTORE, TRUSTSTORE};
-use crate::settings::{StartFailure, TlsFiles};
+use crate::settings::{StartFailure, StorePasswords, TlsFiles};
 
 /// The TLS settings for connections to ZooKeeper. Each new connection uses the certificates that
 /// are currently on disk.
@@ -28,11 +28,14 @@ pub(super) struct Tls(Arc<Renewed<ClientConfig>>);
 impl Tls {
     /// Reads the certificates. Authentication is mutual, and the server's certificate must name its
     /// host, as with Hadoop's ZKFC.
-    pub(super) fn read(files: &TlsFiles) -> Result<Self, StartFailure> {
+    pub(super) fn read(files: &TlsFiles, passwords: &StorePasswords) -> Result<Self, StartFailure> {
         let TlsFiles { keystore, truststore } = files.clone();
-        let trust = TrustSource { path: truststore.clone(), passwords: Default::default() };
-        let identity =
-            IdentitySource::KeyStore { path: keystore.clone(), passwords: Default::default() };
+        let trust =
+            TrustSource { path: truststore.clone(), passwords: passwords.truststore.clone() };
+        let identity = IdentitySource::KeyStore {
+            path: keystore.clone(),
+            passwords: passwords.keystore.clone(),
+        };
         let is_trust_readable = {
             let trust = trust.clone();
             move || trust.read().is_ok()

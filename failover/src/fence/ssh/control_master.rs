@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::SshOptions;
 use super::place::{KnownAs, SshTarget};
-use crate::fence::options::{RUN_DIR, is_unknown_host};
+use crate::fence::options::{DEFAULT_RUN_DIR, RUN_DIR, is_unknown_host};
 use crate::fence::process::ProcessGroup;
 
 /// The exit status of a shell that cannot find a command.
@@ -260,6 +260,18 @@ pub(in crate::fence) struct ControlDir(TempDir);
 impl ControlDir {
     /// Creates the directory below `run_dir`. The error message includes the remedy.
     pub(in crate::fence) fn make(run_dir: &Path) -> Result<Self, String> {
+        // Hadoop's `sshfence` needs no files, so a full or read-only /tmp must not prevent fencing.
+        let is_default = run_dir == Path::new(DEFAULT_RUN_DIR);
+        Self::make_in_first(run_dir, if is_default { &["/dev/shm", "/var/tmp"] } else { &[] })
+    }
+
+    fn make_in_first(run_dir: &Path, spares: &[&str]) -> Result<Self, String> {
+        Self::make_in(run_dir).or_else(|error| {
+            spares.iter().find_map(|spare| Self::make_in(Path::new(spare)).ok()).ok_or(error)
+        })
+    }
+
+    fn make_in(run_dir: &Path) -> Result<Self, String> {
         let private = Permissions::from_mode(0o700);
         let made = tempfile::Builder::new().prefix(PREFIX).permissions(private).tempdir_in(run_dir);
         let made = Self(made.map_err(|error| {
@@ -349,5 +361,13 @@ mod tests {
         ControlDir::delete_abandoned(run_dir.path()).await;
         let is_there = [&used, &connecting, &abandoned].map(|dir| dir.0.path().exists());
         assert_eq!(is_there, [true, true, false]);
+    }
+
+    #[test]
+    fn a_spare_directory_replaces_an_unusable_run_directory() {
+        let spare = tempfile::tempdir().unwrap();
+        let spares = [spare.path().to_str().unwrap()];
+        let made = ControlDir::make_in_first(Path::new("/no/such"), &spares).unwrap();
+        assert!(made.socket().starts_with(spare.path()));
     }
 }

@@ -40,6 +40,12 @@ fn value_failure(pairs: &[(&str, &str)]) -> String {
     failure.to_string()
 }
 
+/// Returns what `zkfc-rs doctor` reports about the settings that the controller ignores.
+fn ignored(settings: &ControllerSettings) -> String {
+    let findings = hadoop_common::tools::site_files::check(&settings.conf);
+    findings.into_iter().map(|finding| finding.found).collect()
+}
+
 fn address(text: &str) -> HostPort {
     HostPort::parse(text, 0).unwrap()
 }
@@ -193,11 +199,8 @@ fn fc_094_setting_for_one_namenode_does_not_apply_to_another() {
 }
 
 #[test]
-fn fc_052_blank_fencing_methods_count_as_unset() {
-    for blank in ["", "  \n "] {
-        let settings = settings(&[("dfs.ha.fencing.methods", blank)]);
-        assert_eq!(settings.local.fencing_methods, None);
-    }
+fn fc_052_empty_fencing_methods_count_as_unset() {
+    assert_eq!(settings(&[("dfs.ha.fencing.methods", "")]).local.fencing_methods, None);
 }
 
 #[test]
@@ -284,8 +287,8 @@ fn fc_016_tls_needs_four_keys_and_its_own_switch_wins() {
         let message = value_failure(&both(&all, &[on_for_zkfc, (key, "")]));
         assert!(message.contains(key), "{message}");
     }
-    let jks = value_failure(&both(&all, &[on_for_zkfc, (&keys[0], "/k.jks")]));
-    assert!(jks.contains("keytool"), "{jks}");
+    let jks = settings(&both(&all, &[on_for_zkfc, (&keys[0], "/k.jks")]));
+    assert_eq!(jks.zookeeper.tls.unwrap().keystore, Path::new("/k.jks"));
 }
 
 #[test]
@@ -304,7 +307,11 @@ fn numbers_are_parsed_as_java_ints() {
 #[test]
 fn invalid_zookeeper_server_is_reported_at_startup() {
     const KEY: &str = "ha.zookeeper.quorum";
-    for bad in ["node2:218l", "node2:99999", "node2:0", "node2：2181", "node 2:2181", "'node2'"] {
+    for odd in ["zk_2:2181", "node2:0", "node2：2181", "node 2:2181", "'node2'"] {
+        let reported = ignored(&settings(&[(KEY, &format!("node1:2181,{odd}"))]));
+        assert!(reported.contains(&format!("{odd:?} is not a valid")), "{reported}");
+    }
+    for bad in ["node2:218l", "node2:99999"] {
         let reported = value_failure(&[(KEY, &format!("node1:2181,{bad},node3:2181/path"))]);
         assert!(
             reported.contains(&format!("{bad:?} is not a valid ZooKeeper address")),
@@ -382,10 +389,15 @@ fn evidence_is_off_unless_a_silence_is_set() {
 }
 
 #[test]
-fn evidence_that_can_prove_nothing_is_refused_at_start() {
-    let short = value_failure(&[(SILENCE, "9999"), ("ha.zookeeper.session-timeout.ms", "10000")]);
+fn evidence_that_can_prove_nothing_is_off_with_a_warning() {
+    let warning = |pairs: &[Pair<'_>]| {
+        let settings = settings(pairs);
+        assert_eq!(settings.evidence, None);
+        ignored(&settings)
+    };
+    let short = warning(&[(SILENCE, "9999"), ("ha.zookeeper.session-timeout.ms", "10000")]);
     assert!(short.contains("at least ha.zookeeper.session-timeout.ms (10000 ms)"), "{short}");
-    let shared = |dir| value_failure(&[(SILENCE, "90s"), ("dfs.namenode.shared.edits.dir", dir)]);
+    let shared = |dir| warning(&[(SILENCE, "90s"), ("dfs.namenode.shared.edits.dir", dir)]);
     assert!(shared("file:///mnt/shared").contains("requires JournalNodes"));
 }
 

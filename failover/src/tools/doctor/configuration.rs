@@ -92,17 +92,20 @@ fn namenodes(settings: &NameserviceSettings) -> Vec<Finding> {
 }
 
 fn missing_fencing_methods(settings: &NameserviceSettings) -> impl Iterator<Item = Finding> {
-    settings.good_namenodes().filter(|namenode| namenode.fencing_methods.is_none()).map(
-        |namenode| {
+    settings
+        .good_namenodes()
+        .filter(|namenode| {
+            namenode.fencing_methods.as_deref().unwrap_or_default().trim().is_empty()
+        })
+        .map(|namenode| {
             Finding::bad(
                 AREA,
                 format!("dfs.ha.fencing.methods of {}", namenode.id.namenode),
                 "not set",
                 "configure a fencing method, for example sshfence with \
-             dfs.ha.fencing.ssh.private-key-files; the controller will not start without one",
+             dfs.ha.fencing.ssh.private-key-files; automatic failover needs one",
             )
-        },
-    )
+        })
 }
 
 /// Checks that all controllers use the same lock.

@@ -93,7 +93,7 @@ pub(super) fn check_evidence(settings: &NameserviceSettings) -> Option<Finding> 
     for ((id, policy), _) in readable {
         match policy {
             Err(error) => {
-                let remedy = "correct the value; otherwise the controller will not start";
+                let remedy = "correct the value; until then, fencing by evidence is off";
                 return Some(Finding::bad(
                     AREA,
                     format!("{EVIDENCE_SILENCE} of {}", id.namenode),

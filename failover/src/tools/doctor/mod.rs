@@ -140,7 +140,9 @@ async fn check_start(context: &Context) -> Vec<Finding> {
     };
     let mut findings = vec![check_port(context, ZKFC_PORT, &settings.rpc_bind).await];
     if let Some(address) = &settings.http_address {
-        findings.push(check_port(context, STATUS_HTTP_ADDRESS, address).await);
+        // The controller also runs without its HTTP server.
+        let port = check_port(context, STATUS_HTTP_ADDRESS, address).await;
+        findings.push(port.at_most(Verdict::Doubtful));
     }
     findings.extend(settings.warning().map(|warning| {
         Finding::doubtful(
@@ -151,7 +153,7 @@ async fn check_start(context: &Context) -> Vec<Finding> {
         )
     }));
     #[cfg(feature = "tls")]
-    findings.extend(certificates::check(&settings.zookeeper));
+    findings.extend(certificates::check(&settings));
     if let Some(kerberos) = settings.kerberos {
         findings.push(check_login(context, kerberos).await);
     }

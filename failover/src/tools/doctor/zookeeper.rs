@@ -66,7 +66,8 @@ pub(super) async fn data_dirs(
     settings: &NameserviceSettings,
     view: &NameserviceSnapshot,
 ) -> Vec<DataDir> {
-    let ensemble = settings.first_zookeeper().ok().and_then(|found| Ensemble::new(found).ok());
+    let open = |zookeeper| Ensemble::with_passwords(zookeeper, &settings.store_passwords()).ok();
+    let ensemble = settings.first_zookeeper().ok().and_then(open);
     let Some(ensemble) = &ensemble else { return Vec::new() };
     let up = view.members.seen.iter().filter(|member| member.role.is_ok());
     let dir = async |address: &HostPort| (address.clone(), data_dir(ensemble, address).await);

@@ -12,7 +12,7 @@ use rand::seq::SliceRandom;
 use tokio::time::{sleep, timeout};
 
 use crate::coordination::LockError;
-use crate::settings::ZOOKEEPER_PORT;
+use crate::settings::parse_server;
 
 /// The backoff after the first round of connection attempts has failed. Each further failed round
 /// increases the backoff by this amount.
@@ -66,14 +66,12 @@ impl Servers {
     pub(super) fn parse(quorum: &str) -> Result<(Self, String), LockError> {
         let (list, root) = quorum.split_at(quorum.find('/').unwrap_or(quorum.len()));
         let bad = |what: &str, why: &str| LockError::Other(format!("{what:?} {why}"));
-        let read = |server: &str| match HostPort::parse(server, ZOOKEEPER_PORT) {
-            Ok(address) if !address.host.is_empty() && address.port > 0 => Ok(address),
-            _ => Err(bad(
-                server,
-                "is not a valid ZooKeeper server address; expected host or host:port",
-            )),
-        };
+        let invalid = "is not a valid ZooKeeper server address; expected host or host:port";
+        let read = |server: &str| parse_server(server).ok_or_else(|| bad(server, invalid));
         let configured = list.split(',').map(read).collect::<Result<Vec<_>, _>>()?;
+        if configured.iter().all(|server| server.port == 0) {
+            return Err(bad(list, invalid));
+        }
         let count = configured.len();
         let servers = Self { configured, left: Vec::new(), count, rounds: 0, last: None };
         match root {

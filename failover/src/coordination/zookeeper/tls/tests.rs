@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
 
+use hadoop_common::conf::{Configuration, Environment};
 use hadoop_common::tls::{CallerVerifier, IdentitySource, TrustSource};
 use hadoop_ipc::net::{self, TcpStream};
 use rustls::ServerConfig;
@@ -17,7 +18,7 @@ use tokio_rustls::TlsAcceptor;
 use tokio_rustls::client::TlsStream;
 
 use super::{Tls, explain};
-use crate::settings::TlsFiles;
+use crate::settings::{StorePasswords, TlsFiles};
 
 const SIGNED: &str = "
     openssl req -x509 $KEY -keyout ca.key -out ca.pem -subj /CN=authority -days 9
@@ -92,13 +93,13 @@ async fn server_names_are_verified_as_in_the_java_client() {
     ] {
         let directory = TempDir::new().unwrap();
         make(directory.path(), script, name, extension);
-        let tls = Tls::read(&files(directory.path())).unwrap();
+        let tls = Tls::read(&files(directory.path()), &StorePasswords::default()).unwrap();
         let connected = connect(&tls, directory.path(), host).await;
         assert!(connected.is_ok(), "{name} {extension} as {host}: {connected:?}");
     }
     let directory = TempDir::new().unwrap();
     make(directory.path(), SIGNED, "localhost", "subjectAltName=DNS:zk1");
-    let tls = Tls::read(&files(directory.path())).unwrap();
+    let tls = Tls::read(&files(directory.path()), &StorePasswords::default()).unwrap();
     let refusal = connect(&tls, directory.path(), "localhost").await.unwrap_err();
     assert!(refusal.contains("not valid for name") && refusal.contains("zk1"), "{refusal}");
 }
@@ -107,9 +108,23 @@ async fn server_names_are_verified_as_in_the_java_client() {
 async fn renewed_ca_is_used_without_a_restart_and_keeps_sessions() {
     let directory = TempDir::new().unwrap();
     make(directory.path(), SIGNED, "localhost", "");
-    let tls = Tls::read(&files(directory.path())).unwrap();
+    let tls = Tls::read(&files(directory.path()), &StorePasswords::default()).unwrap();
     let mut session = connect(&tls, directory.path(), "localhost").await.unwrap();
     make(directory.path(), SIGNED, "localhost", "");
     connect(&tls, directory.path(), "localhost").await.unwrap();
     echo(&mut session).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_keystore_is_opened_with_the_configured_password() {
+    let directory = TempDir::new().unwrap();
+    let export =
+        "openssl pkcs12 -export -in cert.pem -inkey key.pem -out zk.p12 -passout pass:hush";
+    make(directory.path(), &format!("{SIGNED}\n{export}"), "localhost", "");
+    let files = TlsFiles { keystore: directory.path().join("zk.p12"), ..files(directory.path()) };
+    let mut conf = Configuration::empty(Environment::empty());
+    assert!(Tls::read(&files, &StorePasswords::from_conf(&conf)).is_err());
+    conf.set("hadoop.zk.ssl.keystore.password", "hush", "test");
+    let tls = Tls::read(&files, &StorePasswords::from_conf(&conf)).unwrap();
+    connect(&tls, directory.path(), "localhost").await.unwrap();
 }
