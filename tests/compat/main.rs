@@ -49,3 +49,9 @@ mod readers {
     mod status;
     mod tools;
 }
+
+/// Site files that Hadoop's daemons accept.
+mod settings {
+    mod spellings;
+    mod web_access;
+}
