@@ -318,8 +318,8 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn fc_093_a_java_class_fails_and_the_next_method_runs() {
-        let methods = Methods::parse_like_hadoop("org.example.Power\nshell(test a = a)").unwrap();
+    async fn fc_093_an_unusable_method_fails_and_the_next_method_runs() {
+        let methods = Methods::parse_like_hadoop("sshfence(:0)\nshell(test a = a)").unwrap();
         let fencer = Fencer::new(methods, FenceOptions::default());
         let report = fencer.fence(&target()).await;
         assert!(!report.attempts[0].outcome.is_fenced(), "{report}");

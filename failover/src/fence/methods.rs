@@ -48,9 +48,9 @@ impl Methods {
             method => method?,
         };
         // Hadoop's ZKFC would fence with the Java class, whereas this controller would skip the
-        // class and report success while the old NameNode still serves.
+        // class. A script such as `true` would then report success while the NameNode still serves.
         let is_class = |problem: &&_| matches!(problem, FenceConfigError::UnknownMethod { .. });
-        if method.always_succeeds()
+        if matches!(method, Method::Shell { .. })
             && let Some(problem) = self.list.iter().filter_map(Method::problem).find(is_class)
         {
             return Err(problem.clone());
@@ -96,14 +96,6 @@ pub(super) enum Method {
 impl Method {
     pub(super) fn problem(&self) -> Option<&FenceConfigError> {
         if let Self::Unusable { problem, .. } = self { Some(problem) } else { None }
-    }
-
-    /// Whether this is one of the usual commands that report success without fencing.
-    fn always_succeeds(&self) -> bool {
-        let Self::Shell { command } = self else { return false };
-        let program = command.split_whitespace().next().unwrap_or_default();
-        matches!(program.rsplit('/').next(), Some("true" | ":" | "echo"))
-            || command.trim() == "exit 0"
     }
 
     /// Parses a line whose comment has been removed, like Hadoop's `NodeFencer.createFenceMethod`.
@@ -289,12 +281,12 @@ mod tests {
     }
 
     #[test]
-    fn fc_093_a_java_class_is_refused_only_before_a_method_that_always_succeeds() {
+    fn fc_093_a_java_class_is_refused_only_before_a_script() {
         let parse = |next| Methods::parse_like_hadoop(&format!("org.example.Power(a)\n{next}"));
-        for next in ["", "sshfence", "shell(/opt/fence)"] {
+        for next in ["", "sshfence"] {
             assert!(parse(next).unwrap().list[0].problem().is_some(), "{next}");
         }
-        for next in ["shell(/bin/true)", "sshfence\nshell(true)", "shell(exit 0)"] {
+        for next in ["shell(/bin/true)", "sshfence\nshell(true)", "shell(/opt/page)"] {
             assert!(matches!(parse(next), Err(FenceConfigError::UnknownMethod { .. })), "{next}");
         }
     }

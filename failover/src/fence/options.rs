@@ -52,8 +52,8 @@ const SHELL_COMMA: &str = "dfs.ha.zkfc.rs.fencing.shell.comma";
 const SHELL_SECRETS: &str = "dfs.ha.zkfc.rs.fencing.shell.export-secrets";
 
 impl FenceOptions {
-    /// Reads the fencing options from Hadoop's keys and the `zkfc-rs` keys. Unset keys and
-    /// invalid values use the defaults, except that an invalid host key policy counts as `strict`.
+    /// Reads the fencing options from Hadoop's keys and the `zkfc-rs` keys. Unset keys use their
+    /// defaults. Invalid values are recorded as warnings.
     pub fn from_conf(conf: &Configuration) -> Result<Self, FenceConfigError> {
         Ok(Self { ssh: conf.defaulting(ssh_options)?, shell: conf.defaulting(shell_options)? })
     }
@@ -89,7 +89,7 @@ fn known_hosts(conf: &Configuration) -> Result<KnownHosts, ConfError> {
         "strict" => Ok(KnownHosts::Strict(file)),
         _ => {
             let error = conf.bad_value(KNOWN_HOSTS, &mode, "accept, accept-new or strict");
-            conf.note_ignored(KNOWN_HOSTS, format!("{error}; using strict"));
+            conf.note_broken(KNOWN_HOSTS, format!("{error}; using strict"));
             Ok(KnownHosts::Strict(file))
         }
     }
@@ -98,7 +98,9 @@ fn known_hosts(conf: &Configuration) -> Result<KnownHosts, ConfError> {
 fn shell_options(conf: &Configuration) -> Result<ShellOptions, ConfError> {
     let comma = conf.trimmed(SHELL_COMMA)?.unwrap_or_default();
     let deadline =
-        conf.duration_or(SHELL_TIMEOUT, TimeUnit::Milliseconds, ShellOptions::DEFAULT_DEADLINE)?;
+        conf.duration_or(SHELL_TIMEOUT, TimeUnit::Milliseconds, ShellOptions::DEFAULT_DEADLINE);
+    let deadline =
+        conf.tolerate(SHELL_TIMEOUT, deadline, "scripts have no timeout").unwrap_or_default();
     Ok(ShellOptions {
         deadline: (!deadline.is_zero()).then_some(deadline),
         comma: match comma.as_str() {
@@ -312,6 +314,7 @@ mod tests {
         assert_eq!(read.shell.deadline, Some(Duration::from_secs(20)));
         assert_eq!(read.shell.comma, CommaRule::WholeText);
         assert!(!read.shell.export_secrets);
+        assert_eq!(options(&[(SHELL_TIMEOUT, "10min")]).unwrap().shell.deadline, None);
         assert_eq!(options(&[(SHELL_TIMEOUT, "0")]).unwrap().shell.deadline, None);
     }
 

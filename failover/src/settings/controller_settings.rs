@@ -67,8 +67,11 @@ impl ControllerSettings {
         let kerberos = kerberos_options(&promoted)?;
         let zookeeper = zookeeper::settings(&promoted, &id.nameservice)?;
         let evidence = nameservice::settings(&promoted, &id.nameservice, zookeeper.session_timeout);
-        let evidence =
-            conf.tolerate(keys::EVIDENCE_SILENCE, evidence, "fencing by evidence is off");
+        let evidence = evidence.unwrap_or_else(|error| {
+            let message = format!("{error}; fencing by evidence is off");
+            conf.note_broken(keys::EVIDENCE_SILENCE, message);
+            None
+        });
         let http_address = status_address(&promoted);
         let http_address =
             conf.tolerate(keys::STATUS_HTTP_ADDRESS, http_address, "the HTTP server is off");
@@ -77,7 +80,7 @@ impl ControllerSettings {
             peers: namenodes::others(conf, &id)?,
             rpc_bind: rpc_bind(&promoted, &local)?,
             http_address: http_address.flatten(),
-            evidence: evidence.flatten(),
+            evidence,
             kerberos,
             zookeeper,
             health: timing::health(&promoted)?,

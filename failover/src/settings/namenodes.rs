@@ -60,7 +60,7 @@ pub(super) fn settings_at(
     })
 }
 
-/// Returns the other NameNodes of the nameservice whose settings are valid. Hadoop's ZKFC reads the
+/// Returns the other NameNodes of the nameservice that have an address. Hadoop's ZKFC reads the
 /// settings of another NameNode only when it needs that NameNode.
 pub(super) fn others(
     conf: &Configuration,
@@ -69,9 +69,19 @@ pub(super) fn others(
     let ids = namenode_ids(conf, &local.nameservice)?;
     let others = ids.into_iter().filter(|id| *id != local.namenode);
     let read = |id: String| {
-        let settings = settings_of(conf, &NameNodeId::new(&local.nameservice, &id));
-        let key = settings.as_ref().err().and_then(StartFailure::key).unwrap_or_default();
-        conf.tolerate(&key, settings, &format!("this controller treats {id} as not configured"))
+        let id = NameNodeId::new(&local.nameservice, id);
+        let error = match settings_of(conf, &id) {
+            Ok(settings) => return Some(settings),
+            Err(error) => error,
+        };
+        let message = format!("{error}; a failover that involves {id} may fail");
+        conf.note_broken(&error.key().unwrap_or_default(), message);
+        // The service address is enough to query and to fence the NameNode.
+        let own_key = |key| suffixed_key(key, Some(&id.nameservice), Some(&id.namenode));
+        let mut reduced = conf.clone();
+        reduced.reset(&own_key(keys::LIFELINE_RPC_ADDRESS));
+        reduced.reset(&own_key(keys::ZKFC_PORT));
+        settings_of(&reduced, &id).ok()
     };
     Ok(others.filter_map(read).collect())
 }

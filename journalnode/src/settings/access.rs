@@ -7,9 +7,10 @@ use hadoop_common::conf::nameservices::{
 use hadoop_common::conf::{ConfError, Configuration};
 use hadoop_common::internal::Fallbacks;
 use hadoop_common::security::{
-    AuthToLocal, HostNames, PrincipalPattern, SecurityError, SystemHostNames, default_realm,
+    AuthToLocal, HostNames, NameError, PrincipalPattern, SecurityError, SystemHostNames,
+    default_realm,
 };
-use hadoop_ipc::kerberos::Login;
+use hadoop_ipc::kerberos::{KerberosError, Login};
 use tracing::warn;
 
 use super::{SettingsError, keys};
@@ -40,6 +41,12 @@ pub fn access(conf: &Configuration, login: Option<&Login>) -> Result<Access, Set
     let (keys, guarded) = match (options.kind(), login) {
         (Kind::Kerberos, _) => match web_keys(conf, keys::HTTP_KEYTAB, &users) {
             Ok(keys) => (Some(keys), &[][..]),
+            // On a secure cluster, every version of Hadoop needs a readable key for its web server.
+            Err(error @ SecurityError::Kerberos(KerberosError::Keytab { .. }))
+                if login.is_some() && any_web_keys(conf, &users).is_none() =>
+            {
+                return Err(error.into());
+            }
             Err(error) => return closed_pages(conf, login, &error.to_string()),
         },
         (Kind::Simple { .. }, Some(login)) => {
@@ -73,8 +80,7 @@ fn closed_pages(
     reason: &str,
 ) -> Result<Access, SettingsError> {
     let users = local_users(conf)?;
-    let mut keytabs = [keys::HTTP_KEYTAB, keys::WEB_KEYTAB, keys::KEYTAB].into_iter();
-    let spnego = login.and_then(|_| keytabs.find_map(|key| web_keys(conf, key, &users).ok()));
+    let spnego = login.and_then(|_| any_web_keys(conf, &users));
     let key = keys::HTTP_AUTHENTICATION;
     let value = conf.required(key)?;
     let problem = format!("cannot provide {key} = {value}: {reason}. The web pages are closed");
@@ -110,7 +116,23 @@ fn with_requestors(
     let Some(login) = login else { return Ok(Access { filter: Some(filter), requestors: None }) };
     let own_user = local_users(conf)?.short_name(login.principal())?;
     let requestors = requestors(conf, &own_user, &SystemHostNames::new())?;
+    check_namenode_rules(conf, &requestors)?;
     Ok(Access { filter: Some(filter), requestors: Some(requestors) })
+}
+
+/// Fails if a NameNode needs a rule that cannot be evaluated. The node would reject that NameNode.
+fn check_namenode_rules(
+    conf: &Configuration,
+    requestors: &Requestors,
+) -> Result<(), SettingsError> {
+    let users = local_users(conf)?;
+    for principal in requestors.principals.iter().chain(&conf.trimmed(keys::NAMENODE_PRINCIPAL)?) {
+        if let Err(error @ NameError::BadReplacement { .. }) = users.short_name(principal) {
+            let expected = format!("a principal that {} maps ({error})", keys::AUTH_TO_LOCAL);
+            return Err(conf.bad_value(keys::NAMENODE_PRINCIPAL, principal, &expected).into());
+        }
+    }
+    Ok(())
 }
 
 /// Warns about servlet filters that are not part of Hadoop, because they may restrict access.
@@ -130,6 +152,11 @@ pub(super) fn local_users(conf: &Configuration) -> Result<AuthToLocal, SettingsE
 }
 
 type Keys = Arc<dyn Negotiator>;
+
+fn any_web_keys(conf: &Configuration, users: &AuthToLocal) -> Option<Keys> {
+    let keytabs = [keys::HTTP_KEYTAB, keys::WEB_KEYTAB, keys::KEYTAB];
+    keytabs.into_iter().find_map(|key| web_keys(conf, key, users).ok())
+}
 
 /// Returns the `HTTP/` keys in the keytab that `key` names. Clients request a ticket for
 /// `HTTP/host` regardless of the configured principal.
@@ -272,5 +299,15 @@ mod tests {
         let expected = ["nn/nn1.example.com@R", "nn/nn2.example.com@R", "other@R", "snn/here@R"];
         assert_eq!(found.principals.iter().collect::<Vec<_>>(), expected);
         assert_eq!(found.own_user, "hdfs");
+    }
+
+    #[test]
+    fn a_namenode_must_not_depend_on_a_rule_that_only_java_can_evaluate() {
+        let check = |rules| {
+            let pairs = [(keys::AUTH_TO_LOCAL, rules), (keys::NAMENODE_PRINCIPAL, "nn/_HOST@R")];
+            check_namenode_rules(&conf_of(&pairs), &Requestors::default())
+        };
+        assert!(check(r"RULE:[2:$1](\Qetl\E) RULE:[2:$1](nn)").is_err());
+        check(r"RULE:[2:$1](nn) RULE:[2:$1](\Qetl\E)").unwrap();
     }
 }

@@ -22,8 +22,8 @@ pub(super) fn server_tls(conf: &Configuration) -> Result<ServerTlsOptions, Setti
     Ok(ServerTlsOptions::closed())
 }
 
-/// Returns a problem that Hadoop's JournalNode may not have. A missing file or a wrong password
-/// also prevents Hadoop's JournalNode from starting.
+/// Returns the feature that only Java supports. A mistake in a keystore remains an error, so that a
+/// reload does not replace a working process.
 fn unsupported_part(
     conf: &Configuration,
     options: &Result<ServerTlsOptions, SettingsError>,
@@ -34,8 +34,12 @@ fn unsupported_part(
         }
         Ok(options @ ServerTlsOptions { identity: IdentitySource::KeyStore { .. }, .. }) => {
             match ServerTls::open(options.clone()).err()? {
-                TlsError::KeyStore(_) if !has_foreign_store(conf) => None,
-                error => Some(error.to_string()),
+                TlsError::KeyStore(error) => has_foreign_store(conf).then(|| error.to_string()),
+                TlsError::Unusable(reason) => {
+                    let features = ["unsupported type", "cipher suite"];
+                    features.iter().any(|feature| reason.contains(feature)).then_some(reason)
+                }
+                _ => None,
             }
         }
         _ => None,

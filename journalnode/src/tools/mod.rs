@@ -168,6 +168,12 @@ impl Tools {
         if !is_from_start_script(arguments) {
             return !unknown.is_empty();
         }
+        // Ignoring a misspelled `--config`, or an option after an unknown argument, could select
+        // another edits directory or disable security.
+        let is_misspelled = |word: &OsString| word.to_string_lossy().contains("-con");
+        if !arguments.ends_with(unknown) || unknown.iter().any(is_misspelled) {
+            return true;
+        }
         let mut requests = NAMES.iter().chain(&JAVA_STYLE_FLAGS).chain(&FLAGS);
         requests.any(|request| unknown.iter().any(|word| word == request))
     }
@@ -310,6 +316,8 @@ mod tests {
             "--confg d",
             "-Xmx1g stop",
             "-Dproc_journalnode check",
+            "-Dproc_journalnode --confg d",
+            "-Dproc_journalnode -d64 -conf f",
         ] {
             assert!(Tools::accepts(&words(line)), "{line}");
         }

@@ -26,7 +26,8 @@ const ODD_VALUES: &str = "| |0|-1|99999999999|5s|${unset}";
 
 /// Values for addresses. None of the values leads to another host.
 const ADDRESSES: &str = "| |\n 127.0.0.1:0\t|LOCALHOST:0|localhost|127.0.0.1:|127.0.0.1:00|\
-    http://127.0.0.1:0/|127.0.0.1:x|127.0.0.1:99999|::ffff:127.0.0.1|[::ffff:127.0.0.1]|127.0.0.01:0";
+    http://127.0.0.1:0/|127.0.0.1:x|127.0.0.1:99999|::ffff:127.0.0.1|[::ffff:127.0.0.1]|\
+    127.0.0.01:0";
 
 /// More values for single keys.
 const SPECIAL_VALUES: [(&str, &str); 7] = [

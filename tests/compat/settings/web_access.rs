@@ -1,4 +1,4 @@
-//! Web authentication that only Java can provide must neither stop a JournalNode nor open its pages.
+//! Web authentication that only Java can provide must neither stop a node nor open its pages.
 
 use std::process::Command;
 

@@ -485,3 +485,12 @@ fn an_empty_credentials_file_is_reported() {
     let warning = settings(&[("ha.zookeeper.auth", &format!("@{path}"))]).warning().unwrap();
     assert!(warning.contains(&format!("the file {path} is empty")), "{warning}");
 }
+
+#[test]
+fn a_peer_with_an_invalid_optional_key_remains_a_peer() {
+    for key in ["dfs.ha.zkfc.port", "dfs.namenode.lifeline.rpc-address"] {
+        let settings = settings(&[(&format!("{key}.nsd1907.nn2"), "nn02")]);
+        assert_eq!(settings.peers[0].service_address, address("nn02:8020"));
+        assert!(ignored(&settings).contains(key));
+    }
+}
