@@ -11,6 +11,7 @@ use std::{
             net::{SocketAddr, UnixDatagram},
         },
     },
+    thread,
     time::{Duration, Instant},
 };
 
@@ -37,15 +38,16 @@ impl Supervisor {
 
     /// Reports that the daemon is ready.
     pub fn ready(&self) {
-        self.notify("READY=1");
+        self.notify_without_waiting("READY=1");
     }
 
     /// Reports that the daemon is stopping.
     pub fn stopping(&self) {
-        self.notify("STOPPING=1");
+        self.notify_without_waiting("STOPPING=1");
     }
 
     /// Reports that `pid` is now the main process of the service. This process may then exit.
+    /// This call waits for a busy supervisor, which would otherwise kill the new main process.
     pub fn main_process(&self, pid: u32) {
         self.notify(&format!("MAINPID={pid}"));
     }
@@ -55,6 +57,16 @@ impl Supervisor {
     fn ping(&self) -> bool {
         let sent = self.send("WATCHDOG=1", true);
         !matches!(sent, Err(error) if error.kind() == io::ErrorKind::WouldBlock)
+    }
+
+    /// If the supervisor is not reading its socket, a thread delivers the notification later.
+    fn notify_without_waiting(&self, what: &'static str) {
+        if self.send(what, true).is_err() {
+            let supervisor = Self { listener: self.listener.clone() };
+            if thread::Builder::new().spawn(move || supervisor.notify(what)).is_err() {
+                self.notify(what);
+            }
+        }
     }
 
     fn notify(&self, what: &str) {
@@ -179,6 +191,24 @@ mod tests {
         while supervisor.ping() {}
         assert_eq!(receive(&listener), "WATCHDOG=1");
         assert!(supervisor.ping(), "there is room again");
+    }
+
+    #[test]
+    fn a_stalled_supervisor_delays_no_shutdown_and_is_notified_later() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("notify");
+        let listener = UnixDatagram::bind(&path).unwrap();
+        let timeout = Duration::from_secs(10);
+        listener.set_read_timeout(Some(timeout)).unwrap();
+        let supervisor = Supervisor::at(&path);
+        while supervisor.ping() {}
+        let (done, returned) = std::sync::mpsc::channel();
+        thread::spawn(move || {
+            supervisor.stopping();
+            done.send(()).unwrap();
+        });
+        returned.recv_timeout(timeout).unwrap();
+        while receive(&listener) != "STOPPING=1" {}
     }
 
     #[test]
