@@ -9,6 +9,7 @@ use std::time::Duration;
 use anyhow::Context;
 use hadoop_common::conf::HostPort;
 use hadoop_common::host::ports::{self, ZKFC};
+use hadoop_common::internal::daemon::StopSignal;
 use hadoop_common::internal::simple_user;
 use hadoop_common::internal::task;
 use hadoop_common::security::{CachedGroups, GroupMapping, SystemGroups};
@@ -91,17 +92,17 @@ impl Exit {
 
 /// Installs handlers for SIGTERM, SIGINT, SIGHUP and SIGUSR2, and returns a future that completes
 /// on the first signal. Call this before reporting readiness, because a signal may follow
-/// immediately.
+/// immediately. If the process ignores SIGTERM, SIGINT or SIGHUP, that signal stays ignored.
 pub fn stop_signal() -> io::Result<impl Future<Output = Exit>> {
-    let mut terminate = signal(SignalKind::terminate())?;
-    let mut interrupt = signal(SignalKind::interrupt())?;
-    let mut hang_up = signal(SignalKind::hangup())?;
+    let terminate = StopSignal::listen(SignalKind::terminate())?;
+    let interrupt = StopSignal::listen(SignalKind::interrupt())?;
+    let hang_up = StopSignal::listen(SignalKind::hangup())?;
     let mut replace = signal(SignalKind::user_defined2())?;
     Ok(async move {
         tokio::select! {
-            _ = terminate.recv() => Exit::Terminated,
-            _ = interrupt.recv() => Exit::Interrupted,
-            _ = hang_up.recv() => Exit::HungUp,
+            () = terminate.received() => Exit::Terminated,
+            () = interrupt.received() => Exit::Interrupted,
+            () = hang_up.received() => Exit::HungUp,
             _ = replace.recv() => Exit::Replaced,
         }
     })
@@ -160,7 +161,7 @@ impl Daemon {
             &pages,
         ));
         let rpc = bind_rpc(&settings, secure.as_ref(), &handle, &reports).await?;
-        let http = bind_http(&settings).await?;
+        let http = bind_http(&settings).await;
         let http = http.map(|http| http.showing(reports).logged_in(login));
         let (monitor, health) = health_monitor(&settings, &options)?;
         let controller = handle.clone();
@@ -388,17 +389,31 @@ async fn bind_rpc(
     bound.map_err(|error| bind_failure(address, ZKFC_PORT, &error))
 }
 
-async fn bind_http(settings: &DaemonSettings) -> Result<Option<StatusServer>, StartFailure> {
+/// Binds the port of the status pages. Hadoop's ZKFC has no such port, so a failure is not fatal.
+async fn bind_http(settings: &DaemonSettings) -> Option<StatusServer> {
     let Some(address) = &settings.http_address else {
-        return Ok(if settings.are_pages_local { bind_local_pages() } else { None });
+        return if settings.are_pages_local { bind_local_pages() } else { None };
     };
+    let bound = bind_configured_pages(settings, address).await;
+    bound
+        .inspect_err(|failure| {
+            let reason = failure.explain(&settings.conf);
+            error!("the controller is running without its web pages and metrics: {reason}");
+        })
+        .ok()
+}
+
+async fn bind_configured_pages(
+    settings: &DaemonSettings,
+    address: &HostPort,
+) -> Result<StatusServer, StartFailure> {
     let address = resolve(address, STATUS_HTTP_ADDRESS).await?;
     let bound = StatusServer::bind(address);
     let server = bound.map_err(|error| bind_failure(address, STATUS_HTTP_ADDRESS, &error))?;
-    Ok(Some(match pages_for_others(&settings.conf)? {
+    Ok(match pages_for_others(&settings.conf)? {
         Some(pages) => server.open_to_others(pages),
         None => server,
-    }))
+    })
 }
 
 /// Binds the default loopback port of the status pages. Failure is not fatal, because another

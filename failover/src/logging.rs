@@ -2,6 +2,7 @@
 
 use std::io;
 
+use hadoop_common::internal::daemon::LogOutput;
 use hadoop_common::logging::{LogFormat, OneLine};
 use hadoop_common::tools::terminal::has_colours;
 use tracing_subscriber::filter::{LevelFilter, Targets};
@@ -18,7 +19,7 @@ pub fn install(format: LogFormat) -> Result<(), TryInitError> {
         _ => Targets::new().with_default(LevelFilter::INFO),
     };
     let colours = format == LogFormat::Text && has_colours(&io::stderr());
-    let lines = fmt::layer().with_writer(move || OneLine::new(io::stderr(), colours));
+    let lines = fmt::layer().with_writer(move || OneLine::new(LogOutput, colours));
     let lines = match format {
         LogFormat::Text => lines.with_ansi(colours).boxed(),
         LogFormat::Json => lines.json().flatten_event(true).boxed(),

@@ -2,12 +2,15 @@
 
 use std::process::ExitCode;
 
-use failover::cli::{Arguments, USAGE};
+use failover::cli::{Action, Arguments, USAGE};
 use failover::internal::{is_watchdog, run, run_watchdog};
 use failover::logging::install;
 use failover::settings::StartFailure;
 use failover::tools::Tools;
 use hadoop_common::conf::{Environment, GenericOptions};
+use hadoop_common::internal::daemon::{
+    BackgroundLog, build_runtime, raise_descriptor_limit, survive_hang_up, survive_stray_signals,
+};
 use hadoop_common::logging::LogFormat;
 use hadoop_common::tools::terminal::has_colours;
 use tracing::error;
@@ -17,6 +20,8 @@ use tracing_subscriber::EnvFilter;
 const LOG_FORMAT: &str = "ZKFC_RS_LOG_FORMAT";
 /// The number of threads for the event loop, sessions and calls. Blocking work has its own threads.
 const WORKERS: usize = 2;
+/// The number of threads for blocking work that start in advance.
+const BLOCKING_THREADS: usize = 3;
 
 fn main() -> ExitCode {
     let arguments: Vec<String> =
@@ -24,11 +29,29 @@ fn main() -> ExitCode {
     if Tools::accepts(&arguments) {
         return run_tool(arguments);
     }
-    if let Err(problem) = install(LogFormat::of_process(LOG_FORMAT)) {
+    let (generic, mut own) = GenericOptions::split(arguments);
+    // `--` may separate the controller's arguments from Hadoop's generic options.
+    if own.first().is_some_and(|first| first == "--") {
+        own.remove(0);
+    }
+    let arguments = Arguments(own);
+    let format = LogFormat::of_process(LOG_FORMAT);
+    // `-formatZK` writes its log directly, so that the log stays in order with the prompt.
+    let is_daemon = matches!(arguments.action(), Ok(Action::Serve));
+    let _log = is_daemon.then(|| BackgroundLog::start(format));
+    if let Err(problem) = install(format) {
         eprintln!("cannot start logging: {problem}");
         return ExitCode::FAILURE;
     }
-    match if is_watchdog() { run_watchdog().map(|()| 0) } else { start(arguments) } {
+    raise_descriptor_limit();
+    survive_stray_signals();
+    let ended = if is_watchdog() {
+        survive_hang_up();
+        run_watchdog().map(|()| 0)
+    } else {
+        start(&generic, &arguments)
+    };
+    match ended {
         Ok(status) => ExitCode::from(status),
         Err(problem) => {
             error!("failed to start: {problem}");
@@ -48,13 +71,7 @@ fn run_tool(arguments: Vec<String>) -> ExitCode {
     Tools::run(arguments).into()
 }
 
-fn start(arguments: Vec<String>) -> anyhow::Result<u8> {
-    let (generic, mut own) = GenericOptions::split(arguments);
-    // `--` may separate the controller's arguments from Hadoop's generic options.
-    if own.first().is_some_and(|first| first == "--") {
-        own.remove(0);
-    }
-    let arguments = Arguments(own);
+fn start(generic: &[String], arguments: &Arguments) -> anyhow::Result<u8> {
     // Print the usage error immediately. As in Hadoop's ZKFC, the startup checks still run, and a
     // failed check decides the exit status.
     if let Err(StartFailure::Usage { argument }) = arguments.action() {
@@ -62,13 +79,11 @@ fn start(arguments: Vec<String>) -> anyhow::Result<u8> {
         let meant = meant.map_or_else(String::new, |meant| format!("; did you mean {meant}?"));
         eprint!("unknown argument {argument}{meant}\n{USAGE}");
     }
-    let conf = GenericOptions::parse(generic.clone())?.read(Environment::of_process())?;
-    let runtime = tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(WORKERS)
-        .thread_name("zkfc-rs")
-        .enable_all()
-        .build()?;
-    let status = runtime.block_on(run(&conf, &arguments, &generic)).unwrap_or_else(|failure| {
+    let conf = GenericOptions::parse(generic.to_vec())?.read(Environment::of_process())?;
+    let mut builder = tokio::runtime::Builder::new_multi_thread();
+    builder.worker_threads(WORKERS).thread_name("zkfc-rs");
+    let runtime = build_runtime(&mut builder, BLOCKING_THREADS)?;
+    let status = runtime.block_on(run(&conf, arguments, generic)).unwrap_or_else(|failure| {
         error!("failed to start: {}", failure.explain(&conf));
         failure.exit_code()
     });

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use hadoop_common::internal::daemon::LogOutput;
 use hadoop_common::logging::{LogFormat, OneLine};
 use hadoop_common::tools::terminal::has_colours;
 use thiserror::Error;
@@ -70,8 +71,8 @@ impl LogLevels {
         };
         let (filter, handle) = reload::Layer::new(base.clone());
         let colours = format == LogFormat::Text && has_colours(&io::stderr());
-        let lines = tracing_subscriber::fmt::layer()
-            .with_writer(move || OneLine::new(io::stderr(), colours));
+        let lines =
+            tracing_subscriber::fmt::layer().with_writer(move || OneLine::new(LogOutput, colours));
         let lines = match format {
             LogFormat::Text => lines.with_ansi(colours).boxed(),
             LogFormat::Json => lines.json().flatten_event(true).boxed(),

@@ -6,6 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hadoop_common::conf::{ConfError, Environment, GenericOptions};
+use hadoop_common::internal::daemon::{
+    BackgroundLog, build_runtime, survive_hang_up, survive_stray_signals,
+};
 use hadoop_common::logging::LogFormat;
 use journalnode::daemon::{
     Daemon, Exit, HandOverRequests, Predecessor, Program, raise_descriptor_limit, stop_signal,
@@ -18,13 +21,18 @@ use tracing::{error, warn};
 const LOG_FORMAT: &str = "JOURNALNODE_LOG_FORMAT";
 /// Time limit for background work after the daemon has stopped.
 const RUNTIME_SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(500);
+/// The number of threads for blocking work that start in advance. Busy connections occupy up to 8.
+const BLOCKING_THREADS: usize = 12;
 
 fn main() -> ExitCode {
     let arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
     if Tools::accepts(&arguments) {
         return Tools::of(std::env::args_os()).run().into();
     }
-    let exit = LogLevels::install(LogFormat::of_process(LOG_FORMAT))
+    shared_heaps::limit_malloc_arenas();
+    let format = LogFormat::of_process(LOG_FORMAT);
+    let _log = BackgroundLog::start(format);
+    let exit = LogLevels::install(format)
         .map_err(|failure| eprintln!("cannot start logging: {failure}"))
         .and_then(|logging| {
             run(&arguments, logging).map_err(|failure| error!("failed to start: {failure}"))
@@ -33,15 +41,19 @@ fn main() -> ExitCode {
 }
 
 fn run(arguments: &[OsString], logging: Arc<LogLevels>) -> anyhow::Result<Exit> {
-    let program = Program::of_process()?;
-    let predecessor = Predecessor::of_process()?;
-    let conf = parse(arguments)?.read(Environment::of_process())?;
     raise_descriptor_limit();
-    shared_heaps::limit_malloc_arenas();
-    let runtime = tokio::runtime::Builder::new_multi_thread()
-        .thread_name("journalnode")
-        .enable_all()
-        .build()?;
+    survive_stray_signals();
+    let program = Program::of_process()?;
+    // The configuration comes first. Dropping the predecessor closes its channel, and the old
+    // process would then kill this process before the error has reached the log.
+    let conf = parse(arguments)?.read(Environment::of_process())?;
+    let predecessor = Predecessor::of_process()?;
+    if predecessor.is_some() {
+        // After a hand-over, the daemon is no longer in the foreground of a terminal.
+        survive_hang_up();
+    }
+    let mut builder = tokio::runtime::Builder::new_multi_thread();
+    let runtime = build_runtime(builder.thread_name("journalnode"), BLOCKING_THREADS)?;
     let exit = runtime.block_on(async {
         let requests = HandOverRequests::listen()?;
         let read = conf.clone();

@@ -57,7 +57,9 @@ impl Zkfc {
     pub fn command(&self, arguments: &[&str]) -> Result<Command> {
         let tool = arguments.iter().take_while(|word| !word.starts_with('-')).count().min(1);
         let (tool, arguments) = arguments.split_at(tool);
-        let mut command = Command::new(built_binary("zkfc-rs")?);
+        // A test runner in the background ignores signals, and the daemon would inherit that.
+        let mut command = Command::new("/usr/bin/env");
+        command.arg("--default-signal").arg(built_binary("zkfc-rs")?);
         command.args(tool).arg("--config").arg(&self.conf).args(arguments);
         Ok(command)
     }

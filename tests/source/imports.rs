@@ -14,7 +14,7 @@ pub(super) const ORDER: [(&str, &str); 5] = [
     (
         "proto/common/src",
         "keys plural task process host mutant keystore conf tls security journal_nodes logging \
-         supervisor \
+         supervisor daemon \
          storage_directories prometheus tools command_line poll_cache cluster overview compat \
          internal",
     ),

@@ -7,6 +7,7 @@ use std::{io, thread};
 
 use futures_util::future::join_all;
 use hadoop_common::conf::QuorumJournalUri;
+use hadoop_common::internal::daemon::build_runtime;
 use hadoop_common::internal::task;
 use hadoop_common::journal_nodes::SharedJournal;
 use rustix::time::{
@@ -143,7 +144,8 @@ impl LeaseKeeper {
         if simulation::host().is_some() {
             task::spawn(run);
         } else {
-            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+            // Without a thread for blocking work, Tokio panics if it cannot start one later.
+            let runtime = build_runtime(&mut tokio::runtime::Builder::new_current_thread(), 1)?;
             thread::Builder::new()
                 .name("lease-keeper".to_owned())
                 .spawn(move || runtime.block_on(run))?;

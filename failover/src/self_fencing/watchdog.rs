@@ -139,7 +139,7 @@ pub(crate) async fn run(keeper: LeaseKeeper, lock: Arc<dyn LockService>) -> io::
     let Some(leased) = heartbeats.borrow().clone() else { return Ok(()) };
     info!("the controller has exited; the lease watchdog is now enforcing the NameNode's lease");
     keeper.enforcer.adopt(leased);
-    let _ticker = start_ticker(keeper.enforcer.clone())?;
+    let ticker = start_ticker(keeper.enforcer.clone());
     let withdraw = async {
         loop {
             withdraw(&keeper, lock.as_ref()).await;
@@ -148,6 +148,10 @@ pub(crate) async fn run(keeper: LeaseKeeper, lock: Arc<dyn LockService>) -> io::
     };
     let ended = async {
         while keeper.enforcer.process().is_some() {
+            // The lease must be enforced even if the user's thread limit has been reached.
+            if ticker.is_err() {
+                keeper.enforcer.tick();
+            }
             sleep(RETRY_INTERVAL / 10).await;
         }
     };

@@ -9,7 +9,6 @@ use hadoop_common::keystore::KeyStoreError;
 use hadoop_common::security::SecurityError;
 use hadoop_ipc::kerberos::KerberosError;
 use hadoop_ipc::server::{Protocol, Server, ServerOptions};
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use thiserror::Error;
 use tracing::{error, info, warn};
 
@@ -116,14 +115,7 @@ pub(super) async fn bind_inspect(
 /// Raises the open file limit to the hard limit, as the JVM does. Clients quickly exhaust the usual
 /// soft limit of 1024.
 pub fn raise_descriptor_limit() {
-    let limit = getrlimit(Resource::Nofile);
-    let raised = Rlimit { current: limit.maximum, maximum: limit.maximum };
-    if limit != raised
-        && let Err(error) = setrlimit(Resource::Nofile, raised)
-    {
-        let current = limit.current.unwrap_or(u64::MAX);
-        warn!("cannot raise the open file limit above {current}: {error}");
-    }
+    hadoop_common::internal::daemon::raise_descriptor_limit();
 }
 
 /// An error that prevents the daemon from starting. No journal was modified, but a missing edits

@@ -2,6 +2,7 @@ use std::io;
 use std::pin::Pin;
 use std::time::Duration;
 
+use hadoop_common::internal::daemon::StopSignal;
 use hadoop_common::supervisor::Supervisor;
 use rustix::process::Signal as ProcessSignal;
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -178,13 +179,14 @@ impl Exit {
 
 /// Installs handlers for SIGTERM and SIGINT, and returns a future that waits for either signal.
 /// Call this before the daemon reports that it is ready, because a signal may follow immediately.
+/// A signal that the process ignores stays ignored.
 pub fn stop_signal() -> io::Result<impl Future<Output = Exit>> {
-    let mut terminate = signal(SignalKind::terminate())?;
-    let mut interrupt = signal(SignalKind::interrupt())?;
+    let terminate = StopSignal::listen(SignalKind::terminate())?;
+    let interrupt = StopSignal::listen(SignalKind::interrupt())?;
     Ok(async move {
         tokio::select! {
-            _ = terminate.recv() => Exit::Terminated,
-            _ = interrupt.recv() => Exit::Interrupted,
+            () = terminate.received() => Exit::Terminated,
+            () = interrupt.received() => Exit::Interrupted,
         }
     })
 }

@@ -155,6 +155,9 @@ fn a_journal_without_a_cluster_id_is_reported_with_the_remedy_and_served_once_re
         assert!(refusal.1.contains(way_out), "{refusal:?}");
     }
     assert_told();
+    if !node.log().contains(way_out) {
+        node.line_with(way_out);
+    }
     assert_eq!(node.log().matches(way_out).count(), 1, "{}", node.log());
 
     let namenode = config.path().join("VERSION");

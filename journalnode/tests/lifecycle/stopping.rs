@@ -3,6 +3,7 @@
 
 use std::io::{Read, Write};
 use std::net::TcpListener;
+use std::process::Command;
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
@@ -32,11 +33,19 @@ fn write_something(node: &Node, journal: &str) {
     }
 }
 
+/// A test runner in the background ignores SIGINT, and the daemon would inherit that.
+fn start_in_foreground(config: &ConfigDir) -> Node {
+    let node = config.command();
+    let mut command = Command::new("/usr/bin/env");
+    command.env_clear().arg("--default-signal").arg(node.get_program()).args(node.get_args());
+    Node::start(command)
+}
+
 #[test]
 fn a_signal_leaves_the_segment_in_progress_and_unlocks_the_directory() {
     for (signal, status) in [(Signal::TERM, 143), (Signal::INT, 130)] {
         let config = ConfigDir::new(&[]);
-        let node = Node::start(config.command());
+        let node = start_in_foreground(&config);
         write_something(&node, "j");
         let lock = config.edits().join("j/in_use.lock");
         assert!(lock.exists(), "JN-116");
@@ -156,7 +165,7 @@ fn every_acknowledged_transaction_survives_any_kind_of_exit() {
         let acknowledged = writing.join().unwrap();
         assert!(acknowledged >= first, "nothing was written before the kill");
 
-        node = Node::start(config.command());
+        node = start_in_foreground(&config);
         connection = RawConnection::open(node.rpc);
         let found = last_in_progress(&mut connection, epoch, first);
         assert!((acknowledged..=acknowledged + 1).contains(&found), "{acknowledged} {found}");

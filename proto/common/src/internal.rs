@@ -22,6 +22,11 @@ pub mod cluster {
     pub use crate::cluster::*;
 }
 
+/// Signals, the log and resource limits of a daemon's process.
+pub mod daemon {
+    pub use crate::daemon::*;
+}
+
 /// Tasks, random numbers and the wall clock, for code that also runs in the simulation.
 pub mod task {
     pub use crate::task::*;

@@ -166,7 +166,8 @@ fn a_missing_run_directory_is_reported_at_start() {
         let mut lonely = LoneController::formatted(&server, "sshfence").await?;
         lonely.controller.set("dfs.ha.zkfc.rs.run-dir", "/no/such/directory")?;
         let log = tempfile::NamedTempFile::new()?;
-        let _running = tokio::task::block_in_place(|| lonely.start_into(log.reopen()?.into()))?;
+        let running = tokio::task::block_in_place(|| lonely.start_into(log.reopen()?.into()))?;
+        running.stop(Signal::TERM)?;
         let text = std::fs::read_to_string(log.path())?;
         for words in ["sshfence will always fail", "dfs.ha.zkfc.rs.run-dir", "/no/such/directory"] {
             ensure!(text.contains(words), "{text}");
@@ -183,7 +184,7 @@ fn fc_110_allowed_and_refused_callers_are_logged() {
         lonely.controller.set("security.zkfc.protocol.acl", "ann,bob")?;
         lonely.controller.set("dfs.cluster.administrators", "ann")?;
         let log = tempfile::NamedTempFile::new()?;
-        let _running = tokio::task::block_in_place(|| lonely.start_into(log.reopen()?.into()))?;
+        let running = tokio::task::block_in_place(|| lonely.start_into(log.reopen()?.into()))?;
         let address = lonely.port.address();
         for user in ["ann", "bob", "eve"] {
             let target = Target::new(address.ip().to_string(), address.port());
@@ -191,6 +192,7 @@ fn fc_110_allowed_and_refused_callers_are_logged() {
             let answer = peer.cede_active(0, STOP_TIMEOUT).await;
             ensure!(answer.is_ok() == (user == "ann"), "{user}: {answer:?}");
         }
+        running.stop(Signal::TERM)?;
         let text = std::fs::read_to_string(log.path())?;
         let lines = |words: &[&str]| {
             text.lines().filter(|line| words.iter().all(|word| line.contains(word))).count()

@@ -11,6 +11,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hadoop_ipc::sasl::ExportedContext;
 use hadoop_ipc::server::{CallerState, CarriedProtection, ConnectionState, ExportedConnection};
+use rustix::io::retry_on_intr;
 use rustix::net::{
     RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer,
     SendAncillaryMessage, SendFlags, recvmsg, sendmsg,
@@ -79,7 +80,9 @@ impl Channel {
         }
         // The descriptors are sent with the first byte. After a partial write, the remaining bytes
         // are sent separately.
-        let sent = sendmsg(&self.0, &[IoSlice::new(&head)], &mut control, SendFlags::NOSIGNAL)?;
+        let sent = retry_on_intr(|| {
+            sendmsg(&self.0, &[IoSlice::new(&head)], &mut control, SendFlags::NOSIGNAL)
+        })?;
         (&self.0).write_all(&head[sent..])?;
         (&self.0).write_all(&text)?;
         (&self.0).write_all(body)
@@ -105,7 +108,10 @@ impl Channel {
         let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(MAX_DESCRIPTORS))];
         let mut control = RecvAncillaryBuffer::new(&mut space);
         let mut parts = [IoSliceMut::new(head)];
-        let received = recvmsg(self.0.as_fd(), &mut parts, &mut control, RecvFlags::CMSG_CLOEXEC)?;
+        // After a signal, the kernel does not restart a call on a socket that has a timeout.
+        let received = retry_on_intr(|| {
+            recvmsg(self.0.as_fd(), &mut parts, &mut control, RecvFlags::CMSG_CLOEXEC)
+        })?;
         for message in control.drain() {
             if let RecvAncillaryMessage::ScmRights(rights) = message {
                 descriptors.extend(rights);

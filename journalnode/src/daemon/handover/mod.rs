@@ -130,10 +130,9 @@ impl Program {
     pub fn of_process() -> io::Result<Self> {
         let mut arguments = env::args_os();
         let name = arguments.next().unwrap_or_default();
-        let path = match found(&name) {
-            Some(path) => path,
-            None => env::current_exe()?,
-        };
+        // Only a hand-over needs the path, so the daemon starts even if the path is unknown.
+        let path = found(&name).or_else(|| env::current_exe().ok());
+        let path = path.unwrap_or_else(|| PathBuf::from(&name));
         Ok(Self { path, name, arguments: arguments.collect() })
     }
 
