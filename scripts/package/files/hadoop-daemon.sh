@@ -62,17 +62,31 @@ find_binary() {
   command -v "$binary_name" || fail "$binary_name was not found in PATH. Install it, or set HDFS_HA_QUORUM_BIN"
 }
 
+warn() { echo "$1" >&2 || true; }
+
+# Hadoop's scripts have no such lock, so only a lock that another process holds is an error.
 lock_pid_file() {
-  mkdir -p "$pid_dir"
-  exec 9>>"$pid_file.lock"
-  flock -n 9 || fail "$daemon is being started or stopped by another $(basename "$0")"
+  { mkdir -p "$pid_dir" && { exec 9>>"$pid_file.lock" || exec 9<"$pid_file.lock"; }; } 2>/dev/null || return 0
+  flock -n 9 || [ $? -ne 1 ] || fail "$daemon is being started or stopped by another $(basename "$0")"
+}
+
+can_append() { true 2>/dev/null >>"$1"; }
+
+# Hadoop's daemons start even if their files from an earlier run belong to another user.
+choose_log_files() {
+  mkdir -p "$log_dir" || true
+  { true >"$out_file" || mv -f "$out_file" "$out_file.1"; } 2>/dev/null || true
+  can_append "$out_file" || out_file=/dev/null
+  if ! can_append "$log_file"; then
+    warn "cannot write $log_file; correct its owner and mode, and then restart $daemon"
+    log_file="$out_file"
+  fi
 }
 
 log_length() { stat -c %s "$log_file" 2>/dev/null || echo 0; }
 
 start() {
   local pid binary log_begin end
-  mkdir -p "$log_dir"
   lock_pid_file
   pid="$(recorded_pid)"
   case "$(whose "$pid")" in
@@ -80,16 +94,18 @@ start() {
     other) ! is_java_daemon "$pid" || fail "Hadoop's $daemon is running as process $pid. Stop it first." ;;
   esac
   binary="$(find_binary)"
+  choose_log_files
   log_begin="$(log_length)"
-  echo "starting $daemon, logging to $log_file"
-  : >>"$log_file"
+  echo "starting $daemon, logging to $log_file" || true
   # Detach the daemon from the terminal, and do not let it inherit the lock. The -D option lets tools find the process
   # by the same strings as Hadoop's daemon: pgrep -f proc_journalnode, ps | grep JournalNode.
-  HADOOP_CONF_DIR="$conf_dir" JOURNALNODE_PID_FILE="$(realpath -s "$pid_file")" nice -n "${HADOOP_NICENESS:-0}" \
-    setsid "$binary" -D "proc_$daemon=$java_class" "$@" </dev/null >"$out_file" 2>>"$log_file" 9>&- &
+  HADOOP_CONF_DIR="$conf_dir" JOURNALNODE_PID_FILE="$(realpath -ms "$pid_file")" nice -n "${HADOOP_NICENESS:-0}" \
+    nohup setsid "$binary" -D "proc_$daemon=$java_class" "$@" </dev/null >>"$out_file" 2>>"$log_file" 9>&- &
   pid=$!
-  echo "$pid" >"$pid_file"
+  echo "$pid" >"$pid_file" || warn "cannot write $pid_file; $daemon is running as process $pid without a PID file"
   end=$((SECONDS + START_LIMIT_SECONDS))
+  # Without a log, only an early exit can be detected.
+  [ "$log_file" != /dev/null ] || end=$((SECONDS + 2))
   while [ $SECONDS -lt $end ]; do
     if ! kill -0 "$pid" 2>/dev/null; then
       wait "$pid" && status=0 || status=$?
@@ -101,7 +117,7 @@ start() {
     if tail -c "+$((log_begin + 1))" "$log_file" | grep -c 'serving ' >/dev/null; then return 0; fi
     sleep 0.05
   done
-  echo "$daemon is running as process $pid, but is not serving requests yet. See $log_file" >&2
+  warn "$daemon is running as process $pid, but has not yet logged that it is serving. See $log_file"
 }
 
 run() {
@@ -143,7 +159,7 @@ stop() {
       rm -f "$pid_file"
       return 0 ;;
   esac
-  echo "stopping $daemon"
+  echo "stopping $daemon" || true
   kill "$pid" || fail "cannot stop process $pid: this user is not allowed to signal it"
   # A JournalNode that was killed cannot resume its segment. The second SIGTERM only ends its wait for the quorum.
   if ! await_exit "$pid" "$timeout"; then
@@ -266,7 +282,7 @@ if [ -r "$conf_dir/hadoop-env.sh" ]; then
   . "$conf_dir/hadoop-env.sh"
   set -eu
 fi
-ident="${HADOOP_IDENT_STRING:-$(id -un)}"
+ident="${HADOOP_IDENT_STRING:-$(id -un 2>/dev/null || true)}"
 pid_dir="${HADOOP_PID_DIR:-/tmp}"
 log_dir="${HADOOP_LOG_DIR:-${HADOOP_HOME:+$HADOOP_HOME/logs}}"
 log_dir="${log_dir:-/var/log/hadoop}"
