@@ -50,6 +50,12 @@ impl JournalWriter {
         }
     }
 
+    /// Returns the parameter `storageInfo`, with which a NameNode downloads segments.
+    pub fn storage_info() -> String {
+        let StorageInfoProto { namespce_id, cluster_id, c_time, .. } = namespace().storage_info;
+        format!("{}:{namespce_id}:{c_time}:{cluster_id}", LayoutVersion::CURRENT.0)
+    }
+
     /// Formats the journal, even if it contains data.
     pub async fn format(&self) -> Result<(), ClientError> {
         let jid = self.jid();
@@ -80,6 +86,20 @@ impl JournalWriter {
         let request = PrepareRecoveryRequestProto { req_info: self.info(), segment_tx_id };
         let answer: PrepareRecoveryResponseProto = self.call("prepareRecovery", &request).await?;
         Ok(answer.segment_state.map_or(0, |state| state.end_tx_id))
+    }
+
+    /// Accepts the recovery of a segment. A node that lacks the segment downloads it from the URL.
+    pub async fn accept_recovery(
+        &mut self,
+        first: u64,
+        last: u64,
+        from_url: String,
+    ) -> Result<(), ClientError> {
+        let state_to_accept =
+            SegmentStateProto { start_tx_id: first, end_tx_id: last, is_in_progress: true };
+        let request =
+            AcceptRecoveryRequestProto { req_info: self.info(), state_to_accept, from_url };
+        self.call("acceptRecovery", &request).await.map(|_: AcceptRecoveryResponseProto| ())
     }
 
     /// Begins a segment.
@@ -130,6 +150,18 @@ impl JournalWriter {
             name_service_id: None,
         };
         self.call("getEditLogManifest", &request).await
+    }
+
+    /// Returns the first transaction of each finalized segment.
+    pub async fn finalized_segments(&self) -> Result<Vec<u64>, ClientError> {
+        let request = GetEditLogManifestRequestProto {
+            jid: self.jid(),
+            since_tx_id: 1,
+            ..Default::default()
+        };
+        let answer: GetEditLogManifestResponseProto =
+            self.call("getEditLogManifest", &request).await?;
+        Ok(answer.manifest.logs.iter().map(|segment| segment.start_tx_id).collect())
     }
 
     /// Returns the response that a standby gets when it requests this many transactions.
