@@ -2,7 +2,6 @@
 //! unsupported and may change in any release.
 
 use hadoop_common::conf::{Configuration, Environment, GenericOptions};
-use hadoop_common::internal::daemon::build_runtime;
 
 use crate::cli::{Arguments, run_with, watch_lease};
 use crate::fence::PreparedLogin;
@@ -42,7 +41,7 @@ pub fn is_watchdog() -> bool {
 pub fn run_watchdog() -> anyhow::Result<()> {
     let options = GenericOptions::parse(watchdog::generic_options())?;
     let conf = options.read(Environment::of_process())?;
-    let runtime = build_runtime(&mut tokio::runtime::Builder::new_current_thread(), 1)?;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let result = runtime.block_on(watch_lease(&conf));
     // A DNS lookup that hangs must not keep the process alive.
     runtime.shutdown_background();

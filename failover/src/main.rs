@@ -9,7 +9,7 @@ use failover::settings::StartFailure;
 use failover::tools::Tools;
 use hadoop_common::conf::{Environment, GenericOptions};
 use hadoop_common::internal::daemon::{
-    BackgroundLog, build_runtime, raise_descriptor_limit, survive_hang_up, survive_stray_signals,
+    BackgroundLog, raise_descriptor_limit, survive_hang_up, survive_stray_signals,
 };
 use hadoop_common::logging::LogFormat;
 use hadoop_common::tools::terminal::has_colours;
@@ -20,8 +20,6 @@ use tracing_subscriber::EnvFilter;
 const LOG_FORMAT: &str = "ZKFC_RS_LOG_FORMAT";
 /// The number of threads for the event loop, sessions and calls. Blocking work has its own threads.
 const WORKERS: usize = 2;
-/// The number of threads for blocking work that start in advance.
-const BLOCKING_THREADS: usize = 3;
 
 fn main() -> ExitCode {
     let arguments: Vec<String> =
@@ -80,9 +78,11 @@ fn start(generic: &[String], arguments: &Arguments) -> anyhow::Result<u8> {
         eprint!("unknown argument {argument}{meant}\n{USAGE}");
     }
     let conf = GenericOptions::parse(generic.to_vec())?.read(Environment::of_process())?;
-    let mut builder = tokio::runtime::Builder::new_multi_thread();
-    builder.worker_threads(WORKERS).thread_name("zkfc-rs");
-    let runtime = build_runtime(&mut builder, BLOCKING_THREADS)?;
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(WORKERS)
+        .thread_name("zkfc-rs")
+        .enable_all()
+        .build()?;
     let status = runtime.block_on(run(&conf, arguments, generic)).unwrap_or_else(|failure| {
         error!("failed to start: {}", failure.explain(&conf));
         failure.exit_code()

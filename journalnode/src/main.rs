@@ -6,9 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hadoop_common::conf::{ConfError, Environment, GenericOptions};
-use hadoop_common::internal::daemon::{
-    BackgroundLog, build_runtime, survive_hang_up, survive_stray_signals,
-};
+use hadoop_common::internal::daemon::{BackgroundLog, survive_hang_up, survive_stray_signals};
 use hadoop_common::logging::LogFormat;
 use journalnode::daemon::{
     Daemon, Exit, HandOverRequests, Predecessor, Program, raise_descriptor_limit, stop_signal,
@@ -21,8 +19,6 @@ use tracing::{error, warn};
 const LOG_FORMAT: &str = "JOURNALNODE_LOG_FORMAT";
 /// Time limit for background work after the daemon has stopped.
 const RUNTIME_SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(500);
-/// The number of threads for blocking work that start in advance. Busy connections occupy up to 8.
-const BLOCKING_THREADS: usize = 12;
 
 fn main() -> ExitCode {
     let arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
@@ -52,8 +48,10 @@ fn run(arguments: &[OsString], logging: Arc<LogLevels>) -> anyhow::Result<Exit> 
         // After a hand-over, the daemon is no longer in the foreground of a terminal.
         survive_hang_up();
     }
-    let mut builder = tokio::runtime::Builder::new_multi_thread();
-    let runtime = build_runtime(builder.thread_name("journalnode"), BLOCKING_THREADS)?;
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .thread_name("journalnode")
+        .enable_all()
+        .build()?;
     let exit = runtime.block_on(async {
         let requests = HandOverRequests::listen()?;
         let read = conf.clone();

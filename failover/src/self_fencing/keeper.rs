@@ -7,7 +7,6 @@ use std::{io, thread};
 
 use futures_util::future::join_all;
 use hadoop_common::conf::QuorumJournalUri;
-use hadoop_common::internal::daemon::build_runtime;
 use hadoop_common::internal::task;
 use hadoop_common::journal_nodes::SharedJournal;
 use rustix::time::{
@@ -144,8 +143,11 @@ impl LeaseKeeper {
         if simulation::host().is_some() {
             task::spawn(run);
         } else {
-            // Without a thread for blocking work, Tokio panics if it cannot start one later.
-            let runtime = build_runtime(&mut tokio::runtime::Builder::new_current_thread(), 1)?;
+            // Idle threads stay, because Tokio panics if it has no thread and cannot start one.
+            let runtime = tokio::runtime::Builder::new_current_thread()
+                .thread_keep_alive(Duration::MAX)
+                .enable_all()
+                .build()?;
             thread::Builder::new()
                 .name("lease-keeper".to_owned())
                 .spawn(move || runtime.block_on(run))?;

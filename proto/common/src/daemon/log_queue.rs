@@ -25,6 +25,9 @@ const MAX_QUEUED_BYTES: usize = 4 << 20;
 /// How long an exit waits for the log. The time for which the log has already been stalled counts.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// How long a panic waits for the log, because the process may abort or be killed next.
+const PANIC_FLUSH_TIMEOUT: Duration = Duration::from_millis(100);
+
 static QUEUE: OnceLock<Arc<LogQueue>> = OnceLock::new();
 
 /// Standard error as the destination of a log. Each write must be a whole line.
@@ -35,7 +38,7 @@ static QUEUE: OnceLock<Arc<LogQueue>> = OnceLock::new();
 pub struct LogOutput;
 
 impl Write for LogOutput {
-    /// Never fails, because `tracing` would report the error with `eprintln!`, which then panics.
+    /// Never fails, because there is no other place to report the error.
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
         match QUEUE.get() {
             Some(queue) => queue.push(line.to_vec()),
@@ -83,6 +86,9 @@ fn log_panic(format: LogFormat, panic: &panic::PanicHookInfo<'_>) {
     }
     let line = format_line(format, "ERROR", &message);
     let _ = OneLine::new(LogOutput, false).write_all(line.as_bytes());
+    if let Some(queue) = QUEUE.get() {
+        queue.flush(PANIC_FLUSH_TIMEOUT);
+    }
 }
 
 /// Formats a line as `tracing` does. Log levels do not suppress such a line.

@@ -5,6 +5,6 @@ mod limits;
 mod log_queue;
 mod signals;
 
-pub use limits::{build_runtime, raise_descriptor_limit};
+pub use limits::raise_descriptor_limit;
 pub use log_queue::{BackgroundLog, LogOutput};
 pub use signals::{StopSignal, survive_hang_up, survive_stray_signals};

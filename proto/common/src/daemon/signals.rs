@@ -47,7 +47,10 @@ pub fn survive_stray_signals() {
 /// Makes this process survive SIGHUP, as if it had been started with `nohup`.
 pub fn survive_hang_up() {
     SURVIVES_HANG_UP.store(true, Relaxed);
-    discard([Signal::HUP.as_raw()]);
+    // An ignored SIGHUP must stay ignored, because the new process of a hand-over inherits that.
+    if !IgnoredSignals::of_process().contains(Signal::HUP.as_raw()) {
+        discard([Signal::HUP.as_raw()]);
+    }
 }
 
 /// Installs handlers that do nothing. Tokio keeps its handlers until the process exits.
