@@ -4,6 +4,9 @@ use std::collections::BTreeSet;
 
 use rustix::process::Signal;
 
+/// The name of the case in which a running daemon can start no further thread.
+pub(crate) const NO_NEW_THREADS: &str = "limit nproc 1 while idle";
+
 /// Something that an operator, a cron job or an agent does to a healthy host.
 #[derive(Default)]
 pub(crate) struct Case {
@@ -69,7 +72,8 @@ fn signals() -> Vec<Case> {
         Case::once("signal during a reload", "reload_under_signals"),
     ];
     cases.extend(in_foreground.map(|case| case.after("way=foreground")));
-    cases.push(Case::once("signal HUP after a reload", "reload && signal_to_stop HUP"));
+    let still_ignores_hup = "reload && grep '^SigIgn:.*[13579bdf]$' /proc/$pid/status";
+    cases.push(Case::once("signal HUP stays ignored after a reload", still_ignores_hup));
     cases
 }
 
@@ -109,7 +113,7 @@ fn limits() -> Vec<Case> {
     ];
     // By default, Tokio stops a thread that has been idle for 10 s.
     let mut cases = vec![
-        Case::once("limit nproc 1 while idle", "limit nproc 1 && sleep 12"),
+        Case::once(NO_NEW_THREADS, "limit nproc 1 && sleep 12"),
         Case::once("limit nofile 12, soft", "crash; limit nofile 12:4096; start"),
     ];
     for (resource, values) in limits {

@@ -10,7 +10,7 @@ use system_tests::hadoop::{JournalNode, JournalNodeKind, Site, http_body};
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::timeout;
 
-use crate::cases::Case;
+use crate::cases::{Case, NO_NEW_THREADS};
 use crate::host::{HOST_DIR, Host, Kind};
 use crate::trial::{CHECK_TIMEOUT, Subject, Workload};
 
@@ -20,6 +20,8 @@ const LOG: LongLog = LongLog { txns_per_segment: 0, body_bytes: 0 };
 pub(crate) struct Journal {
     host: Host,
     clients: Clients,
+    /// Whether the case prevents new threads, which only concurrent calls need.
+    lacks_threads: bool,
     runtime: Runtime,
 }
 
@@ -38,7 +40,7 @@ struct Clients {
 impl Subject for Journal {
     const NAME: &str = "journalnode";
 
-    fn create(kind: Kind, _: &Case, folder: &Path) -> Result<Self> {
+    fn create(kind: Kind, case: &Case, folder: &Path) -> Result<Self> {
         let node = JournalNode::new("ports", JournalNodeKind::Rust, folder)?;
         let mut site = Site::new();
         site.set("dfs.journalnode.rpc-address", node.rpc_address())
@@ -60,7 +62,7 @@ impl Subject for Journal {
         };
         // The worker notices closed connections between the checks.
         let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
-        Ok(Self { host, clients, runtime })
+        Ok(Self { host, clients, lacks_threads: case.name == NO_NEW_THREADS, runtime })
     }
 
     fn host(&mut self) -> &mut Host {
@@ -76,6 +78,7 @@ impl Subject for Journal {
     fn checks(&mut self, workload: Workload) -> &'static [&'static str] {
         match workload {
             Workload::Steady => &["write", "tail", "list", "download"],
+            Workload::Full if self.lacks_threads => &["concurrent", "finalize", "roll", "recover"],
             // After a restart within a habit, a node need not accept edits before the next roll.
             Workload::Full if self.host.run("was_restarted").is_err() => {
                 &["write", "tail", "list", "download", "finalize", "roll", "recover", "resume"]
@@ -114,6 +117,7 @@ impl Clients {
                 self.writer.start_segment(self.segment).await?;
                 self.send().await?;
             }
+            "concurrent" => self.list_while_writing().await?,
             "recover" => self.recover().await?,
             _ => unreachable!("unknown check {name}"),
         }
@@ -123,6 +127,20 @@ impl Clients {
     async fn write(&mut self) -> Result<()> {
         self.sent += 1;
         self.send().await
+    }
+
+    async fn list_while_writing(&mut self) -> Result<()> {
+        let reader = JournalWriter::new(&self.node, JOURNAL);
+        // Calls without a pause make `journalnode` dedicate a thread to the writer.
+        for _ in 0..100 {
+            self.write().await?;
+        }
+        let listing = tokio::spawn(async move { reader.finalized_segments().await });
+        while !listing.is_finished() {
+            self.write().await?;
+        }
+        ensure!(listing.await??.contains(&1));
+        Ok(())
     }
 
     async fn send(&mut self) -> Result<()> {
