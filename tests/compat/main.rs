@@ -29,6 +29,7 @@ mod restarts {
     mod excluded;
     mod fixture;
     mod hindered;
+    mod idle_shutdown;
     mod relay;
     mod rolling;
     mod secure_tailing;

@@ -176,16 +176,12 @@ impl RestartCoordinator {
     /// Delays a shutdown for as long as it would break a quorum. Returns early if `interrupt`
     /// completes.
     pub(crate) async fn await_safe_shutdown(&self, interrupt: impl Future<Output = ()>) {
-        let is_on = !self.options.shutdown_wait.is_zero();
+        let wait = self.options.shutdown_wait;
+        let is_on = !wait.is_zero();
         let journals = self.with_namenodes().filter(|_| is_on).map(|journal| {
-            GuardedJournal::new(&journal.probe, &journal.namenodes, self.requester(journal))
+            GuardedJournal::new(&journal.probe, &journal.namenodes, self.requester(journal), wait)
         });
-        let guard = await_safe_shutdown(
-            &self.node,
-            journals.collect(),
-            self.options.shutdown_wait,
-            interrupt,
-        );
+        let guard = await_safe_shutdown(&self.node, journals.collect(), wait, interrupt);
         // The quorum may need a segment that was not confirmed yet when the signal arrived.
         let resume = async {
             join_all(self.journals.iter().map(|journal| self.resume(journal))).await;

@@ -12,8 +12,8 @@ use hadoop_common::internal::cluster::{JournalNodeInfo, PollErrorKind, ShutdownP
 pub(crate) struct Member {
     pub(crate) address: String,
     pub(crate) state: MemberState,
-    /// The shutdown phase; `None` for Hadoop's JournalNode and for earlier releases, which neither
-    /// announce a shutdown nor request rolls.
+    /// The shutdown phase; `None` for Hadoop's JournalNode and for earlier releases, which do not
+    /// announce a shutdown.
     pub(crate) shutdown: Option<ShutdownPhase>,
     pub(super) last_txid: u64,
     /// The promised epoch, if the node has the journal and has responded to this poll.
@@ -212,14 +212,6 @@ impl QuorumState {
         self.has_lasting_majority()
     }
 
-    /// Whether any node needs a roll, and cannot request it or may not know that it needs it.
-    pub(super) fn has_node_that_needs_help(&self) -> bool {
-        let needs_help = |member: &Member| {
-            member.state == MemberState::Lagging || member.needs_roll() && member.shutdown.is_none()
-        };
-        self.members.iter().any(needs_help)
-    }
-
     /// Returns this node's own entry, which is missing if the node cannot reach its own address.
     pub(super) fn own(&self, instance: u32) -> Option<&Member> {
         self.members.iter().find(|member| member.instance == Some(instance))
@@ -361,13 +353,11 @@ pub(super) mod tests {
         assert!(!quorum([Excluded, Excluded, InSync]).allows_roll());
         assert!(!quorum([Excluded, InSync, InSync, Lagging]).allows_roll());
         let mut state = quorum([Excluded, InSync, InSync]);
-        assert!(state.allows_roll() && !state.has_node_that_needs_help());
+        assert!(state.allows_roll());
         state.members[1].shutdown = Some(ShutdownPhase::Waiting);
         assert!(state.allows_roll());
         state.members[1].shutdown = Some(ShutdownPhase::Leaving);
         assert!(!state.allows_roll());
-        state.members[0].shutdown = None;
-        assert!(state.has_node_that_needs_help());
     }
 
     #[test]

@@ -30,7 +30,6 @@ pub(super) struct RollRequester<'a> {
     schedule: RollSchedule,
     started: Instant,
     has_logged_denial: bool,
-    has_helped: bool,
     /// The reason why the last check postponed the roll.
     last_obstacle: String,
 }
@@ -40,16 +39,7 @@ impl<'a> RollRequester<'a> {
         let schedule = RollSchedule::new();
         let started = Instant::now();
         let last_obstacle = String::new();
-        Self {
-            probe,
-            namenodes,
-            user,
-            schedule,
-            started,
-            has_logged_denial: false,
-            has_helped: false,
-            last_obstacle,
-        }
+        Self { probe, namenodes, user, schedule, started, has_logged_denial: false, last_obstacle }
     }
 
     /// Checks at startup whether a roll is needed, and waits for the new segment. The check cannot
@@ -77,14 +67,6 @@ impl<'a> RollRequester<'a> {
         }
     }
 
-    /// Requests a roll on behalf of a peer that cannot request a roll itself. One roll is enough,
-    /// although Hadoop's metrics may show the peer as excluded for another ten seconds.
-    pub(super) async fn help_peer(&mut self, writer: &WriterState, quorum: &QuorumState) {
-        if !self.has_helped {
-            self.has_helped = self.request(writer, quorum, || true).await == RollCheck::Requested;
-        }
-    }
-
     async fn check(&mut self, journal: &Arc<Journal>) -> RollCheck {
         let check = self.request_if_needed(journal).await;
         self.schedule.record_check(self.started.elapsed(), check);
@@ -108,7 +90,9 @@ impl<'a> RollRequester<'a> {
         self.request(&writer, &quorum, || !journal.accepts_edits()).await
     }
 
-    async fn request(
+    /// Requests a roll if the NameNode would survive the roll. The test of the NameNode can take
+    /// seconds, so `is_needed` is called again just before the request.
+    pub(super) async fn request(
         &mut self,
         writer: &WriterState,
         quorum: &QuorumState,

@@ -1,5 +1,4 @@
-//! Decides when an excluded node checks whether it may request a roll. This module does no I/O. All
-//! times are measured from the start of the process.
+//! Decides when an excluded node or a stopping node may request a roll. This module does no I/O.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::time::Duration;
@@ -11,7 +10,13 @@ const MAX_BACKOFF: Duration = Duration::from_secs(120);
 
 /// The initial delay before retrying after a check has found that a roll is impossible.
 const FIRST_RETRY_INTERVAL: Duration = Duration::from_millis(100);
-const MAX_RETRY_INTERVAL: Duration = Duration::from_secs(30);
+
+/// Half of the default shutdown wait. A stopping peer depends on this node's next check if that
+/// peer cannot request the roll itself, for example because it runs version 0.1.3.
+const MAX_RETRY_INTERVAL: Duration = Duration::from_secs(10);
+
+/// A stopping node's first back-off is its shutdown wait divided by this number.
+const SHUTDOWN_PARTS: u32 = 10;
 
 /// The result of checking whether to request a roll.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,7 +29,7 @@ pub(super) enum RollCheck {
     Requested,
 }
 
-/// The schedule of one journal's roll requests.
+/// The schedule of one journal's roll requests. Times are measured from the start of the process.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct RollSchedule {
     /// The time of the next check; `None` until the node appears to be excluded.
@@ -69,6 +74,34 @@ impl RollSchedule {
     }
 }
 
+/// The schedule of the rolls that a stopping node requests for its peers. Times are measured from
+/// the signal. The back-off depends on the shutdown wait, so that any wait has room for a retry.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct ShutdownRollSchedule {
+    backoff: Duration,
+    retry_at: Option<Duration>,
+    /// A retry is unlikely to help, and would abort the NameNode if the wait ended during the roll.
+    retry_deadline: Duration,
+}
+
+impl ShutdownRollSchedule {
+    pub(super) fn new(wait: Duration) -> Self {
+        let backoff = wait / SHUTDOWN_PARTS;
+        Self { backoff, retry_at: None, retry_deadline: wait.saturating_sub(backoff) }
+    }
+
+    pub(super) fn allows_request(self, now: Duration) -> bool {
+        self.retry_at.is_none_or(|at| (at..self.retry_deadline).contains(&now))
+    }
+
+    /// A request may have to be repeated, because the roll can miss the peer, and because another
+    /// peer can restart during the same wait.
+    pub(super) fn record_request(&mut self, now: Duration) {
+        self.retry_at = Some(now + self.backoff);
+        self.backoff *= 2;
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -99,6 +132,24 @@ mod tests {
     #[test]
     fn roll_is_not_requested_again_without_a_new_exclusion() {
         assert_eq!(requests(600, |second| second == 0), [0]);
+    }
+
+    #[test]
+    fn a_stopping_node_requests_a_roll_at_any_time_and_retries_only_before_the_last_tenth() {
+        for wait in [2, 8, 20, 600].map(Duration::from_secs) {
+            for (first, expected) in [(0, &[0, 10, 30, 70][..]), (60, &[60, 70]), (95, &[95])] {
+                let mut schedule = ShutdownRollSchedule::new(wait);
+                let mut requests = Vec::new();
+                for percent in first..100 {
+                    let now = wait * percent / 100;
+                    if schedule.allows_request(now) {
+                        schedule.record_request(now);
+                        requests.push(percent);
+                    }
+                }
+                assert_eq!(requests, expected, "{wait:?}");
+            }
+        }
     }
 
     #[test]

@@ -10,14 +10,16 @@ use futures_util::future::join_all;
 use hadoop_common::internal::cluster::ShutdownPhase;
 use hadoop_common::internal::task;
 use rand::Rng;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tracing::{error, info, warn};
 
 use super::namenodes::NameNodes;
 use super::probe::QuorumProbe;
 use super::quorum::{Member, QuorumState, WriterState};
 use super::roll_requester::RollRequester;
+use super::schedule::{RollCheck, ShutdownRollSchedule};
 use crate::node::JournalNode;
+use crate::types::TxId;
 
 /// The range of the pause between two attempts to exit, in milliseconds. The pause is random, so
 /// that nodes that are stopping together do not keep blocking each other.
@@ -33,6 +35,10 @@ pub(super) struct GuardedJournal<'a> {
     namenodes: &'a NameNodes,
     /// `None` if this node may not request rolls.
     requester: Option<RollRequester<'a>>,
+    rolls: ShutdownRollSchedule,
+    signalled_at: Instant,
+    /// This node's open segment before the last poll. A roll since then makes the poll outdated.
+    polled_segment: Option<TxId>,
     /// The last poll of all nodes.
     quorum: Option<QuorumState>,
     /// Whether the last poll found no NameNode that could be writing.
@@ -105,8 +111,19 @@ impl<'a> GuardedJournal<'a> {
         probe: &'a QuorumProbe,
         namenodes: &'a NameNodes,
         requester: Option<RollRequester<'a>>,
+        wait: Duration,
     ) -> Self {
-        Self { probe, namenodes, requester, quorum: None, has_no_writer: false, obstacle: None }
+        Self {
+            probe,
+            namenodes,
+            requester,
+            rolls: ShutdownRollSchedule::new(wait),
+            signalled_at: Instant::now(),
+            polled_segment: None,
+            quorum: None,
+            has_no_writer: false,
+            obstacle: None,
+        }
     }
 
     /// Whether a writer may need this node for its quorum.
@@ -118,6 +135,7 @@ impl<'a> GuardedJournal<'a> {
     /// Finds the nodes that are in sync. This may take seconds, so it is done before this node
     /// announces that it is leaving.
     async fn poll(&mut self, node: &JournalNode) {
+        self.polled_segment = open_segment(node, self.probe.journal.id());
         self.quorum = if self.is_needed(node) { Some(self.probe.poll().await) } else { None };
     }
 
@@ -133,7 +151,8 @@ impl<'a> GuardedJournal<'a> {
     }
 
     /// Runs after an attempt to exit. If this journal blocked the exit, checks whether it has a
-    /// writer, and requests a roll for any peers that need it.
+    /// writer, and requests a roll for any peers that need it. The peers' own requests may come too
+    /// late, or not at all.
     async fn record_attempt(&mut self, node: &JournalNode, is_allowed: bool) {
         self.obstacle = None;
         let Some(quorum) = self.quorum.as_ref().filter(|_| !is_allowed) else { return };
@@ -152,14 +171,25 @@ impl<'a> GuardedJournal<'a> {
             && self.namenodes.writer().await == WriterState::None
         {
             (self.has_no_writer, self.obstacle) = (true, None);
-        } else if quorum.members.iter().any(Member::needs_roll)
-            && self.namenodes.is_in_safe_mode(&writer).await
-        {
+            return;
+        }
+        if !quorum.members.iter().any(Member::needs_roll) {
+            return;
+        }
+        if self.namenodes.is_in_safe_mode(&writer).await {
             obstacle.push_str("; no segment can start while the active NameNode is in safe mode");
-        } else if let Some(requester) = &mut self.requester
-            && quorum.has_node_that_needs_help()
-        {
-            requester.help_peer(&writer, quorum).await;
+        } else if let Some(requester) = &mut self.requester {
+            let is_needed = || {
+                self.rolls.allows_request(self.signalled_at.elapsed())
+                    && open_segment(node, journal) == self.polled_segment
+            };
+            if requester.request(&writer, quorum, is_needed).await == RollCheck::Requested {
+                self.rolls.record_request(self.signalled_at.elapsed());
+            }
         }
     }
+}
+
+fn open_segment(node: &JournalNode, journal: &str) -> Option<TxId> {
+    node.loaded_by_name(journal)?.status().open_segment
 }
