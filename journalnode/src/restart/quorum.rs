@@ -117,11 +117,11 @@ pub(crate) enum WriterState {
 /// The peers' answer to whether a restarted node may reopen its segment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum ClaimVerdict {
-    /// No majority can have promised a higher epoch.
+    /// No majority can have promised a higher epoch, and a majority has reached the segment's end.
     Confirmed,
     /// This peer has promised a higher epoch.
     Superseded { witness: String },
-    /// Too few peers have responded.
+    /// Too few peers have responded, or too few have the segment's last edit.
     Unknown,
 }
 
@@ -219,14 +219,18 @@ impl QuorumState {
 
     /// Decides whether a node may reopen a segment of `epoch`. The node's own promise is no
     /// evidence, because its disk may have been reverted. The peers that respond must therefore
-    /// include a member of every majority.
-    pub(super) fn judge_claim(&self, instance: u32, epoch: u64) -> ClaimVerdict {
+    /// include a member of every majority. A majority must also have the segment's `last_txid`,
+    /// because standbys can read an open segment to its end.
+    pub(super) fn judge_claim(&self, instance: u32, epoch: u64, last_txid: u64) -> ClaimVerdict {
         let peers = || self.members.iter().filter(|member| member.instance != Some(instance));
         if let Some(peer) = peers().find(|peer| peer.promised_epoch > Some(epoch)) {
             return ClaimVerdict::Superseded { witness: peer.address.clone() };
         }
         let witnesses = peers().filter(|peer| peer.promised_epoch.is_some()).count();
-        match witnesses + self.majority() > self.size {
+        let has_copy =
+            |peer: &&Member| peer.promised_epoch == Some(epoch) && peer.last_txid >= last_txid;
+        let copies = 1 + peers().filter(has_copy).count();
+        match witnesses + self.majority() > self.size && copies >= self.majority() {
             true => ClaimVerdict::Confirmed,
             false => ClaimVerdict::Unknown,
         }
@@ -336,7 +340,23 @@ pub(super) mod tests {
             for (member, epoch) in state.members.iter_mut().zip(epochs) {
                 member.promised_epoch = *epoch;
             }
-            assert_eq!(state.judge_claim(0, 4), verdict, "{epochs:?}");
+            assert_eq!(state.judge_claim(0, 4, 0), verdict, "{epochs:?}");
+        }
+    }
+
+    #[test]
+    fn a_claim_needs_its_last_edit_on_a_majority() {
+        use ClaimVerdict::{Confirmed, Unknown};
+        for (epoch, last_txid, verdict) in
+            [(4, 9, Confirmed), (4, 10, Confirmed), (4, 8, Unknown), (3, 9, Unknown)]
+        {
+            let mut state = quorum([MemberState::Resuming, MemberState::Resuming, Lagging]);
+            for (member, log) in state.members.iter_mut().zip([(4, 9), (epoch, last_txid), (4, 8)])
+            {
+                member.promised_epoch = Some(log.0);
+                member.last_txid = log.1;
+            }
+            assert_eq!(state.judge_claim(0, 4, 9), verdict, "{epoch} {last_txid}");
         }
     }
 

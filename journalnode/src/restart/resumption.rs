@@ -35,7 +35,7 @@ pub(super) async fn settle(
         if journal.claimed_epoch().is_some() {
             if !std::mem::replace(&mut has_logged, true) {
                 info!(journal = %journal.id(), "the segment stays closed until more JournalNodes \
-                    have confirmed its epoch: {}", quorum.describe_missing());
+                    have confirmed its epoch and its last edit: {}", quorum.describe_missing());
             }
         } else if !journal.is_resuming() || quorum.needs_roll_to_resume(instance) {
             return;
@@ -63,7 +63,8 @@ pub(super) async fn settle(
 
 async fn decide_claim(journal: &Arc<Journal>, quorum: &QuorumState, instance: u32) {
     let Some(epoch) = journal.claimed_epoch() else { return };
-    match quorum.judge_claim(instance, epoch.0.cast_unsigned()) {
+    let last_txid = journal.status().highest_written.0.cast_unsigned();
+    match quorum.judge_claim(instance, epoch.0.cast_unsigned(), last_txid) {
         ClaimVerdict::Confirmed => {
             // A hung disk must not block the task that handles signals.
             let confirmed = Arc::clone(journal);
