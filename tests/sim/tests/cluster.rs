@@ -377,6 +377,30 @@ mod restarts {
     }
 
     #[test]
+    fn a_node_stops_beside_a_peer_that_requests_no_roll() {
+        for peer in [
+            "mixed; JournalNodeDown(0, Stop) 1..2",
+            "JournalNodeDown(2, Crash) 1..2; Journal(NotSuperuser(2)) 0..5",
+            "JournalNodeDown(2, Crash) 1..2; Journal(NameNodesUnreachable(2)) 0..40",
+        ] {
+            check(&format!("{peer}; JournalNodeDown(1, Stop) 15..40"));
+        }
+    }
+
+    /// In the second case, the stopping node requests no roll, like a node of version 0.1.3.
+    #[test]
+    fn a_node_stops_between_two_checks_of_an_excluded_peer() {
+        for obstacle in ["", "Journal(NotSuperuser(1)) 0..210"] {
+            let schedule = format!(
+                "mixed; {obstacle}; JournalNodeDown(2, Crash) 1..2; \
+                 JournalNodeDown(1, Stop) 170..210; Journal(Write) 192..193"
+            );
+            let trace = simulate(&["--restarts", "--seed", "0", "--schedule", &schedule]);
+            assert!(!trace.contains("** Lost"), "{trace}");
+        }
+    }
+
+    #[test]
     fn ok_to_stop_during_a_roll() {
         for start in 1..5 {
             let roll = format!("Journal(Roll) 1.{start:03}..2");
@@ -412,11 +436,9 @@ mod restarts {
 
     #[test]
     fn nodes_restart_in_a_short_safe_mode() {
-        // The final failover comes less than 10 s after the restarts.
-        check_accepting(
+        check(
             "busy; SafeMode(Active) 0..7; JournalNodeDown(0, Stop) 1..2; \
              JournalNodeDown(1, Stop) 1..2",
-            &["a promotion reuses connections"],
         );
     }
 }

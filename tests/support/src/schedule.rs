@@ -35,6 +35,8 @@ pub struct Schedule {
     pub has_controllers: bool,
     /// Whether `dfs.ha.tail-edits.in-progress` is on. Only the restart simulation supports this.
     pub tails_in_progress: bool,
+    /// Whether JournalNode 0 behaves like Hadoop's. Only the restart simulation supports this.
+    pub is_mixed: bool,
     /// The length of every transition to active.
     pub transition_seconds: u64,
     /// The faults, which may overlap.
@@ -99,6 +101,9 @@ impl fmt::Display for Schedule {
         if self.tails_in_progress {
             f.write_str("; in-progress tailing")?;
         }
+        if self.is_mixed {
+            f.write_str("; mixed")?;
+        }
         if self.transition_seconds > 0 {
             write!(f, "; transitions of {} s", self.transition_seconds)?;
         }
@@ -121,6 +126,7 @@ impl FromStr for Schedule {
                 ("short sessions", _) => schedule.has_short_sessions = true,
                 ("controllers", _) => schedule.has_controllers = true,
                 ("in-progress tailing", _) => schedule.tails_in_progress = true,
+                ("mixed", _) => schedule.is_mixed = true,
                 (_, Some(seconds)) => schedule.transition_seconds = seconds,
                 _ => schedule.faults.push(schedule.parse_fault(part).ok_or_else(|| {
                     format!(
@@ -149,6 +155,7 @@ mod tests {
             has_short_sessions: true,
             has_controllers: true,
             tails_in_progress: true,
+            is_mixed: true,
             transition_seconds: 20,
             faults: faults.map(|fault| TimedFault(fault, span.clone())).collect(),
         };

@@ -55,6 +55,11 @@ pub(super) fn quorum_host(index: usize) -> IpAddr {
     Host::Node(index).address()
 }
 
+/// Whether a JournalNode stands for Hadoop's JournalNode in a mixed cluster.
+pub(super) fn is_hadoop_node(schedule: &Schedule, index: usize) -> bool {
+    schedule.is_mixed && index == 0
+}
+
 pub(super) fn journalnode_address(index: usize) -> SocketAddr {
     (quorum_host(index), RPC_PORT).into()
 }

@@ -2,6 +2,7 @@
 
 mod clients;
 mod node;
+mod untestable;
 mod writer;
 
 use std::cell::Cell;

@@ -25,6 +25,7 @@ use journalnode::sync::{SyncOptions, Syncers};
 use tokio::sync::oneshot;
 
 use super::clients::{HTTP_PORT, JOURNAL, NODES, RPC_PORT};
+use super::untestable::UntestableProtocol;
 use super::{Clock, Host, wall_clock};
 
 /// The edits directory of every node.
@@ -48,6 +49,8 @@ pub(crate) struct Node {
     running: RefCell<Weak<JournalNode>>,
     /// The number of times that the process has started.
     pub(crate) starts: Cell<u64>,
+    /// Whether peers can test the node's disk and its connection from the writer.
+    pub(crate) is_testable: bool,
 }
 
 impl Node {
@@ -60,7 +63,7 @@ impl Node {
         let clock = Clock::default();
         let running = RefCell::default();
         let starts = Cell::new(0);
-        Self { index, disk, clock, sync_on_write, cache_bytes, running, starts }
+        Self { index, disk, clock, sync_on_write, cache_bytes, running, starts, is_testable: true }
     }
 
     /// The current state of its journal; `None` while it is down or the journal is not loaded yet.
@@ -121,10 +124,15 @@ impl Node {
         let any = |port| SocketAddr::from((Ipv4Addr::UNSPECIFIED, port));
         let http = HttpServer::bind(any(HTTP_PORT), HttpOptions::default()).await?;
         let address = HttpAddress::http(http.local_addr());
-        let protocols: Vec<Arc<dyn Protocol>> = vec![
+        let mut protocols: Vec<Arc<dyn Protocol>> = vec![
             Arc::new(QJournalProtocol::new(Arc::clone(&node), address.clone())),
             Arc::new(InterQJournalProtocol::new(Arc::clone(&node), address)),
         ];
+        if !self.is_testable {
+            for protocol in &mut protocols {
+                *protocol = Arc::new(UntestableProtocol(Arc::clone(protocol)));
+            }
+        }
         let rpc = Server::bind(any(RPC_PORT), ServerOptions::default(), protocols).await?;
         syncers.serve_at(SocketAddr::from((Host::Node(self.index).address(), RPC_PORT)));
         let site = Arc::new(site(node, &rpc));

@@ -78,6 +78,7 @@ impl Testbed {
         const REASON: &str = "only the simulation supports it; remove it from the schedule";
         ensure!(!schedule.has_third_namenode, "cannot replay \"three NameNodes\": {REASON}");
         ensure!(!schedule.tails_in_progress, "cannot replay \"in-progress tailing\": {REASON}");
+        ensure!(!schedule.is_mixed, "cannot replay \"mixed\": {REASON}");
         for TimedFault(fault, _) in &schedule.faults {
             let is_simulated = match fault {
                 SessionExpired(_) | ResponseLost(_) | NotificationLost(_) | NameNodeBusy(_)

@@ -75,11 +75,14 @@ impl JournalHost {
         let disk = FaultyDisk::new(0);
         disk.create_dir_all(Path::new(EDITS)).expect("a new disk has no faults");
         let cache_bytes = schedule.tails_in_progress.then_some(MAX_LOG_BYTES);
-        let node = Rc::new(Node::new(index, disk, false, cache_bytes));
+        let is_hadoop = topology::is_hadoop_node(schedule, index);
+        let mut node = Node::new(index, disk, false, cache_bytes);
+        node.is_testable = !is_hadoop;
+        let node = Rc::new(node);
         ALL_NODES.with_borrow_mut(|all| all.push(Rc::clone(&node)));
         let conf = restarts.map(|daemons| {
             let mut conf = topology::site(schedule, Role::Active);
-            if daemons == Daemons::Reference {
+            if daemons == Daemons::Reference || is_hadoop {
                 for (key, value) in REFERENCE_SETTINGS {
                     conf.set(key, value, "simulation");
                 }

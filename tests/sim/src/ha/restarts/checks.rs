@@ -6,24 +6,19 @@ use std::time::Duration;
 use test_support::fault::{Fault, JournalEvent, Packets, Peers, Role, Shutdown};
 use test_support::schedule::{Schedule, TimedFault};
 
-use super::cluster::run;
+use super::cluster::{MAX_IDLE, run};
+use super::comparison::{self, AbortRates};
 use super::outcomes;
 use crate::Violation;
-use crate::ha::record::{Event, Record, SAMPLE_INTERVAL, Service};
+use crate::ha::record::{Event, Record, SAMPLE_INTERVAL, Sample, Service};
 use crate::ha::{Daemons, Expected, Impact, RunPlan, Verdict};
 use crate::hosts::NODES;
-
-/// The number of task orders under which the reference must avoid an abort.
-const REFERENCE_ORDERS: u64 = 12;
 
 /// The time for which a call from the writer counts as evidence that the writer reaches a node.
 const EVIDENCE_TTL: Duration = Duration::from_millis(1200);
 
 /// The longest time for which a packet is on its way.
 const MAX_LATENCY: Duration = Duration::from_millis(200);
-
-/// The time for which the writer keeps an unused connection.
-const MAX_IDLE: Duration = Duration::from_secs(11);
 
 /// The longest time for which a node delays its response to a read that tests the writer.
 const READ_DELAY: Duration = Duration::from_millis(600);
@@ -61,6 +56,7 @@ pub const EXPECTED: Expected = Expected {
         (NO_HARM, 7500),
         (TRUE_YES, 4100),
         (outcomes::WAITS, 260),
+        (outcomes::GETS_ROLL, 800),
         (outcomes::EXITS, 1500),
         (outcomes::REJOINS, 1100),
         (outcomes::TRUE_NO, 620),
@@ -83,34 +79,10 @@ pub fn judge(schedule: &Schedule, order: u64) -> Verdict {
             _ => None,
         });
     }
-    let harm = first_abort(&record).and_then(|at| {
-        let survives = |round: u64| {
-            let slower = with_later_exits(schedule, Duration::from_millis(round * 5));
-            let plan = RunPlan::new(&slower, Daemons::Reference, order ^ (round << 48));
-            keeps_namenodes(schedule, &run(&plan))
-        };
-        let property = if record.events.contains(&(at, Event::AbortedOnStaleConnection)) {
-            exceptions.insert(STALE_TAILER_CONNECTION);
-            return None;
-        } else if schedule.faults.iter().all(is_routine) {
-            NO_ABORT
-        } else if !(0..REFERENCE_ORDERS).all(survives) {
-            return None;
-        } else if has_fault_during_roll(schedule, &record, at) {
-            exceptions.insert(FAULT_DURING_ROLL);
-            return None;
-        } else if has_read_near_partition(schedule, &record, at) {
-            exceptions.insert(DELAYED_RECONNECTION);
-            return None;
-        } else if has_reset_after_read(schedule, &record, at) {
-            exceptions.insert(RESET_CONNECTION);
-            return None;
-        } else {
-            NO_HARM
-        };
-        Some(Violation::new(property, format!("a NameNode aborted at {at:?}")))
+    let harm = harmful_abort(schedule, &record, &mut exceptions, |count, counted| {
+        comparison::compare(schedule, order, count, counted)
     });
-    let stale_reads = split_brain(schedule, &record).and_then(|at| {
+    let stale_reads = split_brains(schedule, &record).into_iter().find_map(|at| {
         if has_resumed_without_witness(schedule, &record, at) {
             exceptions.insert(SILENT_WITNESS);
             return None;
@@ -132,40 +104,67 @@ pub fn judge(schedule: &Schedule, order: u64) -> Verdict {
     verdict
 }
 
+/// Checks every abort of a run. `compare` finds out how often both kinds of JournalNodes lose a
+/// number of NameNodes, if the given function counts the losses.
+fn harmful_abort(
+    schedule: &Schedule,
+    record: &Record,
+    exceptions: &mut BTreeSet<&'static str>,
+    compare: impl Fn(usize, &dyn Fn(&Record) -> usize) -> AbortRates,
+) -> Option<Violation> {
+    let all = comparison::aborts(record);
+    let first = all.first()?;
+    if has_only_routine(schedule) {
+        return Some(Violation::new(NO_ABORT, format!("a NameNode aborted at {first:?}")));
+    }
+    let mut rates = compare(all.len(), &|record| comparison::aborts(record).len());
+    if rates.is_comparable() {
+        return None;
+    }
+    exceptions.extend(all.iter().filter_map(|at| excuse(schedule, record, *at)));
+    let unexcused = |record: &Record| {
+        let mut aborts = comparison::aborts(record);
+        aborts.retain(|at| excuse(schedule, record, *at).is_none());
+        aborts
+    };
+    let rest = unexcused(record);
+    if rest.is_empty() {
+        return None;
+    } else if rest.len() < all.len() {
+        rates = compare(rest.len(), &|record| unexcused(record).len());
+    }
+    let detail = format!("NameNodes aborted at {rest:?}; {rates:?}");
+    (!rates.is_comparable()).then(|| Violation::new(NO_HARM, detail))
+}
+
+/// Returns the accepted difference that explains one abort.
+fn excuse(schedule: &Schedule, record: &Record, at: Duration) -> Option<&'static str> {
+    let is_first_writer =
+        record.times(|event| matches!(event, Event::Lost(Role::Active, _))).next() == Some(at);
+    if record.events.contains(&(at, Event::AbortedOnStaleConnection)) {
+        Some(STALE_TAILER_CONNECTION)
+    } else if has_fault_during_roll(schedule, record, at) {
+        Some(FAULT_DURING_ROLL)
+    } else if is_first_writer && has_read_near_partition(schedule, record, at) {
+        Some(DELAYED_RECONNECTION)
+    } else if is_first_writer && has_reset_after_read(schedule, record, at) {
+        Some(RESET_CONNECTION)
+    } else {
+        None
+    }
+}
+
 fn exercised(schedule: &Schedule, record: &Record) -> BTreeSet<&'static str> {
     let properties = record.events.iter().filter_map(|(_, event)| match event {
         Event::StopAllowed { .. } => Some(TRUE_YES),
         Event::Rolling { requester: Some(_) } | Event::Reading => Some(NO_HARM),
         _ => None,
     });
-    properties.chain(schedule.faults.iter().all(is_routine).then_some(NO_ABORT)).collect()
+    properties.chain(has_only_routine(schedule).then_some(NO_ABORT)).collect()
 }
 
-/// Delays each clean stop. No JVM exits in the instant of its signal, so a call that the reference
-/// escapes by a few milliseconds is luck.
-fn with_later_exits(schedule: &Schedule, delay: Duration) -> Schedule {
-    let mut schedule = schedule.clone();
-    for TimedFault(fault, span) in &mut schedule.faults {
-        if matches!(fault, Fault::JournalNodeDown(_, Shutdown::Stop)) {
-            span.start = (span.start + delay).min(span.end);
-        }
-    }
-    schedule
-}
-
-fn first_abort(record: &Record) -> Option<Duration> {
-    record.times(|event| matches!(event, Event::Lost(..))).next()
-}
-
-/// Whether no NameNode aborted, and the schedule killed none that was suspended or stuck in a
-/// write.
-fn keeps_namenodes(schedule: &Schedule, record: &Record) -> bool {
-    let hides_abort = |TimedFault(fault, span): &TimedFault| {
-        let Fault::NameNodeDown(role) = fault else { return false };
-        let service = record.sample_before(span.start).map(|it| it.services[*role as usize]);
-        matches!(service, Some(Service::Frozen | Service::ReadsOnly | Service::Changing))
-    };
-    first_abort(record).is_none() && !schedule.faults.iter().any(hides_abort)
+fn has_only_routine(schedule: &Schedule) -> bool {
+    !schedule.is_mixed && schedule.faults.iter().all(is_routine)
 }
 
 /// Whether the promise that nodes can be restarted in any order covers a fault.
@@ -188,6 +187,7 @@ fn has_fault_during_roll(schedule: &Schedule, record: &Record, aborted_at: Durat
     use JournalEvent::{DiskReverted, DiskStalled};
     let last_roll_event = record.events.iter().rfind(|(at, event)| {
         *at <= aborted_at && matches!(event, Event::Rolling { .. } | Event::Rolled)
+            || *at < aborted_at && matches!(event, Event::Lost(..))
     });
     let Some((begun, Event::Rolling { requester: Some(requester) })) = last_roll_event else {
         return false;
@@ -252,12 +252,14 @@ fn separates_first_writer(fault: Fault, node: usize) -> bool {
     }
 }
 
-/// Finds a time at which the controllers let two NameNodes serve.
-fn split_brain(schedule: &Schedule, record: &Record) -> Option<Duration> {
-    let sample = record.samples.iter().filter(|_| schedule.has_controllers).find(|sample| {
-        sample.services.iter().filter(|service| service.serves_reads()).count() > 1
-    })?;
-    Some(sample.at)
+/// Returns the start of each period in which the controllers let two NameNodes serve.
+fn split_brains(schedule: &Schedule, record: &Record) -> Vec<Duration> {
+    let is_split = |sample: &Sample| {
+        schedule.has_controllers
+            && sample.services.iter().filter(|service| service.serves_reads()).count() > 1
+    };
+    let periods = record.samples.chunk_by(|one, next| is_split(one) == is_split(next));
+    periods.filter(|period| is_split(&period[0])).map(|period| period[0].at).collect()
 }
 
 /// Whether self-fencing has just resumed the first NameNode after a reverted disk had forgotten the
@@ -313,4 +315,43 @@ fn wrong_yes(schedule: &Schedule, record: &Record) -> Option<Violation> {
         let detail = format!("yes for node {node} at {at:?}, although node {other} was unusable");
         Some(Violation::new(TRUE_YES, detail))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ha::record::Loss;
+
+    const STALE: (u64, Event) = (5, Event::AbortedOnStaleConnection);
+    const FIRST: (u64, Event) = (5, Event::Lost(Role::Standby, Loss::NoQuorum));
+    const SECOND: (u64, Event) = (9, Event::Lost(Role::Active, Loss::NoQuorum));
+    const CRASH: &str = "JournalNodeDown(0, Crash) 1..2";
+
+    fn record_of(events: &[(u64, Event)]) -> Record {
+        let mut record = Record::default();
+        record.events.extend(events.iter().map(|(at, event)| (Duration::from_secs(*at), *event)));
+        record
+    }
+
+    fn passes(schedule: &str, shipped: &[(u64, Event)], reference: &[(u64, Event)]) -> bool {
+        let schedule = schedule.parse().unwrap();
+        harmful_abort(&schedule, &record_of(shipped), &mut BTreeSet::new(), |count, counted| {
+            AbortRates::measure(|_| true, |_| counted(&record_of(reference)) >= count)
+        })
+        .is_none()
+    }
+
+    #[test]
+    fn nothing_excuses_an_abort_in_a_routine_schedule() {
+        assert!(passes(CRASH, &[STALE, FIRST], &[]));
+        assert!(!passes("JournalNodeDown(0, Stop) 1..2", &[STALE, FIRST], &[FIRST]));
+    }
+
+    #[test]
+    fn each_abort_needs_its_own_excuse() {
+        assert!(!passes(CRASH, &[STALE, FIRST, SECOND], &[]));
+        assert!(!passes(CRASH, &[FIRST, SECOND], &[FIRST]));
+        assert!(!passes(CRASH, &[STALE, FIRST, SECOND], &[STALE, FIRST]));
+        assert!(passes(CRASH, &[STALE, FIRST, SECOND], &[FIRST]));
+    }
 }

@@ -28,6 +28,9 @@ const RECOVERY_TIMEOUT: Duration = Duration::from_secs(200);
 /// Longer than the timeout of a write, so that a doomed NameNode has aborted by then.
 const ABORT_DELAY: Duration = Duration::from_secs(25);
 
+/// The time for which a NameNode keeps an unused connection.
+pub(super) const MAX_IDLE: Duration = Duration::from_secs(11);
+
 const ROLES: [Role; 2] = [Role::Active, Role::Standby];
 
 struct RestartRun<'a> {
@@ -43,6 +46,7 @@ pub fn run(plan: &RunPlan) -> Record {
         let mut run = RestartRun { plan, cluster, tools: Vec::new() };
         run.set_up().await;
         run.follow(&plan.schedule).await;
+        run.await_fresh_connections().await;
         // The failover writes an edit, and the promotion checks that no acknowledged edit is lost.
         let has_failed_over = matches!(run.writer(), Some((Role::Standby, ..)));
         run.apply(Action::Begin(Fault::FailoverTo(ROLES[usize::from(!has_failed_over)])));
@@ -82,10 +86,12 @@ impl RestartRun<'_> {
             }
             sleep_until(start + now).await;
             self.cluster.supervise();
-            if (now..now + SAMPLE_INTERVAL).contains(&(schedule.end() + RECOVERY_TIMEOUT / 2))
-                && schedule.faults.iter().any(lasts_until_next_write)
-            {
-                call_namenodes("mkdirs");
+            if (now..now + SAMPLE_INTERVAL).contains(&(schedule.end() + RECOVERY_TIMEOUT / 2)) {
+                if schedule.is_mixed {
+                    call_namenodes("rollEdits");
+                } else if schedule.faults.iter().any(lasts_until_next_write) {
+                    call_namenodes("mkdirs");
+                }
             }
             let usable = [0, 1, 2].map(|index| self.is_usable(index));
             let writable = [0, 1, 2].map(|index| usable[index] && self.is_reached(index));
@@ -101,6 +107,19 @@ impl RestartRun<'_> {
             {
                 return;
             }
+        }
+    }
+
+    /// Waits before a failover, as the manual demands, if most of a standby's connections lead to
+    /// exited processes. The writer does not get that time, because a client writes at once.
+    async fn await_fresh_connections(&self) {
+        let is_stale = |process| {
+            let links = (0..NODES).map(|node| kernel::link(process, journalnode_address(node)));
+            links.filter(|link| *link == Link::Stale).count() > NODES / 2
+        };
+        if ROLES.into_iter().filter_map(|role| self.cluster.namenode(role)).any(is_stale) {
+            call_namenodes("mkdirs");
+            sleep(MAX_IDLE).await;
         }
     }
 

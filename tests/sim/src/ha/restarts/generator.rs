@@ -36,6 +36,10 @@ const FIRST_RESTART: Duration = Duration::from_secs(5);
 
 /// Returns the schedule of a seed.
 pub fn generate(seed: u64) -> Schedule {
+    let theme = &mut Seed::new(seed, 23);
+    if theme.percent(10) {
+        return stop_beside_a_restarted_peer(theme);
+    }
     let seed = &mut Seed::new(seed, 22);
     if seed.percent(40) {
         return single_decision(seed);
@@ -113,6 +117,45 @@ fn single_decision(seed: &mut Seed) -> Schedule {
     faults.sort_by_key(|timed| timed.1.start);
     Schedule {
         is_busy: seed.percent(25),
+        tails_in_progress: seed.percent(50),
+        faults,
+        ..Schedule::default()
+    }
+}
+
+/// Stops a node while a restarted peer may still need a roll. The stop can come minutes later, when
+/// the peer's intervals between checks and between requests have reached their maximum.
+fn stop_beside_a_restarted_peer(seed: &mut Seed) -> Schedule {
+    let node = 1 + seed.index(2);
+    let peer = seed.pick(&[0, 3 - node, 3 - node]);
+    let third = 3 - node - peer;
+    let longest_ms = seed.pick(&[15_000, 60_000, 240_000]);
+    let at = FIRST_RESTART + seed.millis(1000, longest_ms);
+    let shutdown = seed.pick(&[Shutdown::Crash, Shutdown::Crash, Shutdown::Stop]);
+    let restart = FIRST_RESTART..FIRST_RESTART + seed.millis(500, 1000);
+    let stop = at..at + seed.millis(500, 40_000);
+    let mut faults = vec![
+        TimedFault(Fault::JournalNodeDown(peer, shutdown), restart),
+        TimedFault(Fault::JournalNodeDown(node, Shutdown::Stop), stop),
+    ];
+    let obstacles = [
+        Fault::SafeMode(Role::Active),
+        Fault::Journal(NotSuperuser(peer)),
+        Fault::Journal(NameNodesUnreachable(peer)),
+        Fault::Journal(NameNodesUnreachable(node)),
+        Fault::Journal(DiskStalled(third)),
+        partition(seed, peer),
+        partition(seed, third),
+    ];
+    let end = at - FIRST_RESTART + seed.millis(0, 30_000);
+    let obstacle = TimedFault(seed.pick(&obstacles), Duration::ZERO..end);
+    faults.extend(seed.percent(80).then_some(obstacle));
+    let write_at = at + seed.millis(0, 40_000);
+    faults.push(TimedFault(Fault::Journal(Write), write_at..write_at + Duration::from_millis(100)));
+    faults.sort_by_key(|timed| timed.1.start);
+    Schedule {
+        is_busy: seed.percent(15),
+        is_mixed: seed.percent(50),
         tails_in_progress: seed.percent(50),
         faults,
         ..Schedule::default()

@@ -5,17 +5,19 @@ use std::ops::Range;
 use std::time::Duration;
 
 use test_support::fault::JournalEvent::{
-    Backoff, DiskReverted, DiskStalled, IsolatedWithActive, NameNodesUnreachable, OkToStop, Roll,
-    Write,
+    Backoff, DiskReverted, DiskStalled, IsolatedWithActive, NameNodesUnreachable, NotSuperuser,
+    OkToStop, Roll, Write,
 };
 use test_support::fault::{Fault, Packets, Shutdown};
 use test_support::schedule::{Schedule, TimedFault};
 
 use crate::ha::Verdict;
 use crate::ha::record::{Event, Record, SAMPLE_INTERVAL};
+use crate::ha::topology::is_hadoop_node;
 use crate::hosts::NODES;
 
 pub(super) const WAITS: &str = "a node that the quorum needs delays its shutdown";
+pub(super) const GETS_ROLL: &str = "a stopping node gets the roll that it is waiting for";
 pub(super) const EXITS: &str = "a node that the quorum does not need exits at once";
 pub(super) const REJOINS: &str = "a restarted node is in sync within seconds";
 pub(super) const TRUE_NO: &str = "ok-to-stop says yes in a healthy cluster";
@@ -36,13 +38,18 @@ const TEST_DURATION: Duration = Duration::from_secs(16);
 pub(super) fn check(schedule: &Schedule, record: &Record, verdict: &mut Verdict) {
     let run = Run { schedule, record };
     for timed in &schedule.faults {
-        if let Fault::JournalNodeDown(node, _) = timed.0 {
+        if let Fault::JournalNodeDown(node, _) = timed.0
+            && !is_hadoop_node(schedule, node)
+        {
+            run.check_awaited_roll(timed, node, verdict);
             run.check_restart(timed, node, verdict);
         }
     }
     for &(at, event) in &record.events {
         match event {
-            Event::JournalNodeExited(node) => run.check_exit(node, at, verdict),
+            Event::JournalNodeExited(node) if !is_hadoop_node(schedule, node) => {
+                run.check_exit(node, at, verdict)
+            }
             Event::StopRefused { took } => {
                 run.check_answer(at.saturating_sub(took)..at, false, verdict)
             }
@@ -122,7 +129,53 @@ impl<'a> Run<'a> {
         let samples = samples_in(&self.record.writable_nodes, period);
         let is_sampled = !self.usable_in(at..at + SAMPLE_INTERVAL).is_empty();
         if is_sampled && !self.faults_in(at.saturating_sub(TEST_DURATION)..at).any(is_delay) {
-            verdict.require(SAFE_ROLL, samples.iter().any(is_majority), detail);
+            // A roll may rely on Hadoop's node, which cannot be tested, only if a node of the
+            // quorum is stopping. With Hadoop's JournalNodes, that stop would doom the writer.
+            let is_safe = |writable: &[bool; NODES]| {
+                let is_urgent = (0..NODES).any(|node| writable[node] && self.is_stopping(node, at));
+                let is_trusted = |node| is_urgent && is_hadoop_node(self.schedule, node);
+                is_majority(&std::array::from_fn(|node| writable[node] || is_trusted(node)))
+            };
+            verdict.require(SAFE_ROLL, samples.iter().any(is_safe), detail);
+        }
+    }
+
+    /// Whether a node has received a signal, and has not exited yet.
+    fn is_stopping(self, node: usize, at: Duration) -> bool {
+        let exited_at = self.record.last(Event::JournalNodeExited(node), at);
+        self.schedule.faults.iter().any(|TimedFault(fault, span)| {
+            *fault == Fault::JournalNodeDown(node, Shutdown::Stop)
+                && (span.start..span.start + SHUTDOWN_WAIT).contains(&at)
+                && exited_at < Some(span.start)
+        })
+    }
+
+    /// Checks that a node does not wait to the end for a peer that only needs a roll.
+    fn check_awaited_roll(self, timed: &TimedFault, node: usize, verdict: &mut Verdict) {
+        let signalled_at = timed.1.start;
+        let deadline = signalled_at + SHUTDOWN_WAIT - SAMPLE_INTERVAL;
+        let period = signalled_at + SHUTDOWN_WAIT / 2..deadline;
+        let is_obstacle = |other: &TimedFault| match other.0 {
+            Fault::Journal(NotSuperuser(peer) | NameNodesUnreachable(peer)) if peer != node => {
+                false
+            }
+            // TCP may delay the writer's calls for long after a partition.
+            Fault::Partitioned(..) | Fault::Journal(IsolatedWithActive(_)) => true,
+            _ => !std::ptr::eq(other, timed) && period.start < other.1.end,
+        };
+        let samples = self.usable_in(period.clone());
+        let is_left_out =
+            |peer: usize| !samples.is_empty() && samples.iter().all(|usable| !usable[peer]);
+        let has_peer_exited =
+            |peer| self.record.last(Event::JournalNodeExited(peer), deadline) > Some(period.start);
+        if self.is_stopping(node, signalled_at + SAMPLE_INTERVAL)
+            && !self.faults_in(Duration::ZERO..deadline).any(is_obstacle)
+        {
+            let is_in_vain = self.is_stopping(node, deadline)
+                && samples.iter().all(|usable| usable[node] && is_majority(usable))
+                && (0..NODES).any(|peer| is_left_out(peer) && !has_peer_exited(peer));
+            let detail = || format!("node {node} waited in vain from {signalled_at:?}");
+            verdict.require(GETS_ROLL, !is_in_vain, detail);
         }
     }
 
@@ -140,7 +193,8 @@ impl<'a> Run<'a> {
             verdict.require(EXITS, exited_at >= Some(span.start), detail);
         }
         let deadline = span.end + TEST_DURATION;
-        if is_alone(deadline) {
+        let can_test_peers = self.schedule.is_busy || !self.schedule.is_mixed;
+        if is_alone(deadline) && can_test_peers {
             verdict.require(REJOINS, self.is_whole(deadline..deadline + SAMPLE_INTERVAL), detail);
         }
         let is_write = |it: &TimedFault| matches!(it.0, Fault::Journal(Write | Roll));
