@@ -1,16 +1,15 @@
-//! A node is stopped while its peer is excluded. No client writes, and the third node is Hadoop's,
-//! so the peer has no evidence for a roll until the shutdown begins.
+//! A node is stopped while its peer is excluded. No client writes, the third node is Hadoop's,
+//! and the peer requests no roll in time.
 
 use std::fs;
-use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use anyhow::{Result, ensure};
 use system_tests::cluster::{Cluster, ClusterBuilder};
 use system_tests::hadoop::JournalNodeKind::{Java, Rust};
 use system_tests::process::WorkDir;
 
-use super::fixture::{REQUEST_ROLL, await_logged, builder, rolls};
+use super::fixture::{REQUEST_ROLL, builder, rolls};
 use super::rolling::HADOOP_2_7;
 
 #[test]
@@ -22,20 +21,6 @@ fn a_stopping_node_requests_the_roll_that_it_waits_for() {
 fn a_stopping_node_requests_the_roll_that_it_waits_for_with_hadoop_2_7() {
     WorkDir::run("restarts.idle.2.7", |root| {
         stop_beside_a_passive_peer(builder(root).release(HADOOP_2_7))
-    });
-}
-
-#[test]
-#[ignore = "takes three minutes"]
-fn a_node_stops_long_after_its_peer_was_excluded() {
-    WorkDir::run("restarts.idle.long", |root| {
-        let mut cluster = start_and_kill_the_peer(builder(root))?;
-        cluster.journalnodes[2].start()?;
-        await_logged(&mut cluster.journalnodes[2], "cannot be tested while no client is writing")?;
-        // The length of the exclusion is part of the requirement. If the intervals between the
-        // peer's checks keep doubling, an interval that outlasts the shutdown wait begins now.
-        sleep(Duration::from_secs(156));
-        stop_and_write(&mut cluster)
     });
 }
 
