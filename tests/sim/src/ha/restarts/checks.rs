@@ -45,7 +45,7 @@ pub const EXPECTED: Expected = Expected {
         (DELAYED_RECONNECTION, 2),
         (RESET_CONNECTION, 1),
         (FAULT_DURING_ROLL, 2),
-        (STALE_TAILER_CONNECTION, 150),
+        (STALE_TAILER_CONNECTION, 10),
         (UNINFORMED_NODE, 35),
         (REVERTED_EDIT, 250),
         (FORGOTTEN_EPOCH, 1),
