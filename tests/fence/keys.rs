@@ -65,15 +65,12 @@ async fn fc_103_the_report_explains_an_unusable_key() {
     let (sshd, mut victim) = (case.sshd(), Victim::start().unwrap());
     let locked =
         KeyPair::with_passphrase(case.path(), "locked", KeyKind::Ed25519, "secret").unwrap();
-    let open = KeyPair::generate(case.path(), "open", KeyKind::Ed25519).unwrap();
-    std::fs::set_permissions(open.private(), PermissionsExt::from_mode(0o644)).unwrap();
     let absent = KeyPair::at(case.path().join("absent"));
     let junk = KeyPair::at(case.path().join("junk"));
     std::fs::write(junk.private(), "no key").unwrap();
     std::fs::set_permissions(junk.private(), PermissionsExt::from_mode(0o600)).unwrap();
     for (key, output) in [
         (locked, "needs a passphrase"),
-        (open, "chmod 600"),
         (absent, "No such file"),
         (junk, "ssh cannot read the key"),
     ] {

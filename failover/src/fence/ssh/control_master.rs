@@ -15,6 +15,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::SshOptions;
 use super::place::{KnownAs, SshTarget};
+use super::private_key::UsableKey;
 use crate::fence::options::{DEFAULT_RUN_DIR, RUN_DIR, is_unknown_host};
 use crate::fence::process::ProcessGroup;
 
@@ -100,6 +101,11 @@ impl ControlMaster {
         let dir = ControlDir::make(&options.run_dir)?;
         let mut command = Command::new("sh");
         command.args(["-c", UNTIL_ORPHANED, "sh", "ssh"]);
+        let keys: Vec<_> =
+            options.key_files.iter().map(|key| UsableKey::new(key, dir.0.path())).collect();
+        for key in &keys {
+            command.arg("-i").arg(key.path());
+        }
         command.args(arguments(place, user, options, &dir, mode));
         command.env_remove("SSH_AUTH_SOCK").env_remove("DISPLAY");
         command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
@@ -202,9 +208,6 @@ fn arguments(
     arguments.extend(["-E".into(), dir.log().into()]);
     for setting in place.settings(mode.known_as).into_iter().chain(settings(options, mode)) {
         arguments.extend(["-o".into(), setting.into()]);
-    }
-    for key in &options.key_files {
-        arguments.extend(["-i".into(), key.into()]);
     }
     arguments.extend(["-p".into(), place.port.to_string().into()]);
     if let Some(user) = user {

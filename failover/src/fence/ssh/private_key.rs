@@ -1,4 +1,4 @@
-//! Diagnoses why `ssh` cannot use a key file.
+//! Prepares key files for `ssh`, and diagnoses why `ssh` cannot use a key file.
 
 use std::fs::File;
 use std::os::unix::fs::MetadataExt;
@@ -7,6 +7,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use rustix::process::geteuid;
+use tempfile::NamedTempFile;
 use tokio::process::Command;
 use tokio::time::timeout;
 
@@ -16,12 +17,46 @@ const READ_TIMEOUT: Duration = Duration::from_secs(5);
 /// The group and other permission bits. ssh refuses a key file that has any of them set.
 const GROUP_AND_OTHER_BITS: u32 = 0o077;
 
+/// A key file in a form that ssh accepts. Hadoop's `sshfence` ignores the file's mode, so a key that
+/// other users can access is passed to ssh as a private copy, which is deleted on drop.
+#[derive(Debug)]
+pub(super) struct UsableKey<'a> {
+    original: &'a Path,
+    copy: Option<NamedTempFile>,
+}
+
+impl<'a> UsableKey<'a> {
+    /// If no copy can be made in `directory`, ssh gets the original and reports the problem.
+    pub(super) fn new(original: &'a Path, directory: &Path) -> Self {
+        // ssh checks the mode only if the current user owns the file.
+        let is_exposed = original.metadata().is_ok_and(|found| {
+            found.is_file()
+                && found.uid() == geteuid().as_raw()
+                && found.mode() & GROUP_AND_OTHER_BITS != 0
+        });
+        let copy = is_exposed.then(|| {
+            tracing::warn!(
+                "other users can access the SSH key {}; run chmod 600 on it",
+                original.display()
+            );
+            let mut copy = NamedTempFile::new_in(directory)?;
+            std::io::copy(&mut File::open(original)?, &mut copy).map(|_| copy)
+        });
+        Self { original, copy: copy.and_then(Result::ok) }
+    }
+
+    pub(super) fn path(&self) -> &Path {
+        self.copy.as_ref().map_or(self.original, NamedTempFile::path)
+    }
+}
+
 /// Returns the public key as one line. If ssh cannot use the key file, the error gives the reason
 /// and a suggested fix.
 pub(super) async fn public_key(path: &Path) -> Result<String, String> {
     check_file(path)?;
+    let key = UsableKey::new(path, &std::env::temp_dir());
     let mut keygen = Command::new("ssh-keygen");
-    keygen.args(["-y", "-P", "", "-f"]).arg(path);
+    keygen.args(["-y", "-P", "", "-f"]).arg(key.path());
     keygen.stdin(Stdio::null()).kill_on_drop(true);
     let invalid = |why: &str| format!("ssh cannot read the key: {why}");
     let output = timeout(READ_TIMEOUT, keygen.output())
@@ -47,14 +82,6 @@ fn check_file(path: &Path) -> Result<(), String> {
     let metadata = metadata.map_err(|error| format!("{error}; {remedy}"))?;
     if !metadata.is_file() {
         return Err(format!("the path is not a regular file; {remedy}"));
-    }
-    // ssh checks the mode only if the current user owns the file.
-    let mode = metadata.mode() & 0o777;
-    if metadata.uid() == geteuid().as_raw() && mode & GROUP_AND_OTHER_BITS != 0 {
-        return Err(format!(
-            "other users can access the key (mode {mode:o}), so ssh refuses to use it; run chmod \
-             600 on the key file"
-        ));
     }
     Ok(())
 }
