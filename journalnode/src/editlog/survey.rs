@@ -105,9 +105,7 @@ impl<S: ReadAt + ?Sized> SurveyReader<'_, S> {
             let next = self.find_next_op()?;
             let appearance = self.appearance(next)?;
             let Some(next) = next else {
-                // Each batch reports the previous batch as committed, so the node's last batch
-                // began just after the committed transaction.
-                let acknowledged = self.expected().max(committed.map_or(self.first, TxId::next));
+                let acknowledged = self.estimate_lost_end(committed)?;
                 match appearance {
                     Appearance::Altered => return Ok(Defect::Corrupt { acknowledged }),
                     Appearance::Ambiguous if is_committed || is_corrupt => {
@@ -124,6 +122,40 @@ impl<S: ReadAt + ?Sized> SurveyReader<'_, S> {
         }
         let acknowledged = self.last.filter(|_| is_corrupt);
         Ok(acknowledged.map_or(Defect::Torn, |acknowledged| Defect::Corrupt { acknowledged }))
+    }
+
+    /// Returns the length of the damaged operation, if the start of that operation is readable.
+    fn stated_size(&mut self) -> Result<Option<usize>, S::Error> {
+        let prefix = self.window.bytes(self.at, PREFIX_BYTES)?.first_chunk().map(OpPrefix::read);
+        Ok(prefix.filter(|prefix| prefix.txid == self.expected().0).and_then(OpPrefix::size_bytes))
+    }
+
+    /// Returns a transaction of the last batch, if the damage extends to the end of the log.
+    fn estimate_lost_end(&mut self, committed: Option<TxId>) -> Result<TxId, S::Error> {
+        if let Some(size) = self.stated_size()?
+            && self.is_padding_at(self.at + size as u64)?
+        {
+            return Ok(self.expected());
+        }
+        // Each batch reports the previous batch as committed. If a later request has reported the
+        // last batch too, the result is too high, which costs availability instead of edits.
+        Ok(self.expected().max(committed.map_or(self.first, TxId::next)))
+    }
+
+    fn is_padding_at(&mut self, offset: u64) -> Result<bool, S::Error> {
+        Ok(self.window.bytes(offset, PREFIX_BYTES)? == [OP_INVALID; PREFIX_BYTES])
+    }
+
+    /// Whether the file had padding at `offset` before edits were written there.
+    fn was_padded(&mut self, offset: u64) -> Result<bool, S::Error> {
+        if offset < PADDING_UNIT_BYTES {
+            return Ok(true);
+        }
+        let mut end = (offset + 1).next_multiple_of(PADDING_UNIT_BYTES);
+        while !self.window.bytes(end, 1)?.is_empty() {
+            end += PADDING_UNIT_BYTES;
+        }
+        self.is_padding_at(end - PREFIX_BYTES as u64)
     }
 
     /// Returns the offset of the next valid operation that can belong to this segment. Unlike
@@ -161,12 +193,10 @@ impl<S: ReadAt + ?Sized> SurveyReader<'_, S> {
             // The header is synced before any edit is written.
             return Ok(if has_later_op { Appearance::Altered } else { Appearance::Ambiguous });
         }
-        let prefix = self.window.bytes(self.at, PREFIX_BYTES)?.first_chunk().map(OpPrefix::read);
-        let prefix = prefix.filter(|prefix| prefix.txid == self.expected().0);
-        let size = prefix.and_then(OpPrefix::size_bytes);
+        let size = self.stated_size()?;
         let end = self.at + size.unwrap_or(PREFIX_BYTES) as u64;
         if let Some(appearance) =
-            self.find_blank_sector(next_op.map_or(end, |next| next.min(end)), has_later_op)?
+            self.find_blank_sector(next_op.map_or(end, |next| next.min(end)))?
         {
             return Ok(appearance);
         }
@@ -180,38 +210,31 @@ impl<S: ReadAt + ?Sized> SurveyReader<'_, S> {
     }
 
     /// Searches the sectors from the current offset to `end` for one that is padding or zeros.
-    fn find_blank_sector(
-        &mut self,
-        end: u64,
-        has_later_op: bool,
-    ) -> Result<Option<Appearance>, S::Error> {
-        let mut zeros = None;
+    fn find_blank_sector(&mut self, end: u64) -> Result<Option<Appearance>, S::Error> {
+        let mut first_zeros = None;
         let mut from = self.at;
         while from < end {
             let len = SECTOR_BYTES - from % SECTOR_BYTES;
             let bytes = self.window.bytes(from, len as usize)?;
-            let is_zero = bytes.iter().all(|byte| *byte == 0);
-            // The file may have ended here before the write.
-            let is_old_end = is_zero && !has_later_op && from.is_multiple_of(PADDING_UNIT_BYTES);
-            if is_old_end || !is_zero && bytes.iter().all(|byte| *byte == OP_INVALID) {
+            if bytes.is_empty() {
+                return Ok(Some(unextended(first_zeros.unwrap_or(from))));
+            }
+            if bytes.iter().all(|byte| *byte == OP_INVALID) {
                 return Ok(Some(Appearance::Unwritten));
             }
-            if bytes.is_empty() {
-                return Ok(Some(Appearance::Ambiguous));
-            }
-            if is_zero {
-                // Zeros before valid edits need a reordered extension of the file, which is far
-                // less likely than a lost block.
-                let was_written = has_later_op || zeros.is_none() && from < PADDING_UNIT_BYTES;
-                zeros = match len == SECTOR_BYTES && was_written {
-                    true => Some(Appearance::Altered),
-                    false => zeros.or(Some(Appearance::Ambiguous)),
-                };
-            }
+            first_zeros = first_zeros.or(bytes.iter().all(|byte| *byte == 0).then_some(from));
             from += len;
         }
-        Ok(zeros)
+        let Some(zeros) = first_zeros else { return Ok(None) };
+        let is_lost_block = zeros.is_multiple_of(SECTOR_BYTES) && self.was_padded(zeros)?;
+        Ok(Some(if is_lost_block { Appearance::Altered } else { unextended(zeros) }))
     }
+}
+
+/// Classifies data that is missing from `offset` on, as if a write had failed to extend the file.
+fn unextended(offset: u64) -> Appearance {
+    let is_old_end = offset.is_multiple_of(PADDING_UNIT_BYTES);
+    if is_old_end { Appearance::Unwritten } else { Appearance::Ambiguous }
 }
 
 #[cfg(test)]
@@ -271,7 +294,14 @@ mod tests {
         let old_end = PADDING_UNIT_BYTES as usize;
         let mut file = segment(10_420);
         file[old_end + SECTOR..][..SECTOR].fill(0);
+        assert_eq!(defect(&file, 10_000), Some(Defect::Torn), "a large batch has no padding");
+        assert_eq!(defect(&file, 10_419), corrupt(10_420));
+        file.resize(2 * old_end, OP_INVALID);
         assert_eq!(defect(&file, 10_000), corrupt(10_420));
+        file[old_end..][..8 * SECTOR].fill(0);
+        assert_eq!(defect(&file, 10_419), corrupt(10_420), "the last block");
+
+        let mut file = segment(10_420);
         file[old_end + SECTOR..].fill(0);
         assert_eq!(defect(&file, 10_000), Some(Defect::Torn));
         // A lagging node does not sync the batches that are already committed.
@@ -320,6 +350,7 @@ mod tests {
         let mut flipped = segment(30);
         flipped[offset_of(30) + 40] ^= 1;
         assert_eq!(defect(&flipped, None), corrupt(30));
+        assert_eq!(defect(&flipped, 30), corrupt(30), "the file has no room for a later edit");
     }
 
     #[test]

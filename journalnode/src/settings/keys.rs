@@ -84,9 +84,7 @@ pub const INSPECT_TLS_CERTIFICATE: &str = "dfs.journalnode.inspect.tls.certifica
 pub(super) const INSPECT_TLS_KEY: &str = "dfs.journalnode.inspect.tls.key";
 pub(super) const INSPECT_TLS_CLIENT_CA: &str = "dfs.journalnode.inspect.tls.client-ca";
 
-/// Not in Hadoop: the free space, in bytes, that an edits directory needs for a new segment to
-/// start.
+/// Not in Hadoop: the free space, in bytes, below which the node warns.
 pub(super) const RESERVE: &str = "dfs.journalnode.free-space.reserve.bytes";
-/// The default free space reserve. 64 MiB is enough for several segments, so in-progress segments
-/// can still grow.
+/// The default free space reserve. 64 MiB is enough for several segments.
 pub(super) const DEFAULT_RESERVE_BYTES: i64 = 64 << 20;
