@@ -28,6 +28,7 @@ const COMMAND_TIMEOUT: &str = "dfs.ha.zkfc.rs.fencing.ssh.command-timeout";
 
 /// The key for host key verification: `accept`, `accept-new` or `strict`.
 const KNOWN_HOSTS: &str = "dfs.ha.zkfc.rs.fencing.ssh.known-hosts";
+const KNOWN_HOSTS_MODES: &str = "accept, accept-new or strict";
 
 /// The key for the `known_hosts` file of `accept-new` and `strict`. By default ssh uses its own
 /// files.
@@ -55,7 +56,20 @@ impl FenceOptions {
     /// Reads the fencing options from Hadoop's keys and the `zkfc-rs` keys. Unset keys use their
     /// defaults. Invalid values are recorded as warnings.
     pub fn from_conf(conf: &Configuration) -> Result<Self, FenceConfigError> {
-        Ok(Self { ssh: conf.defaulting(ssh_options)?, shell: conf.defaulting(shell_options)? })
+        let ssh = conf.defaulting(ssh_options)?;
+        // If `strict` makes `sshfence` fail, a last resort such as `shell(/bin/true)` takes over.
+        let methods = conf.string("dfs.ha.fencing.methods").ok().flatten().unwrap_or_default();
+        let has_last_resort =
+            methods.split_once("sshfence").is_some_and(|(_, later)| later.contains("shell"));
+        if has_last_resort && conf.broken(KNOWN_HOSTS).is_some() {
+            let value = conf.raw(KNOWN_HOSTS).unwrap_or_default().to_owned();
+            return Err(FenceConfigError::BadValue {
+                key: KNOWN_HOSTS,
+                value,
+                expected: KNOWN_HOSTS_MODES,
+            });
+        }
+        Ok(Self { ssh, shell: conf.defaulting(shell_options)? })
     }
 }
 
@@ -88,7 +102,7 @@ fn known_hosts(conf: &Configuration) -> Result<KnownHosts, ConfError> {
         "accept-new" => Ok(KnownHosts::AcceptNew(file)),
         "strict" => Ok(KnownHosts::Strict(file)),
         _ => {
-            let error = conf.bad_value(KNOWN_HOSTS, &mode, "accept, accept-new or strict");
+            let error = conf.bad_value(KNOWN_HOSTS, &mode, KNOWN_HOSTS_MODES);
             conf.note_broken(KNOWN_HOSTS, format!("{error}; using strict"));
             Ok(KnownHosts::Strict(file))
         }
@@ -329,6 +343,8 @@ mod tests {
         }
         let read = options(&[(KNOWN_HOSTS, "maybe")]).unwrap();
         assert_eq!(read.ssh.known_hosts, KnownHosts::Strict(None));
+        let methods = ("dfs.ha.fencing.methods", "sshfence\nshell(/bin/true)");
+        options(&[(KNOWN_HOSTS, "maybe"), methods]).unwrap_err();
     }
 
     #[test]

@@ -1,9 +1,10 @@
 use std::sync::Arc;
 
 use hadoop_common::conf::Configuration;
+use hadoop_common::internal::Fallbacks;
 use hadoop_common::security::{
-    ADMINISTRATORS, AccessControlList, AuthToLocal, Authentication, GroupMapping, SecurityError,
-    default_realm,
+    ADMINISTRATORS, AccessControlList, AuthToLocal, Authentication, GroupMapping, NameError,
+    SecurityError, default_realm,
 };
 use tracing::{info, warn};
 
@@ -31,6 +32,11 @@ impl Admins {
     ) -> Result<Self, SecurityError> {
         let realm = default_realm(conf.environment());
         let names = AuthToLocal::from_configuration(conf, realm.as_deref())?;
+        if let Err(error @ NameError::BadReplacement { .. }) = names.short_name(own) {
+            let message =
+                format!("planned failovers are denied, because {own} cannot be mapped: {error}");
+            conf.note_broken("hadoop.security.auth_to_local", message);
+        }
         Ok(Self {
             listed: AccessControlList::of_administrators(conf)?,
             own: names.short_name(own).unwrap_or_else(|_| own.to_owned()),

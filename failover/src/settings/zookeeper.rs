@@ -52,13 +52,22 @@ fn acl(conf: &Configuration) -> Result<Vec<AclEntry>, StartFailure> {
     let mut acl = AclEntry::parse_list(&text).map_err(|error| bad(error.to_string()))?;
     let Some(objection) = acl.iter().find_map(AclEntry::objection) else { return Ok(acl) };
     // Such an entry admits no client, and storing it in ZooKeeper could reveal a password.
+    let may_lock_out =
+        acl.iter().any(|entry| entry.objection().is_some() && entry.allows_election());
     acl.retain(|entry| entry.objection().is_none());
     if !acl.iter().any(AclEntry::allows_election) {
         return Err(bad(objection));
     }
     // The objection may contain the hash of a password, so it is not logged at every start.
     let message = format!("{}: ignoring the entries whose ID no client can have", keys::ACL);
-    conf.note_ignored(keys::ACL, message);
+    if may_lock_out {
+        conf.note_broken(
+            keys::ACL,
+            format!("{message}; a controller that needs one is locked out"),
+        );
+    } else {
+        conf.note_ignored(keys::ACL, message);
+    }
     Ok(acl)
 }
 
@@ -114,6 +123,12 @@ fn quorum(conf: &Configuration) -> Result<String, StartFailure> {
 /// Validates `host:port,host:port/path`, so that a typo is not mistaken for a server that is down.
 fn check_servers(conf: &Configuration, quorum: &str) -> Result<(), StartFailure> {
     let servers = quorum.split('/').next().unwrap_or_default().split(',');
+    // Without a plausible name, the list probably has wrong separators, and no server is reachable.
+    let is_plausible = |server: &str| {
+        HostPort::parse(&server.replace('_', "x"), ZOOKEEPER_PORT)
+            .is_ok_and(|server| server.port != 0)
+    };
+    let has_server = servers.clone().any(is_plausible);
     for server in servers {
         let reason = match HostPort::parse(server, ZOOKEEPER_PORT) {
             Ok(HostPort { port: 0, .. }) => "the port must not be 0",
@@ -126,7 +141,11 @@ fn check_servers(conf: &Configuration, quorum: &str) -> Result<(), StartFailure>
             return Err(StartFailure::value(keys::QUORUM, quorum, reason));
         }
         let message = format!("{}: {reason}; the address is tried anyway", keys::QUORUM);
-        conf.note_ignored(keys::QUORUM, message);
+        if has_server {
+            conf.note_ignored(keys::QUORUM, message);
+        } else {
+            conf.note_broken(keys::QUORUM, message);
+        }
     }
     Ok(())
 }

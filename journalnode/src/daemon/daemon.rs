@@ -34,6 +34,7 @@ use crate::rpc::HttpAddress;
 use crate::scrub::Scrubber;
 use crate::settings::{
     DaemonSettings, HTTP_ADDRESS, HTTPS_ADDRESS, Settings, access, introduced, node_access,
+    why_downloads_are_closed,
 };
 use crate::slow_disk::SlowDiskWatch;
 use crate::storage::disk::RealDisk;
@@ -86,6 +87,11 @@ impl Daemon {
             Ok(daemon) => daemon,
             Err(error) => return Err(standby.refuse(error.explain(&read)).await.into()),
         };
+        // The running process may still serve segments, so refusing costs nothing here.
+        if let Some(reason) = why_downloads_are_closed(&read) {
+            let reason = format!("{reason}. To apply this setting anyway, restart the daemon");
+            return Err(standby.refuse(reason).await.into());
+        }
         let predecessor = standby.take_over(&daemon.node, &daemon.rpc).await?;
         Ok(Self { predecessor: Some(predecessor), ..daemon })
     }

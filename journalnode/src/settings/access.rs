@@ -100,6 +100,12 @@ fn closed_pages(
     with_requestors(conf, login, filter)
 }
 
+/// Returns the unsupported setting that keeps NameNodes from downloading segments. The settings
+/// must have been read from `conf` before.
+pub(crate) fn why_downloads_are_closed(conf: &Configuration) -> Option<String> {
+    conf.broken(keys::HTTP_AUTHENTICATION).or_else(|| conf.broken(keys::HTTP_POLICY))
+}
+
 fn with_requestors(
     conf: &Configuration,
     login: Option<&Login>,

@@ -37,6 +37,7 @@ use crate::storage::StorageOptions;
 use crate::sync::SyncOptions;
 
 pub use access::access;
+pub(crate) use access::why_downloads_are_closed;
 pub(crate) use daemon_settings::{DaemonSettings, REQUEST_ROLL};
 pub(crate) use keys::NAMENODE_PRINCIPAL;
 pub use keys::{

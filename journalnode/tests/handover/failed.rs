@@ -8,7 +8,7 @@ use std::process::Command;
 
 use rustix::process::Signal;
 
-use super::support::{ConfigDir, Node, Q_JOURNAL, RawConnection, requests};
+use super::support::{ConfigDir, Node, Q_JOURNAL, RawConnection, requests, site_file};
 use super::writing::Writing;
 
 /// A node whose binary can be replaced.
@@ -71,6 +71,14 @@ fn a_process_killed_before_it_is_ready_does_not_take_over() {
     let upgraded = Upgraded::begin();
     upgraded.install("#!/bin/sh\nkill -9 $$\n");
     upgraded.fails_with("did not become ready");
+}
+
+#[test]
+fn a_process_that_would_serve_no_segments_does_not_take_over() {
+    let upgraded = Upgraded::begin();
+    let mistyped = site_file(&[("hadoop.http.authentication.type", "simpel")]);
+    upgraded.config.write("core-site.xml", &mistyped);
+    upgraded.fails_with("NameNodes cannot download edits");
 }
 
 #[test]

@@ -494,3 +494,18 @@ fn a_peer_with_an_invalid_optional_key_remains_a_peer() {
         assert!(ignored(&settings).contains(key));
     }
 }
+
+#[test]
+fn settings_that_can_cut_a_controller_off_from_zookeeper_block_a_reload() {
+    use hadoop_common::tools::{finding::Verdict, site_files};
+    for (key, value, verdict) in [
+        ("ha.zookeeper.quorum", "a:2181;b:2181;c:2181", Verdict::Bad),
+        ("ha.zookeeper.quorum", "zk_1:2181", Verdict::Doubtful),
+        ("ha.zookeeper.acl", "ip:10.0.0.1:rwcda,ip:nn02:rwcda", Verdict::Bad),
+        ("ha.zookeeper.acl", "ip:10.0.0.1:rwcda,ip:nn02:r", Verdict::Doubtful),
+    ] {
+        let findings = site_files::check(&settings(&[(key, value)]).conf);
+        let finding = findings.iter().find(|finding| finding.subject == key).unwrap();
+        assert_eq!(finding.verdict, verdict, "{value}");
+    }
+}

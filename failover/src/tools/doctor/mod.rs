@@ -14,19 +14,23 @@ mod prediction;
 mod zookeeper;
 
 use std::io;
+use std::sync::Arc;
 
 use clap::Args;
 use futures_util::future::join_all;
 use hadoop_common::conf::HostPort;
 use hadoop_common::host::ports::{Kind, PortOwner, ZKFC};
 use hadoop_common::internal::cluster::EnsembleInfo;
+use hadoop_common::security::NoGroups;
 use hadoop_common::tools::{ToolExit, finding, listening, site_files};
 use hadoop_ipc::kerberos::{KerberosError, KerberosOptions, Service};
 
 use super::{Context, check_fence};
 use crate::cluster::NameserviceSnapshot;
+use crate::coordination::zookeeper::ZooKeeperLock;
 use crate::daemon::listen_address;
 use crate::overview::Reader;
+use crate::rpc::Admins;
 use crate::settings::{
     ControllerSettings, NameserviceSettings, STATUS_HTTP_ADDRESS, StartFailure, ZKFC_PORT,
 };
@@ -127,7 +131,11 @@ async fn examine(
 /// NameNode.
 async fn check_start(context: &Context) -> Vec<Finding> {
     let conf = &context.conf;
-    let settings = match ControllerSettings::from_conf(conf) {
+    let settings = ControllerSettings::from_conf(conf).and_then(|settings| {
+        // The keystores for ZooKeeper are opened only here.
+        ZooKeeperLock::of_controller(&settings).map(|_| settings)
+    });
+    let settings = match settings {
         Ok(settings) => settings,
         Err(StartFailure::NoNameservice { .. } | StartFailure::NoNameNode { .. }) => {
             return Vec::new();
@@ -155,6 +163,8 @@ async fn check_start(context: &Context) -> Vec<Finding> {
     #[cfg(feature = "tls")]
     findings.extend(certificates::check(&settings));
     if let Some(kerberos) = settings.kerberos {
+        // This records an unusable `auth_to_local` rule for the check of the site files.
+        let _ = Admins::from_conf(conf, &kerberos.principal, Arc::new(NoGroups));
         findings.push(check_login(context, kerberos).await);
     }
     findings

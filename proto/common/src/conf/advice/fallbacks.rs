@@ -17,6 +17,9 @@ pub trait Fallbacks {
     /// Records that a setting disables a function that NameNodes need.
     fn note_broken(&self, key: &str, message: impl Display);
 
+    /// Returns the message that [`note_broken`](Self::note_broken) has recorded for a key.
+    fn broken(&self, key: &str) -> Option<String>;
+
     /// Runs `read` with the default in place of each invalid value. `read` must not read a key
     /// whose default grants more access than another value.
     fn defaulting<T>(
@@ -44,6 +47,11 @@ impl Fallbacks for Configuration {
     fn note_broken(&self, key: &str, message: impl Display) {
         let key = key.to_owned();
         self.note_unusable(UnusableSetting { key, message: message.to_string(), is_severe: true });
+    }
+
+    fn broken(&self, key: &str) -> Option<String> {
+        let mut settings = self.unusable().into_iter();
+        settings.find(|setting| setting.is_severe && setting.key == key).map(|found| found.message)
     }
 
     fn defaulting<T>(
