@@ -318,11 +318,13 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn fc_093_an_unusable_method_fails_and_the_next_method_runs() {
-        let methods = Methods::parse_like_hadoop("sshfence(:0)\nshell(test a = a)").unwrap();
+    async fn fc_093_an_unusable_method_fails_and_no_script_may_follow_it() {
+        Methods::parse_like_hadoop("sshfence(:0)\nshell(true)").unwrap_err();
+        let methods = Methods::parse_like_hadoop("sshfence(:0)\norg.example.Fencer").unwrap();
         let fencer = Fencer::new(methods, FenceOptions::default());
         let report = fencer.fence(&target()).await;
         assert!(!report.attempts[0].outcome.is_fenced(), "{report}");
-        assert_eq!(report.fenced_by.as_deref(), Some("shell(test a = a)"));
+        assert_eq!(report.attempts.len(), 2);
+        assert_eq!(report.fenced_by, None);
     }
 }

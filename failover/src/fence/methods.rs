@@ -47,11 +47,10 @@ impl Methods {
             }
             method => method?,
         };
-        // Hadoop's ZKFC would fence with the Java class, whereas this controller would skip the
-        // class. A script such as `true` would then report success while the NameNode still serves.
-        let is_class = |problem: &&_| matches!(problem, FenceConfigError::UnknownMethod { .. });
+        // After a method that always fails, a last resort such as `true` would report success while
+        // the NameNode still serves.
         if matches!(method, Method::Shell { .. })
-            && let Some(problem) = self.list.iter().filter_map(Method::problem).find(is_class)
+            && let Some(problem) = self.list.iter().find_map(Method::problem)
         {
             return Err(problem.clone());
         }

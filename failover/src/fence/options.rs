@@ -28,7 +28,6 @@ const COMMAND_TIMEOUT: &str = "dfs.ha.zkfc.rs.fencing.ssh.command-timeout";
 
 /// The key for host key verification: `accept`, `accept-new` or `strict`.
 const KNOWN_HOSTS: &str = "dfs.ha.zkfc.rs.fencing.ssh.known-hosts";
-const KNOWN_HOSTS_MODES: &str = "accept, accept-new or strict";
 
 /// The key for the `known_hosts` file of `accept-new` and `strict`. By default ssh uses its own
 /// files.
@@ -54,21 +53,9 @@ const SHELL_SECRETS: &str = "dfs.ha.zkfc.rs.fencing.shell.export-secrets";
 
 impl FenceOptions {
     /// Reads the fencing options from Hadoop's keys and the `zkfc-rs` keys. Unset keys use their
-    /// defaults. Invalid values are recorded as warnings.
+    /// defaults. Invalid values are recorded as warnings, except for the check of host keys.
     pub fn from_conf(conf: &Configuration) -> Result<Self, FenceConfigError> {
-        let ssh = conf.defaulting(ssh_options)?;
-        // If `strict` makes `sshfence` fail, a last resort such as `shell(/bin/true)` takes over.
-        let methods = conf.string("dfs.ha.fencing.methods").ok().flatten().unwrap_or_default();
-        let has_last_resort =
-            methods.split_once("sshfence").is_some_and(|(_, later)| later.contains("shell"));
-        if has_last_resort && conf.broken(KNOWN_HOSTS).is_some() {
-            let value = conf.raw(KNOWN_HOSTS).unwrap_or_default().to_owned();
-            return Err(FenceConfigError::BadValue {
-                key: KNOWN_HOSTS,
-                value,
-                expected: KNOWN_HOSTS_MODES,
-            });
-        }
+        let ssh = SshOptions { known_hosts: known_hosts(conf)?, ..conf.defaulting(ssh_options)? };
         Ok(Self { ssh, shell: conf.defaulting(shell_options)? })
     }
 }
@@ -86,26 +73,26 @@ fn ssh_options(conf: &Configuration) -> Result<SshOptions, ConfError> {
             TimeUnit::Milliseconds,
             default.command_deadline,
         )?,
-        known_hosts: known_hosts(conf)?,
+        known_hosts: default.known_hosts,
         client_config: path(conf, CLIENT_CONFIG)?,
         run_dir: path(conf, RUN_DIR)?.unwrap_or(default.run_dir),
     })
 }
 
-fn known_hosts(conf: &Configuration) -> Result<KnownHosts, ConfError> {
+/// An invalid mode has no safe replacement. `accept` would trust any host, and `strict` could leave
+/// the fencing to a last resort such as `shell(/bin/true)`.
+fn known_hosts(conf: &Configuration) -> Result<KnownHosts, FenceConfigError> {
     let file = path(conf, KNOWN_HOSTS_FILE)?;
-    let mode = conf.trimmed(KNOWN_HOSTS);
-    let mode =
-        mode.unwrap_or_else(|_| conf.raw(KNOWN_HOSTS).map(str::to_owned)).unwrap_or_default();
+    let mode = conf.trimmed(KNOWN_HOSTS)?.unwrap_or_default();
     match mode.to_ascii_lowercase().as_str() {
         "" | "accept" => Ok(KnownHosts::Accept),
         "accept-new" => Ok(KnownHosts::AcceptNew(file)),
         "strict" => Ok(KnownHosts::Strict(file)),
-        _ => {
-            let error = conf.bad_value(KNOWN_HOSTS, &mode, KNOWN_HOSTS_MODES);
-            conf.note_broken(KNOWN_HOSTS, format!("{error}; using strict"));
-            Ok(KnownHosts::Strict(file))
-        }
+        _ => Err(FenceConfigError::BadValue {
+            key: KNOWN_HOSTS,
+            value: mode,
+            expected: "accept, accept-new or strict",
+        }),
     }
 }
 
@@ -333,18 +320,14 @@ mod tests {
     }
 
     #[test]
-    fn an_invalid_mode_is_reported_and_accepts_no_unknown_host() {
-        for key in [KNOWN_HOSTS, SHELL_COMMA] {
-            let mut conf = Configuration::empty(Environment::empty());
-            conf.set(key, "maybe", "test");
-            FenceOptions::from_conf(&conf).unwrap();
-            let found = hadoop_common::tools::site_files::check(&conf).pop().unwrap().found;
-            assert!(found.contains(key) && found.contains("maybe"), "{found}");
-        }
-        let read = options(&[(KNOWN_HOSTS, "maybe")]).unwrap();
-        assert_eq!(read.ssh.known_hosts, KnownHosts::Strict(None));
-        let methods = ("dfs.ha.fencing.methods", "sshfence\nshell(/bin/true)");
-        options(&[(KNOWN_HOSTS, "maybe"), methods]).unwrap_err();
+    fn an_invalid_mode_is_named_and_only_the_host_key_check_is_fatal() {
+        let mut conf = Configuration::empty(Environment::empty());
+        conf.set(SHELL_COMMA, "maybe", "test");
+        FenceOptions::from_conf(&conf).unwrap();
+        let found = hadoop_common::tools::site_files::check(&conf).pop().unwrap().found;
+        assert!(found.contains(SHELL_COMMA) && found.contains("maybe"), "{found}");
+        let error = options(&[(KNOWN_HOSTS, "maybe")]).unwrap_err().to_string();
+        assert!(error.contains(KNOWN_HOSTS) && error.contains("maybe"), "{error}");
     }
 
     #[test]

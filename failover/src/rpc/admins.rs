@@ -1,7 +1,7 @@
 use std::sync::Arc;
 
 use hadoop_common::conf::Configuration;
-use hadoop_common::internal::Fallbacks;
+use hadoop_common::internal::{Fallbacks, keys};
 use hadoop_common::security::{
     ADMINISTRATORS, AccessControlList, AuthToLocal, Authentication, GroupMapping, NameError,
     SecurityError, default_realm,
@@ -35,7 +35,7 @@ impl Admins {
         if let Err(error @ NameError::BadReplacement { .. }) = names.short_name(own) {
             let message =
                 format!("planned failovers are denied, because {own} cannot be mapped: {error}");
-            conf.note_broken("hadoop.security.auth_to_local", message);
+            conf.note_broken(keys::SECURITY_AUTH_TO_LOCAL, message);
         }
         Ok(Self {
             listed: AccessControlList::of_administrators(conf)?,

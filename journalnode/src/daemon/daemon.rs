@@ -87,7 +87,7 @@ impl Daemon {
             Ok(daemon) => daemon,
             Err(error) => return Err(standby.refuse(error.explain(&read)).await.into()),
         };
-        // The running process may still serve segments, so refusing costs nothing here.
+        // The running process may still serve segments, and must not be replaced by accident.
         if let Some(reason) = why_downloads_are_closed(&read) {
             let reason = format!("{reason}. To apply this setting anyway, restart the daemon");
             return Err(standby.refuse(reason).await.into());

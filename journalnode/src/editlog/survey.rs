@@ -196,7 +196,7 @@ impl<S: ReadAt + ?Sized> SurveyReader<'_, S> {
         let size = self.stated_size()?;
         let end = self.at + size.unwrap_or(PREFIX_BYTES) as u64;
         if let Some(appearance) =
-            self.find_blank_sector(next_op.map_or(end, |next| next.min(end)))?
+            self.find_blank_sector(next_op.map_or(end, |next| next.min(end)), has_later_op)?
         {
             return Ok(appearance);
         }
@@ -210,7 +210,11 @@ impl<S: ReadAt + ?Sized> SurveyReader<'_, S> {
     }
 
     /// Searches the sectors from the current offset to `end` for one that is padding or zeros.
-    fn find_blank_sector(&mut self, end: u64) -> Result<Option<Appearance>, S::Error> {
+    fn find_blank_sector(
+        &mut self,
+        end: u64,
+        has_later_op: bool,
+    ) -> Result<Option<Appearance>, S::Error> {
         let mut first_zeros = None;
         let mut from = self.at;
         while from < end {
@@ -226,7 +230,10 @@ impl<S: ReadAt + ?Sized> SurveyReader<'_, S> {
             from += len;
         }
         let Some(zeros) = first_zeros else { return Ok(None) };
-        let is_lost_block = zeros.is_multiple_of(SECTOR_BYTES) && self.was_padded(zeros)?;
+        // An extension that reached the disk out of order looks the same. That is rare, and a
+        // failed recovery is better than lost edits.
+        let is_lost_block =
+            zeros.is_multiple_of(SECTOR_BYTES) && (has_later_op || self.was_padded(zeros)?);
         Ok(Some(if is_lost_block { Appearance::Altered } else { unextended(zeros) }))
     }
 }
@@ -294,7 +301,7 @@ mod tests {
         let old_end = PADDING_UNIT_BYTES as usize;
         let mut file = segment(10_420);
         file[old_end + SECTOR..][..SECTOR].fill(0);
-        assert_eq!(defect(&file, 10_000), Some(Defect::Torn), "a large batch has no padding");
+        assert_eq!(defect(&file, 10_000), corrupt(10_420), "a large batch has no padding");
         assert_eq!(defect(&file, 10_419), corrupt(10_420));
         file.resize(2 * old_end, OP_INVALID);
         assert_eq!(defect(&file, 10_000), corrupt(10_420));

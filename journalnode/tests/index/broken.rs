@@ -8,7 +8,7 @@ use journalnode::index::IndexState;
 use journalnode::types::TxId;
 
 use super::followed_node::{FollowedNode, Place, id, until};
-use super::support::{ConfigDir, run_to_the_end};
+use super::support::{ConfigDir, Node};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_index_that_is_removed_is_built_again_while_the_journal_is_written_to() {
@@ -90,17 +90,17 @@ async fn without_an_index_events_wait_and_then_are_dropped_and_counted() {
 }
 
 #[test]
-fn an_index_inside_an_edits_directory_is_refused() {
+fn an_index_inside_an_edits_directory_is_disabled() {
     let config = ConfigDir::new(&[]);
     let inside = config.edits().join("index");
     let mut command = config.command();
     command.arg("-D").arg(format!("dfs.journalnode.index.dir={}", inside.display()));
-    let ended = run_to_the_end(command);
-    assert_eq!(ended.status, Some(255), "{}", ended.log);
+    let node = Node::start(command);
+    let warning = node.log();
     for text in
         ["dfs.journalnode.index.dir", "inside an edits directory", "choose a different directory"]
     {
-        assert!(ended.log.contains(text), "no {text:?} in:\n{}", ended.log);
+        assert!(warning.contains(text), "no {text:?} in {warning}");
     }
-    assert!(!config.edits().exists());
+    assert!(!inside.exists());
 }

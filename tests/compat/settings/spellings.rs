@@ -182,6 +182,9 @@ fn cases() -> Result<BTreeSet<(&'static str, String)>> {
             lists.push((key, ADDRESSES));
         } else if key.ends_with("bind-host") {
             lists.push((key, "|\n 127.0.0.1 |LOCALHOST|::ffff:127.0.0.1|[::ffff:127.0.0.1]"));
+        } else if key.ends_with("known-hosts") {
+            // An invalid mode is one of the refusals in `docs/compatibility.md`.
+            lists.push((key, "| |ACCEPT|\n accept-new "));
         // Hadoop's ZKFC gets its JAAS file from a JVM option, and also needs a valid file.
         } else if !key.ends_with("quorum") && !key.ends_with("jaas-file") {
             lists.push((key, ODD_VALUES));

@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::SshOptions;
 use super::place::{KnownAs, SshTarget};
-use super::private_key::UsableKey;
+use super::private_key::{SPARE_DIRECTORIES, UsableKey};
 use crate::fence::options::{DEFAULT_RUN_DIR, RUN_DIR, is_unknown_host};
 use crate::fence::process::ProcessGroup;
 
@@ -265,7 +265,7 @@ impl ControlDir {
     pub(in crate::fence) fn make(run_dir: &Path) -> Result<Self, String> {
         // Hadoop's `sshfence` needs no files, so a full or read-only /tmp must not prevent fencing.
         let is_default = run_dir == Path::new(DEFAULT_RUN_DIR);
-        Self::make_in_first(run_dir, if is_default { &["/dev/shm", "/var/tmp"] } else { &[] })
+        Self::make_in_first(run_dir, if is_default { &SPARE_DIRECTORIES } else { &[] })
     }
 
     fn make_in_first(run_dir: &Path, spares: &[&str]) -> Result<Self, String> {

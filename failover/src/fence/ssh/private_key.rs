@@ -17,6 +17,9 @@ const READ_TIMEOUT: Duration = Duration::from_secs(5);
 /// The group and other permission bits. ssh refuses a key file that has any of them set.
 const GROUP_AND_OTHER_BITS: u32 = 0o077;
 
+/// The places for temporary files if the usual directory is full or read-only.
+pub(super) const SPARE_DIRECTORIES: [&str; 2] = ["/dev/shm", "/var/tmp"];
+
 /// A key file in a form that ssh accepts. Hadoop's `sshfence` ignores the file's mode, so a key that
 /// other users can access is passed to ssh as a private copy, which is deleted on drop.
 #[derive(Debug)]
@@ -26,7 +29,7 @@ pub(super) struct UsableKey<'a> {
 }
 
 impl<'a> UsableKey<'a> {
-    /// If no copy can be made in `directory`, ssh gets the original and reports the problem.
+    /// If no copy can be made in `directory` or a spare directory, ssh gets the original.
     pub(super) fn new(original: &'a Path, directory: &Path) -> Self {
         // ssh checks the mode only if the current user owns the file.
         let is_exposed = original.metadata().is_ok_and(|found| {
@@ -39,10 +42,13 @@ impl<'a> UsableKey<'a> {
                 "other users can access the SSH key {}; run chmod 600 on it",
                 original.display()
             );
-            let mut copy = NamedTempFile::new_in(directory)?;
-            std::io::copy(&mut File::open(original)?, &mut copy).map(|_| copy)
+            let copy_into = |directory: &Path| {
+                let mut copy = NamedTempFile::new_in(directory).ok()?;
+                std::io::copy(&mut File::open(original).ok()?, &mut copy).ok().map(|_| copy)
+            };
+            std::iter::once(directory).chain(SPARE_DIRECTORIES.map(Path::new)).find_map(copy_into)
         });
-        Self { original, copy: copy.and_then(Result::ok) }
+        Self { original, copy: copy.flatten() }
     }
 
     pub(super) fn path(&self) -> &Path {
