@@ -5,7 +5,7 @@
 //! the evidence is the content of the damaged sectors and the committed transaction ID. See
 //! `docs/decisions.md`.
 
-use super::format::{OpPrefix, PREFIX_BYTES};
+use super::format::{OpPrefix, PREFIX_BYTES, UNCOUNTED_BYTES};
 use super::frame::{Frame, WINDOW_BYTES, Window, read_frame};
 use super::scan::begin;
 use super::{HEADER_BYTES, MIN_OP_BYTES, OP_INVALID, ReadAt, ScanError, Tail};
@@ -216,6 +216,7 @@ impl<S: ReadAt + ?Sized> SurveyReader<'_, S> {
         has_later_op: bool,
     ) -> Result<Option<Appearance>, S::Error> {
         let mut first_zeros = None;
+        let mut zeroed_sector = None;
         let mut from = self.at;
         while from < end {
             let len = SECTOR_BYTES - from % SECTOR_BYTES;
@@ -226,10 +227,16 @@ impl<S: ReadAt + ?Sized> SurveyReader<'_, S> {
             if bytes.iter().all(|byte| *byte == OP_INVALID) {
                 return Ok(Some(Appearance::Unwritten));
             }
-            first_zeros = first_zeros.or(bytes.iter().all(|byte| *byte == 0).then_some(from));
+            if bytes.iter().all(|byte| *byte == 0) {
+                first_zeros = first_zeros.or(Some(from));
+                zeroed_sector = zeroed_sector.or((len == SECTOR_BYTES).then_some(from));
+            }
             from += len;
         }
         let Some(zeros) = first_zeros else { return Ok(None) };
+        // A valid operation can begin with a few zeros.
+        let is_start = |sector: &u64| has_later_op || sector - zeros < UNCOUNTED_BYTES as u64;
+        let zeros = zeroed_sector.filter(is_start).unwrap_or(zeros);
         // An extension that reached the disk out of order looks the same. That is rare, and a
         // failed recovery is better than lost edits.
         let is_lost_block =
@@ -336,6 +343,19 @@ mod tests {
                 file[sector..sector + SECTOR].fill(filling);
                 assert_eq!(defect(&file, 29), corrupt(30), "{sector} {filling}");
             }
+        }
+    }
+
+    #[test]
+    fn a_lost_sector_is_corruption_wherever_an_edit_with_opcode_0_begins() {
+        for (before, last) in (0..40).flat_map(|before| [(before, 2), (before, 30)]) {
+            let mut file = encode_header(LayoutVersion::CURRENT).to_vec();
+            let filler = vec![b'x'; SECTOR - before - HEADER_BYTES - MIN_OP_BYTES];
+            file.extend(encode_op(0, TxId(1), &filler));
+            file.extend((2..=last).flat_map(|txid| encode_op(0, TxId(txid), &[b'x'; 80])));
+            file.resize(9 * SECTOR, OP_INVALID);
+            file[SECTOR..2 * SECTOR].fill(0);
+            assert_eq!(defect(&file, None), corrupt(last), "{before} {last}");
         }
     }
 

@@ -220,7 +220,8 @@ pub(super) fn cut(disk: &dyn Disk, path: &Path, last: TxId) -> Result<(), Storag
         return Ok(());
     }
     tracing::warn!(path = %path.display(), bytes = scan.valid_bytes,
-        "truncating a partially written batch that was never acknowledged");
+        "truncating a partially written batch that was never acknowledged; the file keeps this \
+         many bytes");
     let file = disk.open(path, OpenMode::Update)?;
     file.set_len(scan.valid_bytes)?;
     Ok(file.sync_all()?)
