@@ -53,10 +53,11 @@ const SHELL_SECRETS: &str = "dfs.ha.zkfc.rs.fencing.shell.export-secrets";
 
 impl FenceOptions {
     /// Reads the fencing options from Hadoop's keys and the `zkfc-rs` keys. Unset keys use their
-    /// defaults. Invalid values are recorded as warnings, except for the check of host keys.
+    /// defaults. Invalid values are recorded as warnings, unless a guess could disable a method.
     pub fn from_conf(conf: &Configuration) -> Result<Self, FenceConfigError> {
         let ssh = SshOptions { known_hosts: known_hosts(conf)?, ..conf.defaulting(ssh_options)? };
-        Ok(Self { ssh, shell: conf.defaulting(shell_options)? })
+        let shell = ShellOptions { comma: comma_rule(conf)?, ..conf.defaulting(shell_options)? };
+        Ok(Self { ssh, shell })
     }
 }
 
@@ -96,20 +97,28 @@ fn known_hosts(conf: &Configuration) -> Result<KnownHosts, FenceConfigError> {
     }
 }
 
+fn comma_rule(conf: &Configuration) -> Result<CommaRule, FenceConfigError> {
+    let value = conf.trimmed(SHELL_COMMA)?.unwrap_or_default();
+    match value.to_ascii_lowercase().as_str() {
+        "" => Ok(CommaRule::default()),
+        "java" => Ok(CommaRule::Java),
+        "whole-text" => Ok(CommaRule::WholeText),
+        _ => Err(FenceConfigError::BadValue {
+            key: SHELL_COMMA,
+            value,
+            expected: "java or whole-text",
+        }),
+    }
+}
+
 fn shell_options(conf: &Configuration) -> Result<ShellOptions, ConfError> {
-    let comma = conf.trimmed(SHELL_COMMA)?.unwrap_or_default();
     let deadline =
         conf.duration_or(SHELL_TIMEOUT, TimeUnit::Milliseconds, ShellOptions::DEFAULT_DEADLINE);
     let deadline =
         conf.tolerate(SHELL_TIMEOUT, deadline, "scripts have no timeout").unwrap_or_default();
     Ok(ShellOptions {
         deadline: (!deadline.is_zero()).then_some(deadline),
-        comma: match comma.as_str() {
-            "" => CommaRule::default(),
-            "java" => CommaRule::Java,
-            "whole-text" => CommaRule::WholeText,
-            _ => return Err(conf.bad_value(SHELL_COMMA, &comma, "java or whole-text")),
-        },
+        comma: CommaRule::default(),
         export_secrets: conf.boolean_or(SHELL_SECRETS, true)?,
     })
 }
@@ -320,14 +329,11 @@ mod tests {
     }
 
     #[test]
-    fn an_invalid_mode_is_named_and_only_the_host_key_check_is_fatal() {
-        let mut conf = Configuration::empty(Environment::empty());
-        conf.set(SHELL_COMMA, "maybe", "test");
-        FenceOptions::from_conf(&conf).unwrap();
-        let found = hadoop_common::tools::site_files::check(&conf).pop().unwrap().found;
-        assert!(found.contains(SHELL_COMMA) && found.contains("maybe"), "{found}");
-        let error = options(&[(KNOWN_HOSTS, "maybe")]).unwrap_err().to_string();
-        assert!(error.contains(KNOWN_HOSTS) && error.contains("maybe"), "{error}");
+    fn a_mode_that_does_not_exist_is_named() {
+        for key in [KNOWN_HOSTS, SHELL_COMMA] {
+            let error = options(&[(key, "maybe")]).unwrap_err().to_string();
+            assert!(error.contains(key) && error.contains("maybe"), "{error}");
+        }
     }
 
     #[test]

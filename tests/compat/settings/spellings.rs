@@ -185,6 +185,9 @@ fn cases() -> Result<BTreeSet<(&'static str, String)>> {
         } else if key.ends_with("known-hosts") {
             // An invalid mode is one of the refusals in `docs/compatibility.md`.
             lists.push((key, "| |ACCEPT|\n accept-new "));
+        } else if key.ends_with("shell.comma") {
+            // An invalid rule is such a refusal too.
+            lists.push((key, "| |JAVA|\n whole-text "));
         // Hadoop's ZKFC gets its JAAS file from a JVM option, and also needs a valid file.
         } else if !key.ends_with("quorum") && !key.ends_with("jaas-file") {
             lists.push((key, ODD_VALUES));

@@ -29,6 +29,16 @@ fn expect(report: &Value, part: &str, what: &str, state: &str, remedy: &str) -> 
     Ok(())
 }
 
+/// `systemctl reload` is refused only for a finding about the configuration.
+#[test]
+fn a_fencing_setting_that_prevents_the_start_is_a_fault_of_the_configuration() {
+    with_server("failover-doctor-fencing", async |server| {
+        let mode = ("dfs.ha.zkfc.rs.fencing.ssh.known-hosts", "yes".to_owned());
+        let report = Zkfc::tool(server.address(), &[mode])?.json(1, &["doctor", "--json"]).await?;
+        expect(&report, "configuration", "fencing", "bad", "does not start")
+    });
+}
+
 #[test]
 fn planted_faults_are_found_each_with_its_fix() {
     with_server("failover-doctor", async |server| {

@@ -29,6 +29,7 @@ use super::{Context, check_fence};
 use crate::cluster::NameserviceSnapshot;
 use crate::coordination::zookeeper::ZooKeeperLock;
 use crate::daemon::listen_address;
+use crate::fence::Fencer;
 use crate::overview::Reader;
 use crate::rpc::Admins;
 use crate::settings::{
@@ -147,6 +148,10 @@ async fn check_start(context: &Context) -> Vec<Finding> {
         }
     };
     let mut findings = vec![check_port(context, ZKFC_PORT, &settings.rpc_bind).await];
+    if let Err(problem) = Fencer::configured(conf, &settings.local) {
+        let remedy = "correct the fencing settings, without which the controller does not start";
+        findings.push(Finding::bad(site_files::AREA, "fencing", problem, remedy));
+    }
     if let Some(address) = &settings.http_address {
         // The controller also runs without its HTTP server.
         let port = check_port(context, STATUS_HTTP_ADDRESS, address).await;
