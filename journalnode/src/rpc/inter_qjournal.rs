@@ -166,6 +166,9 @@ async fn journal_report(
         namespace_id: status.info.map(|info| info.namespace_id.into()),
         last_finalized,
         damaged_segments: Some(status.damaged_segments.len() as u64),
+        damaged_first_txids: Some(
+            status.damaged_segments.iter().map(|(file, _)| file.first.0.cast_unsigned()).collect(),
+        ),
         snapshot_failure,
     };
     JsonProto { json: serde_json::to_string(&report).unwrap_or_default() }

@@ -153,13 +153,17 @@ impl JournalNodePoller {
         if has_beans && node.implementation == Some(Implementation::Hadoop) {
             return Ok(node);
         }
-        Ok(match self.report(sources).await {
-            Ok(Some(reported)) => JournalNodeInfo {
-                details: node.details,
-                last_finalized: reported.last_finalized.or(node.last_finalized),
-                ..reported
-            },
-            _ => node,
+        let Ok(Some(reported)) = self.report(sources).await else { return Ok(node) };
+        // A segment that is damaged on every node is a gap in the log.
+        if let Some(finalized) =
+            node.details.as_mut().and_then(|details| details.finalized.as_mut())
+        {
+            finalized.retain(|segment| !reported.damaged_first_txids.contains(segment.start()));
+        }
+        Ok(JournalNodeInfo {
+            details: node.details,
+            last_finalized: reported.last_finalized.or(node.last_finalized),
+            ..reported
         })
     }
 
@@ -189,6 +193,7 @@ impl JournalNodePoller {
             namespace_id: full.namespace_id,
             last_finalized: full.last_finalized,
             damaged_segments: full.damaged_segments,
+            damaged_first_txids: full.damaged_first_txids.unwrap_or_default(),
             snapshot_failure: full.snapshot_failure.or(released.snapshot_failure),
             web_address,
             ..released

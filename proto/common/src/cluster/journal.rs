@@ -113,6 +113,8 @@ pub struct JournalNodeInfo {
     pub last_finalized: Option<FinalizedSegment>,
     /// The number of finalized segments that are damaged. Only `journalnode` reports it.
     pub damaged_segments: Option<u64>,
+    /// The first transaction of each damaged segment.
+    pub damaged_first_txids: Vec<u64>,
     /// The values that only `journalnode status` shows.
     pub details: Option<JournalNodeDetails>,
 }
@@ -248,6 +250,7 @@ impl Default for JournalNodeInfo {
             snapshot_failure: None,
             last_finalized: None,
             damaged_segments: None,
+            damaged_first_txids: Vec::new(),
             details: None,
         }
     }

@@ -51,6 +51,8 @@ pub struct FullJournalReport<R> {
     pub last_finalized: Option<FinalizedSegment>,
     /// The number of finalized segments that are damaged.
     pub damaged_segments: Option<u64>,
+    /// The first transaction of each damaged segment. The manifest still lists these segments.
+    pub damaged_first_txids: Option<Vec<u64>>,
     /// The directories that the archiver cannot snapshot, with the reasons.
     pub snapshot_failure: Option<Text>,
 }
