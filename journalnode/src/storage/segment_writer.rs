@@ -121,6 +121,16 @@ impl SegmentWriter {
         disk.open(&self.path, OpenMode::Read).is_ok_and(|file| file.is_same(self.file.as_ref()))
     }
 
+    /// Whether the path refers to another file that has no more edits than the open file. Programs
+    /// such as rsync leave such a copy, which would miss all later batches.
+    pub(super) fn is_replaced_by_copy(&self, disk: &dyn Disk) -> bool {
+        let Ok(file) = disk.open(&self.path, OpenMode::Read) else { return false };
+        let mut next = [OP_INVALID];
+        !file.is_same(self.file.as_ref())
+            && file.read_at(&mut next, self.offset).is_ok()
+            && next == [OP_INVALID]
+    }
+
     /// Whether the open file has no name anywhere, so that its content is lost when it is closed.
     pub(super) fn is_unlinked(&self) -> bool {
         let status = self.file.descriptor().and_then(|file| rustix::fs::fstat(file).ok());

@@ -207,6 +207,8 @@ impl BestEffortLong {
         value: Option<TxId>,
     ) -> Result<bool, DiskError> {
         if value.is_none() || disk.kind(&self.path)?.is_some() {
+            // The file may have been replaced by a copy.
+            self.keep_open(disk);
             return Ok(false);
         }
         self.close();

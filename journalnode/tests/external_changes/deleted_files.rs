@@ -179,3 +179,16 @@ async fn a_directory_that_stays_away_is_given_up_at_the_next_roll_epoch_or_forma
         assert_eq!(served.is_formatted().await, request == "format", "{request}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_open_segment_that_was_replaced_by_a_copy_loses_no_edit() {
+    let served = writing().await;
+    let copy = served.edits().join("copy");
+    fs::copy(served.file(&in_progress(4)), &copy).unwrap();
+    served.write(4, 6, 1).await.unwrap();
+    next_tick(&served.file(""));
+    fs::rename(copy, served.file(&in_progress(4))).unwrap();
+    served.write(4, 7, 1).await.unwrap();
+    served.finalize(4, 7).await.unwrap();
+    assert_eq!(served.read(&finalized(4, 7)), segment(4, 7));
+}

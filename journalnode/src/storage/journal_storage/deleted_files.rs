@@ -133,8 +133,8 @@ impl JournalStorage {
         Ok(vec![LAST_PROMISED_EPOCH.to_owned()])
     }
 
-    /// Recreates the open segment if it was deleted. Returns whether the end of the log exists on
-    /// disk, which is false for an empty log.
+    /// Recreates the open segment if it was deleted or replaced by a copy. Returns whether the end
+    /// of the log exists on disk, which is false for an empty log.
     fn restore_end_of_log(
         &mut self,
         newest: Option<SegmentFile>,
@@ -145,7 +145,7 @@ impl JournalStorage {
             if open.is_in_place(disk) {
                 return Ok(true);
             }
-            if disk.kind(open.path())?.is_some() {
+            if disk.kind(open.path())?.is_some() && !open.is_replaced_by_copy(disk) {
                 return Ok(false);
             }
             open.restore(disk)?;
