@@ -260,3 +260,20 @@ fn no_node_to_query_is_a_usage_error() {
     let ran = status(&format!("{key}=qjournal://127.0.0.1:1/j"), &[]);
     assert_eq!(ran.status, 1);
 }
+
+#[test]
+fn a_segment_that_is_damaged_on_every_node_is_a_gap() {
+    let all = [0, 1, 2];
+    let often = ("dfs.journalnode.scrub.interval", "100ms");
+    let mut quorum = super::support::quorum::Quorum::formatted(&[often]);
+    for first in [1, 4, 7] {
+        quorum.segment(&all, first, first + 2);
+    }
+    for (config, node) in quorum.configs.iter().zip(quorum.nodes.iter().flatten()) {
+        let path = config.current("j").join(format!("edits_{:019}-{:019}", 4, 6));
+        fs::write(path, "garbage").unwrap();
+        node.line_with("cannot repair");
+    }
+    let report = status(&quorum.uri(), &["--json"]).json();
+    assert!(!report["quorums"][0]["gap"].is_null(), "{report:#}");
+}
