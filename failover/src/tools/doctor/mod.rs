@@ -33,7 +33,8 @@ use crate::fence::Fencer;
 use crate::overview::Reader;
 use crate::rpc::Admins;
 use crate::settings::{
-    ControllerSettings, NameserviceSettings, STATUS_HTTP_ADDRESS, StartFailure, ZKFC_PORT,
+    ControllerSettings, NameserviceSettings, STATUS_HTTP_ADDRESS, StartFailure, StorePasswords,
+    ZKFC_PORT, ZooKeeperSettings,
 };
 
 pub use hadoop_common::tools::finding::{Finding, Verdict};
@@ -132,11 +133,7 @@ async fn examine(
 /// NameNode.
 async fn check_start(context: &Context) -> Vec<Finding> {
     let conf = &context.conf;
-    let settings = ControllerSettings::from_conf(conf).and_then(|settings| {
-        // The keystores for ZooKeeper are opened only here.
-        ZooKeeperLock::of_controller(&settings).map(|_| settings)
-    });
-    let settings = match settings {
+    let settings = match ControllerSettings::from_conf(conf) {
         Ok(settings) => settings,
         Err(StartFailure::NoNameservice { .. } | StartFailure::NoNameNode { .. }) => {
             return Vec::new();
@@ -148,6 +145,7 @@ async fn check_start(context: &Context) -> Vec<Finding> {
         }
     };
     let mut findings = vec![check_port(context, ZKFC_PORT, &settings.rpc_bind).await];
+    findings.extend(check_zookeeper_stores(context, &settings));
     if let Err(problem) = Fencer::configured(conf, &settings.local) {
         let remedy = "correct the fencing settings, without which the controller does not start";
         findings.push(Finding::bad(site_files::AREA, "fencing", problem, remedy));
@@ -173,6 +171,23 @@ async fn check_start(context: &Context) -> Vec<Finding> {
         findings.push(check_login(context, kerberos).await);
     }
     findings
+}
+
+/// Opens the TLS stores as the controller would, unless this user may not read the files.
+fn check_zookeeper_stores(context: &Context, settings: &ControllerSettings) -> Option<Finding> {
+    let tls = settings.zookeeper.tls.as_ref()?;
+    let is_denied = |path| {
+        std::fs::File::open(path)
+            .is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied)
+    };
+    if is_denied(&tls.keystore) || is_denied(&tls.truststore) {
+        return None;
+    }
+    let without_login = ZooKeeperSettings { sasl: None, ..settings.zookeeper.clone() };
+    let passwords = StorePasswords::from_conf(&settings.conf);
+    let error = ZooKeeperLock::with_passwords(&without_login, &passwords).err()?;
+    let remedy = remedy(context, &error);
+    Some(Finding::bad(site_files::AREA, "TLS to ZooKeeper", error, remedy))
 }
 
 async fn check_port(context: &Context, key: &'static str, address: &HostPort) -> Finding {
