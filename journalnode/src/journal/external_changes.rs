@@ -95,7 +95,10 @@ impl Journal {
                 self.report_inaccessible(&error);
                 let is_unsafe = matches!(error, StorageError::Locked { .. })
                     || error.is_sync_failure()
-                    || storage.is_segment_unlinked();
+                    || self
+                        .options
+                        .blocking
+                        .run(|| storage.is_segment_unlinked() || storage.is_segment_replaced());
                 if is_unsafe { Err(fault(&error).into()) } else { Ok(false) }
             }
         }
@@ -131,6 +134,7 @@ impl Journal {
     pub(super) async fn reread(&self, owner: &mut Owner) -> Result<(), Failure> {
         let running = self.waiting.in_flight.begin("reading the journal directory");
         let found = self.options.blocking.run(|| self.files.contents());
+        let is_replaced = matches!(owner, Owner::Serving(storage) if self.options.blocking.run(|| storage.is_segment_replaced()));
         drop(running);
         let (info, segments) = match found {
             Ok(found) => found,
@@ -141,7 +145,7 @@ impl Journal {
         };
         let (before, promised, open) = {
             let state = self.state();
-            if info == state.info && segments == *state.segments {
+            if info == state.info && segments == *state.segments && !is_replaced {
                 return Ok(());
             }
             (state.info.clone(), state.last_promised_epoch, state.open)
@@ -152,7 +156,7 @@ impl Journal {
             now contains {count}");
         let can_keep_writing =
             open.is_none_or(|open| segments.contains(&SegmentFile::in_progress(open.first)));
-        if info == before && can_keep_writing {
+        if info == before && can_keep_writing && !is_replaced {
             self.state_mut().relist(segments.into());
             return Ok(());
         }

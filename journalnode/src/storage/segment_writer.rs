@@ -124,11 +124,15 @@ impl SegmentWriter {
     /// Whether the path refers to another file that has no more edits than the open file. Programs
     /// such as rsync leave such a copy, which would miss all later batches.
     pub(super) fn is_replaced_by_copy(&self, disk: &dyn Disk) -> bool {
-        let Ok(file) = disk.open(&self.path, OpenMode::Read) else { return false };
         let mut next = [OP_INVALID];
-        !file.is_same(self.file.as_ref())
-            && file.read_at(&mut next, self.offset).is_ok()
+        self.replacement(disk).is_some_and(|file| file.read_at(&mut next, self.offset).is_ok())
             && next == [OP_INVALID]
+    }
+
+    /// Returns the file at the segment's path, if that file is known not to be the open file.
+    pub(super) fn replacement(&self, disk: &dyn Disk) -> Option<Box<dyn DiskFile>> {
+        let file = disk.open(&self.path, OpenMode::Read).ok()?;
+        (file.descriptor().is_some() && !file.is_same(self.file.as_ref())).then_some(file)
     }
 
     /// Whether the open file has no name anywhere, so that its content is lost when it is closed.

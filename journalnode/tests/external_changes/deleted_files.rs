@@ -192,3 +192,24 @@ async fn an_open_segment_that_was_replaced_by_a_copy_loses_no_edit() {
     served.finalize(4, 7).await.unwrap();
     assert_eq!(served.read(&finalized(4, 7)), segment(4, 7));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_directory_that_returns_as_a_copy_gets_the_later_edits_or_refuses_batches() {
+    for is_same_epoch in [true, false] {
+        let served = writing().await;
+        let [journal, aside, copy] = [J, "aside", "copy"].map(|name| served.edits().join(name));
+        fs::rename(&journal, &aside).unwrap();
+        let copied = std::process::Command::new("cp").arg("-a").args([&aside, &copy]).status();
+        assert!(copied.unwrap().success());
+        served.write(4, 6, 1).await.unwrap();
+        if !is_same_epoch {
+            fs::write(copy.join("current/last-promised-epoch"), "2\n").unwrap();
+        }
+        fs::rename(copy, journal).unwrap();
+        assert_eq!(served.write(4, 7, 1).await.is_ok(), is_same_epoch);
+        if is_same_epoch {
+            served.finalize(4, 7).await.unwrap();
+            assert_eq!(served.read(&finalized(4, 7)), segment(4, 7));
+        }
+    }
+}

@@ -4,10 +4,11 @@
 //! acknowledged edits.
 //!
 //! This process can recreate the files exactly, because it wrote them, or rewrote them when it
-//! opened the directory. It does so only in the directory that it originally opened, and only if no
-//! other program has added files to it. It never recreates them on a disk that has been replaced,
-//! formatted or restored in the meantime. If the end of the log is lost and cannot be recreated, a
-//! missing VERSION is not recreated either, and the node rejoins the quorum as an empty node.
+//! opened the directory. It does so only in the directory that it originally opened or in a recent
+//! copy of it, and only if the namespace and the epochs there are its own. It never recreates them
+//! on a disk that has been formatted or restored in the meantime. If the end of the log is lost and
+//! cannot be recreated, a missing VERSION is not recreated either, and the node rejoins the quorum
+//! as an empty node.
 
 use std::path::Path;
 
@@ -36,6 +37,11 @@ impl JournalStorage {
     /// Whether the open segment was deleted, so that further batches would be lost.
     pub(crate) fn is_segment_unlinked(&self) -> bool {
         self.segment.as_ref().is_some_and(|segment| segment.is_unlinked())
+    }
+
+    /// Whether another file has the open segment's name, so that further batches would be lost.
+    pub(crate) fn is_segment_replaced(&self) -> bool {
+        self.segment.as_ref().and_then(|segment| segment.replacement(self.disk.as_ref())).is_some()
     }
 
     /// Whether the directory was renamed or hidden together with the open segment, and no other
@@ -69,7 +75,10 @@ impl JournalStorage {
     ) -> Result<Vec<String>, StorageError> {
         let Some(info) = self.info.clone() else { return Ok(Vec::new()) };
         if !self.is_same_directory()? {
-            return Ok(Vec::new());
+            if !self.is_recent_copy(&info)? {
+                return Ok(Vec::new());
+            }
+            self.current = Some(self.disk.open(&self.layout.current, OpenMode::Read)?);
         }
         // This fails if another process has locked the directory in the meantime.
         self.lock_again()?;
@@ -112,6 +121,16 @@ impl JournalStorage {
         let Some(known) = &self.current else { return Ok(false) };
         let there = if_found(self.disk.open(&self.layout.current, OpenMode::Read))?;
         Ok(there.is_some_and(|there| there.is_same(known.as_ref())))
+    }
+
+    /// Whether `current` is a copy that was made while the open segment was being written. Such a
+    /// copy lacks only the latest batches.
+    fn is_recent_copy(&self, info: &StorageInfo) -> Result<bool, StorageError> {
+        let disk = self.disk.as_ref();
+        Ok(self.segment.as_ref().is_some_and(|segment| segment.is_replaced_by_copy(disk))
+            && self.has_version(info)? == Some(true)
+            && self.promised.compare(disk)? == Compared::Same
+            && self.writer.compare(disk)? == Compared::Same)
     }
 
     /// Whether VERSION exists; `None` if its content differs from `info`.
