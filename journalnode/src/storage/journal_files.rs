@@ -67,6 +67,11 @@ impl JournalFiles {
         &self.layout.root
     }
 
+    /// Whether this process may create and rename files in `current/`.
+    pub(crate) fn is_writable(&self) -> bool {
+        self.disk.is_writable(&self.layout.current)
+    }
+
     /// Returns the edits files in `current/`, as they are now.
     pub fn segments(&self) -> Result<BTreeSet<SegmentFile>, StorageError> {
         Ok(layout::segments(self.disk.as_ref(), &self.layout)?)

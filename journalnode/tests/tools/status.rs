@@ -277,3 +277,13 @@ fn a_segment_that_is_damaged_on_every_node_is_a_gap() {
     let report = status(&quorum.uri(), &["--json"]).json();
     assert!(!report["quorums"][0]["gap"].is_null(), "{report:#}");
 }
+
+#[test]
+fn a_node_that_writes_but_could_not_roll_is_out_of_service() {
+    let mut quorum = Quorum::start();
+    quorum.format(&[0, 1, 2]);
+    let current = quorum.configs[0].current("j");
+    fs::rename(&current, current.with_file_name("aside")).unwrap();
+    quorum.write(&[0, 1, 2], 1);
+    assert_eq!(states(&status(&quorum.uri(), &["--json"])), ["out-of-service", "ok", "ok"]);
+}

@@ -277,7 +277,11 @@ fn out_of_service(node: &JournalNodeInfo, name: &str) -> Step {
     if node.full_disk().is_some() {
         free_up_space(node, name)
     } else {
-        step(format!("The disk on {name} has failed. Check the kernel log:"), "dmesg", at)
+        step(
+            format!("{name} cannot use its disk. Check permissions and the kernel log:"),
+            "dmesg",
+            at,
+        )
     }
 }
 
