@@ -104,6 +104,11 @@ impl Journal {
         }
     }
 
+    fn is_segment_replaced(&self, owner: &Owner) -> bool {
+        let Owner::Serving(storage) = owner else { return false };
+        self.options.blocking.run(|| storage.is_segment_replaced())
+    }
+
     fn report_inaccessible(&self, cause: &dyn Display) {
         if let Some(unreported) = self.waiting.not_restored.report(std::time::Instant::now()) {
             error!(journal = %self.id, untold = unreported, "cannot check or recreate the files in \
@@ -134,8 +139,12 @@ impl Journal {
     pub(super) async fn reread(&self, owner: &mut Owner) -> Result<(), Failure> {
         let running = self.waiting.in_flight.begin("reading the journal directory");
         let found = self.options.blocking.run(|| self.files.contents());
-        let is_replaced = matches!(owner, Owner::Serving(storage) if self.options.blocking.run(|| storage.is_segment_replaced()));
         drop(running);
+        // A copy that has replaced the open segment during the listing must get the latest edits.
+        if self.is_segment_replaced(owner) && !self.restore_deleted(owner)? {
+            return Ok(());
+        }
+        let is_replaced = self.is_segment_replaced(owner);
         let (info, segments) = match found {
             Ok(found) => found,
             Err(error) => {

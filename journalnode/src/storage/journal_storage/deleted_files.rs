@@ -12,6 +12,8 @@
 
 use std::path::Path;
 
+use rustix::fs::{AtFlags, fstat, stat, statat};
+
 use super::JournalStorage;
 use crate::storage::disk::{DiskError, OpenMode, if_found};
 use crate::storage::error::StorageError;
@@ -39,9 +41,25 @@ impl JournalStorage {
         self.segment.as_ref().is_some_and(|segment| segment.is_unlinked())
     }
 
-    /// Whether another file has the open segment's name, so that further batches would be lost.
+    /// Whether the open segment or its directory was replaced, so that further batches would be
+    /// lost.
     pub(crate) fn is_segment_replaced(&self) -> bool {
-        self.segment.as_ref().and_then(|segment| segment.replacement(self.disk.as_ref())).is_some()
+        self.segment.as_ref().is_some_and(|segment| {
+            segment.replacement(self.disk.as_ref()).is_some()
+                || self.is_directory_replaced() == Some(true)
+        })
+    }
+
+    /// Compares inodes, which needs no permission to enter the new directory.
+    fn is_directory_replaced(&self) -> Option<bool> {
+        let current = self.current.as_ref()?.descriptor()?;
+        let (known, found) = match stat(&self.layout.current) {
+            Ok(found) => (fstat(current).ok()?, found),
+            Err(_) => {
+                (statat(current, "..", AtFlags::empty()).ok()?, stat(&self.layout.root).ok()?)
+            }
+        };
+        Some((known.st_dev, known.st_ino) != (found.st_dev, found.st_ino))
     }
 
     /// Whether the directory was renamed or hidden together with the open segment, and no other
