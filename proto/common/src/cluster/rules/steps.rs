@@ -277,11 +277,7 @@ fn out_of_service(node: &JournalNodeInfo, name: &str) -> Step {
     if node.full_disk().is_some() {
         free_up_space(node, name)
     } else {
-        step(
-            format!("{name} cannot use its disk. Check permissions and the kernel log:"),
-            "dmesg",
-            at,
-        )
+        step(format!("{name} cannot use its disk. Check permissions, and run:"), "dmesg", at)
     }
 }
 
