@@ -6,7 +6,7 @@ use anyhow::{Context as _, bail};
 use clap::Args;
 use hadoop_cluster::internal::{last_txid, roll_edits};
 use hadoop_cluster::namenode::NameNodePages;
-use hadoop_common::internal::cluster::{NameNodeState, NameserviceInfo, Readiness};
+use hadoop_common::internal::cluster::{NameNodeState, NameserviceInfo, Readiness, SyncState};
 use hadoop_common::tools::ToolExit;
 use hadoop_common::tools::terminal::line;
 use hadoop_ipc::client::ClientError;
@@ -153,9 +153,21 @@ fn check_target(
                  `zkfc-rs status`"
                     .to_owned(),
             ),
+            _ if lacks_nodes_in_service(nameservice) => refuse(
+                "too many JournalNodes are out of service or excluded, so a NameNode could abort. \
+                 See `journalnode status`"
+                    .to_owned(),
+            ),
             (Some(active), None) => Ok(Some(NameNodeId::new(&target.nameservice, &*active.id))),
         },
     }
+}
+
+/// Whether no majority of the JournalNodes can finalize the open segment and start another.
+fn lacks_nodes_in_service(nameservice: &NameserviceInfo) -> bool {
+    let unusable = [SyncState::OutOfService, SyncState::Excluded, SyncState::NotFormatted];
+    let lost: usize = unusable.into_iter().map(|state| nameservice.journal.count(state)).sum();
+    lost > 0 && lost * 2 >= nameservice.journal.nodes.len()
 }
 
 async fn fail_over(
@@ -244,7 +256,7 @@ fn progress(text: impl std::fmt::Display) {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::internal::cluster::{JournalNodeInfo, PollError, PollErrorKind, SyncState};
+    use hadoop_common::internal::cluster::{JournalNodeInfo, PollError, PollErrorKind};
 
     use super::*;
     use crate::cluster::tests::{healthy, nn1_down};
@@ -286,6 +298,12 @@ mod tests {
                 vec![JournalNodeInfo { state: Ok(SyncState::Excluded), ..Default::default() }; 3];
         });
         assert!(excluded.contains("excluded too many"), "{excluded}");
+        let unusable = refusal(|info, _| {
+            let states = [SyncState::InSync, SyncState::OutOfService, SyncState::Excluded];
+            let node = |state| JournalNodeInfo { state: Ok(state), ..Default::default() };
+            info.journal.nodes = states.map(node).into();
+        });
+        assert!(unusable.contains("out of service"), "{unusable}");
         let diverged = refusal(|info, _| info.namenodes[1].has_diverged = true);
         assert!(diverged.contains("has diverged"), "{diverged}");
         let alone = refusal(|info, down| info.namenodes[0] = down.namenodes[0].clone());

@@ -182,7 +182,7 @@ fn health_gauges(status: &JournalStatus, now: Instant) -> Vec<JournalMetric<Read
             .bean("FailedSegments"),
         metric(
             "out_of_service",
-            "1 if the disk has failed, so that the journal is out of service and rejects writes.",
+            "1 if the disk has failed, or if the journal's directory is not writable.",
             Flag(is_out),
         )
         .bean("OutOfService"),

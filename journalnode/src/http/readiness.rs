@@ -227,7 +227,7 @@ async fn check(shared: &Shared) -> Option<Readiness> {
     let node = Arc::clone(&shared.site.node);
     let reading = async move {
         let statuses: Vec<JournalStatus> =
-            node.loaded().iter().map(|journal| journal.status()).collect();
+            node.loaded().iter().map(|journal| journal.reported_status()).collect();
         let mut readiness = Readiness::new(&statuses);
         readiness.failed(node.failed());
         readiness.add_missing(missing);

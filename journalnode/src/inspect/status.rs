@@ -75,7 +75,7 @@ fn scrub_status(scrubber: &Scrubber) -> v1::ScrubStatus {
 }
 
 fn journal_status(journal: &Journal) -> v1::JournalStatus {
-    let status = journal.status();
+    let status = journal.reported_status();
     let metrics = journal.metrics();
     let (syncs, times) = (metrics.sync_quantiles(), metrics.times());
     v1::JournalStatus {

@@ -129,10 +129,10 @@ impl Journal {
         if !self.restore_deleted(owner)? {
             return Ok(());
         }
-        let reread = self.reread(owner).await;
+        self.reread(owner).await?;
         // Readers trust the state as soon as the timestamps match, so the timestamps come last.
         self.note_changes(changes);
-        reread
+        Ok(())
     }
 
     /// Updates the state from the directory, regardless of the directory's timestamp.
@@ -147,6 +147,7 @@ impl Journal {
         let is_replaced = self.is_segment_replaced(owner);
         let (info, segments) = match found {
             Ok(found) => found,
+            Err(error) if is_replaced => return Err(fault(&error).into()),
             Err(error) => {
                 warn!(journal = %self.id, "cannot reread the journal directory: {error}. Continuing with the contents that were read earlier");
                 return Ok(());

@@ -228,6 +228,20 @@ impl Journal {
         }
     }
 
+    /// Like [`status`](Self::status), but also checks the directory, which can block. A node
+    /// without access to its directory still writes, but a roll must not rely on that node.
+    pub(crate) fn reported_status(&self) -> JournalStatus {
+        let mut status = self.status();
+        if status.is_formatted() && !self.files.is_writable() {
+            let directory = status.directory.display();
+            status.out_of_service.get_or_insert(format!(
+                "{directory}/current is missing or not writable, so the next roll will fail on \
+                 this node"
+            ));
+        }
+        status
+    }
+
     /// Makes an internal change, which has no client; see [`change_for`](Self::change_for).
     pub async fn change<R>(
         &self,

@@ -132,15 +132,7 @@ impl OverviewRelay {
 
 /// Returns this node's report on a journal. Reading the free space can block if the disk hangs.
 pub(crate) fn report(journal: &Journal) -> JournalReport {
-    let mut status = journal.status();
-    // Such a node still writes to its open segment, but a roll must not rely on the node.
-    if status.is_formatted() && !journal.files().is_writable() {
-        let directory = status.directory.display();
-        let reason = format!(
-            "{directory}/current is missing or not writable, so the next roll will fail on this node"
-        );
-        status.out_of_service.get_or_insert(reason);
-    }
+    let status = journal.reported_status();
     let metrics = journal.metrics();
     let syncs = metrics.sync_quantiles().first().map(|(_, syncs)| *syncs).unwrap_or_default();
     let has_synced = syncs.count > 0;

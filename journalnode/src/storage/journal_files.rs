@@ -69,7 +69,10 @@ impl JournalFiles {
 
     /// Whether this process may create and rename files in `current/`.
     pub(crate) fn is_writable(&self) -> bool {
-        self.disk.is_writable(&self.layout.current)
+        // Resolving the dot needs search permission, and syncing a directory needs read permission.
+        let current = self.layout.current.join(".");
+        self.disk.is_writable(&current)
+            && !self.disk.open(&current, OpenMode::Read).is_err_and(|error| error.is_denied())
     }
 
     /// Returns the edits files in `current/`, as they are now.

@@ -50,7 +50,7 @@ fn collect(shared: &Shared) -> Vec<Bean> {
 /// They report the segments closed after a disk failure, whether the journal accepts changes, free
 /// space, cache size, damaged segments, stall time, and the writer and its state.
 fn journal_bean(journal: &Journal, host: &str) -> Bean {
-    let (status, metrics) = (journal.status(), journal.metrics());
+    let (status, metrics) = (journal.reported_status(), journal.metrics());
     let mut journal_bean = Bean::hadoop(&format!("Journal-{}", status.id), Some("JournalNode"))
         .tag("Context", "dfs")
         .tag("JournalId", status.id.as_str())

@@ -184,7 +184,7 @@ fn bit(value: bool) -> f64 {
 impl NativeMetrics {
     fn journal(&mut self, journal: &Arc<Journal>) {
         let labels: Labels<'_> = &[("journal", journal.id().as_str())];
-        let status = journal.status();
+        let status = journal.reported_status();
         for JournalMetric { metric, help, value, .. } in counters(journal) {
             self.counter(metric, help, labels, value);
         }
