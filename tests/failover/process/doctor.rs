@@ -34,7 +34,9 @@ fn expect(report: &Value, part: &str, what: &str, state: &str, remedy: &str) -> 
 fn a_fencing_setting_that_prevents_the_start_is_a_fault_of_the_configuration() {
     with_server("failover-doctor-fencing", async |server| {
         let mode = ("dfs.ha.zkfc.rs.fencing.ssh.known-hosts", "yes".to_owned());
-        let report = Zkfc::tool(server.address(), &[mode])?.json(1, &["doctor", "--json"]).await?;
+        let local = ("dfs.ha.namenode.id", "nn1".to_owned());
+        let report =
+            Zkfc::tool(server.address(), &[mode, local])?.json(1, &["doctor", "--json"]).await?;
         expect(&report, "configuration", "fencing", "bad", "does not start")
     });
 }

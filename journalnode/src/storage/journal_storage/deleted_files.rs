@@ -145,8 +145,9 @@ impl JournalStorage {
     /// copy lacks only the latest batches.
     fn is_recent_copy(&self, info: &StorageInfo) -> Result<bool, StorageError> {
         let disk = self.disk.as_ref();
-        Ok(self.segment.as_ref().is_some_and(|segment| segment.is_replaced_by_copy(disk))
-            && self.has_version(info)? == Some(true)
+        Ok(self.segment.as_ref().is_some_and(|segment| {
+            segment.replacement(disk).is_some() && segment.is_replaced_by_copy(disk)
+        }) && self.has_version(info)? == Some(true)
             && self.promised.compare(disk)? == Compared::Same
             && self.writer.compare(disk)? == Compared::Same)
     }
