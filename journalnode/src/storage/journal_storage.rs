@@ -392,6 +392,10 @@ impl JournalStorage {
         let disk = self.disk.as_ref();
         self.segment = Some(SegmentWriter::create(disk, path, layout_version, sync_on_write)?);
         self.committed.keep_open(disk);
+        // A copy may have replaced the directory while no segment was open.
+        if let Ok(current) = disk.open(&self.layout.current, OpenMode::Read) {
+            self.current = Some(current);
+        }
         Ok(())
     }
 

@@ -124,10 +124,9 @@ impl SegmentWriter {
     /// Whether the path refers to another file that has no more edits than the open file. Programs
     /// such as rsync leave such a copy, which would miss all later batches.
     pub(super) fn is_replaced_by_copy(&self, disk: &dyn Disk) -> bool {
-        // If the open file has lost its name, a file that cannot be opened is of no use either.
-        let Some(file) = self.replacement(disk) else { return self.is_unlinked() };
         let mut next = [OP_INVALID];
-        file.read_at(&mut next, self.offset).is_ok() && next == [OP_INVALID]
+        self.replacement(disk).is_some_and(|file| file.read_at(&mut next, self.offset).is_ok())
+            && next == [OP_INVALID]
     }
 
     /// Returns the file at the segment's path, if that file is known not to be the open file.

@@ -3,6 +3,8 @@
 use std::fs;
 use std::path::Path;
 
+use rustix::fs::{CWD, RenameFlags, renameat_with};
+
 use super::{listed, next_tick};
 use crate::support::served::*;
 
@@ -212,4 +214,18 @@ async fn a_directory_that_returns_as_a_copy_gets_the_later_edits_or_refuses_batc
             assert_eq!(served.read(&finalized(4, 7)), segment(4, 7));
         }
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_directory_that_was_copied_between_two_segments_stays_in_use() {
+    let served = Served::with_writer().await;
+    served.segment(1, 3).await;
+    let [journal, aside] = [J, "aside"].map(|name| served.edits().join(name));
+    let copied = std::process::Command::new("cp").arg("-a").args([&journal, &aside]).status();
+    assert!(copied.unwrap().success());
+    renameat_with(CWD, &journal, CWD, &aside, RenameFlags::EXCHANGE).unwrap();
+    served.start_segment(4).await.unwrap();
+    next_tick(&served.file(""));
+    fs::write(served.file("stray"), "").unwrap();
+    served.write(4, 4, 1).await.unwrap();
 }

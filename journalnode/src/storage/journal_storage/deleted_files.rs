@@ -46,7 +46,8 @@ impl JournalStorage {
     pub(crate) fn is_segment_replaced(&self) -> bool {
         self.segment.as_ref().is_some_and(|segment| {
             segment.replacement(self.disk.as_ref()).is_some()
-                || self.is_directory_replaced() == Some(true)
+                || !segment.is_in_place(self.disk.as_ref())
+                    && self.is_directory_replaced() == Some(true)
         })
     }
 
@@ -145,9 +146,8 @@ impl JournalStorage {
     /// copy lacks only the latest batches.
     fn is_recent_copy(&self, info: &StorageInfo) -> Result<bool, StorageError> {
         let disk = self.disk.as_ref();
-        Ok(self.segment.as_ref().is_some_and(|segment| {
-            segment.replacement(disk).is_some() && segment.is_replaced_by_copy(disk)
-        }) && self.has_version(info)? == Some(true)
+        Ok(self.segment.as_ref().is_some_and(|segment| segment.is_replaced_by_copy(disk))
+            && self.has_version(info)? == Some(true)
             && self.promised.compare(disk)? == Compared::Same
             && self.writer.compare(disk)? == Compared::Same)
     }
@@ -182,6 +182,11 @@ impl JournalStorage {
         if let Some(open) = &mut self.segment {
             if open.is_in_place(disk) {
                 return Ok(true);
+            }
+            if open.is_unlinked() {
+                // A replacement that cannot be read may have more edits, so it must not be
+                // overwritten. The error stops the batches until the file is readable.
+                if_found(disk.open(open.path(), OpenMode::Read))?;
             }
             if disk.kind(open.path())?.is_some() && !open.is_replaced_by_copy(disk) {
                 return Ok(false);
