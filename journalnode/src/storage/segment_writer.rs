@@ -121,12 +121,12 @@ impl SegmentWriter {
         disk.open(&self.path, OpenMode::Read).is_ok_and(|file| file.is_same(self.file.as_ref()))
     }
 
-    /// Whether the path refers to another file that has no more edits than the open file. Programs
-    /// such as rsync leave such a copy, which would miss all later batches.
+    /// Whether the path refers to an earlier or identical copy of the open file. Programs such as
+    /// rsync leave such a copy, which would miss all later batches. A file with other content may
+    /// be an operator's repair.
     pub(super) fn is_replaced_by_copy(&self, disk: &dyn Disk) -> bool {
-        let mut next = [OP_INVALID];
-        self.replacement(disk).is_some_and(|file| file.read_at(&mut next, self.offset).is_ok())
-            && next == [OP_INVALID]
+        self.replacement(disk)
+            .is_some_and(|file| is_copy_of(file.as_ref(), self.file.as_ref()).unwrap_or(false))
     }
 
     /// Returns the file at the segment's path, if that file is known not to be the open file.
@@ -377,6 +377,24 @@ fn differs(path: &Path, reason: impl Into<String>) -> StorageError {
 
 /// The size of the chunk that is copied at once, in bytes.
 const PIECE_BYTES: usize = 1024 * 1024;
+
+/// Whether each byte of `copy` is padding, or equals that byte of `original`.
+fn is_copy_of(copy: &dyn DiskFile, original: &dyn DiskFile) -> Result<bool, DiskError> {
+    let mut copied = vec![0; PIECE_BYTES];
+    let mut offset = 0;
+    loop {
+        let read = copy.read_at(&mut copied, offset)?;
+        if read == 0 {
+            return Ok(true);
+        }
+        let mut written = vec![OP_INVALID; read];
+        original.read_at(&mut written, offset)?;
+        if copied.iter().zip(written).any(|(found, byte)| *found != byte && *found != OP_INVALID) {
+            return Ok(false);
+        }
+        offset += read as u64;
+    }
+}
 
 pub(super) fn copy_content(
     from: &dyn DiskFile,

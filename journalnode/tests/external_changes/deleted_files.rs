@@ -229,3 +229,14 @@ async fn a_directory_that_was_copied_between_two_segments_stays_in_use() {
     fs::write(served.file("stray"), "").unwrap();
     served.write(4, 4, 1).await.unwrap();
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_repair_of_the_open_segment_is_not_overwritten() {
+    let mut served = writing().await;
+    let repair = served.edits().join("repair");
+    fs::write(&repair, segment(4, 5)).unwrap();
+    fs::write(served.file(&in_progress(4)), "garbage").unwrap();
+    fs::rename(repair, served.file(&in_progress(4))).unwrap();
+    served.restart().await;
+    assert_eq!(served.read(&in_progress(4)), segment(4, 5));
+}
