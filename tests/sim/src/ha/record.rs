@@ -87,6 +87,8 @@ pub(super) enum Event {
     /// The first call of a promotion failed, after the standby had kept a connection to a
     /// JournalNode process that has exited.
     AbortedOnStaleConnection,
+    /// A recovery failed because it lacks an edit that a reverted disk left on a minority.
+    AbortedOnRevertedEdit,
     /// A standby applied an uncommitted edit from the cache of a node that did not know of the new
     /// writer.
     AppliedFromUninformedNode,

@@ -166,3 +166,8 @@ pub(in crate::ha) fn check_applied() {
         }
     }
 }
+
+/// Whether a reverted disk has left the edit with this txid on a minority.
+pub(super) fn is_undecided(txid: TxId) -> bool {
+    HISTORY.with_borrow(|history| history.undecided.iter().any(|edit| edit.txid == txid))
+}

@@ -23,7 +23,7 @@ use hadoop_proto::Message;
 use hadoop_proto::common::{GetServiceStatusResponseProto, HaServiceStateProto};
 use hadoop_proto::hdfs::{NamespaceInfoProto, StorageInfoProto, VersionResponseProto};
 use journalnode::quorum::QuorumError;
-use journalnode::quorum::engine::Operation;
+use journalnode::quorum::engine::{Operation, RecoveryContradiction};
 use journalnode::simulation::WriterHandle;
 use tailer::Tailer;
 use test_support::fault::Role;
@@ -371,6 +371,12 @@ impl NameNode {
             && has_stale_connection
         {
             record::event(Event::AbortedOnStaleConnection);
+        }
+        if let Err(QuorumError::Recovery(contradiction)) = &recovered
+            && let RecoveryContradiction::CommittedBeyondEnd { segment, .. } = contradiction
+            && super::edits::is_undecided(segment.end.next())
+        {
+            record::event(Event::AbortedOnRevertedEdit);
         }
         recovered
     }

@@ -143,6 +143,8 @@ fn excuse(schedule: &Schedule, record: &Record, at: Duration) -> Option<&'static
         record.times(|event| matches!(event, Event::Lost(Role::Active, _))).next() == Some(at);
     if record.events.contains(&(at, Event::AbortedOnStaleConnection)) {
         Some(STALE_TAILER_CONNECTION)
+    } else if record.events.contains(&(at, Event::AbortedOnRevertedEdit)) {
+        Some(REVERTED_EDIT)
     } else if has_fault_during_roll(schedule, record, at) {
         Some(FAULT_DURING_ROLL)
     } else if is_first_writer && has_read_near_partition(schedule, record, at) {
