@@ -1,5 +1,5 @@
 //! The interface through which a simulation replaces the controller's host: its boot clock, its
-//! processes and its SSH client. Everything else in the controller runs unchanged.
+//! processes, its SSH client and its fencing scripts. Everything else runs unchanged.
 
 use std::mem::Discriminant;
 use std::net::IpAddr;
@@ -69,6 +69,12 @@ pub trait SimulatedHost: Sync {
         host: &str,
         timeout: Duration,
     ) -> BoxFuture<'static, Result<Box<dyn SimulatedLogin>, String>>;
+
+    /// Starts a fencing script against another host, and returns its result. The script continues
+    /// if the future is dropped.
+    fn start_script(&self, _command: &str, _host: &str) -> BoxFuture<'static, Result<(), String>> {
+        Box::pin(async { Err("this host cannot run scripts".to_owned()) })
+    }
 
     /// Writes a line to the standard input of this controller's lease watchdog, and starts the
     /// watchdog if necessary.

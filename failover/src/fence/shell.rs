@@ -80,6 +80,11 @@ impl ShellMethod<'_> {
             Some(lock) => Some(Arc::clone(lock).lock_owned().await),
             None => None,
         };
+        if let Some(host) = crate::simulation::host() {
+            let script = host.start_script(text, &target.node.hostname);
+            let detached = task::spawn(async move { (script.await, drop(guard)).0 });
+            return detached.await.map_err(|died| died.to_string())?;
+        }
         let mut group =
             ProcessGroup::spawn(&mut command).map_err(|error| environment.explain(text, &error))?;
         let limit = self.options.deadline.unwrap_or(Duration::MAX);

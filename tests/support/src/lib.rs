@@ -4,6 +4,7 @@
 //! daemons under test with the simulation's features.
 
 pub mod fault;
+pub mod fencing;
 pub mod manual;
 pub mod namenode;
 pub mod schedule;

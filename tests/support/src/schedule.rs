@@ -7,6 +7,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use crate::fault::{Fault, MachineFault, Role};
+use crate::fencing::Fencing;
 
 /// The latest time at which a fault may end, in seconds.
 const MAX_SECONDS: f64 = 86_400.0;
@@ -39,6 +40,8 @@ pub struct Schedule {
     pub is_mixed: bool,
     /// The length of every transition to active.
     pub transition_seconds: u64,
+    /// The fencing methods. Only the cluster simulation supports scripts.
+    pub fencing: Fencing,
     /// The faults, which may overlap.
     pub faults: Vec<TimedFault>,
 }
@@ -107,6 +110,9 @@ impl fmt::Display for Schedule {
         if self.transition_seconds > 0 {
             write!(f, "; transitions of {} s", self.transition_seconds)?;
         }
+        if self.fencing != Fencing::default() {
+            write!(f, "; {}", self.fencing)?;
+        }
         let seconds = |time: Duration| time.as_millis() as f64 / 1000.0;
         self.faults.iter().try_for_each(|TimedFault(fault, span)| {
             write!(f, "; {fault:?} {}..{}", seconds(span.start), seconds(span.end))
@@ -120,6 +126,10 @@ impl FromStr for Schedule {
     fn from_str(text: &str) -> Result<Self, String> {
         let mut schedule = Self::default();
         for part in text.split(';').map(str::trim).filter(|part| !part.is_empty()) {
+            if let Ok(fencing) = part.parse() {
+                schedule.fencing = fencing;
+                continue;
+            }
             match (part, parse_transitions(part)) {
                 ("busy" | "idle", _) => schedule.is_busy = part == "busy",
                 ("three NameNodes", _) => schedule.has_third_namenode = true,
@@ -157,6 +167,7 @@ mod tests {
             tails_in_progress: true,
             is_mixed: true,
             transition_seconds: 20,
+            fencing: "sshfence, shell(PowerOff 15)".parse().unwrap(),
             faults: faults.map(|fault| TimedFault(fault, span.clone())).collect(),
         };
         assert_eq!(schedule.to_string().parse(), Ok(schedule));

@@ -10,6 +10,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use test_support::fault::{Fault, JournalEvent, Outage, Packets, Peers, Role, Setting, Shutdown};
+use test_support::fencing::{Effect, Fencing, Script};
 use test_support::schedule::{Schedule, TimedFault};
 
 use super::fault_traits::{Length, traits};
@@ -148,6 +149,10 @@ pub fn generate(number: u64) -> Schedule {
         transition_seconds: if seed.percent(12) { seed.pick(&[3, 3, 20, 50, 70]) } else { 0 },
         ..Schedule::default()
     };
+    let methods = &mut Seed::new(number, 24);
+    if methods.percent(10) {
+        schedule.fencing = scripted_fencing(methods);
+    }
     match seed.index(100) {
         0..15 => add_single_faults(seed, &mut schedule),
         15..48 => themes::add_theme(seed, &mut schedule),
@@ -158,6 +163,16 @@ pub fn generate(number: u64) -> Schedule {
         aim::add_aimed_fault(seed, &mut schedule, number);
     }
     schedule
+}
+
+fn scripted_fencing(seed: &mut Seed) -> Fencing {
+    let effect = seed.pick(&[Effect::Kill, Effect::PowerOff, Effect::Fail]);
+    let script = Script { effect, delay_seconds: seed.pick(&[0, 2, 7, 15]) };
+    // Without a method that works, no cluster recovers from the loss of its active NameNode.
+    match effect == Effect::Fail || seed.percent(30) {
+        true => Fencing::SshThenScript(script),
+        false => Fencing::Script(script),
+    }
 }
 
 /// Adds faults between which the cluster has time to settle.

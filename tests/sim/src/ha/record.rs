@@ -27,6 +27,7 @@ pub(super) enum Loss {
     KilledOverSsh,
     /// SSH killed a NameNode that was still starting, or not listening yet, at the graceful step.
     KilledAtStartup,
+    KilledByScript,
     KilledByOwnController,
     /// The JournalNodes rejected the NameNode's epoch.
     Superseded,
@@ -53,6 +54,9 @@ pub(super) enum Event {
     Lost(Role, Loss),
     /// The controller of this host sends a kill command through SSH.
     KillSent(Role),
+    /// This controller process has started a fencing script on this host.
+    ScriptStarted(Role, ProcessId),
+    ScriptEnded(Role, ProcessId),
     /// Self-fencing is about to kill a NameNode that is standby, or that can still write.
     KilledWithoutRival(Role),
     /// An operator started `zkfc-rs pause`.
@@ -65,6 +69,8 @@ pub(super) enum Event {
     Resumed,
     FailoverRequested,
     FailoverReturned,
+    /// The target's controller has reported that a planned failover has failed.
+    FailoverRefused,
     /// `hdfs haadmin -failover` reported success.
     FailoverSucceeded(Role),
     /// `zkfc-rs confirm-fenced` reported success.
@@ -157,7 +163,8 @@ pub(super) struct HostState {
     pub(super) is_observer: bool,
     pub(super) accepts_promotion: bool,
     pub(super) accepts_demotion: bool,
-    pub(super) has_sshd: bool,
+    /// Whether a fencing method can terminate the NameNode, provided that the host is reachable.
+    pub(super) is_killable: bool,
     /// The controller's process, unless it is down or frozen.
     pub(super) controller: Option<ProcessId>,
     /// Whether the controller is `zkfc-rs`, and has not been asked to stop.
@@ -249,7 +256,7 @@ impl Record {
 
     /// Returns the last sample before this time.
     pub(super) fn sample_before(&self, time: Duration) -> Option<&Sample> {
-        self.samples.iter().rfind(|sample| sample.at < time)
+        self.samples_in(Duration::ZERO..time).last()
     }
 
     pub(super) fn samples_in(&self, period: Range<Duration>) -> &[Sample] {
@@ -273,7 +280,8 @@ impl Record {
 
     /// Returns the last time, up to and including `until`, at which an event occurred.
     pub(super) fn last(&self, event: Event, until: Duration) -> Option<Duration> {
-        self.times(|other| other == event).filter(|at| *at <= until).last()
+        let earlier = &self.events[..self.events.partition_point(|(at, _)| *at <= until)];
+        earlier.iter().rfind(|(_, other)| *other == event).map(|(at, _)| *at)
     }
 
     /// Whether `start` has occurred more often than `end` by this time.
@@ -284,8 +292,8 @@ impl Record {
 
     /// Whether a pause is in effect, or an operator is starting or ending one.
     pub(super) fn may_be_paused(&self, at: Duration) -> bool {
-        self.last(Event::PauseRequested, at)
-            >= self.last(Event::Resumed, at).or(Some(Duration::ZERO))
+        let requested = self.last(Event::PauseRequested, at);
+        requested.is_some() && requested >= self.last(Event::Resumed, at)
     }
 
     /// Whether self-fencing has sent SIGSTOP to the NameNode, and no SIGCONT since.

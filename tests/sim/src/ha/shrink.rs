@@ -1,6 +1,7 @@
 //! Reduces a failing schedule to the faults and conditions that the failure needs.
 
 use test_support::fault::Fault;
+use test_support::fencing::Fencing;
 use test_support::schedule::Schedule;
 
 use super::checks::Verdict;
@@ -40,6 +41,7 @@ fn simplifications(schedule: &Schedule) -> Vec<Schedule> {
         Schedule { has_controllers: false, ..schedule.clone() },
         Schedule { tails_in_progress: false, ..schedule.clone() },
         Schedule { is_busy: false, ..schedule.clone() },
+        Schedule { fencing: Fencing::Ssh, ..schedule.clone() },
     ]);
     all.retain(|simpler| {
         let possible = Fault::all(simpler.roles());

@@ -121,7 +121,7 @@ fn site_with_ids(schedule: &Schedule, local: Role, id_of: fn(Role) -> String) ->
         &format!("qjournal://{}/{JOURNAL}", servers(RPC_PORT, ";")),
     );
     set("dfs.ha.automatic-failover.enabled", "true");
-    set("dfs.ha.fencing.methods", "sshfence");
+    set("dfs.ha.fencing.methods", &schedule.fencing.to_string().replace(", ", "\n"));
     set("ha.zookeeper.quorum", &servers(ZOOKEEPER_PORT, ","));
     set("ha.zookeeper.session-timeout.ms", &session_timeout(schedule).as_millis().to_string());
     set("dfs.ha.tail-edits.in-progress", &schedule.tails_in_progress.to_string());

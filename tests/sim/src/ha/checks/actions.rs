@@ -21,6 +21,7 @@ pub(super) const ONLY_ACTIVE: &str = "self-fencing suspends no standby";
 pub(super) const SUPERSEDED: &str = "self-fencing kills only a superseded active NameNode";
 pub(super) const ELIGIBLE: &str = "the lock is taken only for a NameNode that could become active";
 pub(super) const SUCCESSOR: &str = "a requested step-down needs a successor and a journal quorum";
+pub(super) const REFUSAL_HOLDS: &str = "a refused failover demotes no NameNode afterwards";
 pub(super) const BREADCRUMB_KEPT: &str = "the breadcrumb is deleted only after a step-down";
 pub(super) const SILENCE_FIRST: &str = "evidence needs a host that has been silent";
 pub(super) const UP_TO_DATE: &str =
@@ -78,6 +79,7 @@ pub(super) fn check(run: Run<'_>, verdict: &mut Verdict) {
             }
             Event::Controller(role, EvidenceAccepted) => action.check_evidence(role, verdict),
             Event::Demoting(role) => action.check_step_down(role, verdict),
+            Event::FailoverRefused => action.check_refusal(verdict),
             _ => {}
         }
     }
@@ -282,6 +284,35 @@ impl Action<'_> {
             && !self.still_holds(4, lacks_quorum)
             && !self.still_holds(4, successors_lack_quorum);
         verdict.require(SUCCESSOR, holds, || self.detail(role));
+    }
+
+    /// Checks the time after a refusal for which the active NameNode and its controller are
+    /// undisturbed.
+    fn check_refusal(self, verdict: &mut Verdict) {
+        let Self { run, at } = self;
+        let Some(role) = run.record.sample_before(at).and_then(|it| it.lock_holder) else { return };
+        let is_in_charge = |it: &Sample| {
+            it.lock_holder == Some(role)
+                && it.service(role).serves_reads()
+                && it.host(role).is_candidate()
+                && it.host(role).reaches_zookeeper
+                && !it.host(role).reaches_host.contains(&false)
+        };
+        let demotion = run.record.times(|it| it == Event::Demoting(role)).find(|&demoted_at| {
+            // These faults delay the news of the refusal, or end a session between two samples.
+            let is_disturbing = |fault| {
+                use Fault::*;
+                matches!(
+                    fault,
+                    SlowNetwork(_) | ControllerFrozen(_) | ControllerDown(..) | HadoopController(_)
+                ) || [SessionExpired(role), FalseExpiry(role), ZooKeeperDataLost].contains(&fault)
+            };
+            demoted_at > at + SAMPLE_INTERVAL
+                && run.record.holds_in(at..demoted_at, is_in_charge)
+                && !is_requested(run, role, demoted_at)
+                && !run.faults_in(at..demoted_at).any(is_disturbing)
+        });
+        verdict.require(REFUSAL_HOLDS, demotion.is_none(), || format!("{role:?} at {demotion:?}"));
     }
 
     fn detail(self, role: Role) -> String {

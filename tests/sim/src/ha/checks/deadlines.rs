@@ -10,6 +10,7 @@ use test_support::fault::{Fault, Role};
 use super::actions::{EVIDENCE_SECONDS, SPARED_SECONDS, is_silent_host};
 use super::exceptions::is_flapping;
 use super::leases::{BindingLease, binding_leases, must_have_lease};
+use super::scripts::{CONNECT_TIMEOUT, script_runs};
 use super::{Run, Verdict, seconds};
 use crate::ha::record::{Event, Health, SAMPLE_INTERVAL, Sample, Service};
 use crate::ha::topology::longest_session_timeout;
@@ -31,6 +32,7 @@ const MAX_ZOOKEEPER_OUTAGE: Duration = seconds(50);
 
 pub(super) fn check(run: Run<'_>, verdict: &mut Verdict) {
     let leases = binding_leases(run);
+    let scripts = script_runs(run);
     let timeout = longest_session_timeout(run.schedule) + FAILOVER_TIMEOUT;
     for &candidate in run.schedule.roles() {
         let takeover = Takeover { run, leases: &leases, candidate };
@@ -40,7 +42,9 @@ pub(super) fn check(run: Run<'_>, verdict: &mut Verdict) {
             if serves_clients(sample) || !takeover.is_possible(sample) {
                 waited = Duration::ZERO;
                 detection = Duration::ZERO;
-            } else if !sample.services.contains(&Service::Changing) {
+            } else if !sample.services.contains(&Service::Changing)
+                && !scripts.iter().any(|script| script.period.contains(&sample.at))
+            {
                 waited += SAMPLE_INTERVAL;
                 detection = detection.max(detection_time(run, sample, waited));
                 verdict.require(takeover.property(sample), waited <= timeout + detection, || {
@@ -104,11 +108,14 @@ impl Takeover<'_> {
     fn can_fence(&self, sample: &Sample, old: Role) -> bool {
         let host = sample.host(old);
         let last = |event| self.run.record.last(event, sample.at);
+        // An attempt waits for SSH's timeout, and with a script also for Hadoop's graceful step.
+        let has_script = self.run.schedule.fencing.script().is_some();
+        let attempt = seconds(15) + CONNECT_TIMEOUT * u32::from(has_script);
         if host.health == Health::Down
             && let Some(at) = last(Event::FencingConfirmed(old))
             && self.can_use_confirmation(at..sample.at)
-            // A confirmation is used after the first attempt, which may wait for SSH's timeout.
-            && (at + seconds(15) <= sample.at
+            // A confirmation is used after the first attempt.
+            && (at + attempt <= sample.at
                 || sample.host(self.candidate).reaches_host[old as usize])
             && self
                 .run
@@ -125,9 +132,9 @@ impl Takeover<'_> {
                 it.host(self.candidate).uses_evidence
                     && is_silent_host(self.run, it, self.candidate, old)
             };
-            // Evidence counts only after SSH has timed out.
+            // Evidence counts only after the methods have failed.
             return leases.any(|lease| self.can_rely_on(lease, sample.at))
-                || self.has_witnessed(sample, EVIDENCE_SECONDS + 15, has_evidence);
+                || self.has_witnessed(sample, EVIDENCE_SECONDS + attempt.as_secs(), has_evidence);
         }
         match host.health {
             Health::Busy => {
@@ -137,12 +144,12 @@ impl Takeover<'_> {
                         && it.lock_holder != Some(old)
                         && !self.run.record.may_be_paused(it.at)
                 };
-                host.has_sshd && self.has_witnessed(sample, SPARED_SECONDS, is_waiting)
+                host.is_killable && self.has_witnessed(sample, SPARED_SECONDS, is_waiting)
             }
-            Health::Healthy | Health::Unhealthy => host.has_sshd || host.accepts_demotion,
-            Health::Down => host.has_sshd,
+            Health::Healthy | Health::Unhealthy => host.is_killable || host.accepts_demotion,
+            Health::Down => host.is_killable,
             Health::Stopped | Health::Hung => {
-                host.has_sshd || self.has_hung_with_lease(sample, old)
+                host.is_killable || self.has_hung_with_lease(sample, old)
             }
         }
     }

@@ -280,7 +280,7 @@ fn looked_powered_off(run: Run<'_>, role: Role, until: Duration) -> bool {
             let host = it.host(role);
             let steps_down = host.accepts_demotion && host.health == Health::Healthy;
             let has_failed = !host.reaches_zookeeper || host.health != Health::Healthy;
-            let is_unfenceable = !host.has_sshd && !steps_down && has_failed;
+            let is_unfenceable = !host.is_killable && !steps_down && has_failed;
             host.is_up && (is_unfenceable || !it.host(holder).reaches_host[role as usize])
         };
         run.record.recent_samples(at, 1).iter().any(is_cut) && !was_partitioned(run, holder, at)
@@ -473,11 +473,14 @@ pub(super) fn has_fault_during_takeover(run: Run<'_>) -> bool {
 /// Whether a pause prolongs an outage that no paused controller has caused.
 fn is_failover_prevented_by_pause(run: Run<'_>, sample: &Sample) -> bool {
     let record = run.record;
+    if !run.faults_in(Duration::ZERO..sample.at).any(|fault| fault == Fault::Paused) {
+        return false;
+    }
     let served_at = served_at(run, sample);
     // The pause has also prevented the failover if no controller could take over after its end.
     let outage = record.samples_in(served_at..sample.at + SAMPLE_INTERVAL);
     let had_chance = |it: &&Sample| it.hosts.iter().any(HostState::can_become_active);
-    let mut chances = outage.iter().skip(1).filter(had_chance);
+    let mut chances = outage.iter().skip(1).rev().filter(had_chance);
     let is_prevented = record.may_be_paused(sample.at)
         || chances.clone().next().is_some() && chances.all(|it| record.may_be_paused(it.at));
     if !is_prevented {

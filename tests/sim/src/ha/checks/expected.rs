@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use super::{
     actions, comparison, deadlines, election, exceptions, leases, lock, outcomes, properties,
+    scripts,
 };
 
 /// The usual counts in 10,000 random seeds.
@@ -48,6 +49,9 @@ pub const EXPECTED: Expected = Expected {
         (properties::IN_ORDER, 8200),
         (properties::WATCHED, 300),
         (actions::GRACEFUL_FIRST, 620),
+        (scripts::NOT_EARLY, 30),
+        (scripts::AWAITED, 300),
+        (actions::REFUSAL_HOLDS, 300),
         (actions::SPARED, 100),
         (actions::SUPERSEDED, 930),
         (actions::ELIGIBLE, 8200),

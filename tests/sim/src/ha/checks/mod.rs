@@ -10,6 +10,7 @@ mod leases;
 mod lock;
 mod outcomes;
 mod properties;
+mod scripts;
 mod variants;
 
 use std::collections::BTreeSet;
@@ -75,6 +76,7 @@ pub fn rejudge(schedule: &Schedule, order: u64, passed: Option<Impact>) -> Verdi
     let checks = [
         properties::check,
         actions::check,
+        scripts::check,
         election::check,
         lock::check,
         leases::check,

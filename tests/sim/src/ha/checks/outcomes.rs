@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use test_support::fault::{Fault, Role, Shutdown};
+use test_support::fencing::Fencing;
 use test_support::schedule::TimedFault;
 
 use super::exceptions::is_requested;
@@ -124,7 +125,14 @@ impl Trigger<'_> {
             PowerLoss(role) => (role, session_timeout + seconds(9)),
             _ => return,
         };
-        let deadline = self.timed.1.start + limit;
+        // A script follows Hadoop's second connection attempt, and may have to log in.
+        let script = match (self.run.schedule.fencing, self.timed.0) {
+            (Fencing::Script(script), NameNodeDown(_) | NameNodeFrozen(_)) => {
+                script.delay_seconds + 2
+            }
+            _ => 0,
+        };
+        let deadline = self.timed.1.start + limit + seconds(script);
         let successors = self.ready_standbys(deadline);
         if role == self.active
             && deadline < self.timed.1.end

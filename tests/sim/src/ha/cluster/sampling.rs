@@ -60,7 +60,7 @@ impl Cluster<'_> {
         HostState {
             is_up: self.is_up(role),
             accepts_demotion: !self.has(Fault::DemotionFails(role)),
-            has_sshd: self.host(role).sshd.alive().is_some(),
+            is_killable: self.schedule.fencing.can_kill(self.host(role).sshd.alive().is_some()),
             controller,
             runs_zkfc_rs: controller.is_some()
                 && self.is_up(role)

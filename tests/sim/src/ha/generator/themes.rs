@@ -2,21 +2,23 @@
 
 use std::time::Duration;
 
-use test_support::fault::{Fault, JournalEvent, Packets, Peers, Role, Setting, Shutdown};
+use test_support::fault::{Fault, JournalEvent, Outage, Packets, Peers, Role, Setting, Shutdown};
 use test_support::schedule::{Schedule, TimedFault};
 
-use super::{FAILURES, OUTAGES, length};
+use super::{FAILURES, OUTAGES, length, scripted_fencing};
 use crate::seed::Seed;
 
 /// Adds the faults of one theme.
 type Theme = fn(&mut Seed, &mut Schedule);
 
 /// The themes, each with its weight.
-const THEMES: [(usize, Theme); 19] = [
+const THEMES: [(usize, Theme); 21] = [
     (8, split_links),
     (6, lost_enforcer),
     (5, obstructed_request),
     (4, slow_fencing),
+    (4, fencing_by_script),
+    (2, abandoned_request),
     (2, failed_successor),
     (3, needless_lease),
     (3, repeated_fault),
@@ -166,6 +168,45 @@ fn obstructed_request(seed: &mut Seed, schedule: &mut Schedule) {
         add(schedule, seed.pick(&obstacles), start - lead, lead + seed.millis(3000, 25_000));
     }
     add(schedule, request, start, length(seed, request));
+}
+
+/// A planned failover loses its target while the JournalNodes keep a controller waiting.
+fn abandoned_request(seed: &mut Seed, schedule: &mut Schedule) {
+    let start = seed.millis(2000, 3000);
+    let longest_ms = seed.pick(&[3000, 17_000]);
+    let wait_ms = seed.within(2000, longest_ms);
+    let obstacle =
+        seed.pick(&[Fault::JournalNodesDown(Outage::Frozen), partition(Peers::JournalNodes)]);
+    add(schedule, obstacle, start, Duration::from_millis(wait_ms));
+    add(schedule, Fault::FailoverTo(Role::Standby), start + seed.millis(1, 100), start);
+    let failure =
+        seed.pick(&[Fault::NameNodeDown(Role::Standby), Fault::NameNodeUnhealthy(Role::Standby)]);
+    add(schedule, failure, start + seed.millis(200, wait_ms), seed.millis(5000, 25_000));
+    if seed.percent(30) {
+        add_background(schedule, Fault::Paused);
+    }
+}
+
+/// A failure ends before, during or after a fencing script, with or without a lease.
+fn fencing_by_script(seed: &mut Seed, schedule: &mut Schedule) {
+    schedule.fencing = scripted_fencing(seed);
+    let failure = seed.pick(&FAILURES)(seed, Role::Active);
+    let failure = seed.pick(&[failure, ISOLATED, Fault::NameNodeDown(Role::Active)]);
+    let start = seed.millis(4000, 6000);
+    let longest_ms = seed.pick(&[30_000, 100_000]);
+    add(schedule, failure, start, seed.millis(12_000, longest_ms));
+    let interruption = seed.pick(&[
+        Fault::SessionExpired(Role::Standby),
+        Fault::ControllerDown(Role::Standby, Shutdown::Reload),
+        Fault::ControllerFrozen(Role::Standby),
+        Fault::FencingConfirmed,
+    ]);
+    if seed.percent(40) {
+        add(schedule, interruption, start + seed.millis(0, 8000), length(seed, interruption));
+    }
+    if seed.percent(50) {
+        add_background(schedule, Fault::Reconfigured(Role::Active, Setting::NoSelfFencing));
+    }
 }
 
 /// The takeover loses its purpose while it waits for the old NameNode to step down.

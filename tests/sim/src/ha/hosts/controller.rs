@@ -14,7 +14,7 @@ use rustix::process::Signal;
 use test_support::fault::Role;
 use tokio::sync::mpsc;
 
-use super::{namenode, ssh, zookeeper};
+use super::{fencing_script, namenode, ssh, zookeeper};
 use crate::ha::kernel::{self, Clock, Freeze, ProcessId};
 use crate::ha::record::{self, Event, Loss};
 use crate::ha::topology::{namenode_host, namenode_id, role_of};
@@ -140,6 +140,10 @@ impl SimulatedHost for Host {
         timeout: Duration,
     ) -> BoxFuture<'static, Result<Box<dyn SimulatedLogin>, String>> {
         Box::pin(ssh::log_in(host.to_owned(), timeout))
+    }
+
+    fn start_script(&self, command: &str, host: &str) -> BoxFuture<'static, Result<(), String>> {
+        fencing_script::start(command, host)
     }
 
     fn send_to_watchdog(&self, line: String) {

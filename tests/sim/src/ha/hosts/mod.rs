@@ -3,6 +3,7 @@
 pub(super) mod controller;
 mod edit_log;
 pub(super) mod edits;
+pub(super) mod fencing_script;
 pub(super) mod journal_host;
 mod journal_reader;
 pub(super) mod namenode;

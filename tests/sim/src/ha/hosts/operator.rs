@@ -6,7 +6,7 @@ use std::time::Duration;
 use failover::coordination::LockSession;
 use failover::coordination::ledger::{Confirmation, Pause};
 use failover::coordination::zookeeper::{ZooKeeperLock, ZooKeeperSession};
-use failover::namenode::CallOptions;
+use failover::namenode::{CallOptions, FaultKind};
 use failover::rpc::PeerController;
 use failover::settings::ControllerSettings;
 use failover::types::NameNodeId;
@@ -36,7 +36,12 @@ pub(in crate::ha) fn fail_over_to(role: Role) {
         record::event(Event::FailoverRequested);
         match controller.graceful_failover(FAILOVER_TIMEOUT).await {
             Ok(()) => record::event(Event::FailoverSucceeded(role)),
-            Err(fault) => record::note(fault),
+            Err(fault) => {
+                if matches!(fault.kind, FaultKind::ServiceFailed | FaultKind::Remote) {
+                    record::silent_event(Event::FailoverRefused);
+                }
+                record::note(fault);
+            }
         }
         record::event(Event::FailoverReturned);
     });

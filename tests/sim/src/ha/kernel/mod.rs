@@ -84,15 +84,30 @@ pub(super) fn start(
     name: String,
     main: impl Future<Output = ()> + 'static,
 ) -> ProcessId {
+    let (process, main) = new_process(host, name, main);
+    tokio::task::spawn_local(main);
+    process
+}
+
+/// Like [`start`], for callers that do not run in the local task set.
+pub(super) fn spawn(host: IpAddr, name: String, main: impl Future<Output = ()> + Send + 'static) {
+    tokio::spawn(new_process(host, name, main).1);
+}
+
+fn new_process(
+    host: IpAddr,
+    name: String,
+    main: impl Future<Output = ()>,
+) -> (ProcessId, impl Future<Output = ()>) {
     let process = with(|kernel| {
         kernel.processes.push(Process::new(host, name));
         ProcessId(kernel.processes.len() - 1)
     });
-    tokio::task::spawn_local(Scheduled::new(Some(process), async move {
+    let main = Scheduled::new(Some(process), async move {
         main.await;
         kill(process);
-    }));
-    process
+    });
+    (process, main)
 }
 
 pub(super) fn current() -> ProcessId {
@@ -122,8 +137,11 @@ pub(super) fn is_frozen_by(process: ProcessId, freeze: Freeze) -> bool {
 
 /// Returns the process that listens on a port of the current host.
 pub(super) fn port_owner(port: u16) -> Option<ProcessId> {
-    let address = (current_host(), port).into();
-    with(|kernel| kernel.tcp.port_owner(address))
+    port_owner_on(current_host(), port)
+}
+
+pub(super) fn port_owner_on(host: IpAddr, port: u16) -> Option<ProcessId> {
+    with(|kernel| kernel.tcp.port_owner((host, port).into()))
 }
 
 /// Makes a process behave like Hadoop's RPC client, which does not read from an idle connection. If

@@ -10,7 +10,7 @@ use hadoop_ipc::net::connect;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{sleep, timeout};
 
-use crate::ha::hosts::ssh;
+use crate::ha::hosts::{fencing_script, ssh};
 use crate::ha::topology::{CONTROLLER_PORT, NAMENODE_HTTP_PORT, NAMENODE_PORT, NAMESERVICE, USER};
 use crate::ha::{kernel, record};
 
@@ -38,11 +38,25 @@ pub(super) async fn demote(host: &str) -> bool {
         && namenode.transition_to_standby(GRACEFUL_TIMEOUT).await.is_ok()
 }
 
-pub(super) async fn fence(host: &str) -> Result<(), String> {
+pub(super) async fn fence(host: &str, methods: &str) -> Result<(), String> {
     record::note(format_args!("fencing {host}"));
     if demote(host).await {
         return Ok(());
     }
+    for method in methods.lines() {
+        let result = match method.strip_prefix("shell(").and_then(|rest| rest.strip_suffix(')')) {
+            Some(command) => fencing_script::start(command, host).await,
+            None => kill_over_ssh(host).await,
+        };
+        match result {
+            Ok(()) => return Ok(()),
+            Err(why) => record::note(why),
+        }
+    }
+    Err("no fencing method has succeeded".to_owned())
+}
+
+async fn kill_over_ssh(host: &str) -> Result<(), String> {
     ssh::log_in(host.to_owned(), SSH_CONNECT_TIMEOUT).await?.kill(NAMENODE_PORT).await.map(drop)
 }
 

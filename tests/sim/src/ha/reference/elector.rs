@@ -55,6 +55,7 @@ const MONITOR: Step = Step::Monitor { retries: 0 };
 pub(super) struct Elector {
     lock: ZooKeeperLock,
     own: ActiveNode,
+    fencing_methods: String,
     session: Option<ZooKeeperSession>,
     events: mpsc::UnboundedReceiver<SessionEvent>,
     mode: Mode,
@@ -74,6 +75,7 @@ impl Elector {
         Ok(Self {
             lock,
             own: settings.active_node(CONTROLLER_PORT),
+            fencing_methods: settings.local.fencing_methods.clone().unwrap_or_default(),
             events: session.events(),
             session: Some(session),
             mode: Mode::Neutral,
@@ -238,11 +240,12 @@ impl Elector {
     async fn fence_and_promote(&mut self) -> Result<(), String> {
         let data = self.data();
         let namenode = calls::namenode(&self.own.hostname);
+        let methods = self.fencing_methods.clone();
         let session = self.session().await?;
         let breadcrumb = with_retries(|| session.read_breadcrumb()).await?;
         if let Some(other) = breadcrumb.as_ref().filter(|found| found.data != data) {
-            calls::fence(&ActiveNode::decode(&other.data).map_err(|bad| bad.to_string())?.hostname)
-                .await?;
+            let old = ActiveNode::decode(&other.data).map_err(|bad| bad.to_string())?;
+            calls::fence(&old.hostname, &methods).await?;
         }
         let version = breadcrumb.map(|found| found.version);
         with_retries(|| session.write_breadcrumb(data.clone(), version)).await?;
