@@ -427,7 +427,7 @@ impl EventLoop {
         self.has_timed_out = false;
         self.observe_own(&report);
         self.latest.change(|snapshot| {
-            (snapshot.health_reason, snapshot.stopped_process) = (report.why, None);
+            (snapshot.health_reason, snapshot.health_reported_at) = (report.why, Instant::now());
         });
         if let Some(state) = report.state {
             self.step(Event::Reported(state));
@@ -455,9 +455,7 @@ impl EventLoop {
                 warn!(namenode = %self.own.id, "{what}");
                 self.note_failure(Some((what, check.since.elapsed())));
             }
-            self.latest.change(|snapshot| {
-                (snapshot.health_reason, snapshot.stopped_process) = (check.why, check.stopped);
-            });
+            self.latest.change(|snapshot| snapshot.health_reason = check.why);
         }
         self.handle(EngineInput::HealthCheckTimedOut { since });
     }

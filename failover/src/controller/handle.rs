@@ -12,7 +12,7 @@ use crate::coordination::ledger::{Confirmation, FailoverRecord, OperatorRequests
 use crate::coordination::{LockError, LockSession};
 use crate::engine::{Answer, CallId, EngineInput, Event, Refusal, RequestId, SessionSeq, Stop};
 use crate::http::{ControllerStatus, StatusSource};
-use crate::namenode::{HealthReport, Suspension, TimedOutCheck};
+use crate::namenode::{HealthReport, TimedOutCheck};
 use crate::rpc::{CallFailure, ControllerCalls, Requester};
 use crate::types::{ActiveNode, NameNodeId, ServiceState};
 
@@ -58,11 +58,9 @@ impl ControllerHandle {
         let _ = self.inputs.send(Input::CheckTimedOut(check));
     }
 
-    /// Returns the suspension that the health monitor has observed, if another program has
-    /// suspended the local NameNode.
-    pub(crate) fn foreign_suspension(&self) -> Option<Suspension> {
-        let process = self.latest.read().stopped_process?;
-        process.is_stopped().then(|| Suspension::by_other_program(process.identity().0))
+    /// Returns the time since the health monitor last reported a result.
+    pub(crate) fn health_report_age(&self) -> Duration {
+        self.latest.read().health_reported_at.elapsed()
     }
 
     /// Asks the controller to stop.

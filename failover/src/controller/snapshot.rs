@@ -9,7 +9,6 @@ use super::recorder::{Recorder, Timeline};
 use crate::coordination::LockSession;
 use crate::engine::{ElectorState, Status};
 use crate::http::{ControllerStatus, Counters, FailoverSummary, SessionStatus, StuckFencing};
-use crate::namenode::NameNodeProcess;
 use crate::types::{ActiveNode, Health, NameNodeId, ServiceState, locked};
 
 /// The state of the controller after its last step.
@@ -20,8 +19,7 @@ pub(super) struct Snapshot {
     pub(super) session: Option<(Arc<dyn LockSession>, Instant)>,
     pub(super) lock_owner: Option<ActiveNode>,
     pub(super) health_reason: String,
-    /// The local NameNode, if the health monitor has found it in the stopped state.
-    pub(super) stopped_process: Option<NameNodeProcess>,
+    pub(super) health_reported_at: Instant,
     pub(super) stuck_reason: String,
     /// The time when this controller last wrote the breadcrumb.
     pub(super) breadcrumb_written: Option<Instant>,
@@ -49,7 +47,7 @@ impl SharedSnapshot {
             session: None,
             lock_owner: None,
             health_reason: String::new(),
-            stopped_process: None,
+            health_reported_at: Instant::now(),
             stuck_reason: String::new(),
             breadcrumb_written: None,
             counters: Counters::default(),

@@ -7,10 +7,12 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use hadoop_cluster::internal::{NameNodeAddresses, Reader, ServiceProbe};
 use hadoop_cluster::web::Credentials;
+use hadoop_common::conf::HostPort;
 use hadoop_common::internal::cluster::{self, ClusterInfo, FullControllerReport};
 use hadoop_common::internal::{PollCache, overview_data};
 use hadoop_common::overview::{ControllerReport, OngoingFailover, Overview, Response};
 use hadoop_common::tools::time::now_ms;
+use tokio::time::timeout;
 
 use super::collector::Collector;
 use super::fencing_checks::FencingTests;
@@ -18,7 +20,7 @@ use super::host_check::HostCheck;
 use crate::controller::ControllerHandle;
 use crate::daemon_settings::DaemonSettings;
 use crate::http::StatusSource;
-use crate::namenode::CallOptions;
+use crate::namenode::{CallOptions, NameNodeProcess, Suspension};
 use crate::rpc::Reports;
 use crate::self_fencing::LeaseEnforcer;
 use crate::settings::SiteFiles;
@@ -27,11 +29,18 @@ use crate::types::{Health, NameNodeId, ServiceState};
 /// The age above which an overview is not used for metrics.
 const METRICS_TTL: Duration = Duration::from_secs(180);
 
+/// The time without a health report after which the state of the NameNode's process is read.
+const SILENCE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The timeout for finding that process, which includes a DNS lookup.
+const PROCESS_TIMEOUT: Duration = Duration::from_secs(1);
+
 /// The reports of a running controller.
 pub(crate) struct Reporter {
     controller: ControllerHandle,
     fencing: FencingTests,
     enforcer: LeaseEnforcer,
+    namenode_address: HostPort,
     collector: Collector,
     /// The probe of the local NameNode.
     probe: Option<ServiceProbe>,
@@ -68,12 +77,25 @@ impl Reporter {
             controller,
             fencing,
             enforcer,
+            namenode_address: settings.local.service_address.clone(),
             collector,
             probe,
             site_files,
             host_check: HostCheck::new(settings, calls, credentials),
             latest: PollCache::default(),
         }
+    }
+
+    /// Returns the suspension of the local NameNode, if another program has sent it SIGSTOP.
+    async fn foreign_suspension(&self) -> Option<Suspension> {
+        if self.controller.health_report_age() < SILENCE_TIMEOUT
+            || self.enforcer.suspension().is_some()
+        {
+            return None;
+        }
+        let process = timeout(PROCESS_TIMEOUT, NameNodeProcess::find(&self.namenode_address)).await;
+        let process = process.ok()?.ok().filter(NameNodeProcess::is_stopped)?;
+        Some(Suspension::by_other_program(process.identity().0))
     }
 
     /// Returns the parts of the report that the public [`ControllerReport`] has no fields for.
@@ -89,15 +111,16 @@ impl Reporter {
                 _ => None,
             }
         };
-        let (service_check, changed_keys, host_faults) = tokio::join!(
+        let (service_check, changed_keys, host_faults, foreign_suspension) = tokio::join!(
             service_check,
             self.site_files.changed_keys(),
-            self.host_check.run(&status, wants_test)
+            self.host_check.run(&status, wants_test),
+            self.foreign_suspension()
         );
         FullControllerReport {
             host_faults,
             changed_keys: changed_keys.into_iter().flatten().map(Into::into).collect(),
-            suspension: self.enforcer.suspension().or_else(|| self.controller.foreign_suspension()),
+            suspension: self.enforcer.suspension().or(foreign_suspension),
             health: match status.health {
                 Health::Healthy => Some(cluster::Health::Healthy),
                 Health::Unhealthy => Some(cluster::Health::Unhealthy(status.health_reason.into())),

@@ -2,7 +2,6 @@
 //! [`watch`] makes the decisions without I/O.
 
 mod safepoint;
-mod stopped_process;
 mod watch;
 
 use std::io::ErrorKind;
@@ -14,13 +13,12 @@ use hadoop_common::conf::{ConfError, Configuration, HostPort};
 use hadoop_ipc::client::{ClientError, HowClosed};
 use hadoop_ipc::net::TcpStream;
 use safepoint::{completes_transition, recovers_after_timeout};
-use stopped_process::await_stopped_process;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{debug, info};
 use watch::{Failure, HealthConclusion, HealthWatch, NextCheck, Observation, Probe};
 
-use super::{Fault, FaultKind, NameNode, NameNodeProcess, ServiceStatus, ThreadDump};
+use super::{Fault, FaultKind, NameNode, ServiceStatus, ThreadDump};
 use crate::settings::timing;
 use crate::types::{Health, ServiceState, locked};
 
@@ -56,9 +54,8 @@ pub struct HealthMonitor {
     first_sign: Option<Instant>,
     /// The callback for timeouts. It is set if the engine decides how to interpret them.
     on_timeout: Option<Box<dyn Fn(TimedOutCheck) + Send + Sync>>,
-    /// The start time of the latest call. If the call was abandoned because the NameNode's process
-    /// is stopped, this also holds the process.
-    last_call: Mutex<(Instant, Option<NameNodeProcess>)>,
+    /// The start time of the latest call.
+    last_call: Mutex<Instant>,
 }
 
 /// A health check that got no response in time.
@@ -67,8 +64,6 @@ pub(crate) struct TimedOutCheck {
     /// The start of the call.
     pub(crate) since: Instant,
     pub(crate) why: String,
-    /// The NameNode's process, if it is in the stopped state.
-    pub(crate) stopped: Option<NameNodeProcess>,
 }
 
 impl HealthMonitor {
@@ -91,13 +86,13 @@ impl HealthMonitor {
             broken_peer: None,
             first_sign: None,
             on_timeout: None,
-            last_call: Mutex::new((Instant::now(), None)),
+            last_call: Mutex::new(Instant::now()),
         };
         (monitor, receiver)
     }
 
-    /// Also watches the local process that listens at this address. If a signal has stopped the
-    /// NameNode, it counts as not responding without waiting for the timeout.
+    /// Names the address of the local process, whose CPU time shows whether a NameNode that does
+    /// not respond at startup is working on a transition.
     #[must_use]
     pub fn beside(self, process: HostPort) -> Self {
         Self { process: Some(process), ..self }
@@ -228,12 +223,12 @@ impl HealthMonitor {
     }
 
     async fn pass_on_timeout(&mut self, fault: &Fault) {
-        let (since, stopped) = *locked(&self.last_call);
-        let check = TimedOutCheck { since, why: fault.to_string(), stopped };
+        let since = *locked(&self.last_call);
+        let check = TimedOutCheck { since, why: fault.to_string() };
         let namenode = &self.namenode;
         let process = self.process.as_ref();
         let recovery = async {
-            recovers_after_timeout(namenode, process, &self.web_servers).await
+            recovers_after_timeout(namenode, &self.web_servers).await
                 || self.watch.is_initializing() && completes_transition(namenode, process).await
         };
         if !recovery.await {
@@ -258,24 +253,8 @@ impl HealthMonitor {
     }
 
     async fn call<T>(&self, call: impl Future<Output = Result<T, Fault>>) -> Result<T, Fault> {
-        let begun = Instant::now();
-        *locked(&self.last_call) = (begun, None);
-        tokio::select! {
-            biased;
-            answer = call => answer,
-            process = await_stopped_process(self.process.as_ref()) => {
-                *locked(&self.last_call) = (begun, Some(process));
-                let silence = begun.elapsed().as_secs();
-                Err(Fault {
-                    target: self.namenode.address().to_string(),
-                    kind: FaultKind::TimedOut,
-                    message: format!(
-                        "no response for {silence} s, and the NameNode process has been suspended \
-                         by a signal"
-                    ),
-                })
-            }
-        }
+        *locked(&self.last_call) = Instant::now();
+        call.await
     }
 
     /// Checks whether a process listens at the address of the broken connection.

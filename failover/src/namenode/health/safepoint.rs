@@ -36,17 +36,11 @@ pub(super) async fn completes_transition(namenode: &NameNode, process: Option<&H
 
 /// Waits until the NameNode's web server reacts in any way or the request times out, and returns
 /// whether the NameNode then passes a health check. That check also passes if the timeout was caused
-/// by a stall of the controller. A process that a signal has suspended gets no additional time.
+/// by a stall of the controller.
 pub(super) async fn recovers_after_timeout(
     namenode: &NameNode,
-    process: Option<&HostPort>,
     web_servers: &[ThreadDump],
 ) -> bool {
-    if let Some(address) = process
-        && NameNodeProcess::find(address).await.is_ok_and(|process| process.is_stopped())
-    {
-        return false;
-    }
     for server in web_servers {
         if !matches!(server.fetch().await, Err(ThreadDumpError::Connect(_))) {
             break;

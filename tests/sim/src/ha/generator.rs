@@ -236,7 +236,8 @@ fn add_lasting_failure(seed: &mut Seed, schedule: &mut Schedule) {
             Duration::ZERO
         }
     };
-    let is_slow = matches!(fault, Fault::GcPause(_) | Fault::NameNodeBusy(_));
+    let is_slow =
+        matches!(fault, Fault::GcPause(_) | Fault::NameNodeFrozen(_) | Fault::NameNodeBusy(_));
     let mut end = start + Duration::from_secs(if is_slow { 105 } else { 50 });
     if seed.percent(15) {
         let confirmed = start + seed.millis(5000, 30_000);

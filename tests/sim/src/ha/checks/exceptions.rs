@@ -22,7 +22,6 @@ pub(super) type Exceptions = BTreeSet<&'static str>;
 pub(super) const PARTITIONED_HOST: &str = "a partitioned host is replaced";
 pub(super) const EXPIRED_LEASE: &str = "a NameNode without a lease serves no reads";
 pub(super) const UNENFORCED_LEASE: &str = "nothing can enforce the lease";
-pub(super) const STOPPED_PROCESS: &str = "a stopped process counts as hung";
 pub(super) const REQUESTED_FAILOVER: &str = "a requested failover takes place";
 pub(super) const STARTUP_RACE: &str = "sshfence races with a starting NameNode";
 pub(super) const PAUSE: &str = "a pause prevents failovers";
@@ -170,19 +169,6 @@ pub(super) fn for_event(run: Run<'_>, at: Duration, event: Event) -> Option<&'st
         && run.recent_faults(at, 1).any(|fault| fault == Fault::PromotionHangs(role))
     {
         return Some(HUNG_PROMOTION);
-    }
-    let is_stopped = |seconds_ago: u64| {
-        at.checked_sub(seconds(seconds_ago)).is_some_and(|time| {
-            run.schedule.faults_at(time).any(|fault| fault == Fault::NameNodeFrozen(role))
-        })
-    };
-    // The process was stopped for seven seconds, and has responded for at most ten seconds since.
-    let earlier = run.record.samples_in(Duration::ZERO..at);
-    let responded = earlier.iter().rfind(|it| it.host(role).health == Health::Healthy);
-    let silence = responded.map_or(at, |sample| at - sample.at).as_secs();
-    let was_stopped = (0..=silence.max(10)).any(|ended| (ended..ended + 7).all(is_stopped));
-    if was_stopped {
-        return Some(STOPPED_PROCESS);
     }
     (event != Event::Lost(role, Loss::NoQuorum) && looked_powered_off(run, role, at))
         .then_some(PARTITIONED_HOST)

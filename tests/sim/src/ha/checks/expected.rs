@@ -23,7 +23,6 @@ pub const EXPECTED: Expected = Expected {
         (exceptions::PARTITIONED_HOST, 530),
         (exceptions::EXPIRED_LEASE, 430),
         (exceptions::UNENFORCED_LEASE, 61),
-        (exceptions::STOPPED_PROCESS, 160),
         (exceptions::REQUESTED_FAILOVER, 180),
         (exceptions::STARTUP_RACE, 2),
         (exceptions::PAUSE, 240),

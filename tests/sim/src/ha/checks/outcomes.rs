@@ -7,6 +7,7 @@ use test_support::fault::{Fault, Role, Shutdown};
 use test_support::fencing::Fencing;
 use test_support::schedule::TimedFault;
 
+use super::deadlines::HANG_TIMEOUT;
 use super::exceptions::is_requested;
 use super::{Run, Verdict, seconds};
 use crate::ha::record::{Event, Sample, Service};
@@ -121,7 +122,7 @@ impl Trigger<'_> {
             }
             ControllerDown(role, Shutdown::Stop) | NameNodeDown(role) => (role, seconds(2)),
             NameNodeUnhealthy(role) => (role, seconds(3)),
-            NameNodeFrozen(role) => (role, seconds(17)),
+            NameNodeFrozen(role) => (role, HANG_TIMEOUT + seconds(9)),
             PowerLoss(role) => (role, session_timeout + seconds(9)),
             _ => return,
         };
