@@ -4,7 +4,9 @@
 mod step;
 
 use std::panic::{RefUnwindSafe, UnwindSafe};
+use std::time::Duration;
 
+use crate::engine::FlapGuard;
 use crate::http::StatusServer;
 use crate::tools::Tools;
 
@@ -27,5 +29,16 @@ impl Tools {
     #[deprecated(note = "renamed to `is_tool_command`")]
     pub fn are_meant(arguments: &[String]) -> bool {
         Self::is_tool_command(arguments)
+    }
+}
+
+impl FlapGuard {
+    /// Returns an exponential backoff for `recent` activations. The engine does not use it.
+    pub fn wait(&self, recent: usize) -> Duration {
+        let Some(doublings) = recent.checked_sub(self.activations + 1) else {
+            return Duration::ZERO;
+        };
+        let factor = 1 << doublings.min(16);
+        self.first_wait.saturating_mul(factor).min(self.longest_wait)
     }
 }

@@ -165,8 +165,7 @@ pub enum Timer {
     /// connections, while the znode of the nameservice is missing, and after a survey has delayed a
     /// takeover.
     RetryLock,
-    /// Request the lock after the head start of the other nodes. They get a head start if this node
-    /// is flapping, or if another NameNode is still active after a ZooKeeper outage.
+    /// Request the lock after the head start that an active NameNode gets after a ZooKeeper outage.
     FlapGuard,
     /// Stop waiting for the controllers of non-active NameNodes to cede.
     CedePeers,

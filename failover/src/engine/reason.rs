@@ -100,7 +100,7 @@ pub enum Reason {
         /// The time until the next attempt.
         again_in: Duration,
     },
-    /// This node has won the election too often, and gives the other nodes a head start.
+    /// A wait because of flapping. The engine never waits for this reason, and does not produce it.
     Flapping {
         /// The number of activations within the window.
         recent: usize,

@@ -25,7 +25,7 @@ pub struct Settings {
     pub start_patience: Duration,
     /// The number of failed fencing attempts after which a failover counts as stuck.
     pub stuck_after: u32,
-    /// The limit on repeated activations.
+    /// The window in which repeated activations are counted.
     pub flap_guard: FlapGuard,
     /// The policy for evidence that replaces fencing; off by default.
     pub evidence: Option<EvidencePolicy>,
@@ -79,15 +79,11 @@ impl Settings {
     }
 }
 
-/// A limit that prevents a node from winning the election repeatedly.
+/// The window for [`Status::recent_activations`](super::Status::recent_activations).
 ///
-/// A node is flapping if it has become active more than `activations` times within `window`, with
-/// no other node active in between. Such a node waits before it takes a free lock, which gives the
-/// other nodes a head start. The wait is `first_wait`, and doubles with each further activation up
-/// to `longest_wait`. A first failover is never delayed, and neither are nodes that alternate. If
-/// no other node takes the lock, this node takes it after the wait, so the lock never stays free. A
-/// graceful failover is requested by an operator, so it does not wait and is not counted. Neither
-/// is the reactivation of a NameNode that has stayed active and healthy.
+/// The count restarts when another node takes the lock. It includes neither graceful failovers nor
+/// the reactivation of a NameNode that has stayed active and healthy. The engine uses only `window`
+/// and never delays a flapping node. The other fields are the parameters of [`FlapGuard::wait`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct FlapGuard {
     /// The maximum number of recent activations that does not delay taking the lock.
@@ -109,29 +105,5 @@ impl Default for FlapGuard {
             first_wait: Duration::from_secs(5),
             longest_wait: Duration::from_secs(60),
         }
-    }
-}
-
-impl FlapGuard {
-    /// Returns the head start that the other nodes get after `recent` activations of this node.
-    pub fn wait(&self, recent: usize) -> Duration {
-        let Some(doublings) = recent.checked_sub(self.activations + 1) else {
-            return Duration::ZERO;
-        };
-        let factor = 1 << doublings.min(16);
-        self.first_wait.saturating_mul(factor).min(self.longest_wait)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_excess_activations_wait_and_the_wait_is_capped() {
-        let guard = FlapGuard::default();
-        let waits: Vec<u64> =
-            [0, 1, 3, 4, 5, 6, 7, 8, 99].map(|n| guard.wait(n).as_secs()).to_vec();
-        assert_eq!(waits, [0, 0, 0, 5, 10, 20, 40, 60, 60]);
     }
 }

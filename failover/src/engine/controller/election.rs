@@ -45,7 +45,7 @@ pub(super) struct Elector {
     pub(super) lock_retry: BackOff,
     /// The time until which this node stays out of the election.
     pub(super) delay_until: Option<Time>,
-    /// The recent times at which this node became active, for the flap guard.
+    /// The recent times at which this node became active, for the alert on flapping.
     pub(super) activations: VecDeque<Time>,
     pub(super) outage: Outage,
     pub(super) checks: TakeoverChecks,
@@ -183,19 +183,9 @@ impl Controller {
         if std::mem::take(&mut open.resumed) {
             return self.monitor();
         }
-        if self.out.has_timer(Timer::FlapGuard) || self.leaves_lock_to_active() {
-            return;
+        if !self.out.has_timer(Timer::FlapGuard) && !self.leaves_lock_to_active() {
+            self.request_lock();
         }
-        let recent = self.recent_activations();
-        let wait = match self.takes_lock_back() {
-            true => Duration::ZERO,
-            false => self.settings.flap_guard.wait(recent),
-        };
-        if wait.is_zero() || self.graceful.is_some() {
-            return self.request_lock();
-        }
-        self.out.explain(Reason::Flapping { recent, wait });
-        self.out.set_timer(Timer::FlapGuard, self.out.now.after(wait));
     }
 
     /// Requests the lock, unless a request is pending.

@@ -170,7 +170,7 @@ fn evidence_that_comes_too_late_is_not_used() {
 }
 
 #[test]
-fn a_flapping_node_lets_others_go_first_for_a_limited_time() {
+fn a_flapping_node_is_counted_and_not_delayed() {
     let mut sim = Sim::init();
     sim.joins();
     for _ in 0..4 {
@@ -179,15 +179,9 @@ fn a_flapping_node_lets_others_go_first_for_a_limited_time() {
         sim.on(Event::Health(Health::Healthy));
         sim.opened(false);
     }
-    sim.does(["FlapGuard in 5000 ms"]).logs("flapping (recent activations: 4)");
-    sim.fires(Timer::FlapGuard, seconds(5)).does(["create"]);
-    sim.activates();
-    sim.on(Event::Health(Health::Unhealthy));
-    sim.on(Event::Health(Health::Healthy));
-    sim.opened(false).does(["FlapGuard in 10000 ms"]);
-    sim.passes(seconds(600)).session(SessionEvent::LockDeleted);
-    sim.on(Event::Timer(Timer::FlapGuard)).does(["create"]);
-    sim.created(Ok(()));
+    sim.does(["create"]);
+    assert_eq!(sim.controller.status().recent_activations, 4);
+    sim.passes(seconds(600));
     assert_eq!(sim.controller.status().recent_activations, 0);
 }
 
@@ -202,6 +196,7 @@ fn alternating_nodes_never_count_as_flapping() {
         sim.opened(false).does(["create"]);
         sim.created(Err(LockError::NodeExists)).owner(Ok(Some(OTHER))).transitioned(Ok(()));
         sim.session(SessionEvent::LockDeleted).does(["create"]);
+        assert_eq!(sim.controller.status().recent_activations, 0);
     }
 }
 

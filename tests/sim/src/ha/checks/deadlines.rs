@@ -8,7 +8,6 @@ use failover::internal::ControllerEvent::{LockCreated, PromotionDecided, Session
 use test_support::fault::{Fault, Role};
 
 use super::actions::{EVIDENCE_SECONDS, SPARED_SECONDS, is_silent_host};
-use super::exceptions::is_flapping;
 use super::leases::{BindingLease, binding_leases, must_have_lease};
 use super::scripts::{CONNECT_TIMEOUT, script_runs};
 use super::{Run, Verdict, seconds};
@@ -88,7 +87,6 @@ impl Takeover<'_> {
             && sample.service(self.candidate) != Service::ReadsOnly
             && sample.is_formatted
             && !self.is_blocked_by_own_session(sample)
-            && !is_flapping(self.run, self.candidate, sample.at)
             && !self.run.record.may_be_paused(sample.at)
             && sample.lock_holder.filter(is_other).is_none_or(|holder| must_yield(sample, holder))
             && match sample.breadcrumb {

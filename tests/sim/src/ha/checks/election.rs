@@ -6,7 +6,6 @@ use std::time::Duration;
 use failover::internal::ControllerEvent::LockCreated;
 use test_support::fault::{Fault, Role};
 
-use super::exceptions::is_flapping;
 use super::properties::PAUSE_HOLDS;
 use super::{Run, Verdict, seconds};
 use crate::ha::record::{Event, Health, SAMPLE_INTERVAL, Sample, Service};
@@ -94,7 +93,7 @@ fn check_position(run: Run<'_>, role: Role, verdict: &mut Verdict) {
         let is_other = it.lock_holder.is_some_and(|holder| holder != role);
         match it.service(role) {
             Service::Serving if it.lock_holder.is_none() && it.breadcrumb == Some(role) => {
-                (!is_flapping(run, role, it.at)).then_some(RECLAIMS)
+                Some(RECLAIMS)
             }
             Service::Serving if is_other && host.accepts_demotion => Some(DEMOTES),
             // While its znode is missing, a controller retries at intervals of up to 30 s.

@@ -33,7 +33,6 @@ pub(super) const HUNG_PROMOTION: &str = "a hung promotion is abandoned";
 pub(super) const LONG_HANG: &str = "a hang is noticed despite a reconnection";
 pub(super) const EARLY_RETRY: &str = "a stopped standby releases the lock at once";
 pub(super) const LOST_RELEASE: &str = "the release of the lock is lost in a partition";
-pub(super) const FLAPPING: &str = "a flapping NameNode waits";
 pub(super) const INTERRUPTED: &str = "a later fault interrupts an accepted failover";
 pub(super) const LOST_BREADCRUMB: &str = "ZooKeeper has lost the breadcrumb";
 
@@ -101,24 +100,6 @@ fn has_lost_watchdog(run: Run<'_>, role: Role, at: Duration) -> bool {
                 <= longest_session_timeout(run.schedule) * 3 / 2 + seconds(10)
             && !record.recent_samples(at, 20).iter().all(|it| is_enforced(&it))
     })
-}
-
-/// Whether a controller may still wait because its NameNode has failed and recovered more than
-/// three times, with no other lock holder in between. The wait starts at 5 s, and doubles each
-/// time.
-pub(super) fn is_flapping(run: Run<'_>, role: Role, at: Duration) -> bool {
-    let failures = [Fault::NameNodeDown(role), Fault::NameNodeUnhealthy(role)];
-    if run.faults_in(Duration::ZERO..at).filter(|fault| failures.contains(fault)).count() <= 3 {
-        return false;
-    }
-    let earlier = run.record.samples_in(Duration::ZERO..at + SAMPLE_INTERVAL);
-    let mut terms = earlier.rsplit(|it| it.lock_holder.is_some_and(|holder| holder != role));
-    let is_healthy = |sample: &Sample| sample.host(role).health == Health::Healthy;
-    let pairs = terms.next().unwrap_or_default().windows(2);
-    let recoveries: Vec<_> = pairs.filter(|it| !is_healthy(&it[0]) && is_healthy(&it[1])).collect();
-    let doublings = recoveries.len().checked_sub(4);
-    let last = recoveries.last().zip(doublings);
-    last.is_some_and(|(pair, doublings)| at < pair[1].at + seconds(2 + (5 << doublings.min(4))))
 }
 
 /// Whether ZooKeeper has lost the breadcrumb of an active NameNode, and another NameNode was
@@ -325,9 +306,6 @@ pub(super) fn for_downtime(run: Run<'_>, sample: &Sample) -> Option<&'static str
     };
     if Role::ALL.into_iter().any(lacks_lease) {
         return Some(EXPIRED_LEASE);
-    }
-    if Role::ALL.into_iter().any(|role| is_flapping(run, role, sample.at)) {
-        return Some(FLAPPING);
     }
     // The fencing methods spare a busy NameNode, and cannot reach a host without power.
     if sample.breadcrumb.is_some_and(|role| {

@@ -28,7 +28,6 @@ pub const EXPECTED: Expected = Expected {
         (exceptions::PAUSE, 240),
         (exceptions::SILENT_NAMENODE, 19),
         (exceptions::EVIDENCE, 46),
-        (exceptions::FLAPPING, 2),
         (exceptions::LOST_RELEASE, 2),
         (exceptions::EARLY_RETRY, 2),
         (exceptions::HUNG_PROMOTION, 6),
