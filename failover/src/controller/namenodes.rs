@@ -245,7 +245,6 @@ impl NameNodes {
         };
         match controller.graceful_failover(self.settings.transitions.new_active_timeout).await {
             Ok(()) => EngineInput::TakeoverRefused(call, format!("{peer} is already active")),
-            Err(fault) if fault.is_relayed_network_error() => EngineInput::TakeoverObstructed(call),
             Err(fault) => EngineInput::TakeoverRefused(call, fault.to_string()),
         }
     }

@@ -35,9 +35,6 @@ pub(crate) enum EngineInput {
     LockCheckDue,
     /// A standby's controller has failed the request to take over, or was not reached.
     TakeoverRefused(CallId, String),
-    /// A standby's controller has accepted the request to take over, but could not reach every
-    /// other controller. Hadoop's ZKFC gives up in that case, although it would take a free lock.
-    TakeoverObstructed(CallId),
 }
 
 /// The result of a query to another server.

@@ -104,19 +104,6 @@ impl Fault {
         matches!(self.kind, TimedOut | ConnectTimedOut | Unreachable)
     }
 
-    /// Whether the server has reported that its own call to another server failed
-    /// (`NetUtils.wrapException`).
-    pub(crate) fn is_relayed_network_error(&self) -> bool {
-        let signs = [
-            "ConnectException",
-            "EOFException",
-            "NoRouteToHostException",
-            "SocketException",
-            "Failed on local exception",
-        ];
-        self.kind == FaultKind::Remote && signs.iter().any(|sign| self.message.contains(sign))
-    }
-
     /// Whether the connection attempt is retried after this fault, as in Hadoop.
     pub(super) fn is_worth_another_connect(&self) -> bool {
         matches!(self.kind, FaultKind::Refused | FaultKind::Unreachable)

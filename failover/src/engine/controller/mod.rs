@@ -130,7 +130,6 @@ impl Controller {
             EngineInput::LockHolderActive { at } => self.lock_holder_active(at),
             EngineInput::ActiveUnknown(call) => self.active_unknown(call),
             EngineInput::EarlierSession(owner) => self.elector.earlier_session = Some(owner),
-            EngineInput::TakeoverObstructed(call) => self.takeover_obstructed(call),
             EngineInput::LockCheckDue => self.check_lock_if_idle(),
             EngineInput::TakeoverRefused(call, why) => self.takeover_refused(call, why),
         }

@@ -100,17 +100,6 @@ impl Controller {
         }
     }
 
-    /// Steps down without a `cedeActive` request, because the standby has shown that it can take
-    /// over.
-    pub(super) fn takeover_obstructed(&mut self, call: CallId) {
-        if self.lifecycle.succession.request == Some(call)
-            && self.work.task.is_none()
-            && self.may_fail_over()
-        {
-            self.step_down(AfterRelease::Stop);
-        }
-    }
-
     /// Handles `cedeActive` during the shutdown.
     pub(super) fn cede_while_stopping(&mut self, request: RequestId, period_ms: i32) {
         if period_ms <= 0 || self.lifecycle.succession.request.is_none() || !self.may_fail_over() {

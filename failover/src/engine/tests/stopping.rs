@@ -101,12 +101,6 @@ fn a_stop_waits_for_a_graceful_failover_to_this_node() {
 }
 
 #[test]
-fn a_successor_that_cannot_reach_a_third_controller_gets_the_free_lock() {
-    let mut sim = awaiting_successor();
-    sim.handle(EngineInput::TakeoverObstructed(sim.takeover_request.unwrap())).does(["to standby"]);
-}
-
-#[test]
 fn a_request_to_cede_during_the_survey_is_handled_afterwards() {
     let mut sim = Sim::active().with_manual_surveys();
     sim.on(SIGTERM).on(cede(10_000)).surveyed(Survey::healthy(node("nn2").id));
