@@ -241,6 +241,9 @@ impl EventLoop {
         for command in output.step.commands {
             self.carry_out(command);
         }
+        for call in &output.cancelled {
+            self.executor.calls.remove(call);
+        }
         for (call, purpose) in output.surveys {
             self.executor.survey(call, purpose);
         }

@@ -57,6 +57,8 @@ pub(crate) struct EngineOutput {
     /// The standby whose controller is asked to take over (`gracefulFailover`). That controller
     /// agrees by calling `cedeActive`. A failure is reported as [`EngineInput::TakeoverRefused`].
     pub(crate) takeover_request: Option<(CallId, NameNodeId)>,
+    /// The calls that must not be sent any more, because their reason has ended.
+    pub(crate) cancelled: Vec<CallId>,
     /// Additional decisions to log.
     pub(crate) notes: Vec<Note>,
 }

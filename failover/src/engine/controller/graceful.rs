@@ -22,6 +22,7 @@ pub(super) struct Graceful {
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct CedeRequest {
+    call: CallId,
     peer: NameNodeId,
     zkfc_port: Option<i32>,
 }
@@ -201,7 +202,7 @@ impl Controller {
         self.out.set_timer(Timer::Graceful, self.out.now.after(self.failover_phase_timeout()));
         let mut waiting = BTreeMap::new();
         for peer in others {
-            let call = self.ask_to_cede(CedeRequest { peer: peer.clone(), zkfc_port: None });
+            let call = self.ask_to_cede(peer.clone(), None);
             waiting.insert(call, peer);
         }
         self.set_phase(Phase::CedingPeers { active, waiting });
@@ -212,13 +213,13 @@ impl Controller {
         self.out.set_timer(Timer::CedePeers, self.out.now.after(bound));
     }
 
-    fn ask_to_cede(&mut self, asked: CedeRequest) -> CallId {
-        let CedeRequest { peer, zkfc_port } = asked.clone();
-        if let Some(graceful) = &mut self.graceful {
-            graceful.asked.push(asked);
-        }
+    fn ask_to_cede(&mut self, peer: NameNodeId, zkfc_port: Option<i32>) -> CallId {
         let period_ms = i32::try_from(self.settings.cede_period().as_millis()).unwrap_or(i32::MAX);
-        self.out.call(Call::CedeActive { peer, zkfc_port, period_ms })
+        let call = self.out.call(Call::CedeActive { peer: peer.clone(), zkfc_port, period_ms });
+        if let Some(graceful) = &mut self.graceful {
+            graceful.asked.push(CedeRequest { call, peer, zkfc_port });
+        }
+        call
     }
 
     pub(super) fn stop_waiting_for_peers(&mut self) {
@@ -240,7 +241,7 @@ impl Controller {
         };
         let zkfc_port = Some(active.zkfc_port);
         let active = active.id.clone();
-        let call = self.ask_to_cede(CedeRequest { peer: active.clone(), zkfc_port });
+        let call = self.ask_to_cede(active.clone(), zkfc_port);
         self.set_phase(Phase::CedingActive { active, call });
         self.clear_delays();
         if self.lifecycle.paused {
@@ -302,7 +303,9 @@ impl Controller {
         self.out.cancel_timer(Timer::Graceful);
         self.out
             .explain(Reason::FailoverEnded(result.clone().map_err(|refusal| refusal.to_string())));
-        for CedeRequest { peer, zkfc_port } in graceful.asked {
+        for CedeRequest { call, peer, zkfc_port } in graceful.asked {
+            // The request may still be waiting for the JournalNodes or for a connection.
+            self.out.output.cancelled.push(call);
             self.out.call(Call::CedeActive { peer, zkfc_port, period_ms: -1 });
         }
         for request in graceful.requests {

@@ -3,7 +3,8 @@ use std::time::Duration;
 use super::health::transition_result;
 use super::{AfterRelease, Controller, Task};
 use crate::engine::{
-    Answer, Breadcrumb, Call, ElectorState, LeaveReason, LockError, Reason, RequestId, Timer,
+    Answer, Breadcrumb, Call, ElectorState, Event, Fault, LeaveReason, LockError, Reason, Refusal,
+    RequestId, Timer,
 };
 use crate::types::ServiceState;
 
@@ -38,6 +39,32 @@ impl Controller {
         self.elector.delay_until = None;
         self.recheck();
         self.out.reply(request, Ok(()));
+    }
+
+    /// Refuses the requests to cede that have not led to a demotion yet. A request to rejoin shows
+    /// that their failover has ended, so no successor is waiting.
+    pub(super) fn refuse_waiting_cedes(&mut self) {
+        let mut requests = Vec::new();
+        if let Some(Task::CheckStepDown(_, AfterRelease::Cede { request, .. })) = self.work.task {
+            self.work.task = None;
+            requests.push(request);
+        }
+        for event in std::mem::take(&mut self.work.deferred) {
+            match event {
+                Event::CedeActive { request, period_ms: 1.., .. } => requests.push(request),
+                other => self.work.deferred.push_back(other),
+            }
+        }
+        for request in requests {
+            self.refuse_cede(request, "the failover was cancelled before the step-down".to_owned());
+        }
+    }
+
+    pub(super) fn refuse_cede(&mut self, request: RequestId, message: String) {
+        let java_class = "org.apache.hadoop.ha.ServiceFailedException".to_owned();
+        let peer = self.settings.own.id.clone();
+        self.out
+            .reply(request, Err(Refusal::NotCeded { peer, fault: Fault { java_class, message } }));
     }
 
     /// Demotes the NameNode, deletes the breadcrumb if the demotion is confirmed, and then releases

@@ -140,6 +140,9 @@ impl Controller {
 
     fn receive(&mut self, event: Event) {
         self.dump_threads_if_unhealthy(&event);
+        if matches!(event, Event::CedeActive { period_ms: ..=0, .. }) {
+            self.refuse_waiting_cedes();
+        }
         self.take(event);
     }
 

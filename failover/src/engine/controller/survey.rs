@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use super::{AfterRelease, Controller, Task};
 use crate::engine::{
-    CallId, ElectorState, Fault, Note, Observed, Reason, Refusal, Survey, SurveyPurpose, Time,
-    Timer,
+    CallId, ElectorState, Note, Observed, Reason, Survey, SurveyPurpose, Time, Timer,
 };
 use crate::types::ServiceState;
 
@@ -142,12 +141,7 @@ impl Controller {
         self.out.note(Note::NotSteppingDown(obstacle.clone()));
         match after {
             AfterRelease::Stop => self.exit_without_failover(),
-            AfterRelease::Cede { request, .. } => {
-                let java_class = "org.apache.hadoop.ha.ServiceFailedException".to_owned();
-                let fault = Fault { java_class, message: obstacle };
-                let peer = self.settings.own.id.clone();
-                self.out.reply(request, Err(Refusal::NotCeded { peer, fault }));
-            }
+            AfterRelease::Cede { request, .. } => self.refuse_cede(request, obstacle),
         }
     }
 }

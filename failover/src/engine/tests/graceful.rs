@@ -2,9 +2,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::{Sim, node};
+use super::{Sim, node, short};
 use crate::engine::{
-    ElectorState, Event, Fault, FenceOutcome, LockError, RequestId, SessionEvent, Settings, Timer,
+    ElectorState, Event, Fault, FenceOutcome, LockError, RequestId, SessionEvent, Settings, Survey,
+    Timer,
 };
 use crate::types::{Health, ServiceState};
 
@@ -243,4 +244,32 @@ fn a_lock_that_names_a_standby_is_no_successful_failover() {
     let mut sim = Sim::standby();
     sim.on(failover_request(1)).lock_data(Ok(Some(data("nn1"))));
     assert!(matches!(&sim.replies[..], [(_, Err(why))] if why.contains("could not become active")));
+}
+
+#[test]
+fn a_refused_failover_cancels_its_request_to_cede() {
+    let mut sim = Sim::standby().failing_over();
+    sim.on(Event::Health(Health::NotResponding));
+    let pending: Vec<_> = sim.calls.iter().map(|(_, call)| short(call)).collect();
+    assert_eq!(pending, ["cede ns1/nn3 -1", "cede ns1/nn2 -1"]);
+}
+
+#[test]
+fn a_request_to_rejoin_cancels_a_step_down_that_has_not_begun() {
+    let cede = |request, period_ms| Event::CedeActive {
+        request: RequestId(request),
+        period_ms,
+        caller: "nn2".to_owned(),
+    };
+    let mut surveying = Sim::active().with_manual_surveys();
+    surveying
+        .on(cede(1, 10_000))
+        .on(cede(2, -1))
+        .surveyed(Survey::healthy(node("nn2").id))
+        .does([]);
+    let mut promoting = Sim::promoting();
+    promoting.on(cede(1, 10_000)).on(cede(2, -1)).transitioned(Ok(())).does(["stat", "reply"]);
+    for sim in [surveying, promoting] {
+        assert!(matches!(sim.replies[..], [(RequestId(1), Err(_)), (RequestId(2), Ok(()))]));
+    }
 }

@@ -200,6 +200,7 @@ impl Sim {
         for command in output.step.commands {
             self.note(command);
         }
+        self.calls.retain(|(call, _)| !output.cancelled.contains(call));
         if let Some((call, standby)) = output.takeover_request {
             self.did.push(format!("ask {standby} to take over"));
             self.takeover_request = Some(call);
