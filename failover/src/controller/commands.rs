@@ -101,8 +101,9 @@ impl Executor {
                 let session = self.sessions.current();
                 let delay = self.takeover_delay.at(Instant::now());
                 let locked_at = since_boot();
+                let inputs = self.inputs.clone();
                 let fencing =
-                    Fencing { namenodes, node, force_starting, session, locked_at, delay };
+                    Fencing { namenodes, node, force_starting, session, locked_at, delay, inputs };
                 self.spawn(no, async move {
                     let (outcome, tried) = fencing.run().await;
                     (Answer::Fence(outcome), Some(tried))

@@ -31,6 +31,8 @@ pub(crate) enum EngineInput {
     /// The lock belongs to this session, and has this controller's own data. This input precedes
     /// the response to `StatLock`.
     EarlierSession(SessionId),
+    /// An operator's fencing script has started or ended. Aborting fencing does not end a script.
+    ScriptRunning(bool),
     /// The periodic check of the lock is due.
     LockCheckDue,
     /// A standby's controller has failed the request to take over, or was not reached.

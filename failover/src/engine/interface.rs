@@ -186,7 +186,7 @@ pub enum Command {
     DetachSession(SessionSeq),
     /// Start the given [`Call`]. Its response carries the same ID.
     Call(CallId, Call),
-    /// Abort fencing and terminate its child processes. No response is expected.
+    /// Abort fencing and terminate its SSH commands. No response is expected.
     AbortFence(CallId),
     /// Log a thread dump of the local NameNode. No response is expected.
     DumpStacks,

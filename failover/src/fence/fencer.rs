@@ -1,4 +1,4 @@
-use std::future;
+use std::future::{self, Pending};
 use std::net::IpAddr;
 
 use hadoop_common::conf::Configuration;
@@ -7,7 +7,7 @@ use tokio::time::Instant;
 use tracing::{info, warn};
 
 use super::methods::{Method, Methods, SshLogin};
-use super::shell::{ScriptLock, ShellMethod};
+use super::shell::ShellMethod;
 use super::ssh::{ControlDir, Login, SshMethod};
 use super::{
     CheckResult, FenceConfigError, FenceOptions, FenceReport, FenceTarget, MethodAttempt, Outcome,
@@ -21,6 +21,7 @@ pub struct Fencer {
     methods: Vec<Method>,
     options: FenceOptions,
     warnings: Vec<String>,
+    scripts_outlive_parent: bool,
 }
 
 impl Fencer {
@@ -40,7 +41,7 @@ impl Fencer {
                 warnings.push(format!("{method} will always fail: {why}"));
             }
         }
-        Self { methods: list, options, warnings }
+        Self { methods: list, options, warnings, scripts_outlive_parent: false }
     }
 
     /// Returns the fencer with the methods that are configured for this NameNode.
@@ -67,7 +68,7 @@ impl Fencer {
 
     /// Deletes the control sockets that killed controller processes have left behind.
     pub async fn delete_abandoned_files(&self) {
-        if self.first_ssh().is_some() && simulation::host().is_none() {
+        if self.ssh_at(0).is_some() && simulation::host().is_none() {
             ControlDir::delete_abandoned(&self.options.ssh.run_dir).await;
         }
     }
@@ -94,7 +95,12 @@ impl Fencer {
     /// Prepares the first method by logging in, if that method is `sshfence`. This does not affect
     /// the target, so it is safe to call even if fencing turns out to be unnecessary.
     pub async fn begin(&self, target: &FenceTarget) -> PreparedLogin {
-        match self.first_ssh() {
+        self.log_in(0, target).await
+    }
+
+    /// Logs in for the method with this index, if that method is `sshfence`.
+    pub(crate) async fn log_in(&self, index: usize, target: &FenceTarget) -> PreparedLogin {
+        match self.ssh_at(index) {
             Some(ssh) => PreparedLogin::new(ssh.log_in(target).await, target),
             None => PreparedLogin::default(),
         }
@@ -103,19 +109,19 @@ impl Fencer {
     /// Like [`begin`](Self::begin), for a login that is kept until a failover. Also starts a shell
     /// on the target, unless the key has a forced command.
     pub async fn begin_ahead(&self, target: &FenceTarget) -> PreparedLogin {
-        match self.first_ssh() {
+        match self.ssh_at(0) {
             Some(ssh) => PreparedLogin::new(ssh.log_in_ahead(target).await, target),
             None => PreparedLogin::default(),
         }
     }
 
-    /// Whether [`begin`](Self::begin) logs in.
-    pub(crate) fn begins_with_login(&self) -> bool {
-        self.first_ssh().is_some()
+    /// Returns for each method whether it is an operator's script.
+    pub(crate) fn are_scripts(&self) -> impl Iterator<Item = bool> {
+        self.methods.iter().map(|method| matches!(method, Method::Shell { .. }))
     }
 
-    fn first_ssh(&self) -> Option<SshMethod<'_>> {
-        let Some(Method::Ssh { login, .. }) = self.methods.first() else { return None };
+    fn ssh_at(&self, index: usize) -> Option<SshMethod<'_>> {
+        let Some(Method::Ssh { login, .. }) = self.methods.get(index) else { return None };
         Some(self.ssh(login))
     }
 
@@ -140,30 +146,12 @@ impl Fencer {
         fresh: impl Future<Output = PreparedLogin>,
         target: &FenceTarget,
     ) -> FenceReport {
-        self.run_methods(ready, fresh, target, None).await
-    }
-
-    /// Like [`fence_with`](Self::fence_with). With `scripts`, dropping the future starts no further
-    /// method, but a running script continues: it may have to switch the target's power back on.
-    pub(crate) async fn run_methods(
-        &self,
-        ready: Option<PreparedLogin>,
-        fresh: impl Future<Output = PreparedLogin>,
-        target: &FenceTarget,
-        scripts: Option<&ScriptLock>,
-    ) -> FenceReport {
         let ready = ready.filter(|ready| ready.leads_to(target));
         let mut logins = Some((ready, fresh));
         let mut attempts = Vec::new();
         for (index, method) in self.methods.iter().enumerate() {
-            info!(
-                "fencing {}: trying method {} of {}, {method}",
-                target.node,
-                index + 1,
-                self.methods.len()
-            );
             // The prepared logins belong to the first method only.
-            let attempt = self.attempt(method, logins.take(), target, scripts).await;
+            let attempt = self.run_method(index, logins.take(), target).await;
             let fenced = attempt.outcome.is_fenced();
             attempts.push(attempt);
             if fenced {
@@ -190,19 +178,25 @@ impl Fencer {
         rows
     }
 
-    async fn attempt(
+    /// Runs the script with this index, which continues if this process exits.
+    pub(crate) async fn run_script(self, index: usize, target: &FenceTarget) -> MethodAttempt {
+        let fencer = Self { scripts_outlive_parent: true, ..self };
+        fencer.run_method(index, None::<(_, Pending<_>)>, target).await
+    }
+
+    /// Runs the method with this index. `logins` are an open login and a new login for `sshfence`.
+    pub(crate) async fn run_method(
         &self,
-        method: &Method,
+        index: usize,
         logins: Option<(Option<PreparedLogin>, impl Future<Output = PreparedLogin>)>,
         target: &FenceTarget,
-        scripts: Option<&ScriptLock>,
     ) -> MethodAttempt {
+        let (method, count) = (&self.methods[index], self.methods.len());
+        info!("fencing {}: trying method {} of {count}, {method}", target.node, index + 1);
         let started = Instant::now();
         let outcome = match method {
             Method::Unusable { problem, .. } => Outcome::NotFenced(problem.to_string()),
-            Method::Shell { command } => {
-                ShellMethod { lock: scripts, ..self.shell(command) }.fence(target).await
-            }
+            Method::Shell { command } => self.shell(command).fence(target).await,
             Method::Ssh { login, .. } => {
                 let ssh = self.ssh(login);
                 match logins {
@@ -237,7 +231,11 @@ impl Fencer {
     }
 
     fn shell<'a>(&'a self, argument: &'a str) -> ShellMethod<'a> {
-        ShellMethod { argument, options: &self.options.shell, lock: None }
+        ShellMethod {
+            argument,
+            options: &self.options.shell,
+            outlives_parent: self.scripts_outlive_parent,
+        }
     }
 
     fn ssh<'a>(&'a self, login: &'a SshLogin) -> SshMethod<'a> {

@@ -43,7 +43,6 @@ mod ssh;
 pub use fencer::{Fencer, PreparedLogin};
 pub use options::{FenceConfigError, FenceOptions};
 pub use report::{CheckResult, CheckState, FenceReport, FenceTarget, MethodAttempt, Outcome};
-pub(crate) use shell::ScriptLock;
 pub use shell::{CommaRule, ShellOptions};
 pub use ssh::{KnownHosts, SshOptions};
 pub(crate) use ssh::{OPTIONAL_TOOL, is_plain_host};

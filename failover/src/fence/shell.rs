@@ -5,35 +5,29 @@ use std::future::Future;
 use std::io;
 use std::pin::pin;
 use std::process::{ExitStatus, Stdio};
-use std::sync::Arc;
 use std::time::Duration;
 
-use hadoop_common::internal::task;
 use rustix::io::Errno;
 use rustix::process::Signal;
 use tokio::process::Command;
-use tokio::sync::Mutex;
 use tokio::time::timeout;
 
 use super::process::{LogLevel, OutputLog, ProcessGroup};
 use super::shell_check::CommandCheck;
 use super::{CheckResult, FenceTarget, Outcome};
+use crate::simulation;
 
 /// How long output is still read after the command has exited. A background child may hold the
 /// pipes open indefinitely, and Hadoop would wait for that child to close them.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(200);
-
-/// The right to run a script against one NameNode. A script keeps the lock until it exits, so two
-/// scripts never operate one power switch at the same time.
-pub(crate) type ScriptLock = Arc<Mutex<()>>;
 
 /// The method `shell(COMMAND)`.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ShellMethod<'a> {
     pub(super) argument: &'a str,
     pub(super) options: &'a ShellOptions,
-    /// With a lock, a script that has started runs to its end, even if nobody awaits the result.
-    pub(super) lock: Option<&'a ScriptLock>,
+    /// Whether the script continues if this process exits.
+    pub(super) outlives_parent: bool,
 }
 
 impl ShellMethod<'_> {
@@ -71,39 +65,26 @@ impl ShellMethod<'_> {
 
     async fn run(self, target: &FenceTarget) -> Result<(), String> {
         let text = self.options.comma.command(self.argument)?;
+        if let Some(host) = simulation::host() {
+            return host.start_script(text, &target.node.hostname).await;
+        }
         let environment = Environment::new(target, self.options.export_secrets);
         let mut command = Command::new("bash");
         command.args(["-e", "-c", text]).envs(&environment.variables);
         // As in Hadoop, a command that reads standard input gets end-of-file.
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
-        let guard = match self.lock {
-            Some(lock) => Some(Arc::clone(lock).lock_owned().await),
-            None => None,
-        };
-        if let Some(host) = crate::simulation::host() {
-            let script = host.start_script(text, &target.node.hostname);
-            let detached = task::spawn(async move { (script.await, drop(guard)).0 });
-            return detached.await.map_err(|died| died.to_string())?;
-        }
         let mut group =
             ProcessGroup::spawn(&mut command).map_err(|error| environment.explain(text, &error))?;
         let limit = self.options.deadline.unwrap_or(Duration::MAX);
-        let reaper =
-            if guard.is_some() { group.outlive_parent(limit) } else { group.die_with_parent() };
+        let reaper = if self.outlives_parent {
+            group.outlive_parent(limit)
+        } else {
+            group.die_with_parent()
+        };
         if let Err(problem) = reaper {
             tracing::warn!("the fencing script has no timeout if this process exits: {problem}");
         }
-        let script = await_success(group, OutputLog::new(self.argument), limit);
-        let Some(guard) = guard else { return script.await };
-        let node = target.node.clone();
-        let detached = task::spawn(async move {
-            let _guard = guard;
-            let result = script.await;
-            let ending = result.as_ref().err().map_or("it succeeded", String::as_str);
-            tracing::info!("the fencing script for {node} has ended: {ending}");
-            result
-        });
-        detached.await.map_err(|died| died.to_string())?
+        await_success(group, OutputLog::new(self.argument), limit).await
     }
 }
 

@@ -111,3 +111,13 @@ pub struct TransitionSettings {
     /// The delay between connection attempts.
     pub connect_retry_pause: Duration,
 }
+
+impl TransitionSettings {
+    /// Returns the timeout for connecting to the old active NameNode if a fencing script may
+    /// follow. It is Hadoop's timeout, unless the operator has set another.
+    pub(crate) fn connect_timeout_before_script(&self, conf: &Configuration) -> Duration {
+        let is_set = conf.raw(keys::GRACEFUL_CONNECT_TIMEOUT).is_some()
+            && limit(conf, keys::GRACEFUL_CONNECT_TIMEOUT, 0).is_ok();
+        if is_set { self.graceful_connect_timeout } else { self.connect_timeout }
+    }
+}

@@ -14,7 +14,7 @@ use crate::simulation::{self, ControllerEvent};
 
 /// Collects evidence that an old active NameNode is down, if this is configured.
 ///
-/// Probing of the host starts as soon as the old active NameNode is slow to respond, and continues
+/// Probing of the host starts no later than the failure of the graceful step, and continues
 /// during and after the fencing methods. Call [`EvidenceCollector::conclude`] when all methods have
 /// failed.
 pub(super) struct EvidenceCollector {

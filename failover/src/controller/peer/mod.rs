@@ -7,14 +7,13 @@ use std::time::Duration;
 
 use hadoop_common::conf::HostPort;
 use hadoop_ipc::net;
-pub(super) use login::Logins;
 use login::PeerLogin;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::outage::{Activity, MAX_POLL_GAP, Observation};
 use crate::daemon_settings::DaemonSettings;
 use crate::evidence::{HostWatch, is_host_silent};
-use crate::fence::{Fencer, ScriptLock};
+use crate::fence::{FenceTarget, Fencer, PreparedLogin};
 use crate::namenode::{self, CallOptions, FaultKind, NameNode, ServiceStatus, rpc_target};
 use crate::settings::NameNodeSettings;
 use crate::types::locked;
@@ -39,7 +38,7 @@ const SSH_PORT: u16 = 22;
 /// Another NameNode: its last known state, and the resources prepared in advance for fencing it.
 ///
 /// The NameNode's state is polled continuously. If the active NameNode hangs, the hang is therefore
-/// already known when the failover begins, and slow steps can start before the lock is free.
+/// already known when the failover begins.
 pub(crate) struct Peer {
     settings: Arc<DaemonSettings>,
     namenode: NameNodeSettings,
@@ -48,9 +47,8 @@ pub(crate) struct Peer {
     silent_since: Mutex<Option<Instant>>,
     activity: Mutex<Activity>,
     login: PeerLogin,
-    pub(super) scripts: ScriptLock,
     /// The watch that probes the NameNode's host. If evidence is enabled, the watch starts when the
-    /// NameNode stops responding or is slow to step down. It runs until it expires or the NameNode
+    /// NameNode stops responding or fails to step down. It runs until it expires or the NameNode
     /// is fenced.
     host: Mutex<Option<Arc<HostWatch>>>,
 }
@@ -61,7 +59,6 @@ impl Peer {
         namenode: NameNodeSettings,
         options: &CallOptions,
     ) -> Arc<Self> {
-        // Use the connection settings that Hadoop's ZKFC uses for the old active NameNode.
         let mut options = options.clone().without_retries();
         options.connect_timeout = settings.transitions.graceful_connect_timeout;
         Arc::new(Self {
@@ -71,7 +68,6 @@ impl Peer {
             silent_since: Mutex::default(),
             activity: Mutex::default(),
             login: PeerLogin::default(),
-            scripts: ScriptLock::default(),
             host: Mutex::default(),
         })
     }
@@ -148,8 +144,28 @@ impl Peer {
         controller == PortState::Refused && namenode != PortState::Refused
     }
 
-    /// Requests the NameNode's state with the retries and timeouts that Hadoop's ZKFC uses for
-    /// graceful fencing. Connection attempts are repeated, and the response has a separate timeout.
+    /// Tries to connect for as long as the graceful step of Hadoop's ZKFC does, and returns whether
+    /// that succeeded. Hadoop's RPC client counts timeouts and other errors separately.
+    pub(super) async fn connect_like_hadoop(&self, address: &HostPort) -> bool {
+        let transitions = &self.settings.transitions;
+        let limit = transitions.connect_timeout_before_script(&self.settings.conf);
+        let (mut timeouts, mut errors) = (0, 0);
+        while let Err(error) = net::connect_within(limit, &address.host, address.port).await {
+            let is_timeout = error.kind() == ErrorKind::TimedOut;
+            let retries = if is_timeout { &mut timeouts } else { &mut errors };
+            if *retries == transitions.graceful_fence_retries {
+                return false;
+            }
+            *retries += 1;
+            if !is_timeout {
+                sleep(transitions.connect_retry_pause).await;
+            }
+        }
+        true
+    }
+
+    /// Requests the NameNode's state. Connection attempts that get no response are repeated, and
+    /// the response has a separate timeout.
     pub(super) async fn request_state(
         &self,
         client: &NameNode,
@@ -214,7 +230,6 @@ impl Peer {
             answers = !answer.is_err_and(|fault| fault.is_silence());
             if answers {
                 *locked(&self.silent_since) = None;
-                self.login.cancel();
             } else if was_silent {
                 self.note_silence(suspected.unwrap_or(poll_start));
             } else {
@@ -251,8 +266,7 @@ impl Peer {
         activity.observe(at, observation);
     }
 
-    /// Records that the NameNode is unresponsive, and starts the steps that are slow if its host is
-    /// down: the SSH login, and the probing that evidence requires.
+    /// Records that the NameNode is unresponsive, and starts the probing that evidence requires.
     fn note_silence(&self, since: Instant) {
         let mut silent_since = locked(&self.silent_since);
         if silent_since.is_some() {
@@ -260,12 +274,16 @@ impl Peer {
         }
         *silent_since = Some(since);
         drop(silent_since);
-        if let Ok(fencer) = self.settings.fencer(&self.namenode) {
-            if self.settings.evidence.is_some() {
-                let _ = self.watch_host(&self.namenode, &fencer);
-            }
-            self.login.begin(&self.settings, &self.namenode, &fencer);
+        if self.settings.evidence.is_some()
+            && let Ok(fencer) = self.settings.fencer(&self.namenode)
+        {
+            let _ = self.watch_host(&self.namenode, &fencer);
         }
+    }
+
+    /// Takes the SSH login that was kept open, if it leads to this target.
+    pub(super) fn take_login(&self, target: &FenceTarget) -> Option<PreparedLogin> {
+        self.login.take_open(target)
     }
 
     /// Keeps an SSH login open on the NameNode's host while it is needed. Runs until the future is

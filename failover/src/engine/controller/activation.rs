@@ -82,6 +82,9 @@ impl Controller {
     /// use of the elector.
     pub(super) fn activate(&mut self) {
         let Some(session) = self.elector.open_no() else { return };
+        if self.is_script_running {
+            return self.out.set_timer(Timer::RetryLock, self.out.now.after(BackOff::FIRST));
+        }
         let call = self.out.call(Call::ReadBreadcrumb(session));
         self.work.task = Some(Task::Activate(Activation {
             session,

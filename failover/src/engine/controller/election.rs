@@ -478,7 +478,10 @@ impl Controller {
             self.elector.state = ElectorState::Neutral;
         }
         if self.elector.want {
-            self.stop_activation();
+            // A script would continue anyway, and would then have to run a second time.
+            if !self.is_script_running {
+                self.stop_activation();
+            }
             self.monitor();
         }
     }

@@ -155,7 +155,10 @@ impl Controller {
 
     fn accept_confirmation(&mut self, breadcrumb: Breadcrumb) {
         self.fencing.confirmed_down = Some(breadcrumb);
-        self.activate_without_fencing();
+        // If a running script fails, the next attempt uses the confirmation.
+        if !self.is_script_running {
+            self.activate_without_fencing();
+        }
         if self.work.task.is_none() && self.out.cancel_timer(crate::engine::Timer::Rejoin) {
             self.rejoin();
         }

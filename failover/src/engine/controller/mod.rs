@@ -46,6 +46,9 @@ pub struct Controller {
     elector: Elector,
     work: Work,
     fencing: Fencing,
+    /// Whether a fencing script is running, possibly for an activation that was aborted. Hadoop's
+    /// ZKFC is blocked until its script ends, so this node starts no takeover either.
+    is_script_running: bool,
     namenode: NameNodeState,
     graceful: Option<Graceful>,
     lifecycle: Lifecycle,
@@ -96,6 +99,7 @@ impl Controller {
             elector: Elector::new(),
             work: Work::default(),
             fencing: Fencing::default(),
+            is_script_running: false,
             namenode: NameNodeState {
                 health: Health::Initializing,
                 service_state: ServiceState::Initializing,
@@ -130,6 +134,7 @@ impl Controller {
             EngineInput::LockHolderActive { at } => self.lock_holder_active(at),
             EngineInput::ActiveUnknown(call) => self.active_unknown(call),
             EngineInput::EarlierSession(owner) => self.elector.earlier_session = Some(owner),
+            EngineInput::ScriptRunning(is_running) => self.is_script_running = is_running,
             EngineInput::LockCheckDue => self.check_lock_if_idle(),
             EngineInput::TakeoverRefused(call, why) => self.takeover_refused(call, why),
         }

@@ -44,7 +44,12 @@ impl Controller {
         // The next process can take over only the lock of an active NameNode. Any other lock would
         // block the failover until the session expires.
         let must_release = self.is_before_promotion() && self.namenode.has_stepped_down;
-        self.lifecycle.stopping = Some(if must_release { Stop::HandOver } else { stop });
+        self.lifecycle.stopping = Some(match must_release {
+            // The next takeover would overlap with the script earlier than with Hadoop's ZKFC.
+            true if self.is_script_running => Stop::Detach,
+            true => Stop::HandOver,
+            false => stop,
+        });
         self.end_failover(Err(Refusal::Stopping(self.settings.own.id.clone())));
         self.stop_activation();
     }

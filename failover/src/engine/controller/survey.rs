@@ -102,6 +102,7 @@ impl Controller {
     fn obstacle_to_takeover(&self, survey: &Survey) -> Option<&'static str> {
         match (survey.is_paused, survey.is_ready) {
             (_, Observed::Unknown) => Some("the local NameNode is not responding"),
+            _ if self.is_script_running => Some("a fencing script is still running"),
             _ if self.has_asked_active_to_cede() => None,
             (Observed::Known(false), _) => None,
             (Observed::Known(true), _) => Some("automatic failover is paused"),

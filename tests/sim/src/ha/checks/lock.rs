@@ -9,6 +9,7 @@ use failover::internal::ControllerEvent::{LockConfirmed, LockCreated, PromotionD
 use test_support::fault::{Fault, Role, Shutdown};
 use test_support::schedule::TimedFault;
 
+use super::scripts::script_runs;
 use super::{Run, Verdict, seconds};
 use crate::ha::record::{Event, Health, SAMPLE_INTERVAL, Sample, Service};
 use crate::ha::topology::{longest_session_timeout, session_timeout};
@@ -167,6 +168,7 @@ impl Contender<'_> {
     }
 
     /// Returns the times at which the controller got a signal to exit while it was fencing.
+    /// During a script, the lock must stay as long as that of Hadoop's ZKFC.
     fn stops_while_fencing(self) -> impl Iterator<Item = Duration> {
         let Self { run, role } = self;
         let signals = [Shutdown::Stop, Shutdown::Reload].map(|it| Fault::ControllerDown(role, it));
@@ -183,6 +185,7 @@ impl Contender<'_> {
                     || [Fault::ControllerFrozen(role), Fault::PowerLoss(role)].contains(&fault)
             };
             last(PromotionDecided, at + RELEASE_TIMEOUT) < Some(locked_at)
+                && !script_runs(run).iter().any(|it| it.role == role && it.period.contains(&at))
                 && run.keeps_process(role, before.clone())
                 && run.record.holds_in(before, |it| is_standby(it) && it.host(role).runs_zkfc_rs)
                 && !run.faults_in(at..at + RELEASE_TIMEOUT).any(is_abrupt)

@@ -1,0 +1,154 @@
+use std::iter;
+
+use super::Action::*;
+use super::Contact::{Refused, Silent};
+use super::Progress::*;
+use super::Step::*;
+use super::*;
+
+const SSH: bool = false;
+const SCRIPT: bool = true;
+
+fn fenced(by: &str) -> FenceOutcome {
+    FenceOutcome::Fenced { by: by.to_owned() }
+}
+
+fn due_actions(sequence: &mut Sequence) -> Vec<Action> {
+    let first = sequence.next_action();
+    let next =
+        |last: &Action| if matches!(last, Finish(_)) { None } else { sequence.next_action() };
+    iter::successors(first, next).collect()
+}
+
+/// Checks the actions that follow each result, beginning with that of the graceful step.
+#[track_caller]
+fn assert_course(methods: &[bool], course: &[(Progress, &[Action])]) {
+    let mut sequence = Sequence::new(methods.to_vec());
+    assert_eq!(due_actions(&mut sequence), [Run(Graceful)]);
+    for (progress, actions) in course {
+        sequence.record(progress.clone());
+        assert_eq!(due_actions(&mut sequence), *actions, "after {progress:?}");
+    }
+}
+
+#[test]
+fn sshfence_follows_a_crash_at_once_and_needs_no_new_epoch() {
+    assert_course(
+        &[SSH, SCRIPT],
+        &[
+            (GracefulFailed(Refused), &[Run(Ssh(0))]),
+            (Decided(fenced("sshfence")), &[Finish(Some(fenced("sshfence")))]),
+        ],
+    );
+}
+
+#[test]
+fn the_lease_of_a_silent_host_makes_the_script_unnecessary() {
+    assert_course(
+        &[SCRIPT],
+        &[
+            (GracefulFailed(Silent), &[ClaimLease, Run(AwaitConnection)]),
+            (LeaseClaimed, &[AwaitExpiry]),
+            (Failed, &[]),
+            (LeaseExpired, &[Finish(Some(fenced("self-fencing")))]),
+        ],
+    );
+}
+
+#[test]
+fn a_silent_host_without_a_lease_gets_hadoops_steps() {
+    assert_course(
+        &[SSH, SCRIPT],
+        &[
+            (GracefulFailed(Silent), &[ClaimLease, Run(AwaitConnection)]),
+            (LeaseUnusable, &[]),
+            (Failed, &[Run(Ssh(0))]),
+            (Failed, &[Run(Script(1))]),
+            (Failed, &[Finish(None)]),
+        ],
+    );
+}
+
+#[test]
+fn the_lease_follows_a_script_that_has_failed() {
+    assert_course(
+        &[SCRIPT],
+        &[
+            (GracefulFailed(Refused), &[Run(DelayedGraceful)]),
+            (GracefulFailed(Refused), &[Run(Script(0))]),
+            (Failed, &[ClaimLease]),
+        ],
+    );
+}
+
+#[test]
+fn a_namenode_that_returns_is_asked_to_step_down_before_it_is_killed() {
+    assert_course(
+        &[SSH],
+        &[
+            (GracefulFailed(Silent), &[ClaimLease, Run(Ssh(0))]),
+            (Reachable, &[Run(Graceful)]),
+            (GracefulFailed(Contact::Failed), &[Run(Ssh(0))]),
+        ],
+    );
+}
+
+/// Returns every result that an action can have.
+fn results(action: &Action, contact: Contact) -> Vec<Progress> {
+    let reachable = (contact != Contact::Failed).then_some(Reachable);
+    match action {
+        Run(Graceful | DelayedGraceful) => {
+            let decided = [fenced("graceful"), FenceOutcome::StillStarting].map(Decided);
+            [Contact::Failed, Refused, Silent]
+                .map(GracefulFailed)
+                .into_iter()
+                .chain(decided)
+                .collect()
+        }
+        Run(AwaitConnection) => vec![Failed, Reachable],
+        Run(_) => [Failed, Decided(fenced("method"))].into_iter().chain(reachable).collect(),
+        ClaimLease => vec![LeaseClaimed, LeaseUnusable],
+        AwaitExpiry => vec![LeaseExpired, LeaseUnusable],
+        Finish(_) => Vec::new(),
+    }
+}
+
+/// Follows every order of results to its end. `past` holds the results so far.
+fn explore(mut sequence: Sequence, mut running: Vec<Action>, past: &[Progress]) {
+    running.extend(due_actions(&mut sequence));
+    let steps = running.iter().filter(|action| matches!(action, Run(_))).count();
+    assert!(steps <= 1 && !running.is_empty() && past.len() < 20, "{running:?} after {past:?}");
+    if running.iter().any(|action| matches!(action, Run(Script(_)))) {
+        assert_eq!(running.len(), 1, "a script overlaps: {running:?} after {past:?}");
+    }
+    if let Some(Finish(outcome)) = running.last() {
+        let is_proof =
+            |it: &Progress| matches!(it, LeaseExpired | Decided(FenceOutcome::Fenced { .. }));
+        let is_fenced = matches!(outcome, Some(FenceOutcome::Fenced { .. }));
+        assert_eq!(is_fenced, past.iter().any(is_proof), "{past:?}");
+        assert!(outcome.is_some() || past.contains(&LeaseUnusable), "{past:?}");
+        return assert!(!running.contains(&ClaimLease), "{past:?}");
+    }
+    let follow = |progress: Progress, running| {
+        let mut sequence = sequence.clone();
+        sequence.record(progress.clone());
+        explore(sequence, running, &[past, &[progress]].concat());
+    };
+    if !past.contains(&Slow(0)) {
+        follow(Slow(0), running.clone());
+    }
+    for action in &running {
+        for progress in results(action, sequence.contact()) {
+            follow(progress, running.iter().filter(|it| *it != action).cloned().collect());
+        }
+    }
+}
+
+#[test]
+fn every_attempt_ends_and_nothing_overlaps_with_a_script() {
+    let lists: [&[bool]; 6] =
+        [&[SSH], &[SCRIPT], &[SSH, SSH], &[SSH, SCRIPT], &[SCRIPT, SSH], &[SCRIPT, SCRIPT]];
+    for methods in lists {
+        explore(Sequence::new(methods.to_vec()), Vec::new(), &[]);
+    }
+}

@@ -1,0 +1,256 @@
+//! Executes the graceful step and the fencing methods.
+
+use std::future::pending;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use hadoop_common::internal::task;
+use tokio::time::{Instant, sleep, timeout};
+use tracing::{info, warn};
+
+use super::Fencing;
+use super::old_active::OldActive;
+use super::sequence::{Contact, Progress, Step};
+use crate::controller::handle::{Input, Inputs};
+use crate::controller::peer::{Peer, PortState};
+use crate::engine::{EngineInput, FenceOutcome};
+use crate::fence::{FenceConfigError, FenceTarget, Fencer, MethodAttempt, PreparedLogin};
+use crate::namenode::{Fault, FaultKind};
+use crate::types::{ServiceState, locked};
+
+/// The interval between two probes of a NameNode that the graceful step has not reached.
+const PROBE_INTERVAL: Duration = Duration::from_millis(200);
+
+/// The timeout of each of these probes.
+const PROBE_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// The timeout for a silent host to respond through an existing SSH login.
+const LOGIN_PING_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The delay before a second SSH login starts, if one is already open. Fencing through the open
+/// login usually finishes within this delay, and on a busy host a second login would slow it down.
+const SECOND_LOGIN_DELAY: Duration = Duration::from_millis(250);
+
+/// One attempt to fence a NameNode.
+#[derive(derive_more::Deref)]
+pub(super) struct Attempt<'a> {
+    #[deref]
+    fencing: &'a Fencing,
+    pub(super) old: &'a OldActive,
+    pub(super) peer: Arc<Peer>,
+    pub(super) fencer: Result<Fencer, FenceConfigError>,
+    /// The result of each step, for the failover history.
+    results: Mutex<Vec<String>>,
+}
+
+impl<'a> Attempt<'a> {
+    pub(super) fn new(fencing: &'a Fencing, old: &'a OldActive) -> Self {
+        let peer = fencing.namenodes.peer(&old.namenode);
+        let fencer = fencing.namenodes.settings.fencer(&old.namenode);
+        Self { fencing, old, peer, fencer, results: Mutex::default() }
+    }
+
+    pub(super) fn note(&self, result: String) {
+        locked(&self.results).push(result);
+    }
+
+    pub(super) fn report(&self) -> String {
+        locked(&self.results).join("; ")
+    }
+
+    pub(super) async fn run_step(&self, step: Step, contact: Contact) -> Progress {
+        match (step, &self.fencer) {
+            (Step::Graceful, _) => self.run_graceful_step().await,
+            (Step::DelayedGraceful, _) => {
+                let transitions = &self.namenodes.settings.transitions;
+                sleep(transitions.connect_retry_pause * transitions.graceful_fence_retries).await;
+                self.run_graceful_step().await
+            }
+            (Step::AwaitConnection, _) => self.await_connection().await,
+            (Step::Ssh(index), Ok(fencer)) => tokio::select! {
+                progress = Box::pin(self.run_ssh(fencer, index, contact)) => progress,
+                () = self.port_opened(), if contact != Contact::Failed => Progress::Reachable,
+            },
+            (Step::Script(index), Ok(fencer)) => self.run_script(fencer, index, contact).await,
+            (_, Err(_)) => Progress::Failed,
+        }
+    }
+
+    async fn run_graceful_step(&self) -> Progress {
+        let begun = Instant::now();
+        let result = match self.request_step_down().await {
+            // A NameNode that is still starting cannot be active, and killing it would only make it
+            // start again.
+            Err(fault) if fault.kind == FaultKind::NotStartedYet && !self.force_starting => {
+                Ok(FenceOutcome::StillStarting)
+            }
+            result => result,
+        };
+        let text = result.as_ref().map_or_else(Fault::to_string, describe);
+        let text = format!("graceful ({} ms): {text}", begun.elapsed().as_millis());
+        self.note(text.clone());
+        let contact = match result.map_err(|fault| fault.kind) {
+            Ok(outcome) => {
+                info!(peer = %self.old.namenode.id, "fencing {}: {text}", self.node);
+                return Progress::Decided(outcome);
+            }
+            Err(FaultKind::ConnectTimedOut | FaultKind::Unreachable) => Contact::Silent,
+            Err(FaultKind::Refused) => Contact::Refused,
+            Err(_) => Contact::Failed,
+        };
+        warn!(peer = %self.old.namenode.id, "fencing {}: {text}", self.node);
+        if let Ok(fencer) = &self.fencer {
+            // The time that the methods take counts towards the silence of the host.
+            self.collect_evidence(fencer);
+        }
+        self.if_journal_has_quorum(Progress::GracefulFailed(contact)).await
+    }
+
+    async fn request_step_down(&self) -> Result<FenceOutcome, Fault> {
+        let limit = self.namenodes.settings.transitions.graceful_fence_timeout;
+        let namenode = self.peer.client_at(&self.old.namenode.service_address);
+        let status = match self.old.difference {
+            None => self.peer.state(&namenode, limit).await?,
+            // Background polling covers only the configured address, so its results do not apply to
+            // the address in the breadcrumb.
+            Some(_) => self.peer.request_state(&namenode, limit).await?,
+        };
+        if let Some(foreign) = self.old.foreign_namenode(&self.namenodes).await {
+            return Ok(FenceOutcome::Mismatched(foreign));
+        }
+        if matches!(status.state, ServiceState::Standby | ServiceState::Observer) {
+            return Ok(FenceOutcome::Harmless(status.state));
+        }
+        namenode.transition_to_standby(limit).await?;
+        Ok(FenceOutcome::Fenced { by: "transitionToStandby".to_owned() })
+    }
+
+    /// Ends the attempt instead if the promotion would fail by now.
+    async fn if_journal_has_quorum(&self, progress: Progress) -> Progress {
+        let Err(why) = self.namenodes.check_journal_quorum().await else { return progress };
+        self.note(why.clone());
+        Progress::Decided(FenceOutcome::Failed(why))
+    }
+
+    async fn await_connection(&self) -> Progress {
+        info!("fencing {}: trying to connect before a fencing script may run", self.node);
+        let begun = Instant::now();
+        let is_connected = tokio::select! {
+            is_connected = self.peer.connect_like_hadoop(&self.old.namenode.service_address) => is_connected,
+            // TCP waits for up to 16 s before it repeats a connection attempt.
+            () = self.port_opened() => true,
+        };
+        if is_connected {
+            return Progress::Reachable;
+        }
+        self.note(format!("no connection within another {} s", begun.elapsed().as_secs()));
+        self.if_journal_has_quorum(Progress::Failed).await
+    }
+
+    async fn run_ssh(&self, fencer: &Fencer, index: usize, contact: Contact) -> Progress {
+        let target = FenceTarget::look_up(self.node.clone(), &self.old.namenode).await;
+        let mut open = if index == 0 { self.peer.take_login(&target) } else { None };
+        // A firewall may allow only established connections. But a kill command in a login that
+        // does not respond would be delivered as soon as a partition heals.
+        if let Some(login) = open.as_mut().filter(|_| contact == Contact::Silent) {
+            if timeout(LOGIN_PING_TIMEOUT, login.ping()).await != Ok(true) {
+                open = None;
+            } else if self.has_returned(contact).await {
+                return Progress::Reachable;
+            }
+        }
+        let delay = if open.is_some() { SECOND_LOGIN_DELAY } else { Duration::ZERO };
+        let fresh = Box::pin(async {
+            sleep(delay).await;
+            let login = tokio::select! {
+                login = fencer.log_in(index, &target) => login,
+                login = self.log_in_when_back(fencer, index, &target), if contact == Contact::Silent => login,
+            };
+            // If a partition has healed, the caller's probe ends this step before the kill.
+            while self.has_returned(contact).await {
+                sleep(PROBE_INTERVAL).await;
+            }
+            login
+        });
+        self.method_ended(fencer.run_method(index, Some((open, fresh)), &target).await)
+    }
+
+    /// Logs in as soon as a silent host responds again, and never completes if that fails. A login
+    /// that began earlier may wait for many seconds until TCP repeats its connection attempt.
+    async fn log_in_when_back(
+        &self,
+        fencer: &Fencer,
+        index: usize,
+        target: &FenceTarget,
+    ) -> PreparedLogin {
+        while self.port_state().await != PortState::Refused {
+            sleep(PROBE_INTERVAL).await;
+        }
+        let mut login = fencer.log_in(index, target).await;
+        if login.is_open() { login } else { pending().await }
+    }
+
+    /// Runs a script in a task of its own, so that the script continues if fencing is aborted. The
+    /// script may have to switch the target's power back on.
+    async fn run_script(&self, fencer: &Fencer, index: usize, contact: Contact) -> Progress {
+        let target = FenceTarget::look_up(self.node.clone(), &self.old.namenode).await;
+        if self.has_returned(contact).await {
+            return Progress::Reachable;
+        }
+        let fencer = fencer.clone();
+        let running = RunningScript::announce(&self.inputs);
+        let script = task::spawn(Box::pin(async move {
+            let _running = running;
+            fencer.run_script(index, &target).await
+        }));
+        script.await.map_or(Progress::Failed, |attempt| self.method_ended(attempt))
+    }
+
+    fn method_ended(&self, attempt: MethodAttempt) -> Progress {
+        self.note(attempt.to_string());
+        match attempt.outcome.is_fenced() {
+            true => Progress::Decided(FenceOutcome::Fenced { by: attempt.method }),
+            false => Progress::Failed,
+        }
+    }
+
+    /// Whether a NameNode that the graceful step has not reached accepts connections by now.
+    async fn has_returned(&self, contact: Contact) -> bool {
+        contact != Contact::Failed && self.port_state().await == PortState::Open
+    }
+
+    async fn port_opened(&self) {
+        while self.port_state().await != PortState::Open {
+            sleep(PROBE_INTERVAL).await;
+        }
+    }
+
+    async fn port_state(&self) -> PortState {
+        PortState::of(&self.old.namenode.service_address, PROBE_TIMEOUT).await
+    }
+}
+
+/// Tells the engine that a script is running, until this value is dropped.
+struct RunningScript(Inputs);
+
+impl RunningScript {
+    fn announce(inputs: &Inputs) -> Self {
+        let _ = inputs.send(Input::Engine(EngineInput::ScriptRunning(true)));
+        Self(inputs.clone())
+    }
+}
+
+impl Drop for RunningScript {
+    fn drop(&mut self) {
+        let _ = self.0.send(Input::Engine(EngineInput::ScriptRunning(false)));
+    }
+}
+
+fn describe(outcome: &FenceOutcome) -> String {
+    match outcome {
+        FenceOutcome::Harmless(state) => format!("the NameNode is already {state}"),
+        FenceOutcome::StillStarting => "the NameNode is still starting or too busy".to_owned(),
+        FenceOutcome::Mismatched(why) => why.clone(),
+        _ => "the NameNode has transitioned to standby".to_owned(),
+    }
+}
