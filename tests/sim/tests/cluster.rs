@@ -87,8 +87,30 @@ fn partition_heals_during_fencing() {
 }
 
 #[test]
+fn a_stopped_namenode_gets_all_timeouts() {
+    assert_survived("NameNodeFrozen(Active) 0..59", &[("** Demoting", 0)]);
+}
+
+#[test]
+fn no_script_starts_during_a_short_partition() {
+    assert_survived(
+        "shell(Kill 7); Reconfigured(Active, NoSelfFencing) 0..60; \
+         Partitioned(Active, All, Dropped) 5..27",
+        &[("** ScriptStarted", 0)],
+    );
+}
+
+#[test]
+fn the_lease_is_used_after_a_reload_during_a_failing_script() {
+    assert_survived(
+        "shell(Fail 30); NameNodeDown(Active) 0..120; ControllerDown(Standby, Reload) 20..20.5",
+        &[("** ScriptStarted", 2), ("the lease has expired", 1)],
+    );
+}
+
+#[test]
 fn neither_namenode_responds() {
-    assert_survived("NameNodeFrozen(Active) 0..40; GcPause(Standby) 4..45", &[]);
+    assert_survived("NameNodeFrozen(Active) 0..100; GcPause(Standby) 60..105", &[]);
 }
 
 #[test]
@@ -182,6 +204,12 @@ macro_rules! schedules {
 }
 
 schedules! {
+    script_outlasts_the_lease:
+        "idle; shell(PowerOff 15); ActiveKilled 0..1",
+    lock_is_lost_during_a_script:
+        "idle; shell(PowerOff 15); ActiveKilled 0..1; SessionExpired(Standby) 4..5",
+    target_fails_while_the_journalnodes_hang:
+        "idle; JournalNodesDown(Frozen) 0..15; FailoverTo(Standby) 1..2; NameNodeDown(Standby) 5..30",
     resume_shortly_after_a_reload:
         "idle; Paused 0..5; ControllerDown(Active, Reload) 3..3.5",
     reload_while_a_response_is_lost:
