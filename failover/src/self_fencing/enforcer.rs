@@ -357,3 +357,6 @@ fn send(process: NameNodeProcess, signal: Signal) -> bool {
     let sent = process.signal(signal);
     sent.inspect_err(|problem| error!("cannot send {signal:?} to the NameNode: {problem}")).is_ok()
 }
+
+#[cfg(test)]
+mod tests;

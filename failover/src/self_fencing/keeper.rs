@@ -451,3 +451,6 @@ impl RunningKeeper {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -31,6 +31,8 @@ mod keeper;
 mod lease;
 #[cfg(test)]
 mod model_tests;
+#[cfg(test)]
+pub(crate) mod tests;
 pub(crate) mod watchdog;
 
 pub(crate) use enforcer::{ElectionState, LeaseEnforcer};
