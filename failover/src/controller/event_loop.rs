@@ -151,6 +151,10 @@ impl EventLoop {
                 }
                 self.handle(input);
             }
+            Input::ScriptStarting(reply) => {
+                self.handle(EngineInput::ScriptRunning(true));
+                let _ = reply.send(());
+            }
             Input::CheckTimedOut(check) => self.check_timed_out(check),
             Input::Request(event, reply) => {
                 let request = self.executor.requests.add(reply);

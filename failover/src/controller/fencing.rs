@@ -7,7 +7,6 @@ mod steps;
 use std::sync::Arc;
 use std::time::Duration;
 
-use evidence::EvidenceCollector;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use hadoop_common::internal::task;
@@ -79,7 +78,7 @@ impl Fencing {
         let attempt = Attempt::new(self, old);
         let outcome = match (attempt.run_sequence().await, &attempt.fencer) {
             (Some(outcome), _) => outcome,
-            (None, Ok(fencer)) => attempt.consider_evidence(fencer).await,
+            (None, Ok(_)) => attempt.consider_evidence().await,
             (None, Err(problem)) => {
                 FenceOutcome::Failed(format!("cannot fence {}: {problem}", old.namenode.id))
             }
@@ -113,26 +112,5 @@ impl Attempt<'_> {
                 None => sequence.record(running.next().await?),
             }
         }
-    }
-
-    fn collect_evidence(&self, fencer: &Fencer) -> Option<EvidenceCollector> {
-        EvidenceCollector::begin(&self.namenodes, &self.peer, &self.old.namenode, fencer)
-    }
-
-    async fn consider_evidence(&self, fencer: &Fencer) -> FenceOutcome {
-        if let Some(collector) = self.collect_evidence(fencer) {
-            match collector.conclude(&self.namenodes, self.session.as_deref()).await {
-                Ok(evidence) => {
-                    self.note(format!("evidence: {evidence}"));
-                    return FenceOutcome::Evident(evidence);
-                }
-                Err(missing) => {
-                    self.note(format!(
-                        "there is no evidence yet that the NameNode is down: {missing}"
-                    ));
-                }
-            }
-        }
-        FenceOutcome::Failed(self.report())
     }
 }

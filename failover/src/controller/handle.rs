@@ -144,6 +144,8 @@ pub(super) enum Input {
     Event(Event),
     /// An input of the engine that is not an [`Event`].
     Engine(EngineInput),
+    /// A fencing script starts as soon as the reply has been sent.
+    ScriptStarting(oneshot::Sender<()>),
     /// A health check got no response in time.
     CheckTimedOut(TimedOutCheck),
     /// An event whose caller waits for a reply. The event is built from the request ID.

@@ -4,7 +4,6 @@ use hadoop_common::journal_nodes::SharedJournal;
 use tokio::time::sleep;
 use tracing::info;
 
-use super::evidence::raise_epoch;
 use super::sequence::{Contact, Progress};
 use super::steps::Attempt;
 use crate::coordination::LockSession;
@@ -28,7 +27,8 @@ impl Attempt<'_> {
         Progress::LeaseExpired
     }
 
-    async fn end_renewals(&self, contact: Contact) -> Result<(), String> {
+    /// Marks the lease record as relied on, and returns the JournalNodes that renew the lease.
+    pub(super) async fn rely_on_lease(&self, contact: Contact) -> Result<SharedJournal, String> {
         let session = self.session.as_deref();
         let settings = &self.namenodes.settings;
         let journal = settings.self_fencing_journal().ok_or("self-fencing is disabled")?;
@@ -42,13 +42,17 @@ impl Attempt<'_> {
         let record = record.map_err(|error| error.to_string())?;
         let record =
             record.ok_or("the NameNode's controller has no current lease record in ZooKeeper")?;
-        simulation::report(ControllerEvent::LeaseReliedOn);
         let nodes = record.terms.map(|terms| terms.journal_nodes).unwrap_or_default();
         // While the list of JournalNodes is being changed, a majority of this controller's own list
         // need not overlap with a majority of the nodes that renew the lease.
-        let journal = journal_of_lease(&journal, &nodes)
-            .unwrap_or_else(|| SharedJournal::new(&settings.conf, journal));
-        let promise = raise_epoch(&self.namenodes, &journal, session).await?;
+        Ok(journal_of_lease(&journal, &nodes)
+            .unwrap_or_else(|| SharedJournal::new(&settings.conf, journal)))
+    }
+
+    async fn end_renewals(&self, contact: Contact) -> Result<(), String> {
+        let journal = self.rely_on_lease(contact).await?;
+        simulation::report(ControllerEvent::LeaseReliedOn);
+        let promise = self.raise_epoch(&journal).await?;
         info!(
             "waiting for the lease of {} to expire: a majority of JournalNodes has promised \
              epoch {}",

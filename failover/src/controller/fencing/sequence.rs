@@ -29,6 +29,8 @@ pub(super) enum Step {
     Graceful,
     /// Repeat the graceful step after Hadoop's pause between refused connections.
     DelayedGraceful,
+    /// Repeat the graceful step for a NameNode that has become reachable.
+    LastGraceful,
     /// Try to connect to the NameNode for as long as Hadoop's graceful step does.
     AwaitConnection,
     /// Run `sshfence`, or a method that always fails.
@@ -171,7 +173,9 @@ impl Sequence {
     }
 
     fn next_step(&self) -> Option<Step> {
-        let Some(contact) = self.contact else { return Some(Step::Graceful) };
+        let Some(contact) = self.contact else {
+            return Some(if self.has_returned { Step::LastGraceful } else { Step::Graceful });
+        };
         let is_script = |step: &Step| matches!(step, Step::Script(_));
         let method = *self.methods.first()?;
         let wait = match contact {

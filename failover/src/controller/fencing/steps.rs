@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use hadoop_common::internal::task;
+use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{info, warn};
 
@@ -60,11 +61,11 @@ impl<'a> Attempt<'a> {
 
     pub(super) async fn run_step(&self, step: Step, contact: Contact) -> Progress {
         match (step, &self.fencer) {
-            (Step::Graceful, _) => self.run_graceful_step().await,
+            (Step::Graceful | Step::LastGraceful, _) => self.run_graceful_step(step).await,
             (Step::DelayedGraceful, _) => {
                 let transitions = &self.namenodes.settings.transitions;
                 sleep(transitions.connect_retry_pause * transitions.graceful_fence_retries).await;
-                self.run_graceful_step().await
+                self.run_graceful_step(step).await
             }
             (Step::AwaitConnection, _) => self.await_connection().await,
             (Step::Ssh(index), Ok(fencer)) => tokio::select! {
@@ -76,9 +77,9 @@ impl<'a> Attempt<'a> {
         }
     }
 
-    async fn run_graceful_step(&self) -> Progress {
+    async fn run_graceful_step(&self, step: Step) -> Progress {
         let begun = Instant::now();
-        let result = match self.request_step_down().await {
+        let result = match self.request_step_down(step).await {
             // A NameNode that is still starting cannot be active, and killing it would only make it
             // start again.
             Err(fault) if fault.kind == FaultKind::NotStartedYet && !self.force_starting => {
@@ -99,21 +100,19 @@ impl<'a> Attempt<'a> {
             Err(_) => Contact::Failed,
         };
         warn!(peer = %self.old.namenode.id, "fencing {}: {text}", self.node);
-        if let Ok(fencer) = &self.fencer {
-            // The time that the methods take counts towards the silence of the host.
-            self.collect_evidence(fencer);
-        }
+        // The time that the methods take counts towards the silence of the host.
+        self.peer.watch_host(&self.old.namenode);
         self.if_journal_has_quorum(Progress::GracefulFailed(contact)).await
     }
 
-    async fn request_step_down(&self) -> Result<FenceOutcome, Fault> {
+    async fn request_step_down(&self, step: Step) -> Result<FenceOutcome, Fault> {
         let limit = self.namenodes.settings.transitions.graceful_fence_timeout;
         let namenode = self.peer.client_at(&self.old.namenode.service_address);
-        let status = match self.old.difference {
-            None => self.peer.state(&namenode, limit).await?,
-            // Background polling covers only the configured address, so its results do not apply to
-            // the address in the breadcrumb.
-            Some(_) => self.peer.request_state(&namenode, limit).await?,
+        // The silence that background polling has seen applies neither to another address nor to a
+        // NameNode that has returned since.
+        let status = match self.old.difference.is_none() && step != Step::LastGraceful {
+            true => self.peer.state(&namenode, limit).await?,
+            false => self.peer.request_state(&namenode, limit).await?,
         };
         if let Some(foreign) = self.old.foreign_namenode(&self.namenodes).await {
             return Ok(FenceOutcome::Mismatched(foreign));
@@ -135,12 +134,7 @@ impl<'a> Attempt<'a> {
     async fn await_connection(&self) -> Progress {
         info!("fencing {}: trying to connect before a fencing script may run", self.node);
         let begun = Instant::now();
-        let is_connected = tokio::select! {
-            is_connected = self.peer.connect_like_hadoop(&self.old.namenode.service_address) => is_connected,
-            // TCP waits for up to 16 s before it repeats a connection attempt.
-            () = self.port_opened() => true,
-        };
-        if is_connected {
+        if self.peer.connect_like_hadoop(&self.old.namenode.service_address).await {
             return Progress::Reachable;
         }
         self.note(format!("no connection within another {} s", begun.elapsed().as_secs()));
@@ -194,11 +188,13 @@ impl<'a> Attempt<'a> {
     /// script may have to switch the target's power back on.
     async fn run_script(&self, fencer: &Fencer, index: usize, contact: Contact) -> Progress {
         let target = FenceTarget::look_up(self.node.clone(), &self.old.namenode).await;
+        // An unmarked record would be too old for the next attempt if this one is interrupted.
+        let _ = self.rely_on_lease(contact).await;
         if self.has_returned(contact).await {
             return Progress::Reachable;
         }
         let fencer = fencer.clone();
-        let running = RunningScript::announce(&self.inputs);
+        let running = RunningScript::announce(&self.inputs).await;
         let script = task::spawn(Box::pin(async move {
             let _running = running;
             fencer.run_script(index, &target).await
@@ -234,9 +230,12 @@ impl<'a> Attempt<'a> {
 struct RunningScript(Inputs);
 
 impl RunningScript {
-    fn announce(inputs: &Inputs) -> Self {
-        let _ = inputs.send(Input::Engine(EngineInput::ScriptRunning(true)));
-        Self(inputs.clone())
+    /// Returns once the engine has handled all earlier inputs, any of which may abort this task.
+    async fn announce(inputs: &Inputs) -> Self {
+        let running = Self(inputs.clone());
+        let (reply, handled) = oneshot::channel();
+        let _ = inputs.send(Input::ScriptStarting(reply));
+        if handled.await.is_ok() { running } else { pending().await }
     }
 }
 

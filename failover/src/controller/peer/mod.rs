@@ -274,11 +274,7 @@ impl Peer {
         }
         *silent_since = Some(since);
         drop(silent_since);
-        if self.settings.evidence.is_some()
-            && let Ok(fencer) = self.settings.fencer(&self.namenode)
-        {
-            let _ = self.watch_host(&self.namenode, &fencer);
-        }
+        self.watch_host(&self.namenode);
     }
 
     /// Takes the SSH login that was kept open, if it leads to this target.
@@ -294,18 +290,17 @@ impl Peer {
         }
     }
 
-    /// Probes the NameNode's host at the addresses in `at`. A running watch is reused if it already
-    /// probes those addresses.
-    pub(super) fn watch_host(&self, at: &NameNodeSettings, fencer: &Fencer) -> Arc<HostWatch> {
-        let endpoints = endpoints(at, fencer);
+    /// Probes the NameNode's host at the addresses in `at`, if evidence is enabled. A running watch
+    /// is reused if it already probes those addresses.
+    pub(super) fn watch_host(&self, at: &NameNodeSettings) -> Option<Arc<HostWatch>> {
+        self.settings.evidence.as_ref()?;
+        let endpoints = endpoints(at, &self.settings.fencer(at).ok()?);
         let mut host = locked(&self.host);
         match host.as_ref().filter(|watch| watch.is_running() && watch.watches(&endpoints)) {
-            Some(watch) => {
-                watch.renew();
-                Arc::clone(watch)
-            }
-            None => Arc::clone(host.insert(Arc::new(HostWatch::start(endpoints)))),
+            Some(watch) => watch.renew(),
+            None => *host = Some(Arc::new(HostWatch::start(endpoints))),
         }
+        host.clone()
     }
 
     /// Stops probing the host, because the NameNode is fenced or has stepped down.

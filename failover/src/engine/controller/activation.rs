@@ -469,10 +469,15 @@ impl Controller {
         }
     }
 
-    /// Aborts the running fencing attempt and continues the activation without its result.
-    pub(super) fn activate_without_fencing(&mut self) {
+    /// Aborts the running fencing attempt and continues the activation without its result, if an
+    /// operator has confirmed the fencing and no script is running.
+    pub(super) fn activate_if_confirmed(&mut self) {
         let Some(Task::Activate(activation)) = self.work.task.clone() else { return };
-        let Some((call, _, &Breadcrumb { version, .. })) = activation.fencing() else { return };
+        let Some((call, _, breadcrumb)) = activation.fencing() else { return };
+        if self.is_script_running || !self.fencing.is_confirmed_down(breadcrumb) {
+            return;
+        }
+        let version = breadcrumb.version;
         self.work.task = None;
         // The reason was logged already; this is not a failed failover.
         self.out.emit(Command::AbortFence(call));

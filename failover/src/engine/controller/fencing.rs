@@ -153,12 +153,14 @@ impl Controller {
         Some((unfenced.node.id.clone(), unfenced.breadcrumb.clone()))
     }
 
+    pub(super) fn set_script_running(&mut self, is_running: bool) {
+        self.is_script_running = is_running;
+        self.activate_if_confirmed();
+    }
+
     fn accept_confirmation(&mut self, breadcrumb: Breadcrumb) {
         self.fencing.confirmed_down = Some(breadcrumb);
-        // If a running script fails, the next attempt uses the confirmation.
-        if !self.is_script_running {
-            self.activate_without_fencing();
-        }
+        self.activate_if_confirmed();
         if self.work.task.is_none() && self.out.cancel_timer(crate::engine::Timer::Rejoin) {
             self.rejoin();
         }

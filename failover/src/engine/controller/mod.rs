@@ -134,7 +134,7 @@ impl Controller {
             EngineInput::LockHolderActive { at } => self.lock_holder_active(at),
             EngineInput::ActiveUnknown(call) => self.active_unknown(call),
             EngineInput::EarlierSession(owner) => self.elector.earlier_session = Some(owner),
-            EngineInput::ScriptRunning(is_running) => self.is_script_running = is_running,
+            EngineInput::ScriptRunning(is_running) => self.set_script_running(is_running),
             EngineInput::LockCheckDue => self.check_lock_if_idle(),
             EngineInput::TakeoverRefused(call, why) => self.takeover_refused(call, why),
         }

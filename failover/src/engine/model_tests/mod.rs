@@ -14,7 +14,7 @@
 //! needed.
 //!
 //! `cargo test` runs the checks that take a second or two, mostly with one fault per run.
-//! `scripts/test long` also runs `larger`, and `make model` runs all checks.
+//! `scripts/test sim` also runs `larger`, and `make model` runs all checks.
 
 mod supervision;
 mod unresponsive;
@@ -163,26 +163,26 @@ mod larger {
     use super::*;
 
     #[test]
-    #[ignore = "half a minute: `scripts/test long`"]
+    #[ignore = "half a minute: `scripts/test sim`"]
     fn invariants_hold_when_a_node_is_partitioned_and_killed() {
         check("cut off and killed", Faults { late: 1, kills: 1, ..NONE });
     }
 
     #[test]
-    #[ignore = "half a minute: `scripts/test long`"]
+    #[ignore = "half a minute: `scripts/test sim`"]
     fn invariants_hold_when_responses_are_lost_and_a_node_is_partitioned() {
         check("loss and cut off", Faults { losses: 1, late: 1, ..NONE });
     }
 
     #[test]
-    #[ignore = "half a minute: `scripts/test long`"]
+    #[ignore = "half a minute: `scripts/test sim`"]
     fn invariants_hold_when_a_node_cedes_and_is_partitioned_or_not_fenced() {
         check("cede and cut off", Faults { cedes: 1, late: 1, ..NONE });
         check("cede, not fenced", Faults { cedes: 1, unfenced: 1, ..NONE });
     }
 
     #[test]
-    #[ignore = "half a minute: `scripts/test long`"]
+    #[ignore = "half a minute: `scripts/test sim`"]
     fn invariants_hold_when_an_operator_formats_zookeeper_and_a_node_is_partitioned() {
         check("format and cut off", Faults { formats: 1, late: 1, ..NONE });
     }

@@ -186,6 +186,16 @@ fn a_flapping_node_is_counted_and_not_delayed() {
 }
 
 #[test]
+fn a_reactivation_does_not_count_as_flapping() {
+    let mut sim = Sim::active();
+    sim.session(SessionEvent::Disconnected)
+        .session(SessionEvent::Connected)
+        .owner(Ok(Some(super::US)));
+    sim.crumb(Ok(Some(crumb(&node("nn1"), 0)))).wrote(Ok(())).transitioned(Ok(()));
+    assert_eq!(sim.controller.status().recent_activations, 1);
+}
+
+#[test]
 fn alternating_nodes_never_count_as_flapping() {
     let mut sim = Sim::init();
     sim.joins();

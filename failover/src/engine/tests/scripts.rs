@@ -24,13 +24,10 @@ fn a_lost_lock_is_requested_again_only_after_the_script() {
 #[test]
 fn a_confirmation_is_used_only_after_the_script() {
     let mut sim = running_script();
-    let old = node("nn2");
     let caller = "ann".to_owned();
-    sim.on(Event::ConfirmFenced { request: RequestId(1), node: old.id.clone(), caller })
+    sim.on(Event::ConfirmFenced { request: RequestId(1), node: node("nn2").id, caller })
         .does(["reply"]);
-    sim.handle(ENDED).fenced(FenceOutcome::Failed("exit status 1".to_owned()));
-    sim.fires(Timer::Rejoin, SECOND).opened(false).created(Ok(()));
-    sim.crumb(Ok(Some(crumb(&old, 4)))).does(["write crumb 4"]);
+    sim.handle(ENDED).does(["abort fence", "write crumb 4"]);
 }
 
 #[test]

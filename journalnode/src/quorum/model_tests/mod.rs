@@ -16,7 +16,7 @@
 //! storage crash tests cover file contents and the steps within an effect. The amount written and
 //! the number of faults are bounded; within these bounds every interleaving is checked.
 //!
-//! `cargo test` runs the scenarios that take a second or two, `scripts/test long` also runs
+//! `cargo test` runs the scenarios that take a second or two, `scripts/test sim` also runs
 //! `larger`, and `make model` runs all scenarios.
 
 mod node;
@@ -130,13 +130,13 @@ mod larger {
     use super::*;
 
     #[test]
-    #[ignore = "half a minute: `scripts/test long`"]
+    #[ignore = "half a minute: `scripts/test sim`"]
     fn invariants_hold_when_a_message_is_lost() {
         check("one loss", Bounds { losses: 1, workload: ONE_TRANSACTION, ..BASE });
     }
 
     #[test]
-    #[ignore = "half a minute: `scripts/test long`"]
+    #[ignore = "half a minute: `scripts/test sim`"]
     fn invariants_hold_when_a_node_crashes_after_any_effect() {
         check(
             "one crash, one late",

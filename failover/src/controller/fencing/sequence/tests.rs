@@ -87,7 +87,7 @@ fn a_namenode_that_returns_is_asked_to_step_down_before_it_is_killed() {
         &[SSH],
         &[
             (GracefulFailed(Silent), &[ClaimLease, Run(Ssh(0))]),
-            (Reachable, &[Run(Graceful)]),
+            (Reachable, &[Run(LastGraceful)]),
             (GracefulFailed(Contact::Failed), &[Run(Ssh(0))]),
         ],
     );
@@ -97,7 +97,7 @@ fn a_namenode_that_returns_is_asked_to_step_down_before_it_is_killed() {
 fn results(action: &Action, contact: Contact) -> Vec<Progress> {
     let reachable = (contact != Contact::Failed).then_some(Reachable);
     match action {
-        Run(Graceful | DelayedGraceful) => {
+        Run(Graceful | DelayedGraceful | LastGraceful) => {
             let decided = [fenced("graceful"), FenceOutcome::StillStarting].map(Decided);
             [Contact::Failed, Refused, Silent]
                 .map(GracefulFailed)
