@@ -40,6 +40,19 @@ kinds! {
     fc_100_an_ed25519_key_fences: Ed25519,
 }
 
+/// OpenSSH refuses such a key, but Hadoop's `sshfence` ignores the mode.
+#[tokio::test]
+async fn a_key_that_other_users_can_read_fences() {
+    let case = Case::new();
+    let sshd = case.sshd();
+    for mode in [0o640, 0o644] {
+        std::fs::set_permissions(case.key.private(), PermissionsExt::from_mode(mode)).unwrap();
+        let mut victim = Victim::start().unwrap();
+        proof(&fence(&sshd, case.options(), victim.port()).await);
+        assert_eq!(victim.killed_by().unwrap(), Some(9));
+    }
+}
+
 #[tokio::test]
 async fn fc_104_the_second_of_several_keys_fences() {
     let case = Case::new();

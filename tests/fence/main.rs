@@ -9,3 +9,4 @@ mod head_start;
 mod keys;
 mod proof;
 mod shell;
+mod slow_shell;

@@ -216,9 +216,9 @@ pub struct SshOptions {
 impl SshOptions {
     /// Hadoop's default timeout for connecting and logging in.
     pub const DEFAULT_CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
-    /// The default timeout: long enough for a large process to exit, and for a slow host to verify
-    /// the exit.
-    pub const DEFAULT_COMMAND_DEADLINE: Duration = Duration::from_secs(30);
+    /// The default timeout of the commands. It equals the timeout of a script, because a login
+    /// shell may wait for minutes for a directory service or a network home directory.
+    pub const DEFAULT_COMMAND_DEADLINE: Duration = ShellOptions::DEFAULT_DEADLINE;
 }
 
 impl Default for SshOptions {

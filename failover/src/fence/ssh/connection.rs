@@ -74,13 +74,22 @@ impl Connection {
         self.shell = starting.await.ok().and_then(Result::ok);
     }
 
-    /// Runs a script in the shell that was started in advance, or in a new login shell if there is
-    /// none.
+    /// Runs a script in the shell that was started in advance. If there is no such shell, or that
+    /// shell has exited, the script runs in a new login shell.
     pub(super) async fn run_script(&mut self, script: &str) -> CommandResult {
-        match self.shell.take() {
-            Some(shell) => shell.run(script).await,
-            None => self.run(script).await,
+        if let Some(shell) = self.shell.take()
+            && let result @ CommandResult::Exited { .. } = shell.run(script).await
+        {
+            return result;
         }
+        self.run_unless_cancelled(script).await
+    }
+
+    /// Like [`run`](Self::run), but the command does not run if the connection closes while the
+    /// login shell is starting. sshd does not terminate such a shell, but closes its output, so
+    /// `echo` fails. The output of the command follows an empty line.
+    pub(super) async fn run_unless_cancelled(&self, line: &str) -> CommandResult {
+        self.run(&format!("echo || exit; {line}")).await
     }
 
     /// Runs a command line in the user's login shell.

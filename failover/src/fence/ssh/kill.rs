@@ -99,7 +99,7 @@ impl Kill<'_> {
     /// ports.
     async fn by_busybox(&self, seen: Option<Listening>) -> Outcome {
         let fuser = format!("{SBIN} fuser -k {}/tcp", self.probe.port);
-        let killed = self.connection.run(&fuser).await;
+        let killed = self.connection.run_unless_cancelled(&fuser).await;
         log_output(&fuser, &killed);
         match killed {
             CommandResult::Exited { status: 0, .. } => {
@@ -149,7 +149,7 @@ impl Kill<'_> {
         };
         let pids: Vec<String> = owners.iter().map(u32::to_string).collect();
         let pids = pids.join(" ");
-        match self.connection.run(&format!("kill -KILL {pids}")).await {
+        match self.connection.run_unless_cancelled(&format!("kill -KILL {pids}")).await {
             CommandResult::Exited { status: 0, .. } => {
                 self.wait_until_port_is_free(
                     &format!(
@@ -194,7 +194,7 @@ impl Kill<'_> {
 fn log_output(command: &str, result: &CommandResult) {
     let log = OutputLog::new(command);
     if let CommandResult::Exited { stdout, stderr, .. } = result {
-        stdout.lines().for_each(|line| log.line(line, LogLevel::Info));
+        stdout.trim_start().lines().for_each(|line| log.line(line, LogLevel::Info));
         let (hidden, rest): (Vec<_>, Vec<_>) =
             stderr.lines().partition(|line| is_hidden_file(line));
         rest.iter().for_each(|line| log.line(line, LogLevel::Warn));

@@ -61,6 +61,7 @@ fn check_fencing(check: &TargetCheck) -> Finding {
     let worst = rows.iter().map(|row| row.state).max();
     match rows.iter().find(|row| Some(row.state) == worst) {
         Some(row) if !check.works() => Finding::bad(AREA, &check.id, found(row), remedy(row)),
+        Some(row) if row.has_timed_out() => Finding::unknown(AREA, &check.id, found(row)),
         Some(row) if row.state != CheckState::Good => {
             Finding::doubtful(AREA, &check.id, found(row), remedy(row))
         }
