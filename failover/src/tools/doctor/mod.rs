@@ -9,6 +9,7 @@ mod configuration;
 mod deletions;
 mod fencing;
 mod journals;
+mod lease;
 mod namenodes;
 mod prediction;
 mod zookeeper;
@@ -88,9 +89,10 @@ async fn examine(
 ) -> Vec<Finding> {
     let local = context.local();
     let overview = &view.info;
-    let (names, fences) = tokio::join!(
+    let (names, fences, lease) = tokio::join!(
         configuration::check_names(context, settings),
         check_fence::check(&context.conf, settings, local.as_ref()),
+        Box::pin(lease::predict(context, settings, view)),
     );
     let credentials = context.credentials();
     let (clocks, data_dirs) = tokio::join!(
@@ -119,7 +121,7 @@ async fn examine(
     findings.extend(namenodes::check_hosts(overview));
     findings.extend(clocks::check(&clocks));
     findings.extend(fencing::check_all(&fences, overview, local.as_ref()));
-    findings.extend(prediction::check(settings, overview, ensemble));
+    findings.extend(prediction::check(settings, overview, ensemble, lease.as_ref()));
     findings.extend(fencing::check_evidence(settings).filter(|_| !is_manual));
     findings.extend(clients::check(&context.conf, settings, &credentials).await);
     if let Ok(calls) = calls {
@@ -236,8 +238,15 @@ pub use self::DoctorArgs as Options;
 #[cfg(test)]
 mod tests {
     use hadoop_common::conf::{Configuration, Environment};
+    use hadoop_common::internal::cluster::ClusterInfo;
+    use hadoop_common::overview::Overview;
 
     use super::NameserviceSettings;
+
+    pub(super) fn healthy_cluster() -> ClusterInfo {
+        let json = include_str!("../../../../proto/common/src/overview/testdata/all-well.json");
+        ClusterInfo::from(&serde_json::from_str::<Overview>(json).unwrap())
+    }
 
     /// Returns the settings of a valid nameservice, with `changes` applied.
     pub(super) fn nameservice(changes: &[(&str, &str)]) -> NameserviceSettings {

@@ -3,19 +3,25 @@
 
 use hadoop_common::conf::HostPort;
 use hadoop_common::internal::cluster::{
-    AccessResult, EnsembleInfo, JournalNodeInfo, Level, NameNodeInfo, NameNodeState,
-    NameserviceInfo, PollErrorKind, Readiness, ZooKeeperRole,
+    AccessResult, EnsembleInfo, JournalNodeInfo, Level, NameNodeInfo, NameserviceInfo,
+    PollErrorKind, Readiness, ZooKeeperRole,
 };
 
 use super::fencing::AREA;
+use super::lease::{LeaseCheck, LeaseObstacle, LeasePrediction, standbys};
 use super::{Finding, SEE_STATUS, Verdict};
 use crate::settings::NameserviceSettings;
 use crate::types::NameNodeId;
 
+const SUCCESSFUL_SCRIPT: &str = "a successful fencing script, which starts only after the attempts \
+                                 to connect to the NameNode have failed (up to 40 s by default)";
+
+/// `lease` is `None` if the active NameNode is not known to have a lease.
 pub(super) fn check(
     settings: &NameserviceSettings,
     info: &NameserviceInfo,
     ensemble: &EnsembleInfo,
+    lease: Option<&LeasePrediction>,
 ) -> Vec<Finding> {
     let Some(active) = info.active() else {
         // With automatic failover, the row for the lock reports this.
@@ -26,7 +32,8 @@ pub(super) fn check(
     if info.has_manual_failover() {
         return vec![manual_failover(info, active)];
     }
-    let crash = after_crash(info, active);
+    let has_usable_lease = lease.is_some_and(|lease| lease.after_crash.is_ok());
+    let crash = after_crash(info, active, has_usable_lease);
     let subject = format!("{}'s host", crash.subject);
     let power_cut = match lost_with_host(info, ensemble, active) {
         Some(lost) => Finding::doubtful(
@@ -35,7 +42,10 @@ pub(super) fn check(
             format!("no standby would take over, because {lost} would be lost with the host"),
             "start the servers that are down, or move servers to other hosts",
         ),
-        None => fencing_without_power(&subject, settings, info, active),
+        None => {
+            let lease = lease.map(|lease| &lease.after_power_loss);
+            fencing_without_power(&subject, settings, info, active, lease)
+        }
     };
     // Whatever prevents a failover after a crash also prevents it after a power cut.
     let inherited = Finding { subject, ..crash.clone() }.at_most(Verdict::Doubtful);
@@ -58,13 +68,7 @@ fn manual_failover(info: &NameserviceInfo, active: &NameNodeInfo) -> Finding {
     }
 }
 
-fn standbys(info: &NameserviceInfo) -> impl Iterator<Item = &NameNodeInfo> {
-    info.namenodes
-        .iter()
-        .filter(|node| node.is(NameNodeState::Standby) && !node.controller.is_down())
-}
-
-fn after_crash(info: &NameserviceInfo, active: &NameNodeInfo) -> Finding {
+fn after_crash(info: &NameserviceInfo, active: &NameNodeInfo, has_usable_lease: bool) -> Finding {
     let subject = format!("failure of {}", active.id);
     let margin = &info.verdict.margins.namenodes;
     let is_paused = info.election.as_ref().is_ok_and(|election| election.paused.is_some());
@@ -84,7 +88,7 @@ fn after_crash(info: &NameserviceInfo, active: &NameNodeInfo) -> Finding {
         (_, Some(..1)) => Finding::bad(AREA, subject, &info.verdict.sentence, SEE_STATUS),
         (_, None) => unknown(&margin.detail),
         (None, _) => unknown("the state of too many JournalNodes is unknown"),
-        _ => match unchecked_condition(info, active) {
+        _ => match unchecked_condition(info, active, has_usable_lease) {
             Some(condition) => unknown(&format!("a standby would take over if {condition}")),
             None => Finding::good(AREA, subject, "a standby would take over"),
         },
@@ -92,11 +96,14 @@ fn after_crash(info: &NameserviceInfo, active: &NameNodeInfo) -> Finding {
 }
 
 /// Names a condition for a takeover that nobody has checked.
-fn unchecked_condition(info: &NameserviceInfo, active: &NameNodeInfo) -> Option<&'static str> {
-    let can_fence = active.fencing.iter().any(|test| test.ok == Some(true))
-        || active.controller.has_self_fencing() == Some(true);
+fn unchecked_condition(
+    info: &NameserviceInfo,
+    active: &NameNodeInfo,
+    has_usable_lease: bool,
+) -> Option<&'static str> {
+    let can_fence = active.fencing.iter().any(|test| test.ok == Some(true)) || has_usable_lease;
     if !can_fence {
-        Some("fencing works, but its controller reports no complete fencing test")
+        Some("fencing works, but its controller reports no successful fencing test")
     } else if standbys(info)
         .all(|node| node.controller.host_faults.has_majority(AccessResult::Unknown))
     {
@@ -167,6 +174,7 @@ fn fencing_without_power(
     settings: &NameserviceSettings,
     info: &NameserviceInfo,
     active: &NameNodeInfo,
+    lease: Option<&LeaseCheck>,
 ) -> Finding {
     let uses_evidence = standbys(info).any(|node| {
         let is_on = |(id, policy): &(NameNodeId, _)| {
@@ -180,9 +188,14 @@ fn fencing_without_power(
     let has_script = configured
         .and_then(|one| one.fencing_methods.as_deref())
         .is_some_and(|methods| methods.contains("shell("));
+    let fallback = if has_script { SUCCESSFUL_SCRIPT } else { "`zkfc-rs confirm-fenced`" };
+    let remedy = format!(
+        "fix the reported problem; until then, failing over from an unreachable host requires \
+         {fallback}"
+    );
     let controller = &active.controller;
-    match (controller.has_self_fencing(), controller.self_fencing_error()) {
-        (Some(true), _) => Finding::good(
+    match (lease, controller.self_fencing_error()) {
+        (Some(Ok(())), _) => Finding::good(
             AREA,
             subject,
             "self-fencing is on: the controller would suspend the NameNode, and a standby would \
@@ -191,23 +204,30 @@ fn fencing_without_power(
         _ if uses_evidence => {
             Finding::good(AREA, subject, "a standby would take over after fencing by evidence")
         }
-        (_, Some(why)) => Finding::doubtful(
+        (Some(Err(LeaseObstacle::Possible(why))), _) => Finding::unknown(
             AREA,
             subject,
-            format!("self-fencing is off: {why}"),
-            "fix the reported problem; until then, failing over from an unreachable host requires \
-             `zkfc-rs confirm-fenced`",
+            format!(
+                "self-fencing is on, but it is unknown whether a standby can rely on it: {why}"
+            ),
         ),
+        (Some(Err(LeaseObstacle::Certain(why))), _) => Finding::doubtful(
+            AREA,
+            subject,
+            format!("self-fencing is on, but no standby can rely on it: {why}"),
+            remedy,
+        ),
+        (_, Some(why)) => {
+            Finding::doubtful(AREA, subject, format!("self-fencing is off: {why}"), remedy)
+        }
         _ if controller.implementation.is_err() => Finding::unknown(
             AREA,
             subject,
             "the controller does not report its self-fencing status",
         ),
-        _ if has_script => Finding::unknown(
-            AREA,
-            subject,
-            "a standby would take over only if a fencing script succeeds",
-        ),
+        _ if has_script => {
+            Finding::unknown(AREA, subject, format!("a takeover requires {SUCCESSFUL_SCRIPT}"))
+        }
         _ => Finding::doubtful(
             AREA,
             subject,
@@ -220,22 +240,27 @@ fn fencing_without_power(
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::internal::cluster::{
-        ClusterInfo, Implementation, PollError, SelfFencing, SyncState,
-    };
-    use hadoop_common::overview::Overview;
+    use hadoop_common::internal::cluster::{Implementation, PollError, SelfFencing, SyncState};
 
     use super::Verdict::{Bad, Doubtful, Good, Unknown};
     use super::*;
 
     fn predicted(change: impl FnOnce(&mut NameserviceInfo, &mut EnsembleInfo)) -> Vec<Verdict> {
-        let json = include_str!("../../../../proto/common/src/overview/testdata/all-well.json");
-        let mut cluster = ClusterInfo::from(&serde_json::from_str::<Overview>(json).unwrap());
+        predicted_with(Some(Ok(())), change)
+    }
+
+    fn predicted_with(
+        lease: Option<LeaseCheck>,
+        change: impl FnOnce(&mut NameserviceInfo, &mut EnsembleInfo),
+    ) -> Vec<Verdict> {
+        let lease = lease
+            .map(|check| LeasePrediction { after_crash: check.clone(), after_power_loss: check });
+        let mut cluster = crate::tools::doctor::tests::healthy_cluster();
         cluster.nameservices[0].namenodes[0].controller.self_fencing = Some(SelfFencing::On);
         change(&mut cluster.nameservices[0], &mut cluster.zookeeper);
         let cluster = cluster.judge();
         let settings = crate::tools::doctor::tests::nameservice(&[]);
-        check(&settings, &cluster.nameservices[0], &cluster.zookeeper)
+        check(&settings, &cluster.nameservices[0], &cluster.zookeeper, lease.as_ref())
             .iter()
             .map(|one| one.verdict)
             .collect()
@@ -257,8 +282,16 @@ mod tests {
     }
 
     #[test]
+    fn an_unusable_lease_does_not_replace_a_fencing_method() {
+        let untested = |lease| predicted_with(Some(lease), |ns, _| ns.namenodes[0].fencing.clear());
+        assert_eq!(untested(Ok(())), [Good, Good]);
+        assert_eq!(untested(Err(LeaseObstacle::Possible(String::new()))), [Unknown, Unknown]);
+        assert_eq!(untested(Err(LeaseObstacle::Certain(String::new()))), [Unknown, Doubtful]);
+    }
+
+    #[test]
     fn hadoops_zkfc_cannot_fence_a_host_without_power() {
-        let verdicts = predicted(|ns, _| {
+        let verdicts = predicted_with(None, |ns, _| {
             for node in &mut ns.namenodes {
                 (node.controller.implementation, node.controller.self_fencing) =
                     (Ok(Implementation::Hadoop), None);
