@@ -46,6 +46,8 @@ mod no_harm {
     mod outages;
     mod partitions;
     mod pauses;
+    mod refused_failover;
+    mod scripts;
     mod slow_transitions;
     mod upgrade;
 }

@@ -138,7 +138,6 @@ fn evidence_from_hadoop_journalnodes_replaces_fencing(
     load: &Load,
 ) -> Result<()> {
     hosts.lab.cut("nn01")?;
-    hosts.await_logged("nn02", "another NameNode is not responding; logging in to its host")?;
     hosts.await_logged("nn02", "using evidence: the NameNode's host has been unreachable for")?;
     hosts.await_state("nn2", "active")?;
     hosts.await_logged("nn02", "failover from nsd1907/nn1 to nsd1907/nn2 done")?;

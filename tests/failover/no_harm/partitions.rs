@@ -2,12 +2,13 @@
 
 use std::fs;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use rustix::process::Signal;
-use system_tests::compare::{Daemons, Testbed};
-use system_tests::ha::UserProcess;
-use system_tests::hadoop::{NameNode, Site, java_words};
-use system_tests::process::{Daemon, WorkDir, built_binary, wait_until};
+use serde_json::Value;
+use system_tests::compare::Testbed;
+use system_tests::ha::{QUORUM, UserHosts, UserProcess};
+use system_tests::hadoop::{FailoverControllerKind, NameNode, Site, java_words};
+use system_tests::process::{Daemon, built_binary, wait_until};
 use test_support::fault::Fault::{ControllerDown, ControllerFrozen, NameNodeFrozen, Partitioned};
 use test_support::fault::Packets::Dropped;
 use test_support::fault::Role::{Active, Standby};
@@ -33,34 +34,57 @@ fn the_lease_of_a_dead_or_frozen_controller_is_not_relied_on() {
 #[test]
 fn a_partitioned_or_paused_host_is_replaced_and_its_namenode_is_killed() {
     on_testbed("lost_host", &Site::new(), |testbed| {
+        rename_journalnodes_in_lease(testbed)?;
         let outcome =
             testbed.run(&idle(&[Partitioned(Active, Peers::All, Dropped).during(0..22)]))?;
         println!("partition: {outcome}; the standby served after {:?}", outcome.failover_at);
         ensure!(outcome.stale_reads == 0 && outcome.failovers == 1, "{outcome}");
         ensure_logged(&outcome, "using self-fencing", true)?;
+        // The only fencing method is `sshfence`.
+        let history = testbed.hosts.tool_output("client", "zkfc-rs", &["history", "--json"])?;
+        ensure!(history.contains("lease") && !history.contains("script"), "{history}");
         testbed.recover()?;
         pause_host(testbed)
     });
 }
 
-/// A script that is killed between its two steps would leave the host without power.
-#[test]
-fn a_fencing_script_outlasts_the_failover_and_a_reload() {
-    WorkDir::run("failover.no_harm.power_cycle", |root| {
-        let script = "echo off >> power; until [ -e go ]; do echo; sleep 1; done; echo on >> power";
-        let mut site = Site::new();
-        site.set("dfs.ha.fencing.methods", format!("shell(cd {}; {script})", root.display()));
-        let mut testbed = Testbed::start(root, Daemons::Ours, &site)?;
-        let outcome = testbed.run(&idle(&[
-            Partitioned(Active, Peers::All, Dropped).during(0..28),
-            ControllerDown(Standby, Shutdown::Reload).during(25..26),
-        ]))?;
-        ensure_logged(&outcome, "using self-fencing", true)?;
-        fs::write(root.join("go"), "")?;
-        wait_until("the script to switch the power on", WAIT_TIMEOUT, || {
-            Ok((fs::read_to_string(root.join("power"))? == "off\non\n").then_some(()))
-        })
-    });
+/// Makes the lease list the JournalNodes under names that at first only the active's host knows.
+/// `doctor` may promise a takeover only when the standby's host resolves a majority of these names.
+fn rename_journalnodes_in_lease(testbed: &mut Testbed) -> Result<()> {
+    let active = testbed.host(Active);
+    let standby = testbed.host(Standby);
+    let hosts = &mut testbed.hosts;
+    await_prediction(hosts, "client", "ok", "a standby would take over")?;
+    let add_alias = |hosts: &UserHosts, host, node| {
+        hosts.lab.host(host)?.add_alias(&format!("my-{node}"), hosts.lab.host(node)?)
+    };
+    QUORUM.into_iter().try_for_each(|node| add_alias(hosts, active, node))?;
+    hosts.signal(active, UserProcess::Controller, Signal::USR2)?;
+    wait_until("the controller to exit", WAIT_TIMEOUT, || {
+        Ok((!hosts.is_running(active, UserProcess::Controller)?).then_some(()))
+    })?;
+    let uri = "qjournal://my-node1:8485;my-node2:8485;my-node3:8485/nsd1907";
+    let args = ["-D".to_owned(), format!("dfs.namenode.shared.edits.dir={uri}")];
+    hosts.start_controller_with(active, FailoverControllerKind::Rust, &args)?;
+
+    add_alias(hosts, standby, "node1")?;
+    await_prediction(hosts, standby, "doubtful", "my-node2:8485 does not resolve")?;
+    await_prediction(hosts, active, "unknown", "my-node2:8485")?;
+    add_alias(hosts, standby, "node2")?;
+    await_prediction(hosts, standby, "ok", "a standby would take over")
+}
+
+/// Waits until `doctor` on `host` gives this result for the loss of the active's host.
+fn await_prediction(hosts: &UserHosts, host: &str, state: &str, text: &str) -> Result<()> {
+    wait_until(&format!("the prediction {state:?} on {host}"), WAIT_TIMEOUT / 4, || {
+        let output = hosts.tool_output(host, "zkfc-rs", &["doctor", "--json"])?;
+        let report: Value = serde_json::from_str(&output)?;
+        let mut rows = report["findings"].as_array().into_iter().flatten();
+        let row = rows.find(|row| row["what"] == "failure of nn1's host").context("no such row")?;
+        ensure!(row["state"] == state && row.to_string().contains(text), "{row}");
+        println!("doctor on {host}: {row}");
+        Ok(Some(()))
+    })
 }
 
 /// Freezes all processes of the active's host, as a paused VM does. The host stays partitioned

@@ -21,6 +21,9 @@ const NAMESERVICE: &str = "nsd1907";
 /// The last fencing method simulates one that powers the host off.
 const METHODS: &str = "sshfence\nshell(/bin/true)";
 
+/// The time for a restarted standby to join the election, after which the active gets its lease.
+const LEASE_TIMEOUT: Duration = Duration::from_secs(15);
+
 /// A client without an RPC timeout waits until TCP gives up, which takes 15 to 17 minutes.
 const NEXT_WRITE_TIMEOUT: Duration = Duration::from_secs(20 * 60);
 
@@ -52,6 +55,12 @@ pub(super) fn measure(
         load.await_more(30)?;
         sleep(SETTLE);
         let active = hosts.active().context("no NameNode is active")?;
+        let has_lease = || Ok(hosts.has_lease(active)?.then_some(()));
+        if kind == FailoverControllerKind::Rust
+            && wait_until("a lease", LEASE_TIMEOUT, has_lease).is_err()
+        {
+            eprintln!("{kind}: {active} has no lease, so this round waits for the fencing methods");
+        }
         let next = if active == NAMENODES[0] { NAMENODES[1] } else { NAMENODES[0] };
         let log = hosts.lab.host(next)?.log("namenode");
         let watch = hosts.lab.host("client")?.inside(|| {

@@ -12,6 +12,7 @@ mod slow_link;
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::ErrorKind;
+use std::io::Write;
 use std::os::fd::AsFd;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -416,6 +417,12 @@ impl LabHost {
         let dead = format!("nameserver {NO_HOST}\noptions timeout:3 attempts:1\n");
         fs::write(self.root.join("resolv.conf"), dead)?;
         Ok(fs::write(self.root.join("nsswitch.conf"), "hosts: dns files\n")?)
+    }
+
+    /// Adds a name for another host to the `/etc/hosts` of this host only.
+    pub fn add_alias(&self, alias: &str, other: &Self) -> Result<()> {
+        let mut file = File::options().append(true).open(self.hosts_file())?;
+        Ok(writeln!(file, "{} {alias}", other.address)?)
     }
 
     /// Returns a log file for one of its processes.
