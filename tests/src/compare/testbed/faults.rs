@@ -9,6 +9,7 @@ use anyhow::{Context, Result, ensure};
 use rustix::fs::{CWD, Mode, OFlags, fcntl_setfl, mkfifoat};
 use rustix::process::Signal;
 use test_support::fault::{Fault, Outage, Packets, Peers, Role, Shutdown};
+use test_support::fencing::Fencing;
 use test_support::schedule::{Schedule, TimedFault};
 
 use super::Testbed;
@@ -79,6 +80,8 @@ impl Testbed {
         ensure!(!schedule.has_third_namenode, "cannot replay \"three NameNodes\": {REASON}");
         ensure!(!schedule.tails_in_progress, "cannot replay \"in-progress tailing\": {REASON}");
         ensure!(!schedule.is_mixed, "cannot replay \"mixed\": {REASON}");
+        let fencing = schedule.fencing;
+        ensure!(fencing == Fencing::default(), "cannot replay \"{fencing}\": {REASON}");
         for TimedFault(fault, _) in &schedule.faults {
             let is_simulated = match fault {
                 SessionExpired(_) | ResponseLost(_) | NotificationLost(_) | NameNodeBusy(_)
@@ -317,7 +320,9 @@ mod tests {
 
     #[test]
     fn an_unsupported_part_of_a_schedule_is_named() {
-        for (name, span) in [("ResponseLost(Active)", "0..1"), ("three NameNodes", "")] {
+        for (name, span) in
+            [("ResponseLost(Active)", "0..1"), ("three NameNodes", ""), ("shell(Kill 5)", "")]
+        {
             let schedule = format!("Paused 0..1; {name} {span}").parse().unwrap();
             assert!(Testbed::ensure_supported(&schedule).unwrap_err().to_string().contains(name));
         }
