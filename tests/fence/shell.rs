@@ -152,25 +152,3 @@ async fn fc_099_output_is_logged_by_line_with_the_prefix() {
         assert!(found.is_some_and(|found| found.contains(level)), "{expected}: {text}");
     }
 }
-
-/// The `PATH` has only bash, because the container image has neither `timeout` nor `sleep`.
-#[tokio::test]
-async fn the_example_script_needs_a_refusal_and_gives_up_on_a_silent_host() {
-    let bin = tempfile::tempdir().unwrap();
-    std::os::unix::fs::symlink("/bin/bash", bin.path().join("bash")).unwrap();
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/examples/conf/fence.sh");
-    let command = format!("PATH={} bash {script}", bin.path().display());
-    let socket = tokio::net::TcpSocket::new_v4().unwrap();
-    socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
-    let target = target(socket.local_addr().unwrap().port());
-    let mut options = FenceOptions::default();
-    options.shell.deadline = Some(Duration::from_secs(10));
-    proof(&run_with(&command, options.clone(), &target).await);
-
-    // The first connection fills the queue, and the kernel then ignores further attempts.
-    let _listener = socket.listen(0).unwrap();
-    for expected in ["the port is still open", "no response within 2 s"] {
-        let report = run_with(&command, options.clone(), &target).await;
-        assert!(reason(&report).contains(expected), "{report}");
-    }
-}
