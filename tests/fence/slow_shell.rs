@@ -44,14 +44,14 @@ async fn a_cancelled_kill_does_not_run_later() {
 }
 
 #[tokio::test]
-async fn a_check_that_times_out_has_an_unknown_result() {
+async fn a_check_fails_at_the_timeout_of_real_fencing() {
     let case = Case::new();
     let sshd = Sshd::forcing(case.path(), &[&case.key], &case.hanging_command()).unwrap();
     let victim = Victim::start().unwrap();
     let mut options = case.options();
     options.ssh.command_deadline = Duration::from_millis(300);
     let rows = sshfence(&sshd, options).check(&target(victim.port())).await;
-    assert_eq!(rows.iter().map(|row| row.state).max(), Some(CheckState::Doubtful), "{rows:#?}");
+    assert_eq!(rows.iter().map(|row| row.state).max(), Some(CheckState::Bad), "{rows:#?}");
 }
 
 #[test]
@@ -61,15 +61,10 @@ fn remote_commands_get_as_much_time_as_scripts() {
 }
 
 #[tokio::test]
-#[ignore = "waits for 35 s"]
-async fn fencing_waits_longer_than_the_check() {
+async fn a_login_shell_may_take_more_than_half_a_minute() {
     let case = Case::new();
     let script = "sleep 35; exec sh -c \"$SSH_ORIGINAL_COMMAND\"";
     let sshd = Sshd::forcing(case.path(), &[&case.key], script).unwrap();
     let victim = Victim::start().unwrap();
-    let fencer = sshfence(&sshd, case.options());
-    let target = target(victim.port());
-    let (report, rows) = tokio::join!(fencer.fence(&target), fencer.check(&target));
-    proof(&report);
-    assert!(rows.last().unwrap().found.contains("it is unknown"), "{rows:#?}");
+    proof(&fence(&sshd, case.options(), victim.port()).await);
 }

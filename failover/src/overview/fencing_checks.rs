@@ -20,8 +20,8 @@ use crate::types::locked;
 /// The delay before the first fencing test, which gives the controller time to join the election.
 const FIRST_TEST_DELAY: Duration = Duration::from_secs(10);
 
-/// The timeout for testing all NameNodes.
-const TEST_TIMEOUT: Duration = Duration::from_secs(60);
+/// The timeout for testing all NameNodes. It exceeds the default timeouts of `sshfence`.
+const TEST_TIMEOUT: Duration = Duration::from_secs(900);
 
 /// How often a running test checks for a failover. A failover cancels the test.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);

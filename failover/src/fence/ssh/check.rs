@@ -19,16 +19,6 @@ const CHECK_AGAIN: &str = "check again while the NameNode is running";
 /// The subject of the only doubtful result that leaves nothing unchecked.
 pub(crate) const OPTIONAL_TOOL: &str = "fuser";
 
-const TIMED_OUT: &str =
-    "it is unknown whether fencing works, because the remote commands did not finish";
-
-impl CheckResult {
-    /// Whether the dry run stopped waiting for the target.
-    pub(crate) fn has_timed_out(&self) -> bool {
-        self.found.starts_with(TIMED_OUT)
-    }
-}
-
 /// The dry run of `sshfence`. It checks everything that the method depends on, and kills nothing.
 #[derive(Debug)]
 pub(super) struct Check {
@@ -81,10 +71,9 @@ impl Check {
         self.doubtful("target", found, remedy);
     }
 
-    /// A timeout proves nothing, because real fencing needs fewer commands and may wait longer.
-    pub(super) fn timed_out(&mut self, limit: Duration) {
-        let found = format!("{TIMED_OUT} within {} ms", limit.as_millis());
-        self.doubtful("target", &found, "check the load and the login scripts on the target");
+    pub(super) fn hangs(&mut self, limit: Duration) {
+        let found = format!("the remote commands did not finish within {} ms", limit.as_millis());
+        self.bad("target", &found, "check the load and the login scripts on the target");
     }
 
     /// Checks that the target has the required tools, and that the login user may kill the process

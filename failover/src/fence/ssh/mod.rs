@@ -32,9 +32,6 @@ pub(super) use control_master::ControlDir;
 /// established connections.
 const GRACE_PERIOD: Duration = Duration::from_secs(3);
 
-/// The longest time for the remote commands of a dry run, for which an operator may be waiting.
-const CHECK_TIMEOUT: Duration = Duration::from_secs(25);
-
 /// The ssh error messages that indicate an unreachable host.
 const UNREACHABLE: [&str; 3] = ["No route to host", "Network is unreachable", "Host is down"];
 
@@ -145,11 +142,11 @@ impl SshMethod<'_> {
                 if connection.has_forced_command().await {
                     check.forced_command();
                 } else {
-                    let limit = self.options.command_deadline.min(CHECK_TIMEOUT);
+                    let limit = self.options.command_deadline;
                     let probe = self.probe(target, port_of(target).unwrap_or_default());
                     let checking = check.target(&connection, &probe, self.user());
                     if timeout(limit, checking).await.is_err() {
-                        check.timed_out(limit);
+                        check.hangs(limit);
                     }
                 }
                 connection.close().await;
