@@ -92,6 +92,15 @@ fn a_stopped_namenode_gets_all_timeouts() {
 }
 
 #[test]
+fn a_namenode_that_recovers_during_the_check_of_the_journalnodes_is_not_killed() {
+    assert_survived(
+        "shell(Kill 15); ControllerDown(Active, Crash) 0..11; GcPause(Active) 0..11; \
+         SessionExpired(Active) 0.02..1; JournalNodesDown(Frozen) 1..19",
+        &[("** ScriptStarted", 0)],
+    );
+}
+
+#[test]
 fn no_script_starts_during_a_short_partition() {
     assert_survived(
         "shell(Kill 7); Reconfigured(Active, NoSelfFencing) 0..60; \
@@ -204,12 +213,16 @@ macro_rules! schedules {
 }
 
 schedules! {
+    request_to_cede_waits_for_a_frozen_controller:
+        "idle; Paused 0..18; ControllerFrozen(Active) 1..13; FailoverTo(Standby) 3..4; \
+         NameNodeDown(Standby) 5..17",
     script_outlasts_the_lease:
         "idle; shell(PowerOff 15); ActiveKilled 0..1",
     lock_is_lost_during_a_script:
         "idle; shell(PowerOff 15); ActiveKilled 0..1; SessionExpired(Standby) 4..5",
     target_fails_while_the_journalnodes_hang:
-        "idle; JournalNodesDown(Frozen) 0..15; FailoverTo(Standby) 1..2; NameNodeDown(Standby) 5..30",
+        "idle; JournalNodesDown(Frozen) 0..15; FailoverTo(Standby) 1..2; \
+         NameNodeDown(Standby) 5..30",
     resume_shortly_after_a_reload:
         "idle; Paused 0..5; ControllerDown(Active, Reload) 3..3.5",
     reload_while_a_response_is_lost:

@@ -55,7 +55,7 @@ pub(super) enum Progress {
     /// A step has made all further steps unnecessary or useless.
     Decided(FenceOutcome),
     GracefulFailed(Contact),
-    /// A step has ended early, because the NameNode accepts connections again.
+    /// The failure of the graceful step is outdated, usually because the NameNode has returned.
     Reachable,
     /// Any other step has failed.
     Failed,
@@ -123,7 +123,7 @@ impl Sequence {
                 self.need_lease_if(contact == Contact::Silent);
             }
             Progress::Reachable => {
-                (self.running, self.contact, self.has_returned) = (None, None, true)
+                (self.running, self.contact, self.has_returned) = (None, None, true);
             }
             Progress::Failed => {
                 let failed = self.running.take();

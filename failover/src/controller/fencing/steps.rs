@@ -102,7 +102,17 @@ impl<'a> Attempt<'a> {
         warn!(peer = %self.old.namenode.id, "fencing {}: {text}", self.node);
         // The time that the methods take counts towards the silence of the host.
         self.peer.watch_host(&self.old.namenode);
-        self.if_journal_has_quorum(Progress::GracefulFailed(contact)).await
+        let outdated_at =
+            Instant::now() + self.namenodes.settings.transitions.graceful_fence_timeout;
+        match self.if_journal_has_quorum(Progress::GracefulFailed(contact)).await {
+            // The NameNode may have been waiting for the same JournalNodes.
+            Progress::GracefulFailed(Contact::Failed)
+                if step != Step::LastGraceful && Instant::now() > outdated_at =>
+            {
+                Progress::Reachable
+            }
+            progress => progress,
+        }
     }
 
     async fn request_step_down(&self, step: Step) -> Result<FenceOutcome, Fault> {

@@ -62,6 +62,7 @@ impl Controller {
 
     /// Continues the shutdown after the running task has finished.
     pub(super) fn end_stop(&mut self) {
+        self.apply_deferred_health();
         if self.lifecycle.stopping == Some(Stop::Detach) || !self.may_fail_over() {
             self.exit_without_failover();
         } else if self.lifecycle.succession.request.is_none() {

@@ -37,6 +37,14 @@ fn the_namenode_stays_active_if_the_successor_never_responds() {
 }
 
 #[test]
+fn the_lock_is_released_if_the_namenode_has_failed_during_the_survey() {
+    let mut sim = Sim::active().with_manual_surveys();
+    sim.on(SIGTERM).on(Event::Health(Health::NotResponding));
+    sim.surveyed(Survey::healthy(node("nn2").id));
+    sim.does(["close 0", "exit 0", "ask ns1/nn2 to take over"]);
+}
+
+#[test]
 fn a_failed_request_does_not_interrupt_an_agreed_failover() {
     let mut sim = awaiting_successor();
     sim.on(cede(10_000)).does(["to standby"]);

@@ -103,6 +103,7 @@ fn results(action: &Action, contact: Contact) -> Vec<Progress> {
                 .map(GracefulFailed)
                 .into_iter()
                 .chain(decided)
+                .chain((*action != Run(LastGraceful)).then_some(Reachable))
                 .collect()
         }
         Run(AwaitConnection) => vec![Failed, Reachable],
