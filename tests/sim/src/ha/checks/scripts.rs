@@ -11,7 +11,7 @@ use test_support::fencing::Fencing;
 use super::actions::is_silent_host;
 use super::{Run, Verdict, seconds};
 use crate::ha::kernel::ProcessId;
-use crate::ha::record::{Event, Sample};
+use crate::ha::record::{Event, SAMPLE_INTERVAL, Sample};
 
 pub(super) const NOT_EARLY: &str = "a script against a silent host waits for Hadoop's timeouts";
 pub(super) const AWAITED: &str = "a controller waits for the end of its script";
@@ -71,7 +71,7 @@ fn check_start(run: Run<'_>, script: &ScriptRun, verdict: &mut Verdict) {
     let drops_packets = |it: &Sample| {
         it.breadcrumb.is_some_and(|old| it.host(old).is_up && is_silent_host(run, it, role, old))
     };
-    let attempt = locked_at.saturating_sub(seconds(1))..start;
+    let attempt = locked_at.saturating_sub(seconds(1))..start + SAMPLE_INTERVAL;
     if run.record.holds_in(attempt.clone(), drops_packets)
         && !run.faults_in(attempt).any(|fault| fault == Fault::HadoopController(role))
     {

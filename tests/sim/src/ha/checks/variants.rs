@@ -49,6 +49,14 @@ pub(super) fn for_reference(schedule: &Schedule) -> Vec<Schedule> {
             Fault::ResponseLost(role) => *fault = Fault::Reconnection(role),
             // A promotion that begins later must hang for as long.
             Fault::PromotionHangs(_) => span.end += LATER_PROMOTION,
+            // Hadoop's ZKFC exits at once, so it would escape a freeze during its shutdown.
+            Fault::ControllerDown(role, _) => {
+                let is_freeze = |it: &&TimedFault| {
+                    it.0 == Fault::ControllerFrozen(role) && span.contains(&it.1.start)
+                };
+                let freezes = schedule.faults.iter().filter(is_freeze);
+                span.end = freezes.map(|it| it.1.end).fold(span.end, Duration::max);
+            }
             _ => {}
         }
     }
