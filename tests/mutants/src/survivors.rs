@@ -51,6 +51,7 @@ mod tests {
     fn every_listed_survivor_still_exists() {
         let conditions = crate::conditions::all().unwrap();
         let groups = Survivors::read().unwrap().survivor;
+        let mut missing = Vec::new();
         for (file, mutants) in groups.into_iter().flat_map(|group| group.mutants) {
             let names: Vec<_> = conditions
                 .iter()
@@ -58,8 +59,11 @@ mod tests {
                 .flat_map(|it| it.values().iter().map(|forced| it.mutant_name(*forced)))
                 .collect();
             for name in mutants {
-                assert!(names.contains(&name), "{file} has no `{name}`; update {FILE}");
+                if !names.contains(&name) {
+                    missing.push(format!("{file}: {name}"));
+                }
             }
         }
+        assert!(missing.is_empty(), "remove these from {FILE}:\n{}", missing.join("\n"));
     }
 }

@@ -216,6 +216,9 @@ schedules! {
     request_to_cede_waits_for_a_frozen_controller:
         "idle; Paused 0..18; ControllerFrozen(Active) 1..13; FailoverTo(Standby) 3..4; \
          NameNodeDown(Standby) 5..17",
+    reload_while_the_namenode_is_stopped:
+        "idle; Reconfigured(Active, NoSelfFencing) 0..120; NameNodeFrozen(Active) 5..120; \
+         ControllerDown(Active, Reload) 40..40.5",
     script_outlasts_the_lease:
         "idle; shell(PowerOff 15); ActiveKilled 0..1",
     lock_is_lost_during_a_script:

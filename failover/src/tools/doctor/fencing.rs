@@ -11,16 +11,6 @@ use crate::types::NameNodeId;
 
 pub(super) const AREA: &str = "fencing";
 
-/// How long the other findings wait for the dry run, which a slow login shell can delay by minutes.
-pub(super) const CHECK_TIMEOUT: Duration = Duration::from_secs(75);
-
-pub(super) fn timed_out() -> Finding {
-    let seconds = CHECK_TIMEOUT.as_secs();
-    let found =
-        format!("not finished within {seconds} s; run `zkfc-rs check-fence`, which waits longer");
-    Finding::unknown(AREA, "test", found)
-}
-
 /// Checks the fencing of each NameNode. The controller's own test has the last word, because this
 /// command may run as another user and with other environment variables.
 pub(super) fn check_all(

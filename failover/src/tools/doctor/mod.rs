@@ -25,7 +25,6 @@ use hadoop_common::internal::cluster::EnsembleInfo;
 use hadoop_common::security::NoGroups;
 use hadoop_common::tools::{ToolExit, finding, listening, site_files};
 use hadoop_ipc::kerberos::{KerberosError, KerberosOptions, Service};
-use tokio::time::timeout;
 
 use super::{Context, check_fence};
 use crate::cluster::NameserviceSnapshot;
@@ -92,10 +91,7 @@ async fn examine(
     let overview = &view.info;
     let (names, fences, lease) = tokio::join!(
         configuration::check_names(context, settings),
-        timeout(
-            fencing::CHECK_TIMEOUT,
-            check_fence::check(&context.conf, settings, local.as_ref())
-        ),
+        check_fence::check(&context.conf, settings, local.as_ref()),
         Box::pin(lease::predict(context, settings, view)),
     );
     let credentials = context.credentials();
@@ -124,10 +120,7 @@ async fn examine(
     findings.extend(namenodes::check_lag(overview));
     findings.extend(namenodes::check_hosts(overview));
     findings.extend(clocks::check(&clocks));
-    match fences {
-        Ok(fences) => findings.extend(fencing::check_all(&fences, overview, local.as_ref())),
-        Err(_) => findings.push(fencing::timed_out()),
-    }
+    findings.extend(fencing::check_all(&fences, overview, local.as_ref()));
     findings.extend(prediction::check(settings, overview, ensemble, lease.as_ref()));
     findings.extend(fencing::check_evidence(settings).filter(|_| !is_manual));
     findings.extend(clients::check(&context.conf, settings, &credentials).await);

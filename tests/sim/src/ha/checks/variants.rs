@@ -116,6 +116,29 @@ pub(super) fn with_moved_faults(plan: &RunPlan, shipped: &Record) -> impl Iterat
     })
 }
 
+/// If the reference starts its first script earlier than `zkfc-rs`, returns a plan in which the
+/// faults that end around that script end earlier too. A script kills a NameNode that happens to be
+/// restarted meanwhile, whichever controller has started the script.
+pub(super) fn with_earlier_ends(
+    plan: &RunPlan,
+    shipped: &Record,
+    reference: &Record,
+) -> Option<RunPlan> {
+    let first = |record: &Record| record.times(|it| matches!(it, Event::ScriptStarted(..))).next();
+    let started_at = first(shipped)?;
+    let lead = started_at.checked_sub(first(reference)?)?;
+    let ended_at = shipped.times(|it| matches!(it, Event::ScriptEnded(..))).next()?;
+    let mut moved = plan.clone();
+    for TimedFault(_, span) in &mut moved.schedule.faults {
+        if (started_at.saturating_sub(MAX_SHIFT)..ended_at).contains(&span.end)
+            && span.start + lead < span.end
+        {
+            span.end -= lead;
+        }
+    }
+    (moved.schedule != plan.schedule).then_some(moved)
+}
+
 /// The point that a failover has reached before the promotion.
 #[derive(Clone, Copy)]
 enum Step {
