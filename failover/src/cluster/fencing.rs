@@ -54,10 +54,10 @@ pub async fn check_fencing(
     local: Option<&NameNodeId>,
 ) -> Vec<TargetCheck> {
     let peers = settings.good_namenodes().filter(|namenode| Some(&namenode.id) != local);
-    join_all(peers.map(|peer| check_one(conf, peer))).await
+    join_all(peers.map(|peer| check_target(conf, peer))).await
 }
 
-async fn check_one(conf: &Configuration, namenode: &NameNodeSettings) -> TargetCheck {
+pub(crate) async fn check_target(conf: &Configuration, namenode: &NameNodeSettings) -> TargetCheck {
     let rows = match Fencer::configured(conf, namenode) {
         Ok(fencer) => Ok(fencer.check(&FenceTarget::configured(namenode).await).await),
         Err(error) => Err(error.to_string()),

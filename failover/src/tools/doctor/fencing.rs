@@ -1,8 +1,12 @@
 use std::time::Duration;
 
+use futures_util::future::join_all;
+use hadoop_common::conf::Configuration;
 use hadoop_common::internal::cluster::{FencingTest, NameserviceInfo};
+use tokio::time::timeout;
 
 use super::{Finding, SEE_STATUS, Verdict};
+use crate::cluster::check_target;
 use crate::fence::{CheckResult, CheckState};
 use crate::settings::NameserviceSettings;
 use crate::settings::keys::EVIDENCE_SILENCE;
@@ -10,6 +14,30 @@ use crate::tools::check_fence::TargetCheck;
 use crate::types::NameNodeId;
 
 pub(super) const AREA: &str = "fencing";
+
+/// How long the other findings wait for a dry run, which a slow login shell can delay by minutes.
+const DRY_RUN_TIMEOUT: Duration = Duration::from_secs(75);
+
+/// Tests the fencing of each other NameNode. A test that takes too long has no clear result.
+pub(super) async fn dry_run(
+    conf: &Configuration,
+    settings: &NameserviceSettings,
+    local: Option<&NameNodeId>,
+) -> Vec<TargetCheck> {
+    let unfinished = || CheckResult {
+        method: "dfs.ha.fencing.methods".to_owned(),
+        subject: "test".to_owned(),
+        state: CheckState::Doubtful,
+        found: format!("no result within {} s", DRY_RUN_TIMEOUT.as_secs()),
+        remedy: Some("run `zkfc-rs check-fence`, which waits as long as real fencing".to_owned()),
+    };
+    let peers = settings.good_namenodes().filter(|namenode| Some(&namenode.id) != local);
+    let checks = peers.map(|peer| async {
+        let check = timeout(DRY_RUN_TIMEOUT, check_target(conf, peer)).await;
+        check.unwrap_or_else(|_| TargetCheck { id: peer.id.clone(), rows: Ok(vec![unfinished()]) })
+    });
+    join_all(checks).await
+}
 
 /// Checks the fencing of each NameNode. The controller's own test has the last word, because this
 /// command may run as another user and with other environment variables.

@@ -26,7 +26,7 @@ use hadoop_common::security::NoGroups;
 use hadoop_common::tools::{ToolExit, finding, listening, site_files};
 use hadoop_ipc::kerberos::{KerberosError, KerberosOptions, Service};
 
-use super::{Context, check_fence};
+use super::Context;
 use crate::cluster::NameserviceSnapshot;
 use crate::coordination::zookeeper::ZooKeeperLock;
 use crate::daemon::listen_address;
@@ -91,7 +91,7 @@ async fn examine(
     let overview = &view.info;
     let (names, fences, lease) = tokio::join!(
         configuration::check_names(context, settings),
-        check_fence::check(&context.conf, settings, local.as_ref()),
+        fencing::dry_run(&context.conf, settings, local.as_ref()),
         Box::pin(lease::predict(context, settings, view)),
     );
     let credentials = context.credentials();
