@@ -14,7 +14,8 @@ use crate::coordination::LockSession;
 use crate::daemon_settings::DaemonSettings;
 use crate::engine::{Answer, CallId, EngineInput, Fault, Observed, Survey, SurveyPurpose};
 use crate::namenode::{
-    self, CallOptions, NameNode, ThreadDump, longest_transition, rpc_target, transition_deadline,
+    self, CallOptions, NameNode, NameNodeProcess, ThreadDump, longest_transition, rpc_target,
+    transition_deadline,
 };
 use crate::rpc::{CallFailure, PeerController};
 use crate::self_fencing::LeaseEnforcer;
@@ -204,12 +205,15 @@ impl NameNodes {
         Some(self.own.get_service_status(limit).await.ok()?.state)
     }
 
-    /// Whether the local NameNode accepts a call without responding, although self-fencing has not
-    /// suspended it.
+    /// Whether the local NameNode accepts a call without responding, although no signal has
+    /// suspended it. Only such a NameNode may recover by itself.
     pub(super) async fn is_own_silent(&self) -> bool {
         let is_timeout = |fault: namenode::Fault| fault.kind == namenode::FaultKind::TimedOut;
         self.enforcer.suspension().is_none()
             && self.own.get_service_status(SILENCE_TIMEOUT).await.is_err_and(is_timeout)
+            && !NameNodeProcess::find(&self.settings.local.service_address)
+                .await
+                .is_ok_and(|process| process.is_stopped())
     }
 
     /// Whether the local NameNode is active. Self-fencing suspends only active NameNodes.

@@ -45,8 +45,8 @@ async fn lost_session_aborts_fencing_and_the_next_attempt_waits_for_the_script()
     world.ensemble.expire(session);
     let timeline = node.failover().await;
     assert!(matches!(timeline.outcome, Outcome::Failed(_)), "{timeline:?}");
-    until("the lock is taken again", || world.ensemble.lock().is_some()).await;
-    assert!(!world.nn1.is_active());
+    until("a new session is open", || node.status().session.is_some()).await;
+    assert!(world.ensemble.lock().is_none() && !world.nn1.is_active());
     script.release();
     script.await_log("off\non\noff\non\n").await;
 }
@@ -56,7 +56,7 @@ async fn shutdown_neither_waits_for_a_script_nor_kills_it() {
     let (script, world, mut node) = PowerCycle::begin(LONG_SESSION_TIMEOUT).await;
     node.handle.stop(Stop::HandOver);
     assert_eq!(node.ended().await.code, 0);
-    assert_eq!(world.ensemble.lock(), None);
+    assert!(world.ensemble.lock().is_some(), "the next takeover could overlap with the script");
     script.release();
     script.await_log("off\non\n").await;
 }

@@ -15,6 +15,7 @@ async fn fc_094_forced_fencing_uses_the_methods_configured_for_the_target() {
     let (ours, its) = (dir.path().join("ours"), dir.path().join("its"));
     let world = World::with_active_nn2()
         .await
+        .set("ipc.client.connect.retry.interval", "200")
         .set("dfs.ha.fencing.methods.ns1.nn1", touch(&ours))
         .set("dfs.ha.fencing.methods.ns1.nn2", touch(&its));
     world.leave_breadcrumb_of_nn2();
@@ -22,9 +23,9 @@ async fn fc_094_forced_fencing_uses_the_methods_configured_for_the_target() {
     let node = world.run_until("nn1", "ACTIVE").await;
     assert!(its.exists() && !ours.exists());
     let timeline = node.failover().await;
-    // A refused connection fails immediately, so fencing does not wait for the graceful timeout.
+    // After a refused connection, the script waits for one retry, and not for the graceful timeout.
     let fence_ms = u128::from(timeline.phases.fence_ms.unwrap());
-    assert!(fence_ms < GRACEFUL_TIMEOUT.as_millis(), "{timeline:?}");
+    assert!((200..GRACEFUL_TIMEOUT.as_millis()).contains(&fence_ms), "{timeline:?}");
     assert!(timeline.fencing.unwrap().contains("shell(touch"));
 }
 

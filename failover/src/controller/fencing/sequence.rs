@@ -117,10 +117,13 @@ impl Sequence {
         match progress {
             Progress::Decided(outcome) => (self.running, self.outcome) = (None, Some(outcome)),
             Progress::GracefulFailed(contact) => {
-                // A NameNode gets only one more chance, so that every attempt ends.
-                self.contact = Some(if self.has_returned { Contact::Failed } else { contact });
-                self.running = None;
+                (self.running, self.contact) = (None, Some(contact));
                 self.need_lease_if(contact == Contact::Silent);
+            }
+            // Every attempt must end, and the next attempt begins with the graceful step.
+            Progress::Reachable if self.has_returned => {
+                let why = "the connection to the NameNode keeps failing and recovering".to_owned();
+                self.record(Progress::Decided(FenceOutcome::Failed(why)));
             }
             Progress::Reachable => {
                 (self.running, self.contact, self.has_returned) = (None, None, true);

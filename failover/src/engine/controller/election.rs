@@ -34,6 +34,8 @@ pub(super) struct Elector {
     /// Whether the lock has changed while `stat` was pending. If the event arrives before the
     /// response, the response may be outdated and its watch may already have fired.
     pub(super) is_stat_outdated: bool,
+    /// Whether the process has stalled since the last check of the lock.
+    pub(super) has_stalled: bool,
     pub(super) stat_retries: u32,
     /// The lock's owner at the last check, unless a change has been reported since.
     pub(super) watched_owner: Observed<Option<SessionId>>,
@@ -84,6 +86,7 @@ impl Elector {
             parent_retry: BackOff::new(),
             stat: None,
             is_stat_outdated: false,
+            has_stalled: false,
             stat_retries: 0,
             watched_owner: Observed::Unknown,
             earlier_session: None,
@@ -259,6 +262,7 @@ impl Controller {
             Ok(_) if is_outdated => self.monitor(),
             Ok(owner) => {
                 self.elector.lock_retry.reset();
+                self.elector.has_stalled = false;
                 self.record_lock_owner(owner);
                 let own = self.elector.open().map(|open| open.owner);
                 match owner {
@@ -474,6 +478,7 @@ impl Controller {
             return;
         }
         self.out.explain(Reason::Stalled { gap });
+        self.elector.has_stalled = true;
         if self.elector.state != ElectorState::Init {
             self.elector.state = ElectorState::Neutral;
         }

@@ -93,6 +93,18 @@ fn a_namenode_that_returns_is_asked_to_step_down_before_it_is_killed() {
     );
 }
 
+#[test]
+fn a_namenode_behind_a_flapping_link_is_not_killed_without_a_request() {
+    let mut sequence = Sequence::new([SSH]);
+    for progress in
+        [GracefulFailed(Silent), LeaseUnusable, Reachable, GracefulFailed(Silent), Reachable]
+    {
+        due_actions(&mut sequence);
+        sequence.record(progress);
+    }
+    assert!(matches!(sequence.next_action(), Some(Finish(Some(FenceOutcome::Failed(_))))));
+}
+
 /// Returns every result that an action can have.
 fn results(action: &Action, contact: Contact) -> Vec<Progress> {
     let reachable = (contact != Contact::Failed).then_some(Reachable);
