@@ -6,7 +6,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+use failover::namenode::{CallOptions, FaultKind, NameNode};
+use failover::types::NameNodeId;
 use hadoop_common::conf::{Configuration, Environment};
+use hadoop_ipc::client::{Identity, Target};
 use hadoop_ipc::kerberos::{Acceptor, KerberosCause, KerberosError, Login, Mech};
 use system_tests::kerberos::Kdc;
 
@@ -51,6 +54,29 @@ fn both_ends_know_whom_they_talk_to() {
     meet(Mech::Krb5, "jn", "jn/localhost@HADOOP.TEST", &folder);
     meet(Mech::Spnego, "HTTP", "HTTP/localhost@HADOOP.TEST", &folder);
     meet(Mech::Spnego, "HTTP", "HTTP/localhost", &folder);
+}
+
+/// Fencing would otherwise take the open port for the end of a partition, and never kill.
+#[tokio::test]
+async fn a_hung_namenode_is_not_mistaken_for_a_silent_host() {
+    let Some(folder) = inner("a_hung_namenode_is_not_mistaken_for_a_silent_host", |kdc| {
+        kdc.keytab("nn", &["nn/localhost"]).unwrap();
+    }) else {
+        return;
+    };
+    let key = "dfs.namenode.kerberos.principal";
+    let mut conf = Configuration::empty(Environment::of_process());
+    conf.set(key, NN, "test");
+    let login = Login::from_keytab(NN, &folder.join("nn.keytab")).unwrap();
+    let options = CallOptions {
+        identity: Identity::of(&conf, Some(login), key).unwrap(),
+        connect_timeout: Duration::from_secs(2),
+        ..CallOptions::new(None)
+    };
+    let hung = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let target = Target::new("127.0.0.1", hung.local_addr().unwrap().port());
+    let namenode = NameNode::new(NameNodeId::new("ns1", "nn1"), target, &options);
+    assert_eq!(namenode.connect().await.unwrap_err().kind, FaultKind::TimedOut);
 }
 
 /// During a hand-over, the old server exports its security contexts. It can still use them if the

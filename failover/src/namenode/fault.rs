@@ -68,8 +68,11 @@ impl Fault {
         let (kind, message) = match error {
             ClientError::Remote(remote) => (of_class(&remote.exception.class), first_line(&remote)),
             ClientError::Connect { source, .. } => {
-                let kind = of_connect(source.kind());
-                (kind, format!("cannot connect: {}", connect_cause(kind, &source.to_string())))
+                let text = source.to_string();
+                // The kernel of a hung server accepts connections, so only SASL times out.
+                let is_hung = text == "authentication timed out";
+                let kind = if is_hung { FaultKind::TimedOut } else { of_connect(source.kind()) };
+                (kind, format!("cannot connect: {}", connect_cause(kind, &text)))
             }
             ClientError::Authentication(_) | ClientError::Kerberos(_) => {
                 (FaultKind::AccessDenied, error.to_string())

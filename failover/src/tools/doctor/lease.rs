@@ -111,7 +111,7 @@ struct DryRun<'a> {
 
 impl DryRun<'_> {
     async fn run(&self) -> Result<LeasePrediction, LeaseObstacle> {
-        // A controller with invalid fencing methods gives up before it considers the lease.
+        // With invalid fencing methods, a controller does not always get as far as the lease.
         Fencer::configured(&self.context.conf, self.configured(self.active)?).map_err(unchecked)?;
         let journal = self.leased_journal().await?;
         let local = self.context.local().filter(|id| id.nameservice == self.settings.name);
