@@ -101,6 +101,15 @@ fn a_namenode_that_recovers_during_the_check_of_the_journalnodes_is_not_killed()
 }
 
 #[test]
+fn the_graceful_step_counts_towards_the_wait_before_a_script() {
+    let schedule = "shell(PowerOff 0); Reconfigured(Active, NoSelfFencing) 0..60; \
+                    Partitioned(Active, All, Dropped) 5..60; SessionExpired(Active) 5.1..6";
+    let trace = simulate(&["--seed", "0", "--schedule", schedule]);
+    let start = trace.lines().find(|line| line.contains("** ScriptStarted")).unwrap();
+    assert!(start.trim_start().starts_with("45."), "{trace}");
+}
+
+#[test]
 fn no_script_starts_during_a_short_partition() {
     assert_survived(
         "shell(Kill 7); Reconfigured(Active, NoSelfFencing) 0..60; \

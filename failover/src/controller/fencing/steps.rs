@@ -40,6 +40,8 @@ pub(super) struct Attempt<'a> {
     pub(super) old: &'a OldActive,
     pub(super) peer: Arc<Peer>,
     pub(super) fencer: Result<Fencer, FenceConfigError>,
+    /// The start of the latest graceful step.
+    graceful_start: Mutex<Instant>,
     /// The result of each step, for the failover history.
     results: Mutex<Vec<String>>,
 }
@@ -48,7 +50,8 @@ impl<'a> Attempt<'a> {
     pub(super) fn new(fencing: &'a Fencing, old: &'a OldActive) -> Self {
         let peer = fencing.namenodes.peer(&old.namenode);
         let fencer = fencing.namenodes.settings.fencer(&old.namenode);
-        Self { fencing, old, peer, fencer, results: Mutex::default() }
+        let graceful_start = Mutex::new(Instant::now());
+        Self { fencing, old, peer, fencer, graceful_start, results: Mutex::default() }
     }
 
     pub(super) fn note(&self, result: String) {
@@ -79,6 +82,7 @@ impl<'a> Attempt<'a> {
 
     async fn run_graceful_step(&self, step: Step) -> Progress {
         let begun = Instant::now();
+        *locked(&self.graceful_start) = begun;
         let result = match self.request_step_down(step).await {
             // A NameNode that is still starting cannot be active, and killing it would only make it
             // start again.
@@ -143,11 +147,11 @@ impl<'a> Attempt<'a> {
 
     async fn await_connection(&self) -> Progress {
         info!("fencing {}: trying to connect before a fencing script may run", self.node);
-        let begun = Instant::now();
-        if self.peer.connect_like_hadoop(&self.old.namenode.service_address).await {
+        let begun = *locked(&self.graceful_start);
+        if self.peer.connect_like_hadoop(&self.old.namenode.service_address, begun).await {
             return Progress::Reachable;
         }
-        self.note(format!("no connection within another {} s", begun.elapsed().as_secs()));
+        self.note(format!("no connection within {} s", begun.elapsed().as_secs()));
         self.if_journal_has_quorum(Progress::Failed).await
     }
 

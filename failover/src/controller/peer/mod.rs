@@ -144,19 +144,22 @@ impl Peer {
         controller == PortState::Refused && namenode != PortState::Refused
     }
 
-    /// Tries to connect for as long as the graceful step of Hadoop's ZKFC does, and returns whether
-    /// that succeeded. Hadoop's RPC client counts timeouts and other errors separately.
-    pub(super) async fn connect_like_hadoop(&self, address: &HostPort) -> bool {
+    /// Tries to connect until Hadoop's ZKFC would give up a graceful step that began at `begun`.
+    /// Returns true on success. Hadoop's RPC client counts timeouts and other errors separately.
+    pub(super) async fn connect_like_hadoop(&self, address: &HostPort, begun: Instant) -> bool {
         let transitions = &self.settings.transitions;
         let limit = transitions.connect_timeout_before_script(&self.settings.conf);
         let (mut timeouts, mut errors) = (0, 0);
-        while let Err(error) = net::connect_within(limit, &address.host, address.port).await {
+        let mut attempt_limit = limit.saturating_sub(begun.elapsed());
+        while let Err(error) = net::connect_within(attempt_limit, &address.host, address.port).await
+        {
             let is_timeout = error.kind() == ErrorKind::TimedOut;
             let retries = if is_timeout { &mut timeouts } else { &mut errors };
             if *retries == transitions.graceful_fence_retries {
                 return false;
             }
             *retries += 1;
+            attempt_limit = limit;
             if !is_timeout {
                 sleep(transitions.connect_retry_pause).await;
             }
