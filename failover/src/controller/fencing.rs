@@ -96,7 +96,6 @@ impl Attempt<'_> {
         let mut sequence = Sequence::new(self.fencer.iter().flat_map(Fencer::are_scripts));
         let mut running = FuturesUnordered::new();
         loop {
-            let contact = sequence.contact();
             match sequence.next_action() {
                 Some(Action::Run(step)) => {
                     if let Step::Ssh(index) = step {
@@ -104,9 +103,9 @@ impl Attempt<'_> {
                             sleep(SSH_HEAD_START).map(move |()| Progress::Slow(index)).boxed(),
                         );
                     }
-                    running.push(self.run_step(step, contact).boxed());
+                    running.push(self.run_step(step, sequence.contact()).boxed());
                 }
-                Some(Action::ClaimLease) => running.push(self.claim_lease(contact).boxed()),
+                Some(Action::ClaimLease) => running.push(self.claim_lease().boxed()),
                 Some(Action::AwaitExpiry) => running.push(self.await_expiry().boxed()),
                 Some(Action::Finish(outcome)) => return outcome,
                 None => sequence.record(running.next().await?),

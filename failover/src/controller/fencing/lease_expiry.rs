@@ -4,7 +4,7 @@ use hadoop_common::journal_nodes::SharedJournal;
 use tokio::time::sleep;
 use tracing::info;
 
-use super::sequence::{Contact, Progress};
+use super::sequence::Progress;
 use super::steps::Attempt;
 use crate::coordination::LockSession;
 use crate::evidence::journal_of_lease;
@@ -12,8 +12,8 @@ use crate::self_fencing::EXPIRY_WAIT;
 use crate::simulation::{self, ControllerEvent};
 
 impl Attempt<'_> {
-    pub(super) async fn claim_lease(&self, contact: Contact) -> Progress {
-        let Err(why) = self.end_renewals(contact).await else { return Progress::LeaseClaimed };
+    pub(super) async fn claim_lease(&self) -> Progress {
+        let Err(why) = self.end_renewals().await else { return Progress::LeaseClaimed };
         info!("cannot rely on self-fencing for {}: {why}", self.node);
         Progress::LeaseUnusable
     }
@@ -28,14 +28,14 @@ impl Attempt<'_> {
     }
 
     /// Marks the lease record as relied on, and returns the JournalNodes that renew the lease.
-    pub(super) async fn rely_on_lease(&self, contact: Contact) -> Result<SharedJournal, String> {
+    pub(super) async fn rely_on_lease(&self) -> Result<SharedJournal, String> {
         let session = self.session.as_deref();
         let settings = &self.namenodes.settings;
         let journal = settings.self_fencing_journal().ok_or("self-fencing is disabled")?;
         let store =
             session.and_then(LockSession::lease_store).ok_or("the ZooKeeper session has ended")?;
         let port = u16::try_from(self.node.zkfc_port).ok();
-        if contact != Contact::Silent && self.peer.has_dead_controller(port).await {
+        if self.peer.has_dead_controller(port).await {
             return Err("the NameNode's host is up, but its controller is not running".to_owned());
         }
         let record = store.rely(&self.node, self.locked_at, self.delay).await;
@@ -49,8 +49,8 @@ impl Attempt<'_> {
             .unwrap_or_else(|| SharedJournal::new(&settings.conf, journal)))
     }
 
-    async fn end_renewals(&self, contact: Contact) -> Result<(), String> {
-        let journal = self.rely_on_lease(contact).await?;
+    async fn end_renewals(&self) -> Result<(), String> {
+        let journal = self.rely_on_lease().await?;
         simulation::report(ControllerEvent::LeaseReliedOn);
         let promise = self.raise_epoch(&journal).await?;
         info!(

@@ -203,7 +203,7 @@ impl<'a> Attempt<'a> {
     async fn run_script(&self, fencer: &Fencer, index: usize, contact: Contact) -> Progress {
         let target = FenceTarget::look_up(self.node.clone(), &self.old.namenode).await;
         // An unmarked record would be too old for the next attempt if this one is interrupted.
-        let _ = self.rely_on_lease(contact).await;
+        let _ = self.rely_on_lease().await;
         if self.has_returned(contact).await {
             return Progress::Reachable;
         }

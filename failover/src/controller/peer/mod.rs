@@ -45,6 +45,8 @@ pub(crate) struct Peer {
     options: CallOptions,
     /// The time since which the NameNode has not responded.
     silent_since: Mutex<Option<Instant>>,
+    /// The last time at which neither the NameNode nor its controller responded to a probe.
+    host_silent_at: Mutex<Option<Instant>>,
     activity: Mutex<Activity>,
     login: PeerLogin,
     /// The watch that probes the NameNode's host. If evidence is enabled, the watch starts when the
@@ -66,6 +68,7 @@ impl Peer {
             namenode,
             options,
             silent_since: Mutex::default(),
+            host_silent_at: Mutex::default(),
             activity: Mutex::default(),
             login: PeerLogin::default(),
             host: Mutex::default(),
@@ -121,6 +124,7 @@ impl Peer {
         loop {
             let silence = self.silent_for(limit).await;
             if is_host_silent(&ports, HOST_PROBE_TIMEOUT).await {
+                *locked(&self.host_silent_at) = Some(Instant::now());
                 return silence;
             }
             sleep(HOST_PROBE_TIMEOUT * 4).await;
@@ -137,6 +141,10 @@ impl Peer {
     /// Whether the host refuses connections to the controller, but not to the NameNode. If the host
     /// refuses both, then either neither process is running or a firewall rejects all connections.
     pub(super) async fn has_dead_controller(&self, port: Option<u16>) -> bool {
+        // Repeating the probe would delay every failover after a power loss.
+        if locked(&self.host_silent_at).is_some_and(|at| at.elapsed() < HOST_PROBE_TIMEOUT) {
+            return false;
+        }
         let (controller, namenode) = tokio::join!(
             self.controller_state(port, HOST_PROBE_TIMEOUT),
             PortState::of(&self.namenode.service_address, HOST_PROBE_TIMEOUT)
