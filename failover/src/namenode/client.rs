@@ -1,3 +1,4 @@
+use std::io;
 use std::time::Duration;
 
 use hadoop_common::conf::{ConfError, Configuration, HostPort};
@@ -5,9 +6,10 @@ use hadoop_common::internal::Fallbacks;
 use hadoop_common::internal::keys::{
     IPC_CLIENT_CONNECTION_MAXIDLETIME, JOURNALNODE_KERBEROS_PRINCIPAL,
 };
-use hadoop_common::security::SecurityError;
+use hadoop_common::security::{KerberosName, SecurityError};
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
 use hadoop_ipc::kerberos::Login;
+use hadoop_ipc::net::Destination;
 use hadoop_proto::{Message, Required};
 use tokio::time::{Instant, sleep};
 
@@ -144,6 +146,29 @@ impl CallOptions {
     /// Returns these options adapted for calls to JournalNodes.
     pub fn for_journalnodes(self) -> Self {
         Self { identity: self.to_journalnodes.clone(), ..self }
+    }
+
+    /// Opens a plain TCP connection from the source address that calls use. With Kerberos, that is
+    /// the address of the host in the principal, which a firewall may treat differently.
+    pub(crate) async fn probe(
+        &self,
+        conf: &Configuration,
+        address: &HostPort,
+        limit: Duration,
+    ) -> io::Result<()> {
+        let own_host = match &self.identity {
+            Identity::Proved(secure)
+                if !conf.boolean_or("ipc.client.bind.wildcard.addr", false).unwrap_or(false) =>
+            {
+                KerberosName::parse(secure.login().principal()).ok().and_then(|name| name.host)
+            }
+            _ => None,
+        };
+        let destination = match own_host {
+            Some(own_host) => Destination::look_up_as(&own_host, &address.host, address.port).await,
+            None => Destination::look_up(&address.host, address.port).await,
+        };
+        destination?.connect(limit).await.map(drop)
     }
 
     pub(super) fn client(&self, protocol: &str) -> ClientOptions {

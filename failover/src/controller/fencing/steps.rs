@@ -236,7 +236,7 @@ impl<'a> Attempt<'a> {
     }
 
     async fn port_state(&self) -> PortState {
-        PortState::of(&self.old.namenode.service_address, PROBE_TIMEOUT).await
+        self.peer.port_state(&self.old.namenode.service_address, PROBE_TIMEOUT).await
     }
 }
 

@@ -131,10 +131,22 @@ impl Peer {
         }
     }
 
+    pub(super) async fn port_state(&self, address: &HostPort, limit: Duration) -> PortState {
+        if address.port == 0 {
+            return PortState::Unknown;
+        }
+        match self.options.probe(&self.settings.conf, address, limit).await {
+            Ok(()) => PortState::Open,
+            Err(error) if error.kind() == ErrorKind::ConnectionRefused => PortState::Refused,
+            Err(error) if error.kind() == ErrorKind::NotFound => PortState::Unknown,
+            Err(_) => PortState::Silent,
+        }
+    }
+
     /// Connects to the NameNode's controller, at the given port or else at the configured port.
     pub(super) async fn controller_state(&self, port: Option<u16>, limit: Duration) -> PortState {
         let configured = self.namenode.zkfc_address();
-        PortState::of(&HostPort { port: port.unwrap_or(configured.port), ..configured }, limit)
+        self.port_state(&HostPort { port: port.unwrap_or(configured.port), ..configured }, limit)
             .await
     }
 
@@ -147,7 +159,7 @@ impl Peer {
         }
         let (controller, namenode) = tokio::join!(
             self.controller_state(port, HOST_PROBE_TIMEOUT),
-            PortState::of(&self.namenode.service_address, HOST_PROBE_TIMEOUT)
+            self.port_state(&self.namenode.service_address, HOST_PROBE_TIMEOUT)
         );
         controller == PortState::Refused && namenode != PortState::Refused
     }
@@ -159,7 +171,7 @@ impl Peer {
         let limit = transitions.connect_timeout_before_script(&self.settings.conf);
         let (mut timeouts, mut errors) = (0, 0);
         let mut attempt_limit = limit.saturating_sub(begun.elapsed());
-        while let Err(error) = net::connect_within(attempt_limit, &address.host, address.port).await
+        while let Err(error) = self.options.probe(&self.settings.conf, address, attempt_limit).await
         {
             let is_timeout = error.kind() == ErrorKind::TimedOut;
             let retries = if is_timeout { &mut timeouts } else { &mut errors };
@@ -328,20 +340,6 @@ pub(super) enum PortState {
     Silent,
     /// The port or the address is not known.
     Unknown,
-}
-
-impl PortState {
-    pub(super) async fn of(address: &HostPort, limit: Duration) -> Self {
-        if address.port == 0 {
-            return Self::Unknown;
-        }
-        match net::connect_within(limit, &address.host, address.port).await {
-            Ok(_) => Self::Open,
-            Err(error) if error.kind() == ErrorKind::ConnectionRefused => Self::Refused,
-            Err(error) if error.kind() == ErrorKind::NotFound => Self::Unknown,
-            Err(_) => Self::Silent,
-        }
-    }
 }
 
 /// Returns all ports on which the host may respond, without duplicates.

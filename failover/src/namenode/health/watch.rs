@@ -30,8 +30,7 @@ const MAX_BREAKS: u32 = 3;
 ///   retry follows a second later.
 ///
 /// A restarting NameNode also counts as gone, because the new process starts as standby. A silent
-/// NameNode never counts as gone before the RPC timeout, because a GC pause looks the same. The
-/// monitor shortens that timeout only for a process that a signal has suspended.
+/// NameNode never counts as gone before the RPC timeout, because a GC pause looks the same.
 #[derive(Debug)]
 pub(super) struct HealthWatch {
     settings: HealthSettings,
