@@ -4,9 +4,11 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
+use rustix::process::Signal;
 use system_tests::compare::{Daemons, Testbed};
 use system_tests::ha::UserProcess;
 use system_tests::hadoop::Site;
+use system_tests::lab::PacketFilter;
 use system_tests::process::WorkDir;
 use test_support::fault::Fault::{
     ActiveKilled, ControllerDown, JournalNodeDown, JournalNodeFrozen, Partitioned, PowerLoss,
@@ -130,5 +132,20 @@ fn the_promotion_waits_for_a_slow_power_switch() {
         script.hold_during(testbed, &schedule, |testbed, _| {
             Ok(!testbed.hosts.is_running(testbed.host(Active), UserProcess::Controller)?)
         })
+    });
+}
+
+/// Only the NameNode's port is silent, so the standby can see that nothing enforces the lease.
+#[test]
+fn the_lease_of_a_dead_controller_does_not_replace_the_script() {
+    with_script("silent_port", |testbed, script| {
+        script.install(KILL_OVER_SSH)?;
+        let host = |role| testbed.hosts.lab.host(testbed.host(role));
+        PacketFilter::default().drop_packets(host(Standby)?, host(Active)?, Some(8020))?;
+        testbed.signal_watchdog(Active, Signal::STOP)?;
+        let outcome =
+            testbed.run(&idle(&[ControllerDown(Active, Shutdown::Crash).during(0..58)]))?;
+        ensure!(outcome.stale_reads == 0 && outcome.failovers == 1, "{outcome}");
+        ensure_logged(&outcome, "its controller is not running", true)
     });
 }
