@@ -93,13 +93,14 @@ fn observer(cluster: &HaCluster) -> Result<()> {
 /// Stops both `zkfc-rs` controllers with SIGTERM.
 // FC-037, FC-055, FC-078
 fn planned_stop(cluster: &mut HaCluster) -> Result<()> {
-    cluster.controllers[2].terminate()?;
     let stopped = Instant::now();
     cluster.controllers[0].terminate()?;
     cluster.await_active(1)?;
     let took = stopped.elapsed();
     eprintln!("SIGTERM to a new active: {took:?}");
     ensure!(took < SESSION / 2, "a planned stop took {took:?}");
+    // Hadoop's ZKFC agrees to take over only while all other controllers are running.
+    cluster.controllers[2].terminate()?;
     cluster.await_state(0, "standby")?;
     // Without a controller to fail over to, nothing happens.
     let refused = cluster.client()?.haadmin(&["-failover", "nn2", "nn1"]);
