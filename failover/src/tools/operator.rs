@@ -171,8 +171,8 @@ pub(super) async fn confirm_fenced(
     } else {
         let namenode = confirmation.namenode;
         println!(
-            "{namenode} is now considered fenced; the next controller to acquire the lock will not \
-             try to fence it"
+            "{namenode} is now considered fenced; a controller uses this confirmation once its own \
+             attempt to fence has failed and no fencing script is running"
         );
     }
     Ok(ToolExit::Clean)

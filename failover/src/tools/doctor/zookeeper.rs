@@ -234,8 +234,9 @@ fn lock(view: &NameserviceSnapshot, election: &ElectionView) -> Finding {
             ZNODES,
             SUBJECT,
             format!("no NameNode is active: {old} must be fenced first"),
-            "fix the fencing problem (see below), or stop the old active NameNode. If you are sure \
-             that its host is powered off, run `zkfc-rs confirm-fenced`",
+            "read the log of the lock holder's controller, and kill a fencing script that hangs. \
+             Otherwise fix the fencing problem (see below), or stop the old active NameNode. If \
+             you are sure that its host is powered off, run `zkfc-rs confirm-fenced`",
         ),
         (Some(lock), None) => Finding::good(ZNODES, SUBJECT, format!("held for {}", lock.text())),
         (None, None) => Finding::bad(
