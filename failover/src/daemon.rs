@@ -386,6 +386,7 @@ async fn bind_rpc(
     }));
     let address = resolve(&settings.rpc_bind, ZKFC_PORT).await?;
     let bound = Server::bind(address, options, vec![protocol]).await;
+    let bound = bound.inspect(Server::disable_call_threads);
     bound.map_err(|error| bind_failure(address, ZKFC_PORT, &error))
 }
 

@@ -320,6 +320,11 @@ impl PendingRequests {
         request
     }
 
+    /// Removes a request whose caller no longer waits.
+    pub(super) fn take_abandoned(&mut self) -> Option<RequestId> {
+        self.waiting.extract_if(.., |_, reply| reply.is_closed()).next().map(|(request, _)| request)
+    }
+
     pub(super) fn take(&mut self, request: RequestId) -> Option<Reply> {
         self.waiting.remove(&request)
     }

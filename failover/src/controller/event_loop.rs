@@ -135,6 +135,9 @@ impl EventLoop {
     }
 
     fn take(&mut self, input: Input) {
+        while let Some(request) = self.executor.requests.take_abandoned() {
+            self.handle(EngineInput::CallerGone(request));
+        }
         match input {
             Input::Opened(no, result) => self.session_opened(no, result),
             Input::Event(event) => self.step(event),

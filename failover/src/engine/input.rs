@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use super::{CallId, Event, SessionId, Step, Time};
+use super::{CallId, Event, RequestId, SessionId, Step, Time};
 use crate::types::NameNodeId;
 
 /// An input of the engine.
@@ -33,6 +33,8 @@ pub(crate) enum EngineInput {
     EarlierSession(SessionId),
     /// An operator's fencing script has started or ended. Aborting fencing does not end a script.
     ScriptRunning(bool),
+    /// The caller of this request no longer waits for the reply.
+    CallerGone(RequestId),
     /// The periodic check of the lock is due.
     LockCheckDue,
     /// A standby's controller has failed the request to take over, or was not reached.

@@ -19,7 +19,7 @@ use crate::namenode::{BoundedClient, CallOptions, Fault, FaultKind};
 pub(super) const PROTOCOL: &str = "org.apache.hadoop.ha.ZKFCProtocol";
 
 /// The RPC methods that a controller serves. Each method returns only when its operation is
-/// complete. A caller that disconnects does not cancel the operation.
+/// complete. A caller that disconnects cancels only a step-down that has not begun.
 pub trait ControllerCalls: Send + Sync + 'static {
     /// Gives up the active role and stays out of the election for `millis` milliseconds. A value of
     /// 0 or less lets the controller rejoin at once.

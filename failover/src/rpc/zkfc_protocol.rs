@@ -11,7 +11,7 @@ use hadoop_common::internal::task;
 use hadoop_common::overview::{ControllerReport, Overview};
 use hadoop_ipc::server::{
     Authorize, Call, CallError, Caller, Protocol, ProtocolDescriptor, RpcException, ServerOptions,
-    decode_request,
+    connection_closed, decode_request,
 };
 use hadoop_proto::common::{
     CedeActiveRequestProto, CedeActiveResponseProto, GracefulFailoverRequestProto,
@@ -19,6 +19,8 @@ use hadoop_proto::common::{
 };
 use hadoop_proto::{JsonProto, Message};
 use tokio::sync::Semaphore;
+use tokio_util::sync::CancellationToken;
+use tracing::info;
 
 use super::calls::PROTOCOL;
 use super::{Admins, CallFailure, ControllerCalls, Reports, Requester};
@@ -124,7 +126,15 @@ impl ZkfcProtocol {
         let requester = self.admit(caller).await?;
         // The protobuf field is unsigned, but callers send -1 in it.
         let millis = request.millis_to_cede as i32;
-        self.controller.cede_active(millis, requester).await.map_err(thrown)?;
+        let cede = async { self.controller.cede_active(millis, requester.clone()).await };
+        // TCP may deliver a request after its caller has reported a failure. Hadoop's RPC server
+        // skips such a call. Dropping the future also cancels a step-down that has not begun.
+        let closed = if millis > 0 { connection_closed() } else { CancellationToken::new() };
+        let Some(result) = closed.run_until_cancelled(cede).await else {
+            info!("{requester} has disconnected, and no longer waits for cedeActive");
+            return Err(caller_has_left());
+        };
+        result.map_err(thrown)?;
         Ok(CedeActiveResponseProto {}.encode_to_vec().into())
     }
 
@@ -132,6 +142,9 @@ impl ZkfcProtocol {
         let requester = self.admit(caller).await?;
         // The semaphore is never closed, so a permit eventually becomes available.
         let _turn = self.graceful_failovers.acquire().await.ok();
+        if connection_closed().is_cancelled() {
+            return Err(caller_has_left());
+        }
         self.controller.graceful_failover(requester).await.map_err(thrown)?;
         Ok(GracefulFailoverResponseProto {}.encode_to_vec().into())
     }
@@ -152,6 +165,10 @@ impl ZkfcProtocol {
         verdict.map_err(thrown)?;
         Ok(requester)
     }
+}
+
+fn caller_has_left() -> CallError {
+    thrown(CallFailure::ServiceFailed("the caller has closed its connection".to_owned()))
 }
 
 fn thrown(failure: CallFailure) -> CallError {

@@ -5,6 +5,7 @@ use std::fs;
 use anyhow::{Result, ensure};
 use system_tests::compare::Testbed;
 use system_tests::hadoop::Site;
+use system_tests::lab::PacketFilter;
 use test_support::fault::Fault::{FailoverTo, JournalNodeFrozen, NameNodeDown, Paused};
 use test_support::fault::Role::{Active, Standby};
 
@@ -33,6 +34,24 @@ fn the_active_namenode_is_not_demoted_afterwards() {
         }
         ensure!(demotions == [0, 0], "demotions without and with a pause: {demotions:?}");
         Ok(())
+    });
+}
+
+/// A firewall holds the request to cede back until its caller has given up.
+#[test]
+fn a_request_that_arrives_after_its_timeout_is_dropped() {
+    on_testbed("late_request", &Site::new(), |testbed| {
+        let host = |role| testbed.hosts.lab.host(testbed.host(role));
+        let mut filter = PacketFilter::default();
+        filter.drop_payload(host(Standby)?, host(Active)?, 8019)?;
+        let mut filter = Some(filter);
+        let before = count_demotions(testbed)?;
+        let schedule = idle(&[Paused.during(0..36), FailoverTo(Standby).during(2..3)]);
+        let outcome = testbed.run_observed(&schedule, |_, now| {
+            filter.take_if(|_| now.as_secs() >= 20).map_or(Ok(()), PacketFilter::remove)
+        })?;
+        ensure!(count_demotions(testbed)? == before, "the late request has demoted the NameNode");
+        ensure_logged(&outcome, "has disconnected", true)
     });
 }
 

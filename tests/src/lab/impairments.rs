@@ -22,6 +22,12 @@ impl PacketFilter {
         self.add(to, format!("INPUT -t mangle {} -j DROP", selector(from, port)))
     }
 
+    /// Lets connections to a port open, but silently drops their data.
+    pub fn drop_payload(&mut self, from: &LabHost, to: &LabHost, port: u16) -> Result<()> {
+        let selector = selector(from, Some(port));
+        self.add(to, format!("INPUT -t mangle {selector} --tcp-flags PSH PSH -j DROP"))
+    }
+
     /// Silently drops a random share of the packets from one host to another.
     pub fn drop_share(&mut self, from: &LabHost, to: &LabHost, percent: u32) -> Result<()> {
         let share = f64::from(percent) / 100.0;

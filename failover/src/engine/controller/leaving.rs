@@ -41,23 +41,17 @@ impl Controller {
         self.out.reply(request, Ok(()));
     }
 
-    /// Refuses the requests to cede that have not led to a demotion yet. A request to rejoin shows
-    /// that their failover has ended, so no successor is waiting.
-    pub(super) fn refuse_waiting_cedes(&mut self) {
-        let mut requests = Vec::new();
-        if let Some(Task::CheckStepDown(_, AfterRelease::Cede { request, .. })) = self.work.task {
+    /// Drops a request to cede that has not led to a demotion yet, because no successor is waiting.
+    pub(super) fn cancel_cede(&mut self, gone: RequestId) {
+        if let Some(Task::CheckStepDown(_, AfterRelease::Cede { request, .. })) = self.work.task
+            && request == gone
+        {
             self.work.task = None;
-            requests.push(request);
         }
-        for event in std::mem::take(&mut self.work.deferred) {
-            match event {
-                Event::CedeActive { request, period_ms: 1.., .. } => requests.push(request),
-                other => self.work.deferred.push_back(other),
-            }
-        }
-        for request in requests {
-            self.refuse_cede(request, "the failover was cancelled before the step-down".to_owned());
-        }
+        self.work.deferred.retain(|event| match event {
+            Event::CedeActive { request, period_ms: 1.., .. } => *request != gone,
+            _ => true,
+        });
     }
 
     pub(super) fn refuse_cede(&mut self, request: RequestId, message: String) {

@@ -135,6 +135,7 @@ impl Controller {
             EngineInput::ActiveUnknown(call) => self.active_unknown(call),
             EngineInput::EarlierSession(owner) => self.elector.earlier_session = Some(owner),
             EngineInput::ScriptRunning(is_running) => self.set_script_running(is_running),
+            EngineInput::CallerGone(request) => self.cancel_cede(request),
             EngineInput::LockCheckDue => self.check_lock_if_idle(),
             EngineInput::TakeoverRefused(call, why) => self.takeover_refused(call, why),
         }
@@ -145,9 +146,6 @@ impl Controller {
 
     fn receive(&mut self, event: Event) {
         self.dump_threads_if_unhealthy(&event);
-        if matches!(event, Event::CedeActive { period_ms: ..=0, .. }) {
-            self.refuse_waiting_cedes();
-        }
         self.take(event);
     }
 

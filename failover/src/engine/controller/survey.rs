@@ -44,7 +44,7 @@ impl Controller {
 
     /// Steps down, after a survey if the local NameNode is active.
     pub(super) fn request_step_down(&mut self, after: AfterRelease) {
-        // After a stall, the survey also gives a waiting request to rejoin the time to arrive.
+        // After a stall, the survey also leaves time to notice that the caller has gone.
         let may_hold_lock = self.elector.has_stalled && self.takes_lock_back();
         if self.elector.state != ElectorState::Active && !may_hold_lock {
             return self.step_down(after);

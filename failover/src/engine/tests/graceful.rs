@@ -4,8 +4,8 @@ use bytes::Bytes;
 
 use super::{Sim, node, short};
 use crate::engine::{
-    ElectorState, Event, Fault, FenceOutcome, LockError, RequestId, SessionEvent, Settings, Survey,
-    Timer,
+    ElectorState, EngineInput, Event, Fault, FenceOutcome, LockError, RequestId, SessionEvent,
+    Settings, Survey, Timer,
 };
 use crate::types::{Health, ServiceState};
 
@@ -255,21 +255,17 @@ fn a_refused_failover_cancels_its_request_to_cede() {
 }
 
 #[test]
-fn a_request_to_rejoin_cancels_a_step_down_that_has_not_begun() {
-    let cede = |request, period_ms| Event::CedeActive {
-        request: RequestId(request),
-        period_ms,
-        caller: "nn2".to_owned(),
-    };
-    let mut surveying = Sim::active().with_manual_surveys();
-    surveying
-        .on(cede(1, 10_000))
-        .on(cede(2, -1))
-        .surveyed(Survey::healthy(node("nn2").id))
-        .does([]);
-    let mut promoting = Sim::promoting();
-    promoting.on(cede(1, 10_000)).on(cede(2, -1)).transitioned(Ok(())).does(["stat", "reply"]);
-    for sim in [surveying, promoting] {
-        assert!(matches!(sim.replies[..], [(RequestId(1), Err(_)), (RequestId(2), Ok(()))]));
+fn a_caller_that_has_gone_cancels_only_its_own_step_down() {
+    let cede =
+        || Event::CedeActive { request: RequestId(1), period_ms: 10_000, caller: "nn2".to_owned() };
+    for (gone, steps_down) in [(1, false), (2, true)] {
+        let gone = EngineInput::CallerGone(RequestId(gone));
+        let mut surveying = Sim::active().with_manual_surveys();
+        surveying.on(cede()).handle(gone.clone()).surveyed(Survey::healthy(node("nn2").id));
+        let mut promoting = Sim::promoting();
+        promoting.on(cede()).handle(gone).transitioned(Ok(()));
+        for sim in [surveying, promoting] {
+            assert_eq!(sim.did.contains(&"to standby".to_owned()), steps_down, "{:?}", sim.did);
+        }
     }
 }

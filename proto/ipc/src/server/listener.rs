@@ -86,6 +86,13 @@ impl Server {
         })
     }
 
+    /// Keeps all connections with the async workers, where a call can notice that its connection
+    /// has closed.
+    #[doc(hidden)]
+    pub fn disable_call_threads(&self) {
+        self.shared.loans.close();
+    }
+
     /// Returns the bound address. If port 0 was requested, it has the port that the system chose.
     pub fn local_addr(&self) -> SocketAddr {
         self.local_addr

@@ -28,6 +28,8 @@ pub use listener::Server;
 pub use metrics::{MetricsSnapshot, RpcMetrics};
 pub use options::{IdleRules, ServerOptions};
 pub use router::{Call, Caller, Protocol, ProtocolDescriptor, Router};
+#[doc(hidden)]
+pub use session::connection_closed;
 
 // Deprecated aliases.
 pub use self::CallerState as CarriedCaller;

@@ -26,6 +26,16 @@ use super::writer::{Writer, linger};
 use super::{Action, Authorize, Caller, CloseReason, Connection, ConnectionSettings, IncomingCall};
 use crate::net::{OwnedReadHalf, Passed, TcpStream};
 
+tokio::task_local! {
+    static CONNECTION_CLOSED: CancellationToken;
+}
+
+/// Returns a token that is cancelled when the connection of the running call closes. The token is
+/// never cancelled for a client whose steady stream of calls runs on the call threads.
+pub fn connection_closed() -> CancellationToken {
+    CONNECTION_CLOSED.try_with(CancellationToken::child_token).unwrap_or_default()
+}
+
 /// Drives one connection: reads from the socket, feeds [`Connection`], and performs its actions.
 pub(super) struct Session {
     pub(super) id: u64,
@@ -223,6 +233,7 @@ impl Session {
         };
         let (executor, writer) = (self.shared.executor.clone(), self.writer.clone());
         let execution = async move { executor.execute(queued, writer).await };
+        let execution = CONNECTION_CLOSED.scope(self.state.closed.clone(), execution);
         self.shared.calls.spawn(task::in_this_process(execution));
         None
     }
