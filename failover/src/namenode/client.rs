@@ -6,7 +6,7 @@ use hadoop_common::internal::Fallbacks;
 use hadoop_common::internal::keys::{
     IPC_CLIENT_CONNECTION_MAXIDLETIME, JOURNALNODE_KERBEROS_PRINCIPAL,
 };
-use hadoop_common::security::{KerberosName, SecurityError};
+use hadoop_common::security::SecurityError;
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
 use hadoop_ipc::kerberos::Login;
 use hadoop_ipc::net::Destination;
@@ -150,22 +150,13 @@ impl CallOptions {
 
     /// Opens a plain TCP connection from the source address that calls use. With Kerberos, that is
     /// the address of the host in the principal, which a firewall may treat differently.
-    pub(crate) async fn probe(
-        &self,
-        conf: &Configuration,
-        address: &HostPort,
-        limit: Duration,
-    ) -> io::Result<()> {
+    pub(crate) async fn probe(&self, address: &HostPort, limit: Duration) -> io::Result<()> {
         let own_host = match &self.identity {
-            Identity::Proved(secure)
-                if !conf.boolean_or("ipc.client.bind.wildcard.addr", false).unwrap_or(false) =>
-            {
-                KerberosName::parse(secure.login().principal()).ok().and_then(|name| name.host)
-            }
-            _ => None,
+            Identity::Proved(secure) => secure.own_host(),
+            Identity::Claimed(_) => None,
         };
         let destination = match own_host {
-            Some(own_host) => Destination::look_up_as(&own_host, &address.host, address.port).await,
+            Some(own_host) => Destination::look_up_as(own_host, &address.host, address.port).await,
             None => Destination::look_up(&address.host, address.port).await,
         };
         destination?.connect(limit).await.map(drop)

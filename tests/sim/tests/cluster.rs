@@ -122,7 +122,7 @@ fn no_script_starts_during_a_short_partition() {
 fn the_lease_is_used_after_a_reload_during_a_failing_script() {
     assert_survived(
         "shell(Fail 30); NameNodeDown(Active) 0..120; ControllerDown(Standby, Reload) 20..20.5",
-        &[("** ScriptStarted", 2), ("the lease has expired", 1)],
+        &[("** ScriptStarted", 2), ("using self-fencing", 1)],
     );
 }
 

@@ -135,7 +135,7 @@ impl Peer {
         if address.port == 0 {
             return PortState::Unknown;
         }
-        match self.options.probe(&self.settings.conf, address, limit).await {
+        match self.options.probe(address, limit).await {
             Ok(()) => PortState::Open,
             Err(error) if error.kind() == ErrorKind::ConnectionRefused => PortState::Refused,
             Err(error) if error.kind() == ErrorKind::NotFound => PortState::Unknown,
@@ -171,8 +171,7 @@ impl Peer {
         let limit = transitions.connect_timeout_before_script(&self.settings.conf);
         let (mut timeouts, mut errors) = (0, 0);
         let mut attempt_limit = limit.saturating_sub(begun.elapsed());
-        while let Err(error) = self.options.probe(&self.settings.conf, address, attempt_limit).await
-        {
+        while let Err(error) = self.options.probe(address, attempt_limit).await {
             let is_timeout = error.kind() == ErrorKind::TimedOut;
             let retries = if is_timeout { &mut timeouts } else { &mut errors };
             if *retries == transitions.graceful_fence_retries {

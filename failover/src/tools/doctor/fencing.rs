@@ -25,7 +25,7 @@ pub(super) async fn dry_run(
     local: Option<&NameNodeId>,
 ) -> Vec<TargetCheck> {
     let unfinished = || CheckResult {
-        method: "dfs.ha.fencing.methods".to_owned(),
+        method: "the fencing methods".to_owned(),
         subject: "test".to_owned(),
         state: CheckState::Doubtful,
         found: format!("no result within {} s", DRY_RUN_TIMEOUT.as_secs()),
