@@ -180,7 +180,7 @@ fn configuration(edits: &Path) -> Configuration {
 
 /// The recorded packets: the sender (`C` or `S`) and the bytes.
 fn packets() -> Vec<(char, Vec<u8>)> {
-    let text = fs::read_to_string(golden("paxos-session.txt")).unwrap();
+    let text = include_str!("../../proto/ipc/tests/golden/rpc-paxos-session.txt");
     let lines = text.lines().filter_map(|line| line.split_once(' '));
     let packets = lines.filter(|(side, _)| matches!(*side, "C" | "S"));
     packets.map(|(side, hex)| (side.chars().next().unwrap(), unhex(hex))).collect()

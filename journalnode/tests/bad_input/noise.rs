@@ -76,7 +76,8 @@ fn make_noise(random: &mut Random, address: SocketAddr, noise: impl Fn(&mut Rand
 
 /// The packets that a Java client sent.
 fn golden() -> Vec<Vec<u8>> {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/paxos-session.txt");
+    let path =
+        concat!(env!("CARGO_MANIFEST_DIR"), "/../proto/ipc/tests/golden/rpc-paxos-session.txt");
     let text = fs::read_to_string(path).unwrap();
     let packets = text.lines().filter_map(|line| line.strip_prefix("C "));
     packets.map(|hex| unhex(hex.trim())).collect()
