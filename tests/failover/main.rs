@@ -42,6 +42,7 @@ mod lost_active {
 /// Situations in which the controller must leave a healthy NameNode alone, with default timeouts.
 mod no_harm {
     mod fixture;
+    mod journal_restart;
     mod maintenance;
     mod outages;
     mod partitions;

@@ -17,7 +17,7 @@ use system_tests::process::{WorkDir, wait_until};
 use system_tests::ssh::KeyKind;
 use tokio::runtime::Runtime;
 
-const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
+pub(crate) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 const CALL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The time in which a controller reconnects after a partition, and could resume its NameNode.
@@ -104,7 +104,7 @@ fn copy_image_and_start(hosts: &mut UserHosts, from: &Path, to: &Path) -> Result
 }
 
 /// Separates nn01 and node1 from the other servers on these ports. `None` stands for all ports.
-fn partition(lab: &Lab, ports: &[Option<u16>]) -> Result<PacketFilter> {
+pub(crate) fn partition(lab: &Lab, ports: &[Option<u16>]) -> Result<PacketFilter> {
     let mut filter = PacketFilter::default();
     for inside in [lab.host("nn01")?, lab.host("node1")?] {
         for outside in [lab.host("nn02")?, lab.host("node2")?, lab.host("node3")?] {

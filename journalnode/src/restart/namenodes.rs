@@ -209,6 +209,9 @@ fn writer_among(addresses: &[HostPort], roles: &[Role]) -> WriterState {
         (Some((address, _)), None) => WriterState::Active(address.clone()),
         (Some(_), Some(_)) => WriterState::Uncertain,
         _ if roles.contains(&Role::Unresponsive) => WriterState::Uncertain,
+        _ if roles.contains(&Role::Unreachable) && roles.contains(&Role::NotActive) => {
+            WriterState::PartlyReachable
+        }
         _ if roles.contains(&Role::Unreachable) || roles.is_empty() => WriterState::NoneReachable,
         _ => WriterState::None,
     }
@@ -241,7 +244,8 @@ mod tests {
             (&[Active, Unresponsive], WriterState::Active(address(0))),
             (&[Active, Active], WriterState::Uncertain),
             (&[NotActive, Unresponsive], WriterState::Uncertain),
-            (&[NotActive, Unreachable], WriterState::NoneReachable),
+            (&[NotActive, Unreachable], WriterState::PartlyReachable),
+            (&[Role::Stopped, Unreachable], WriterState::NoneReachable),
             (&[], WriterState::NoneReachable),
             (&[NotActive, NotActive], WriterState::None),
         ] {

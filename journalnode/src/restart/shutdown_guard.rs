@@ -2,7 +2,7 @@
 //!
 //! The node announces that it is leaving, and only then polls its peers. If two nodes stop
 //! together, the later node therefore either sees the other's announcement or finds that the other
-//! has exited.
+//! has exited, unless it counts on a silent peer after the writer has vanished.
 
 use std::time::Duration;
 
@@ -29,6 +29,16 @@ const PAUSE_MS: std::ops::Range<u64> = 50..500;
 /// or standby. A firewall refuses connections too, and the site files may omit a NameNode.
 pub(super) const NO_WRITER_GAP: Duration = Duration::from_secs(3);
 
+/// What the last attempt to exit has found out about the writer.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum WriterFinding {
+    NotPolled,
+    Possible,
+    Absent,
+    /// The first attempt reached neither it nor a peer. A late exit could abort its successor.
+    Vanished,
+}
+
 /// One journal that the shutdown may have to wait for.
 pub(super) struct GuardedJournal<'a> {
     probe: &'a QuorumProbe,
@@ -41,8 +51,7 @@ pub(super) struct GuardedJournal<'a> {
     polled_segment: Option<TxId>,
     /// The last poll of all nodes.
     quorum: Option<QuorumState>,
-    /// Whether the last poll found no NameNode that could be writing.
-    has_no_writer: bool,
+    writer: WriterFinding,
     /// The reason why the shutdown waits for this journal.
     obstacle: Option<String>,
 }
@@ -85,6 +94,12 @@ async fn leave_when_safe(node: &JournalNode, journals: &mut [GuardedJournal<'_>]
         node.set_shutdown_phase(ShutdownPhase::Leaving);
         let allowed = join_all(journals.iter().map(|journal| journal.allows_exit(node))).await;
         if !allowed.contains(&false) {
+            if journals.iter().any(|journal| journal.writer == WriterFinding::Vanished) {
+                warn!(
+                    "shutting down although a NameNode and another JournalNode do not respond. \
+                     Start this node again soon, because a failover may need it"
+                );
+            }
             return;
         }
         node.set_shutdown_phase(ShutdownPhase::Waiting);
@@ -101,7 +116,7 @@ async fn leave_when_safe(node: &JournalNode, journals: &mut [GuardedJournal<'_>]
             );
         }
         // A NameNode may become active during the pause.
-        journals.iter_mut().for_each(|journal| journal.has_no_writer = false);
+        journals.iter_mut().for_each(|journal| journal.writer = WriterFinding::Possible);
         sleep(Duration::from_millis(task::rng().random_range(PAUSE_MS))).await;
     }
 }
@@ -121,7 +136,7 @@ impl<'a> GuardedJournal<'a> {
             signalled_at: Instant::now(),
             polled_segment: None,
             quorum: None,
-            has_no_writer: false,
+            writer: WriterFinding::NotPolled,
             obstacle: None,
         }
     }
@@ -129,12 +144,16 @@ impl<'a> GuardedJournal<'a> {
     /// Whether a writer may need this node for its quorum.
     fn is_needed(&self, node: &JournalNode) -> bool {
         let journal = node.loaded_by_name(self.probe.journal.id());
-        !self.has_no_writer && journal.is_some_and(|journal| journal.may_be_in_quorum())
+        self.writer != WriterFinding::Absent
+            && journal.is_some_and(|journal| journal.may_be_in_quorum())
     }
 
     /// Finds the nodes that are in sync. This may take seconds, so it is done before this node
     /// announces that it is leaving.
     async fn poll(&mut self, node: &JournalNode) {
+        if self.writer == WriterFinding::Vanished {
+            return;
+        }
         self.polled_segment = open_segment(node, self.probe.journal.id());
         self.quorum = if self.is_needed(node) { Some(self.probe.poll().await) } else { None };
     }
@@ -143,6 +162,10 @@ impl<'a> GuardedJournal<'a> {
     async fn allows_exit(&self, node: &JournalNode) -> bool {
         match &self.quorum {
             _ if !self.is_needed(node) => true,
+            Some(quorum) if self.writer == WriterFinding::Vanished => {
+                let confirmed = self.probe.confirm(quorum, Member::has_journal).await;
+                confirmed.allows_exit_before_failover(quorum)
+            }
             Some(quorum) => {
                 self.probe.confirm(quorum, Member::is_in_sync).await.has_lasting_majority()
             }
@@ -162,6 +185,9 @@ impl<'a> GuardedJournal<'a> {
         let obstacle = self
             .obstacle
             .insert(format!("journal {journal} needs this node for its quorum: {missing}"));
+        if self.writer == WriterFinding::Vanished {
+            return;
+        }
         // A NameNode that is busy, paused or unreachable from this host may write at any moment.
         let writer = self.namenodes.writer().await;
         // A promotion that begins during the wait for edits has not written any yet, so the
@@ -170,7 +196,14 @@ impl<'a> GuardedJournal<'a> {
             && !local.receives_edits_within(NO_WRITER_GAP).await
             && self.namenodes.writer().await == WriterState::None
         {
-            (self.has_no_writer, self.obstacle) = (true, None);
+            (self.writer, self.obstacle) = (WriterFinding::Absent, None);
+            return;
+        }
+        if self.writer == WriterFinding::NotPolled
+            && quorum.may_precede_failover(node.instance, &writer)
+            && !local.receives_edits_within(NO_WRITER_GAP).await
+        {
+            (self.writer, self.obstacle) = (WriterFinding::Vanished, None);
             return;
         }
         if !quorum.members.iter().any(Member::needs_roll) {

@@ -442,6 +442,26 @@ mod restarts {
     }
 
     #[test]
+    fn a_node_restarts_between_the_loss_of_a_host_and_the_failover() {
+        for failover in
+            ["FailoverTo(Standby) 6..6.5; JournalNodeDown(1, Crash) 4..6", "controllers"]
+        {
+            check(&format!(
+                "busy; {failover}; Journal(IsolatedWithActive(2)) 5..60; \
+                 JournalNodeDown(0, Stop) 8..8.5"
+            ));
+        }
+    }
+
+    #[test]
+    fn two_nodes_stop_while_the_writer_is_briefly_isolated_with_the_third() {
+        let schedule = "busy; Journal(IsolatedWithActive(2)) 5..14; \
+            JournalNodeDown(0, Stop) 6..6.5; JournalNodeDown(1, Stop) 6..6.5";
+        let trace = simulate(&["--restarts", "--seed", "0", "--schedule", schedule]);
+        assert!(!trace.contains("** Lost(Active"), "{trace}");
+    }
+
+    #[test]
     fn a_node_stops_beside_a_peer_that_requests_no_roll() {
         for peer in [
             "mixed; JournalNodeDown(0, Stop) 1..2",

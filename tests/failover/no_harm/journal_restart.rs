@@ -1,0 +1,29 @@
+//! A JournalNode restarts just after the loss of another JournalNode and the active NameNode.
+
+use system_tests::ha::{UserHosts, UserProcess};
+use system_tests::hadoop::{FailoverControllerKind, JournalNodeKind, Site};
+use system_tests::inspect::JournalDir;
+use system_tests::process::{WorkDir, wait_until};
+use system_tests::ssh::KeyKind;
+
+use crate::reverted_disk::{WAIT_TIMEOUT, partition};
+
+#[test]
+#[ignore = "starts two clusters; the restart simulation has the same case"]
+fn the_next_active_namenode_keeps_its_quorum() {
+    for kind in [JournalNodeKind::Rust, JournalNodeKind::Java] {
+        WorkDir::run(&format!("no_harm.journal_restart.{kind:?}"), |root| {
+            let mut hosts =
+                UserHosts::create_with_default_ticks(root, KeyKind::EcdsaPem, &Site::new())?;
+            hosts.format_and_start([FailoverControllerKind::Rust; 2], kind, &[])?;
+            JournalDir::await_in_sync(&hosts.journal_dirs()?)?;
+            wait_until("a lease", WAIT_TIMEOUT, || Ok(hosts.has_lease("nn01")?.then_some(())))?;
+            let _partition = partition(&hosts.lab, &[None])?;
+            hosts.end("node3", UserProcess::JournalNode)?;
+            hosts.start_journalnode("node3")?;
+            hosts.await_journalnode("node3")?;
+            hosts.await_state("nn2", "active")?;
+            hosts.client().mkdirs("hdfs://nn02:8020", "/by-nn2")
+        });
+    }
+}
