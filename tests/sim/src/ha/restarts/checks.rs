@@ -29,6 +29,7 @@ const POLL_DURATION: Duration = Duration::from_millis(2500);
 const DELAYED_RECONNECTION: &str = "a read changes when TCP recovers from a partition";
 const RESET_CONNECTION: &str = "a firewall resets a connection that a read has opened";
 const FAULT_DURING_ROLL: &str = "a fault begins during a requested roll";
+const EARLIER_ROLL: &str = "the reference aborts too after a successful roll";
 const STALE_TAILER_CONNECTION: &str = "a promotion reuses connections from before a restart";
 const UNINFORMED_NODE: &str = "a node that has not heard of the new writer serves its cache";
 const REVERTED_EDIT: &str = "a reverted disk leaves an edit on a minority";
@@ -45,6 +46,7 @@ pub const EXPECTED: Expected = Expected {
         (DELAYED_RECONNECTION, 2),
         (RESET_CONNECTION, 1),
         (FAULT_DURING_ROLL, 2),
+        (EARLIER_ROLL, 1),
         (STALE_TAILER_CONNECTION, 10),
         (UNINFORMED_NODE, 35),
         (REVERTED_EDIT, 250),
@@ -79,9 +81,17 @@ pub fn judge(schedule: &Schedule, order: u64) -> Verdict {
             _ => None,
         });
     }
-    let harm = harmful_abort(schedule, &record, &mut exceptions, |count, counted| {
-        comparison::compare(schedule, order, count, counted)
-    });
+    let mut find_harm = |rolls: &[TimedFault]| {
+        harmful_abort(schedule, &record, &mut exceptions, |count, counted| {
+            comparison::compare(schedule, rolls, order, count, counted)
+        })
+    };
+    let mut harm = find_harm(&[]);
+    let rolls = successful_rolls(schedule, &record);
+    if harm.is_some() && !rolls.is_empty() && find_harm(&rolls).is_none() {
+        exceptions.insert(EARLIER_ROLL);
+        harm = None;
+    }
     let stale_reads = split_brains(schedule, &record).into_iter().find_map(|at| {
         if has_resumed_without_witness(schedule, &record, at) {
             exceptions.insert(SILENT_WITNESS);
@@ -135,6 +145,29 @@ fn harmful_abort(
     }
     let detail = format!("NameNodes aborted at {rest:?}; {rates:?}");
     (!rates.is_comparable()).then(|| Violation::new(NO_HARM, detail))
+}
+
+/// Returns the requested rolls after which a busy writer could use every node. A roll of an idle
+/// writer does not count, because it opens connections.
+fn successful_rolls(schedule: &Schedule, record: &Record) -> Vec<TimedFault> {
+    let is_whole_after = |at: &Duration| {
+        let period = *at + EVIDENCE_TTL..*at + EVIDENCE_TTL * 2;
+        let samples = outcomes::samples_in(&record.writable_nodes, period.clone());
+        record.last(Event::Rolled, period.start) >= Some(*at)
+            && comparison::aborts(record).iter().all(|aborted_at| *aborted_at > period.end)
+            && samples.iter().map(|nodes| *nodes == [true; NODES]).min() == Some(true)
+    };
+    let follows_restart = |at: &Duration| {
+        schedule.faults.iter().any(|TimedFault(fault, span)| {
+            matches!(fault, Fault::JournalNodeDown(..))
+                && (span.end..span.end + MAX_IDLE).contains(at)
+        })
+    };
+    record
+        .times(|event| matches!(event, Event::Rolling { requester: Some(_) }))
+        .filter(|at| schedule.is_busy && follows_restart(at) && is_whole_after(at))
+        .map(|at| TimedFault(Fault::Journal(JournalEvent::Roll), at..at + EVIDENCE_TTL))
+        .collect()
 }
 
 /// Returns the accepted difference that explains one abort.

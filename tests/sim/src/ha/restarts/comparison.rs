@@ -50,9 +50,11 @@ impl AbortRates {
 }
 
 /// Measures how often a schedule costs `count` NameNodes, as it did for `journalnode` under
-/// `order`. `counted` returns the number of aborts that count, on either side.
+/// `order`. `counted` returns the number of aborts that count, on either side. An operator performs
+/// the `rolls` for the reference, which must survive them.
 pub(super) fn compare(
     schedule: &Schedule,
+    rolls: &[TimedFault],
     order: u64,
     count: usize,
     counted: &dyn Fn(&Record) -> usize,
@@ -62,9 +64,11 @@ pub(super) fn compare(
         round == 0 || counted(&run(&plan)) >= count
     };
     let reference = |round: u64| {
-        let slower = with_later_exits(schedule, Duration::from_millis(round % 12 * 5));
+        let mut slower = with_later_exits(schedule, Duration::from_millis(round % 12 * 5));
+        slower.faults.extend_from_slice(rolls);
         let record = run(&RunPlan::new(&slower, Daemons::Reference, order ^ (round << 48)));
-        counted(&record) + hidden_aborts(schedule, &record) >= count
+        rolls.iter().all(|roll| record.last(Event::Rolled, roll.1.end) >= Some(roll.1.start))
+            && counted(&record) + hidden_aborts(schedule, &record) >= count
     };
     AbortRates::measure(shipped, reference)
 }
