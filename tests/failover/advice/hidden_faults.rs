@@ -104,7 +104,7 @@ fn namenodes_that_disagree_are_reported() {
         console.hosts.start_datanode("node4")?;
         await_advice(console, "nn2 does not use 1 of")?;
         console.run("client", "! zkfc-rs status")?;
-        ensure_output(console, "client", "zkfc-rs doctor", "not use 1 of", "all is well")?;
+        console.run("client", "(zkfc-rs doctor || true) | grep 'doubtful.*not use 1 of'")?;
         console.run("nn02", "echo node4 >>/var/hadoop/include")?;
 
         let hosts_file = console.root.join("nn02/hosts");
