@@ -70,7 +70,7 @@ fix:
 
 # Runs all tests, including those against real Hadoop.
 test:
-	scripts/test all lint long sim packages
+	scripts/test all ops lint long sim packages
 
 # Fuzzes a decoder of untrusted input: make fuzz TARGET=edits SECONDS=600. `scripts/fuzz list` shows the targets.
 fuzz:

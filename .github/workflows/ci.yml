@@ -21,7 +21,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suites: [all lint sim, long, packages]
+        suites: [all ops lint sim, long, packages]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     # The tests need Debian 12 and root. They create network namespaces and loop devices.
