@@ -18,6 +18,11 @@ const PROVIDED: [&str; 3] = [
 ];
 const JDK: &str = "openjdk-17-jdk-headless";
 const CREDENTIALS: &str = "org.apache.hadoop.security.alias.CredentialShell";
+/// With Java's default iteration counts, an unoptimized daemon needs seconds of CPU time to open the
+/// stores, and its first request can time out. The unit tests cover stores with the default counts.
+const FEW_ITERATIONS: &str = "-Djdk.jceks.iterationCount=10000 \
+    -Dkeystore.pkcs12.certPbeIterationCount=100 -Dkeystore.pkcs12.keyPbeIterationCount=100 \
+    -Dkeystore.pkcs12.macIterationCount=100";
 
 /// The format of a `keytool` keystore.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -86,6 +91,7 @@ impl KeyStores {
         for alias in PROVIDED {
             let mut command = java(&Launcher::here(), &self.dir, CREDENTIALS)?;
             command.args(["create", alias, "-value", PASSWORD, "-provider", &self.provider()]);
+            command.env("JAVA_TOOL_OPTIONS", FEW_ITERATIONS);
             run(command, "hadoop credential", JDK)?;
         }
         Ok(())
@@ -130,7 +136,7 @@ struct KeyTool(Command);
 
 fn keytool(arguments: &[&str]) -> KeyTool {
     let mut command = Command::new("keytool");
-    command.args(arguments);
+    command.args(arguments).env("JAVA_TOOL_OPTIONS", FEW_ITERATIONS);
     KeyTool(command)
 }
 
