@@ -14,7 +14,7 @@ const NN2: &str = "10.0.0.2";
 /// Returns the configuration from a real cluster's site files, which contain comments, and adds
 /// `pairs` to it.
 fn conf(pairs: &[(&str, &str)]) -> Configuration {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/settings/testdata/user");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../proto/common/src/conf/testdata");
     let config = ["--config".to_owned(), folder.display().to_string()];
     let options = GenericOptions::parse(config).unwrap();
     let mut conf = options.load(Environment::empty()).unwrap();
