@@ -79,11 +79,11 @@ impl SourceCopy {
         command
     }
 
-    /// Runs a build command, whose words are separated by spaces, and returns its messages.
+    /// Runs a build command, whose words are separated by spaces, and returns its output.
     pub(crate) fn build(&self, line: &str) -> Result<String> {
         let output = self.command("env").args(line.split(' ')).output()?;
         let errors = String::from_utf8_lossy(&output.stderr);
         ensure!(output.status.success(), "`{line}` failed in {}:\n{errors}", self.source.display());
-        Ok(errors.into_owned())
+        Ok(String::from_utf8(output.stdout)?)
     }
 }

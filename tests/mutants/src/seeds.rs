@@ -49,18 +49,22 @@ pub(crate) fn check(options: &SeedOptions) -> Result<bool> {
     let mut by_tests = 0;
     let mut by_seeds = 0;
     let mut is_sound = true;
-    for (package, module, flag) in
-        [("failover", "", None), ("journalnode", "restart::", Some("--restarts"))]
-    {
+    // The unit tests of the controller's I/O need simulated hosts.
+    for (package, suites, flag) in [
+        ("failover", &[("failover", ""), ("simulation", "ha::scenarios")][..], None),
+        ("journalnode", &[("journalnode", "restart::")], Some("--restarts")),
+    ] {
         let mut mutants: Vec<_> =
             mutants.iter().filter(|it| it.file.starts_with(package)).collect();
         if mutants.is_empty() {
             continue;
         }
-        let unit_tests = UnitTests::build(&copy, package)?;
-        let names = unit_tests.list(module)?;
-        let tests = in_parallel(names.len(), |index| unit_tests.baseline(&names[index]))?;
-        by_tests += remove_caught(&mut mutants, |mutant| unit_tests.catches(mutant, &tests))?;
+        for (test_package, module) in suites {
+            let unit_tests = UnitTests::build(&copy, test_package)?;
+            let names = unit_tests.list(module)?;
+            let tests = in_parallel(names.len(), |index| unit_tests.baseline(&names[index]))?;
+            by_tests += remove_caught(&mut mutants, |mutant| unit_tests.catches(mutant, &tests))?;
+        }
 
         if options.seeds > 0 {
             copy.build("scripts/sim cluster --help")?;

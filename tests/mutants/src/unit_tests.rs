@@ -29,22 +29,27 @@ pub(crate) struct UnitTest {
 
 pub(crate) struct UnitTests<'a> {
     copy: &'a SourceCopy,
-    package: &'a str,
+    directory: &'a str,
     program: String,
 }
 
 impl<'a> UnitTests<'a> {
     pub(crate) fn build(copy: &'a SourceCopy, package: &'a str) -> Result<Self> {
-        let messages = copy.build("cargo test --workspace --exclude simulation --lib --no-run")?;
+        let (directory, command) = match package {
+            "simulation" => ("tests/sim", "scripts/sim test"),
+            _ => (package, "cargo test --workspace --exclude simulation"),
+        };
+        let messages = copy
+            .build(&format!("{command} --lib --no-run --message-format=json-render-diagnostics"))?;
         let prefix = format!("/deps/{package}-");
-        let program = messages.split(['(', ')']).find(|path| path.contains(&prefix));
+        let program = messages.split('"').find(|path| path.contains(&prefix));
         let program = program.with_context(|| format!("cargo has built no tests of {package}"))?;
-        Ok(Self { copy, package, program: program.to_owned() })
+        Ok(Self { copy, directory, program: program.to_owned() })
     }
 
     fn run(&self, arguments: &[&str], switch: &str, timeout: Duration) -> Result<Output> {
         let mut command = self.copy.command("env");
-        command.args(["--chdir", self.package, "RUST_BACKTRACE=0", "prlimit"]).args(LIMITS);
+        command.args(["--chdir", self.directory, "RUST_BACKTRACE=0", "prlimit"]).args(LIMITS);
         command.args(ISOLATION).arg("timeout").arg(timeout.as_secs().to_string());
         command.arg(&self.program).args(arguments).env(switches::VARIABLE, switch);
         command.output().context("cannot run the unit tests")
