@@ -294,6 +294,24 @@ mod tests {
         FenceTarget { node, address: None, properties: Vec::new() }
     }
 
+    /// A login on a host that the NameNode has left would find no process, and report success.
+    #[test]
+    fn a_login_leads_only_to_the_address_at_which_it_was_opened() {
+        let leads = |host: &str, address: &str| {
+            PreparedLogin { login: None, host: host.parse().ok() }
+                .leads_to(&FenceTarget { address: address.parse().ok(), ..target() })
+        };
+        assert!(leads("127.0.0.1", "127.0.0.1:8020"));
+        assert!(!leads("127.0.0.1", "127.0.0.2:8020"));
+        assert!(!leads("unresolved", "unresolved"));
+    }
+
+    #[test]
+    fn sshfence_is_not_a_script() {
+        let fencer = Fencer::parse("sshfence\nshell(true)", FenceOptions::default()).unwrap();
+        assert!(fencer.are_scripts().eq([false, true]));
+    }
+
     /// Hadoop 2.7 passed a command with a comma to bash unchanged.
     #[tokio::test]
     async fn fc_098_a_command_with_a_comma_fences_and_is_shown_whole() {

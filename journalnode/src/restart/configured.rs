@@ -165,6 +165,13 @@ mod tests {
     }
 
     #[test]
+    fn a_writer_aborts_handshakes_only_with_kerberos_and_in_progress_tailing() {
+        let keys = [(SECURITY_AUTHENTICATION, "Kerberos"), (HA_TAIL_EDITS_IN_PROGRESS, "true")];
+        assert!(writer_aborts_handshakes(&conf_of(&keys)));
+        assert!(keys.chunks(1).all(|key| !writer_aborts_handshakes(&conf_of(key))));
+    }
+
+    #[test]
     fn an_invalid_nameservice_does_not_hide_the_other_journals() {
         let conf = conf_of(&[
             ("dfs.nameservices", "a,b"),

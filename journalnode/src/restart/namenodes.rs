@@ -219,6 +219,10 @@ fn writer_among(addresses: &[HostPort], roles: &[Role]) -> WriterState {
 
 #[cfg(test)]
 mod tests {
+    use hadoop_ipc::call::RpcException;
+    use hadoop_ipc::call::class_name::{ACCESS_CONTROL, STANDBY};
+    use hadoop_ipc::client::RemoteException;
+
     use super::Role::{Active, NotActive, Unreachable, Unresponsive};
     use super::*;
 
@@ -235,6 +239,20 @@ mod tests {
             let target = Target::new("nn1", 8020);
             assert_eq!(role_after(&ClientError::Connect { target, source }), role);
         }
+    }
+
+    #[test]
+    fn an_unknown_exception_counts_neither_as_a_denial_nor_as_a_standby() {
+        use RollError::{Denied, Failed, Unavailable};
+        let classify = |class| {
+            let exception = RpcException::new(class, "");
+            let error =
+                ClientError::Remote(RemoteException { exception, code: None, fatal: false });
+            (roll_error(&error), read_error(&error), role_after(&error))
+        };
+        assert!(matches!(classify("IOException"), (Failed(_), Unavailable(_), Unresponsive)));
+        assert!(matches!(classify(STANDBY), (Unavailable(_), Unavailable(_), NotActive)));
+        assert!(matches!(classify(ACCESS_CONTROL), (Denied(_), Denied(_), Unresponsive)));
     }
 
     #[test]

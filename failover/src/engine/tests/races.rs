@@ -3,7 +3,7 @@
 use super::graceful::failover_request;
 use super::leaving::cede;
 use super::*;
-use crate::engine::Stop;
+use crate::engine::{LocalRole, Stop};
 
 const OTHER_CALL: CallId = CallId(u64::MAX);
 
@@ -93,4 +93,68 @@ fn a_reconnection_during_a_pause_does_not_undo_the_operators_demotion() {
     sim.pauses().on(Event::Reported(ServiceState::Standby));
     sim.session(SessionEvent::Disconnected).session(SessionEvent::Connected);
     sim.owner(Ok(Some(US))).does([]);
+}
+
+#[test]
+fn a_pause_that_begins_during_the_survey_prevents_the_takeover() {
+    let mut sim = Sim::standby().with_manual_surveys();
+    sim.session(SessionEvent::LockDeleted).pauses();
+    sim.surveyed(Survey::healthy(node("nn2").id)).does([]);
+}
+
+#[test]
+fn late_events_of_an_earlier_session_neither_end_nor_renew_the_current_session() {
+    let mut sim = Sim::standby();
+    sim.session(SessionEvent::Expired).opened(false).is_cut_off(Duration::from_secs(1));
+    let before = sim.controller.clone();
+    sim.on(Event::Contact { session: SessionSeq::FIRST, at: sim.now });
+    sim.on(Event::SessionNotOpened { session: SessionSeq::FIRST, fault: LockError::AuthFailed });
+    assert_eq!(sim.does([]).controller, before);
+}
+
+#[test]
+fn reports_during_a_promotion_are_no_reason_to_leave_the_election() {
+    let mut sim = Sim::standby();
+    sim.session(SessionEvent::LockDeleted).created(Ok(())).crumb(Ok(None)).wrote(Ok(()));
+    sim.does(["to active"]);
+    for _ in 0..3 {
+        sim.on(Event::Reported(ServiceState::Active)).does([]);
+    }
+}
+
+/// Self-fencing does not guard a NameNode that has stepped down.
+#[test]
+fn an_outdated_report_during_a_promotion_is_no_step_down() {
+    let mut sim = Sim::promoting();
+    sim.on(Event::Reported(ServiceState::Standby));
+    assert_ne!(sim.controller.local_role(), LocalRole::SteppedDown);
+}
+
+#[test]
+fn an_outdated_report_after_a_demotion_does_not_skip_the_survey() {
+    let mut sim = Sim::restarted().with_manual_surveys();
+    sim.created(Err(LockError::NodeExists)).owner(Ok(Some(OTHER))).transitioned(Ok(()));
+    sim.session(SessionEvent::LockDeleted).does(["survey Takeover"]);
+}
+
+#[test]
+fn a_planned_failover_times_out_neither_early_nor_during_the_promotion() {
+    let mut sim = Sim::standby().failing_over();
+    sim.ceded("nn2", Ok(())).on(Event::Timer(Timer::Graceful)).does([]);
+    sim.session(SessionEvent::LockDeleted).created(Ok(())).crumb(Ok(None)).wrote(Ok(()));
+    sim.does(["to active"]).fires(Timer::Graceful, Duration::from_secs(200));
+    assert!(sim.replies.is_empty(), "{:?}", sim.replies);
+}
+
+#[test]
+fn a_controller_that_has_exited_ignores_requests() {
+    let mut sim = Sim::promoting();
+    sim.on(Event::Stop(Stop::HandOver)).fires(Timer::Stop, Duration::from_secs(4));
+    let before = sim.does(["detach 0", "exit 0"]).controller.clone();
+    assert_eq!(sim.on(failover_request(1)).does([]).controller, before);
+}
+
+#[test]
+fn the_lock_is_checked_during_a_pause() {
+    Sim::active().pauses().handle(EngineInput::LockCheckDue).does(["stat"]);
 }
