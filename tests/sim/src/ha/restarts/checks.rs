@@ -383,6 +383,22 @@ mod tests {
     }
 
     #[test]
+    fn the_reference_gets_only_a_successful_roll_of_a_busy_writer_after_a_restart() {
+        let count = |faults: &str, is_busy, events: &[(u64, Event)], is_whole| {
+            let mut record = record_of(events);
+            record.writable_nodes = vec![[true, true, is_whole]; 100];
+            successful_rolls(&Schedule { is_busy, ..faults.parse().unwrap() }, &record).len()
+        };
+        let roll = [(3, Event::Rolling { requester: Some(0) }), (3, Event::Rolled)];
+        assert_eq!(count(CRASH, true, &roll, true), 1);
+        assert_eq!(count("JournalNodeFrozen(0) 1..2", true, &roll, true), 0);
+        assert_eq!(count(CRASH, false, &roll, true), 0);
+        assert_eq!(count(CRASH, true, &roll[..1], true), 0);
+        assert_eq!(count(CRASH, true, &[roll[0], roll[1], FIRST], true), 0);
+        assert_eq!(count(CRASH, true, &roll, false), 0);
+    }
+
+    #[test]
     fn each_abort_needs_its_own_excuse() {
         assert!(!passes(CRASH, &[STALE, FIRST, SECOND], &[]));
         assert!(!passes(CRASH, &[FIRST, SECOND], &[FIRST]));
