@@ -462,6 +462,22 @@ mod restarts {
     }
 
     #[test]
+    fn edits_reveal_a_writer_behind_a_firewall() {
+        let excluded = "JournalNodeDown(1, Crash) 1..2; Journal(NotSuperuser(1)) 0..40";
+        let stop = "JournalNodeFrozen(1) 5..18; JournalNodeDown(0, Stop) 6..30";
+        for packets in ["Dropped", "Rejected"] {
+            for (faults, expected) in [
+                (stop, "delaying the shutdown"),
+                (&format!("{excluded}; Journal(OkToStop(0)) 6..7"), "** StopRefused"),
+            ] {
+                let schedule = format!("busy; Journal(WriterHidden(0, {packets})) 0..40; {faults}");
+                let trace = simulate(&["--restarts", "--seed", "0", "--schedule", &schedule]);
+                assert!(trace.contains(expected), "{trace}");
+            }
+        }
+    }
+
+    #[test]
     fn a_node_stops_beside_a_peer_that_requests_no_roll() {
         for peer in [
             "mixed; JournalNodeDown(0, Stop) 1..2",

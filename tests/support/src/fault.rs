@@ -248,6 +248,9 @@ pub enum JournalEvent {
     PeersUnreachable(usize),
     /// Packets between this node and the NameNodes' RPC port are dropped.
     NameNodesUnreachable(usize),
+    /// A firewall blocks this node's host from the RPC port of the first active NameNode.
+    /// `ok-to-stop` runs on that host.
+    WriterHidden(usize, Packets),
     /// This node's host and the host of the first active NameNode reach only each other, like one
     /// partitioned machine that runs both. Clients still reach both hosts.
     IsolatedWithActive(usize),
@@ -279,6 +282,8 @@ impl Fault {
                 OkToStop,
                 PeersUnreachable,
                 NameNodesUnreachable,
+                |index| WriterHidden(index, Packets::Dropped),
+                |index| WriterHidden(index, Packets::Rejected),
                 IsolatedWithActive,
                 NotSuperuser,
                 DiskStalled,

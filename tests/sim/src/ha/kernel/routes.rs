@@ -57,7 +57,12 @@ fn fate_under(fault: Fault, age: Duration, from: SocketAddr, to: SocketAddr) -> 
             }
         }
         Fault::SlowNetwork(role) if involves(role) => Fate::Delayed,
-        Fault::Journal(event) if drops(event, from, to) || drops(event, to, from) => Fate::Dropped,
+        Fault::Journal(event) if blocks(event, from, to) || blocks(event, to, from) => {
+            match event {
+                JournalEvent::WriterHidden(_, Packets::Rejected) => Fate::Rejected,
+                _ => Fate::Dropped,
+            }
+        }
         Fault::Partitioned(role, peers, packets) => {
             let is_outbound = is_between(namenode_host(role), peers, from.ip(), to);
             let is_inbound = is_between(namenode_host(role), peers, to.ip(), from);
@@ -73,13 +78,17 @@ fn fate_under(fault: Fault, age: Duration, from: SocketAddr, to: SocketAddr) -> 
     }
 }
 
-fn drops(event: JournalEvent, near: SocketAddr, far: SocketAddr) -> bool {
+fn blocks(event: JournalEvent, near: SocketAddr, far: SocketAddr) -> bool {
     match event {
         JournalEvent::PeersUnreachable(index) => {
             near.ip() == quorum_host(index) && (0..NODES).any(|peer| far.ip() == quorum_host(peer))
         }
         JournalEvent::NameNodesUnreachable(index) => {
             near.ip() == quorum_host(index) && far.port() == NAMENODE_PORT
+        }
+        JournalEvent::WriterHidden(index, _) => {
+            near.ip() == quorum_host(index)
+                && far == (namenode_host(Role::Active), NAMENODE_PORT).into()
         }
         JournalEvent::IsolatedWithActive(index) => {
             let isolated = [quorum_host(index), namenode_host(Role::Active)];

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use hadoop_common::conf::{Configuration, HostPort};
+use hadoop_common::conf::HostPort;
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Target};
 use hadoop_proto::internal::EmptyProto;
 use journalnode::quorum::WriterStatus;
@@ -179,7 +179,7 @@ impl RestartRun<'_> {
             Fault::Journal(JournalEvent::Write) => call_namenodes("mkdirs"),
             Fault::Journal(JournalEvent::Roll) => call_namenodes("rollEdits"),
             Fault::Journal(JournalEvent::OkToStop(node)) if *daemons == Daemons::Shipped => {
-                self.tools.push(run_ok_to_stop(topology::site(schedule, Role::Active), node));
+                self.tools.push(run_ok_to_stop(schedule, node));
             }
             _ => {}
         }
@@ -198,8 +198,13 @@ fn lasts_until_next_write(TimedFault(fault, _): &TimedFault) -> bool {
     )
 }
 
-fn run_ok_to_stop(conf: Configuration, node: usize) -> ProcessId {
-    kernel::start(operator_host(), "ok-to-stop".to_owned(), async move {
+fn run_ok_to_stop(schedule: &Schedule, node: usize) -> ProcessId {
+    let conf = topology::site(schedule, Role::Active);
+    let host = schedule.faults.iter().find_map(|timed| match timed.0 {
+        Fault::Journal(JournalEvent::WriterHidden(index, _)) => Some(quorum_host(index)),
+        _ => None,
+    });
+    kernel::start(host.unwrap_or_else(operator_host), "ok-to-stop".to_owned(), async move {
         let address = HostPort { host: quorum_host(node).to_string(), port: RPC_PORT };
         let begun = Instant::now();
         if is_ok_to_stop(&conf, address).await.expect("the site files are valid") {
