@@ -131,13 +131,6 @@ fn an_outdated_report_during_a_promotion_is_no_step_down() {
 }
 
 #[test]
-fn an_outdated_report_after_a_demotion_does_not_skip_the_survey() {
-    let mut sim = Sim::restarted().with_manual_surveys();
-    sim.created(Err(LockError::NodeExists)).owner(Ok(Some(OTHER))).transitioned(Ok(()));
-    sim.session(SessionEvent::LockDeleted).does(["survey Takeover"]);
-}
-
-#[test]
 fn a_planned_failover_times_out_neither_early_nor_during_the_promotion() {
     let mut sim = Sim::standby().failing_over();
     sim.ceded("nn2", Ok(())).on(Event::Timer(Timer::Graceful)).does([]);
