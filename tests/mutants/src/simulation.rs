@@ -16,9 +16,6 @@ use crate::switches;
 /// The resource limits of one process. They stop a mutant that loops forever.
 pub(crate) const LIMITS: [&str; 3] = ["--cpu=60", "--data=2000000000", "--core=0"];
 
-/// The number of seeds that one process runs.
-const BATCH_SIZE: usize = 20;
-
 /// The mutants whose numbers differ by at most this much count as nearby code.
 const NEARBY: usize = 12;
 
@@ -100,13 +97,11 @@ impl<'a> Simulation<'a> {
         let seeds = promising_seeds(baselines, *number, last_caught);
         let tried = &seeds[..seeds.len().min(attempts)];
         let mut harms = Vec::new();
-        for batch in tried.chunks(BATCH_SIZE) {
-            let mut arguments = vec!["--recheck"];
-            arguments.extend(batch.iter().map(|baseline| baseline.argument.as_str()));
-            let text = describe(&self.run(&arguments, &number.to_string())?);
+        // Each seed has its own process, so that several slow seeds do not count as a hang.
+        for Baseline { seed, argument, .. } in tried {
+            let text = describe(&self.run(&["--recheck", argument], &number.to_string())?);
             if let Some(why) = values(&text, "violated:").next() {
-                let seed = values(&text, "seed").last().unwrap_or_default();
-                fs::write(memo, seed)?;
+                fs::write(memo, seed.to_string())?;
                 println!("caught\t{number}\t{file}: {name}\tseed {seed}: {why}");
                 return Ok(true);
             }
