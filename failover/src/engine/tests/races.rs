@@ -97,9 +97,7 @@ fn a_reconnection_during_a_pause_does_not_undo_the_operators_demotion() {
 
 #[test]
 fn a_pause_that_begins_during_the_survey_prevents_the_takeover() {
-    let mut sim = Sim::standby().with_manual_surveys();
-    sim.session(SessionEvent::LockDeleted).pauses();
-    sim.surveyed(Survey::healthy(node("nn2").id)).does([]);
+    Sim::sees_free_lock().pauses().surveyed(Survey::healthy(node("nn2").id)).does([]);
 }
 
 #[test]

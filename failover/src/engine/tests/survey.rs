@@ -29,7 +29,7 @@ impl Sim {
         self.handle(EngineInput::Surveyed(call, survey))
     }
 
-    fn sees_free_lock() -> Self {
+    pub(super) fn sees_free_lock() -> Self {
         let mut sim = Self::standby().with_manual_surveys();
         sim.session(SessionEvent::LockDeleted).does(["survey Takeover"]);
         sim
