@@ -1,5 +1,5 @@
 # `make verify` only checks the sources. `make fix` modifies them.
-.PHONY: verify format lint dependencies advisories workflows playbooks documentation compile crates each-crate parts packages models seeds fix test fuzz model sim mutants benches rocksdb
+.PHONY: verify format lint dependencies advisories workflows playbooks documentation compile crates each-crate parts packages models seeds fix test fuzz model sim mutants rocksdb
 
 # Links against the cached RocksDB library, if there is one. See `make rocksdb`.
 CARGO = . scripts/env; cargo
@@ -89,12 +89,6 @@ SEEDS ?= 1000
 FIRST ?= 0
 sim:
 	scripts/sim journal $(if $(SEED),--seed $(SEED),--seeds $(SEEDS) --first $(FIRST))
-
-# Microbenchmarks of the engine, the scanner and RPC framing, without disk or network I/O. They take five minutes,
-# including the build.
-benches:
-	$(CARGO) bench --package journalnode --package hadoop-ipc \
-	  --bench acceptor --bench scanner --bench frames
 
 # Installs the RocksDB library in the cache, outside the target directories.
 rocksdb:

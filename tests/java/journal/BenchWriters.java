@@ -29,13 +29,13 @@ final class BenchWriters {
       // a different idle time.
       HdfsConfiguration own = new HdfsConfiguration();
       own.setInt(MAX_IDLE_TIME, idleMillis + index);
-      writers.add(BenchWriter.channel(own, "journal-" + index, args));
+      writers.add(new BenchWriter(own, "journal-" + index, args));
     }
     threads = Executors.newFixedThreadPool(count);
   }
 
   /**
-   * Writes batches. Returns the median and 99th percentile latency in µs, and the total batches per
+   * Writes batches. Returns the 99th percentile latency in µs, and the total batches per
    * second of all writers.
    * Arguments: name, number of batches per writer, bytes per batch.
    */
@@ -47,8 +47,8 @@ final class BenchWriters {
     }
     long[] nanos = running.stream().flatMapToLong(times -> Arrays.stream(ended(times))).sorted().toArray();
     double rate = 1e9 * nanos.length / (System.nanoTime() - begun);
-    return String.format(Locale.ROOT, "%.1f %.1f %.1f",
-        BenchWriter.quantileMicros(nanos, 0.50), BenchWriter.quantileMicros(nanos, 0.99), rate);
+    double p99Micros = nanos[(int) Math.ceil(0.99 * nanos.length) - 1] / 1e3;
+    return String.format(Locale.ROOT, "%.1f %.1f", p99Micros, rate);
   }
 
   private static long[] ended(Future<long[]> times) {

@@ -2,14 +2,12 @@ import java.util.HashMap;
 import java.util.Map;
 
 import org.apache.hadoop.conf.Configuration;
-import org.apache.hadoop.hdfs.HdfsConfiguration;
 
 /**
  * The driver commands that use the classes with which a NameNode writes its journal. They are
  * separate from Driver because these classes differ in Hadoop 2.
  */
 final class JournalTools implements Driver.Tools {
-  private final Map<String, BenchWriter> writers = new HashMap<>();
   private final Map<String, BenchWriters> groups = new HashMap<>();
 
   @Override
@@ -19,11 +17,6 @@ final class JournalTools implements Driver.Tools {
       case "qjm-write": return QuorumClient.write(conf, args);
       // The benchmarks do not use `conf`, which closes idle connections immediately. A NameNode
       // keeps its connections open.
-      case "bench-channel":
-        writers.put(args[0], BenchWriter.channel(new HdfsConfiguration(), "channel", args));
-        return "";
-      case "bench-quorum": writers.put(args[0], BenchWriter.quorum(new HdfsConfiguration(), args)); return "";
-      case "bench-window": return writers.get(args[0]).window(args);
       case "bench-channels": groups.put(args[0], new BenchWriters(args)); return "";
       case "bench-all-windows": return groups.get(args[0]).window(args);
       case "old-writer": return OldWriter.tryEverything(conf, args);

@@ -12,6 +12,8 @@ pub struct Marks {
     pub lock: Duration,
     /// The new active's NameNode received the transition.
     pub transition: Duration,
+    /// The NameNode has completed the transition, and reports that it is active.
+    pub active: Duration,
     /// The first client operation after the transition was acknowledged.
     pub acknowledged: Duration,
 }
@@ -47,7 +49,7 @@ struct Row {
 }
 
 /// Names of values, and how to read each from a `T`.
-type Columns<T> = [(&'static str, fn(&T) -> f64); 3];
+type Columns<T, const N: usize> = [(&'static str, fn(&T) -> f64); N];
 
 /// Returns the text that the table shows for a value with this JSON name.
 fn label_of(name: &str) -> &str {
@@ -60,12 +62,13 @@ fn label_of(name: &str) -> &str {
 }
 
 fn rows(java: &Figures, rust: &Figures) -> Vec<Row> {
-    let marks: Columns<Marks> = [
+    let marks: Columns<Marks, 4> = [
         ("lock moved", |marks| marks.lock.as_secs_f64() * 1e3),
         ("transitionToActive", |marks| marks.transition.as_secs_f64() * 1e3),
+        ("active", |marks| marks.active.as_secs_f64() * 1e3),
         ("first acknowledged", |marks| marks.acknowledged.as_secs_f64() * 1e3),
     ];
-    let costs: Columns<Cost> = [
+    let costs: Columns<Cost, 3> = [
         ("exec to port, ms", |cost| cost.exec_to_port.as_secs_f64() * 1e3),
         ("resident memory, MiB", |cost| cost.resident_kib as f64 / 1024.0),
         ("threads", |cost| cost.threads as f64),

@@ -1,35 +1,9 @@
 use std::fs;
 use std::path::Path;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use journalnode::editlog::{encode_header, encode_op};
 use journalnode::types::{LayoutVersion, SegmentFile, TxId};
-
-use crate::hadoop::{JournalNode, http_body};
-
-/// The index state of a `journalnode` process, from `/metrics`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct IndexStatus {
-    /// Whether the index is complete.
-    pub is_ready: bool,
-    /// The number of finalized segments in the index.
-    pub segments: u64,
-}
-
-impl IndexStatus {
-    /// Reads the current values of a JournalNode.
-    pub fn of(node: &JournalNode) -> Result<Self> {
-        let metrics = String::from_utf8(http_body(node.http_address(), "/metrics")?)?;
-        let value = |name: &str| {
-            let found = metrics.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
-            found.and_then(|value| value.parse::<f64>().ok()).context(name.to_owned())
-        };
-        Ok(Self {
-            is_ready: value("journalnode_index_state{state=\"ready\"}")? == 1.0,
-            segments: value("journalnode_index_segments")? as u64,
-        })
-    }
-}
 
 /// `OP_START_LOG_SEGMENT` without its body, which is enough for code that only splits operations.
 const OP_CODE: u8 = 24;

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use failover::internal::recommended_client_settings;
+use hadoop_ipc::client::Target;
 
 use super::rounds::{ClientSettings, SETTLE};
 use super::stopwatch::Stopwatch;
@@ -63,16 +64,19 @@ pub(super) fn measure(
         }
         let next = if active == NAMENODES[0] { NAMENODES[1] } else { NAMENODES[0] };
         let log = hosts.lab.host(next)?.log("namenode");
-        let watch = hosts.lab.host("client")?.inside(|| {
+        let address = Target::new(hosts.lab.host(next)?.address(), 8020);
+        let client = hosts.lab.host("client")?;
+        let watch = client.inside(|| {
             Stopwatch::arm(
                 ElectorZnodes::connect(&servers.join(","), NAMESERVICE, None)?,
+                address,
                 &log,
                 &acked,
             )
         })?;
         let struck = Instant::now();
         lose(&hosts.lab, active)?;
-        let one = watch.read_within(struck, NEXT_WRITE_TIMEOUT)?;
+        let one = client.inside(|| watch.read_within(struck, NEXT_WRITE_TIMEOUT))?;
         eprintln!("{kind}: {}, {round} of {rounds}: {one:?}", Fault::LoseHost);
         marks.push(one);
         restore(&hosts.lab, active)?;

@@ -6,7 +6,6 @@
 //! throughput of a NameNode. The rest belongs to `scripts/bench failover`, which runs both failover
 //! controllers on the same cluster under the same load.
 
-mod distant_host;
 mod figures;
 pub mod journal;
 mod journal_writer;
@@ -20,7 +19,7 @@ use std::time::Duration;
 
 pub use figures::{Cost, Figures, Marks, json, table};
 pub use journal_writer::JournalWriter;
-pub use long_log::{IndexStatus, LongLog};
+pub use long_log::LongLog;
 pub use rounds::{ClientSettings, Fault, Fencing, Selection, measure};
 
 /// The timeout for a response from a JournalNode that has many segments.

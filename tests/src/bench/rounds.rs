@@ -10,7 +10,6 @@ use failover::rpc::PeerController;
 use hadoop_ipc::client::Target;
 use rustix::process::Signal;
 
-use super::distant_host::DistantHost;
 use super::stopwatch::Stopwatch;
 use super::{Cost, Figures, Marks, lost_host};
 use crate::ha::{HaCluster, user};
@@ -47,8 +46,6 @@ pub struct Selection {
     pub fault: Option<Fault>,
     /// If set, only this fencing method is measured.
     pub fencing: Option<Fencing>,
-    /// The delay that is added in each direction on the link to the fenced host.
-    pub link_delay: Option<Duration>,
     /// Keys of the cluster and its clients that differ from Hadoop's defaults.
     pub settings: Vec<(String, String)>,
     /// The settings of the client that writes while a host is lost.
@@ -79,15 +76,7 @@ pub fn measure(
     for (key, value) in &selection.settings {
         builder = builder.set(key, value);
     }
-    let host = selection.link_delay.map(DistantHost::new).transpose()?;
-    if let Some(host) = &host {
-        let method = format!("sshfence({}:{})", user(), host.port()?);
-        builder = builder.set("dfs.ha.fencing.methods", method);
-    }
     let mut cluster = builder.build()?;
-    if let Some(host) = host {
-        host.lead_to(cluster.sshd.port());
-    }
     cluster.bring_up()?;
     let load = cluster.start_load(LOAD)?.at_full_pace()?;
     let mut figures = Figures::default();
@@ -139,7 +128,9 @@ fn use_fencing(cluster: &mut HaCluster, fencing: Fencing, active: usize) -> Resu
 
 fn strike(cluster: &mut HaCluster, fault: Fault, active: usize, acked: &Path) -> Result<Marks> {
     let log = cluster.namenodes[1 - active].log();
-    let watch = Stopwatch::arm(cluster.look_at_znodes()?, &log, acked)?;
+    let next = cluster.namenodes[1 - active].rpc_address();
+    let next = Target::new(next.ip().to_string(), next.port());
+    let watch = Stopwatch::arm(cluster.look_at_znodes()?, next, &log, acked)?;
     let struck = Instant::now();
     match fault {
         Fault::KillNameNode => cluster.namenodes[active].kill()?,

@@ -6,9 +6,12 @@ use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 use anyhow::{Context, Result, anyhow, bail};
+use failover::namenode::{CallOptions, NameNode};
+use failover::types::{NameNodeId, ServiceState};
+use hadoop_ipc::client::Target;
 
 use super::Marks;
-use crate::ha::ElectorZnodes;
+use crate::ha::{ElectorZnodes, user};
 
 /// The polling interval.
 const POLL_INTERVAL: Duration = Duration::from_millis(1);
@@ -16,20 +19,26 @@ const POLL_INTERVAL: Duration = Duration::from_millis(1);
 /// Longer than the slowest failover of Hadoop's ZKFC, which is from a suspended NameNode.
 const FAILOVER_TIMEOUT: Duration = Duration::from_secs(180);
 
-/// The line that a NameNode logs when it becomes active.
+/// The line that a NameNode logs when it begins to become active.
 const TRANSITION_BEGINS: &[u8] = b"Starting services required for active state";
 
-/// Observes a failover in three places: the lock in ZooKeeper, the log of the NameNode that takes
-/// over, and a client's list of acknowledged operations.
+/// Observes a failover in three places: the lock in ZooKeeper, the NameNode that takes over, and
+/// a client's list of acknowledged operations.
 pub struct Stopwatch {
     lock: JoinHandle<Result<Instant>>,
+    namenode: Target,
     log: File,
     acked: PathBuf,
 }
 
 impl Stopwatch {
     /// Records the state before the fault.
-    pub fn arm(znodes: ElectorZnodes, namenode_log: &Path, acked: &Path) -> Result<Self> {
+    pub fn arm(
+        znodes: ElectorZnodes,
+        namenode: Target,
+        namenode_log: &Path,
+        acked: &Path,
+    ) -> Result<Self> {
         let mut log =
             File::open(namenode_log).with_context(|| format!("open {}", namenode_log.display()))?;
         log.seek(SeekFrom::End(0))?;
@@ -39,7 +48,7 @@ impl Stopwatch {
                 Ok(znodes.lock_session()?.filter(|session| *session != before))
             })
         });
-        Ok(Self { lock, log, acked: acked.to_owned() })
+        Ok(Self { lock, namenode, log, acked: acked.to_owned() })
     }
 
     /// Waits for the end of the failover that `fault` caused.
@@ -58,6 +67,7 @@ impl Stopwatch {
                 .then_some(()))
         })?;
         let before = fs::metadata(&self.acked)?.len();
+        let active = await_active(self.namenode)?;
         let acknowledged = until("an acknowledged operation", write_timeout, || {
             Ok((fs::metadata(&self.acked)?.len() > before).then_some(()))
         })?;
@@ -69,9 +79,21 @@ impl Stopwatch {
         Ok(Marks {
             lock: since(lock),
             transition: since(promoted),
+            active: since(active),
             acknowledged: since(acknowledged),
         })
     }
+}
+
+/// A NameNode holds back its reply to `getServiceStatus` until its transition is complete.
+fn await_active(address: Target) -> Result<Instant> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let namenode =
+        NameNode::new(NameNodeId::new("bench", "next"), address, &CallOptions::new(Some(user())));
+    until("the NameNode to be active", FAILOVER_TIMEOUT, || {
+        let status = runtime.block_on(namenode.get_service_status(FAILOVER_TIMEOUT))?;
+        Ok((status.state == ServiceState::Active).then_some(()))
+    })
 }
 
 fn until<T>(

@@ -1,7 +1,6 @@
 //! `scripts/bench failover`: how long a failover takes with Hadoop's ZKFC and with `zkfc-rs`.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use system_tests::bench::{
@@ -14,7 +13,7 @@ const DEFAULT_ROUNDS: usize = 10;
 
 const USAGE: &str = "usage: scripts/bench failover [ROUNDS] [--fault kill|kill-both|freeze|stop|\
     switch|lose-host] [--client default|recommended] [--fencing sshfence|shell] \
-    [--link-delay MS] [--set KEY=VALUE]... [--ours] [--json FILE]";
+    [--set KEY=VALUE]... [--ours] [--json FILE]";
 
 fn main() -> Result<()> {
     let Arguments { selection, file, is_ours_alone } = arguments()?;
@@ -55,9 +54,6 @@ fn arguments() -> Result<Arguments> {
             "--fault" => selection.fault = Some(fault(&value()?)?),
             "--client" => selection.client = client(&value()?)?,
             "--fencing" => selection.fencing = Some(fencing(&value()?)?),
-            "--link-delay" => {
-                selection.link_delay = Some(Duration::from_millis(value()?.parse()?));
-            }
             "--set" => {
                 let setting = value()?;
                 let (key, value) = setting.split_once('=').context(USAGE)?;

@@ -5,18 +5,17 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail, ensure};
 use system_tests::bench::journal::{
-    Awake, Bench, Extent, Section, circumstances, json, plot, regressions, table,
+    Awake, Bench, Extent, Section, circumstances, json, regressions, table,
 };
 use system_tests::process::WorkDir;
 
 const USAGE: &str = "usage: scripts/bench journal [SECTION...] [--quick] [--rounds N] \
-                     [--json FILE] [--plot FILE]";
+                     [--json FILE]";
 
 struct Arguments {
     sections: Vec<Section>,
     extent: Extent,
     json: Option<PathBuf>,
-    plot: Option<PathBuf>,
 }
 
 fn main() -> Result<()> {
@@ -45,9 +44,6 @@ fn run(arguments: &Arguments, root: &std::path::Path) -> Result<()> {
         std::fs::write(file, serde_json::to_string_pretty(&value)?)
             .with_context(|| format!("write {}", file.display()))?;
     }
-    if let Some(file) = &arguments.plot {
-        plot(&bench.figures, file)?;
-    }
     ensure!(failed.is_empty(), "these sections failed: {}", failed.join(" "));
     let regressed = regressions(&bench.figures);
     ensure!(
@@ -63,7 +59,6 @@ impl Arguments {
         let mut sections = Vec::new();
         let mut extent = Extent::full();
         let mut json = None;
-        let mut plot = None;
         while let Some(word) = words.next() {
             match word.as_str() {
                 "--quick" => extent = Extent::quick(),
@@ -73,9 +68,6 @@ impl Arguments {
                 }
                 "--json" => {
                     json = Some(words.next().context("--json requires a file name")?.into())
-                }
-                "--plot" => {
-                    plot = Some(words.next().context("--plot requires a file name")?.into())
                 }
                 name => match Section::named(name) {
                     Some(section) => sections.push(section),
@@ -88,6 +80,6 @@ impl Arguments {
         if sections.is_empty() {
             sections.extend(Section::ALL);
         }
-        Ok(Self { sections, extent, json, plot })
+        Ok(Self { sections, extent, json })
     }
 }

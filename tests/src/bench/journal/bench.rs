@@ -3,10 +3,10 @@ use std::path::{Path, PathBuf};
 use anyhow::Result;
 use tokio::runtime::Runtime;
 
+use super::Figures;
 use super::measurements::{
     cpu, download, edits, footprint, hadoop_journals, journals, latency, recovery, segments,
 };
-use super::{Figures, hadoop_client};
 use crate::hadoop::Site;
 
 /// Longer than the wait between a server's turns, so that no idle connection is closed.
@@ -51,11 +51,7 @@ pub enum Section {
     Latency,
     /// One client, three JournalNodes.
     Quorum,
-    /// `Latency` and `Quorum` with Hadoop's client instead of the Rust client.
-    HadoopClient,
-    /// Many journals on one JournalNode.
-    Journals,
-    /// `Journals` with Hadoop's client.
+    /// Many journals on one JournalNode, written by Hadoop's client.
     HadoopJournals,
     /// The server's CPU time per batch.
     Cpu,
@@ -71,17 +67,13 @@ pub enum Section {
     Download,
     /// A directory with a very large number of segments.
     Segments,
-    /// The size of the binary.
-    Size,
 }
 
 impl Section {
     /// All sections, in the order in which they run.
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 10] = [
         Self::Latency,
         Self::Quorum,
-        Self::HadoopClient,
-        Self::Journals,
         Self::HadoopJournals,
         Self::Cpu,
         Self::Start,
@@ -90,7 +82,6 @@ impl Section {
         Self::Edits,
         Self::Download,
         Self::Segments,
-        Self::Size,
     ];
 
     /// Returns the section's name on the command line.
@@ -98,8 +89,6 @@ impl Section {
         match self {
             Self::Latency => "latency",
             Self::Quorum => "quorum",
-            Self::HadoopClient => "hadoop-client",
-            Self::Journals => "journals",
             Self::HadoopJournals => "hadoop-journals",
             Self::Cpu => "cpu",
             Self::Start => "start",
@@ -108,7 +97,6 @@ impl Section {
             Self::Edits => "edits",
             Self::Download => "download",
             Self::Segments => "segments",
-            Self::Size => "size",
         }
     }
 
@@ -122,8 +110,6 @@ impl Section {
         match self {
             Self::Latency => latency::measure(bench),
             Self::Quorum => journals::measure_quorum(bench),
-            Self::HadoopClient => hadoop_client::measure(bench),
-            Self::Journals => journals::measure(bench),
             Self::HadoopJournals => hadoop_journals::measure(bench),
             Self::Cpu => cpu::measure(bench),
             Self::Start => footprint::measure_start(bench),
@@ -132,7 +118,6 @@ impl Section {
             Self::Edits => edits::measure(bench),
             Self::Download => download::measure(bench),
             Self::Segments => segments::measure(bench),
-            Self::Size => footprint::measure_size(bench),
         }
     }
 }

@@ -2,8 +2,7 @@ use std::fmt;
 
 use super::Goal::{AtLeast, AtMost, Limit, Shown};
 use super::Section::{
-    Cpu, Download, Edits, HadoopClient, HadoopJournals, Journals, Latency, Memory, Quorum,
-    Recovery, Segments, Size, Start,
+    Cpu, Download, Edits, HadoopJournals, Latency, Memory, Quorum, Recovery, Segments, Start,
 };
 use super::Who::{Bare, Empty, Floor, Java};
 use super::{Section, Who};
@@ -18,19 +17,11 @@ const SHOWN: &[Goal] = &[Shown(Java)];
 
 const SHOWN_WITH_BARE: &[Goal] = &[Shown(Java), Shown(Bare)];
 
-const MANY: &[Goal] = &[AtLeast(0.9, Java), Shown(Floor), Shown(Bare)];
-
 const MANY_BY_HADOOP: &[Goal] = &[AtLeast(0.9, Java), Shown(Bare)];
 
 const MANY_BY_HADOOP_P99: &[Goal] = &[AtMost(1.25, Java), Shown(Bare)];
 
 const MANY_BY_HADOOP_CPU: &[Goal] = &[AtMost(0.9, Java), Shown(Bare)];
-
-const ON_TMPFS: &[Goal] = &[AtLeast(0.9, Java), Shown(Bare)];
-
-const ON_TMPFS_P99: &[Goal] = &[AtMost(1.5, Java), Shown(Bare)];
-
-const ON_TMPFS_CPU: &[Goal] = &[AtMost(1.15, Java), Shown(Bare)];
 
 const CPU: &[Goal] = &[AtMost(0.65, Java), Shown(Bare)];
 
@@ -77,14 +68,6 @@ pub const LINES: &[Line] = &[
         "writes/s",
         &[AtLeast(1.25, Java), Shown(Bare)],
     ),
-    line(HadoopClient, "hadoop-100B-p50", "100 B by IPCLoggerChannel, p50", US, SHOWN),
-    line(HadoopClient, "hadoop-1KB-p50", "1 KB by IPCLoggerChannel, p50", US, SHOWN),
-    line(HadoopClient, "hadoop-10KB-p50", "10 KB by IPCLoggerChannel, p50", US, SHOWN),
-    line(HadoopClient, "hadoop-1KB-p99", "1 KB by IPCLoggerChannel, p99", US, SHOWN),
-    line(HadoopClient, "hadoop-quorum-p50", "1 KB by QuorumJournalManager, p50", US, SHOWN),
-    line(HadoopClient, "hadoop-quorum-writes", "1 KB by QuorumJournalManager", "writes/s", SHOWN),
-    line(Journals, "journals-16", "16 journals on one node, 1 KB", "batches/s", MANY),
-    line(Journals, "journals-64", "64 journals on one node, 1 KB", "batches/s", MANY),
     line(
         HadoopJournals,
         "hadoop-journals-4",
@@ -100,23 +83,6 @@ pub const LINES: &[Line] = &[
         US,
         MANY_BY_HADOOP_CPU,
     ),
-    line(HadoopJournals, "hadoop-journals-4-switches", "context switches per batch", "", SHOWN),
-    line(
-        HadoopJournals,
-        "hadoop-journals-16",
-        "16 journals by IPCLoggerChannel",
-        "batches/s",
-        MANY_BY_HADOOP,
-    ),
-    line(HadoopJournals, "hadoop-journals-16-p99", "the same, p99", US, MANY_BY_HADOOP_P99),
-    line(
-        HadoopJournals,
-        "hadoop-journals-16-cpu",
-        "server CPU for a batch of it",
-        US,
-        MANY_BY_HADOOP_CPU,
-    ),
-    line(HadoopJournals, "hadoop-journals-16-switches", "context switches per batch", "", SHOWN),
     line(
         HadoopJournals,
         "hadoop-journals-64",
@@ -132,27 +98,6 @@ pub const LINES: &[Line] = &[
         US,
         MANY_BY_HADOOP_CPU,
     ),
-    line(HadoopJournals, "hadoop-journals-64-switches", "context switches per batch", "", SHOWN),
-    line(
-        HadoopJournals,
-        "hadoop-tmpfs-4",
-        "4 journals by IPCLoggerChannel, tmpfs",
-        "batches/s",
-        ON_TMPFS,
-    ),
-    line(HadoopJournals, "hadoop-tmpfs-4-p99", "the same, p99", US, ON_TMPFS_P99),
-    line(HadoopJournals, "hadoop-tmpfs-4-cpu", "server CPU for a batch of it", US, ON_TMPFS_CPU),
-    line(HadoopJournals, "hadoop-tmpfs-4-switches", "context switches per batch", "", SHOWN),
-    line(
-        HadoopJournals,
-        "hadoop-tmpfs-64",
-        "64 journals by IPCLoggerChannel, tmpfs",
-        "batches/s",
-        ON_TMPFS,
-    ),
-    line(HadoopJournals, "hadoop-tmpfs-64-p99", "the same, p99", US, ON_TMPFS_P99),
-    line(HadoopJournals, "hadoop-tmpfs-64-cpu", "server CPU for a batch of it", US, ON_TMPFS_CPU),
-    line(HadoopJournals, "hadoop-tmpfs-64-switches", "context switches per batch", "", SHOWN),
     line(Cpu, "cpu-disk", "server CPU for a batch of 1 KB, disk", US, CPU),
     line(Cpu, "cpu-tmpfs", "server CPU for a batch of 1 KB, tmpfs", US, CPU),
     line(Cpu, "cpu-disk-p50", "round trip meanwhile, disk, p50", US, SHOWN_WITH_BARE),
@@ -191,7 +136,6 @@ pub const LINES: &[Line] = &[
         MS,
         &[AtMost(0.05, Java), Shown(Empty)],
     ),
-    line(Size, "size", "stripped binary, beside Java's jars", MIB, SHOWN),
 ];
 
 /// Differences up to this factor always count as noise, even on a quiet machine.
@@ -332,7 +276,6 @@ impl Line {
         let label = match self.what {
             "the same, p99" => "  round trip, p99",
             "server CPU for a batch of it" => "  server CPU per batch",
-            "context switches per batch" => "  context switches per batch",
             "round trip meanwhile, disk, p50" => "round trip of 1 KB, disk, p50",
             "round trip meanwhile, tmpfs, p50" => "round trip of 1 KB, tmpfs, p50",
             "exec to first answered RPC" => "time to first RPC response",
@@ -345,7 +288,6 @@ impl Line {
             "1,000 edits a call, cached" => "1,000 edits per call, cached",
             "1,000 edits a call, left the cache" => "1,000 edits per call, evicted from the cache",
             "server CPU for that" => "server CPU for /getJournal",
-            "stripped binary, beside Java's jars" => "stripped binary (baseline: Hadoop's jars)",
             other => other,
         };
         label.replace(" by ", " via ")

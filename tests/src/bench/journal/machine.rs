@@ -1,7 +1,6 @@
-use std::collections::BTreeMap;
 use std::fs::{File, OpenOptions};
 use std::io::{Read, Write};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
@@ -135,31 +134,6 @@ impl Usage {
             resident_mib: field(&status, "VmRSS:")? / 1024.0,
             threads: field(&status, "Threads:")?,
         })
-    }
-}
-
-/// The context switches of each thread of a server so far, by the thread's folder in `/proc`.
-pub struct ContextSwitches(BTreeMap<PathBuf, u64>);
-
-impl ContextSwitches {
-    /// Reads the counters of a server's threads.
-    pub fn of(server: &mut Server) -> Result<Self> {
-        let mut threads = BTreeMap::new();
-        for thread in fs::read_dir(format!("/proc/{}/task", server.node.daemon()?.pid()))? {
-            let thread = thread?.path();
-            // The thread may have exited since the folder was listed.
-            let Ok(status) = fs::read_to_string(thread.join("status")) else { continue };
-            let voluntary = field(&status, "voluntary_ctxt_switches:")?;
-            let preempted = field(&status, "nonvoluntary_ctxt_switches:")?;
-            threads.insert(thread, (voluntary + preempted) as u64);
-        }
-        Ok(Self(threads))
-    }
-
-    /// Returns the switches since an earlier reading, without those of threads that have exited.
-    pub fn since(&self, earlier: &Self) -> u64 {
-        let before = |thread| earlier.0.get(thread).copied().unwrap_or(0);
-        self.0.iter().map(|(thread, now)| now.saturating_sub(before(thread))).sum()
     }
 }
 

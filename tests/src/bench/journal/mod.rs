@@ -4,23 +4,21 @@
 //! [`LINES`] lists every measurement and its goals. Each [`Section`] measures some of the lines, in
 //! its own file. Every server has a turn in every round. The same client writes to all servers:
 //! [`QuorumWriter`](journalnode::quorum::QuorumWriter), or Hadoop's client in
-//! [`Section::HadoopClient`]. A second instance of `journalnode` is the control: its difference
+//! [`Section::HadoopJournals`]. A second instance of `journalnode` is the control: its difference
 //! from the first is noise, and results within that noise get no verdict. A minimal server that
 //! only receives, writes, syncs and responds shows the best achievable result.
 
 mod bench;
 mod figures;
 mod goals;
-mod hadoop_client;
 mod machine;
 mod measurements;
-mod plot;
 mod report;
 mod server;
 mod stream;
 
-use machine::{ContextSwitches, Usage};
-use measurements::floor::{Floor, Floors};
+use machine::Usage;
+use measurements::floor::Floor;
 use server::Server;
 use stream::{OP_BYTES, Stream, Window, warm_up};
 
@@ -31,5 +29,4 @@ pub use bench::{Bench, Extent, Section};
 pub use figures::{Comparison, Figures, Series, Who};
 pub use goals::{Goal, LINES, Line, Verdict};
 pub use machine::{Awake, cpu_of};
-pub use plot::plot;
 pub use report::{circumstances, json, regressions, table};

@@ -1,11 +1,9 @@
-use std::fs::{File, OpenOptions};
+use std::fs::{self, File, OpenOptions};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
-use std::sync::Barrier;
 use std::time::{Duration, Instant};
-use std::{fs, thread};
 
-use anyhow::{Context, Result, anyhow};
+use anyhow::{Context, Result};
 
 use crate::bench::journal::Window;
 
@@ -57,44 +55,5 @@ impl Floor {
         self.file.sync_data()?;
         self.offset += batch.len() as u64;
         Ok(begun.elapsed())
-    }
-}
-
-/// One [`Floor`] per thread, each with its own file.
-pub struct Floors(Vec<Floor>);
-
-impl Floors {
-    const LENGTH: u64 = 4 << 20;
-
-    /// Fills the files in this folder.
-    pub fn prepare(folder: &Path, threads: usize) -> Result<Self> {
-        fs::create_dir_all(folder)?;
-        let files = (0..threads)
-            .map(|index| Floor::file(&folder.join(format!("floor-{index}")), Self::LENGTH));
-        Ok(Self(files.collect::<Result<_>>()?))
-    }
-
-    /// Returns the batches per second when all threads concurrently write this many batches each.
-    pub fn per_second(&mut self, batches: usize, batch_bytes: usize) -> Result<f64> {
-        let threads = self.0.len();
-        let barrier = Barrier::new(threads + 1);
-        let begun = thread::scope(|scope| {
-            let barrier = &barrier;
-            let write = |floor: &mut Floor| {
-                barrier.wait();
-                floor.window(batches, batch_bytes).map(drop)
-            };
-            let running: Vec<_> =
-                self.0.iter_mut().map(|floor| scope.spawn(move || write(floor))).collect();
-            barrier.wait();
-            let begun = Instant::now();
-            for thread in running {
-                thread
-                    .join()
-                    .map_err(|_| anyhow!("a thread of the raw disk measurement panicked"))??;
-            }
-            anyhow::Ok(begun)
-        })?;
-        Ok((threads * batches) as f64 / begun.elapsed().as_secs_f64())
     }
 }

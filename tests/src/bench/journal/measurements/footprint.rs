@@ -1,15 +1,11 @@
-use std::fs;
-use std::process::Command;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::Result;
 use tokio::task::JoinSet;
 
 use crate::bench::JournalWriter;
-use crate::bench::journal::{Bench, Server, Stream, Usage, Who, turns};
-use crate::hadoop::{ClassPath, Release};
-use crate::process::built_binary;
+use crate::bench::journal::{Bench, Server, Stream, Usage, turns};
 
 /// The JVM continues JIT compilation and garbage collection for a few seconds.
 const SETTLE: Duration = Duration::from_secs(5);
@@ -84,30 +80,6 @@ async fn load(server: &Server, batches: usize) -> Result<()> {
     while let Some(written) = writing.join_next().await {
         written??;
     }
-    Ok(())
-}
-
-const KEY: &str = "size";
-
-const MIB: f64 = (1 << 20) as f64;
-
-/// Measures the size of the stripped binary, and of the jars of Hadoop's JournalNode, which also
-/// need a Java runtime.
-pub fn measure_size(bench: &mut Bench) -> Result<()> {
-    let folder = bench.folder(KEY);
-    fs::create_dir_all(&folder)?;
-    let stripped = folder.join("journalnode");
-    let mut strip = Command::new("strip");
-    strip.arg("-o").arg(&stripped).arg(built_binary("journalnode")?);
-    ensure!(strip.status().context("run strip")?.success(), "strip failed");
-    bench.figures.add(KEY, Who::Ours, fs::metadata(&stripped)?.len() as f64 / MIB);
-    let jars = ClassPath::of_hadoop(Release::UNDER_TEST.hadoop)?
-        .entries()
-        .split(':')
-        // The first entry belongs to the test harness.
-        .skip(1);
-    let sizes: Result<Vec<u64>, _> = jars.map(|jar| fs::metadata(jar).map(|of| of.len())).collect();
-    bench.figures.add(KEY, Who::Java, sizes?.into_iter().sum::<u64>() as f64 / MIB);
     Ok(())
 }
 

@@ -1,13 +1,11 @@
-use std::path::Path;
+use anyhow::{Context, Result};
 
-use anyhow::Result;
-
-use super::cpu::{Subject, TmpfsFolder};
+use super::cpu::Subject;
 use super::journals::BATCH_BYTES;
-use crate::bench::journal::hadoop_client::{Timed, start};
 use crate::bench::journal::stream::{CLUSTER, NAMESPACE};
-use crate::bench::journal::{Bench, ContextSwitches, Server, turns, warm_up};
-use crate::hadoop::HdfsClient;
+use crate::bench::journal::{Bench, Server, turns, warm_up};
+use crate::hadoop::{HdfsClient, Jvm};
+use crate::process::Launcher;
 
 /// A number of journals, and the keys of its lines in the report.
 struct Case {
@@ -15,7 +13,6 @@ struct Case {
     rate: &'static str,
     p99: &'static str,
     cpu: &'static str,
-    context_switches: &'static str,
 }
 
 macro_rules! case {
@@ -25,34 +22,31 @@ macro_rules! case {
             rate: $key,
             p99: concat!($key, "-p99"),
             cpu: concat!($key, "-cpu"),
-            context_switches: concat!($key, "-switches"),
         }
     };
 }
 
-const ON_DISK: [Case; 3] = [
-    case!(4, "hadoop-journals-4"),
-    case!(16, "hadoop-journals-16"),
-    case!(64, "hadoop-journals-64"),
-];
+const CASES: [Case; 2] = [case!(4, "hadoop-journals-4"), case!(64, "hadoop-journals-64")];
 
-const ON_TMPFS: [Case; 2] = [case!(4, "hadoop-tmpfs-4"), case!(64, "hadoop-tmpfs-64")];
-
-/// Repeats the measurement of [`journals`](super::journals) with the class that a NameNode uses for
-/// writing. Each writer has its own connection, and all writers run in one JVM.
-pub fn measure(bench: &mut Bench) -> Result<()> {
-    for case in &ON_DISK {
-        measure_case(bench, case, &bench.folder(case.rate))?;
-    }
-    for case in &ON_TMPFS {
-        measure_case(bench, case, &TmpfsFolder::create()?.0)?;
-    }
-    Ok(())
+/// The times that Hadoop's client has measured in a window.
+struct Timed {
+    p99_us: f64,
+    per_second: f64,
 }
 
-fn measure_case(bench: &mut Bench, case: &Case, folder: &Path) -> Result<()> {
-    let client = start(bench, folder)?;
-    let mut subjects = Subject::start_all(folder, &bench.site())?;
+/// Measures concurrent writers on one JournalNode, with the class that a NameNode uses for writing.
+/// Each writer has its own journal and its own connection, and all writers run in one JVM.
+pub fn measure(bench: &mut Bench) -> Result<()> {
+    CASES.iter().try_for_each(|case| measure_case(bench, case))
+}
+
+fn measure_case(bench: &mut Bench, case: &Case) -> Result<()> {
+    let folder = bench.folder(case.rate);
+    let conf = folder.join("conf");
+    bench.site().write(&conf)?;
+    let log = folder.join("client.log");
+    let client = HdfsClient::start_on(Jvm::AsInstalled, &Launcher::here(), &conf, &log)?;
+    let mut subjects = Subject::start_all(&folder, &bench.site())?;
     for subject in &subjects {
         subject.begin(&client, case.journals)?;
     }
@@ -67,7 +61,6 @@ fn measure_case(bench: &mut Bench, case: &Case, folder: &Path) -> Result<()> {
     }
     let written = (case.journals * batches) as f64;
     turns(bench.extent.rounds, &mut subjects, |_, subject| {
-        let switches_before = subject.context_switches()?;
         let cpu_before = subject.cpu()?;
         let timed = subject.window(&client, batches)?;
         let cpu = subject.cpu()? - cpu_before;
@@ -75,23 +68,12 @@ fn measure_case(bench: &mut Bench, case: &Case, folder: &Path) -> Result<()> {
         bench.figures.add(case.rate, who, timed.per_second);
         bench.figures.add(case.p99, who, timed.p99_us);
         bench.figures.add(case.cpu, who, cpu.as_secs_f64() * 1e6 / written);
-        if let Some((before, after)) = switches_before.zip(subject.context_switches()?) {
-            bench.figures.add(case.context_switches, who, after.since(&before) as f64 / written);
-        }
         Ok(())
     })?;
     Server::end_all(subjects.into_iter().filter_map(|subject| subject.process()).collect())
 }
 
 impl Subject {
-    /// Returns `None` for the bare server, which has no process of its own.
-    fn context_switches(&mut self) -> Result<Option<ContextSwitches>> {
-        match self {
-            Self::Server(server) => ContextSwitches::of(server).map(Some),
-            Self::Bare(_) => Ok(None),
-        }
-    }
-
     fn begin(&self, client: &HdfsClient, writers: usize) -> Result<()> {
         let (server, name) = (self.target(), self.who().key());
         let (port, writers) = (server.port.to_string(), writers.to_string());
@@ -110,6 +92,9 @@ impl Subject {
 
     fn window(&self, client: &HdfsClient, batches: usize) -> Result<Timed> {
         let (batches, bytes) = (batches.to_string(), BATCH_BYTES.to_string());
-        Timed::of(client, &["bench-all-windows", self.who().key(), &batches, &bytes])
+        let output = client.call(&["bench-all-windows", self.who().key(), &batches, &bytes])?;
+        let (p99_us, per_second) =
+            output.split_once(' ').with_context(|| format!("unexpected timings: {output}"))?;
+        Ok(Timed { p99_us: p99_us.parse()?, per_second: per_second.parse()? })
     }
 }

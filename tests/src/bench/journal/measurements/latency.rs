@@ -23,11 +23,6 @@ const LARGE_BYTES: usize = 1_000_000;
 
 const LARGE_RATE: &str = "batches-1MB";
 
-/// Sizes of batches, and the keys of their medians: the axis of the plot.
-pub fn sizes() -> impl Iterator<Item = (usize, &'static str)> {
-    SIZES.iter().map(|size| (size.bytes, size.p50))
-}
-
 /// The disk or server under test.
 enum Subject {
     Floor(Floor),
