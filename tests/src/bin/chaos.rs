@@ -6,14 +6,13 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context, Result, bail, ensure};
-use system_tests::chaos::{Kept, Report, Run};
+use system_tests::chaos::{Kept, Report, Run, rounds_per_cycle};
 use system_tests::compare::{
     Comparison, Daemons, Testbed, compare, mixed_schedule, restart_schedule,
 };
 use system_tests::process::cache_dir;
 use test_support::schedule::Schedule;
 
-const DEFAULT_ROUNDS: usize = 2;
 const DEFAULT_SEED: u64 = 1;
 const DEFAULT_PAIRS: usize = 2;
 
@@ -49,7 +48,7 @@ fn main() -> ExitCode {
 
 fn options() -> Result<Options> {
     let mut options = Options {
-        rounds: DEFAULT_ROUNDS,
+        rounds: rounds_per_cycle(),
         seed: DEFAULT_SEED,
         report: None,
         judge: None,

@@ -10,12 +10,13 @@ use system_tests::process::WorkDir;
 use system_tests::versions::{Row, table, try_release, try_upgrade};
 
 /// Each Hadoop release, paired with a ZooKeeper release from the same period.
-const RELEASES: [Release; 5] = [
+const RELEASES: [Release; 6] = [
     Release { hadoop: Version(2, 7, 7), zookeeper: Version(3, 4, 13) },
     OLD,
     NEW,
     Release::UNDER_TEST,
     Release { hadoop: Version(3, 5, 0), zookeeper: Version(3, 9, 7) },
+    Release { hadoop: Version(3, 5, 0), zookeeper: Version(3, 10, 0) },
 ];
 /// The release from which NameNodes are upgraded.
 const OLD: Release = Release { hadoop: Version(2, 10, 2), zookeeper: Version(3, 4, 14) };
@@ -63,7 +64,7 @@ fn options() -> Result<Options> {
 fn run(options: &Options) -> Result<bool> {
     let mut rows = Vec::new();
     for release in releases(options)? {
-        let name = format!("versions.{}", release.hadoop);
+        let name = format!("versions.{}.{}", release.hadoop, release.zookeeper);
         rows.push(row(&name, |root| try_release(root, release, options.kind))?);
     }
     if options.hadoop.is_none() {

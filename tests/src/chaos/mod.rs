@@ -12,6 +12,7 @@ use report::judge;
 
 pub use checker::{Checker, Violation, Writing};
 pub use clients::{Answer, Clients, Operation, OperationKind};
+pub use plan::rounds_per_cycle;
 pub use replica::{Applied, Replica, Transaction};
 pub use report::{Event, Kept, Report, Totals};
 pub use run::{Run, impatient};

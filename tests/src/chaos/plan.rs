@@ -23,6 +23,9 @@ const HOLD_MS: Range<u64> = 2_000..9_000;
 /// The duration of a burst, or of the pause between two bursts.
 const BURST_MS: Range<u64> = 40..400;
 
+/// The loss of the active NameNode is the fault that HA exists for, so it meets more other faults.
+const EXTRA_ACTIVE_KILLS: usize = 4;
+
 const NODES: [usize; 3] = [0, 1, 2];
 
 /// Faults that begin together.
@@ -46,6 +49,8 @@ impl Step {
             Self::Lasting(vec![frozen_zookeeper]),
             Self::Lasting(vec![frozen_zookeeper, Fault::JournalNodesDown(Outage::Frozen)]),
         ];
+        let kill = Self::Lasting(vec![Fault::NameNodeDown(Role::Active)]);
+        steps.extend(std::iter::repeat_n(kill, EXTRA_ACTIVE_KILLS));
         steps.extend(roles.into_iter().flat_map(Self::of_namenode_host));
         steps.extend(NODES.into_iter().flat_map(Self::of_quorum_host));
         steps
@@ -119,6 +124,11 @@ impl Step {
             }
         }
     }
+}
+
+/// Returns the number of rounds in which every step occurs.
+pub fn rounds_per_cycle() -> usize {
+    Step::all().len() / STEPS_PER_ROUND
 }
 
 /// Returns the schedules of a seed's rounds. Steps are drawn without replacement, so that each
@@ -205,10 +215,20 @@ mod tests {
         assert_eq!(plan(7, 30)[..5], plan(7, 5), "a prefix is the same");
     }
 
+    /// The second step of a round does not count, because the first may have caused a failover.
+    #[test]
+    fn several_rounds_of_a_cycle_begin_by_killing_the_active_namenode() {
+        let schedules = plan(1, rounds_per_cycle());
+        let first_faults = schedules.iter().map(|schedule| schedule.faults[0].0);
+        assert!(
+            first_faults.filter(|fault| *fault == Fault::NameNodeDown(Role::Active)).count() >= 3
+        );
+    }
+
     #[test]
     fn one_cycle_has_every_step_and_can_be_replayed() {
         let steps = Step::all();
-        let schedules = plan(1, steps.len() / STEPS_PER_ROUND);
+        let schedules = plan(1, rounds_per_cycle());
         let contains = |faults: &[Fault]| {
             schedules.iter().any(|schedule| {
                 faults.iter().all(|fault| schedule.faults.iter().any(|timed| timed.0 == *fault))
