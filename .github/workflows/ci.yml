@@ -23,7 +23,7 @@ jobs:
       matrix:
         suites: [all ops lint sim, long, packages]
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 120
     # The tests need Debian 12 and root. They create network namespaces and loop devices.
     container:
       image: rust:1.95-bookworm

@@ -55,7 +55,7 @@ impl BackOff {
 ///
 /// Three quarters of the margin cover contacts that the leader of the ensemble never learns of. The
 /// leader counts the timeout from the last report by the client's server. That report comes with
-/// each ping, every half tick (`Leader.lead`, `Learner.ping`, unchanged from ZooKeeper 3.4 to 3.9).
+/// each ping, every half tick (`Leader.lead`, `Learner.ping`, the same in ZooKeeper 3.4 to 3.10).
 /// Responses by the leader itself, for example to `sync`, do not renew a session. If the server
 /// crashes before it reports, the session expires early by up to half a tick, or by the interval
 /// between two of the client's requests if that is longer. A timeout is at least two ticks unless
