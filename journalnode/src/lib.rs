@@ -5,7 +5,7 @@
 //! daemons, and [`inspect`] serves operators. [`index`] caches the results of reading segments.
 //! [`sync`] and [`scrub`] fetch missing and damaged segments from peers. [`tools`] contains the
 //! command-line tools. [`quorum`] is a client for a quorum of JournalNodes, `restart` prevents
-//! restarts from breaking the quorum, and `archive` backs up the namespace.
+//! restarts from breaking the quorum, and `backup` backs up the namespace.
 //!
 //! # Invariants
 //!
@@ -56,7 +56,7 @@
 //! sender never waits. The inspection service queues at most four responses per call, after which
 //! HTTP/2 flow control blocks the call.
 
-pub(crate) mod archive;
+pub(crate) mod backup;
 #[cfg_attr(all(clippy, not(test)), deprecated = "only for users of the public API")]
 mod compat;
 pub mod daemon;
@@ -87,11 +87,12 @@ pub mod tools;
 pub mod types;
 pub(crate) mod wire;
 
+mod progress_bar;
 mod throttle;
 
 #[cfg(feature = "testing")]
 #[doc(hidden)]
-pub use archive::check_archive_input;
+pub use backup::archive::check_archive_input;
 
 /// The Hadoop release whose protocols, file formats and web pages this crate implements.
 const COMPATIBLE_WITH: &str = "3.4.3";

@@ -11,7 +11,7 @@ use hadoop_common::conf::{Configuration, HostPort};
 use hadoop_common::tools::ToolExit;
 use object_store::ObjectStore;
 
-use crate::archive::{Archiver, ArchiverOptions, Cluster, Restorer, Store};
+use crate::backup::archive::{Archiver, ArchiverOptions, Cluster, Restorer, Store};
 use crate::fetch::Credentials;
 use crate::node::JournalNode;
 use crate::restart::{ConfiguredJournal, NameNodes, QuorumProbe, RestartCoordinator, StopCheck};

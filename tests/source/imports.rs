@@ -29,8 +29,8 @@ pub(super) const ORDER: [(&str, &str); 5] = [
     (
         "journalnode/src",
         "types editlog throttle engine wire storage tls fetch metrics journal index sync node \
-         restart logging overview http scrub quorum inspect rpc settings slow_disk archive daemon \
-         tools simulation compat",
+         restart logging overview http scrub quorum inspect rpc settings slow_disk daemon \
+         progress_bar backup tools simulation compat",
     ),
     (
         "failover/src",

@@ -7,6 +7,7 @@ mod journals;
 mod keys;
 mod login;
 mod permission;
+pub(crate) mod quorums;
 mod servers;
 mod ssl;
 

@@ -14,6 +14,7 @@ mod format;
 mod journal_files;
 mod journal_storage;
 pub(crate) mod layout;
+pub(crate) mod lock;
 pub(crate) mod paced_file;
 mod paxos_file;
 mod properties;

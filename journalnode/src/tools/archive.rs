@@ -26,7 +26,7 @@ use tracing::{info, warn};
 
 use super::status::{Quorum, missing_journals, quorums};
 use super::{block_on, failed, load_conf};
-use crate::archive::{
+use crate::backup::archive::{
     Archiver, ArchiverOptions, Cluster, Progress, Restorer, SnapshotFailures, SnapshotPolicy, Store,
 };
 use crate::logging::LogLevels;

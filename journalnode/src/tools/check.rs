@@ -23,7 +23,7 @@ use hadoop_ipc::kerberos::{Login, Service};
 use hadoop_ipc::server::ServiceLevel;
 use rustix::fs::{Access, statvfs};
 
-use super::verify::{holder, journals};
+use super::verify::journals;
 use super::{block_on, failed, parse_generic};
 use crate::daemon::StartError;
 use crate::http::HttpOptions;
@@ -34,6 +34,7 @@ use crate::settings::{
     INSPECT_TLS_CERTIFICATE, KEYTAB, PRINCIPAL, RPC_ADDRESS, Settings, SettingsError, access,
     introduced,
 };
+use crate::storage::lock::holder;
 use crate::tls::ServerTls;
 
 /// The timeout for DNS lookups.

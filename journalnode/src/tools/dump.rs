@@ -11,8 +11,8 @@ use hadoop_common::tools::{ToolExit, report};
 use rustix::fs::{FileType, fstat};
 use serde_json::{Value, json};
 
-use super::progress_bar::Progress;
 use crate::editlog::{Damage, Record, Records, opcode_name};
+use crate::progress_bar::Progress;
 use crate::storage::disk::{Disk, DiskError, DiskFile, OpenMode, RealDisk};
 
 /// List the operations in an edits file.

@@ -12,7 +12,6 @@ pub mod dump;
 pub mod history;
 mod inspection;
 mod ok_to_stop;
-pub(crate) mod progress_bar;
 pub mod restore;
 pub mod scrub;
 pub mod set_cluster_id;

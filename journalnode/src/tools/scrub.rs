@@ -13,9 +13,9 @@ use hadoop_proto::inspect::v1::{ScrubFinding, ScrubRequest, ScrubSummary};
 use serde_json::{Value, json};
 
 use super::inspection::NodeArguments;
-use super::progress_bar::Progress;
 use super::{block_on, failed, load_conf};
 use crate::inspect::InspectClient;
+use crate::progress_bar::Progress;
 
 /// Make a JournalNode check and repair its finalized segments.
 ///

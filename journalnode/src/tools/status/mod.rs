@@ -3,7 +3,6 @@
 #[cfg_attr(all(clippy, not(test)), deprecated = "only for users of the public API")]
 mod compat;
 mod print;
-mod quorums;
 
 use std::io;
 use std::io::Write;
@@ -22,8 +21,8 @@ use super::{block_on, load_conf};
 use crate::restart::{ClusterAccess, ConfiguredJournal, NameNodes};
 use crate::settings::user_access;
 
-pub(crate) use quorums::missing_journals;
-pub use quorums::{Quorum, quorums};
+pub(crate) use crate::settings::quorums::missing_journals;
+pub use crate::settings::quorums::{Quorum, quorums};
 
 #[allow(deprecated, reason = "the released path")]
 pub use compat::{Answer, IndexView, JmxFigures, NodeState, NodeView, QuorumView};

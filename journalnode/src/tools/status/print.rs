@@ -10,7 +10,7 @@ use hadoop_common::tools::time::span;
 use hadoop_common::tools::{ToolExit, table};
 use serde_json::{Value, json};
 
-use super::quorums::Quorum;
+use crate::settings::quorums::Quorum;
 
 /// A disk stall is reported once it has lasted this many milliseconds.
 const STALL_THRESHOLD_MS: u64 = 1000;

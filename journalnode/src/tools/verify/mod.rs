@@ -17,11 +17,11 @@ use problem::or_none;
 use serde_json::{Value, json};
 
 use crate::storage::disk::{Disk, DiskError, EntryKind, RealDisk};
+use crate::storage::lock::holder;
 use crate::types::TxId;
 
-pub use super::progress_bar::Progress;
+pub use crate::progress_bar::Progress;
 pub use journal::{JournalFacts, check_journal};
-pub(super) use journal_dir::holder;
 pub use journal_dir::{JournalReport, verify_journal};
 pub use problem::{Finding, Problem, Severity};
 pub use segment::{SegmentFacts, check_segment};

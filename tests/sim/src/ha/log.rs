@@ -11,7 +11,7 @@ use tracing_subscriber::util::SubscriberInitExt;
 
 use super::record;
 
-const TARGETS: &str = "failover=info,journalnode::restart=info,journalnode::archive=info,\
+const TARGETS: &str = "failover=info,journalnode::restart=info,journalnode::backup=info,\
     journalnode::tools=info,journalnode::simulation=info";
 
 /// Starts copying the logs of the simulated components, and any logs that `RUST_LOG` selects.

@@ -1,0 +1,112 @@
+//! The removed files and directories, each with the source from which it can come back.
+
+use super::files::Source;
+use super::losses::Amount;
+use super::names::is_auxiliary;
+use super::removal::Removal;
+use crate::backup::archive::{Change, PathMap, is_within};
+use crate::types::TxId;
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Item {
+    /// Whether the entry is only needed as an ancestor of what was removed.
+    pub(crate) is_parent: bool,
+    pub(crate) source: Option<Source>,
+    /// The data of the entry itself, without the entries of a directory.
+    pub(crate) amount: Amount,
+    /// Whether the entry may not have existed. The edit log does not show whether a new file has
+    /// overwritten an old one.
+    pub(crate) is_uncertain: bool,
+    /// For a file without a source, a file that has some of its data.
+    pub(crate) remains: Option<String>,
+    /// Whether the source is in the namespace and has gained nothing, so that it can be moved back.
+    pub(super) is_movable: bool,
+    /// The HDFS inode ID of the file's recovered copy, if that copy has been appended to since.
+    pub(super) appended_copy: Option<u64>,
+    /// The transaction that put the entry into its directory.
+    pub(super) complete_since: Option<TxId>,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Inventory {
+    pub(crate) items: PathMap<Item>,
+    /// The operations that have removed the items, in transaction order.
+    pub(crate) operations: Vec<Removal>,
+    /// The position in `operations` for each removed path.
+    pub(super) positions: PathMap<usize>,
+    /// Whether the operator has selected the operations, so that other removals stay in effect.
+    pub(crate) is_selective: bool,
+    /// The uncommitted output of jobs, which does not come back.
+    pub(crate) scratch: Vec<String>,
+    /// The new files that may have overwritten older files, for which there is no evidence.
+    pub(crate) unchecked: Vec<String>,
+    /// The paths that a rename of Hadoop 2 may have taken to either of two places.
+    pub(crate) unclear_moves: Vec<String>,
+    /// The moment before the arrival of files that may be a compaction of the removed files.
+    pub(crate) before_compaction: Option<TxId>,
+}
+
+impl Inventory {
+    /// Returns the items without the mere ancestors.
+    pub(crate) fn removed(&self) -> impl Iterator<Item = (&String, &Item)> {
+        self.items.0.iter().filter(|(_, item)| !item.is_parent)
+    }
+
+    pub(crate) fn amount(&self, path: &str) -> Amount {
+        self.items.within(path).map(|(_, item)| item.amount).sum()
+    }
+
+    /// Returns the totals from which both a row's verdict and the exit status follow.
+    pub(crate) fn verdict(&self) -> Amount {
+        let mut amount = self.amount("");
+        amount.unknown_paths += self.unclear_moves.len();
+        amount.missing_paths = self.count_missing();
+        amount.unchecked_paths = self.paths_with(|source| source.is_unchecked).count();
+        amount
+    }
+
+    /// Returns the topmost ancestors that were moved after the loss, with their present paths.
+    pub(crate) fn moved_parents(&self) -> PathMap<&str> {
+        let mut moved = PathMap::default();
+        for (path, item) in self.items.0.iter().filter(|(_, item)| item.is_parent) {
+            let is_own_move = |removal: &Removal| match &removal.change {
+                Change::Renamed(from, _) | Change::Replaced(from, _) => is_within(path, from),
+                _ => false,
+            };
+            if let Some(Source { location, snapshot: None, .. }) = &item.source
+                && location != path
+                && !location.split('/').any(is_auxiliary)
+                && moved.above(path).next().is_none()
+                && !self.operations.iter().any(is_own_move)
+            {
+                moved.0.insert(path.clone(), location.as_str());
+            }
+        }
+        moved
+    }
+
+    /// Returns the operation that has removed `path` or its nearest ancestor.
+    pub(super) fn removal_of(&self, path: &str) -> Option<&Removal> {
+        self.positions.above(path).next().map(|(_, position)| &self.operations[*position])
+    }
+
+    /// Returns the entries that cannot be recovered. A directory stands for all that it contained,
+    /// except for what has a source.
+    pub(crate) fn losses(&self) -> impl Iterator<Item = (&String, &Item)> {
+        self.removed().filter(|(path, item)| {
+            let is_leaf = || self.items.within(path).nth(1).is_none();
+            item.source.is_none() && (item.amount.has_data() || is_leaf())
+        })
+    }
+
+    /// Returns the number of paths that do not come back as they were, or that may not.
+    pub(crate) fn count_missing(&self) -> usize {
+        let incomplete = self.paths_with(|source| source.is_incomplete);
+        self.losses().count() + incomplete.count() + self.unclear_moves.len()
+    }
+
+    pub(crate) fn paths_with(&self, has: fn(&Source) -> bool) -> impl Iterator<Item = &String> {
+        let items = self.removed().filter(move |(_, item)| item.source.as_ref().is_some_and(has));
+        items.map(|(path, _)| path)
+    }
+}

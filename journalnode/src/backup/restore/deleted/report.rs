@@ -1,0 +1,239 @@
+//! Prints the losses, what a recovery does, and what a recovery cannot bring back.
+
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+
+use hadoop_common::internal::{counted, quote};
+use hadoop_common::tools::time::utc;
+use hadoop_proto::internal::FileStatus;
+use itertools::Itertools;
+
+use super::hdfs::or_root;
+use super::planner::{Action, Amount, Inventory, Loss, Obstacle, Plan, Removal, Step, Swap};
+use crate::backup::archive::{Change, common_ancestor};
+use crate::backup::restore::console::{say, size, time_and_age};
+use crate::backup::restore::point::format_ranges;
+use crate::types::TxId;
+
+/// The maximum number of ranges in a suggested option. Beyond that, one range covers all
+/// transactions.
+const LISTED_RANGES: usize = 2000;
+
+fn txids(operations: &[Removal]) -> Vec<RangeInclusive<TxId>> {
+    let is_next = |one: &Removal, next: &Removal| next.txid <= one.txid.next();
+    let is_long = operations.chunk_by(is_next).count() > LISTED_RANGES;
+    let runs = operations.chunk_by(|one, next| is_long || is_next(one, next));
+    runs.map(|run| run[0].txid..=run[run.len() - 1].txid).collect()
+}
+
+/// Prints at most `limit` lines below a heading.
+pub(super) fn print_list(heading: &str, limit: usize, mut lines: impl Iterator<Item = String>) {
+    for (position, line) in lines.by_ref().take(limit).enumerate() {
+        if position == 0 {
+            say(heading);
+        }
+        say(format_args!("  {line}"));
+    }
+    if let rest @ 1.. = lines.count() {
+        say(format_args!("  and {rest} more, which --all shows"));
+    }
+}
+
+/// `is_checked` means that the trash and the snapshots were searched.
+fn describe(amount: Amount, is_checked: bool) -> String {
+    let files = |count, bytes| format!("{} ({})", counted(count, "file"), size(bytes));
+    let unknown = format!("{} of unknown size", counted(amount.unknown_paths, "path"));
+    let lost = match (amount.files, amount.unknown_paths) {
+        (0, 0) => return "no data".to_owned(),
+        (0, _) => unknown,
+        (_, 0) => files(amount.files, amount.bytes),
+        _ => format!("{} and {unknown}", files(amount.files, amount.bytes)),
+    };
+    let recoverable = match amount.recoverable_files {
+        _ if !is_checked => return lost,
+        0 if amount.recoverable_bytes == 0 => "nothing".to_owned(),
+        _ if amount.is_complete() => "all".to_owned(),
+        count => files(count + amount.partial_files, amount.recoverable_bytes),
+    };
+    let has_all_data = amount.recoverable_files == amount.files + amount.unknown_paths;
+    let doubt = match amount.missing_paths {
+        _ if amount.unchecked_paths > 0 => ", but more may have been lost".to_owned(),
+        count @ 1.. if has_all_data => format!(", but not {}", counted(count, "empty path")),
+        _ => String::new(),
+    };
+    let partial = match amount.partial_files {
+        0 => String::new(),
+        count => format!(" ({} only in part)", counted(count, "file")),
+    };
+    format!("{lost}; {recoverable} can come back{partial}{doubt}")
+}
+
+fn describe_operation(Removal { txid, change, .. }: &Removal) -> String {
+    format!("transaction {txid}: {change}")
+}
+
+/// Prints a loss with up to `limit` of its operations.
+pub(super) fn print_loss(loss: &Loss, limit: usize, is_checked: bool) {
+    let at = loss.first().at_ms.map_or_else(|| "At an unknown time".to_owned(), time_and_age);
+    let place = common_ancestor(loss.operations.iter().map(|one| one.path.as_str()));
+    let amount = describe(loss.amount, is_checked);
+    let operations = loss.operations.iter().map(describe_operation).dedup();
+    print_list(&format!("{at}: {} lost {amount}", quote(or_root(place))), limit, operations);
+}
+
+/// Prints a plan, with at most `limit` lines in each list.
+pub(super) fn print_plan(Plan { inventory, placement, renames, .. }: &Plan, limit: usize) {
+    let paths = |heading, paths: &mut dyn Iterator<Item = &String>| {
+        print_list(heading, limit, paths.map(|path| quote(path)));
+    };
+    let heading = format!("The recovery covers {}:", describe(inventory.verdict(), true));
+    let steps = placement.steps.iter().filter(|step| inventory.items.0.contains_key(&step.path));
+    print_list(&heading, limit, steps.map(describe_step));
+    print_departures(inventory, &placement.steps);
+    let moved = inventory.moved_parents();
+    print_list(
+        "WARNING: These directories were moved after the loss. The lost files return to the old \
+         path, but all other files stay at the new path. Move the recovered files there if they \
+         belong together:",
+        limit,
+        moved
+            .0
+            .iter()
+            .map(|(old, new)| format!("The rest of {} is now at {}.", quote(old), quote(new))),
+    );
+    paths("These paths have already been recovered:", &mut placement.recovered.iter());
+    print_list(
+        "The files go to a hidden directory first, so that no query mixes old and new data. Stop \
+         the jobs that write there, because another overwrite would delete that directory:",
+        limit,
+        placement.swaps.iter().map(describe_obstacle),
+    );
+    let sources = inventory.removed().filter_map(|(_, item)| item.source.as_ref());
+    let snapshots: BTreeSet<_> =
+        sources.filter_map(|one| Some((one.snapshot.as_ref()?, one.is_unchecked))).collect();
+    let snapshots = snapshots.into_iter().map(|(snapshot, is_unchecked)| {
+        let doubt = if is_unchecked { ". Not checked: the changes after that time" } else { "" };
+        format!("{} of {}{doubt}", quote(&snapshot.path()), utc(snapshot.created_ms))
+    });
+    print_list("If a file was open during these snapshots, it may be truncated:", limit, snapshots);
+    paths(
+        "These files grew after the snapshot. Their beginning comes back, but the rest CANNOT BE \
+         RECOVERED:",
+        &mut inventory.paths_with(|source| source.is_incomplete),
+    );
+    paths(
+        "These paths were written or given other permissions later, and keep those changes:",
+        &mut inventory.paths_with(|source| source.has_later_changes),
+    );
+    paths(
+        "The uncommitted output of jobs is not copied. Delete it if it returns from the trash:",
+        &mut inventory.scratch.iter(),
+    );
+    paths(
+        "Not checked: whether these new files overwrote older files, which no snapshot has:",
+        &mut inventory.unchecked.iter(),
+    );
+    paths(
+        "The edit log of Hadoop 2 does not show whether these paths were moved to the logged \
+         target or into it. Move them back by hand:",
+        &mut inventory.unclear_moves.iter(),
+    );
+    print_list(
+        "These renames lost no data, and stay. To undo one, select it with --only:",
+        limit,
+        renames.iter().map(describe_operation),
+    );
+}
+
+/// Shows how much a recovery takes away from paths that may be in use.
+fn print_departures(inventory: &Inventory, steps: &[Step]) {
+    let moves =
+        steps.iter().filter(|it| it.action == Action::Move && !it.from.contains("/.Trash/"));
+    let items =
+        moves.flat_map(|step| inventory.items.within(&step.path)).unique_by(|(path, _)| *path);
+    let statuses = items.filter_map(|(_, item)| {
+        Some(&item.source.as_ref().filter(|it| it.snapshot.is_none())?.status)
+    });
+    if let Some(files) =
+        describe_files(&statuses.filter(|it| !it.is_directory()).collect_vec(), "file")
+    {
+        say(format_args!("Moving back takes {files} away from the present location."));
+    }
+}
+
+/// Returns the number, the size and the age of files; `None` if there are none.
+pub(super) fn describe_files(files: &[&FileStatus], noun: &str) -> Option<String> {
+    let (first_ms, last_ms) = files.iter().map(|it| it.modification_time).minmax().into_option()?;
+    let bytes = size(files.iter().map(|it| it.length).sum());
+    Some(format!(
+        "{} ({bytes}, written {} to {})",
+        counted(files.len(), noun),
+        utc(first_ms),
+        utc(last_ms)
+    ))
+}
+
+fn describe_obstacle(Swap { table, obstacle, .. }: &Swap) -> String {
+    let table = quote(or_root(table));
+    match obstacle {
+        Obstacle::EarlierRun => format!("An earlier run has begun that way in {table}."),
+        Obstacle::Job => format!("A job is writing to {table}, or has failed there."),
+        Obstacle::NewerFiles => format!("{table} has newer files."),
+        Obstacle::NameInUse => format!("The old names in {table} are in use again."),
+        Obstacle::OtherParent(path) => format!("{} may have other permissions now.", quote(path)),
+    }
+}
+
+fn describe_step(step: &Step) -> String {
+    let [path, from, to] = [&step.path, &step.from, &step.to].map(|path| quote(path));
+    match step.action {
+        Action::Move if from.contains("/.Trash/") => format!("{path} is in the trash."),
+        Action::Move => format!("{path} can be moved back from {from}."),
+        Action::Copy if from.contains("/.snapshot/") => format!("A snapshot contains {path}."),
+        Action::Copy => format!("{path} can be copied from {from}, which stays where it is."),
+        Action::CopyParent => format!("{to} has to be created, with the attributes of {from}."),
+        Action::CreateHidden => format!("{to} has to be created."),
+        Action::CreateParent => format!(
+            "{to} has to be created. Its old attributes are unknown, so only the owner of the \
+             recovered files gets access."
+        ),
+    }
+}
+
+/// Names the paths for which no source was found. `is_certain` means that the search saw every
+/// later operation and every snapshot.
+pub(super) fn print_missing(inventory: &Inventory, limit: usize, is_certain: bool) {
+    let has_entries = |path: &str| inventory.items.within(path).nth(1).is_some();
+    let lines = inventory.losses().map(|(path, item)| match &item.remains {
+        Some(file) => format!("{} (its data, or a part, may be in {})", quote(path), quote(file)),
+        None if item.is_uncertain => format!("{} (overwritten, if it existed before)", quote(path)),
+        None if !item.amount.has_data() => format!("{} (empty)", quote(path)),
+        None if has_entries(path) => format!("{} (its other entries, if it had any)", quote(path)),
+        None => quote(path),
+    });
+    let heading = "Neither the trash nor a snapshot has these paths as they were, so they CANNOT BE \
+                   RECOVERED while HDFS runs:";
+    print_list(heading, limit, lines);
+    if is_certain
+        && inventory
+            .losses()
+            .any(|(path, it)| it.amount.has_data() && it.remains.is_none() && !has_entries(path))
+    {
+        say("THE DATA IS PROBABLY GONE.");
+    }
+}
+
+/// Prints the last resort. `restore` is the command line without the restore point.
+pub(super) fn print_restore(operations: &[Removal], restore: &str) {
+    let mut operations = operations.to_vec();
+    operations.retain(|one| !matches!(one.change, Change::Renamed(..)));
+    let Some(moment) = operations.first().map(|first| first.moment) else { return };
+    say("DataNodes delete blocks a few seconds after a deletion, unless a snapshot references the");
+    say("blocks or the NameNodes are stopped first. If the blocks are gone, a restore recovers");
+    say("only names and attributes. HDFS is unavailable during a restore. To see its effect, run:");
+    if operations.iter().all(|operation| matches!(operation.change, Change::Deleted(_))) {
+        let without = format_ranges(&txids(&operations));
+        say(format_args!("  {restore} --without {without} --dry-run    # keeps all later changes"));
+    }
+    say(format_args!("  {restore} --to-txid {moment} --dry-run    # discards all later changes"));
+}
