@@ -193,7 +193,7 @@ mod tests {
 
     const KEY: &str = "line";
 
-    const LINE: Line = Line { key: KEY, what: "", unit: "", section: Section::Size, goals: &[] };
+    const LINE: Line = Line { key: KEY, what: "", unit: "", section: Section::Cpu, goals: &[] };
 
     const HALF: Goal = Goal::AtMost(0.5, Who::Java);
 
