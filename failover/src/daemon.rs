@@ -14,7 +14,7 @@ use hadoop_common::internal::simple_user;
 use hadoop_common::internal::task;
 use hadoop_common::security::{CachedGroups, GroupMapping, SystemGroups};
 use hadoop_common::supervisor::{Supervisor, Watchdog};
-use hadoop_ipc::internal::authorize_protocols;
+use hadoop_ipc::internal::{authorize_protocols, disable_call_threads};
 use hadoop_ipc::kerberos::Service;
 use hadoop_ipc::server::{Auth, Protocol, Server, ServerOptions};
 use tokio::signal::unix::{SignalKind, signal};
@@ -387,7 +387,7 @@ async fn bind_rpc(
     }));
     let address = resolve(&settings.rpc_bind, ZKFC_PORT).await?;
     let bound = Server::bind(address, options, vec![protocol]).await;
-    let bound = bound.inspect(Server::disable_call_threads);
+    let bound = bound.inspect(disable_call_threads);
     bound.map_err(|error| bind_failure(address, ZKFC_PORT, &error))
 }
 

@@ -14,6 +14,7 @@ use failover::types::NameNodeId;
 use hadoop_common::conf::{Configuration, Environment};
 use hadoop_common::security::HostNames;
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, SecureClient, Target};
+use hadoop_ipc::internal::{connect_with_sasl_timeouts, disable_call_threads};
 use hadoop_ipc::kerberos::{
     Acceptor, KerberosCause, KerberosError, KerberosMechanism, Login, Mech,
 };
@@ -334,7 +335,7 @@ async fn start_server(keytab: &Path) -> Target {
     let options = ServerOptions { auth: Auth::Sasl(Arc::new(mechanism)), ..Default::default() };
     let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
     let server = Server::bind(any_port, options, Vec::new()).await.unwrap();
-    server.disable_call_threads();
+    disable_call_threads(&server);
     let target = Target::new("127.0.0.1", server.local_addr().port());
     tokio::spawn(server.serve(pending::<()>()));
     target
@@ -355,15 +356,15 @@ async fn a_slow_ticket_is_not_mistaken_for_a_hung_server() {
     let hung = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let hung_target = Target::new("127.0.0.1", hung.local_addr().unwrap().port());
     let client = Client::new(hung_target, options.clone());
-    let error = client.connect_with_sasl_timeouts(SHORT_TIMEOUT, LONG_TIMEOUT).await.unwrap_err();
+    let error = connect_with_sasl_timeouts(&client, SHORT_TIMEOUT, LONG_TIMEOUT).await.unwrap_err();
     assert!(matches!(error, ClientError::Connect { .. }), "{error}");
 
     let client = Client::new(target.clone(), options);
     let error = client.connect().await.unwrap_err();
     assert!(matches!(error, ClientError::Connect { .. }), "{error}");
-    let error = client.connect_with_sasl_timeouts(LONG_TIMEOUT, SHORT_TIMEOUT).await.unwrap_err();
+    let error = connect_with_sasl_timeouts(&client, LONG_TIMEOUT, SHORT_TIMEOUT).await.unwrap_err();
     assert!(matches!(error, ClientError::Authentication(_)), "{error}");
-    client.connect_with_sasl_timeouts(LONG_TIMEOUT, LONG_TIMEOUT).await.unwrap();
+    connect_with_sasl_timeouts(&client, LONG_TIMEOUT, LONG_TIMEOUT).await.unwrap();
 
     let options =
         CallOptions { identity, connect_timeout: SHORT_TIMEOUT, ..CallOptions::new(None) };

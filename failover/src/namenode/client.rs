@@ -8,8 +8,8 @@ use hadoop_common::internal::keys::{
 };
 use hadoop_common::security::SecurityError;
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
+use hadoop_ipc::internal::{connect_with_sasl_timeouts, look_up};
 use hadoop_ipc::kerberos::Login;
-use hadoop_ipc::net::Destination;
 use hadoop_proto::{Message, Required};
 use tokio::time::{Instant, sleep};
 
@@ -81,7 +81,7 @@ impl BoundedClient {
         response: Duration,
         ticket: Duration,
     ) -> Result<(), Fault> {
-        let connected = self.rpc.connect_with_sasl_timeouts(response, ticket).await;
+        let connected = connect_with_sasl_timeouts(&self.rpc, response, ticket).await;
         connected.map_err(|error| Fault::new(self.target(), error))
     }
 
@@ -162,15 +162,8 @@ impl CallOptions {
     /// Opens a plain TCP connection from the source address that calls use. With Kerberos, that is
     /// the address of the host in the principal, which a firewall may treat differently.
     pub(crate) async fn probe(&self, address: &HostPort, limit: Duration) -> io::Result<()> {
-        let own_host = match &self.identity {
-            Identity::Proved(secure) => secure.own_host(),
-            Identity::Claimed(_) => None,
-        };
-        let destination = match own_host {
-            Some(own_host) => Destination::look_up_as(own_host, &address.host, address.port).await,
-            None => Destination::look_up(&address.host, address.port).await,
-        };
-        destination?.connect(limit).await.map(drop)
+        let destination = look_up(&rpc_target(address), &self.identity).await?;
+        destination.connect(limit).await.map(drop)
     }
 
     pub(super) fn client(&self, protocol: &str) -> ClientOptions {

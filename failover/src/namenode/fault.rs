@@ -3,6 +3,7 @@ use std::io::ErrorKind;
 use hadoop_common::internal::without_error_codes;
 use hadoop_ipc::call::class_name;
 use hadoop_ipc::client::{ClientError, HowClosed, RemoteException, Target};
+use hadoop_ipc::internal::SaslTimedOut;
 use thiserror::Error;
 
 /// A failed call to a NameNode or to another controller.
@@ -70,7 +71,7 @@ impl Fault {
             ClientError::Connect { source, .. } => {
                 let text = source.to_string();
                 // The kernel of a hung server accepts connections, so only SASL times out.
-                let is_hung = text == "authentication timed out";
+                let is_hung = source.get_ref().is_some_and(|cause| cause.is::<SaslTimedOut>());
                 let kind = if is_hung { FaultKind::TimedOut } else { of_connect(source.kind()) };
                 (kind, format!("cannot connect: {}", connect_cause(kind, &text)))
             }
@@ -200,6 +201,14 @@ mod tests {
         let source = Arc::new(io::Error::new(ErrorKind::ConnectionRefused, text));
         let refused = fault(ClientError::Connect { target: Target::new("nn1", 8020), source });
         assert_eq!(refused.message, "cannot connect: nn1 at ::1: refused, at 10.0.0.1: refused");
+    }
+
+    #[test]
+    fn a_sasl_timeout_indicates_a_hung_server() {
+        let source = Arc::new(SaslTimedOut.into());
+        let hung = fault(ClientError::Connect { target: Target::new("nn1", 8020), source });
+        assert_eq!(hung.kind, FaultKind::TimedOut);
+        assert_eq!(hung.message, "cannot connect: authentication timed out");
     }
 
     #[test]

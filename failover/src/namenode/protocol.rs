@@ -3,6 +3,7 @@ use std::time::Duration;
 
 use hadoop_cluster::internal::HA_PROTOCOL;
 use hadoop_ipc::client::{Disconnected, Target};
+use hadoop_ipc::internal::with_sasl_in_call_timeout;
 use hadoop_proto::common::{
     GetServiceStatusRequestProto, GetServiceStatusResponseProto, HaRequestSource,
     HaStateChangeRequestInfoProto, MonitorHealthRequestProto, MonitorHealthResponseProto,
@@ -30,7 +31,7 @@ impl NameNode {
     /// Creates the client. It connects at the first call.
     pub fn new(id: NameNodeId, address: Target, options: &CallOptions) -> Self {
         let mut client = BoundedClient::new(HA_PROTOCOL, address, options);
-        client.rpc = client.rpc.with_sasl_in_call_timeout();
+        client.rpc = with_sasl_in_call_timeout(client.rpc);
         Self { id, client }
     }
 

@@ -9,9 +9,10 @@ use hadoop_common::internal::cluster::FullControllerReport;
 use hadoop_common::internal::keys::{IPC_SERVER_LISTEN_QUEUE_SIZE, IPC_SERVER_MAX_CONNECTIONS};
 use hadoop_common::internal::task;
 use hadoop_common::overview::{ControllerReport, Overview};
+use hadoop_ipc::internal::connection_closed;
 use hadoop_ipc::server::{
     Authorize, Call, CallError, Caller, Protocol, ProtocolDescriptor, RpcException, ServerOptions,
-    connection_closed, decode_request,
+    decode_request,
 };
 use hadoop_proto::common::{
     CedeActiveRequestProto, CedeActiveResponseProto, GracefulFailoverRequestProto,
@@ -136,6 +137,7 @@ impl ZkfcProtocol {
         let cede = async { self.controller.cede_active(millis, requester.clone()).await };
         // TCP may deliver a request after its caller has reported a failure. Hadoop's RPC server
         // skips such a call. Dropping the future also cancels a step-down that has not begun.
+        // A request to rejoin the election must reach the engine even if its caller has left.
         let closed = if millis > 0 { connection_closed() } else { CancellationToken::new() };
         let Some(result) = closed.run_until_cancelled(cede).await else {
             info!("{requester} has disconnected, and no longer waits for cedeActive");

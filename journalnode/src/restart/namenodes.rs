@@ -11,6 +11,7 @@ use hadoop_cluster::internal::{
 use hadoop_cluster::reason;
 use hadoop_common::conf::HostPort;
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
+use hadoop_ipc::internal::with_sasl_in_call_timeout;
 use hadoop_proto::Message;
 use hadoop_proto::common::{
     GetServiceStatusRequestProto, GetServiceStatusResponseProto, HaServiceStateProto,
@@ -100,7 +101,7 @@ impl NameNodes {
     async fn role(&self, address: &HostPort) -> Role {
         // A NameNode whose Kerberos handshake is slow has accepted the connection, so the timeout
         // must not be reported as a failure to connect.
-        let client = self.client(HA_PROTOCOL, address).with_sasl_in_call_timeout();
+        let client = with_sasl_in_call_timeout(self.client(HA_PROTOCOL, address));
         let status: Result<GetServiceStatusResponseProto, _> =
             retry_while_busy(|| client.call("getServiceStatus", &GetServiceStatusRequestProto {}))
                 .await;

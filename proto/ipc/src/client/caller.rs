@@ -56,13 +56,6 @@ impl Client {
         }
     }
 
-    /// Lets a call spend its whole timeout on authenticating, instead of only the connect timeout.
-    /// Not part of the supported API.
-    #[doc(hidden)]
-    pub fn with_sasl_in_call_timeout(self) -> Self {
-        Self { call_sasl_timeouts: SaslTimeouts::in_total(Duration::MAX), ..self }
-    }
-
     /// The server that this client calls.
     pub fn target(&self) -> &Target {
         &self.target
@@ -102,20 +95,6 @@ impl Client {
     pub async fn connect(&self) -> Result<(), ClientError> {
         let there = self.look_up_if_needed().await?;
         self.link(there, SaslTimeouts::in_total(self.options.connect_timeout)).await.map(drop)
-    }
-
-    /// Like [`connect`](Self::connect), but the connect timeout applies only to TCP. Each SASL
-    /// `response` and the Kerberos `ticket` have their own timeouts. A late ticket causes
-    /// [`ClientError::Authentication`], because the server has responded by then. Not part of the
-    /// supported API.
-    #[doc(hidden)]
-    pub async fn connect_with_sasl_timeouts(
-        &self,
-        response: Duration,
-        ticket: Duration,
-    ) -> Result<(), ClientError> {
-        let there = self.look_up_if_needed().await?;
-        self.link(there, SaslTimeouts { total: Duration::MAX, response, ticket }).await.map(drop)
     }
 
     /// Waits until the connection ends, whether or not calls are in flight. Returns immediately if
@@ -164,12 +143,17 @@ impl Client {
         ClientError::Timeout { target: self.target.clone(), after }
     }
 
+    async fn destination(&self) -> Result<Destination, ClientError> {
+        let found = look_up(&self.target, &self.options.identity).await;
+        found.map_err(|error| ClientError::unconnected(&self.target, error))
+    }
+
     /// Resolves the server's name, unless a connection is already open or another call is opening
     /// one.
     async fn look_up_if_needed(&self) -> Result<Option<Destination>, ClientError> {
         let is_needed = self.link.try_lock().is_ok_and(|slot| open_link(&slot).is_none());
         match is_needed {
-            true => look_up(&self.target, &self.options.identity).await.map(Some),
+            true => self.destination().await.map(Some),
             false => Ok(None),
         }
     }
@@ -186,7 +170,7 @@ impl Client {
         }
         let there = match there {
             Some(there) => there,
-            None => look_up(&self.target, &self.options.identity).await?,
+            None => self.destination().await?,
         };
         let link =
             Link::open(&self.target, &there, self.client_id, &self.options, timeouts).await?;
@@ -194,6 +178,23 @@ impl Client {
         *slot = Some(link.clone());
         Ok(link)
     }
+}
+
+/// Lets a call spend its whole timeout on authenticating, instead of only the connect timeout.
+pub fn with_sasl_in_call_timeout(client: Client) -> Client {
+    Client { call_sasl_timeouts: SaslTimeouts::in_total(Duration::MAX), ..client }
+}
+
+/// Like [`Client::connect`], but the connect timeout applies only to TCP. Each SASL `response` and
+/// the Kerberos `ticket` have their own timeouts. A late ticket causes
+/// [`ClientError::Authentication`], because the server has responded by then.
+pub async fn connect_with_sasl_timeouts(
+    client: &Client,
+    response: Duration,
+    ticket: Duration,
+) -> Result<(), ClientError> {
+    let there = client.look_up_if_needed().await?;
+    client.link(there, SaslTimeouts { total: Duration::MAX, response, ticket }).await.map(drop)
 }
 
 fn open_link(slot: &Option<Arc<Link>>) -> Option<Arc<Link>> {

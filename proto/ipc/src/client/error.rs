@@ -59,7 +59,23 @@ pub enum ClientError {
     Malformed(Arc<str>),
 }
 
+/// The cause inside a [`ClientError::Connect`] if the server has accepted the connection, but the
+/// SASL negotiation has timed out.
+#[derive(Debug, Error)]
+#[error("authentication timed out")]
+pub struct SaslTimedOut;
+
+impl From<SaslTimedOut> for io::Error {
+    fn from(cause: SaslTimedOut) -> Self {
+        Self::new(io::ErrorKind::TimedOut, cause)
+    }
+}
+
 impl ClientError {
+    pub(super) fn unconnected(target: &Target, cause: impl Into<io::Error>) -> Self {
+        Self::Connect { target: target.clone(), source: Arc::new(cause.into()) }
+    }
+
     pub(super) fn closed(reason: impl Into<Arc<str>>) -> Self {
         Self::Closed(Closed::here(reason))
     }

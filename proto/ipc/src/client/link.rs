@@ -19,7 +19,8 @@ use tokio::{
 
 use super::{
     ClientError, ClientOptions, Closed, Identity, Target,
-    negotiation::{SaslTimeouts, authentication_timed_out, negotiate},
+    error::SaslTimedOut,
+    negotiation::{SaslTimeouts, negotiate},
     pending::Pending,
     reply::Replies,
     request::{ClientId, context, opening, ping, wrapped},
@@ -63,7 +64,7 @@ impl Link {
         let stream = there.connect(options.connect_timeout).await;
         let (peer, stream) = stream
             .and_then(|stream| Ok((stream.peer_addr()?, stream)))
-            .map_err(|error| unconnected(target, error))?;
+            .map_err(|error| ClientError::unconnected(target, error))?;
         let mut halves = stream.into_split();
         let (opening, wrapper) =
             authenticate(target, client_id, options, peer, timeouts, &mut halves).await?;
@@ -106,24 +107,16 @@ impl Link {
     }
 }
 
-/// Looks up the name of a server.
-pub(super) async fn look_up(
-    target: &Target,
-    identity: &Identity,
-) -> Result<Destination, ClientError> {
+/// Looks up the name of a server, and the source address from which `identity` connects.
+pub async fn look_up(target: &Target, identity: &Identity) -> io::Result<Destination> {
     let own_host = match identity {
         Identity::Proved(secure) => secure.own_host.as_deref(),
         Identity::Claimed(_) => None,
     };
-    let found = match own_host {
+    match own_host {
         Some(own_host) => Destination::look_up_as(own_host, &target.host, target.port).await,
         None => Destination::look_up(&target.host, target.port).await,
-    };
-    found.map_err(|error| unconnected(target, error))
-}
-
-fn unconnected(target: &Target, error: io::Error) -> ClientError {
-    ClientError::Connect { target: target.clone(), source: Arc::new(error) }
+    }
 }
 
 /// Authenticates to the server if required. Returns the bytes to send before the first call, and
@@ -145,7 +138,7 @@ async fn authenticate(
     };
     let negotiated = negotiate(secure, client_id, target, peer, timeouts, (reader, writer));
     let negotiated = timeout(timeouts.total, negotiated).await;
-    let negotiated = negotiated.map_err(|_| authentication_timed_out(target))??;
+    let negotiated = negotiated.map_err(|_| ClientError::unconnected(target, SaslTimedOut))??;
     Ok(match negotiated {
         None => (context(client_id, protocol, Some(secure.login.principal())), None),
         Some(Established { qop, wrapper, .. }) => {

@@ -3,9 +3,9 @@
 //! [`Client`] connects on demand, closes the connection when it is idle, and reconnects after a
 //! failure. It never retries a call, because only the caller knows whether a retry is safe.
 
-mod caller;
-mod error;
-mod link;
+pub(crate) mod caller;
+pub(crate) mod error;
+pub(crate) mod link;
 mod negotiation;
 mod options;
 mod pending;

@@ -1,4 +1,4 @@
-use std::{io, net::SocketAddr, sync::Arc, time::Duration};
+use std::{net::SocketAddr, time::Duration};
 
 use hadoop_proto::common::RpcSaslProto;
 use tokio::{
@@ -9,6 +9,7 @@ use tokio::{
 
 use super::{
     ClientError, Closed, SecureClient, Target,
+    error::SaslTimedOut,
     reply::Replies,
     request::{ClientId, sasl},
 };
@@ -41,12 +42,6 @@ impl SaslTimeouts {
     }
 }
 
-/// The controller recognizes a hung server by the text of this error.
-pub(super) fn authentication_timed_out(target: &Target) -> ClientError {
-    let source = io::Error::new(io::ErrorKind::TimedOut, "authentication timed out");
-    ClientError::Connect { target: target.clone(), source: Arc::new(source) }
-}
-
 fn ticket_timed_out(limit: Duration) -> ClientError {
     let message = format!("no Kerberos ticket within {limit:?}; check the KDC and reverse DNS");
     SaslError::Sasl(message).into()
@@ -68,7 +63,7 @@ pub(super) async fn negotiate(
     writer.write_all(&sasl(&client.negotiate())).await?;
     loop {
         let message = timeout(timeouts.response, receive(&mut replies, reader)).await;
-        let message = message.map_err(|_| authentication_timed_out(target))??;
+        let message = message.map_err(|_| ClientError::unconnected(target, SaslTimedOut))??;
         let answer = match client.process(message)? {
             SaslProgress::Respond(answer) => answer,
             SaslProgress::Initiate(offer) => {

@@ -153,12 +153,6 @@ impl SecureClient {
         })
     }
 
-    /// The host whose address is the source of connections, unless any address is allowed.
-    #[doc(hidden)]
-    pub fn own_host(&self) -> Option<&str> {
-        self.own_host.as_deref()
-    }
-
     /// The login of this process.
     pub fn login(&self) -> &Login {
         &self.login

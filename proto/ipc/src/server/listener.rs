@@ -48,6 +48,12 @@ pub struct Server {
     kill: CancellationToken,
 }
 
+/// Keeps all connections of a server with the async workers, where a call can notice that its
+/// connection has closed.
+pub fn disable_call_threads(server: &Server) {
+    server.shared.loans.close();
+}
+
 impl Server {
     /// Opens the port. Connections wait in the backlog until [`serve`](Self::serve).
     ///
@@ -84,13 +90,6 @@ impl Server {
             ended: Arc::default(),
             kill: CancellationToken::new(),
         })
-    }
-
-    /// Keeps all connections with the async workers, where a call can notice that its connection
-    /// has closed.
-    #[doc(hidden)]
-    pub fn disable_call_threads(&self) {
-        self.shared.loans.close();
     }
 
     /// Returns the bound address. If port 0 was requested, it has the port that the system chose.

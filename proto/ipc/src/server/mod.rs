@@ -8,11 +8,11 @@ mod execute;
 mod gate;
 mod hand_over;
 mod lent_connection;
-mod listener;
+pub(crate) mod listener;
 pub mod metrics;
 mod options;
 mod router;
-mod session;
+pub(crate) mod session;
 mod writer;
 
 pub use crate::call::{CallError, RpcException, decode_request};
@@ -28,8 +28,6 @@ pub use listener::Server;
 pub use metrics::{MetricsSnapshot, RpcMetrics};
 pub use options::{IdleRules, ServerOptions};
 pub use router::{Call, Caller, Protocol, ProtocolDescriptor, Router};
-#[doc(hidden)]
-pub use session::connection_closed;
 
 // Deprecated aliases.
 pub use self::CallerState as CarriedCaller;
