@@ -9,6 +9,7 @@ use hadoop_common::security::{
 use tracing::{info, warn};
 
 use super::{CallFailure, Requester};
+use crate::settings::are_reports_restricted;
 
 /// The users that may call a controller: `dfs.cluster.administrators` and the controller's own
 /// user.
@@ -41,7 +42,6 @@ impl Admins {
                 format!("planned failovers are denied, because {own} cannot be mapped: {error}");
             conf.note_broken(keys::SECURITY_AUTH_TO_LOCAL, message);
         }
-        let is_on = |key| conf.boolean_or(key, false).unwrap_or(true);
         let principals = [keys::NAMENODE_KERBEROS_PRINCIPAL, keys::JOURNALNODE_KERBEROS_PRINCIPAL];
         let principals = principals.iter().filter_map(|key| conf.trimmed(key).ok().flatten());
         let with_realm = |principal: String| match &realm {
@@ -49,8 +49,7 @@ impl Admins {
             _ => principal,
         };
         Ok(Self {
-            are_reports_restricted: is_on(keys::SECURITY_AUTHORIZATION)
-                && is_on(keys::SECURITY_INSTRUMENTATION_REQUIRES_ADMIN),
+            are_reports_restricted: are_reports_restricted(conf).unwrap_or(true),
             daemon_principals: principals.map(with_realm).collect(),
             listed: AccessControlList::of_administrators(conf)?,
             own: names.short_name(own).unwrap_or_else(|_| own.to_owned()),
@@ -93,6 +92,8 @@ impl Admins {
         )))
     }
 
+    /// Whether the user is a daemon's principal on any host. `PrincipalPattern` does not fit here,
+    /// because it changes the case of the host name and may query DNS.
     fn is_daemon(&self, user: &str) -> bool {
         let host = user.split(['/', '@']).nth(1).unwrap_or_default();
         self.daemon_principals.iter().any(|principal| principal.replace("_HOST", host) == user)

@@ -1,10 +1,9 @@
 use std::net::IpAddr;
-use std::sync::Arc;
 
 use hadoop_common::conf::nameservices::namenode_ids;
 use hadoop_common::conf::{Configuration, HostPort};
-use hadoop_common::internal::Fallbacks;
-use hadoop_common::security::{ADMINISTRATORS, CachedGroups, NoGroups};
+use hadoop_common::internal::{Fallbacks, check_group_mapping};
+use hadoop_common::security::ADMINISTRATORS;
 use hadoop_ipc::kerberos::KerberosOptions;
 use thiserror::Error;
 
@@ -81,8 +80,7 @@ impl ControllerSettings {
         if let Some(kerberos) = &mut kerberos {
             kerberos.protections = port_protections(&promoted, rpc_bind.port)?;
         }
-        // This records an unsupported group mapping for the log and for `doctor`.
-        let _ = CachedGroups::from_configuration(&promoted, Arc::new(NoGroups));
+        check_group_mapping(&promoted);
         Ok(Self {
             local_host_name: host_name(&local.service_address.host, host),
             peers,

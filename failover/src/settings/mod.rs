@@ -28,6 +28,7 @@ pub use namenodes::NameNodeSettings;
 pub use nameservice::{EvidenceSettings, NameserviceSettings};
 pub(crate) use site_files::SiteFiles;
 pub use start_failure::StartFailure;
+pub(crate) use status_pages::are_reports_restricted;
 pub use status_pages::{
     LOCAL_PAGES, OPEN_PAGES, are_pages_local, fencing_test_interval, pages_for_others,
 };

@@ -22,10 +22,15 @@ pub fn pages_for_others(conf: &Configuration) -> Result<Option<Vec<String>>, Con
     let is_closed = authentication.is_some_and(|kind| !kind.eq_ignore_ascii_case("simple"))
         || custom_filters(conf).is_some()
         || is_https_only(conf)?
-        || conf.boolean_or(SECURITY_AUTHORIZATION, false)?
-            && conf.boolean_or(SECURITY_INSTRUMENTATION_REQUIRES_ADMIN, false)?;
+        || are_reports_restricted(conf)?;
     let open = conf.trimmed(OPEN_PAGES)?.unwrap_or_default();
     Ok(is_closed.then(|| trimmed_strings(&open)))
+}
+
+/// Whether the cluster restricts its metrics and status reports to administrators.
+pub(crate) fn are_reports_restricted(conf: &Configuration) -> Result<bool, ConfError> {
+    Ok(conf.boolean_or(SECURITY_AUTHORIZATION, false)?
+        && conf.boolean_or(SECURITY_INSTRUMENTATION_REQUIRES_ADMIN, false)?)
 }
 
 /// The default address of the controller's pages, which only this host can read.

@@ -8,7 +8,7 @@ use hadoop_common::conf::{ConfError, Configuration};
 use hadoop_common::internal::keys::{
     HTTP_ANONYMOUS_ALLOWED as ANONYMOUS, HTTP_FILTER_INITIALIZERS as FILTERS,
 };
-use hadoop_common::internal::{Fallbacks, custom_filters};
+use hadoop_common::internal::{Fallbacks, NOT_ENFORCED, custom_filters};
 use hadoop_common::security::{
     AuthToLocal, HostNames, NameError, PrincipalPattern, SecurityError, SystemHostNames,
     default_realm,
@@ -155,8 +155,8 @@ fn close_for_custom_filters(conf: &Configuration, login: Option<&Login>, filter:
         conf.note_ignored(FILTERS, problem);
     } else {
         let message = format!(
-            "{problem}, but the restriction is not enforced for segment downloads, which NameNodes \
-             need. Use Kerberos with a key for HTTP/_HOST, or remove the class on this host"
+            "{problem}, but {NOT_ENFORCED} for segment downloads, which NameNodes need. Use \
+             Kerberos with a key for HTTP/_HOST, or remove the class on this host"
         );
         conf.note_broken(FILTERS, message);
     }
@@ -170,7 +170,7 @@ fn note_web_name_rules(conf: &Configuration) {
     let applied = read(keys::AUTH_TO_LOCAL).unwrap_or_else(|| "DEFAULT".to_owned());
     if !rules.split_whitespace().eq(applied.split_whitespace()) {
         let message = format!(
-            "{NAME_RULES} is not supported, so the restriction is not enforced. Move the rules to {}",
+            "{NAME_RULES} is not supported, so {NOT_ENFORCED}. Move the rules to {}",
             keys::AUTH_TO_LOCAL
         );
         conf.note_broken(NAME_RULES, message);
@@ -242,8 +242,8 @@ fn segment_keys(
     let (key, why, is_severe) = first_problem?;
     let message = format!(
         "the web server does not verify client identities: {why}. Only NameNodes and JournalNodes \
-         may download edits, but the restriction is not enforced against a client that claims \
-         their name. Provide a key for HTTP/_HOST"
+         may download edits, but {NOT_ENFORCED} against a client that claims their name. \
+         Provide a key for HTTP/_HOST"
     );
     match is_severe {
         true => conf.note_broken(key, message),

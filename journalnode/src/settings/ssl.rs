@@ -1,5 +1,5 @@
 use hadoop_common::conf::{ConfError, Configuration, ProviderProblem, trimmed_strings};
-use hadoop_common::internal::{Fallbacks, is_https_only};
+use hadoop_common::internal::{Fallbacks, NOT_ENFORCED, is_https_only};
 use hadoop_common::tls::{SslResource, pem_authorities, pem_identity, reload_interval};
 use regex::Regex;
 
@@ -56,7 +56,7 @@ fn close_if_unenforceable(
     for (key, setting) in &unsupported {
         let problem = format!("{setting} is not supported");
         match is_needed {
-            true => conf.note_broken(key, format!("{problem}, so the restriction is not enforced")),
+            true => conf.note_broken(key, format!("{problem}, so {NOT_ENFORCED}")),
             false => {
                 conf.note_ignored(key, format!("the HTTPS port rejects all clients: {problem}"));
             }

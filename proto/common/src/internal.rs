@@ -16,7 +16,10 @@ pub use crate::logging::without_error_codes;
 pub use crate::overview::full_overview::overview_data;
 pub use crate::plural::counted;
 pub use crate::poll_cache::PollCache;
-pub use crate::security::restrictions::{RpcService, custom_filters, server_protection};
+pub use crate::security::cached_groups::{GroupSource, check_group_mapping};
+pub use crate::security::restrictions::{
+    NOT_ENFORCED, RpcService, custom_filters, server_protection,
+};
 pub use crate::storage_directories::{DirectoryError, parse_directories, storage_directories};
 pub use crate::tools::shell::quote;
 

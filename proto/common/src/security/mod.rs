@@ -10,6 +10,7 @@
 //! `MachineList`, `KerberosName`, `HadoopKerberosName`, `SecurityUtil` and `Groups`.
 
 mod auth_to_local;
+pub(crate) mod cached_groups;
 mod error;
 mod expiring_cache;
 mod groups;
@@ -20,10 +21,11 @@ pub(crate) mod restrictions;
 mod service_authorization;
 
 pub use auth_to_local::{AuthToLocal, Mechanism};
+pub use cached_groups::CachedGroups;
 pub use error::{
     Authentication, KerberosCause, KerberosError, NameError, SecurityError, UnknownProtection,
 };
-pub use groups::{CachedGroups, GroupMapping, NoGroups, SystemGroups};
+pub use groups::{GroupMapping, NoGroups, SystemGroups};
 pub use hosts::{HostNames, MachineList, SystemHostNames};
 pub use principal::{KerberosName, PrincipalPattern, ServerPrincipal, default_realm};
 pub use service_authorization::{ADMINISTRATORS, AccessControlList, ServiceAuthorization};

@@ -3,6 +3,9 @@
 use crate::conf::{ConfError, Configuration, advice::fallbacks::Fallbacks};
 use crate::keys::{HTTP_FILTER_INITIALIZERS, POLICY_FILE, RPC_PROTECTION};
 
+/// The phrase by which the Ansible role recognizes the findings that it tolerates in an upgrade.
+pub const NOT_ENFORCED: &str = "the restriction is not enforced";
+
 /// The filters that exclude no caller whom `hadoop.http.authentication.*` admits. The package alone
 /// proves nothing, because sites and vendors add classes to Hadoop's packages.
 const STANDARD_FILTERS: [&str; 8] = [
@@ -31,8 +34,8 @@ pub(super) fn with_policy_file(conf: &Configuration) -> Result<Configuration, Co
     let mut policy = conf.clone();
     if !policy.add_resource(&file)? && file != DEFAULT_POLICY_FILE {
         let message = format!(
-            "the policy file {file} does not exist, so the restriction is not enforced. Create the \
-             file beside the site files, or correct {POLICY_FILE}"
+            "the policy file {file} does not exist, so {NOT_ENFORCED}. Create the file beside the \
+             site files, or correct {POLICY_FILE}"
         );
         conf.note_broken(POLICY_FILE, message);
     }
@@ -97,7 +100,7 @@ pub fn server_protection(
     let common = of_clients.join(",");
     if common.is_empty() {
         let (offered, effect) = match service {
-            RpcService::Journal => (&configured, "the restriction is not enforced"),
+            RpcService::Journal => (&configured, NOT_ENFORCED),
             RpcService::Controller => (&required, "planned failovers are refused"),
         };
         let message = format!(

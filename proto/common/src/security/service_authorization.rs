@@ -150,11 +150,6 @@ fn read_policy(
     client: Option<PrincipalPattern>,
     names: &dyn HostNames,
 ) -> Result<Policy, SecurityError> {
-    let acl = |suffix: &str, otherwise| {
-        let own = format!("{}{suffix}", protocol.acl_key);
-        let text = own_or_default(conf, &own, &format!("{DEFAULT_ACL}{suffix}"), otherwise)?;
-        Ok::<_, ConfError>(AccessControlList::parse(&text))
-    };
     let machines = |suffix: &str, otherwise| {
         let own = format!("{}{suffix}", hosts_key(protocol.acl_key));
         let text =
@@ -162,12 +157,42 @@ fn read_policy(
         MachineList::parse(&own, &text, names)
     };
     Ok(Policy {
-        admitted: acl("", "*")?,
-        blocked: acl(".blocked", "")?,
+        admitted: read_acl(conf, protocol, "", "*")?,
+        blocked: read_acl(conf, protocol, ".blocked", "")?,
         hosts: machines("", "*")?,
         blocked_hosts: machines(".blocked", "")?,
         client,
     })
+}
+
+fn read_acl(
+    conf: &Configuration,
+    protocol: ProtocolPolicy,
+    suffix: &str,
+    otherwise: &str,
+) -> Result<AccessControlList, ConfError> {
+    let own = format!("{}{suffix}", protocol.acl_key);
+    let text = own_or_default(conf, &own, &format!("{DEFAULT_ACL}{suffix}"), otherwise)?;
+    Ok(AccessControlList::parse(&text))
+}
+
+/// Returns the groups that the enforced ACLs of the two daemons admit or block.
+pub(super) fn groups_in_service_lists(conf: &Configuration) -> Result<Vec<String>, ConfError> {
+    const SERVED: [&str; 3] = [".QJournalProtocol", ".InterQJournalProtocol", ".ZKFCProtocol"];
+    let mut groups = Vec::new();
+    if !conf.boolean_or(SECURITY_AUTHORIZATION, false)? {
+        return Ok(groups);
+    }
+    let policy_conf = with_policy_file(conf)?;
+    let is_served = |it: &ProtocolPolicy| SERVED.iter().any(|name| it.interface.ends_with(name));
+    for protocol in HDFS_POLICY.into_iter().filter(is_served) {
+        for suffix in ["", ".blocked"] {
+            groups.extend(read_acl(&policy_conf, protocol, suffix, "")?.groups);
+        }
+    }
+    groups.sort();
+    groups.dedup();
+    Ok(groups)
 }
 
 fn own_or_default(
