@@ -80,8 +80,15 @@ pub async fn check_fencing(
     settings: &NameserviceSettings,
     local: Option<&NameNodeId>,
 ) -> Vec<TargetCheck> {
-    let peers = settings.good_namenodes().filter(|namenode| Some(&namenode.id) != local);
-    join_all(peers.map(|peer| check_target(conf, peer))).await
+    join_all(fencing_targets(settings, local).map(|peer| check_target(conf, peer))).await
+}
+
+/// Returns the NameNodes that this host may have to fence.
+pub(crate) fn fencing_targets<'a>(
+    settings: &'a NameserviceSettings,
+    local: Option<&NameNodeId>,
+) -> impl Iterator<Item = &'a NameNodeSettings> {
+    settings.good_namenodes().filter(move |namenode| Some(&namenode.id) != local)
 }
 
 pub(crate) async fn check_target(conf: &Configuration, namenode: &NameNodeSettings) -> TargetCheck {

@@ -6,7 +6,7 @@ use hadoop_common::internal::cluster::{FencingTest, NameserviceInfo};
 use tokio::time::timeout;
 
 use super::{Finding, SEE_STATUS, Verdict};
-use crate::cluster::check_target;
+use crate::cluster::{check_target, fencing_targets};
 use crate::fence::{CheckResult, CheckState, always_succeeds};
 use crate::settings::NameserviceSettings;
 use crate::settings::keys::EVIDENCE_SILENCE;
@@ -31,8 +31,7 @@ pub(super) async fn dry_run(
         found: format!("no result within {} s", DRY_RUN_TIMEOUT.as_secs()),
         remedy: Some("run `zkfc-rs check-fence`, which waits as long as real fencing".to_owned()),
     };
-    let peers = settings.good_namenodes().filter(|namenode| Some(&namenode.id) != local);
-    let checks = peers.map(|peer| async {
+    let checks = fencing_targets(settings, local).map(|peer| async {
         let check = timeout(DRY_RUN_TIMEOUT, check_target(conf, peer)).await;
         check.unwrap_or_else(|_| TargetCheck { id: peer.id.clone(), rows: Ok(vec![unfinished()]) })
     });
