@@ -37,6 +37,10 @@ pub(crate) struct DaemonSettings {
     pub(crate) journal: Option<QuorumJournalUri>,
     /// The timeout for a JournalNode's response before a takeover.
     pub(crate) journal_timeout: Duration,
+    /// The timeout for connecting to the old active NameNode if a fencing script may follow.
+    // Setting the key changes this timeout even if the value is the key's documented default.
+    #[debug(skip)]
+    pub(crate) connect_timeout_before_script: Duration,
     is_self_fencing_enabled: bool,
     fence_options: Result<FenceOptions, FenceConfigError>,
     /// Whether logins are kept open for `sshfence`.
@@ -68,6 +72,7 @@ impl DaemonSettings {
             journal_timeout: timing::millis(conf, START_SEGMENT_TIMEOUT, 0)
                 .unwrap_or_default()
                 .max(MIN_JOURNAL_TIMEOUT),
+            connect_timeout_before_script: base.transitions.connect_timeout_before_script(conf),
             is_self_fencing_enabled: invalid
                 .or_warning(conf.boolean_or(SELF_FENCING, true), "self-fencing is off"),
             fence_options: FenceOptions::from_conf(conf),

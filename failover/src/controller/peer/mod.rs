@@ -168,7 +168,7 @@ impl Peer {
     /// Returns true on success. Hadoop's RPC client counts timeouts and other errors separately.
     pub(super) async fn connect_like_hadoop(&self, address: &HostPort, begun: Instant) -> bool {
         let transitions = &self.settings.transitions;
-        let limit = transitions.connect_timeout_before_script(&self.settings.conf);
+        let limit = self.settings.connect_timeout_before_script;
         let (mut timeouts, mut errors) = (0, 0);
         let mut attempt_limit = limit.saturating_sub(begun.elapsed());
         while let Err(error) = self.options.probe(address, attempt_limit).await {
