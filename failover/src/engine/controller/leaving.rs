@@ -3,8 +3,7 @@ use std::time::Duration;
 use super::health::transition_result;
 use super::{AfterRelease, Controller, Task};
 use crate::engine::{
-    Answer, Breadcrumb, Call, ElectorState, Event, Fault, LeaveReason, LockError, Reason, Refusal,
-    RequestId, Timer,
+    Answer, Breadcrumb, Call, ElectorState, Event, LeaveReason, LockError, Reason, RequestId, Timer,
 };
 use crate::types::ServiceState;
 
@@ -52,13 +51,6 @@ impl Controller {
             Event::CedeActive { request, period_ms: 1.., .. } => *request != gone,
             _ => true,
         });
-    }
-
-    pub(super) fn refuse_cede(&mut self, request: RequestId, message: String) {
-        let java_class = "org.apache.hadoop.ha.ServiceFailedException".to_owned();
-        let peer = self.settings.own.id.clone();
-        self.out
-            .reply(request, Err(Refusal::NotCeded { peer, fault: Fault { java_class, message } }));
     }
 
     /// Demotes the NameNode, deletes the breadcrumb if the demotion is confirmed, and then releases

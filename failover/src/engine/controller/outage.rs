@@ -75,7 +75,6 @@ impl Controller {
     pub(super) fn is_still_active(&self) -> bool {
         self.namenode.service_state == ServiceState::Active
             || self.namenode.reported == Some(ServiceState::Active)
-                && !self.namenode.has_stepped_down
             || self.namenode.is_suspended
     }
 

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use super::{AfterRelease, Controller, Task};
 use crate::engine::{
-    CallId, ElectorState, Note, Observed, Reason, Survey, SurveyPurpose, Time, Timer,
+    CallId, ElectorState, Fault, Note, Observed, Reason, Refusal, Survey, SurveyPurpose, Time,
+    Timer,
 };
 use crate::types::ServiceState;
 
@@ -143,7 +144,12 @@ impl Controller {
         self.out.note(Note::NotSteppingDown(obstacle.clone()));
         match after {
             AfterRelease::Stop => self.exit_without_failover(),
-            AfterRelease::Cede { request, .. } => self.refuse_cede(request, obstacle),
+            AfterRelease::Cede { request, .. } => {
+                let java_class = "org.apache.hadoop.ha.ServiceFailedException".to_owned();
+                let fault = Fault { java_class, message: obstacle };
+                let peer = self.settings.own.id.clone();
+                self.out.reply(request, Err(Refusal::NotCeded { peer, fault }));
+            }
         }
     }
 }
