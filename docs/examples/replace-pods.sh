@@ -25,11 +25,18 @@ responds_with() {
     read -t 5 _ status _ <&3 && [ \$status = $1 ]"
 }
 
+# is_stopped CONTAINER: the pod's status may be stale, so an attempt to enter the container must confirm the status.
+# Other errors prove nothing, because containers keep running while their kubelet is unreachable.
+is_stopped() {
+  local absent='container not found|pod does not exist|does not have a host assigned|in a completed pod'
+  [[ " $running " != *" $1 "* && "$(kubectl exec "$pod" --container "$1" -- true 2>&1)" =~ $absent ]]
+}
+
 # A pod that is not ready may still be serving. A pod is out of service only if its daemon is not running, or if its
 # NameNode is a standby that has no controller to promote it.
 is_out_of_service() {
-  [[ " $running " != *" $name "* ]] ||
-    { [[ "$name" == namenode && " $running " != *" zkfc "* ]] && responds_with 405 "$pod" 9870 /isActive 2>/dev/null; }
+  is_stopped "$name" ||
+    { [ "$name" = namenode ] && is_stopped zkfc && responds_with 405 "$pod" 9870 /isActive 2>/dev/null; }
 }
 
 # The budget is not enough, because Kubernetes shows the pods of a lost node as ready for almost a minute.
