@@ -14,6 +14,8 @@ use crate::switches;
 const TABLES: [&str; 2] =
     ["tests/mutants/bugs/failover.toml", "tests/mutants/bugs/journalnode.toml"];
 const TEST_TIMEOUT_SECONDS: &str = "400";
+const PASSED: &str = "result: ok. 1 passed";
+const FAILED: &str = "result: FAILED. 0 passed; 1 failed";
 /// The test target gives the dependencies the same features as in the tests, to avoid a rebuild.
 const BUILD_DAEMONS: &str = "cargo build --quiet --workspace --exclude simulation --test failover \
     --bin journalnode --bin zkfc-rs";
@@ -128,33 +130,46 @@ pub(crate) fn check(names: &[String]) -> Result<bool> {
     // One target runs at a time, so that simulations cannot starve a test that has real timeouts.
     let by_target = selected.into_iter().into_group_map_by(|(_, test)| &test.target);
     for cases in BTreeMap::from_iter(by_target).into_values() {
-        let by_test = cases.into_iter().into_group_map_by(|(_, test)| &test.name);
-        let groups: Vec<_> = by_test.into_values().collect();
-        let counts = in_parallel(groups.len(), |index| count_escapes(&copy, &groups[index]))?;
-        escaped += counts.iter().sum::<usize>();
+        escaped += count_escapes(&cases, |test, bugs| test.run(&copy, bugs))?;
     }
     println!("bugs not caught: {escaped}");
     Ok(escaped == 0)
 }
 
-/// Checks the bugs of one test in turn, because two runs of a scenario would share its directory.
-fn count_escapes(copy: &SourceCopy, cases: &[(&Bug, &Test)]) -> Result<usize> {
-    let mut is_sound = false;
-    let mut escaped = 0;
-    for (bug, test) in cases {
+/// Checks the bugs of one test target. `run` runs a test with the named bugs.
+///
+/// Load can fail a test that has real timeouts, so such a failure counts only if the test has run
+/// alone. The simulations have a virtual clock.
+fn count_escapes(
+    cases: &[(&Bug, &Test)],
+    run: impl Fn(&Test, &str) -> Result<String> + Sync,
+) -> Result<usize> {
+    let passes = |test| anyhow::Ok(run(test, "")?.contains(PASSED));
+    let tests = cases.iter().map(|(_, test)| *test).unique_by(|test| &test.name).collect_vec();
+    let baselines = in_parallel(tests.len(), |index| passes(tests[index]))?;
+    let mut unsound = BTreeSet::new();
+    for (test, has_passed) in tests.iter().zip(baselines) {
+        if !has_passed && !passes(test)? {
+            unsound.insert(&test.name);
+        }
+    }
+    let escapes = |index: usize| {
+        let (bug, test) = cases[index];
         let name = [vec![bug.name.clone()], test.together_with.clone()].concat().join("+");
-        is_sound = is_sound || test.run(copy, "")?.contains("result: ok. 1 passed");
-        let verdict = if !is_sound {
+        let verdict = if unsound.contains(&test.name) {
             "FAILS WITHOUT THE BUG"
-        } else if test.run(copy, &name)?.contains("result: FAILED. 0 passed; 1 failed") {
+        } else if run(test, &name)?.contains(FAILED) {
             "caught"
         } else {
             "ESCAPED"
         };
-        escaped += usize::from(verdict != "caught");
         println!("{name:44} {verdict:8} {}", test.name);
+        Ok(usize::from(verdict != "caught"))
+    };
+    match tests.iter().all(|test| test.target == "sim") {
+        true => Ok(in_parallel(cases.len(), escapes)?.iter().sum()),
+        false => (0..cases.len()).map(escapes).sum(),
     }
-    Ok(escaped)
 }
 
 #[cfg(test)]
@@ -166,6 +181,22 @@ mod tests {
         for (file, edits) in edits().unwrap() {
             let planted = edit::apply(&copy::read(&file).unwrap(), edits);
             assert!(syn::parse_file(&planted).is_ok(), "a bug causes a syntax error in {file}");
+        }
+    }
+
+    #[test]
+    fn a_failure_beside_other_tests_decides_nothing() {
+        let bugs = all().unwrap();
+        let cases = bugs.iter().map(|bug| (bug, &bug.test[0]));
+        let cases = cases.filter(|(_, test)| test.target == "failover").collect_vec();
+        let alone = std::thread::current().id();
+        for (with_bug, expected) in [(PASSED, cases.len()), (FAILED, 0)] {
+            let run = |_: &Test, bugs: &str| match bugs {
+                _ if std::thread::current().id() != alone => Ok(FAILED.to_owned()),
+                "" => Ok(PASSED.to_owned()),
+                _ => Ok(with_bug.to_owned()),
+            };
+            assert_eq!(count_escapes(&cases, run).unwrap(), expected);
         }
     }
 
