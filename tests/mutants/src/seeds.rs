@@ -86,14 +86,17 @@ fn check_decisions(copy: &SourceCopy, mutants: &[Mutant], options: &SeedOptions)
     ] {
         let mut mutants: Vec<_> =
             mutants.iter().filter(|it| it.file.starts_with(package)).collect();
-        if mutants.is_empty() {
-            continue;
-        }
         for (test_package, module) in suites {
+            if mutants.is_empty() {
+                break;
+            }
             let unit_tests = UnitTests::build(copy, test_package)?;
             let names = unit_tests.list(module)?;
             let tests = in_parallel(names.len(), |index| unit_tests.baseline(&names[index]))?;
             by_tests += remove_caught(&mut mutants, |mutant| unit_tests.catches(mutant, &tests))?;
+        }
+        if mutants.is_empty() {
+            continue;
         }
 
         if options.seeds > 0 {

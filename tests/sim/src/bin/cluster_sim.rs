@@ -49,10 +49,10 @@ struct Arguments {
     /// Prints each seed with its impact, as input for --recheck.
     #[arg(long)]
     print_impact: bool,
-    /// Runs these seeds again until one fails, and reports each impact that has grown. The
-    /// reference runs only for those seeds. `scripts/mutants` uses this option.
-    #[arg(long, value_name = "SEED:IMPACT", num_args = 1.., value_parser = parse_baseline)]
-    recheck: Vec<(u64, Impact)>,
+    /// Runs this seed again, and reports each impact that has grown. The reference runs only if an
+    /// impact has grown. `scripts/mutants` uses this option.
+    #[arg(long, value_name = "SEED:IMPACT", value_parser = parse_baseline)]
+    recheck: Option<(u64, Impact)>,
     /// Simulates restarts of JournalNodes instead, and compares
     /// them with JournalNodes that restart as Hadoop's do.
     #[arg(long)]
@@ -138,10 +138,10 @@ fn main() -> ExitCode {
         return ExitCode::from(2);
     }
     capture_logs();
-    let has_passed = match arguments.seed {
-        Some(seed) => trace(&arguments, seed),
-        None if arguments.recheck.is_empty() => explore(&arguments),
-        None => recheck(&arguments),
+    let has_passed = match (arguments.seed, arguments.recheck) {
+        (Some(seed), _) => trace(&arguments, seed),
+        (None, Some((seed, passed))) => recheck(&arguments, seed, passed),
+        (None, None) => explore(&arguments),
     };
     if has_passed { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
@@ -155,21 +155,18 @@ fn trace(arguments: &Arguments, seed: u64) -> bool {
     violation.inspect(|violation| println!("violated: {violation}")).is_none()
 }
 
-fn recheck(arguments: &Arguments) -> bool {
-    for &(seed, passed) in &arguments.recheck {
-        println!("seed {seed}");
-        let schedule = arguments.schedule_of(seed);
-        let verdict = match arguments.restarts || arguments.archive {
-            true => (arguments.subject().judge)(&schedule, seed),
-            false => rejudge(&schedule, seed, Some(passed)),
-        };
-        if let Some(violation) = verdict.violation.filter(|it| !arguments.is_known(seed, it)) {
-            println!("violated: {violation}");
-            return false;
-        }
-        for (measure, excess) in verdict.impact.excess_over(passed) {
-            println!("worse: {excess} more {measure} in seed {seed}");
-        }
+fn recheck(arguments: &Arguments, seed: u64, passed: Impact) -> bool {
+    let schedule = arguments.schedule_of(seed);
+    let verdict = match arguments.restarts || arguments.archive {
+        true => (arguments.subject().judge)(&schedule, seed),
+        false => rejudge(&schedule, seed, Some(passed)),
+    };
+    if let Some(violation) = verdict.violation.filter(|it| !arguments.is_known(seed, it)) {
+        println!("violated: {violation}");
+        return false;
+    }
+    for (measure, excess) in verdict.impact.excess_over(passed) {
+        println!("worse: {excess} more {measure} in seed {seed}");
     }
     true
 }
