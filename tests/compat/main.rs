@@ -31,7 +31,6 @@ mod restarts {
     mod fixture;
     mod hindered;
     mod idle_shutdown;
-    mod relay;
     mod rolling;
     mod secure_tailing;
     mod stale_segment;

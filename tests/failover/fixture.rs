@@ -13,7 +13,7 @@ use failover::coordination::{
 use failover::settings::ZooKeeperSettings;
 use failover::types::{ActiveNode, NameNodeId};
 use system_tests::process::WorkDir;
-use system_tests::zookeeper::{Chroot, Gate, TICK};
+use system_tests::zookeeper::{Chroot, TICK, start_proxy};
 use test_support::zookeeper::SimulatedEnsemble;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::time::timeout;
@@ -115,12 +115,12 @@ impl ObservedSession {
 
 /// Checks that a session keeps its permission to take the lock after a lost connection.
 pub async fn check_auth_after_reconnect(settings: ZooKeeperSettings) -> Result<()> {
-    let gate = Gate::before(&settings.quorum)?;
-    let settings = ZooKeeperSettings { quorum: gate.address().to_owned(), ..settings };
+    let (proxy, proxied) = start_proxy(&settings.quorum)?;
+    let settings = ZooKeeperSettings { quorum: proxied, ..settings };
     let mut known = ObservedSession::open(&formatted(&settings).await?).await?;
-    gate.shut();
+    proxy.block();
     known.expect(SessionEvent::Disconnected).await?;
-    gate.open();
+    proxy.unblock();
     known.expect(SessionEvent::Connected).await?;
     known.session.create_lock(JAVA_NN1).await?;
     Ok(())

@@ -3,11 +3,11 @@ use std::time::Duration;
 use failover::namenode::{HealthMonitor, HealthReport, HealthSettings};
 use failover::types::{Health, ServiceState};
 use hadoop_ipc::call::class_name;
+use test_support::proxy::{Cut, Proxy};
 use tokio::sync::mpsc::Receiver;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-use crate::proxy::{Cut, Proxy};
 use crate::{name_node, soon};
 use test_support::namenode::{Answer, FakeNameNode};
 
@@ -155,8 +155,8 @@ async fn fc_085_hung_namenode_gets_exactly_the_rpc_timeout() {
 #[tokio::test]
 async fn namenode_that_closes_the_connection_but_keeps_running_stays_healthy() {
     let server = FakeNameNode::standby().await;
-    let proxy = Proxy::to(server.address).await;
-    let mut watched = Watched::start(proxy.address, rare_checks());
+    let proxy = Proxy::start(server.address).unwrap();
+    let mut watched = Watched::start(proxy.address(), rare_checks());
     watched.next().await;
     for cut in [Cut::EndOfStream, Cut::Reset] {
         let before = proxy.accepted();
@@ -171,8 +171,8 @@ async fn namenode_that_closes_the_connection_but_keeps_running_stays_healthy() {
 #[tokio::test]
 async fn reset_and_two_refused_connections_prove_that_the_process_is_gone() {
     let server = FakeNameNode::standby().await;
-    let mut proxy = Proxy::to(server.address).await;
-    let mut watched = Watched::start(proxy.address, rare_checks());
+    let mut proxy = Proxy::start(server.address).unwrap();
+    let mut watched = Watched::start(proxy.address(), rare_checks());
     watched.next().await;
     proxy.refuse().await;
     proxy.cut(Cut::Reset);

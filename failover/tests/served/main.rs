@@ -6,7 +6,6 @@
 
 mod health;
 mod http;
-mod proxy;
 mod transitions;
 mod zkfc;
 

@@ -6,10 +6,10 @@ use failover::types::NameNodeId;
 use hadoop_ipc::call::class_name;
 use hadoop_ipc::client::{HowClosed, Target};
 use hadoop_ipc::net::listen;
+use test_support::proxy::{Cut, Proxy};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout};
 
-use crate::proxy::{Cut, Proxy};
 use crate::{name_node, soon, target};
 use test_support::namenode::{Answer, FakeNameNode};
 
@@ -104,10 +104,10 @@ async fn unresolvable_host_name_is_reported() {
 async fn a_call_that_was_sent_is_never_sent_again() {
     let server = FakeNameNode::standby().await;
     server.answer(Answer::Hang);
-    let proxy = Proxy::to(server.address).await;
+    let proxy = Proxy::start(server.address).unwrap();
     let options = CallOptions { connect_retries: 5, ..CallOptions::new(None) };
     let id = NameNodeId::new("ns1", "nn1");
-    let namenode = NameNode::new(id, target(proxy.address), &options);
+    let namenode = NameNode::new(id, target(proxy.address()), &options);
     let cut = async {
         while server.calls().is_empty() {
             tokio::task::yield_now().await;

@@ -11,13 +11,13 @@ use system_tests::cluster::{Cluster, ClusterBuilder};
 use system_tests::hadoop::JournalNodeKind::{Java, Rust};
 use system_tests::hadoop::jmx_bean;
 use system_tests::process::{WorkDir, wait_until};
+use test_support::proxy::Proxy;
 use tokio::runtime::Runtime;
 
 use super::fixture::{
     WAIT_TIMEOUT, await_in_sync, await_logged, builder, conclude, ensure_tool, rolls, start_load,
     times_logged,
 };
-use super::relay::Relay;
 use super::rolling::{HADOOP_2_7, restart_together};
 
 const SHARED_EDITS: &str = "dfs.namenode.shared.edits.dir";
@@ -39,22 +39,22 @@ fn a_hindered_namenode_survives_restarts_with_hadoop_2_7() {
     });
 }
 
-fn survive(builder: ClusterBuilder) -> Result<(Cluster, Relay)> {
+fn survive(builder: ClusterBuilder) -> Result<(Cluster, Proxy)> {
     let mut cluster = builder.build()?;
     let second = cluster.journalnodes[1].rpc_address();
     let port = cluster.namenodes[0].rpc_address().port();
-    let relay = Relay::to(second)?;
+    let proxy = Proxy::start(second)?;
     let mut site = cluster.site().clone();
     let direct = site.get(SHARED_EDITS).context("no shared edits")?.to_owned();
-    site.set(SHARED_EDITS, direct.replace(&second.to_string(), &relay.address.to_string()))
+    site.set(SHARED_EDITS, direct.replace(&second.to_string(), &proxy.address().to_string()))
         .set(format!("ipc.{port}.backoff.enable"), true)
         .set(format!("ipc.{port}.callqueue.impl"), "BusyCallQueue");
     cluster.namenodes[0].configure(&site)?;
     cluster.bring_up()?;
     restart_in_safe_mode(&mut cluster).context("safe mode")?;
-    restart_during_a_partition(&mut cluster, &relay).context("partition")?;
+    restart_during_a_partition(&mut cluster, &proxy).context("partition")?;
     restart_beside_a_busy_namenode(&mut cluster).context("busy")?;
-    Ok((cluster, relay))
+    Ok((cluster, proxy))
 }
 
 fn restart_in_safe_mode(cluster: &mut Cluster) -> Result<()> {
@@ -80,7 +80,7 @@ fn restart_in_safe_mode(cluster: &mut Cluster) -> Result<()> {
     Ok(())
 }
 
-fn restart_during_a_partition(cluster: &mut Cluster, relay: &Relay) -> Result<()> {
+fn restart_during_a_partition(cluster: &mut Cluster, proxy: &Proxy) -> Result<()> {
     let before = rolls(cluster)?;
     // A response that is lost in the cut would exclude the second node.
     wait_until("the NameNode to have every response", WAIT_TIMEOUT, || {
@@ -91,7 +91,7 @@ fn restart_during_a_partition(cluster: &mut Cluster, relay: &Relay) -> Result<()
         let status = bean["NameJournalStatus"].as_str().context("no journal status")?;
         Ok((!status.contains("behind")).then_some(()))
     })?;
-    relay.set_cut(true);
+    proxy.block();
     ensure_tool(&cluster.journalnodes[1], &["ok-to-stop"], 0, "can be stopped")?;
     let third = &mut cluster.journalnodes[2];
     ensure_tool(third, &["ok-to-stop"], 1, "the active NameNode did not reach it")?;
@@ -102,7 +102,7 @@ fn restart_during_a_partition(cluster: &mut Cluster, relay: &Relay) -> Result<()
     third.spawn()?;
     await_logged(third, "the active NameNode did not reach it")?;
     ensure!(rolls(cluster)? == before, "a roll was requested during the partition");
-    relay.set_cut(false);
+    proxy.unblock();
     await_in_sync(&cluster.journalnodes[2], WAIT_TIMEOUT)?;
     cluster.mkdirs("/after-the-partition")
 }

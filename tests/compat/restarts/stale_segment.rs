@@ -11,10 +11,10 @@ use system_tests::bench::JournalWriter;
 use system_tests::cluster::{Cluster, Load, NAMESERVICE};
 use system_tests::hadoop::{NameNode, jmx_bean};
 use system_tests::process::{WorkDir, wait_until};
+use test_support::proxy::Proxy;
 use tokio::runtime::Runtime;
 
 use super::fixture::{REQUEST_ROLL, WAIT_TIMEOUT, builder, ensure_all, start_load};
-use super::relay::Relay;
 
 const IN_PROGRESS_TAILING: &str = "dfs.ha.tail-edits.in-progress";
 const UNCOMMITTED: &str = "/uncommitted";
@@ -55,9 +55,9 @@ enum Tailing {
 struct MissedFailover {
     cluster: Cluster,
     /// The link from nn1 to each JournalNode.
-    nn1_links: Vec<Relay>,
+    nn1_links: Vec<Proxy>,
     /// The link from nn2 to each JournalNode.
-    nn2_links: Vec<Relay>,
+    nn2_links: Vec<Proxy>,
     /// The transaction ID that both NameNodes have used.
     reused_txid: u64,
     /// The writes that nn2 has acknowledged.
@@ -77,15 +77,15 @@ impl MissedFailover {
             let mut site = cluster.site().clone();
             cluster.journalnodes[1].configure(site.set(IN_PROGRESS_TAILING, false))?;
         }
-        let nn1_links = route_through_relays(&cluster, 0)?;
-        let nn2_links = route_through_relays(&cluster, 1)?;
+        let nn1_links = route_through_proxies(&cluster, 0)?;
+        let nn2_links = route_through_proxies(&cluster, 1)?;
         cluster.bring_up()?;
         cluster.mkdirs("/committed")?;
         cluster.await_all_equal()?;
         let reused_txid = cluster.namenodes[0].last_txid()? + 1;
 
         for link in [&nn1_links[1], &nn1_links[2], &nn2_links[0]] {
-            link.set_cut(true);
+            link.block();
         }
         // Unlike Hadoop's client, this client does not retry.
         let address = HostPort::parse(&cluster.namenodes[0].rpc_address().to_string(), 0)?;
@@ -108,7 +108,7 @@ impl MissedFailover {
 
     /// Lets nn2 reach jn1. The heartbeat carries nn2's epoch and nn2's committed transaction ID.
     fn deliver_heartbeat(&self) -> Result<()> {
-        self.nn2_links[0].set_cut(false);
+        self.nn2_links[0].unblock();
         let dirs = self.cluster.journal_dirs();
         let load = start_load(&self.cluster, "heartbeat")?;
         wait_until("jn1 to promise the epoch of nn2", WAIT_TIMEOUT, || {
@@ -121,7 +121,7 @@ impl MissedFailover {
 
     /// Starts nn1 as a standby that cannot reach jn3, so that each read needs the response of jn1.
     fn tail_from_stale_node(&mut self) -> Result<()> {
-        self.nn1_links[1].set_cut(false);
+        self.nn1_links[1].unblock();
         self.cluster.namenodes[0].start(&[])?;
         let calls = |method| {
             let metric = format!(r#"journalnode_rpc_calls_total{{method="{method}"}}"#);
@@ -173,7 +173,7 @@ impl MissedFailover {
 
     /// Makes nn1 active again, and checks that its namespace has exactly the acknowledged writes.
     fn fail_back(&self) -> Result<()> {
-        self.nn1_links[2].set_cut(false);
+        self.nn1_links[2].unblock();
         self.cluster.deactivate(1)?;
         self.cluster.activate(0)?;
         ensure!(!self.cluster.exists(UNCOMMITTED)?, "nn1 has applied {UNCOMMITTED}");
@@ -182,15 +182,15 @@ impl MissedFailover {
     }
 }
 
-/// Configures a NameNode to reach each JournalNode through a relay.
-fn route_through_relays(cluster: &Cluster, namenode: usize) -> Result<Vec<Relay>> {
-    let relays = cluster.journalnodes.iter().map(|node| Relay::to(node.rpc_address()));
-    let relays = relays.collect::<Result<Vec<_>>>()?;
-    let addresses: Vec<_> = relays.iter().map(|relay| relay.address.to_string()).collect();
+/// Configures a NameNode to reach each JournalNode through a proxy.
+fn route_through_proxies(cluster: &Cluster, namenode: usize) -> Result<Vec<Proxy>> {
+    let proxies = cluster.journalnodes.iter().map(|node| Ok(Proxy::start(node.rpc_address())?));
+    let proxies = proxies.collect::<Result<Vec<_>>>()?;
+    let addresses: Vec<_> = proxies.iter().map(|proxy| proxy.address().to_string()).collect();
     let uri = format!("qjournal://{}/{NAMESERVICE}", addresses.join(";"));
     let mut site = cluster.site().clone();
     cluster.namenodes[namenode].configure(site.set("dfs.namenode.shared.edits.dir", uri))?;
-    Ok(relays)
+    Ok(proxies)
 }
 
 /// Waits until the writer has excluded a node. Until then, the calls of the recovery may still be

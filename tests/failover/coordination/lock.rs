@@ -8,7 +8,7 @@ use failover::coordination::zookeeper::{CreateMode, Operation};
 use failover::coordination::{LockError, LockService, SessionEvent};
 use failover::types::ActiveNode;
 use system_tests::process::PortLease;
-use system_tests::zookeeper::Gate;
+use system_tests::zookeeper::start_proxy;
 
 use crate::fixture::{
     JAVA_NN1, ObservedSession, PARENT, TIMEOUT, block_on, client, formatted, settings,
@@ -203,18 +203,17 @@ fn a_lock_that_is_gone_is_not_taken_over() {
 #[test]
 fn a_disconnected_session_expires_and_loses_the_lock() {
     with_both_servers("failover-lock-expiry", async |server| {
-        let gate = Gate::before(server)?;
-        let mut holder =
-            ObservedSession::open(&formatted(&settings(gate.address())).await?).await?;
+        let (proxy, proxied) = start_proxy(server)?;
+        let mut holder = ObservedSession::open(&formatted(&settings(&proxied)).await?).await?;
         let mut waiting = ObservedSession::open(&crate::fixture::lock(&settings(server))?).await?;
         let last_request = Instant::now();
         holder.session.create_lock(JAVA_NN1).await?;
         waiting.session.stat_lock().await?;
-        gate.shut();
+        proxy.block();
         holder.expect(SessionEvent::Disconnected).await?;
         waiting.expect(SessionEvent::LockDeleted).await?;
         ensure!(last_request.elapsed() >= TIMEOUT, "expired after {:?}", last_request.elapsed());
-        gate.open();
+        proxy.unblock();
         holder.expect(SessionEvent::Expired).await
     });
 }
@@ -222,8 +221,8 @@ fn a_disconnected_session_expires_and_loses_the_lock() {
 #[test]
 fn a_restored_watch_reports_a_change_during_or_after_the_disconnection() {
     with_both_servers("failover-lock-restored-watch", async |server| {
-        let gate = Gate::before(server)?;
-        let mut settings = settings(gate.address());
+        let (proxy, proxied) = start_proxy(server)?;
+        let mut settings = settings(&proxied);
         settings.session_timeout = TIMEOUT * 2;
         let mut watching = ObservedSession::open(&formatted(&settings).await?).await?;
         let (operator, acl) = (client(server).await?, &world());
@@ -237,12 +236,12 @@ fn a_restored_watch_reports_a_change_during_or_after_the_disconnection() {
             (Operation::Delete { path, version: None }, SessionEvent::LockDeleted, true),
         ] {
             watching.session.stat_lock().await?;
-            gate.shut();
+            proxy.block();
             watching.expect(SessionEvent::Disconnected).await?;
             if is_missed {
                 operator.multi(&[change]).await?;
             }
-            gate.open();
+            proxy.unblock();
             watching.expect(SessionEvent::Connected).await?;
             if !is_missed {
                 // The server has restored the watch once it responds to a later request.

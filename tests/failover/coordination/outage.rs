@@ -8,7 +8,7 @@ use anyhow::{Context, Result, ensure};
 use failover::coordination::{LockError, SessionEvent};
 use failover::settings::ZooKeeperSettings;
 use system_tests::process::WorkDir;
-use system_tests::zookeeper::{Gate, ZooKeeperEnsemble, ZooKeeperServer};
+use system_tests::zookeeper::{ZooKeeperEnsemble, ZooKeeperServer, start_proxy};
 
 use super::ledger::a_pause_reaches_a_second_client_and_outlives_the_first;
 use crate::fixture::{
@@ -122,20 +122,20 @@ async fn fc_037_closing_while_disconnected_does_not_hang(
 #[test]
 fn fc_030_a_session_that_the_server_expired_is_over() {
     with_server("failover-outage-expiry", async |server| {
-        let gate = Gate::before(server.address())?;
+        let (proxy, proxied) = start_proxy(server.address())?;
         let lock = formatted(&settings(server.address())).await?;
-        let behind = crate::fixture::lock(&settings(gate.address()))?;
+        let behind = crate::fixture::lock(&settings(&proxied))?;
         let mut cut_off = ObservedSession::open(&behind).await?;
         let mut waiting = ObservedSession::open(&lock).await?;
         cut_off.session.create_lock(JAVA_NN1).await?;
         waiting.session.stat_lock().await?;
-        gate.shut();
+        proxy.block();
         cut_off.expect(SessionEvent::Disconnected).await?;
         let lease_ends = cut_off.session.last_contact() + cut_off.session.timeout();
         waiting.expect(SessionEvent::LockDeleted).await?;
         ensure!(Instant::now() >= lease_ends, "the lock went before the lease");
         ensure!(cut_off.events.try_recv().is_err(), "only the server may say that it is over");
-        gate.open();
+        proxy.unblock();
         cut_off.expect(SessionEvent::Expired).await?;
         let over = cut_off.session.create_lock(JAVA_NN1).await;
         ensure!(over == Err(LockError::SessionExpired), "{over:?}");
@@ -146,14 +146,14 @@ fn fc_030_a_session_that_the_server_expired_is_over() {
 #[test]
 fn a_short_partition_keeps_the_session_and_the_lock() {
     with_server("failover-outage-cut", async |server| {
-        let gate = Gate::before(server.address())?;
-        let lock = formatted(&settings(gate.address())).await?;
+        let (proxy, proxied) = start_proxy(server.address())?;
+        let lock = formatted(&settings(&proxied)).await?;
         let mut holder = ObservedSession::open(&lock).await?;
         holder.session.create_lock(JAVA_NN1).await?;
         for _ in 0..3 {
-            gate.shut();
+            proxy.block();
             holder.expect(SessionEvent::Disconnected).await?;
-            gate.open();
+            proxy.unblock();
             holder.expect(SessionEvent::Connected).await?;
             ensure!(holder.owns_lock().await?);
         }

@@ -10,7 +10,7 @@ use hadoop_proto::common::HaServiceStateProto::{Active, Standby};
 use system_tests::hadoop::FailoverControllerKind::{Java, Rust};
 use system_tests::hadoop::Site;
 use system_tests::process::{WorkDir, wait_until};
-use system_tests::zookeeper::{Chroot, Gate, ZooKeeperEnsemble, ZooKeeperServer};
+use system_tests::zookeeper::{Chroot, ZooKeeperEnsemble, ZooKeeperServer, start_proxy};
 
 use super::outage::fc_021_a_lost_leader_and_a_lost_majority_cost_no_session;
 use crate::fixture::block_on;
@@ -97,14 +97,14 @@ fn zkfc_rs_waits_for_zookeeper_and_rejoins_the_election() {
 fn hadoop_zkfc_exits_without_zookeeper_and_leaves_its_namenode_standby() {
     WorkDir::run("failover.zookeeper_gone_java", |root| {
         let server = Chroot::create()?;
-        let gate = Gate::before(server.address())?;
+        let (proxy, proxied) = start_proxy(server.address())?;
         let mut site = Site::new();
         // The retries are five seconds apart.
         site.set("ha.failover-controller.active-standby-elector.zk.op.retries", 1);
-        let mut controlled = Controlled::new(root, gate.address(), Java, &site)?;
+        let mut controlled = Controlled::new(root, &proxied, Java, &site)?;
         controlled.controllers[0].start()?;
         controlled.await_active(0)?;
-        gate.shut();
+        proxy.block();
         controlled.restart_namenode(0)?;
         let ended = controlled.controllers[0].daemon()?.await_exit(WAIT_TIMEOUT)?;
         ensure!(!ended.success(), "{ended}");

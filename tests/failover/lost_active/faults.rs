@@ -9,7 +9,8 @@ use rustix::process::Signal;
 use system_tests::cluster::Load;
 use system_tests::ha::HaCluster;
 use system_tests::process::{WorkDir, wait_until};
-use system_tests::zookeeper::Gate;
+use system_tests::zookeeper::start_proxy;
+use test_support::proxy::Proxy;
 
 use crate::kinds::rust;
 use crate::process::health::Watch;
@@ -41,16 +42,16 @@ fn kill_active(root: &Path) -> Result<()> {
 fn the_standby_becomes_active_after_each_fault() {
     WorkDir::run("failover.faults", |root| {
         let mut cluster = HaCluster::builder(root, &rust()).build()?;
-        let gate = Gate::before(cluster.coordination.quorum())?;
+        let (proxy, proxied) = start_proxy(cluster.coordination.quorum())?;
         let mut behind = cluster.site().clone();
-        behind.set("ha.zookeeper.quorum", gate.address());
+        behind.set("ha.zookeeper.quorum", &proxied);
         cluster.controllers[0].configure(&behind)?;
         cluster.bring_up()?;
         let mut watch = Watch::start(&cluster.namenodes[1])?;
         watch.freeze_and_await_report(&cluster.namenodes[1]).context("a frozen standby")?;
 
         let load = cluster.start_load("faults")?;
-        take_over(&mut cluster, &load, 0, "session", |cluster| session(cluster, &gate))?;
+        take_over(&mut cluster, &load, 0, "session", |cluster| session(cluster, &proxy))?;
         take_over(&mut cluster, &load, 1, "both", |cluster| both(cluster, &mut watch))?;
         watch.await_recovery().context("a restarted standby")?;
         take_over(&mut cluster, &load, 0, "stall", |cluster| stall(cluster, &load))?;
@@ -83,11 +84,11 @@ pub(crate) fn take_over(
 
 /// Only the active's controller loses ZooKeeper, and its session expires.
 // FC-028, FC-030
-fn session(cluster: &mut HaCluster, gate: &Gate) -> Result<()> {
-    gate.shut();
+fn session(cluster: &mut HaCluster, proxy: &Proxy) -> Result<()> {
+    proxy.block();
     cluster.await_active(1)?;
     cluster.await_state(0, "standby")?;
-    gate.open();
+    proxy.unblock();
     Ok(())
 }
 

@@ -9,8 +9,7 @@ use failover::internal::ping_login;
 use failover::types::{ActiveNode, NameNodeId};
 use system_tests::process::WorkDir;
 use system_tests::ssh::{KeyKind, KeyPair, Sshd, Victim};
-use tokio::io::copy_bidirectional;
-use tokio::net::{TcpListener, TcpStream};
+use test_support::proxy::Proxy;
 use tokio::time::timeout;
 
 use crate::fixture::{EVENT_TIMEOUT, block_on};
@@ -33,27 +32,19 @@ fn a_ping_needs_a_response_and_does_not_run_the_forced_command() {
         fs::write(root.join("authorized_keys"), kill + &key.public()?)?;
         let mut options = FenceOptions::default();
         options.ssh.key_files = vec![key.private().to_owned()];
-        let (target, sshd_port) = (target(victim.port()), sshd.port());
+        let target = target(victim.port());
+        let proxy = Proxy::start(([127, 0, 0, 1], sshd.port()))?;
         block_on(async {
-            let listener = TcpListener::bind("127.0.0.1:0").await?;
-            let method = format!("sshfence(:{})", listener.local_addr()?.port());
+            let method = format!("sshfence(:{})", proxy.address().port());
             let fencer = Fencer::parse(&method, options)?;
-            // The proxy forwards data only while this set of tasks is being run.
-            let proxy = tokio::task::LocalSet::new();
-            proxy.spawn_local(async move {
-                while let Ok((mut client, _)) = listener.accept().await {
-                    tokio::task::spawn_local(async move {
-                        let mut server = TcpStream::connect(("127.0.0.1", sshd_port)).await?;
-                        copy_bidirectional(&mut client, &mut server).await
-                    });
-                }
-            });
-            let mut login = proxy.run_until(fencer.begin_ahead(&target)).await;
+            let mut login = fencer.begin_ahead(&target).await;
+            proxy.pause();
             let mut ping = Box::pin(ping_login(&mut login));
             ensure!(timeout(SILENCE_TIMEOUT, &mut ping).await.is_err(), "sshd was not contacted");
-            ensure!(proxy.run_until(timeout(EVENT_TIMEOUT, ping)).await?, "the login has closed");
+            proxy.resume();
+            ensure!(timeout(EVENT_TIMEOUT, ping).await?, "the login has closed");
             ensure!(victim.is_alive()? && victim.answers(), "the forced command has run");
-            proxy.run_until(fencer.fence_from(login, &target)).await;
+            fencer.fence_from(login, &target).await;
             ensure!(victim.killed_by()? == Some(9), "the login no longer works");
             Ok(())
         })

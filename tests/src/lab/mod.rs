@@ -387,12 +387,8 @@ impl LabHost {
     /// Runs `work` on a new thread in the host's network namespace. Sockets that it creates stay in
     /// that namespace.
     pub fn inside<T: Send>(&self, work: impl FnOnce() -> Result<T> + Send) -> Result<T> {
-        run_in(&self.space()?, work)
-    }
-
-    /// Opens the host's network namespace.
-    fn space(&self) -> Result<File> {
-        Ok(File::open(format!("/var/run/netns/{}", self.namespace))?)
+        let space = File::open(format!("/var/run/netns/{}", self.namespace))?;
+        run_in(&space, work)
     }
 
     /// Returns its address in every host's `/etc/hosts`.

@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::ErrorKind;
-use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::ops::Range;
 use std::os::fd::AsFd;
 use std::sync::Arc;
@@ -9,49 +9,24 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::sync_channel;
 use std::thread::{JoinHandle, sleep, spawn};
 use std::time::{Duration, Instant};
-use std::{io, thread};
 
 use anyhow::{Context, Result};
 use nfq::{Message, Queue, Verdict};
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
+use test_support::proxy::Proxy;
 
-use super::{LabHost, run_in};
+use super::LabHost;
 
 impl LabHost {
     /// Forwards a loopback address to a port of the host until this process exits, so that a
     /// browser outside the lab can reach it. Returns the loopback address.
     pub fn forward(&self, port: u16) -> Result<SocketAddr> {
         let there: SocketAddr = format!("{}:{port}", self.address).parse()?;
-        let space = self.space()?;
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
-        let here = listener.local_addr()?;
-        thread::spawn(move || {
-            for near in listener.incoming().flatten() {
-                // A failure ends this connection; its client sees that.
-                let _ = connect(&space, there).and_then(|far| join(near, far));
-            }
-        });
-        Ok(here)
+        self.inside(|| Ok(Proxy::start_on(listener, there)?.address()))
     }
-}
-
-fn connect(space: &File, there: SocketAddr) -> Result<TcpStream> {
-    run_in(space, || TcpStream::connect(there).with_context(|| format!("connect to {there}")))
-}
-
-/// Copies both ways until either side has sent all it has to.
-fn join(near: TcpStream, far: TcpStream) -> Result<()> {
-    let back = (far.try_clone()?, near.try_clone()?);
-    thread::spawn(move || copy(near, far));
-    thread::spawn(move || copy(back.0, back.1));
-    Ok(())
-}
-
-fn copy(mut from: TcpStream, mut to: TcpStream) -> io::Result<()> {
-    io::copy(&mut from, &mut to)?;
-    to.shutdown(Shutdown::Write)
 }
 
 /// The netfilter queue that holds what a host sends.
@@ -176,6 +151,7 @@ impl Waiting {
 #[cfg(test)]
 mod tests {
     use std::io::{Read, Write};
+    use std::net::{Shutdown, TcpStream};
 
     use super::*;
     use crate::lab::Lab;

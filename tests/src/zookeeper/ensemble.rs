@@ -1,9 +1,8 @@
-use std::net::{Ipv4Addr, Shutdown, SocketAddrV4, TcpListener, TcpStream};
+use std::net::SocketAddr;
 use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError};
-use std::{io, thread};
 
 use anyhow::{Context, Result};
+use test_support::proxy::Proxy;
 
 use super::ZooKeeperServer;
 use crate::hadoop::Release;
@@ -73,76 +72,13 @@ impl ZooKeeperEnsemble {
     }
 }
 
-/// A proxy that forwards connections to a server while it is open. When shut, it closes existing
-/// connections and refuses new ones, while the server keeps running.
-#[derive(Debug)]
-pub struct Gate {
-    address: String,
-    state: Arc<Mutex<State>>,
-}
-
-#[derive(Debug, Default)]
-struct State {
-    is_shut: bool,
-    passing: Vec<TcpStream>,
-}
-
-impl Gate {
-    /// Creates an open gate in front of a server, whose address may have a chroot. Its thread ends
-    /// with the process.
-    pub fn before(server: impl ToString) -> Result<Self> {
-        let server = server.to_string();
-        let (server, chroot) = server.split_at(server.find('/').unwrap_or(server.len()));
-        let server: SocketAddrV4 = server.parse().with_context(|| server.to_owned())?;
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
-        let port = listener.local_addr().context("a bound listener has an address")?.port();
-        let state = Arc::<Mutex<State>>::default();
-        let shared = state.clone();
-        thread::spawn(move || {
-            for client in listener.incoming().flatten() {
-                // A failed connection to the server looks like a shut gate.
-                let _ = admit(&shared, client, server);
-            }
-        });
-        Ok(Self { address: format!("{}:{port}{chroot}", Ipv4Addr::LOCALHOST), state })
-    }
-
-    /// Returns the address for clients.
-    pub fn address(&self) -> &str {
-        &self.address
-    }
-
-    /// Cuts all connections off, and those to come.
-    pub fn shut(&self) {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
-        state.is_shut = true;
-        for stream in state.passing.drain(..) {
-            let _ = stream.shutdown(Shutdown::Both);
-        }
-    }
-
-    /// Lets connections pass again.
-    pub fn open(&self) {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner).is_shut = false;
-    }
-}
-
-fn admit(state: &Mutex<State>, client: TcpStream, server: SocketAddrV4) -> io::Result<()> {
-    let mut state = state.lock().unwrap_or_else(PoisonError::into_inner);
-    if state.is_shut {
-        return Ok(());
-    }
-    let server = TcpStream::connect(server)?;
-    forward(client.try_clone()?, server.try_clone()?);
-    forward(server.try_clone()?, client.try_clone()?);
-    state.passing.extend([client, server]);
-    Ok(())
-}
-
-fn forward(mut from: TcpStream, mut to: TcpStream) {
-    thread::spawn(move || {
-        let _ = io::copy(&mut from, &mut to);
-        let _ = to.shutdown(Shutdown::Both);
-        let _ = from.shutdown(Shutdown::Both);
-    });
+/// Starts a proxy in front of one server. Returns the proxy and its connect string, which keeps the
+/// chroot of `connect_string`.
+pub fn start_proxy(connect_string: impl ToString) -> Result<(Proxy, String)> {
+    let text = connect_string.to_string();
+    let (server, chroot) = text.split_at(text.find('/').unwrap_or(text.len()));
+    let server: SocketAddr = server.parse().with_context(|| server.to_owned())?;
+    let proxy = Proxy::start(server)?;
+    let proxied = format!("{}{chroot}", proxy.address());
+    Ok((proxy, proxied))
 }

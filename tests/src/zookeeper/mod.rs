@@ -1,11 +1,10 @@
-//! Real ZooKeeper, 3.8.4 by default: one server, or three voters and an observer, and a gate that
-//! can block connections to a server.
+//! Real ZooKeeper, 3.8.4 by default: one server, or three voters and an observer.
 
 mod ensemble;
 mod security;
 mod server;
 
-pub use ensemble::{Gate, ZooKeeperEnsemble};
+pub use ensemble::{ZooKeeperEnsemble, start_proxy};
 pub use security::{Authority, Logins};
 pub(crate) use server::mode;
 pub use server::{Chroot, TICK, ZooKeeperServer, four_letter_word};

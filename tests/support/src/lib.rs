@@ -7,5 +7,6 @@ pub mod fault;
 pub mod fencing;
 pub mod manual;
 pub mod namenode;
+pub mod proxy;
 pub mod schedule;
 pub mod zookeeper;
