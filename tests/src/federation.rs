@@ -1,5 +1,4 @@
-//! Two nameservices with Hadoop's default timeouts, which share three JournalNodes, three DataNodes
-//! and one backup location. All daemons and tools run as `nobody`.
+//! Two nameservices on loopback with Hadoop's default timeouts, which share three JournalNodes.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -20,6 +19,9 @@ pub const WAIT_TIMEOUT: Duration = Duration::from_secs(180);
 /// The nameservice of the accidents. The default file system is `ns1`.
 pub const URI: &str = "hdfs://ns2";
 
+/// The key for the URI of a journal.
+pub const SHARED_EDITS: &str = "dfs.namenode.shared.edits.dir";
+
 const HOSTS: [&str; 4] = ["ns1.nn1", "ns1.nn2", "ns2.nn1", "ns2.nn2"];
 
 /// The running cluster.
@@ -28,9 +30,13 @@ pub struct Federation {
     pub root: PathBuf,
     /// A client with the site files of the host `client`.
     pub client: HdfsClient,
+    /// The settings that all hosts share.
+    pub site: Site,
     daemons: BTreeMap<String, Daemon>,
-    _journalnodes: Vec<JournalNode>,
-    _ports: Vec<PortLease>,
+    /// The JournalNodes of both nameservices.
+    pub journalnodes: Vec<JournalNode>,
+    launcher: Launcher,
+    ports: Vec<PortLease>,
 }
 
 /// The user namespace takes away all privileges, but keeps the test's own files accessible.
@@ -39,29 +45,48 @@ fn as_nobody() -> Launcher {
 }
 
 impl Federation {
-    /// Starts the first NameNode of each nameservice.
-    pub fn start(root: &Path, mut site: Site) -> Result<Self> {
+    /// Starts only the JournalNodes and the client. `configure` completes the shared settings with
+    /// the NameNodes' addresses and journals.
+    pub fn without_namenodes(
+        root: &Path,
+        mut site: Site,
+        launcher: Launcher,
+        configure: impl FnOnce(&mut Site, &[JournalNode]),
+    ) -> Result<Self> {
         let node = |number| JournalNode::new(&format!("jn{number}"), JournalNodeKind::Rust, root);
         let mut journalnodes = (1..=3).map(node).collect::<Result<Vec<_>>>()?;
-        let ports = configure(&mut site, root, &journalnodes)?;
+        site.set("fs.defaultFS", "hdfs://ns1").set("dfs.nameservices", "ns1,ns2");
+        for name in ["ns1", "ns2"] {
+            describe_nameservice(&mut site, name, "nn1,nn2");
+        }
+        configure(&mut site, &journalnodes);
         for node in &mut journalnodes {
             node.configure(&site)?;
-            node.launch_through(as_nobody());
+            node.launch_through(launcher.clone());
             node.start()?;
         }
+        write_host(&root.join("client"), site.clone())?;
+        let client = HdfsClient::start(&launcher, &root.join("client"), &root.join("client.log"))?;
+        let root = root.to_owned();
+        let daemons = BTreeMap::new();
+        Ok(Self { root, client, site, daemons, journalnodes, launcher, ports: Vec::new() })
+    }
+
+    /// Starts a cluster with manual failover: the first NameNode of each nameservice, three
+    /// DataNodes and a backup location. All daemons and tools run as `nobody`.
+    pub fn start(root: &Path, mut site: Site) -> Result<Self> {
+        let ports = lease_namenode_ports(&mut site)?;
+        let mut cluster =
+            Self::without_namenodes(root, site, as_nobody(), |site, journalnodes| {
+                configure_for_restores(site, root, journalnodes);
+            })?;
+        cluster.ports = ports;
         for host in HOSTS {
             let (nameservice, id) = host.split_once('.').context("a host has two parts")?;
-            let mut site = site.clone();
+            let mut site = cluster.site.clone();
             site.set("dfs.nameservice.id", nameservice).set("dfs.ha.namenode.id", id);
             write_host(&root.join(host), site)?;
         }
-        write_host(&root.join("client"), site)?;
-        let client =
-            HdfsClient::start(&as_nobody(), &root.join("client"), &root.join("client.log"))?;
-        let root = root.to_owned();
-        let daemons = BTreeMap::new();
-        let mut cluster =
-            Self { root, client, daemons, _journalnodes: journalnodes, _ports: ports };
         cluster.expect(
             "client",
             r#"mkdir "$PLACE"; hdfs org.apache.hadoop.crypto.key.KeyShell create key"#,
@@ -99,9 +124,19 @@ impl Federation {
     /// Starts a shell command in the background.
     pub fn spawn(&mut self, name: &str, host: &str, line: &str) -> Result<()> {
         let command = self.command(host, &format!("exec {line}"))?;
+        self.spawn_command(name, command)
+    }
+
+    /// Starts a program in the background.
+    pub fn spawn_command(&mut self, name: &str, command: Command) -> Result<()> {
         let log = self.root.join(format!("{name}.log"));
         self.daemons.insert(name.to_owned(), Daemon::spawn(name, command, &log)?);
         Ok(())
+    }
+
+    /// Returns a background process.
+    pub fn daemon(&mut self, name: &str) -> Result<&mut Daemon> {
+        self.daemons.get_mut(name).context("no such process")
     }
 
     /// Kills a command that [`Self::spawn`] has started.
@@ -133,7 +168,7 @@ impl Federation {
         let ours = built_binary("journalnode")?.with_file_name("");
         let conf = self.root.join(host);
         let path = format!("{}:{}:{}", ours.display(), conf.display(), std::env::var("PATH")?);
-        let mut command = as_nobody().command("bash");
+        let mut command = self.launcher.command("bash");
         command.args(["-o", "pipefail", "-ec", line]).current_dir(&self.root).stdin(Stdio::null());
         command.env("PATH", path).env("HADOOP_CONF_DIR", &conf).env("TMPDIR", &conf);
         command
@@ -145,12 +180,22 @@ impl Federation {
     }
 }
 
-fn configure(site: &mut Site, root: &Path, journalnodes: &[JournalNode]) -> Result<Vec<PortLease>> {
+/// Returns the URI of a journal on these JournalNodes.
+pub fn journal_uri(journalnodes: &[JournalNode], journal: &str) -> String {
     let nodes: Vec<_> = journalnodes.iter().map(|node| node.rpc_address().to_string()).collect();
+    format!("qjournal://{}/{journal}", nodes.join(";"))
+}
+
+/// Sets the comma-separated server IDs of a nameservice, and lets clients fail over between them.
+pub fn describe_nameservice(site: &mut Site, name: &str, ids: &str) {
+    let provider = "org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider";
+    site.set(format!("dfs.ha.namenodes.{name}"), ids)
+        .set(format!("dfs.client.failover.proxy.provider.{name}"), provider);
+}
+
+fn configure_for_restores(site: &mut Site, root: &Path, journalnodes: &[JournalNode]) {
     let keys = format!("jceks://file{}/keys.jceks", root.display());
-    site.set("fs.defaultFS", "hdfs://ns1")
-        .set("dfs.nameservices", "ns1,ns2")
-        .set("dfs.namenode.acls.enabled", true)
+    site.set("dfs.namenode.acls.enabled", true)
         .set("dfs.namenode.accesstime.precision", 0)
         .set("hadoop.security.key.provider.path", &keys)
         .set("dfs.encryption.key.provider.uri", &keys)
@@ -161,14 +206,11 @@ fn configure(site: &mut Site, root: &Path, journalnodes: &[JournalNode]) -> Resu
         site.set(format!("hadoop.proxyuser.{key}"), "*");
     }
     for name in ["ns1", "ns2"] {
-        let provider = "org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider";
-        site.set(format!("dfs.ha.namenodes.{name}"), "nn1,nn2")
-            .set(format!("dfs.client.failover.proxy.provider.{name}"), provider)
-            .set(
-                format!("dfs.namenode.shared.edits.dir.{name}"),
-                format!("qjournal://{}/{name}", nodes.join(";")),
-            );
+        site.set(format!("{SHARED_EDITS}.{name}"), journal_uri(journalnodes, name));
     }
+}
+
+fn lease_namenode_ports(site: &mut Site) -> Result<Vec<PortLease>> {
     let mut ports = Vec::new();
     for host in HOSTS {
         for kind in ["rpc", "http"] {

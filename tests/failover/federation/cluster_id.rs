@@ -3,14 +3,15 @@
 use std::fs;
 
 use anyhow::{Result, ensure};
+use system_tests::federation::{SHARED_EDITS, journal_uri};
 use system_tests::hadoop::Site;
 use system_tests::process::{Daemon, wait_until};
 
 use super::ensure_contains;
-use super::fixture::{Federation, SHARED_EDITS, User, WAIT_TIMEOUT};
+use super::fixture::{RoutedCluster, User, WAIT_TIMEOUT};
 
 /// Both nameservices were new, and were bootstrapped at the same time.
-pub(super) fn check_agreement(cluster: &Federation) -> Result<()> {
+pub(super) fn check_agreement(cluster: &RoutedCluster) -> Result<()> {
     let id = cluster.hosts[0].info("ClusterId")?;
     for host in &cluster.hosts {
         ensure!(host.info("ClusterId")? == id, "{} has another cluster ID", host.nameservice);
@@ -22,7 +23,7 @@ pub(super) fn check_agreement(cluster: &Federation) -> Result<()> {
 }
 
 /// Bootstraps further nameservices, each of which can see one source of the cluster ID.
-pub(super) fn check_adoption(cluster: &Federation) -> Result<()> {
+pub(super) fn check_adoption(cluster: &RoutedCluster) -> Result<()> {
     let id = cluster.hosts[0].info("ClusterId")?;
     let without_journal = Site::new().set(SHARED_EDITS, "file:///nfs").clone();
     let ns3 = new_nameservice(cluster, "ns3", "ns1", &without_journal)?;
@@ -44,9 +45,9 @@ pub(super) fn check_adoption(cluster: &Federation) -> Result<()> {
 }
 
 /// Returns the user of a new NameNode, whose cluster consists of its own nameservice and `other`.
-fn new_nameservice(cluster: &Federation, name: &str, other: &str, more: &Site) -> Result<User> {
-    let folder = cluster.root.join(name);
-    let mut site = cluster.site.clone();
+fn new_nameservice(cluster: &RoutedCluster, name: &str, other: &str, more: &Site) -> Result<User> {
+    let folder = cluster.federation.root.join(name);
+    let mut site = cluster.federation.site.clone();
     site.extend(more)
         .set("dfs.nameservices", format!("ns1,ns2,routers,{name}"))
         .set("dfs.internal.nameservices", format!("{other},{name}"))
@@ -54,7 +55,7 @@ fn new_nameservice(cluster: &Federation, name: &str, other: &str, more: &Site) -
         .set("dfs.ha.namenode.id", "nn1")
         .set("dfs.namenode.name.dir", folder.join("name").display())
         .set(format!("dfs.ha.namenodes.{name}"), "nn1,nn2")
-        .set(format!("{SHARED_EDITS}.{name}"), cluster.journal_uri(name));
+        .set(format!("{SHARED_EDITS}.{name}"), journal_uri(&cluster.federation.journalnodes, name));
     for id in ["nn1", "nn2"] {
         site.set(format!("dfs.namenode.rpc-address.{name}.{id}"), cluster.closed_port.address());
     }
@@ -63,8 +64,8 @@ fn new_nameservice(cluster: &Federation, name: &str, other: &str, more: &Site) -
 }
 
 /// Returns the cluster ID that `bootstrap` passes to Hadoop. `echo` stands in for Hadoop's command.
-fn chosen_id(cluster: &Federation, user: &User, options: &str) -> Result<String> {
-    let log = tempfile::NamedTempFile::new_in(&cluster.root)?;
+fn chosen_id(cluster: &RoutedCluster, user: &User, options: &str) -> Result<String> {
+    let log = tempfile::NamedTempFile::new_in(&cluster.federation.root)?;
     let command = user.command(&format!("zkfc-rs bootstrap --hdfs echo {options}"))?;
     let bootstrap = Daemon::spawn("bootstrap", command, log.path())?;
     let id = wait_until("the format", WAIT_TIMEOUT, || {

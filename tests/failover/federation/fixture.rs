@@ -1,4 +1,4 @@
-//! A federation on loopback, with Hadoop's default timeouts.
+//! Adds automatic failover, a Router and users to the federation.
 
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};
@@ -7,16 +7,16 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
+use system_tests::federation::{Federation, SHARED_EDITS, describe_nameservice, journal_uri};
 use system_tests::hadoop::{
-    FailoverController, FailoverControllerKind, HdfsClient, JournalNode, JournalNodeKind, NameNode,
-    Site, install_hadoop, java, jmx_bean, router,
+    FailoverController, FailoverControllerKind, NameNode, Site, install_hadoop, java, jmx_bean,
+    router,
 };
 use system_tests::process::{Daemon, Launcher, PortLease, built_binary, wait_until};
 use system_tests::ssh::{KeyKind, KeyPair, Sshd};
 use system_tests::zookeeper::ZooKeeperEnsemble;
 
 pub(super) const WAIT_TIMEOUT: Duration = Duration::from_secs(120);
-pub(super) const SHARED_EDITS: &str = "dfs.namenode.shared.edits.dir";
 
 const DATANODE: &str = "org.apache.hadoop.hdfs.server.datanode.DataNode";
 
@@ -55,73 +55,41 @@ impl Host {
     }
 }
 
-/// The nameservices ns1 and ns2 on the same three JournalNodes, a DataNode, and a Router that the
-/// site files list as the nameservice `routers`.
-pub(super) struct Federation {
-    pub(super) root: PathBuf,
-    pub(super) site: Site,
+/// A federation with controllers, a DataNode, and a Router that the site files list as the
+/// nameservice `routers`.
+pub(super) struct RoutedCluster {
     /// ns1/nn1, ns1/nn2, ns2/nn1 and ns2/nn2.
     pub(super) hosts: Vec<Host>,
-    pub(super) journalnodes: Vec<JournalNode>,
+    pub(super) federation: Federation,
     /// A port at which nothing listens.
     pub(super) closed_port: PortLease,
     router_port: PortLease,
-    daemons: Vec<Daemon>,
     /// A single server would make every verdict a warning.
-    zookeeper: ZooKeeperEnsemble,
-    sshd: Sshd,
+    _zookeeper: ZooKeeperEnsemble,
+    _sshd: Sshd,
 }
 
-impl Federation {
+impl RoutedCluster {
+    /// Starts ZooKeeper, sshd and the JournalNodes, and writes the site files of all hosts.
     pub(super) fn configure(root: &Path) -> Result<Self> {
         let key = KeyPair::generate(&root.join("ssh"), "id", KeyKind::EcdsaPem)?;
         let hosts = [("ns1", "nn1"), ("ns1", "nn2"), ("ns2", "nn1"), ("ns2", "nn2")];
         let hosts = hosts.map(|(nameservice, id)| Host::new(nameservice, id, root));
-        let journalnodes =
-            ["jn1", "jn2", "jn3"].map(|name| JournalNode::new(name, JournalNodeKind::Rust, root));
-        let mut this = Self {
-            root: root.to_owned(),
-            site: Site::new(),
-            hosts: hosts.into_iter().collect::<Result<_>>()?,
-            journalnodes: journalnodes.into_iter().collect::<Result<_>>()?,
-            closed_port: PortLease::take()?,
-            router_port: PortLease::take()?,
-            daemons: Vec::new(),
-            zookeeper: ZooKeeperEnsemble::start(root)?,
-            sshd: Sshd::start(&root.join("sshd"), &[&key])?,
-        };
-        this.site = this.shared_site(&key);
-        this.site.write(&root.join("conf"))?;
-        this.journalnodes.iter().try_for_each(|node| node.configure(&this.site))?;
-        for host in &this.hosts {
-            let mut site = this.site.clone();
-            site.set("dfs.nameservice.id", host.nameservice);
-            host.namenode.configure(&site)?;
-            host.controller.configure(&site)?;
-        }
-        Ok(this)
-    }
-
-    fn shared_site(&self, key: &KeyPair) -> Site {
+        let hosts = hosts.into_iter().collect::<Result<Vec<_>>>()?;
+        let closed_port = PortLease::take()?;
+        let router_port = PortLease::take()?;
+        let zookeeper = ZooKeeperEnsemble::start(root)?;
+        let sshd = Sshd::start(&root.join("sshd"), &[&key])?;
         let user = std::env::var("USER").unwrap_or_else(|_| "root".to_owned());
         let mut site = Site::new();
-        site.set("fs.defaultFS", "hdfs://ns1")
-            .set("dfs.nameservices", "ns1,ns2,routers")
-            .set(SHARED_EDITS, self.journal_uri("ns1"))
-            .set(format!("{SHARED_EDITS}.ns2"), self.journal_uri("ns2"))
-            .set("dfs.replication", 1)
+        site.set("dfs.replication", 1)
             .set("dfs.ha.automatic-failover.enabled", true)
             .set("dfs.ha.zkfc.rs.http-address", "127.0.0.1:0")
-            .set("ha.zookeeper.quorum", self.zookeeper.quorum())
-            .set("dfs.ha.fencing.methods", format!("sshfence({user}:{})", self.sshd.port()))
+            .set("ha.zookeeper.quorum", zookeeper.quorum())
+            .set("dfs.ha.fencing.methods", format!("sshfence({user}:{})", sshd.port()))
             .set("dfs.ha.fencing.ssh.private-key-files", key.private().display());
-        for (name, ids) in [("ns1", "nn1,nn2"), ("ns2", "nn1,nn2"), ("routers", "r1,r2")] {
-            site.set(format!("dfs.ha.namenodes.{name}"), ids).set(
-                format!("dfs.client.failover.proxy.provider.{name}"),
-                "org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider",
-            );
-        }
-        for Host { nameservice, namenode, controller } in &self.hosts {
+        describe_nameservice(&mut site, "routers", "r1,r2");
+        for Host { nameservice, namenode, controller } in &hosts {
             let own = |key: &str| format!("dfs.{key}.{nameservice}.{}", namenode.id());
             site.set(own("namenode.rpc-address"), namenode.rpc_address())
                 .set(own("namenode.http-address"), namenode.http_address())
@@ -130,22 +98,27 @@ impl Federation {
         // One process serves as both Routers. The other two keys keep the tools off the default
         // ports.
         for id in ["r1", "r2"] {
-            site.set(format!("dfs.namenode.rpc-address.routers.{id}"), self.router_port.address())
-                .set(format!("dfs.namenode.http-address.routers.{id}"), self.closed_port.address())
-                .set(format!("dfs.ha.zkfc.port.routers.{id}"), self.closed_port.port());
+            site.set(format!("dfs.namenode.rpc-address.routers.{id}"), router_port.address())
+                .set(format!("dfs.namenode.http-address.routers.{id}"), closed_port.address())
+                .set(format!("dfs.ha.zkfc.port.routers.{id}"), closed_port.port());
         }
-        site
-    }
-
-    pub(super) fn journal_uri(&self, journal: &str) -> String {
-        let nodes: Vec<_> =
-            self.journalnodes.iter().map(|node| node.rpc_address().to_string()).collect();
-        format!("qjournal://{}/{journal}", nodes.join(";"))
+        let federation =
+            Federation::without_namenodes(root, site, Launcher::here(), |site, nodes| {
+                site.set("dfs.nameservices", "ns1,ns2,routers")
+                    .set(SHARED_EDITS, journal_uri(nodes, "ns1"))
+                    .set(format!("{SHARED_EDITS}.ns2"), journal_uri(nodes, "ns2"));
+            })?;
+        for host in &hosts {
+            let mut site = federation.site.clone();
+            site.set("dfs.nameservice.id", host.nameservice);
+            host.namenode.configure(&site)?;
+            host.controller.configure(&site)?;
+        }
+        Ok(Self { hosts, federation, closed_port, router_port, _zookeeper: zookeeper, _sshd: sshd })
     }
 
     /// Bootstraps both nameservices at the same time, and starts all daemons. Each nn1 is active.
     pub(super) fn start(&mut self) -> Result<()> {
-        self.journalnodes.iter_mut().try_for_each(JournalNode::start)?;
         self.bootstrap_and_start([0, 2])?;
         [0, 2].into_iter().try_for_each(|index| self.hosts[index].controller.spawn())?;
         self.spawn_datanode()?;
@@ -159,7 +132,7 @@ impl Federation {
             }
         }
         let address = self.router_port.address();
-        let router = self.daemons.last_mut().context("no Router")?;
+        let router = self.federation.daemon("router")?;
         router.await_ready("serving", WAIT_TIMEOUT, || {
             Ok(Some(TcpStream::connect(address).map(drop)?))
         })
@@ -195,7 +168,10 @@ impl Federation {
             .set(key("default.nameserviceId"), "ns1")
             .set(key("monitor.namenode"), "ns1.nn1,ns1.nn2")
             .set(key("store.driver.class"), store)
-            .set(key("store.driver.file.directory"), self.root.join("router/store").display());
+            .set(
+                key("store.driver.file.directory"),
+                self.federation.root.join("router/store").display(),
+            );
         for part in ["admin", "http", "safemode", "monitor.localnamenode"] {
             site.set(key(&format!("{part}.enable")), false);
         }
@@ -208,23 +184,16 @@ impl Federation {
         own: &Site,
         command: impl FnOnce(&Path) -> Result<Command>,
     ) -> Result<()> {
-        let folder = self.root.join(name);
-        let mut site = self.site.clone();
+        let folder = self.federation.root.join(name);
+        let mut site = self.federation.site.clone();
         site.extend(own).set("hadoop.tmp.dir", folder.join("tmp").display());
         site.write(&folder.join("conf"))?;
-        let log = folder.join(format!("{name}.log"));
-        self.daemons.push(Daemon::spawn(name, command(&folder.join("conf"))?, &log)?);
-        Ok(())
-    }
-
-    /// Returns Hadoop's client, which is the superuser.
-    pub(super) fn open_client(&self) -> Result<HdfsClient> {
-        HdfsClient::open(&self.root.join("client"), &self.site)
+        self.federation.spawn_command(name, command(&folder.join("conf"))?)
     }
 
     /// Returns an ordinary user on a host that runs no daemon.
     pub(super) fn alice(&self) -> User {
-        User { name: Some("alice"), conf: self.root.join("conf") }
+        User { name: Some("alice"), conf: self.federation.root.join("client") }
     }
 
     pub(super) fn superuser(&self) -> User {

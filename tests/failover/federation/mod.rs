@@ -7,7 +7,7 @@ use std::fs;
 use std::net::SocketAddrV4;
 
 use anyhow::{Context, Result, ensure};
-use fixture::{Federation, WAIT_TIMEOUT};
+use fixture::{RoutedCluster, WAIT_TIMEOUT};
 use serde_json::Value;
 use system_tests::hadoop::{HdfsClient, http_body};
 use system_tests::inspect::JournalDir;
@@ -18,10 +18,10 @@ const ROUTER_NOTE: &str = "its servers are Routers";
 #[test]
 fn two_nameservices_share_a_cluster_id_and_are_judged_separately() {
     WorkDir::run("failover.federation", |root| {
-        let mut cluster = Federation::configure(root)?;
+        let mut cluster = RoutedCluster::configure(root)?;
         cluster.start()?;
         cluster_id::check_agreement(&cluster).context("cluster ID")?;
-        let client = cluster.open_client()?;
+        let client = &cluster.federation.client;
         ["hdfs://ns1", "hdfs://ns2"].into_iter().try_for_each(|uri| client.mkdirs(uri, "/data"))?;
         let port = PortLease::take()?;
         let observer = port.address();
@@ -34,15 +34,15 @@ fn two_nameservices_share_a_cluster_id_and_are_judged_separately() {
         check_journal_tools(&cluster).context("tools of journalnode")?;
         check_archive(&cluster).context("archive")?;
         check_pause(&cluster).context("pause")?;
-        check_safe_mode(&cluster, &client, observer).context("safe mode")?;
+        check_safe_mode(&cluster, client, observer).context("safe mode")?;
         check_denied_health(&mut cluster).context("denied health check")?;
         check_failover(&cluster).context("failover")?;
         cluster_id::check_adoption(&cluster).context("further nameservices")?;
-        check_lost_quorum(&mut cluster, &client).context("lost quorum")
+        check_lost_quorum(&mut cluster).context("lost quorum")
     });
 }
 
-fn check_status(cluster: &Federation) -> Result<()> {
+fn check_status(cluster: &RoutedCluster) -> Result<()> {
     // Until a standby's controller has tested fencing, the verdict depends on self-fencing. It is
     // then unknown shortly after the start, and again after a pause.
     for host in [&cluster.hosts[1], &cluster.hosts[3]] {
@@ -72,7 +72,7 @@ fn check_observer(observer: SocketAddrV4) -> Result<()> {
     Ok(())
 }
 
-fn check_controller_tools(cluster: &Federation) -> Result<()> {
+fn check_controller_tools(cluster: &RoutedCluster) -> Result<()> {
     let history = cluster.alice().run(0, "zkfc-rs history")?;
     ensure_contains(&history, &["ns1", "ns2"])?;
     ensure_no_false_alarm(&history)?;
@@ -87,8 +87,8 @@ fn check_controller_tools(cluster: &Federation) -> Result<()> {
     Ok(())
 }
 
-fn check_journal_tools(cluster: &Federation) -> Result<()> {
-    let (alice, node) = (cluster.alice(), &cluster.journalnodes[0]);
+fn check_journal_tools(cluster: &RoutedCluster) -> Result<()> {
+    let (alice, node) = (cluster.alice(), &cluster.federation.journalnodes[0]);
     let stop = format!("journalnode ok-to-stop {}", node.rpc_address());
     ensure_contains(&alice.run(0, &stop)?, &["ns1", "ns2"])?;
     let text = alice.run(0, "journalnode status")?;
@@ -109,8 +109,8 @@ fn check_journal_tools(cluster: &Federation) -> Result<()> {
     Ok(())
 }
 
-fn check_archive(cluster: &Federation) -> Result<()> {
-    let (alice, folder) = (cluster.alice(), cluster.root.join("archive"));
+fn check_archive(cluster: &RoutedCluster) -> Result<()> {
+    let (alice, folder) = (cluster.alice(), cluster.federation.root.join("archive"));
     fs::create_dir(&folder)?;
     let archive = format!("journalnode archive --to {}", folder.display());
     // An archive of only one nameservice must not look like a backup of the cluster.
@@ -124,7 +124,7 @@ fn check_archive(cluster: &Federation) -> Result<()> {
     Ok(())
 }
 
-fn check_pause(cluster: &Federation) -> Result<()> {
+fn check_pause(cluster: &RoutedCluster) -> Result<()> {
     let alice = cluster.alice();
     for line in ["zkfc-rs pause", "zkfc-rs resume"] {
         ensure_contains(&alice.run(2, line)?, &["--nameservice to select one of: ns1, ns2"])?;
@@ -138,7 +138,7 @@ fn check_pause(cluster: &Federation) -> Result<()> {
 }
 
 fn check_safe_mode(
-    cluster: &Federation,
+    cluster: &RoutedCluster,
     client: &HdfsClient,
     observer: SocketAddrV4,
 ) -> Result<()> {
@@ -160,7 +160,7 @@ fn check_safe_mode(
 }
 
 /// Without its controller, the health of a NameNode is known only to the superuser.
-fn check_denied_health(cluster: &mut Federation) -> Result<()> {
+fn check_denied_health(cluster: &mut RoutedCluster) -> Result<()> {
     cluster.hosts[1].controller.terminate()?;
     let text = cluster.alice().run(1, "zkfc-rs status")?;
     ensure_contains(&text, &["says why): The health of nn2."])?;
@@ -179,7 +179,7 @@ fn check_denied_health(cluster: &mut Federation) -> Result<()> {
     cluster.hosts[1].controller.start()
 }
 
-fn check_failover(cluster: &Federation) -> Result<()> {
+fn check_failover(cluster: &RoutedCluster) -> Result<()> {
     let ensure_states = |expected: [&str; 4]| {
         let states = cluster.hosts.iter().map(|host| host.namenode.state());
         let states = states.collect::<Result<Vec<_>>>()?;
@@ -195,10 +195,11 @@ fn check_failover(cluster: &Federation) -> Result<()> {
 }
 
 /// Damages the journal of ns1 on two JournalNodes, which go on serving the journal of ns2.
-fn check_lost_quorum(cluster: &mut Federation, client: &HdfsClient) -> Result<()> {
+fn check_lost_quorum(cluster: &mut RoutedCluster) -> Result<()> {
+    let client = &cluster.federation.client;
     let journals: Vec<_> =
-        cluster.journalnodes.iter().map(|node| node.journal_dir("ns2")).collect();
-    for node in &mut cluster.journalnodes[..2] {
+        cluster.federation.journalnodes.iter().map(|node| node.journal_dir("ns2")).collect();
+    for node in &mut cluster.federation.journalnodes[..2] {
         node.kill()?;
         fs::write(node.journal_dir("ns1").current().join("VERSION"), "damaged")?;
         node.start()?;
