@@ -171,11 +171,11 @@ async fn the_directory_is_read_again_after_a_failed_format() {
     let mut failed = 0;
     loop {
         disk.fail_at(disk.operations() + failed + 1);
-        if Writer::format(&writer.journal, true).await.is_ok() {
+        if writer.format(true).await.is_ok() {
             break;
         }
         failed += 1;
-        Writer::format(&writer.journal, true).await.unwrap();
+        writer.format(true).await.unwrap();
         assert!(writer.journal.status().is_formatted());
     }
     assert!(failed > 5, "a format is more than {failed} operations");

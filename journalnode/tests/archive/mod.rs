@@ -26,17 +26,15 @@ fn written() -> Site {
 }
 
 fn finalize(site: &mut Site, first: u64, last: u64) {
-    let request = requests::finalize(site.quorum.info(0), first, last);
-    site.quorum.send(&ALL, "finalizeLogSegment", &request);
+    site.quorum
+        .send_as_writer(&ALL, "finalizeLogSegment", |info| requests::finalize(info, first, last));
 }
 
 fn write(site: &mut Site, nodes: &[usize], (segment, first, count): (u64, u64, u32), ops: &[u8]) {
-    let request = requests::journal(site.quorum.info(0), segment, first, count);
-    site.quorum.send(
-        nodes,
-        "journal",
-        &JournalRequestProto { records: ops.to_vec().into(), ..request },
-    );
+    site.quorum.send_as_writer(nodes, "journal", |info| JournalRequestProto {
+        records: ops.to_vec().into(),
+        ..requests::journal(info, segment, first, count)
+    });
 }
 
 /// Empties the journal, and gives it the namespace of the NameNode.
@@ -95,12 +93,10 @@ fn a_large_open_segment_is_archived_in_parts() {
 fn without_namenodes_the_last_edits_keep_the_layout_of_their_hadoop() {
     let mut site = Site::start();
     site.archive_up_to(0);
-    let start = requests::start_segment(site.quorum.info(0), 1);
-    site.quorum.send(
-        &ALL,
-        "startLogSegment",
-        &StartLogSegmentRequestProto { layout_version: Some(-63), ..start },
-    );
+    site.quorum.send_as_writer(&ALL, "startLogSegment", |info| StartLogSegmentRequestProto {
+        layout_version: Some(-63),
+        ..requests::start_segment(info, 1)
+    });
     site.quorum.write(&ALL, 1, 1, 2);
     site.serving = None;
     site.archive_up_to(2);

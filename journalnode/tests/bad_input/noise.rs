@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use std::{fs, thread};
 
-use super::support::{ConfigDir, Node, RawConnection, requests};
+use super::support::{ConfigDir, Node, RpcWriter};
 use super::target::{Random, names};
 
 /// Set this variable to the seed of a failed test to reproduce the failure.
@@ -48,16 +48,12 @@ fn assert_survives_noise(port: fn(&Node) -> SocketAddr, noise: impl Fn(&mut Rand
 }
 
 fn write_until(over: &AtomicBool, address: SocketAddr) -> u64 {
-    let mut connection = RawConnection::open(address);
-    let info = |serial| requests::info("healthy", 1, serial);
-    connection.call("format", &requests::format("healthy", false)).ok::<()>();
-    connection.call("newEpoch", &requests::new_epoch("healthy", 1)).ok::<()>();
-    connection.call("startLogSegment", &requests::start_segment(info(0), 1)).ok::<()>();
+    let mut writer = RpcWriter::formatted(address, "healthy");
+    writer.start_segment(1);
     let mut txid = 0;
     while !over.load(Ordering::Relaxed) {
         txid += 1;
-        let batch = requests::journal(info(txid), 1, txid, 1);
-        connection.call("journal", &batch).ok::<()>();
+        writer.write(1, txid, 1);
         thread::sleep(Duration::from_millis(1));
     }
     txid

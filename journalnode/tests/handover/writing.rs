@@ -10,7 +10,7 @@ use prost::Message;
 use tokio::sync::oneshot;
 use tokio::sync::oneshot::error::TryRecvError;
 
-use super::support::{ConfigDir, Node, Q_JOURNAL, RawConnection, requests};
+use super::support::{ConfigDir, Node, Q_JOURNAL, RawConnection, RpcWriter, requests};
 
 pub const J: &str = "j";
 
@@ -25,12 +25,9 @@ pub struct Writing {
 impl Writing {
     /// Formats the journal and writes the first transaction.
     pub fn begin(node: &Node) -> Self {
-        let mut connection = RawConnection::open(node.rpc);
-        connection.call("format", &requests::format(J, false)).ok::<()>();
-        connection.call("newEpoch", &requests::new_epoch(J, 1)).ok::<()>();
-        let start = requests::start_segment(requests::info(J, 1, 0), 1);
-        connection.call("startLogSegment", &start).ok::<()>();
-        let mut writing = Self { connection, serial: 0, last: 0 };
+        let mut writer = RpcWriter::formatted(node.rpc, J);
+        writer.start_segment(1);
+        let mut writing = Self { connection: writer.connection, serial: 0, last: 0 };
         writing.write();
         writing
     }

@@ -1,25 +1,16 @@
-use std::{
-    collections::BTreeMap,
-    net::SocketAddr,
-    sync::Arc,
-    time::{Duration, SystemTime},
-};
+use std::{net::SocketAddr, sync::Arc, time::SystemTime};
 
-use bytes::Bytes;
 use hadoop_common::{
     conf::{Configuration, Environment},
     security::NoGroups,
 };
 use hadoop_ipc::server::RpcMetrics;
 use journalnode::{
-    engine,
-    fetch::SegmentFetcher,
     http::{Access, HttpOptions, HttpServer, Site},
-    journal::{Blocking, Journal, JournalOptions},
+    journal::Journal,
     logging::LogLevels,
-    node::{EditsDirectories, JournalNode},
-    storage::{StorageOptions, disk::RealDisk},
-    types::{Epoch, LayoutVersion, StorageInfo, TxId},
+    node::JournalNode,
+    types::{LayoutVersion, StorageInfo},
 };
 use tempfile::TempDir;
 use tokio::{
@@ -28,6 +19,8 @@ use tokio::{
     sync::oneshot,
     task::JoinHandle,
 };
+
+use crate::support::writer::{Writer, uncached_node};
 
 pub(crate) const CLUSTER: &str = "CID-b561e103-89fe-47ce-bd1c-9afd327b4bb5";
 pub(crate) const NAMESPACE: i32 = 1_711_363_522;
@@ -70,7 +63,9 @@ impl Daemon {
 
     async fn serve(options: HttpOptions, site: impl FnOnce(Arc<JournalNode>) -> Site) -> Self {
         let directory = tempfile::tempdir().unwrap();
-        let node = Arc::new(node(&directory));
+        let edits = directory.path().join("edits");
+        std::fs::create_dir(&edits).unwrap();
+        let node = Arc::new(uncached_node(&edits));
         let loopback = SocketAddr::from(([127, 0, 0, 1], 0));
         let server = HttpServer::bind(loopback, options).await.unwrap();
         let address = server.local_addr();
@@ -88,76 +83,20 @@ impl Daemon {
         (&mut self.task).await.unwrap();
     }
 
-    /// A journal formatted for [`NAMESPACE`], with epoch 1 promised.
-    pub(crate) async fn formatted(&self, name: &str) -> Arc<Journal> {
-        let journal = self.node.journal(name, None).await.unwrap();
-        let format = engine::Format { namespace: namespace(), force: false };
-        journal.change(|state, _| engine::format(state, &format)).await.unwrap();
-        let epoch = engine::NewEpoch { namespace: namespace(), epoch: Epoch(1) };
-        journal.change(|state, facts| engine::new_epoch(state, facts, &epoch)).await.unwrap();
-        journal
+    /// Formats a journal for [`NAMESPACE`], and returns its writer in epoch 1.
+    pub(crate) async fn writer(&self, name: &str) -> Writer {
+        Writer::of_namespace(&self.node, name, namespace()).await
     }
 
     /// A journal with the segment 1-3 finalized and 4 in progress.
     pub(crate) async fn filled(&self, name: &str) -> Arc<Journal> {
-        let journal = self.formatted(name).await;
-        let mut writer = Writer::new(&journal);
-        writer.start(1).await;
-        writer.write(1, 3, &[0x11; 300]).await;
+        let mut writer = self.writer(name).await;
+        writer.start(1).await.unwrap();
+        writer.write_records(1, 1, 3, &[0x11; 300]).await.unwrap();
         writer.finalize(1, 3).await;
-        writer.start(4).await;
-        writer.write(4, 1, &[0x22; 100]).await;
-        journal
-    }
-}
-
-/// Sends what a NameNode sends.
-pub(crate) struct Writer<'a> {
-    journal: &'a Journal,
-    segment: TxId,
-    serial: i64,
-}
-
-impl<'a> Writer<'a> {
-    pub(crate) fn new(journal: &'a Journal) -> Self {
-        Self { journal, segment: TxId(0), serial: 0 }
-    }
-
-    /// Returns a writer for a segment that is already in progress.
-    pub(crate) fn resume(journal: &'a Journal, segment: i64, serial: i64) -> Self {
-        Self { journal, segment: TxId(segment), serial }
-    }
-
-    fn info(&mut self) -> engine::RequestInfo {
-        self.serial += 1;
-        engine::RequestInfo { epoch: Epoch(1), ipc_serial: self.serial, committed_txid: None }
-    }
-
-    pub(crate) async fn start(&mut self, first: i64) {
-        let (info, txid) = (self.info(), TxId(first));
-        let request =
-            engine::StartLogSegment { info, txid, layout_version: LayoutVersion::CURRENT };
-        let start = |state: &_, facts: &_| engine::start_log_segment(state, facts, &request);
-        self.journal.change(start).await.unwrap();
-        self.segment = txid;
-    }
-
-    pub(crate) async fn write(&mut self, first: i64, count: u32, records: &[u8]) {
-        let batch = engine::Journal {
-            info: self.info(),
-            segment: self.segment,
-            first: TxId(first),
-            count,
-            records: Bytes::copy_from_slice(records),
-        };
-        self.journal.change(|state, _| engine::journal(state, &batch)).await.unwrap();
-    }
-
-    pub(crate) async fn finalize(&mut self, start: i64, end: i64) {
-        let request =
-            engine::FinalizeLogSegment { info: self.info(), start: TxId(start), end: TxId(end) };
-        let finalize = |state: &_, facts: &_| engine::finalize_log_segment(state, facts, &request);
-        self.journal.change(finalize).await.unwrap();
+        writer.start(4).await.unwrap();
+        writer.write_records(4, 4, 1, &[0x22; 100]).await.unwrap();
+        writer.journal
     }
 }
 
@@ -168,21 +107,6 @@ fn namespace() -> StorageInfo {
         cluster_id: CLUSTER.into(),
         c_time: 1_795_397_546_541,
     }
-}
-
-fn node(directory: &TempDir) -> JournalNode {
-    let directories = EditsDirectories::new(directory.path().join("edits"), BTreeMap::new());
-    directories.base(None).unwrap();
-    let options = JournalOptions {
-        storage: StorageOptions::default(),
-        reserve_bytes: 0,
-        cache_bytes: None,
-        tail_period: Duration::ZERO,
-        blocking: Blocking::InPlace,
-        idle_after: Duration::from_secs(240),
-    };
-    let fetcher = Arc::new(SegmentFetcher::new(Duration::from_secs(1)));
-    JournalNode::new(directories, Arc::new(RealDisk), fetcher, options)
 }
 
 fn site(node: Arc<JournalNode>, settings: &[(&str, &str)]) -> Site {

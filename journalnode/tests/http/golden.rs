@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::daemon::{Answer, CLUSTER, Daemon, NAMESPACE, Writer, get};
+use super::daemon::{Answer, CLUSTER, Daemon, NAMESPACE, get};
 
 /// Answers of a real JournalNode: path, status line, headers, and the length of the body.
 const GOLDEN: &str = include_str!("../golden/jn-http.txt");
@@ -56,10 +56,9 @@ fn assert_same_headers(recorded: &Recorded, answer: &Answer) {
 #[tokio::test(flavor = "multi_thread")]
 async fn jn_123_jn_131_statuses_and_headers_match_hadoops() {
     let daemon = Daemon::start().await;
-    let journal = daemon.formatted("nsd1907").await;
-    let mut writer = Writer::new(&journal);
-    writer.start(1).await;
-    writer.write(1, 7, &[0x11; 386]).await;
+    let mut writer = daemon.writer("nsd1907").await;
+    writer.start(1).await.unwrap();
+    writer.write_records(1, 1, 7, &[0x11; 386]).await.unwrap();
     writer.finalize(1, 7).await;
     let answers = recorded();
     assert_eq!(answers.len(), 12);

@@ -3,9 +3,7 @@ use std::time::{Duration, Instant};
 use journalnode::http::HttpOptions;
 use tokio::io::AsyncReadExt;
 
-use super::daemon::{
-    CLUSTER, Daemon, NAMESPACE, Writer, get, receive, request, request_with, send,
-};
+use super::daemon::{CLUSTER, Daemon, NAMESPACE, get, receive, request, request_with, send};
 
 const FINALIZED: &str = "edits_0000000000000000001-0000000000000000003";
 
@@ -136,14 +134,13 @@ async fn jn_127_a_growing_segment_is_sent_at_its_initial_length() {
     // More than sockets hold: the rest is read after the file has changed.
     const BATCH: usize = 24 << 20;
     let daemon = Daemon::start().await;
-    let journal = daemon.formatted("j1").await;
-    let mut writer = Writer::new(&journal);
-    writer.start(1).await;
-    writer.write(1, 1, &vec![0x11; BATCH]).await;
+    let mut writer = daemon.writer("j1").await;
+    writer.start(1).await.unwrap();
+    writer.write_records(1, 1, 1, &vec![0x11; BATCH]).await.unwrap();
 
     let mut stream = send(daemon.address, "GET", &path("j1", "1", ""), "").await;
     stream.peek(&mut [0]).await.unwrap();
-    writer.write(2, 1, &vec![0x22; 4 << 20]).await;
+    writer.write_records(1, 2, 1, &vec![0x22; 4 << 20]).await.unwrap();
     writer.finalize(1, 2).await;
 
     let mut first = [0; 1];
@@ -165,12 +162,11 @@ async fn jn_127_a_segment_closed_during_a_transfer_keeps_the_announced_length() 
     const SMALL: usize = 100;
     const END: usize = 8 + BATCH + SMALL;
     let daemon = Daemon::start().await;
-    let journal = daemon.formatted("j1").await;
-    let mut writer = Writer::new(&journal);
-    writer.start(1).await;
-    writer.write(1, 1, &vec![0x11; BATCH]).await;
+    let mut writer = daemon.writer("j1").await;
+    writer.start(1).await.unwrap();
+    writer.write_records(1, 1, 1, &vec![0x11; BATCH]).await.unwrap();
     // This batch is followed by padding, unlike the large batch.
-    writer.write(2, 1, &[0x11; SMALL]).await;
+    writer.write_records(1, 2, 1, &[0x11; SMALL]).await.unwrap();
     let stream = send(daemon.address, "GET", &path("j1", "1", ""), "").await;
     stream.peek(&mut [0]).await.unwrap();
     writer.finalize(1, 2).await;
@@ -195,10 +191,9 @@ async fn jn_128_a_transfer_is_throttled_to_the_configured_bandwidth() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_disconnected_client_does_not_keep_the_file_open() {
     let daemon = Daemon::start().await;
-    let journal = daemon.formatted("j1").await;
-    let mut writer = Writer::new(&journal);
-    writer.start(1).await;
-    writer.write(1, 1, &vec![0x11; 24 << 20]).await;
+    let mut writer = daemon.writer("j1").await;
+    writer.start(1).await.unwrap();
+    writer.write_records(1, 1, 1, &vec![0x11; 24 << 20]).await.unwrap();
     for _ in 0..100 {
         let stream = send(daemon.address, "GET", &path("j1", "1", ""), "").await;
         stream.peek(&mut [0]).await.unwrap();
@@ -206,6 +201,5 @@ async fn a_disconnected_client_does_not_keep_the_file_open() {
     // More transfers were abandoned than may run at once, so their slots must have been released.
     let answer = get(daemon.address, &path("j1", "1", "")).await;
     assert_eq!(answer.status, 200);
-    let mut writer = Writer::resume(&journal, 1, 10);
-    writer.write(2, 1, &[0x22; 10]).await;
+    writer.write_records(1, 2, 1, &[0x22; 10]).await.unwrap();
 }

@@ -15,15 +15,15 @@ async fn an_index_that_is_removed_is_built_again_while_the_journal_is_written_to
     let place = Place::new();
     let node = FollowedNode::start(&place);
     let mut writer = node.writer().await;
-    writer.segment(1, 10).await;
-    writer.start(11).await;
-    writer.write(11, 1).await;
+    writer.segment_in_one_batch(1, 10).await;
+    writer.start(11).await.unwrap();
+    writer.write_batch(11, 11, 1).await;
     node.until_indexed(1).await;
     node.until_read(11, 11).await;
     fs::remove_dir_all(place.index()).unwrap();
     let mut txid = 12;
     while node.index().status().rebuilds < 2 {
-        writer.write(txid, 1).await;
+        writer.write_batch(11, txid, 1).await;
         txid += 1;
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
@@ -40,7 +40,7 @@ async fn a_rebuild_reports_progress_and_serves_queries_meanwhile() {
     let node = FollowedNode::start(&place);
     let mut writer = node.writer().await;
     for first in (1..=200).step_by(10) {
-        writer.segment(first, first + 9).await;
+        writer.segment_in_one_batch(first, first + 9).await;
     }
     node.until_indexed(20).await;
     node.stop().await;
@@ -77,8 +77,8 @@ async fn without_an_index_events_wait_and_then_are_dropped_and_counted() {
     let mut writer = node.writer().await;
     let off = || matches!(node.index().status().state, IndexState::Off(_));
     until("the index is off", off).await;
-    for epoch in 2..5000 {
-        writer.elect(epoch).await;
+    for _ in 2..5000 {
+        writer.new_epoch().await;
     }
     assert!(node.index().status().events_dropped > 0);
     assert_eq!(node.index().position(&id(), TxId(1)), None);

@@ -8,47 +8,12 @@ use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
 
-use super::support::{ConfigDir, Node, RawConnection, requests};
+use super::support::{ConfigDir, Node, RawConnection, RpcWriter, requests};
 
 const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 const POLL: Duration = Duration::from_millis(10);
 /// Hadoop's scripts kill a daemon that has not stopped after 5 seconds.
 const HADOOP_STOP_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// A connection that writes to a journal of its own.
-struct Writer {
-    connection: RawConnection,
-    serial: u64,
-}
-
-impl Writer {
-    fn format(node: &Node) -> Self {
-        let mut writer = Self { connection: RawConnection::open(node.rpc), serial: 0 };
-        writer.connection.call("format", &requests::format("j", false)).ok::<()>();
-        writer.connection.call("newEpoch", &requests::new_epoch("j", 1)).ok::<()>();
-        writer
-    }
-
-    fn info(&mut self) -> hadoop_proto::qjournal::RequestInfoProto {
-        self.serial += 1;
-        requests::info("j", 1, self.serial)
-    }
-
-    fn start(&mut self, first: u64) {
-        let request = requests::start_segment(self.info(), first);
-        self.connection.call("startLogSegment", &request).ok::<()>();
-    }
-
-    fn write(&mut self, segment: u64, first: u64, count: u32) {
-        let request = requests::journal(self.info(), segment, first, count);
-        self.connection.call("journal", &request).ok::<()>();
-    }
-
-    fn finalize(&mut self, first: u64, last: u64) {
-        let request = requests::finalize(self.info(), first, last);
-        self.connection.call("finalizeLogSegment", &request).ok::<()>();
-    }
-}
 
 fn metric(node: &Node, name: &str) -> Option<String> {
     let mut stream = TcpStream::connect(node.http).unwrap();
@@ -73,10 +38,8 @@ const READY: &str = "journalnode_index_state{state=\"ready\"}";
 fn the_index_is_next_to_the_edits_directory_and_has_metrics() {
     let config = ConfigDir::new(&[]);
     let node = Node::start(config.command());
-    let mut writer = Writer::format(&node);
-    writer.start(1);
-    writer.write(1, 1, 3);
-    writer.finalize(1, 3);
+    let mut writer = RpcWriter::formatted(node.rpc, "j");
+    writer.segment(1, 3);
     until_metric(&node, "journalnode_index_segments", "1");
     until_metric(&node, READY, "1");
     assert!(config.path().join("edits-index/rocksdb/CURRENT").exists());
@@ -91,12 +54,10 @@ fn the_index_is_next_to_the_edits_directory_and_has_metrics() {
 fn an_index_deleted_under_load_disturbs_no_writer() {
     let config = ConfigDir::new(&[]);
     let node = Node::start(config.command());
-    let mut writer = Writer::format(&node);
-    writer.start(1);
-    writer.write(1, 1, 3);
-    writer.finalize(1, 3);
+    let mut writer = RpcWriter::formatted(node.rpc, "j");
+    writer.segment(1, 3);
     until_metric(&node, "journalnode_index_segments", "1");
-    writer.start(4);
+    writer.start_segment(4);
     fs::remove_dir_all(config.path().join("edits-index")).unwrap();
     let (mut txid, deadline) = (4, Instant::now() + WAIT_TIMEOUT);
     while metric(&node, "journalnode_index_rebuilds_total").as_deref() != Some("2") {
@@ -116,7 +77,7 @@ fn an_index_deleted_under_load_disturbs_no_writer() {
 fn a_corrupt_index_is_moved_aside_and_rebuilt() {
     let config = ConfigDir::new(&[]);
     let node = Node::start(config.command());
-    Writer::format(&node);
+    RpcWriter::formatted(node.rpc, "j");
     until_metric(&node, READY, "1");
     node.stop(Signal::TERM);
     let index = config.path().join("edits-index");
@@ -141,10 +102,8 @@ fn a_directory_that_cannot_be_written_leaves_the_journals_alone() {
     let line = node.line_with("the index is unavailable");
     assert!(line.contains("/proc/index") && line.contains("dfs.journalnode.index.dir"), "{line}");
     until_metric(&node, "journalnode_index_state{state=\"off\"}", "1");
-    let mut writer = Writer::format(&node);
-    writer.start(1);
-    writer.write(1, 1, 3);
-    writer.finalize(1, 3);
+    let mut writer = RpcWriter::formatted(node.rpc, "j");
+    writer.segment(1, 3);
     assert_eq!(node.stop(Signal::TERM).status, Some(143));
 }
 
@@ -152,7 +111,7 @@ fn a_directory_that_cannot_be_written_leaves_the_journals_alone() {
 fn the_index_can_be_disabled() {
     let config = ConfigDir::new(&[("dfs.journalnode.index.dir", "off")]);
     let node = Node::start(config.command());
-    Writer::format(&node);
+    RpcWriter::formatted(node.rpc, "j");
     until_metric(&node, "journalnode_index_state{state=\"off\"}", "1");
     assert!(!config.path().join("edits-index").exists());
     let ended = node.stop(Signal::TERM);

@@ -9,7 +9,8 @@ use std::{
 use journalnode::engine::{PrepareRecovery, RequestInfo, prepare_recovery};
 use journalnode::types::{Epoch, SegmentFile, TxId};
 
-use super::followed_node::{FollowedNode, Place, Writer, finished, id, until};
+use super::followed_node::{FollowedNode, J, Place, finished, id, until};
+use super::support::writer::Writer;
 
 /// Enough for several positions: an operation has about 31 bytes.
 const MANY: i64 = 10_000;
@@ -19,9 +20,9 @@ async fn positions_lead_close_to_every_transaction() {
     let place = Place::new();
     let node = FollowedNode::start(&place);
     let mut writer = node.writer().await;
-    writer.segment(1, MANY).await;
-    writer.start(MANY + 1).await;
-    writer.write(MANY + 1, MANY as u32).await;
+    writer.segment_in_one_batch(1, MANY).await;
+    writer.start(MANY + 1).await.unwrap();
+    writer.write_batch(MANY + 1, MANY + 1, MANY as u32).await;
     node.until_read(MANY + 1, 2 * MANY).await;
     node.until_indexed(1).await;
     for txid in [1, 2, MANY / 2, MANY, MANY + 1, 2 * MANY - 1, 2 * MANY] {
@@ -54,10 +55,10 @@ async fn a_restart_finds_damage_in_what_the_index_has_validated() {
     let place = Place::new();
     let node = FollowedNode::start(&place);
     let mut writer = node.writer().await;
-    writer.start(1).await;
-    writer.write(1, 500).await;
+    writer.start(1).await.unwrap();
+    writer.write_batch(1, 1, 500).await;
     node.until_read(1, 500).await;
-    writer.write(501, 500).await;
+    writer.write_batch(1, 501, 500).await;
     node.until_read(1, 1000).await;
     node.stop().await;
     damage_second_operation(&place);
@@ -98,8 +99,8 @@ async fn the_index_tracks_finalized_and_purged_segments() {
     let place = Place::new();
     let node = FollowedNode::start(&place);
     let mut writer = node.writer().await;
-    writer.start(1).await;
-    writer.write(1, 10).await;
+    writer.start(1).await.unwrap();
+    writer.write_batch(1, 1, 10).await;
     node.until_read(1, 10).await;
     writer.finalize(1, 10).await;
     node.until_indexed(1).await;
@@ -108,7 +109,7 @@ async fn the_index_tracks_finalized_and_purged_segments() {
     assert_eq!(node.index().position(&id(), TxId(5)).unwrap().txid, TxId(1));
     let record = node.index().segment_record(&id(), finished(1, 10)).unwrap();
     assert_eq!(record.len_bytes, fs::metadata(place.segment(finished(1, 10))).unwrap().len());
-    writer.segment(11, 20).await;
+    writer.segment_in_one_batch(11, 20).await;
     node.until_indexed(2).await;
     writer.purge(11).await;
     node.until_indexed(1).await;
@@ -124,8 +125,8 @@ async fn a_segment_in_progress_that_was_replaced_is_read_again() {
     let place = Place::new();
     let node = FollowedNode::start(&place);
     let mut writer = node.writer().await;
-    writer.start(1).await;
-    writer.write(1, 900).await;
+    writer.start(1).await.unwrap();
+    writer.write_batch(1, 1, 900).await;
     node.until_read(1, 900).await;
     let before = node.index().checkpoint(&id(), TxId(1)).unwrap();
     node.stop().await;
@@ -151,7 +152,7 @@ async fn a_segment_in_progress_that_was_replaced_is_read_again() {
 async fn a_header_bit_flipped_while_the_process_was_down_is_found() {
     let place = Place::new();
     let node = FollowedNode::start(&place);
-    node.writer().await.segment(1, 3).await;
+    node.writer().await.segment_in_one_batch(1, 3).await;
     // Records from before the format was indexed are dropped again.
     node.until_indexed(1).await;
     let scrub = node.scrub();
@@ -184,7 +185,7 @@ async fn a_header_bit_flipped_while_the_process_was_down_is_found() {
 async fn recently_scrubbed_segments_are_not_read_again_after_a_restart() {
     let place = Place::new();
     let node = FollowedNode::start(&place);
-    node.writer().await.segment(1, 3).await;
+    node.writer().await.segment_in_one_batch(1, 3).await;
     // Records from before the format was indexed are dropped again.
     node.until_indexed(1).await;
     let scrub = node.scrub();
@@ -199,7 +200,7 @@ async fn recently_scrubbed_segments_are_not_read_again_after_a_restart() {
     node.until_ready().await;
     let journal = node.journal().await;
     // The second segment is new, and is checked after the first.
-    Writer::again(journal.clone(), 2).await.segment(4, 6).await;
+    Writer::after(&node.node, J).await.segment_in_one_batch(4, 6).await;
     node.until_indexed(2).await;
     let _scrub = node.scrub_every(Duration::from_secs(3600));
     let second = || {

@@ -7,7 +7,8 @@ use journalnode::engine;
 use journalnode::index::{HistoryKind, HistoryQuery};
 use journalnode::types::{Epoch, TxId};
 
-use super::followed_node::{FollowedNode, Place, Writer, finished, id, until};
+use super::followed_node::{FollowedNode, Place, finished, id, until};
+use super::support::writer::{Writer, namespace};
 
 /// The events of three segments: a normal one, one that a new writer recovers, and the new writer's
 /// own.
@@ -31,21 +32,21 @@ async fn a_failover_can_be_read_from_the_history() {
     let place = Place::new();
     let node = FollowedNode::start(&place);
     let mut writer = node.writer().await;
-    writer.start(1).await;
-    writer.write(1, 3).await;
+    writer.start(1).await.unwrap();
+    writer.write_batch(1, 1, 3).await;
     writer.finalize(1, 3).await;
-    writer.start(4).await;
-    writer.write(4, 2).await;
+    writer.start(4).await.unwrap();
+    writer.write_batch(4, 4, 2).await;
     // Another writer fences, recovers and continues.
     let by = Some("192.0.2.7:4711".parse().unwrap());
     let begun = SystemTime::now();
-    let request = engine::NewEpoch { namespace: writer.namespace(), epoch: Epoch(2) };
+    let request = engine::NewEpoch { namespace: namespace(), epoch: Epoch(2) };
     let elect = |state: &_, facts: &_| engine::new_epoch(state, facts, &request);
     writer.journal.change_for(by, elect).await.unwrap();
-    let mut successor = Writer::after(writer, 2);
+    let mut successor = Writer::attach(writer.journal);
     successor.accept(4, 5).await;
     successor.finalize(4, 5).await;
-    successor.start(6).await;
+    successor.start(6).await.unwrap();
     let all = || node.history().len() >= FAILOVER.len();
     until("the history has it all", all).await;
     assert_eq!(node.history(), FAILOVER);
@@ -79,8 +80,8 @@ async fn after_a_rebuild_the_history_starts_with_the_facts_in_the_files() {
     let place = Place::new();
     let node = FollowedNode::start(&place);
     let mut writer = node.writer().await;
-    writer.segment(1, 3).await;
-    writer.segment(4, 6).await;
+    writer.segment_in_one_batch(1, 3).await;
+    writer.segment_in_one_batch(4, 6).await;
     node.until_indexed(2).await;
     node.stop().await;
     fs::remove_dir_all(place.index()).unwrap();

@@ -2,13 +2,11 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use hadoop_common::conf::HostPort;
-use hadoop_proto::Bytes;
 use hadoop_proto::inspect::v1::{JournalStatus, StatusResponse};
-use hadoop_proto::qjournal::{JournalRequestProto, RequestInfoProto};
 use journalnode::inspect::InspectClient;
 use tokio::time::timeout;
 
-use super::support::{ConfigDir, Node, RawConnection, Reply, requests};
+use super::support::{ConfigDir, Node, RpcWriter};
 
 /// Much longer than any operation in these tests takes.
 pub const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
@@ -18,8 +16,7 @@ pub const J: &str = "j";
 pub struct InspectedNode {
     pub config: ConfigDir,
     pub node: Node,
-    writer: RawConnection,
-    serial: u64,
+    pub writer: RpcWriter,
 }
 
 impl InspectedNode {
@@ -27,15 +24,15 @@ impl InspectedNode {
     pub fn start(settings: &[(&str, &str)]) -> Self {
         let config = ConfigDir::new(settings);
         let node = Node::start(config.command());
-        let writer = RawConnection::open(node.rpc);
-        Self { config, node, writer, serial: 0 }
+        let writer = RpcWriter::connect(node.rpc, J);
+        Self { config, node, writer }
     }
 
     /// Starts a node with the journal `j` in epoch 1.
     pub fn formatted(settings: &[(&str, &str)]) -> Self {
         let mut started = Self::start(settings);
-        started.send("format", &requests::format(J, false));
-        started.send("newEpoch", &requests::new_epoch(J, 1));
+        started.writer.format();
+        started.writer.new_epoch();
         started
     }
 
@@ -55,48 +52,6 @@ impl InspectedNode {
     pub async fn journal(&self) -> JournalStatus {
         let journals = self.status().await.journals;
         journals.into_iter().find(|journal| journal.journal == J).unwrap()
-    }
-
-    pub fn start_segment(&mut self, first: u64) {
-        let request = requests::start_segment(self.info(None), first);
-        self.send("startLogSegment", &request);
-    }
-
-    /// Writes `count` transactions, and says that those before them are committed.
-    pub fn write(&mut self, segment: u64, first: u64, count: u32) {
-        self.write_records(segment, first, count, requests::records(first, count));
-    }
-
-    pub fn write_records(&mut self, segment: u64, first: u64, count: u32, records: Bytes) {
-        let info = self.info(Some(first - 1));
-        let batch = requests::journal(info, segment, first, count);
-        self.send("journal", &JournalRequestProto { records, ..batch });
-    }
-
-    /// Reports the committed transaction in an empty batch.
-    pub fn commit(&mut self, segment: u64, committed: u64) {
-        let info = self.info(Some(committed));
-        self.send("journal", &requests::journal(info, segment, committed + 1, 0));
-    }
-
-    /// Writes a finalized segment.
-    pub fn segment(&mut self, first: u64, last: u64) {
-        self.start_segment(first);
-        self.write(first, first, (last - first + 1) as u32);
-        let info = self.info(Some(last));
-        self.send("finalizeLogSegment", &requests::finalize(info, first, last));
-    }
-
-    pub fn send(&mut self, method: &str, request: &impl hadoop_proto::Message) {
-        let reply = self.writer.call(method, request);
-        assert!(matches!(reply, Reply::Success(_)), "{method}: {reply:?}");
-    }
-
-    fn info(&mut self, committed: Option<u64>) -> RequestInfoProto {
-        self.serial += 1;
-        let committed_tx_id = committed.filter(|txid| *txid > 0);
-        let info = requests::info(J, 1, self.serial);
-        RequestInfoProto { committed_tx_id, ..info }
     }
 }
 

@@ -26,8 +26,8 @@ async fn events(client: &mut InspectClient, request: ScrubRequest) -> Vec<Event>
 
 fn two_segments(settings: &[(&str, &str)]) -> InspectedNode {
     let mut inspected = InspectedNode::formatted(settings);
-    inspected.segment(1, 3);
-    inspected.segment(4, 6);
+    inspected.writer.segment(1, 3);
+    inspected.writer.segment(4, 6);
     inspected
 }
 

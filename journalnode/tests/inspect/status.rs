@@ -24,9 +24,9 @@ async fn a_journal_is_described_as_its_writer_left_it() {
     assert_eq!(fresh.standing(), Standing::AwaitingWriter);
     assert_eq!(fresh.last_write_at_ms, None);
 
-    inspected.segment(1, 3);
-    inspected.start_segment(4);
-    inspected.write(4, 4, 2);
+    inspected.writer.segment(1, 3);
+    inspected.writer.start_segment(4);
+    inspected.writer.write(4, 4, 2);
     let written = inspected.journal().await;
     let namespace = written.namespace.clone().unwrap();
     assert_eq!((namespace.namespace_id, namespace.cluster_id.as_str()), (12345, "CID-test"));
@@ -50,8 +50,8 @@ async fn a_watcher_is_notified_at_once_of_every_change_and_nothing_else() {
     let first = soon(answers.message()).await.unwrap().unwrap();
     assert_eq!(first.journals[0].last_txid, None);
 
-    inspected.start_segment(1);
-    inspected.write(1, 1, 7);
+    inspected.writer.start_segment(1);
+    inspected.writer.write(1, 1, 7);
     let mut seen = Vec::new();
     // Several changes may be reported as one; the last report has the current state.
     while seen.last() != Some(&Some(7)) {
@@ -110,7 +110,7 @@ async fn until_it_has(inspected: &InspectedNode, what: &str) -> Vec<HistoryEvent
 #[tokio::test]
 async fn epochs_and_segments_are_listed_with_times_and_peers() {
     let mut inspected = InspectedNode::formatted(&[]);
-    inspected.segment(1, 3);
+    inspected.writer.segment(1, 3);
     let events = until_it_has(&inspected, "segment-finalized").await;
     let event = |what: &str| events.iter().find(|event| event.what == what).unwrap();
     assert!(event("formatted").note.as_ref().unwrap().contains("CID-test"));

@@ -34,16 +34,16 @@ fn txids(transactions: &[Transaction]) -> Vec<i64> {
 async fn only_committed_transactions_are_streamed() {
     for caching in ["true", "false"] {
         let mut inspected = InspectedNode::formatted(&[("dfs.ha.tail-edits.in-progress", caching)]);
-        inspected.segment(1, 3);
-        inspected.start_segment(4);
-        inspected.write(4, 4, 5);
+        inspected.writer.segment(1, 3);
+        inspected.writer.start_segment(4);
+        inspected.writer.write(4, 4, 5);
         let mut answers = tail(&inspected, from(Some(1))).await;
         let first = next(&mut answers, 3).await;
         assert_eq!(txids(&first), [1, 2, 3]);
         // 4 to 8 are written; this says that 6 is committed.
-        inspected.commit(4, 6);
+        inspected.writer.commit(4, 6);
         assert_eq!(txids(&next(&mut answers, 3).await), [4, 5, 6]);
-        inspected.write(4, 9, 2);
+        inspected.writer.write(4, 9, 2);
         assert_eq!(txids(&next(&mut answers, 2).await), [7, 8]);
     }
 }
@@ -52,8 +52,8 @@ async fn only_committed_transactions_are_streamed() {
 async fn the_stream_continues_from_one_segment_to_the_next() {
     let mut inspected = InspectedNode::formatted(&[]);
     let mut answers = tail(&inspected, from(None)).await;
-    inspected.segment(1, 3);
-    inspected.segment(4, 6);
+    inspected.writer.segment(1, 3);
+    inspected.writer.segment(4, 6);
     let transactions = next(&mut answers, 6).await;
     assert_eq!(txids(&transactions), [1, 2, 3, 4, 5, 6]);
 }
@@ -61,7 +61,7 @@ async fn the_stream_continues_from_one_segment_to_the_next() {
 #[tokio::test]
 async fn a_transaction_is_described_and_its_bytes_are_sent_on_request() {
     let mut inspected = InspectedNode::formatted(&[]);
-    inspected.segment(1, 3);
+    inspected.writer.segment(1, 3);
     let records = requests::records(1, 3);
     let mut with_bytes = tail(&inspected, TailRequest { with_bytes: true, ..from(Some(1)) }).await;
     let transactions = next(&mut with_bytes, 3).await;
@@ -80,13 +80,13 @@ async fn a_transaction_is_described_and_its_bytes_are_sent_on_request() {
 #[tokio::test]
 async fn purged_transactions_are_an_error_or_skipped_as_requested() {
     let mut inspected = InspectedNode::formatted(&[]);
-    inspected.segment(1, 3);
-    inspected.segment(4, 6);
+    inspected.writer.segment(1, 3);
+    inspected.writer.segment(4, 6);
     let purge = hadoop_proto::qjournal::PurgeLogsRequestProto {
         req_info: requests::info(J, 1, 1000),
         min_tx_id_to_keep: 4,
     };
-    inspected.send("purgeLogs", &purge);
+    inspected.writer.send("purgeLogs", &purge);
     let mut oldest = tail(&inspected, TailRequest { or_oldest: true, ..from(Some(1)) }).await;
     assert_eq!(txids(&next(&mut oldest, 3).await), [4, 5, 6]);
     let refused: Status = soon(tail(&inspected, from(Some(1))).await.message()).await.unwrap_err();
@@ -101,12 +101,12 @@ async fn a_reader_that_stops_reading_holds_up_no_writer() {
     // Far more than all buffers between the file and the reader take.
     const COUNT: i64 = 60;
     static BODY: [u8; 500_000] = [7; 500_000];
-    inspected.start_segment(1);
+    inspected.writer.start_segment(1);
     for txid in 1..=COUNT {
         let record = encode_op(3, TxId(txid), &BODY).into();
-        inspected.write_records(1, txid as u64, 1, record);
+        inspected.writer.write_records(1, txid as u64, 1, record);
     }
-    inspected.commit(1, COUNT as u64);
+    inspected.writer.commit(1, COUNT as u64);
     let mut expected = 1;
     while expected <= COUNT {
         let answer = soon(answers.message()).await.unwrap().unwrap();

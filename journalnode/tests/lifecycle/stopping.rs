@@ -10,7 +10,7 @@ use std::{fs, thread};
 use hadoop_proto::qjournal::{NewEpochResponseProto, PrepareRecoveryResponseProto};
 use rustix::process::Signal;
 
-use super::support::{ConfigDir, Node, Q_JOURNAL, RawConnection, Reply, requests};
+use super::support::{ConfigDir, Node, Q_JOURNAL, RawConnection, Reply, RpcWriter, requests};
 
 /// Hadoop's scripts kill a daemon that has not stopped after 5 seconds.
 const HADOOP_STOP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -21,16 +21,9 @@ const PADDED_BYTES: usize = 1 << 20;
 
 /// A formatted journal with transactions 1 to 3 in an open segment.
 fn write_something(node: &Node, journal: &str) {
-    let mut connection = RawConnection::open(node.rpc);
-    let info = |serial| requests::info(journal, 1, serial);
-    for reply in [
-        connection.call("format", &requests::format(journal, false)),
-        connection.call("newEpoch", &requests::new_epoch(journal, 1)),
-        connection.call("startLogSegment", &requests::start_segment(info(0), 1)),
-        connection.call("journal", &requests::journal(info(1), 1, 1, 3)),
-    ] {
-        reply.ok::<()>();
-    }
+    let mut writer = RpcWriter::formatted(node.rpc, journal);
+    writer.start_segment(1);
+    writer.write(1, 1, 3);
 }
 
 /// A test runner in the background ignores SIGINT, and the daemon would inherit that.

@@ -1,19 +1,13 @@
-use std::path::PathBuf;
-use std::sync::Arc;
 use std::time::Duration;
 
-use hadoop_common::conf::{Configuration, Environment, GenericOptions};
-use hadoop_ipc::client::{Client, ClientOptions, Target};
+use hadoop_ipc::client::Target;
 use hadoop_proto::qjournal::*;
 use hadoop_proto::{Bytes, Message, Required};
-use journalnode::daemon::{Daemon, Exit};
 use journalnode::quorum::*;
 use journalnode::types::{JournalId, LayoutVersion, StorageInfo, TxId};
-use tempfile::TempDir;
-use tokio::sync::oneshot;
-use tokio::task::JoinHandle;
 
-use super::support::{Q_JOURNAL, requests};
+use super::support::requests;
+use super::support::served::Served;
 
 pub const J: &str = "j";
 /// Much longer than any operation in these tests takes.
@@ -21,19 +15,8 @@ pub const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Daemons in this process, each with a directory of its own, that keep the journal `j`.
 pub struct Cluster {
-    nodes: Vec<Node>,
-    settings: Vec<(String, String)>,
-}
-
-struct Node {
-    directory: TempDir,
-    ports: [u16; 2],
-    running: Option<Running>,
-}
-
-struct Running {
-    stop: oneshot::Sender<Exit>,
-    serving: JoinHandle<Exit>,
+    nodes: Vec<Served>,
+    targets: Vec<Target>,
 }
 
 impl Cluster {
@@ -50,55 +33,32 @@ impl Cluster {
     }
 
     pub async fn start(settings: &[(&str, &str)]) -> Self {
-        let owned = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
-        let settings = settings.iter().map(owned).collect();
-        let directory = || TempDir::new_in("/dev/shm").or_else(|_| TempDir::new()).unwrap();
-        let node = || Node { directory: directory(), ports: [0; 2], running: None };
-        let mut cluster = Self { nodes: (0..3).map(|_| node()).collect(), settings };
-        for index in 0..3 {
-            cluster.run(index).await;
+        let settings = [&[("dfs.journalnode.inspect-address", "off")], settings].concat();
+        let mut cluster = Self { nodes: Vec::new(), targets: Vec::new() };
+        for _ in 0..3 {
+            let mut node = Served::start_with(&settings).await;
+            let rpc = format!("127.0.0.1:{}", node.rpc_port());
+            let http = format!("127.0.0.1:{}", node.http_port());
+            let ports =
+                [("dfs.journalnode.rpc-address", &*rpc), ("dfs.journalnode.http-address", &*http)];
+            node.configure(&[&ports, &settings[..]].concat());
+            cluster.targets.push(Target::new("127.0.0.1", node.rpc_port()));
+            cluster.nodes.push(node);
         }
         cluster
     }
 
-    /// Starts a node on the ports that it had, if it had some.
+    /// Starts a stopped node on its previous ports.
     pub async fn run(&mut self, index: usize) {
-        let configuration = self.configuration(index);
-        let daemon = Daemon::start(configuration, Arc::default()).await.unwrap();
-        let ports = [daemon.rpc_address().port(), daemon.http_address().port()];
-        let (stop, stopped) = oneshot::channel();
-        let serving =
-            tokio::spawn(daemon.serve(async { stopped.await.unwrap_or(Exit::Terminated) }));
-        self.nodes[index].ports = ports;
-        self.nodes[index].running = Some(Running { stop, serving });
+        self.nodes[index].run().await;
     }
 
     pub async fn stop(&mut self, index: usize) {
-        let running = self.nodes[index].running.take().unwrap();
-        running.stop.send(Exit::Terminated).unwrap();
-        running.serving.await.unwrap();
-    }
-
-    fn configuration(&self, index: usize) -> Configuration {
-        let Node { ports: [rpc, http], .. } = self.nodes[index];
-        let edits = self.edits(index).display().to_string();
-        let own = [
-            ("dfs.journalnode.edits.dir".to_owned(), edits),
-            ("dfs.journalnode.rpc-address".to_owned(), format!("127.0.0.1:{rpc}")),
-            ("dfs.journalnode.http-address".to_owned(), format!("127.0.0.1:{http}")),
-            ("dfs.journalnode.inspect-address".to_owned(), "off".to_owned()),
-        ];
-        let set = |(key, value): &(String, String)| ["-D".to_owned(), format!("{key}={value}")];
-        let options = own.iter().chain(&self.settings).flat_map(set);
-        GenericOptions::parse(options).unwrap().load(Environment::empty()).unwrap()
-    }
-
-    fn edits(&self, index: usize) -> PathBuf {
-        self.nodes[index].directory.path().join("edits")
+        self.nodes[index].stop().await;
     }
 
     pub fn targets(&self) -> Vec<Target> {
-        self.nodes.iter().map(|node| Target::new("127.0.0.1", node.ports[0])).collect()
+        self.targets.clone()
     }
 
     pub fn admin(&self) -> QuorumAdmin {
@@ -119,17 +79,13 @@ impl Cluster {
 
     /// The names of the segments of a node.
     pub fn segments(&self, index: usize) -> Vec<String> {
-        let entries = std::fs::read_dir(self.edits(index).join(J).join("current")).unwrap();
-        let names = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap());
-        let mut names: Vec<_> = names.filter(|name| name.starts_with("edits")).collect();
-        names.sort();
-        names
+        self.nodes[index].segments()
     }
 
     /// Asserts that a node's segment contains these transactions, followed by nothing but padding.
     #[track_caller]
     pub fn assert_holds(&self, index: usize, segment: &str, first: i64, last: i64) {
-        let path = self.edits(index).join(J).join("current").join(segment);
+        let path = self.nodes[index].file(segment);
         let (bytes, expected) = (std::fs::read(path).unwrap(), file(first, last));
         let (content, padding) = bytes.split_at(expected.len().min(bytes.len()));
         assert_eq!(content, expected);
@@ -138,7 +94,7 @@ impl Cluster {
 
     /// Damages the middle of a segment of a node.
     pub fn flip_a_bit(&self, index: usize, segment: &str) {
-        let path = self.edits(index).join(J).join("current").join(segment);
+        let path = self.nodes[index].file(segment);
         let mut bytes = std::fs::read(&path).unwrap();
         let middle = bytes.len() / 2;
         bytes[middle] ^= 1;
@@ -152,8 +108,7 @@ impl Cluster {
         method: &str,
         request: &impl Message,
     ) -> Result<R, hadoop_ipc::client::ClientError> {
-        let options = ClientOptions::new(Q_JOURNAL, 1, Some("hdfs".to_owned()));
-        Client::new(self.targets()[index].clone(), options).call(method, request).await
+        self.nodes[index].call(method, request).await
     }
 }
 

@@ -8,6 +8,7 @@ mod node;
 pub mod quorum;
 mod raw_connection;
 pub mod requests;
+mod rpc_writer;
 pub mod served;
 pub mod writer;
 
@@ -15,3 +16,4 @@ pub use authority::{Authority, Vouched};
 pub use directories::{ConfigDir, bare_command, site_file};
 pub use node::{Ended, Node, is_running, run_to_the_end};
 pub use raw_connection::{Q_JOURNAL, RawConnection, Reply};
+pub use rpc_writer::RpcWriter;

@@ -1,11 +1,13 @@
-use super::{ConfigDir, Node, RawConnection, Reply, requests};
+use hadoop_proto::Message;
+use hadoop_proto::qjournal::{PurgeLogsRequestProto, RequestInfoProto};
+
+use super::{ConfigDir, Node, RpcWriter};
 
 /// Three JournalNodes of the journal `j`, and their writer.
 pub struct Quorum {
     pub configs: Vec<ConfigDir>,
     pub nodes: Vec<Option<Node>>,
-    writers: Vec<RawConnection>,
-    serial: u64,
+    writers: Vec<RpcWriter>,
 }
 
 pub const ALL: [usize; 3] = [0, 1, 2];
@@ -15,56 +17,66 @@ impl Quorum {
         let configs: Vec<_> = ALL.iter().map(|_| ConfigDir::new(settings)).collect();
         let nodes: Vec<_> = configs.iter().map(|c| Some(Node::start(c.command()))).collect();
         let addresses = nodes.iter().flatten().map(|node| node.rpc);
-        let writers = addresses.map(RawConnection::open).collect();
-        Self { configs, nodes, writers, serial: 0 }
+        let writers = addresses.map(|address| RpcWriter::connect(address, "j")).collect();
+        Self { configs, nodes, writers }
     }
 
     /// Starts the nodes with the journal formatted and epoch 1 promised.
     pub fn formatted(settings: &[(&str, &str)]) -> Self {
         let mut quorum = Self::start(settings);
-        quorum.send(&ALL, "format", &requests::format("j", false));
-        quorum.send(&ALL, "newEpoch", &requests::new_epoch("j", 1));
+        quorum.format(&ALL);
         quorum
     }
 
-    /// Writes a finalized, fully committed segment to the given nodes.
+    /// Formats the given nodes, and then obtains their promises of epoch 1.
+    pub fn format(&mut self, which: &[usize]) {
+        self.on_nodes(which, RpcWriter::format);
+        self.on_nodes(which, RpcWriter::new_epoch);
+    }
+
+    /// Writes a finalized, fully committed segment. Each step reaches all given nodes before the
+    /// next step begins, so that no node syncs the segment from a peer.
     pub fn segment(&mut self, which: &[usize], first: u64, last: u64) {
         self.start_segment(which, first);
         self.write(which, first, first, (last - first + 1) as u32);
-        let info = self.info(last);
-        self.send(which, "finalizeLogSegment", &requests::finalize(info, first, last));
+        self.on_nodes(which, |writer| writer.finalize(first, last));
     }
 
     pub fn start_segment(&mut self, which: &[usize], first: u64) {
-        let info = self.info(0);
-        self.send(which, "startLogSegment", &requests::start_segment(info, first));
+        self.on_nodes(which, |writer| writer.start_segment(first));
     }
 
     /// Writes `count` transactions to some nodes, and reports the earlier ones as committed.
     pub fn write(&mut self, which: &[usize], segment: u64, first: u64, count: u32) {
-        let info = self.info(first - 1);
-        self.send(which, "journal", &requests::journal(info, segment, first, count));
+        self.on_nodes(which, |writer| writer.write(segment, first, count));
     }
 
     pub fn purge(&mut self, min_tx_id_to_keep: u64) {
-        let req_info = self.info(0);
-        let request = hadoop_proto::qjournal::PurgeLogsRequestProto { req_info, min_tx_id_to_keep };
-        self.send(&ALL, "purgeLogs", &request);
+        let purge = |req_info| PurgeLogsRequestProto { req_info, min_tx_id_to_keep };
+        self.send_as_writer(&ALL, "purgeLogs", purge);
     }
 
-    pub fn send(&mut self, which: &[usize], method: &str, request: &impl hadoop_proto::Message) {
+    pub fn send(&mut self, which: &[usize], method: &str, request: &impl Message) {
+        self.on_nodes(which, |writer| writer.send(method, request));
+    }
+
+    /// Sends a request that needs a serial number. The request reports no commit.
+    pub fn send_as_writer<M: Message>(
+        &mut self,
+        which: &[usize],
+        method: &str,
+        request: impl Fn(RequestInfoProto) -> M,
+    ) {
+        self.on_nodes(which, |writer| {
+            let info = writer.next_info(0);
+            writer.send(method, &request(info));
+        });
+    }
+
+    fn on_nodes(&mut self, which: &[usize], step: impl Fn(&mut RpcWriter)) {
         for node in which {
-            let reply = self.writers[*node].call(method, request);
-            assert!(matches!(reply, Reply::Success(_)), "{method}: {reply:?}");
+            step(&mut self.writers[*node]);
         }
-    }
-
-    /// Returns the next request info. A node that missed requests sees gaps in the serial numbers.
-    pub fn info(&mut self, committed: u64) -> hadoop_proto::qjournal::RequestInfoProto {
-        self.serial += 1;
-        let committed_tx_id = Some(committed).filter(|txid| *txid > 0);
-        let info = requests::info("j", 1, self.serial);
-        hadoop_proto::qjournal::RequestInfoProto { committed_tx_id, ..info }
     }
 
     /// `KEY=VALUE` of the quorum.

@@ -32,6 +32,7 @@ pub struct Served {
 
 struct Running {
     client: Client,
+    rpc_port: u16,
     http_port: u16,
     stop: oneshot::Sender<Exit>,
     serving: JoinHandle<Exit>,
@@ -44,19 +45,29 @@ impl Served {
 
     /// Starts the daemon with these additional settings.
     pub async fn start_with(settings: &[(&str, &str)]) -> Self {
+        let mut served = Self::stopped();
+        served.configure(settings);
+        served.run().await;
+        served
+    }
+
+    /// Creates the directory without starting the daemon.
+    pub fn stopped() -> Self {
         let directory = TempDir::new_in("/dev/shm").or_else(|_| TempDir::new()).unwrap();
-        let edits = directory.path().join("edits");
+        let (epoch, serial) = (Cell::new(1), Cell::new(0));
+        Self { directory, settings: Vec::new(), running: None, epoch, serial }
+    }
+
+    /// Replaces the additional settings for the next start.
+    pub fn configure(&mut self, settings: &[(&str, &str)]) {
+        let edits = self.edits();
         let own = [
             ("dfs.journalnode.edits.dir", edits.to_str().unwrap()),
             ("dfs.journalnode.rpc-address", "127.0.0.1:0"),
             ("dfs.journalnode.http-address", "127.0.0.1:0"),
         ];
         let owned = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
-        let settings = own.iter().chain(settings).map(owned).collect();
-        let (epoch, serial) = (Cell::new(1), Cell::new(0));
-        let mut served = Self { directory, settings, running: None, epoch, serial };
-        served.run().await;
-        served
+        self.settings = own.iter().chain(settings).map(owned).collect();
     }
 
     /// With `j` formatted, and epoch 1 promised.
@@ -81,21 +92,31 @@ impl Served {
 
     /// Shuts the daemon down cleanly and starts it on the same directory.
     pub async fn restart(&mut self) {
-        let running = self.running.take().unwrap();
-        running.stop.send(Exit::Terminated).unwrap();
-        running.serving.await.unwrap();
+        self.stop().await;
         self.run().await;
     }
 
-    async fn run(&mut self) {
+    pub async fn stop(&mut self) {
+        let running = self.running.take().unwrap();
+        running.stop.send(Exit::Terminated).unwrap();
+        running.serving.await.unwrap();
+    }
+
+    pub fn is_running(&self) -> bool {
+        self.running.is_some()
+    }
+
+    pub async fn run(&mut self) {
         let daemon = Daemon::start(self.configuration(), Arc::default()).await.unwrap();
         let (rpc, http) = (daemon.rpc_address(), daemon.http_address());
         let (stop, stopped) = oneshot::channel();
         let serving =
             tokio::spawn(daemon.serve(async { stopped.await.unwrap_or(Exit::Terminated) }));
         let options = ClientOptions::new(Q_JOURNAL, 1, Some("hdfs".to_owned()));
-        let client = Client::new(Target::new("127.0.0.1", rpc.port()), options);
-        self.running = Some(Running { client, http_port: http.port(), stop, serving });
+        let host = if rpc.ip().is_loopback() { rpc.ip().to_string() } else { "127.0.0.1".into() };
+        let client = Client::new(Target::new(host, rpc.port()), options);
+        self.running =
+            Some(Running { client, rpc_port: rpc.port(), http_port: http.port(), stop, serving });
     }
 
     fn configuration(&self) -> Configuration {
@@ -106,6 +127,10 @@ impl Served {
 
     pub fn client(&self) -> &Client {
         &self.running.as_ref().unwrap().client
+    }
+
+    pub fn rpc_port(&self) -> u16 {
+        self.running.as_ref().unwrap().rpc_port
     }
 
     pub fn http_port(&self) -> u16 {
@@ -148,6 +173,12 @@ impl Served {
     /// Like `info`, with the transaction that the writer knows to be committed.
     pub fn info_committed(&self, txid: u64) -> RequestInfoProto {
         RequestInfoProto { committed_tx_id: Some(txid), ..self.info() }
+    }
+
+    /// Sends the following requests in this epoch, whether or not the daemon has promised it.
+    pub fn use_epoch(&self, epoch: u64) -> &Self {
+        self.epoch.set(epoch);
+        self
     }
 
     /// Becomes the writer of this epoch.

@@ -5,15 +5,18 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use journalnode::editlog::encode_op;
 use journalnode::engine::{self, Failure, RequestInfo};
 use journalnode::fetch::SegmentFetcher;
 use journalnode::journal::{Blocking, Journal, JournalOptions};
 use journalnode::node::{EditsDirectories, JournalNode};
 use journalnode::storage::StorageOptions;
-use journalnode::storage::disk::Disk;
 use journalnode::storage::disk::faulty::FaultyDisk;
+use journalnode::storage::disk::{Disk, RealDisk};
 use journalnode::types::{Epoch, LayoutVersion, SegmentState, StorageInfo, TxId};
+
+use super::requests;
 
 pub(crate) const RESERVE_BYTES: u64 = 4 << 20;
 pub(crate) const PLENTY_BYTES: u64 = 1 << 30;
@@ -39,6 +42,18 @@ pub(crate) fn node_with(base: &Path, disk: Arc<dyn Disk>, options: JournalOption
     JournalNode::new(directories, disk, fetcher, options)
 }
 
+/// Returns a node on the real disk, without a cache or a reserve. The node needs a multi-threaded
+/// runtime.
+pub(crate) fn uncached_node(base: &Path) -> JournalNode {
+    let options = JournalOptions {
+        reserve_bytes: 0,
+        cache_bytes: None,
+        blocking: Blocking::InPlace,
+        ..options()
+    };
+    node_with(base, Arc::new(RealDisk), options)
+}
+
 pub(crate) fn faulty() -> FaultyDisk {
     let disk = FaultyDisk::new(7);
     disk.set_free_space_bytes(PLENTY_BYTES);
@@ -57,6 +72,7 @@ pub(crate) fn namespace() -> StorageInfo {
 /// A writer and its journal.
 pub(crate) struct Writer {
     pub(crate) journal: Arc<Journal>,
+    namespace: StorageInfo,
     epoch: Epoch,
     serial: i64,
     /// The last committed transaction that it reports to the node.
@@ -64,36 +80,48 @@ pub(crate) struct Writer {
 }
 
 impl Writer {
+    /// Returns a writer in the epoch that the journal has already promised.
+    pub(crate) fn attach(journal: Arc<Journal>) -> Self {
+        let epoch = journal.status().last_promised_epoch;
+        Self { journal, namespace: namespace(), epoch, serial: 0, committed: None }
+    }
+
     /// Formats the journal and becomes its writer.
     pub(crate) async fn of(node: &JournalNode, name: &str) -> Self {
+        Self::of_namespace(node, name, namespace()).await
+    }
+
+    pub(crate) async fn of_namespace(
+        node: &JournalNode,
+        name: &str,
+        namespace: StorageInfo,
+    ) -> Self {
         let journal = node.journal(name, None).await.unwrap();
-        Self::format(&journal, false).await.unwrap();
-        let mut writer = Self { journal, epoch: Epoch(0), serial: 0, committed: None };
+        let mut writer = Self { namespace, ..Self::attach(journal) };
+        writer.format(false).await.unwrap();
         writer.new_epoch().await;
         writer
     }
 
     /// The next writer of a journal that was formatted before.
     pub(crate) async fn after(node: &JournalNode, name: &str) -> Self {
-        let journal = node.journal(name, None).await.unwrap();
-        let epoch = journal.status().last_promised_epoch;
-        let mut writer = Self { journal, epoch, serial: 0, committed: None };
+        let mut writer = Self::attach(node.journal(name, None).await.unwrap());
         writer.new_epoch().await;
         writer
     }
 
-    /// Becomes the writer of the next epoch.
-    pub(crate) async fn new_epoch(&mut self) {
+    /// Becomes the writer of the next epoch, and returns the start of the last segment.
+    pub(crate) async fn new_epoch(&mut self) -> Option<TxId> {
         self.epoch = Epoch(self.epoch.0 + 1);
         self.serial = 0;
-        let proposal = engine::NewEpoch { namespace: namespace(), epoch: self.epoch };
+        let proposal = engine::NewEpoch { namespace: self.namespace.clone(), epoch: self.epoch };
         let journal = &self.journal;
-        journal.change(|state, facts| engine::new_epoch(state, facts, &proposal)).await.unwrap();
+        journal.change(|state, facts| engine::new_epoch(state, facts, &proposal)).await.unwrap()
     }
 
-    pub(crate) async fn format(journal: &Journal, force: bool) -> Result<(), Failure> {
-        let format = engine::Format { namespace: namespace(), force };
-        journal.change(|state, _| engine::format(state, &format)).await
+    pub(crate) async fn format(&self, force: bool) -> Result<(), Failure> {
+        let format = engine::Format { namespace: self.namespace.clone(), force };
+        self.journal.change(|state, _| engine::format(state, &format)).await
     }
 
     fn info(&mut self) -> RequestInfo {
@@ -128,12 +156,28 @@ impl Writer {
         txid: i64,
         body: &[u8],
     ) -> Result<(), Failure> {
+        self.write_records(segment, txid, 1, &encode_op(3, TxId(txid), body)).await
+    }
+
+    /// Writes `count` transactions in one batch.
+    pub(crate) async fn write_batch(&mut self, segment: i64, first: i64, count: u32) {
+        let records = requests::records(first as u64, count);
+        self.write_records(segment, first, count, &records).await.unwrap();
+    }
+
+    pub(crate) async fn write_records(
+        &mut self,
+        segment: i64,
+        first: i64,
+        count: u32,
+        records: &[u8],
+    ) -> Result<(), Failure> {
         let request = engine::Journal {
             info: self.info(),
             segment: TxId(segment),
-            first: TxId(txid),
-            count: 1,
-            records: encode_op(3, TxId(txid), body).into(),
+            first: TxId(first),
+            count,
+            records: Bytes::copy_from_slice(records),
         };
         self.journal.change(|state, _| engine::journal(state, &request)).await
     }
@@ -170,12 +214,18 @@ impl Writer {
         finalized.unwrap();
     }
 
-    /// A finished segment of these transactions.
+    /// Writes a finalized segment with one batch per transaction.
     pub(crate) async fn segment(&mut self, first: i64, last: i64) {
         self.start(first).await.unwrap();
         for txid in first..=last {
             self.write(first, txid).await.unwrap();
         }
+        self.finalize(first, last).await;
+    }
+
+    pub(crate) async fn segment_in_one_batch(&mut self, first: i64, last: i64) {
+        self.start(first).await.unwrap();
+        self.write_batch(first, first, (last - first + 1) as u32).await;
         self.finalize(first, last).await;
     }
 

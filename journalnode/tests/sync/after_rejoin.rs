@@ -20,9 +20,9 @@ async fn a_rejoined_node_fetches_segments_that_it_misses_later() {
 
     for (first, last) in [(4, 6), (7, 9)] {
         a.write_segment(1, first, last).await;
-        b.heartbeat(1, Some(last)).await.unwrap();
+        b.commit(1, last).await;
         let name = format!("edits_{first:019}-{last:019}");
-        until("b has the segment", async || b.edits().contains(&name)).await;
+        until("b has the segment", async || b.edit_files().contains(&name)).await;
         // Next time a cleaner of temporary files has removed it.
         let _ = fs::remove_dir_all(b.root().join("edits.sync"));
     }

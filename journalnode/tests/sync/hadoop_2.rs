@@ -149,9 +149,9 @@ async fn a_node_that_missed_segments_gets_them_from_hadoop_2() {
         let [a, _, c] = &nodes;
         c.format().await;
         c.new_epoch(1).await.unwrap();
-        c.heartbeat(1, Some(6)).await.unwrap();
-        until("both segments are there", async || c.edits() == [FIRST, SECOND]).await;
-        assert_eq!(c.segment_file(SECOND), a.segment_file(SECOND));
+        c.commit(1, 6).await;
+        until("both segments are there", async || c.edit_files() == [FIRST, SECOND]).await;
+        assert_eq!(c.read(SECOND), a.read(SECOND));
     }
 }
 
@@ -160,7 +160,7 @@ async fn a_blank_node_rejoins_nodes_of_hadoop_2() {
     let nodes = behind_proxies(Some(Arc::new(ServiceLevel::Simple)), true).await;
     let [_, _, c] = &nodes;
     until("it is a member again", async || c.is_formatted().await).await;
-    assert_eq!(c.edits(), [FIRST, SECOND]);
+    assert_eq!(c.edit_files(), [FIRST, SECOND]);
     assert_eq!(c.promised().await, 1);
 }
 

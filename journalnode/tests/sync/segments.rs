@@ -16,12 +16,12 @@ async fn jn_138_139_what_a_node_missed_comes_from_its_peers() {
     let [a, b, c] = &quorum.nodes;
     a.write_segment(1, 1, 3).await;
     b.write_segment(1, 4, 6).await;
-    c.heartbeat(1, Some(6)).await.unwrap();
-    a.heartbeat(1, Some(6)).await.unwrap();
+    c.commit(1, 6).await;
+    a.commit(1, 6).await;
     for node in &quorum.nodes {
-        until("every node has both segments", async || node.edits() == [FIRST, SECOND]).await;
+        until("every node has both segments", async || node.edit_files() == [FIRST, SECOND]).await;
     }
-    assert_eq!(c.segment_file(SECOND), b.segment_file(SECOND));
+    assert_eq!(c.read(SECOND), b.read(SECOND));
     assert_eq!(fs::read_dir(c.root().join("edits.sync")).unwrap().count(), 0);
 }
 
@@ -30,11 +30,11 @@ async fn jn_139_nothing_is_installed_before_it_is_known_to_be_committed() {
     let quorum = Quorum::formatted_with(&[]).await;
     let [a, _, c] = &quorum.nodes;
     a.write_segment(1, 1, 3).await;
-    c.heartbeat(1, Some(2)).await.unwrap();
+    c.commit(1, 2).await;
     some_rounds().await;
-    assert!(c.edits().is_empty(), "{:?}", c.edits());
-    c.heartbeat(1, Some(3)).await.unwrap();
-    until("it is committed", async || c.edits() == [FIRST]).await;
+    assert!(c.edit_files().is_empty(), "{:?}", c.edit_files());
+    c.commit(1, 3).await;
+    until("it is committed", async || c.edit_files() == [FIRST]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -47,11 +47,11 @@ async fn a_damaged_segment_is_not_copied_until_it_is_intact() {
     let mut damaged = good.clone();
     *damaged.last_mut().unwrap() ^= 1;
     fs::write(&file, damaged).unwrap();
-    b.heartbeat(1, Some(3)).await.unwrap();
+    b.commit(1, 3).await;
     some_rounds().await;
-    assert!(b.edits().is_empty(), "{:?}", b.edits());
+    assert!(b.edit_files().is_empty(), "{:?}", b.edit_files());
     fs::write(&file, good).unwrap();
-    until("the whole one is taken", async || b.edits() == [FIRST]).await;
+    until("the whole one is taken", async || b.edit_files() == [FIRST]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -73,9 +73,9 @@ async fn jn_140_syncing_can_be_disabled() {
     let quorum = Quorum::formatted_with(&["dfs.journalnode.enable.sync=false"]).await;
     let [a, _, c] = &quorum.nodes;
     a.write_segment(1, 1, 3).await;
-    c.heartbeat(1, Some(3)).await.unwrap();
+    c.commit(1, 3).await;
     some_rounds().await;
-    assert!(c.edits().is_empty() && !c.root().join("edits.sync").exists());
+    assert!(c.edit_files().is_empty() && !c.root().join("edits.sync").exists());
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -91,8 +91,8 @@ async fn a_dead_peer_and_an_unknown_name_stop_nothing() {
     );
     c.configure(vec![uri, "dfs.journalnode.sync.interval=20".to_owned()]);
     c.start().await;
-    c.heartbeat(1, Some(3)).await.unwrap();
-    until("the third peer is asked too", async || c.edits() == [FIRST]).await;
+    c.commit(1, 3).await;
+    until("the third peer is asked too", async || c.edit_files() == [FIRST]).await;
 }
 
 const OFTEN: [&str; 2] =
@@ -117,7 +117,7 @@ fn aside(node: &Member) -> PathBuf {
 }
 
 fn rot(node: &Member, damage: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
-    let mut content = node.segment_file(FIRST);
+    let mut content = node.read(FIRST);
     damage(&mut content);
     fs::write(path(node, FIRST), &content).unwrap();
     content
@@ -146,7 +146,7 @@ async fn until_healed(node: &Member, good: &[u8], bad: Option<&[u8]>) {
 async fn a_flipped_bit_is_found_and_healed_and_the_bad_file_kept() {
     let quorum = written(&OFTEN).await;
     let [a, b, c] = &quorum.nodes;
-    let good = a.segment_file(FIRST);
+    let good = a.read(FIRST);
     let len = good.len();
     let damages: [fn(&mut Vec<u8>); 4] = [
         |content| content[20] ^= 1,
@@ -161,17 +161,17 @@ async fn a_flipped_bit_is_found_and_healed_and_the_bad_file_kept() {
     fs::remove_file(path(a, FIRST)).unwrap();
     until_healed(a, &good, None).await;
     for node in [b, c] {
-        assert_eq!(node.segment_file(FIRST), good);
+        assert_eq!(node.read(FIRST), good);
         assert!(!aside(node).exists());
     }
-    assert_eq!(a.segment_file(FIRST).len(), len);
+    assert_eq!(a.read(FIRST).len(), len);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn two_damaged_copies_are_healed_by_the_third() {
     let quorum = written(&OFTEN).await;
     let [a, b, c] = &quorum.nodes;
-    let good = c.segment_file(FIRST);
+    let good = c.read(FIRST);
     let bad = [rot(a, |content| content[30] ^= 4), rot(b, |content| content[40] ^= 4)];
     until_healed(a, &good, Some(&bad[0])).await;
     until_healed(b, &good, Some(&bad[1])).await;
@@ -183,15 +183,15 @@ async fn damage_without_another_copy_is_still_served_and_the_repair_is_tried_aga
     let [a, b, c] = &mut quorum.nodes;
     a.write_segment(1, 1, 3).await;
     a.write_segment(1, 4, 6).await;
-    let good = a.segment_file(FIRST);
+    let good = a.read(FIRST);
     let bad = rot(a, |content| content[20] ^= 1);
     some_rounds().await;
     assert_eq!(listed(a).await, [1, 4]);
-    assert_eq!(a.segment_file(FIRST), bad, "the only copy is where it was");
+    assert_eq!(a.read(FIRST), bad, "the only copy is where it was");
     // The peers fetch the node's intact segments, but not the damaged one.
     for peer in [&*b, &*c] {
-        peer.heartbeat(1, Some(6)).await.unwrap();
-        until("the good one is fetched", async || peer.edits() == [SECOND]).await;
+        peer.commit(1, 6).await;
+        until("the good one is fetched", async || peer.edit_files() == [SECOND]).await;
     }
     // An operator finds an intact copy in a backup.
     b.stop().await;
@@ -207,5 +207,5 @@ async fn zero_disables_the_scrub() {
     let a = &quorum.nodes[0];
     let bad = rot(a, |content| content[20] ^= 1);
     some_rounds().await;
-    assert_eq!((a.segment_file(FIRST), listed(a).await), (bad, vec![1, 4]));
+    assert_eq!((a.read(FIRST), listed(a).await), (bad, vec![1, 4]));
 }

@@ -22,13 +22,13 @@ async fn format_with_another_namespace(node: &Member) {
 }
 
 async fn start_writing(node: &Member, first: u64) {
-    node.start_segment(1, first).await.unwrap();
-    node.journal(1, first, first, 3).await.unwrap();
+    node.use_epoch(1).start_segment(first).await.unwrap();
+    node.use_epoch(1).write(first, first, 3).await.unwrap();
 }
 
 async fn finalize(node: &Member, first: u64) {
-    node.finalize(1, first, first + 2).await.unwrap();
-    node.heartbeat(1, Some(first + 2)).await.unwrap();
+    node.use_epoch(1).finalize(first, first + 2).await.unwrap();
+    node.commit(1, first + 2).await;
 }
 
 /// Node b is unformatted, has fetched segment 1-3, and waits for segment 4, which node c has open.
@@ -48,10 +48,10 @@ async fn with_b_rejoining() -> Quorum {
 /// Finalizes segment 7 after node b has seen it in progress, and checks that node b waits for it.
 async fn assert_rejoins_with_segment_7([_, b, c]: &[Member; 3]) {
     until("b has polled its peers", async || is_staged(b, 4, 6) || b.is_formatted().await).await;
-    c.finalize(1, 7, 9).await.unwrap();
-    c.heartbeat(1, Some(9)).await.unwrap();
+    c.use_epoch(1).finalize(7, 9).await.unwrap();
+    c.commit(1, 9).await;
     until("b is back", async || b.is_formatted().await).await;
-    assert_eq!(b.edits(), [name(1, 3), name(4, 6), name(7, 9)]);
+    assert_eq!(b.edit_files(), [name(1, 3), name(4, 6), name(7, 9)]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -72,7 +72,7 @@ async fn a_rejoin_starts_over_if_the_peers_change_their_namespace() {
     let quorum = with_b_rejoining().await;
     let [a, b, c] = &quorum.nodes;
     // Both namespaces have a segment 1-3. The marker identifies the copy from the old namespace.
-    let (staged, old) = (b.root().join("edits.sync").join(name(1, 3)), c.segment_file(&name(1, 3)));
+    let (staged, old) = (b.root().join("edits.sync").join(name(1, 3)), c.read(&name(1, 3)));
     until("b has the first segment", async || fs::read(&staged).is_ok_and(|read| read == old))
         .await;
     format_with_another_namespace(c).await;
@@ -82,7 +82,7 @@ async fn a_rejoin_starts_over_if_the_peers_change_their_namespace() {
     fs::write(&staged, "old namespace").unwrap();
     format_with_another_namespace(a).await;
     assert_rejoins_with_segment_7(&quorum.nodes).await;
-    assert_eq!(b.segment_file(&name(1, 3)), c.segment_file(&name(1, 3)));
+    assert_eq!(b.read(&name(1, 3)), c.read(&name(1, 3)));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -90,10 +90,10 @@ async fn a_download_that_began_before_a_format_is_discarded() {
     let quorum = Quorum::formatted_with(&["dfs.edit.log.transfer.bandwidthPerSec=100"]).await;
     let [a, b, _] = &quorum.nodes;
     a.write_segment(1, 1, 12).await;
-    b.heartbeat(1, Some(12)).await.unwrap();
+    b.commit(1, 12).await;
     until("the download has begun", async || is_staged(b, 1, 12)).await;
     format_with_another_namespace(b).await;
-    b.heartbeat(1, Some(12)).await.unwrap();
+    b.commit(1, 12).await;
     until("the download is over", async || !is_staged(b, 1, 12)).await;
-    assert_eq!(b.edits(), [""; 0]);
+    assert_eq!(b.edit_files(), [""; 0]);
 }

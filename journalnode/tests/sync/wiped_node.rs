@@ -14,8 +14,8 @@ async fn with_b_wiped(settings: &[&str]) -> Quorum {
     }
     for node in &quorum.nodes[1..] {
         node.new_epoch(2).await.unwrap();
-        node.start_segment(2, 4).await.unwrap();
-        node.journal(2, 4, 4, 3).await.unwrap();
+        node.use_epoch(2).start_segment(4).await.unwrap();
+        node.use_epoch(2).write(4, 4, 3).await.unwrap();
     }
     let b = &mut quorum.nodes[1];
     b.stop().await;
@@ -29,26 +29,26 @@ async fn a_wiped_node_does_not_help_an_old_writer_to_a_quorum() {
     let quorum = with_b_wiped(&[]).await;
     let [a, b, c] = &quorum.nodes;
     // The old writer still has a; with b it would have a majority.
-    a.start_segment(1, 4).await.unwrap();
-    a.journal(1, 4, 4, 1).await.unwrap();
-    assert!(b.start_segment(1, 4).await.is_err());
+    a.use_epoch(1).start_segment(4).await.unwrap();
+    a.use_epoch(1).write(4, 4, 1).await.unwrap();
+    assert!(b.use_epoch(1).start_segment(4).await.is_err());
     some_rounds().await;
     // The segment that b acknowledged to the new writer is not finished yet: b must not vote.
-    assert!(!b.is_formatted().await, "{:?}", b.edits());
-    assert!(b.start_segment(1, 4).await.is_err());
+    assert!(!b.is_formatted().await, "{:?}", b.edit_files());
+    assert!(b.use_epoch(1).start_segment(4).await.is_err());
     assert!(b.new_epoch(3).await.is_err(), "b would vote without what it acknowledged");
 
-    c.finalize(2, 4, 6).await.unwrap();
-    c.heartbeat(2, Some(6)).await.unwrap();
+    c.use_epoch(2).finalize(4, 6).await.unwrap();
+    c.commit(2, 6).await;
     until("b is back", async || b.is_formatted().await).await;
-    assert_eq!(b.edits(), [FIRST, SECOND]);
-    assert_eq!(b.segment_file(SECOND), c.segment_file(SECOND));
+    assert_eq!(b.edit_files(), [FIRST, SECOND]);
+    assert_eq!(b.read(SECOND), c.read(SECOND));
     assert_eq!(b.promised().await, 2);
-    let refusal = b.start_segment(1, 4).await.unwrap_err().to_string();
+    let refusal = b.use_epoch(1).start_segment(4).await.unwrap_err().to_string();
     assert!(refusal.contains("epoch 1 is less than the last promised epoch 2"), "{refusal}");
     assert!(b.new_epoch(2).await.is_err(), "epoch 2 is taken");
-    b.start_segment(2, 7).await.unwrap();
-    b.journal(2, 7, 7, 2).await.unwrap();
+    b.use_epoch(2).start_segment(7).await.unwrap();
+    b.use_epoch(2).write(7, 7, 2).await.unwrap();
     assert!(!b.root().join("current/edits_inprogress_0000000000000000004").exists());
 }
 
@@ -60,8 +60,8 @@ async fn a_wiped_node_does_not_rejoin_with_only_one_peer() {
     quorum.nodes[0].stop().await;
     quorum.nodes[1].start().await;
     let [_, b, c] = &quorum.nodes;
-    c.finalize(2, 4, 6).await.unwrap();
-    c.heartbeat(2, Some(6)).await.unwrap();
+    c.use_epoch(2).finalize(4, 6).await.unwrap();
+    c.commit(2, 6).await;
     assert!(!b.is_formatted().await);
     some_rounds().await;
     assert!(!b.is_formatted().await, "a and b may have agreed on more");
@@ -71,8 +71,8 @@ async fn a_wiped_node_does_not_rejoin_with_only_one_peer() {
 async fn rejoining_can_be_disabled() {
     let quorum = with_b_wiped(&["dfs.journalnode.enable.sync.format=false"]).await;
     let [_, b, c] = &quorum.nodes;
-    c.finalize(2, 4, 6).await.unwrap();
-    c.heartbeat(2, Some(6)).await.unwrap();
+    c.use_epoch(2).finalize(4, 6).await.unwrap();
+    c.commit(2, 6).await;
     assert!(!b.is_formatted().await);
     some_rounds().await;
     assert!(!b.is_formatted().await && !b.root().exists());
@@ -87,8 +87,8 @@ async fn a_back_fill_respects_its_bandwidth_limit() {
     let limit = format!("dfs.edit.log.transfer.bandwidthPerSec={BYTES_PER_S}");
     let mut quorum = with_b_wiped(&[&limit]).await;
     let [_, b, c] = &mut quorum.nodes;
-    c.finalize(2, 4, 6).await.unwrap();
-    c.heartbeat(2, Some(6)).await.unwrap();
+    c.use_epoch(2).finalize(4, 6).await.unwrap();
+    c.commit(2, 6).await;
     b.stop().await;
     if b.root().exists() {
         b.wipe();
@@ -98,7 +98,7 @@ async fn a_back_fill_respects_its_bandwidth_limit() {
     assert!(!b.is_formatted().await);
     until("b is back", async || b.is_formatted().await).await;
     let took = begun.elapsed();
-    let bytes = [FIRST, SECOND].map(|name| b.segment_file(name).len() as u64).iter().sum::<u64>();
+    let bytes = [FIRST, SECOND].map(|name| b.read(name).len() as u64).iter().sum::<u64>();
     let least = Duration::from_secs_f64(bytes as f64 / BYTES_PER_S as f64).saturating_sub(BURST);
     assert!(least > BURST, "{bytes} bytes are too few to measure");
     assert!(took >= least, "{bytes} bytes in {took:?}");
@@ -126,8 +126,8 @@ async fn rejoining_starts_again_after_a_crash() {
     quorum.nodes[1].start().await;
     let [_, b, c] = &quorum.nodes;
     assert!(!b.is_formatted().await);
-    c.finalize(2, 4, 6).await.unwrap();
-    c.heartbeat(2, Some(6)).await.unwrap();
+    c.use_epoch(2).finalize(4, 6).await.unwrap();
+    c.commit(2, 6).await;
     until("b is back", async || b.is_formatted().await).await;
-    assert_eq!(b.edits(), [FIRST, SECOND]);
+    assert_eq!(b.edit_files(), [FIRST, SECOND]);
 }

@@ -10,58 +10,11 @@ use serde_json::Value;
 
 use super::live::{Ran, run, tool};
 use super::support::directories::{golden, unpack};
-use super::support::{ConfigDir, Node, RawConnection, Reply, bare_command, requests};
+use super::support::quorum::Quorum;
+use super::support::{ConfigDir, Node, bare_command, requests};
 
 /// Longest wait for a node on a busy machine.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
-
-/// Three JournalNodes of the journal `j`, and their writer.
-struct Quorum {
-    configs: Vec<ConfigDir>,
-    nodes: Vec<Option<Node>>,
-    writers: Vec<RawConnection>,
-}
-
-impl Quorum {
-    fn start() -> Self {
-        let configs: Vec<_> = (0..3).map(|_| ConfigDir::new(&[])).collect();
-        let nodes: Vec<_> = configs.iter().map(|c| Some(Node::start(c.command()))).collect();
-        let addresses = nodes.iter().flatten().map(|node| node.rpc);
-        let writers = addresses.map(RawConnection::open).collect();
-        Self { configs, nodes, writers }
-    }
-
-    fn format(&mut self, which: &[usize]) {
-        for node in which {
-            self.send(*node, "format", &requests::format("j", false));
-            self.send(*node, "newEpoch", &requests::new_epoch("j", 1));
-            self.send(*node, "startLogSegment", &requests::start_segment(info(0, 0), 1));
-        }
-    }
-
-    /// Writes a transaction to some nodes, and reports the previous one as committed.
-    fn write(&mut self, which: &[usize], txid: u64) {
-        for node in which {
-            self.send(*node, "journal", &requests::journal(info(txid, txid - 1), 1, txid, 1));
-        }
-    }
-
-    fn send(&mut self, node: usize, method: &str, request: &impl hadoop_proto::Message) {
-        let reply = self.writers[node].call(method, request);
-        assert!(matches!(reply, Reply::Success(_)), "{method}: {reply:?}");
-    }
-
-    fn uri(&self) -> String {
-        let addresses: Vec<_> =
-            self.nodes.iter().flatten().map(|node| node.rpc.to_string()).collect();
-        format!("dfs.namenode.shared.edits.dir=qjournal://{}/j", addresses.join(";"))
-    }
-}
-
-fn info(serial: u64, committed: u64) -> hadoop_proto::qjournal::RequestInfoProto {
-    let committed_tx_id = Some(committed).filter(|txid| *txid > 0);
-    hadoop_proto::qjournal::RequestInfoProto { committed_tx_id, ..requests::info("j", 1, serial) }
-}
 
 fn status(uri: &str, options: &[&str]) -> Ran {
     tool(["status", "-D", uri].iter().chain(options))
@@ -74,9 +27,9 @@ fn states(ran: &Ran) -> Vec<Value> {
 
 #[test]
 fn nodes_in_sync_are_shown_as_a_table_of_metrics() {
-    let mut quorum = Quorum::start();
-    quorum.format(&[0, 1, 2]);
-    (1..=5).for_each(|txid| quorum.write(&[0, 1, 2], txid));
+    let mut quorum = Quorum::formatted(&[]);
+    quorum.start_segment(&[0, 1, 2], 1);
+    (1..=5).for_each(|txid| quorum.write(&[0, 1, 2], 1, txid, 1));
     let ran = status(&quorum.uri(), &[]);
     assert_eq!(ran.status, 0, "{ran:?}");
     let headline = "(no nameservice), journal j: 3 of 3 in sync, 2 needed: quorum; committed 4\n";
@@ -108,8 +61,8 @@ fn nodes_in_sync_are_shown_as_a_table_of_metrics() {
 
 #[test]
 fn the_state_of_the_index_is_shown_of_nodes_that_have_one() {
-    let mut quorum = Quorum::start();
-    quorum.format(&[0, 1, 2]);
+    let mut quorum = Quorum::formatted(&[]);
+    quorum.start_segment(&[0, 1, 2], 1);
     let shown = || status(&quorum.uri(), &["--json"]).json()["quorums"][0]["nodes"][1].take();
     let ready = loop {
         let node = shown();
@@ -149,10 +102,11 @@ fn the_first_index_build_reports_its_progress() {
 
 #[test]
 fn each_node_that_is_out_of_sync_gets_a_row_with_the_reason() {
-    let mut quorum = Quorum::start();
+    let mut quorum = Quorum::start(&[]);
     let uri = quorum.uri();
     quorum.format(&[0, 1]);
-    (1..=3).for_each(|txid| quorum.write(&[0, 1], txid));
+    quorum.start_segment(&[0, 1], 1);
+    (1..=3).for_each(|txid| quorum.write(&[0, 1], 1, txid, 1));
     let ran = status(&uri, &["--json"]);
     assert_eq!(
         (ran.status, states(&ran)),
@@ -160,7 +114,7 @@ fn each_node_that_is_out_of_sync_gets_a_row_with_the_reason() {
     );
     assert_eq!(ran.json()["quorums"][0]["has_quorum"], true);
 
-    (4..=6).for_each(|txid| quorum.write(&[0], txid));
+    (4..=6).for_each(|txid| quorum.write(&[0], 1, txid, 1));
     let ran = status(&uri, &["--json"]);
     let behind = &ran.json()["quorums"][0]["nodes"][1];
     assert_eq!((&behind["state"], &behind["lag_txns"]), (&"behind".into(), &2.into()));
@@ -176,9 +130,9 @@ fn each_node_that_is_out_of_sync_gets_a_row_with_the_reason() {
 /// has a surplus file.
 #[test]
 fn a_node_that_cannot_list_its_segments_is_shown_with_its_other_data() {
-    let mut quorum = Quorum::start();
-    quorum.format(&[0, 1, 2]);
-    (1..=5).for_each(|txid| quorum.write(&[0, 1, 2], txid));
+    let mut quorum = Quorum::formatted(&[]);
+    quorum.start_segment(&[0, 1, 2], 1);
+    (1..=5).for_each(|txid| quorum.write(&[0, 1, 2], 1, txid, 1));
     quorum.nodes[1].take().unwrap().stop(Signal::KILL);
     let config = &quorum.configs[1];
     for first in [2, 3] {
@@ -206,8 +160,8 @@ fn a_node_that_cannot_list_its_segments_is_shown_with_its_other_data() {
 
 #[test]
 fn the_configuration_is_found_as_the_daemon_finds_it() {
-    let mut quorum = Quorum::start();
-    quorum.format(&[0, 1, 2]);
+    let mut quorum = Quorum::formatted(&[]);
+    quorum.start_segment(&[0, 1, 2], 1);
     let uri = quorum.uri();
     let (key, value) = uri.split_once('=').unwrap();
     let config = &quorum.configs[0];
@@ -223,8 +177,8 @@ fn the_configuration_is_found_as_the_daemon_finds_it() {
 
 #[test]
 fn watching_continues_until_interrupted() {
-    let mut quorum = Quorum::start();
-    quorum.format(&[0, 1, 2]);
+    let mut quorum = Quorum::formatted(&[]);
+    quorum.start_segment(&[0, 1, 2], 1);
     let mut command = bare_command();
     command.args(["status", "-D", &quorum.uri(), "--watch", "1", "--json"]).stdout(Stdio::piped());
     let mut child = command.spawn().unwrap();
@@ -234,7 +188,7 @@ fn watching_continues_until_interrupted() {
         line["quorums"][0]["committed_txid"].clone()
     };
     assert_eq!(committed(), Value::Null);
-    (1..=3).for_each(|txid| quorum.write(&[0, 1, 2], txid));
+    (1..=3).for_each(|txid| quorum.write(&[0, 1, 2], 1, txid, 1));
     // The poll after this one began after the writes.
     committed();
     assert_eq!(committed(), 2);
@@ -265,7 +219,7 @@ fn no_node_to_query_is_a_usage_error() {
 fn a_segment_that_is_damaged_on_every_node_is_a_gap() {
     let all = [0, 1, 2];
     let often = ("dfs.journalnode.scrub.interval", "100ms");
-    let mut quorum = super::support::quorum::Quorum::formatted(&[often]);
+    let mut quorum = Quorum::formatted(&[often]);
     for first in [1, 4, 7] {
         quorum.segment(&all, first, first + 2);
     }
@@ -280,10 +234,10 @@ fn a_segment_that_is_damaged_on_every_node_is_a_gap() {
 
 #[test]
 fn a_node_that_writes_but_could_not_roll_is_out_of_service() {
-    let mut quorum = Quorum::start();
-    quorum.format(&[0, 1, 2]);
+    let mut quorum = Quorum::formatted(&[]);
+    quorum.start_segment(&[0, 1, 2], 1);
     let current = quorum.configs[0].current("j");
     fs::rename(&current, current.with_file_name("aside")).unwrap();
-    quorum.write(&[0, 1, 2], 1);
+    quorum.write(&[0, 1, 2], 1, 1, 1);
     assert_eq!(states(&status(&quorum.uri(), &["--json"])), ["out-of-service", "ok", "ok"]);
 }
