@@ -216,7 +216,7 @@ mod tests {
     fn object_store_retries_are_not_logged() {
         let levels = LogLevels::default();
         assert_eq!(levels.effective("object_store::client::retry").to_string(), "WARN");
-        assert_eq!(levels.effective("journalnode::tools::archive").to_string(), "INFO");
+        assert_eq!(levels.effective("journalnode::backup::service").to_string(), "INFO");
     }
 
     #[test]

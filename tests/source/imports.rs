@@ -10,6 +10,7 @@ use syn::{Attribute, ItemMod, ItemUse, UseTree};
 use super::{files_below, root, shown};
 
 /// The top-level modules of each crate. A module may only import those to its left.
+/// `backup` must stay between `daemon` and `tools`, so that the daemon cannot use the backup code.
 pub(super) const ORDER: [(&str, &str); 5] = [
     (
         "proto/common/src",

@@ -1,4 +1,11 @@
 //! Continuous backup and point-in-time restore of the HDFS namespace.
+//!
+//! - [`archive`] defines the archive format, and writes and reads archives.
+//! - [`service`] runs the archiver and takes HDFS snapshots on a schedule.
+//! - [`restore`] uses an archive to recover deleted files or to restore a cluster.
+//!
+//! The daemon does not use this module. The commands are in `tools::archive` and `tools::restore`.
 
 pub(crate) mod archive;
 pub(crate) mod restore;
+pub(crate) mod service;

@@ -1,35 +1,23 @@
 //! `journalnode archive`: backs up the namespace for point-in-time restore.
 
-use std::cell::RefCell;
-use std::fs::{self, Permissions};
-use std::io;
-use std::os::unix::fs::PermissionsExt;
-use std::path::{Path, PathBuf};
-use std::pin::pin;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
-use hadoop_cluster::internal::snapshot_bug_warning;
 use hadoop_common::conf::{Configuration, TimeUnit};
-use hadoop_common::internal::cluster::SNAPSHOT_FAILURE;
 use hadoop_common::logging::LogFormat;
-use hadoop_common::prometheus::Exposition;
-use hadoop_common::tools::time::{ago, now_ms};
 use hadoop_common::tools::{ToolExit, report};
 use itertools::Itertools;
 use rustix::fs::Mode;
 use rustix::process::umask;
 use tokio::signal::unix::{SignalKind, signal};
-use tokio::time::{Instant, sleep, sleep_until, timeout};
-use tracing::{info, warn};
 
-use super::status::{Quorum, missing_journals, quorums};
 use super::{block_on, failed, load_conf};
-use crate::backup::archive::{
-    Archiver, ArchiverOptions, Cluster, Progress, Restorer, SnapshotFailures, SnapshotPolicy, Store,
-};
+use crate::backup::archive::{Archiver, ArchiverOptions, Cluster, Restorer, SnapshotPolicy, Store};
+use crate::backup::service::ArchiveService;
 use crate::logging::LogLevels;
+use crate::settings::quorums::{Quorum, missing_journals, quorums};
 
 /// Back up the namespace continuously, for point-in-time restore.
 ///
@@ -89,23 +77,6 @@ pub struct ArchiveArgs {
     generic: Vec<String>,
 }
 
-/// The interval between passes. If the whole cluster is lost, edits acknowledged since the last
-/// pass are lost too.
-const PASS_INTERVAL: Duration = Duration::from_secs(2);
-
-/// The interval between passes, as a multiple of the time that Hadoop's JournalNodes spent
-/// resending edits that were already archived.
-const PAUSE_FACTOR: u32 = 10;
-
-/// A pass that takes longer than this is logged.
-const SLOW_PASS_THRESHOLD: Duration = Duration::from_secs(15);
-
-/// The maximum delay before a retry. Each retry lists the archive again.
-const RETRY_INTERVAL: Duration = Duration::from_secs(10);
-
-/// The maximum interval between passes.
-const LONGEST_INTERVAL: Duration = Duration::from_secs(60);
-
 /// The number of archived segments that a continuously running archiver rechecks in one pass. The
 /// number is small, so that new edits are not delayed.
 const CHECKED_IN_SERVICE: usize = 8;
@@ -113,9 +84,6 @@ const CHECKED_ONCE: usize = 200;
 
 /// Hadoop allows 65,536 snapshots per directory, but becomes slow well below that number.
 const MAX_SNAPSHOTS: u32 = 10_000;
-
-/// The delay before a failed snapshot is retried.
-const SNAPSHOT_RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Runs the archiver until SIGINT or SIGTERM. With `--once`, `--repair` or `--verify`, returns when
 /// that work is done.
@@ -155,32 +123,29 @@ impl ArchiveArgs {
         let options = ArchiverOptions { keep, is_once: self.is_once(), checked_segments };
         let nameservice = quorum.nameservice.as_deref();
         let cluster = Cluster::new(&conf, nameservice, &quorum.uri)?;
-        let (mut archiver, policy) =
-            (Archiver::new(&cluster, store.clone(), options), self.snapshot_policy()?);
-        let name = nameservice.unwrap_or(&quorum.uri.journal_id);
+        let mut archiver = Archiver::new(&cluster, store.clone(), options);
+        let service = ArchiveService {
+            cluster: &cluster,
+            nameservice: nameservice.unwrap_or(&quorum.uri.journal_id),
+            location: &self.to,
+            metrics_file: self.metrics_file.as_deref(),
+            snapshot_policy: self.snapshot_policy()?,
+        };
         LogLevels::install(LogFormat::of_process("JOURNALNODE_LOG_FORMAT"))?;
         // An archive contains every path in HDFS and the keys that sign tokens, so deny access to
         // other users.
         umask(umask(Mode::RWXO) | Mode::RWXO);
-        let snapshots = RefCell::default();
         if self.is_once() {
-            let taken = match &policy {
-                Some(policy) => take_snapshots(policy, &cluster, &snapshots).await,
-                None => Ok(()),
-            };
-            let progress = self.pass(&mut archiver, name, &snapshots).await?;
-            println!("archived up to transaction {}", progress.last);
-            taken?;
+            let outcome = service.run_once(&mut archiver).await?;
+            println!("archived up to transaction {}", outcome.progress.last);
+            outcome.snapshots?;
             return if self.repair {
                 verify(&store, archiver.folder()).await
             } else {
                 Ok(ToolExit::Clean)
             };
         }
-        tokio::join!(
-            self.keep_copying(&mut archiver, name, &snapshots),
-            keep_taking_snapshots(policy, &cluster, &snapshots),
-        );
+        service.run(&mut archiver).await;
         Ok(ToolExit::Clean)
     }
 
@@ -204,150 +169,6 @@ impl ArchiveArgs {
         };
         Ok(Some(policy).filter(|policy| !policy.directories.is_empty()))
     }
-
-    /// Runs archive passes in a loop. Never returns.
-    async fn keep_copying(
-        &self,
-        archiver: &mut Archiver,
-        name: &str,
-        snapshots: &RefCell<SnapshotStatus>,
-    ) {
-        let mut failure = None;
-        let mut pause = PASS_INTERVAL;
-        loop {
-            let begun = Instant::now();
-            match self.pass(archiver, name, snapshots).await {
-                Ok(progress) => {
-                    if failure.take().is_some() {
-                        info!(
-                            "archiving has resumed; the archive now extends to transaction {}",
-                            progress.last
-                        );
-                    }
-                    pause =
-                        (progress.reading * PAUSE_FACTOR).clamp(PASS_INTERVAL, LONGEST_INTERVAL);
-                }
-                Err(error) => {
-                    let text = format!("{error:#}");
-                    pause = if failure.is_some() {
-                        (pause * 2).min(RETRY_INTERVAL)
-                    } else {
-                        PASS_INTERVAL
-                    };
-                    if failure.as_ref() != Some(&text) {
-                        warn!("{text}; retrying");
-                    }
-                    failure = Some(text);
-                }
-            }
-            sleep_until(begun + pause).await;
-        }
-    }
-
-    /// Copies all new data, and reports the result.
-    async fn pass(
-        &self,
-        archiver: &mut Archiver,
-        nameservice: &str,
-        snapshots: &RefCell<SnapshotStatus>,
-    ) -> Result<Progress> {
-        let begun_ms = now_ms();
-        let done = {
-            let (mut copy, mut limit) = (pin!(archiver.copy()), SLOW_PASS_THRESHOLD);
-            loop {
-                match timeout(limit, &mut copy).await {
-                    Ok(done) => break done,
-                    Err(_) => warn!(
-                        "the archive pass that started {} is still running; the backup location {} \
-                         or a JournalNode may be slow or unreachable, or the backlog may be large",
-                        ago(begun_ms, now_ms()),
-                        self.to
-                    ),
-                }
-                limit *= 2;
-            }
-        };
-        let snapshots = snapshots.borrow().clone();
-        if !self.is_once() {
-            archiver.announce(begun_ms, &done, snapshots.failure()).await;
-        }
-        if let (Ok(_), Some(file)) = (&done, &self.metrics_file) {
-            write_metrics(file, nameservice, begun_ms, &snapshots).with_context(|| {
-                format!(
-                    "the archive is up to date, but the metrics file {} cannot be written",
-                    file.display()
-                )
-            })?;
-        }
-        done
-    }
-}
-
-/// The result of the latest attempts to take snapshots.
-#[derive(Clone, Debug, Default)]
-struct SnapshotStatus {
-    /// The start of the last interval in which all snapshots were taken.
-    taken_ms: Option<u64>,
-    /// The directories of the last attempt.
-    directories: Vec<String>,
-    failures: SnapshotFailures,
-    is_version_checked: bool,
-}
-
-impl SnapshotStatus {
-    fn failure(&self) -> Option<String> {
-        let reasons =
-            self.failures.iter().map(|(directory, why)| format!("{directory}: {why}")).join("; ");
-        (!reasons.is_empty()).then(|| format!("{SNAPSHOT_FAILURE} of {reasons}"))
-    }
-}
-
-/// Takes snapshots according to `policy`, forever. Returns immediately if there is no policy.
-async fn keep_taking_snapshots(
-    policy: Option<SnapshotPolicy>,
-    cluster: &Cluster,
-    status: &RefCell<SnapshotStatus>,
-) {
-    let Some(policy) = policy else { return };
-    loop {
-        let (earlier_failure, slot_ms) = (status.borrow().failure(), policy.slot_ms(now_ms()));
-        let taken = take_snapshots(&policy, cluster, status).await;
-        let pause =
-            policy.interval.saturating_sub(Duration::from_millis(now_ms().saturating_sub(slot_ms)));
-        match &status.borrow().failure() {
-            Some(failure) if Some(failure) != earlier_failure.as_ref() => {
-                warn!("{failure}; retrying");
-            }
-            None if earlier_failure.is_some() => info!("snapshots are being created again"),
-            _ => {}
-        }
-        sleep(if taken.is_ok() { pause } else { SNAPSHOT_RETRY_INTERVAL }).await;
-    }
-}
-
-async fn take_snapshots(
-    policy: &SnapshotPolicy,
-    cluster: &Cluster,
-    status: &RefCell<SnapshotStatus>,
-) -> Result<()> {
-    let slot_ms = policy.slot_ms(now_ms());
-    let is_version_checked = status.borrow().is_version_checked;
-    if !is_version_checked && let Ok(namespace) = cluster.namespace().await {
-        status.borrow_mut().is_version_checked = true;
-        if let Some(warning) = snapshot_bug_warning(&namespace.software_version) {
-            warn!(
-                "{warning}. Unless your distribution has those fixes, use the trash instead of --snapshot"
-            );
-        }
-    }
-    let failures = policy.apply(cluster).await;
-    let mut status = status.borrow_mut();
-    (status.directories, status.failures) = (policy.directories.clone(), failures);
-    if let Some(failure) = status.failure() {
-        bail!(failure);
-    }
-    status.taken_ms = Some(slot_ms);
-    Ok(())
 }
 
 fn parse_hdfs_path(text: &str) -> Result<String, &'static str> {
@@ -381,43 +202,6 @@ async fn verify(store: &Store, repaired: Option<&str>) -> Result<ToolExit> {
         report("journalnode", "use --repair to recopy segments that the JournalNodes still have");
     }
     Ok(exit)
-}
-
-/// Writes the metrics file. The metric has the same name as the backup metric of the failover
-/// controllers, so that one alert rule also covers clusters that run the Java daemons.
-fn write_metrics(
-    file: &Path,
-    nameservice: &str,
-    at_ms: u64,
-    snapshots: &SnapshotStatus,
-) -> io::Result<()> {
-    let mut metrics = Exposition::default();
-    let kind = ("gauge", "Unix time at which the backup was last up to date.");
-    metrics.add(
-        ("zkfc_backup_timestamp_seconds", ""),
-        kind,
-        &[("nameservice", nameservice)],
-        at_ms as f64 / 1e3,
-    );
-    for directory in &snapshots.directories {
-        let kind = ("gauge", "1 if the archiver cannot maintain the snapshots of a directory.");
-        let labels = [("nameservice", nameservice), ("directory", directory)];
-        let is_failing = snapshots.failures.contains_key(directory);
-        metrics.add(("zkfc_backup_snapshot_failing", ""), kind, &labels, f64::from(is_failing));
-    }
-    if let Some(at_ms) = snapshots.taken_ms {
-        let kind = (
-            "gauge",
-            "Unix time of the last snapshot interval in which every directory \
-             was snapshotted.",
-        );
-        let name = ("zkfc_backup_snapshot_timestamp_seconds", "");
-        metrics.add(name, kind, &[("nameservice", nameservice)], at_ms as f64 / 1e3);
-    }
-    let unfinished = file.with_added_extension("new");
-    fs::write(&unfinished, metrics.text())?;
-    fs::set_permissions(&unfinished, Permissions::from_mode(0o644))?;
-    fs::rename(unfinished, file)
 }
 
 fn keep_time(conf: &Configuration, text: &str) -> Result<Duration> {
@@ -471,7 +255,6 @@ pub use self::ArchiveArgs as Options;
 #[cfg(test)]
 mod tests {
     use hadoop_common::conf::QuorumJournalUri;
-    use test_support::manual::metrics::{check_section, families, table};
 
     use super::*;
     use crate::settings::conf_of;
@@ -497,16 +280,6 @@ mod tests {
     fn quorum(journal: &str) -> Quorum {
         let uri = QuorumJournalUri::parse(&format!("qjournal://n1:1/{journal}")).unwrap();
         Quorum { nameservice: None, uri }
-    }
-
-    #[test]
-    fn the_metrics_reference_is_current() {
-        let directory = tempfile::tempdir().unwrap();
-        let file = directory.path().join("archive.prom");
-        let directories = vec!["/user".to_owned()];
-        let snapshots = SnapshotStatus { taken_ms: Some(0), directories, ..Default::default() };
-        write_metrics(&file, "ns", 0, &snapshots).unwrap();
-        check_section("archiver", &table(&families(&fs::read_to_string(file).unwrap()))).unwrap();
     }
 
     #[test]

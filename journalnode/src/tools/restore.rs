@@ -7,17 +7,17 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use clap::{ArgGroup, Args};
 use hadoop_common::internal::parse_directories;
-use hadoop_common::tools::{ToolExit, report};
+use hadoop_common::tools::ToolExit;
 
 use super::{block_on, failed, load_conf};
-use crate::backup::archive::{NameDirectory, Store, ensure_free};
-use crate::backup::restore::console::{Consent, say, with_progress};
+use crate::backup::archive::{Store, ensure_free};
+use crate::backup::restore::console::Consent;
 use crate::backup::restore::deleted::{NewerFiles, Recovery};
 use crate::backup::restore::in_place::{self, InPlaceRestore, Parameters};
 use crate::backup::restore::local_namenode::{LocalNameNode, non_empty};
 use crate::backup::restore::point::{self, RestorePoint};
 use crate::backup::restore::site::Site;
-use crate::backup::restore::{finish, join, statement};
+use crate::backup::restore::{finish, join, rehearsal, statement};
 use crate::types::TxId;
 
 /// Recover deleted files, or the whole namespace, from an archive.
@@ -129,16 +129,7 @@ impl RestoreArgs {
             self.deleted.iter().try_for_each(|path| site.select_by_uri(path))?;
             return self.recovery(&site)?.run().await;
         } else if self.dry_run {
-            let restorer = self.point.open(&self.store()?, &site).await?;
-            self.point.announce(&restorer).await?;
-            let (timeline, last) = restorer.end();
-            say(format_args!(
-                "The archive ends at transaction {last} of timeline {timeline}. Later changes were \
-                 not counted."
-            ));
-            say(
-                "Nothing was changed. To restore the cluster, use --in-place instead of --dry-run.",
-            );
+            rehearsal::dry_run(&site, &self.store()?, &self.point).await?;
         } else if let Some(into) = &self.into {
             self.restore_into(&site, into).await?;
         } else if self.in_place || self.join || self.abandon {
@@ -178,29 +169,7 @@ impl RestoreArgs {
             None => vec![into.into()],
         };
         directories.iter().try_for_each(|directory| ensure_free(directory))?;
-        let store = self.store()?;
-        let restorer = self.point.open(&store, site).await?;
-        let (mut plan, _) = self.point.announce(&restorer).await?;
-        let written =
-            with_progress(&store, plan.download_bytes(), plan.write(&directories[0], None)).await?;
-        plan.warnings.iter().for_each(|warning| report("journalnode", warning));
-        directories[1..].iter().try_for_each(|other| written.directory.copy_to(other, true))?;
-        for directory in &directories {
-            NameDirectory::activate(directory)?;
-            let shown = directory.display();
-            let version = &written.namespace.software_version;
-            say(format_args!(
-                "{shown} contains the namespace as of transaction {} (Hadoop {version}).",
-                plan.last
-            ));
-        }
-        statement::upgrade_advice(written.rolling_upgrade).into_iter().for_each(say);
-        say(
-            "This copy is for rehearsal only. Do not let DataNodes connect to a NameNode that uses \
-             it: they would delete all later blocks.",
-        );
-        say("To restore the cluster, use --in-place instead of --into.");
-        Ok(())
+        rehearsal::restore_into(site, &self.store()?, &self.point, &directories).await
     }
 
     async fn change_local_namespace(&self, site: &Site, local: &LocalNameNode) -> Result<ToolExit> {

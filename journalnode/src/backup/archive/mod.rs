@@ -1,6 +1,5 @@
-//! Continuous backup and point-in-time restore of the HDFS namespace. The archive is an object
-//! store that holds fsimages and edits, and lags the cluster by seconds. A NameNode directory can
-//! be rebuilt from it for any restore point.
+//! The archive is an object store that holds fsimages and edits, and lags the cluster by seconds. A
+//! NameNode directory can be rebuilt from the archive for any restore point.
 //!
 //! [`Archiver`] reads fsimages and edits in the same way as a standby NameNode. It works with
 //! Hadoop's daemons as well as with `journalnode`, and does not modify their data. [`Restorer`]

@@ -24,7 +24,7 @@ thread_local! {
 
 /// Prints a line without control characters. Ignores errors, because a closed pipe must not abort a
 /// restore halfway.
-pub(crate) fn say(text: impl Display) {
+pub(super) fn say(text: impl Display) {
     #[cfg(feature = "testing")]
     if IS_SIMULATED.get() {
         return tracing::info!("{text}");
@@ -75,7 +75,7 @@ impl Consent {
 
 /// Runs `work`, and shows a progress bar on a terminal. `bytes` is the approximate size of the
 /// download.
-pub(crate) async fn with_progress<T>(
+pub(super) async fn with_progress<T>(
     store: &Store,
     bytes: u64,
     work: impl Future<Output = T>,

@@ -7,6 +7,7 @@ pub(crate) mod in_place;
 pub(crate) mod join;
 pub(crate) mod local_namenode;
 pub(crate) mod point;
+pub(crate) mod rehearsal;
 mod shared_journal;
 pub(crate) mod site;
 pub(crate) mod statement;

@@ -63,7 +63,7 @@ impl RestorePoint {
     }
 
     /// Reads the catalog of the chosen namespace and timeline.
-    pub(crate) async fn open(&self, store: &Store, site: &Site) -> Result<Restorer> {
+    pub(super) async fn open(&self, store: &Store, site: &Site) -> Result<Restorer> {
         let all = site.namespaces(store, self.namespace.as_deref()).await?;
         let [mut restorer] = match <[_; 1]>::try_from(all) {
             Ok(only) => only,
@@ -88,7 +88,7 @@ impl RestorePoint {
     }
 
     /// Plans the restore and prints what it discards. Also returns the printed lines.
-    pub(crate) async fn announce<'a>(
+    pub(super) async fn announce<'a>(
         &self,
         restorer: &'a Restorer,
     ) -> Result<(RestorePlan<'a>, Vec<String>)> {

@@ -161,7 +161,7 @@ pub(super) fn next_steps(options: &str) -> [String; 4] {
 
 /// Returns additional instructions for the operator if the restore point falls within a rolling
 /// upgrade.
-pub(crate) fn upgrade_advice(upgrade: RollingUpgrade) -> Option<String> {
+pub(super) fn upgrade_advice(upgrade: RollingUpgrade) -> Option<String> {
     let advice = match upgrade {
         RollingUpgrade::None => return None,
         RollingUpgrade::InProgress => {
