@@ -3,6 +3,7 @@
 use std::ffi::OsStr;
 use std::sync::Arc;
 
+use crate::engine::{SegmentDamage, State};
 use crate::fetch::{Credentials, SegmentFetcher};
 use crate::http::{HttpListener, HttpServer, KnownCallers};
 use crate::journal::{FrozenJournal, Journal, WriterRelation};
@@ -11,6 +12,15 @@ use crate::rpc::QJournalProtocol;
 use crate::sync::{SyncTrigger, Syncers};
 use crate::tools::Tools;
 use crate::tools::verify::Problem;
+use crate::types::SegmentFile;
+
+impl State {
+    /// Returns the damage of a segment if [`SegmentDamage::withheld`] is set.
+    #[deprecated(note = "damaged segments are always served; use `damaged_segments`")]
+    pub fn withheld(&self, file: SegmentFile) -> Option<&SegmentDamage> {
+        self.damaged_segments.get(&file).filter(|damage| damage.withheld)
+    }
+}
 
 impl SegmentFetcher {
     /// The former name of [`Self::with_credentials`].

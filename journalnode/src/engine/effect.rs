@@ -258,7 +258,8 @@ pub struct Fault {
 pub struct SegmentDamage {
     /// A description of the damage and its location.
     pub what: String,
-    /// Whether the segment is hidden from readers. The scrub never hides a segment.
+    /// Has no effect, because a damaged segment is served until it is replaced. The daemon always
+    /// sets this field to false.
     pub withheld: bool,
 }
 

@@ -257,7 +257,8 @@ pub enum Refusal {
     /// An attempt to replace a segment that is not known to be damaged.
     #[error("Can't replace {0}: the segment is not marked as damaged")]
     NotDamaged(SegmentFile),
-    /// An attempt to read a segment that the scrubber found to be damaged.
+    /// The segment is damaged. The daemon never returns this refusal, because it serves a damaged
+    /// segment until the segment is replaced.
     #[error(
         "{segment} is damaged on this JournalNode ({what}) and has not been repaired yet; read the \
          segment from another JournalNode"

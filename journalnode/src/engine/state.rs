@@ -138,11 +138,6 @@ impl State {
         self.tails.get(&file)?.defect
     }
 
-    /// Returns the damage that keeps a segment from being served; `None` if the segment is served.
-    pub fn withheld(&self, file: SegmentFile) -> Option<&SegmentDamage> {
-        self.damaged_segments.get(&file).filter(|damage| damage.withheld)
-    }
-
     /// Returns the last transaction that is known to be committed and that this node may serve.
     /// Finalized segments are committed, because a quorum acknowledged them or a recovery chose
     /// them. For the open segment, the writer reports the last committed transaction.

@@ -101,12 +101,8 @@ impl Journal {
 
     fn note_damage(&self, file: SegmentFile, damage: &SegmentDamage) {
         let path = self.files.root().join("current").join(file.to_string());
-        let served = if damage.withheld {
-            "the segment will not be served until it is replaced"
-        } else {
-            "the segment is still being served"
-        };
-        error!(journal = %self.id, segment = file.first.0, "damaged segment {}: {}; {served}",
+        error!(journal = %self.id, segment = file.first.0,
+            "damaged segment {}: {}; the segment is still being served",
             path.display(), damage.what);
     }
 }

@@ -379,7 +379,6 @@ impl Journal {
         in_progress_ok: bool,
     ) -> Result<Option<OpenedSegment>, Failure> {
         let Some(file) = self.served(first, in_progress_ok) else { return Ok(None) };
-        self.check_readable(file)?;
         let open = |file| self.options.blocking.run(|| self.files.open_segment(file));
         let opened = match (open(file), self.served(first, in_progress_ok)) {
             // The segment was finalized, and therefore renamed, after the first lookup.

@@ -7,7 +7,7 @@ use hadoop_common::overview;
 use tokio::sync::watch;
 
 use super::{Blocking, Journal, Running, Writer, WriterRelation};
-use crate::engine::{Failure, Refusal, SegmentDamage, State};
+use crate::engine::{SegmentDamage, State};
 use crate::metrics::ScrubMetrics;
 use crate::storage::PREALLOCATION_BYTES;
 use crate::storage::disk::{Disk, RealDisk};
@@ -239,18 +239,6 @@ impl Journal {
     /// Returns the setting that selects the thread for blocking disk calls.
     pub(crate) fn blocking(&self) -> Blocking {
         self.options.blocking
-    }
-
-    /// Refuses to serve a segment that cannot be read to its end. Readers can fetch the segment
-    /// from another node, and peers that do not verify their downloads would otherwise copy the
-    /// damage.
-    pub(super) fn check_readable(&self, file: SegmentFile) -> Result<(), Failure> {
-        match self.state().withheld(file) {
-            Some(damage) => {
-                Err(Refusal::SegmentDamaged { segment: file, what: damage.what.clone() }.into())
-            }
-            None => Ok(()),
-        }
     }
 
     /// Sets the reason why an empty journal cannot rejoin yet.

@@ -231,10 +231,7 @@ mod tests {
     #[test]
     fn an_unreadable_segment_is_damaged_and_an_unknown_one_is_not() {
         let unreadable = found(&segment(-67), None, false);
-        assert!(
-            matches!(&unreadable, ScrubVerdict::Damaged(damage, None) if !damage.withheld),
-            "{unreadable:?}"
-        );
+        assert!(matches!(&unreadable, ScrubVerdict::Damaged(_, None)), "{unreadable:?}");
         let ancient = found(&segment(-40), None, true);
         assert!(matches!(ancient, ScrubVerdict::Unknown(_)), "{ancient:?}");
     }

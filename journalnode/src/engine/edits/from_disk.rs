@@ -31,8 +31,7 @@ pub(super) fn from_disk(
     Err(Stop::Ask(Query::Edits(query)))
 }
 
-/// Returns the segments that contain the requested transactions, stopping at the first gap or at
-/// the first segment that is withheld because of damage.
+/// Returns the segments that contain the requested transactions, stopping at the first gap.
 fn holding(state: &State, since: TxId, up_to: TxId, max: u32) -> Vec<SegmentFile> {
     let up_to = up_to.min(TxId(since.0.saturating_add(i64::from(max))).previous());
     let mut segments = Vec::new();
@@ -57,7 +56,7 @@ fn serving(state: &State, txid: TxId) -> Option<(SegmentFile, TxId)> {
     let before = ..=SegmentFile::finalized(txid, TxId(i64::MAX));
     let finished = state.segments.range(before).rev().find(|file| !file.is_in_progress());
     let (file, last) = finished.and_then(|file| Some((*file, file.last?)))?;
-    (txid <= last && state.withheld(file).is_none()).then_some((file, last))
+    (txid <= last).then_some((file, last))
 }
 
 /// The maximum size of the edits in a response from disk, in bytes. A single transaction may exceed

@@ -71,9 +71,6 @@ fn withhold_in_progress(manifest: &mut Manifest, since: TxId) {
 
 /// Returns the manifest entry of a segment, or `None` if readers must not use the segment:
 ///
-/// - A segment that is withheld because of damage is omitted, as if this node had been down when
-///   it was written, so readers use another node's copy. With Hadoop's JournalNode, readers hit the
-///   damage and fail over in the middle of the segment.
 /// - A stale in-progress segment is omitted. Hadoop's JournalNode lists it as overlapping the later
 ///   segments, and then rejects its own manifest.
 /// - An in-progress segment with an unreadable header is omitted.
@@ -86,9 +83,6 @@ fn entry(
     let start = file.first;
     let in_progress = file.is_in_progress();
     if !in_progress {
-        if state.withheld(file).is_some() {
-            return Ok(None);
-        }
         return Ok(Some(ManifestEntry { start, end: file.last, in_progress }));
     }
     if !in_progress_ok || segments::is_stale(state, file) {
@@ -270,19 +264,17 @@ mod tests {
     }
 
     #[test]
-    fn a_damaged_segment_is_left_out_unless_it_can_be_read_to_its_end() {
-        for (withheld, listed) in [(true, vec![1, 10]), (false, vec![1, 5, 10])] {
-            let damage = SegmentDamage { what: "at byte 81".into(), withheld };
-            let state = Given::written_by(1)
-                .files([file(1, 4), file(5, 9), file(10, 12)])
-                .damaged(file(5, 9), damage)
-                .state();
-            let Decision::Act { answer, .. } = ask(&state, &Facts::default(), 1, false) else {
-                panic!("it needs no facts");
-            };
-            let starts: Vec<i64> = answer.unwrap().logs.iter().map(|log| log.start.0).collect();
-            assert_eq!(starts, listed);
-        }
+    fn a_damaged_segment_is_still_listed() {
+        let damage = SegmentDamage { what: "at byte 81".into(), withheld: false };
+        let state = Given::written_by(1)
+            .files([file(1, 4), file(5, 9), file(10, 12)])
+            .damaged(file(5, 9), damage)
+            .state();
+        let Decision::Act { answer, .. } = ask(&state, &Facts::default(), 1, false) else {
+            panic!("it needs no facts");
+        };
+        let starts: Vec<i64> = answer.unwrap().logs.iter().map(|log| log.start.0).collect();
+        assert_eq!(starts, [1, 5, 10]);
     }
 
     #[test]
