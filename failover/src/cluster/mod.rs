@@ -18,9 +18,9 @@ use hadoop_ipc::net::resolve;
 use tokio::time::timeout;
 use view::role_of;
 
-use crate::coordination::ledger::{FailoverRecord, LedgerError};
+use crate::coordination::LockError;
+use crate::coordination::ledger::{FailoverRecord, Ledger, LedgerError, ZooKeeperLedger};
 use crate::coordination::zookeeper::{Ensemble, Znodes, ZooKeeperLock, ZooKeeperSession};
-use crate::coordination::{LockError, LockSession};
 use crate::settings::{NameserviceSettings, StartFailure};
 
 pub use fencing::{TargetCheck, check_fencing};
@@ -62,10 +62,9 @@ pub(crate) fn error_kind(error: &LockError) -> PollErrorKind {
 
 /// Returns the election state and the recorded failovers, newest first.
 pub(crate) async fn read(
-    session: &ZooKeeperSession,
+    znodes: Znodes,
 ) -> Result<(ElectionView, Vec<FailoverRecord>), LedgerError> {
-    let znodes = session.znodes();
-    let ledger = session.ledger();
+    let ledger = ZooKeeperLedger::new(znodes.clone());
     let paths = znodes.paths().clone();
     let lock = named(&znodes, &paths.lock).await?;
     let breadcrumb = named(&znodes, &paths.breadcrumb).await?;
@@ -79,7 +78,7 @@ pub(crate) async fn read(
     }
     let failovers = ledger.history().await?;
     let view = ElectionView {
-        negotiated_timeout: session.timeout(),
+        negotiated_timeout: znodes.session_timeout(),
         is_formatted: acls.iter().any(|(path, _)| *path == paths.parent),
         lock,
         breadcrumb,

@@ -185,13 +185,13 @@ impl Source {
         self.controller.as_ref().map(|controller| controller.status())
     }
 
-    /// Polls the cluster and returns the overview. If the poll is slow, returns the previous
-    /// overview.
+    /// Polls the nameservices whose metrics this process exports, and returns their overview. If
+    /// the poll is slow, returns the previous overview.
     async fn refresh_overview(&self) -> Option<Arc<ClusterInfo>> {
         let reports = self.reports.as_ref()?;
         let collector = Arc::clone(reports);
         // Poll in a separate task, so that a late result is still cached for the next caller.
-        let collected = tokio::spawn(async move { collector.overview().await });
+        let collected = tokio::spawn(async move { collector.poll_for_metrics().await });
         let _ = timeout(OVERVIEW_TIMEOUT, collected).await;
         reports.last_poll()
     }

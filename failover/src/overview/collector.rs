@@ -1,12 +1,15 @@
 //! Polls all nameservices, and adds the state of ZooKeeper and of local processes to the shared
 //! poller's results.
 
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
-use futures_util::FutureExt;
 use futures_util::future::join_all;
+use futures_util::stream::FuturesOrdered;
+use futures_util::{FutureExt, StreamExt};
 use hadoop_cluster::internal::{
-    ClusterAccess, NameservicePoller, Reader, confirmation_time, judge_cluster,
+    ClusterAccess, ControllerPoller, NameservicePoller, Reader, confirmation_time, judge_cluster,
 };
 use hadoop_cluster::journal::Caller;
 use hadoop_cluster::web::Credentials;
@@ -21,7 +24,7 @@ use hadoop_common::tools::time::now_ms;
 use hadoop_ipc::net::resolve;
 use tokio::time::sleep;
 
-use super::election::{self, KeptSession};
+use super::election::{self, KeptSession, SessionPool};
 use crate::cluster::{ElectionView, Members, NameserviceSnapshot};
 use crate::namenode::{CallOptions, HealthSettings, NameNodeProcess};
 use crate::settings::NameserviceSettings;
@@ -38,6 +41,7 @@ const CONFIRMATION_INTERVAL: Duration = Duration::from_millis(300);
 /// Collects the overview. Connections stay open between polls.
 pub(crate) struct Collector {
     by: Text,
+    reader: Reader,
     nameservices: Vec<NameserviceClient>,
 }
 
@@ -54,6 +58,8 @@ struct NameserviceClient {
     settings: NameserviceSettings,
     poller: NameservicePoller,
     session: KeptSession,
+    /// Whether the last successful check found no znode, as for Routers or a remote cluster.
+    lacks_znode: AtomicBool,
 }
 
 impl Collector {
@@ -78,27 +84,55 @@ impl Collector {
         };
         let health_timeout = HealthSettings::from_conf(&conf).ok().map(|health| health.rpc_timeout);
         let health_timeout = health_timeout.filter(|timeout| *timeout < MAX_HEALTH_TIMEOUT);
+        let mut sessions = SessionPool::default();
         let client = |settings: NameserviceSettings| NameserviceClient {
             timeout: reader.timeout(),
             health_timeout_ms: health_timeout.map(|timeout| timeout.as_millis() as u64),
             poller: NameservicePoller::new(&conf, &settings.name, &access, reader),
-            session: KeptSession::default(),
+            // A tool reports for each nameservice why a session cannot be opened.
+            session: match reader {
+                Reader::Page => sessions.session_for(&settings),
+                _ => KeptSession::default(),
+            },
+            lacks_znode: AtomicBool::default(),
             settings,
         };
         let by = rustix::system::uname().nodename().to_string_lossy().into_owned();
         let nameservices = nameservices.into_iter().map(client).collect();
-        Self { by: by.into(), nameservices }
+        Self { by: by.into(), reader, nameservices }
     }
 
     /// Polls all servers at the same time.
     pub(crate) async fn poll(&self) -> ClusterSnapshot {
-        let polls = self.nameservices.iter().map(NameserviceClient::poll);
+        self.poll_only(self.nameservices.iter().collect()).await
+    }
+
+    /// Polls the nameservices whose metrics a controller of the first nameservice exports.
+    ///
+    /// The nameservices form a ring in the order of their names. A controller exports its own
+    /// nameservice and the following nameservices, up to the next that exports its own metrics.
+    /// Every NameNode is therefore polled by the controllers of exactly one nameservice.
+    pub(crate) async fn poll_exported(&self) -> ClusterInfo {
+        let mut ring: Vec<_> = self.nameservices.iter().collect();
+        let own = ring.first().map(|own| &own.settings.name);
+        ring.sort_by_key(|one| (Some(&one.settings.name) < own, &one.settings.name));
+        let adopted = count_unexported(ring.get(1..).unwrap_or_default()).await;
+        ring.truncate(1 + adopted);
+        self.poll_only(ring).await.cluster
+    }
+
+    async fn poll_only(&self, nameservices: Vec<&NameserviceClient>) -> ClusterSnapshot {
+        // Pages and metrics show only the ZooKeeper servers of the first nameservice.
+        let polls: Vec<_> = (0..)
+            .zip(&nameservices)
+            .map(|(index, one)| one.poll(index == 0 || self.reader != Reader::Page))
+            .collect();
         let (polled, ensembles): (Vec<_>, Vec<_>) = join_all(polls).await.into_iter().unzip();
         let cluster = judge_cluster(
             self.by.clone(),
             polled.iter().map(|snapshot| snapshot.info.clone()).collect(),
             ensembles.into_iter().next().unwrap_or_default(),
-            self.nameservices.iter().map(|one| &one.poller),
+            nameservices.iter().map(|one| &one.poller),
         );
         let judged = polled.into_iter().filter_map(|snapshot| {
             let info =
@@ -122,15 +156,46 @@ impl Collector {
     }
 }
 
+/// Counts the nameservices before the first that exports its own metrics.
+async fn count_unexported(nameservices: &[&NameserviceClient]) -> usize {
+    let Some((next, others)) = nameservices.split_first() else { return 0 };
+    if next.exports_own_metrics().await {
+        return 0;
+    }
+    // Check the others at the same time, so that the timeouts of dead hosts do not add up.
+    let mut checks: FuturesOrdered<_> =
+        others.iter().map(|one| one.exports_own_metrics()).collect();
+    let mut count = 1;
+    while checks.next().await == Some(false) {
+        count += 1;
+    }
+    count
+}
+
 impl NameserviceClient {
-    async fn poll(&self) -> (NameserviceSnapshot, EnsembleInfo) {
+    /// Whether the nameservice belongs to this cluster and has a responsive `zkfc-rs`.
+    async fn exports_own_metrics(&self) -> bool {
+        let checks = self.poller.controllers().map(ControllerPoller::responds_as_zkfc_rs);
+        if !join_all(checks).await.contains(&true) {
+            return false;
+        }
+        if let Some(has_znode) = self.session.has_znode(&self.settings, self.timeout).await {
+            self.lacks_znode.store(!has_znode, Relaxed);
+        }
+        !self.lacks_znode.load(Relaxed)
+    }
+
+    async fn poll(&self, includes_ensemble: bool) -> (NameserviceSnapshot, EnsembleInfo) {
+        let servers = async {
+            match includes_ensemble {
+                true => election::servers(&self.settings, self.timeout).await,
+                false => Default::default(),
+            }
+        };
         let read = self.session.read(&self.settings, self.timeout).boxed().shared();
         let lock_holder = read.clone().map(|read| lock_holder(&read.ok()?.view));
-        let (mut info, read, (seen, servers)) = tokio::join!(
-            self.poller.poll(lock_holder),
-            read,
-            election::servers(&self.settings, self.timeout)
-        );
+        let (mut info, read, (seen, servers)) =
+            tokio::join!(self.poller.poll(lock_holder), read, servers);
         record_poll(self.poller.sources(), format!("ZooKeeper for {}", self.settings.name), &read);
         let read = read.and_then(|read| check_same_election(&read.view, &info).map(|()| read));
         join_all(info.namenodes.iter_mut().map(explain_local_suspension)).await;

@@ -15,11 +15,12 @@ use crate::cluster::{
     query_member, read, servers_of,
 };
 use crate::coordination::ledger::{self, FailoverRecord, LedgerError};
-use crate::coordination::zookeeper::{Ensemble, ZooKeeperSession};
-use crate::settings::NameserviceSettings;
+use crate::coordination::zookeeper::{Ensemble, Znodes, ZooKeeperSession};
+use crate::coordination::{LockSession, SessionId};
+use crate::settings::{NameserviceSettings, ZooKeeperSettings};
 
-/// The time after which an unused session is closed.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
+/// The time after which an unused session is closed. It exceeds the usual scrape intervals.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(150);
 
 /// The number of failovers shown on the page. ZooKeeper stores up to 100.
 const SHOWN_FAILOVERS: usize = 10;
@@ -51,7 +52,41 @@ struct OpenSession {
     used: Instant,
 }
 
+/// Shares a session among the nameservices whose ZooKeeper settings differ only in the znode,
+/// because a server accepts only 60 connections from a host by default.
+#[derive(Default)]
+pub(super) struct SessionPool(Vec<(ZooKeeperSettings, KeptSession)>);
+
+impl SessionPool {
+    pub(super) fn session_for(&mut self, settings: &NameserviceSettings) -> KeptSession {
+        let mut session = KeptSession::default();
+        let Ok(zookeeper) = settings.first_zookeeper() else { return session };
+        let key = ZooKeeperSettings { parent: String::new(), ..zookeeper.clone() };
+        match self.0.iter().find(|(known, _)| *known == key) {
+            Some((_, shared)) => session.open = Arc::clone(&shared.open),
+            None => self.0.push((key, session.clone())),
+        }
+        session
+    }
+}
+
 impl KeptSession {
+    /// Whether the nameservice has a znode; `None` if ZooKeeper cannot be read.
+    pub(super) async fn has_znode(
+        &self,
+        settings: &NameserviceSettings,
+        request_timeout: Duration,
+    ) -> Option<bool> {
+        let check = async {
+            let session = self.session(settings).await?;
+            let znodes = znodes_of(&session, settings);
+            let acl = znodes.acl(&znodes.paths().parent).await;
+            acl.map_err(|error| PollError::new(error_kind(&error), error.to_string()))
+        };
+        let acl = timeout(request_timeout, self.denials.call(check)).await.ok()?.ok()?;
+        Some(acl.is_some())
+    }
+
     /// Reads the state of the election from ZooKeeper.
     pub(super) async fn read(
         &self,
@@ -65,7 +100,8 @@ impl KeptSession {
                 format!("no response within {request_timeout:?}"),
             ))
         });
-        if read.is_err() {
+        // The ACL of one nameservice must not close the session that the others share.
+        if read.as_ref().is_err_and(|error| !error.is_restriction()) {
             // Dropping the session closes it. The next reader opens a new session.
             *self.open.lock().await = None;
         }
@@ -75,7 +111,7 @@ impl KeptSession {
     async fn read_unbounded(&self, settings: &NameserviceSettings) -> Polled<ElectionAnswer> {
         let session = self.session(settings).await?;
         let members = session.znodes().members().await.ok().flatten();
-        let (view, failovers) = read(&session).await.map_err(|error| {
+        let (view, failovers) = read(znodes_of(&session, settings)).await.map_err(|error| {
             let kind = match &error {
                 LedgerError::Znode { source, .. } => error_kind(source),
                 _ => PollErrorKind::Failed,
@@ -88,25 +124,35 @@ impl KeptSession {
 
     async fn session(&self, settings: &NameserviceSettings) -> Polled<Arc<ZooKeeperSession>> {
         let mut kept = self.open.lock().await;
+        // The session may have expired since the last poll.
+        kept.take_if(|open| open.session.last_contact().elapsed() >= open.session.timeout());
         if let Some(open) = &mut *kept {
             open.used = Instant::now();
             return Ok(Arc::clone(&open.session));
         }
         let session = Arc::new(open(settings).await?);
         *kept = Some(OpenSession { session: Arc::clone(&session), used: Instant::now() });
-        tokio::spawn(self.clone().close_when_idle());
+        tokio::spawn(self.clone().close_when_idle(session.id()));
         Ok(session)
     }
 
-    async fn close_when_idle(self) {
+    async fn close_when_idle(self, id: SessionId) {
         loop {
             sleep(IDLE_TIMEOUT).await;
             let mut kept = self.open.lock().await;
-            if kept.as_ref().is_none_or(|open| open.used.elapsed() >= IDLE_TIMEOUT) {
-                *kept = None;
+            kept.take_if(|open| open.used.elapsed() >= IDLE_TIMEOUT);
+            if kept.as_ref().is_none_or(|open| open.session.id() != id) {
                 return;
             }
         }
+    }
+}
+
+/// Returns the znodes of a nameservice. The session may have been opened for another nameservice.
+fn znodes_of(session: &ZooKeeperSession, settings: &NameserviceSettings) -> Znodes {
+    match settings.first_zookeeper() {
+        Ok(zookeeper) => session.znodes().below(&zookeeper.parent),
+        Err(_) => session.znodes(),
     }
 }
 

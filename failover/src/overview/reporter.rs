@@ -46,7 +46,10 @@ pub(crate) struct Reporter {
     probe: Option<ServiceProbe>,
     site_files: Arc<SiteFiles>,
     host_check: HostCheck,
-    latest: PollCache<ClusterInfo>,
+    /// The latest poll of the nameservices whose metrics this controller exports.
+    exported: PollCache<ClusterInfo>,
+    /// The latest poll of all nameservices; `None` if there is only one nameservice.
+    federation: Option<PollCache<ClusterInfo>>,
 }
 
 impl Reporter {
@@ -61,6 +64,7 @@ impl Reporter {
         let (files, NameNodeId { nameservice, namenode }) =
             (settings.conf.base(), &settings.local.id);
         let nameservices = settings.nameservices();
+        let federation = (nameservices.len() > 1).then(PollCache::default);
         let collector = Collector::new(
             files,
             Some(nameservice),
@@ -82,7 +86,8 @@ impl Reporter {
             probe,
             site_files,
             host_check: HostCheck::new(settings, calls, credentials),
-            latest: PollCache::default(),
+            exported: PollCache::default(),
+            federation,
         }
     }
 
@@ -182,7 +187,12 @@ impl Reports for Reporter {
 
     fn overview(&self) -> BoxFuture<'_, Response> {
         let poll = self.collector.poll().map(|snapshot| snapshot.cluster);
-        self.latest.read(poll).map(|cluster| overview_data(&cluster)).boxed()
+        let latest = self.federation.as_ref().unwrap_or(&self.exported);
+        latest.read(poll).map(|cluster| overview_data(&cluster)).boxed()
+    }
+
+    fn poll_for_metrics(&self) -> BoxFuture<'_, ()> {
+        self.exported.read(self.collector.poll_exported()).map(drop).boxed()
     }
 
     fn last_overview(&self) -> Option<Arc<Overview>> {
@@ -190,6 +200,6 @@ impl Reports for Reporter {
     }
 
     fn last_poll(&self) -> Option<Arc<ClusterInfo>> {
-        self.latest.latest().filter(|(_, age)| *age < METRICS_TTL).map(|(cluster, _)| cluster)
+        self.exported.latest().filter(|(_, age)| *age < METRICS_TTL).map(|(cluster, _)| cluster)
     }
 }

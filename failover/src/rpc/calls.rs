@@ -163,6 +163,12 @@ pub trait Reports: Send + Sync + 'static {
     /// not block.
     fn last_overview(&self) -> Option<Arc<Overview>>;
 
+    /// Updates the result of `last_poll`. Not part of the supported API.
+    #[doc(hidden)]
+    fn poll_for_metrics(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async { drop(self.overview().await) })
+    }
+
     /// Returns the last overview as the private cluster model, which has more detail. Not part of
     /// the supported API.
     #[doc(hidden)]

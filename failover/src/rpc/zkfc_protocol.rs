@@ -4,6 +4,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use hadoop_cluster::internal::ControllerPoller;
 use hadoop_common::conf::{ConfError, Configuration};
 use hadoop_common::internal::cluster::FullControllerReport;
 use hadoop_common::internal::keys::{IPC_SERVER_LISTEN_QUEUE_SIZE, IPC_SERVER_MAX_CONNECTIONS};
@@ -108,10 +109,13 @@ impl ZkfcProtocol {
 
     async fn shown(&self, method: &str, request: &[u8]) -> Result<Bytes, CallError> {
         let reports = self.reports.as_ref().ok_or(CallError::NoSuchMethod)?;
+        let request = JsonProto::decode(request).unwrap_or_default().json;
         let json = match method {
+            ControllerReport::METHOD if request == ControllerPoller::BRIEF_REPORT => {
+                serde_json::to_string(&reports.report()).unwrap_or_default()
+            }
             ControllerReport::METHOD => {
-                let wants_test = JsonProto::decode(request)
-                    .is_ok_and(|request| request.json == ControllerReport::TEST_FENCING);
+                let wants_test = request == ControllerReport::TEST_FENCING;
                 let report = async {
                     if wants_test { reports.tested_report().await } else { reports.report() }
                 };

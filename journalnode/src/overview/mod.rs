@@ -21,12 +21,20 @@ use hadoop_common::internal::{PollCache, overview_data, relayed_overview_data};
 use hadoop_common::overview::{Hours, JournalNode, JournalNodeState, JournalReport, Response};
 use hadoop_common::tools::time::now_ms;
 use hadoop_ipc::client::Identity;
-use tokio::time::sleep;
+use tokio::sync::Semaphore;
+use tokio::time::{sleep, timeout};
 
 use crate::fetch::Credentials;
 use crate::journal::Journal;
 use crate::node;
 use crate::types::TxId;
+
+/// The number of controllers from which an overview is requested at the same time. Each of them
+/// polls every NameNode of the federation.
+const MAX_PARALLEL_REQUESTS: usize = 2;
+
+/// The timeout for finding another controller that returns an overview.
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Relays the cluster overview from a failover controller, which has access to ZooKeeper, unlike
 /// this node. If no controller responds, the relay polls the NameNodes and JournalNodes itself.
@@ -101,14 +109,22 @@ impl OverviewRelay {
             return Some(overview);
         }
         let others = all.iter().enumerate().filter(|(at, _)| *at != preferred);
+        let permits = &Semaphore::new(MAX_PARALLEL_REQUESTS);
         let ask = others.map(|(at, one)| {
-            Box::pin(async move { one.overview().await.map(|found| (at, found)).ok_or(()) })
+            Box::pin(async move {
+                // A dead host must not hold a permit until its request times out.
+                if !one.responds_as_zkfc_rs().await {
+                    return Err(());
+                }
+                let _permit = permits.acquire().await;
+                one.overview().await.map(|found| (at, found)).ok_or(())
+            })
         });
         let asked: Vec<_> = ask.collect();
         if asked.is_empty() {
             return None;
         }
-        let ((at, overview), _) = select_ok(asked).await.ok()?;
+        let ((at, overview), _) = timeout(SEARCH_TIMEOUT, select_ok(asked)).await.ok()?.ok()?;
         self.preferred.store(at, Relaxed);
         Some(overview)
     }

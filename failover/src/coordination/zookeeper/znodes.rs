@@ -19,6 +19,11 @@ pub struct Znodes {
 }
 
 impl Znodes {
+    /// Returns a handle for another nameservice's znode, in the same session.
+    pub(crate) fn below(self, parent: &str) -> Self {
+        Self { paths: ElectionPaths::below(parent), ..self }
+    }
+
     /// Returns the paths of the lock and the breadcrumb.
     pub fn paths(&self) -> &ElectionPaths {
         &self.paths

@@ -49,6 +49,9 @@ pub(super) struct PolledController {
 }
 
 impl ControllerPoller {
+    /// The request for a report that the controller creates without calling any other server.
+    pub const BRIEF_REPORT: &str = "brief";
+
     pub(super) fn new(address: HostPort, identity: Identity, reader: Reader) -> Self {
         Self {
             address,
@@ -60,6 +63,14 @@ impl ControllerPoller {
             last_report: Mutex::default(),
             last_implementation: Mutex::default(),
         }
+    }
+
+    /// Whether the controller is `zkfc-rs` and responds. The check puts no load on its NameNode.
+    pub async fn responds_as_zkfc_rs(&self) -> bool {
+        let client = self.client(self.address.port);
+        let timeout = self.reader.timeout();
+        let report = self.call(&client, ControllerReport::METHOD, Self::BRIEF_REPORT, timeout);
+        self.address.port != 0 && matches!(report.await, Ok(Some(_)))
     }
 
     /// Returns the JSON of the controller's overview; `None` if it is Hadoop's ZKFC or does not
