@@ -28,8 +28,10 @@ responds_with() {
 # is_stopped CONTAINER: the pod's status may be stale, so an attempt to enter the container must confirm the status.
 # Other errors prove nothing, because containers keep running while their kubelet is unreachable.
 is_stopped() {
-  local absent='container not found|pod does not exist|does not have a host assigned|in a completed pod'
-  [[ " $running " != *" $1 "* && "$(kubectl exec "$pod" --container "$1" -- true 2>&1)" =~ $absent ]]
+  local absent='container not found|does not have a host assigned|in a completed pod' error
+  [[ " $running " != *" $1 "* ]] || return 1
+  ! error="$(kubectl exec "$pod" --container "$1" -- true 2>&1)" || return 1
+  [[ "$error" =~ $absent ]] || { echo "cannot confirm that $1 has stopped: $error"; return 1; }
 }
 
 # A pod that is not ready may still be serving. A pod is out of service only if its daemon is not running, or if its
