@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use hadoop_cluster::web::{Credentials, HttpClient};
-use hadoop_common::conf::{ConfError, Configuration};
+use hadoop_common::conf::{ConfError, Configuration, TimeUnit};
 use hadoop_common::internal::keys::{IPC_CLIENT_CONNECT_TIMEOUT, IPC_CLIENT_RPC_TIMEOUT_MS};
 use serde_json::Value;
 use tokio::time::timeout;
@@ -23,6 +23,12 @@ const PING_INTERVAL_KEY: &str = "ipc.ping.interval";
 const BASE_SLEEP_KEY: &str = "dfs.client.failover.sleep.base.millis";
 const MAX_SLEEP_KEY: &str = "dfs.client.failover.sleep.max.millis";
 const MAX_ATTEMPTS_KEY: &str = "dfs.client.failover.max.attempts";
+const WRITE_TIMEOUT_KEY: &str = "dfs.qjournal.write-txns.timeout.ms";
+
+const DEFAULT_WRITE_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// The time by which a client's timeout must exceed the NameNode's timeout for a journal write.
+const ABORT_MARGIN_MS: u64 = 10_000;
 
 /// The recommended RPC timeout for clients. It must exceed the 20 s after which a NameNode that
 /// cannot write aborts. Until then, that NameNode reports success if a client retries an operation.
@@ -69,8 +75,8 @@ impl ClientGeneration {
         })
     }
 
-    fn recommended_settings(self) -> Vec<(&'static str, String)> {
-        let call_timeout = RECOMMENDED_CALL_TIMEOUT_MS.to_string();
+    fn recommended_settings(self, call_timeout_ms: u64) -> Vec<(&'static str, String)> {
+        let call_timeout = call_timeout_ms.to_string();
         let mut settings = match self {
             Self::PingOnly => {
                 vec![(PING_KEY, "false".to_owned()), (PING_INTERVAL_KEY, call_timeout)]
@@ -90,7 +96,7 @@ impl ClientGeneration {
 /// Returns the settings that `doctor` recommends for clients of a Hadoop version, or `None` if the
 /// version cannot be parsed.
 pub(crate) fn recommended_settings(version: &str) -> Option<Vec<(&'static str, String)>> {
-    ClientGeneration::of_version(version).map(ClientGeneration::recommended_settings)
+    Some(ClientGeneration::of_version(version)?.recommended_settings(RECOMMENDED_CALL_TIMEOUT_MS))
 }
 
 /// The settings in the site files that determine how long a client waits.
@@ -105,6 +111,8 @@ struct ClientTimeouts {
     base_sleep_ms: u64,
     max_sleep_ms: u64,
     max_attempts: u64,
+    /// The time after which a NameNode that cannot write aborts.
+    write_timeout_ms: u64,
 }
 
 impl ClientTimeouts {
@@ -112,6 +120,8 @@ impl ClientTimeouts {
         // Hadoop treats a negative timeout as no timeout.
         let read = |key, default| Ok(u64::try_from(conf.int_or(key, default)?).unwrap_or(0));
         let rpc_timeout_ms: Result<_, ConfError> = read(IPC_CLIENT_RPC_TIMEOUT_MS, 0);
+        let write_timeout =
+            conf.duration_or(WRITE_TIMEOUT_KEY, TimeUnit::Milliseconds, DEFAULT_WRITE_TIMEOUT)?;
         Ok(Self {
             rpc_timeout_ms: Some(rpc_timeout_ms?)
                 .filter(|_| !conf.is_default(IPC_CLIENT_RPC_TIMEOUT_MS)),
@@ -121,6 +131,7 @@ impl ClientTimeouts {
             base_sleep_ms: read(BASE_SLEEP_KEY, 500)?,
             max_sleep_ms: read(MAX_SLEEP_KEY, 15_000)?,
             max_attempts: read(MAX_ATTEMPTS_KEY, 15)?,
+            write_timeout_ms: write_timeout.as_millis().min(u32::MAX.into()) as u64,
         })
     }
 
@@ -144,12 +155,30 @@ impl ClientTimeouts {
         }
     }
 
+    /// Whether a client can retry an operation on a NameNode that cannot write, but has not aborted.
+    fn retries_before_abort(&self, generation: ClientGeneration) -> bool {
+        self.call_timeout_ms(generation)
+            .is_some_and(|ms| ms < self.write_timeout_ms + ABORT_MARGIN_MS)
+    }
+
+    /// Returns the shortest timeout that is safe, and that the client does not round up.
+    fn recommended_call_timeout_ms(&self, generation: ClientGeneration) -> u64 {
+        let safe_ms = RECOMMENDED_CALL_TIMEOUT_MS.max(self.write_timeout_ms + ABORT_MARGIN_MS);
+        match generation {
+            ClientGeneration::PingOnly => safe_ms,
+            _ => Self { rpc_timeout_ms: Some(safe_ms), ..*self }
+                .call_timeout_ms(generation)
+                .unwrap_or(safe_ms),
+        }
+    }
+
     fn gives_up_early(&self) -> bool {
         self.max_attempts * self.max_sleep_ms < MIN_RETRY_PERIOD_MS
     }
 
     fn is_adequate(&self, generation: ClientGeneration) -> bool {
-        self.call_timeout_ms(generation).is_some_and(|ms| ms <= RECOMMENDED_CALL_TIMEOUT_MS)
+        self.call_timeout_ms(generation)
+            .is_some_and(|ms| ms <= self.recommended_call_timeout_ms(generation))
             && (1..=RECOMMENDED_CONNECT_TIMEOUT_MS).contains(&self.connect_timeout_ms)
             && self.max_sleep_ms <= RECOMMENDED_MAX_SLEEP_MS
             && !self.gives_up_early()
@@ -233,10 +262,19 @@ fn findings(
     };
     let rows = generations(versions).into_iter().map(|(generation, name)| {
         let (subject, found) = (format!("{nameservice}, {name}"), timeouts.describe(generation));
+        let remedy = remedy(generation, timeouts.recommended_call_timeout_ms(generation));
+        if timeouts.retries_before_abort(generation) {
+            let found = format!(
+                "a retried operation can report success for a lost edit, because a NameNode that \
+                 cannot write keeps running for at least {} ({WRITE_TIMEOUT_KEY}); {found}",
+                seconds(timeouts.write_timeout_ms)
+            );
+            return Finding::doubtful(AREA, subject, found, remedy);
+        }
         if timeouts.is_adequate(generation) {
             return Finding::good(AREA, subject, found);
         }
-        let finding = Finding::doubtful(AREA, subject, found, remedy(generation));
+        let finding = Finding::doubtful(AREA, subject, found, remedy);
         // Limit the severity on a NameNode host. Client settings do not belong in its site files,
         // and the clients' own site files are not available on it.
         if is_namenode_host { finding.at_most(Verdict::Unknown) } else { finding }
@@ -259,14 +297,14 @@ fn generations(versions: &[String]) -> Vec<(ClientGeneration, String)> {
     known
 }
 
-fn remedy(generation: ClientGeneration) -> String {
-    let settings = generation.recommended_settings();
+fn remedy(generation: ClientGeneration, call_timeout_ms: u64) -> String {
+    let settings = generation.recommended_settings(call_timeout_ms);
     let settings: Vec<_> = settings.iter().map(|(key, value)| format!("{key}={value}")).collect();
     format!(
-        "to limit the wait to about {}, set {} in the clients' site files. Do not set \
+        "for a wait of about {}, set {} in the clients' site files. Do not set \
          {IPC_CLIENT_RPC_TIMEOUT_MS} in the NameNodes' site files, where it would also apply to journal \
          recovery",
-        seconds(RECOMMENDED_CALL_TIMEOUT_MS),
+        seconds(call_timeout_ms),
         settings.join(", ")
     )
 }
@@ -332,6 +370,37 @@ mod tests {
             assert!(settings.iter().all(|(key, value)| remedy.contains(&format!("{key}={value}"))));
             assert_eq!(check(&settings, &[version], false)[0].verdict, Verdict::Good);
             assert_eq!(check(&settings, &[other], false)[0].verdict, Verdict::Doubtful);
+        }
+    }
+
+    #[test]
+    fn a_timeout_that_can_lose_an_edit_is_doubtful_and_its_remedy_is_safe() {
+        let rpc = IPC_CLIENT_RPC_TIMEOUT_MS;
+        let cases: [(&str, &[_], _); 6] = [
+            ("3.4.3", &[(rpc, "5000")], (rpc, "30000")),
+            ("3.4.3", &[(rpc, "20000")], (rpc, "30000")),
+            (
+                "3.3.6",
+                &[(rpc, "0"), (PING_KEY, "false"), (PING_INTERVAL_KEY, "5000")],
+                (rpc, "30000"),
+            ),
+            ("2.7.7", &[(PING_INTERVAL_KEY, "20000")], (PING_INTERVAL_KEY, "30000")),
+            ("2.7.7", &[(WRITE_TIMEOUT_KEY, "60000")], (PING_INTERVAL_KEY, "70000")),
+            ("3.4.3", &[(WRITE_TIMEOUT_KEY, "60000")], (rpc, "120000")),
+        ];
+        for (version, changes, (key, value)) in cases {
+            let recommended = recommended_settings(version).unwrap();
+            let mut settings: Vec<_> =
+                recommended.iter().map(|(key, value)| (*key, &**value)).collect();
+            settings.extend_from_slice(changes);
+            for is_namenode_host in [false, true] {
+                let row = check(&settings, &[version], is_namenode_host).remove(0);
+                assert_eq!(row.verdict, Verdict::Doubtful, "{row:?}");
+                assert!(row.found.contains("lost edit"), "{row:?}");
+                assert!(row.remedy.unwrap().contains(&format!("{key}={value},")));
+            }
+            settings.push((key, value));
+            assert_eq!(check(&settings, &[version], false)[0].verdict, Verdict::Good);
         }
     }
 
