@@ -1,13 +1,15 @@
 //! An active NameNode that passes its health checks but serves no writes, as an ordinary user sees it.
 
 use std::fs;
+use std::net::SocketAddrV4;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
+use rustix::process::Signal;
 use system_tests::ha::HaCluster;
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::http_body;
-use system_tests::process::{Launcher, WorkDir, wait_until};
+use system_tests::process::{Daemon, Launcher, PortLease, WorkDir, wait_until};
 
 use crate::kinds::rust;
 
@@ -30,8 +32,8 @@ fn stalls_and_safe_mode_are_reported_and_cause_no_failover() {
         cluster.bring_up()?;
         let healthy = await_status(&cluster, 0, "nn1 is active; no problem found")?;
         ensure!(!healthy.contains("UNHEALTHY"), "{healthy}");
-        stall(&cluster, "hang-disk", "The NameNode's edits are not being synced")?;
-        stall(&cluster, "hold-lock", "A request for the status of the root directory")?;
+        stall(&cluster, "hang-disk", "has stalled. The NameNode's edits are not being synced")?;
+        stall(&cluster, "hold-lock", "is slow to respond.")?;
         cluster.client()?.dfsadmin(&["-safemode", "enter"])?;
         await_status(
             &cluster,
@@ -47,6 +49,71 @@ fn stalls_and_safe_mode_are_reported_and_cause_no_failover() {
     });
 }
 
+#[test]
+fn an_overloaded_namenode_is_no_outage() {
+    WorkDir::run("failover.overloaded", |root| {
+        let builder = HaCluster::builder(root, &rust())
+            .set("dfs.namenode.plugins", "StallPlugin")
+            .set("dfs.namenode.handler.count", 1)
+            .set("dfs.ha.log-roll.period", 120)
+            .set("ha.health-monitor.rpc-timeout.ms", 45_000)
+            .set("ha.zookeeper.session-timeout.ms", 10_000)
+            .set("dfs.ha.zkfc.rs.http-address", "127.0.0.1:0");
+        let mut cluster = builder.build()?;
+        cluster.bring_up()?;
+        // This observer gets no help from ZooKeeper or from the active NameNode's controller.
+        let page = PortLease::take()?;
+        let closed = PortLease::take()?;
+        let mut observe = Rust.command(&Launcher::default(), &cluster.controllers[1].conf_dir())?;
+        observe.args(["observe", "--listen", &page.address().to_string()]);
+        observe.args(["-D", &format!("ha.zookeeper.quorum={}", closed.address())]);
+        observe.args(["-D", &format!("dfs.ha.zkfc.port.ns1.nn1={}", closed.address().port())]);
+        let _observer = Daemon::spawn("observer", observe, &root.join("observer.log"))?;
+        let exporters = [
+            cluster.controllers[0].http_address()?,
+            cluster.controllers[1].http_address()?,
+            page.address(),
+        ];
+        await_active_count(&exporters, 1)?;
+        for seconds in ["3", "10"] {
+            fs::write(cluster.namenodes[0].name_dir().with_file_name("overload"), seconds)?;
+            exporters.into_iter().try_for_each(await_slow_active)?;
+            let status = await_status(&cluster, 1, if seconds == "3" { "" } else { "is slow" })?;
+            for claim in ["no reply", "stop namenode", "TROUBLE", "UNHEALTHY"] {
+                ensure!(!status.contains(claim), "{status}");
+            }
+        }
+        exporters.into_iter().try_for_each(await_slow_active)?;
+        cluster.namenodes[1].kill()?;
+        cluster.namenodes[0].signal(Signal::STOP)?;
+        await_active_count(&exporters, 0)
+    });
+}
+
+fn has_active_count(metrics: &str, count: usize) -> bool {
+    metrics.contains(&format!("zkfc_active_namenodes{{nameservice=\"ns1\"}} {count}\n"))
+}
+
+fn await_active_count(exporters: &[SocketAddrV4], count: usize) -> Result<()> {
+    exporters.iter().try_for_each(|exporter| {
+        wait_until(&format!("{count} active NameNodes"), TIMEOUT, || {
+            let metrics = String::from_utf8(http_body(*exporter, "/metrics")?)?;
+            Ok(has_active_count(&metrics, count).then_some(()))
+        })
+    })
+}
+
+/// Waits until a NameNode whose poll has timed out counts as active. Fails if the count is ever 0.
+fn await_slow_active(exporter: SocketAddrV4) -> Result<()> {
+    let metrics = wait_until("a poll that times out", TIMEOUT, || {
+        let metrics = String::from_utf8(http_body(exporter, "/metrics")?)?;
+        let is_slow = metrics.contains("nn1 may be active") && has_active_count(&metrics, 1);
+        Ok((is_slow || has_active_count(&metrics, 0)).then_some(metrics))
+    })?;
+    ensure!(has_active_count(&metrics, 1), "{metrics}");
+    Ok(())
+}
+
 fn stall(cluster: &HaCluster, trigger: &str, sign: &str) -> Result<()> {
     let (trigger, begun) =
         (cluster.namenodes[0].name_dir().with_file_name(trigger), Instant::now());
@@ -55,7 +122,7 @@ fn stall(cluster: &HaCluster, trigger: &str, sign: &str) -> Result<()> {
     std::thread::scope(|scope| {
         let controller = cluster.controllers[1].http_address()?;
         let scraper = scope.spawn(move || await_positive(controller, metric));
-        await_status(cluster, 1, &format!("nn1 is active, but has stalled. {sign}"))?;
+        await_status(cluster, 1, &format!("nn1 is active, but {sign}"))?;
         scraper.join().unwrap()
     })?;
     println!("reported after {:?}", begun.elapsed());
@@ -81,7 +148,7 @@ fn await_metric(cluster: &HaCluster, series: &str) -> Result<()> {
     await_positive(cluster.controllers[1].http_address()?, series)
 }
 
-fn await_positive(controller: std::net::SocketAddrV4, series: &str) -> Result<()> {
+fn await_positive(controller: SocketAddrV4, series: &str) -> Result<()> {
     wait_until(series, TIMEOUT, || {
         let metrics = String::from_utf8(http_body(controller, "/metrics")?)?;
         Ok(metrics.lines().find(|line| line.starts_with(series) && !line.ends_with(" 0")).map(drop))

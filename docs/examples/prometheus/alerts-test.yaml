@@ -424,6 +424,24 @@ tests:
               manual: docs/monitoring.md#alert-hdfsnamenodestalled
       - {eval_time: 5m, alertname: HdfsNameNodeStalled, exp_alerts: []}
 
+  - name: an unknown number of active NameNodes neither raises the alert nor hides an outage
+    interval: 1m
+    input_series:
+      - series: zkfc_active_namenodes{nameservice="ns", instance="nn01:8029"}
+        values: 1 stale
+      - series: zkfc_active_namenodes{nameservice="ns", instance="nn02:8029"}
+        values: 1 stale _ _ 0 0
+    alert_rule_test:
+      - {eval_time: 3m, alertname: HdfsNoActiveNameNode, exp_alerts: []}
+      - eval_time: 5m
+        alertname: HdfsNoActiveNameNode
+        exp_alerts:
+          - exp_labels: {severity: critical, nameservice: ns}
+            exp_annotations:
+              summary: No NameNode is active in nameservice ns
+              description: Run zkfc-rs status.
+              manual: docs/monitoring.md#alert-hdfsnoactivenamenode
+
   - name: a restore is left unfinished
     interval: 1m
     input_series:

@@ -1,6 +1,6 @@
 use hadoop_common::internal::cluster::{
     ClusterInfo, Condition, ControllerReport, Margins, NameNodeInfo, NameNodeState,
-    NameserviceInfo, PollError,
+    NameserviceInfo, PollError, ServiceCheck,
 };
 use hadoop_common::prometheus::{Exposition, Labels};
 
@@ -217,17 +217,24 @@ impl Page {
     fn namenodes(&mut self, nameservice: &NameserviceInfo) {
         let labels = [("nameservice", &*nameservice.name)];
         let nodes = &nameservice.namenodes;
-        let is_polled =
-            |node: &NameNodeInfo| node.role.as_ref().err().is_none_or(PollError::is_fault);
-        // A role that this user has no permission to read must not count as "not active".
-        if nameservice.active().is_some() || !nodes.is_empty() && nodes.iter().all(is_polled) {
-            let actives = nodes.iter().filter(|node| node.is_active()).count() as f64;
-            let help = "Number of NameNodes that report being active. If the value is 0, HDFS is \
-                        down or this host cannot reach any NameNode.";
-            self.gauge("active_namenodes", help, &labels, actives);
+        if let Some(count) = nameservice.active_count() {
+            let help = "Number of active NameNodes, including a NameNode that responds slowly. If \
+                        the value is 0, HDFS is down or this host cannot reach the active NameNode.";
+            self.gauge("active_namenodes", help, &labels, count as f64);
         }
-        let help = "1 if a started restore is waiting for `journalnode restore --finish`.";
-        self.gauge("restore_unfinished", help, &labels, bit(nameservice.has_unfinished_restore));
+        // In safe mode, only a listing of the root directory rules out a restore.
+        let is_restore_checked = nameservice.active().is_some_and(|active| {
+            active.known_safe_mode().is_none() || active.service_check == Ok(ServiceCheck::Replied)
+        });
+        if nameservice.has_unfinished_restore || is_restore_checked {
+            let help = "1 if a started restore is waiting for `journalnode restore --finish`.";
+            self.gauge(
+                "restore_unfinished",
+                help,
+                &labels,
+                bit(nameservice.has_unfinished_restore),
+            );
+        }
         nodes.iter().for_each(|node| self.namenode(&nameservice.name, node));
     }
 
@@ -243,7 +250,9 @@ impl Page {
                         blocks writes. The role is `active`, `standby` or `observer`.";
             self.gauge("namenode_safe_mode", help, &labels, bit(safe_mode.is_some()));
         }
-        if node.is_active() {
+        // The released `Overview` has no service check, but still gets the series.
+        let lacks_check = node.is_active() && node.service_check == Err(PollError::not_polled());
+        if node.service_check.is_ok() || node.stall().is_some() || lacks_check {
             let help = "How long the active NameNode has been stalled; 0 while it is serving \
                         requests.";
             let seconds = node.stall().map_or(0.0, |stall| stall.duration_ms as f64 / 1e3);
@@ -319,7 +328,7 @@ mod tests {
     use std::sync::Arc;
 
     use futures_util::future::BoxFuture;
-    use hadoop_common::internal::cluster::{SafeMode, ServiceCheck};
+    use hadoop_common::internal::cluster::{PollErrorKind, SafeMode};
     use hadoop_common::overview::{Archive, FencingTest, Overview, Response};
     use test_support::manual::metrics::{check_section, families, table};
 
@@ -399,6 +408,7 @@ mod tests {
             let active = &mut cluster.nameservices[0].namenodes[0];
             active.safe_mode = Ok(Some(SafeMode::from_explanation("It was turned on manually.")));
             active.service_check = Ok(ServiceCheck::Waiting { for_ms: 7000 });
+            cluster.nameservices[0].has_unfinished_restore = true;
             Some(Arc::new(cluster))
         }
     }
@@ -414,7 +424,7 @@ mod tests {
             "zkfc_last_checkpoint_timestamp_seconds{nameservice=\"nsd1907\"} 7",
             "zkfc_namenode_safe_mode{nameservice=\"nsd1907\",namenode=\"nn1\",role=\"active\"} 1",
             "zkfc_namenode_stalled_seconds{nameservice=\"nsd1907\",namenode=\"nn1\"} 7",
-            "zkfc_restore_unfinished{nameservice=\"nsd1907\"} 0",
+            "zkfc_restore_unfinished{nameservice=\"nsd1907\"} 1",
             "zkfc_txns_since_checkpoint{nameservice=\"nsd1907\"} 12",
             "zkfc_backup_timestamp_seconds{nameservice=\"nsd1907\"} 9",
             "zkfc_backup_snapshot_failing{nameservice=\"nsd1907\"} 1",
@@ -424,6 +434,19 @@ mod tests {
              the active NameNode fails, no standby will take over: nn2 cannot fence nn1.\"} 1",
         ] {
             assert!(text.lines().any(|found| found == line), "{line} is not in\n{text}");
+        }
+    }
+
+    #[test]
+    fn a_failed_service_check_is_not_exported_as_zero() {
+        for kind in [PollErrorKind::Busy, PollErrorKind::Denied, PollErrorKind::Silent] {
+            let mut nameservice = Shown.last_poll().unwrap().nameservices[0].clone();
+            nameservice.has_unfinished_restore = false;
+            nameservice.namenodes[0].service_check = Err(PollError::new(kind, "no"));
+            let mut page = Page(Exposition::default());
+            page.namenodes(&nameservice);
+            let text = page.0.text();
+            assert!(!text.contains("stalled") && !text.contains("restore"), "{text}");
         }
     }
 

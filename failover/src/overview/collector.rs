@@ -36,6 +36,9 @@ const MAX_HEALTH_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 /// lock.
 const TAKEOVER_TIMEOUT_MS: u64 = 60_000;
 
+/// The time in which DataNodes find a new NameNode.
+const DATANODE_TIMEOUT: Duration = Duration::from_secs(12);
+
 const CONFIRMATION_INTERVAL: Duration = Duration::from_millis(300);
 
 /// Collects the overview. Connections stay open between polls.
@@ -146,6 +149,23 @@ impl Collector {
     /// because, unlike a daemon, it has no earlier polls to compare with.
     pub(crate) async fn poll_until_certain(&self) -> ClusterSnapshot {
         let begun = Instant::now();
+        self.nameservices.iter().for_each(|client| client.poller.forget_facts());
+        let snapshot = self.poll_until_confirmed(begun).await;
+        let differs = |client: &&NameserviceClient| {
+            let mut all = snapshot.cluster.nameservices.iter();
+            all.any(|ns| *ns.name == *client.settings.name && ns.has_missing_datanodes())
+        };
+        let differing: Vec<_> = self.nameservices.iter().filter(differs).collect();
+        if differing.is_empty() {
+            return snapshot;
+        }
+        // Listing its DataNodes is expensive for a NameNode, so the lists are read only once more.
+        sleep(DATANODE_TIMEOUT.saturating_sub(begun.elapsed())).await;
+        differing.iter().for_each(|client| client.poller.forget_facts());
+        self.poll_until_confirmed(begun).await
+    }
+
+    async fn poll_until_confirmed(&self, begun: Instant) -> ClusterSnapshot {
         loop {
             let snapshot = self.poll().await;
             if begun.elapsed() >= confirmation_time(&snapshot.cluster) {

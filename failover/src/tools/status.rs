@@ -194,7 +194,11 @@ fn namenode_row(info: &NameserviceInfo, node: &NameNodeInfo, holds_lock: bool) -
     let health = match &node.health {
         _ if node.condition.is_some() => "-".into(),
         _ if node.is_hidden() => "not checked".into(),
+        Err(error) if error.may_be_overload() => Cell::state("unknown", Tone::Warning),
         _ if health_error(node).is_some() => Cell::state("UNHEALTHY", Tone::Bad),
+        _ if node.stall().is_some_and(|stall| stall.may_be_overload()) => {
+            Cell::state("SLOW", Tone::Warning)
+        }
         _ if node.stall().is_some() => Cell::state("STALLED", Tone::Bad),
         _ if node.is_active() && node.known_safe_mode().is_some() => {
             Cell::state("SAFE MODE", Tone::Bad)
@@ -312,7 +316,8 @@ fn nameservice(NameserviceSnapshot { info, election, members }: &NameserviceSnap
 }
 
 fn namenode(node: &NameNodeInfo) -> Value {
-    let is_health_known = !node.health.as_ref().is_err_and(PollError::is_restriction);
+    let is_health_known =
+        !node.health.as_ref().is_err_and(PollError::is_restriction) && !node.is_health_check_late();
     json!({
         "id": node.id,
         "address": node.address,

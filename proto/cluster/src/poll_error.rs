@@ -7,6 +7,7 @@ use hadoop_ipc::call::class_name::{ACCESS_CONTROL, AUTHORIZATION, RPC_NO_SUCH_PR
 use hadoop_ipc::client::{ClientError, HowClosed};
 
 use crate::reason;
+use crate::refusal::is_busy;
 
 /// Whether a server has refused the caller, by a permission check or by service-level
 /// authorization.
@@ -31,6 +32,7 @@ pub(crate) fn of_call(error: &ClientError) -> PollError {
                     PollErrorKind::NotLoggedIn
                 }
                 true => PollErrorKind::Denied,
+                false if is_busy(error) => PollErrorKind::Busy,
                 false => PollErrorKind::Failed,
             }
         }

@@ -2,8 +2,11 @@ import java.io.File;
 import java.io.FileOutputStream;
 import java.io.IOException;
 import java.lang.reflect.Field;
+import java.nio.file.Files;
 
+import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.permission.FsPermission;
+import org.apache.hadoop.hdfs.DFSClient;
 import org.apache.hadoop.hdfs.server.namenode.EditLogFileOutputStream;
 import org.apache.hadoop.hdfs.server.namenode.FSEditLog;
 import org.apache.hadoop.hdfs.server.namenode.JournalSet;
@@ -12,12 +15,16 @@ import org.apache.hadoop.util.ServicePlugin;
 
 /**
  * Makes a NameNode stall while it keeps passing health checks. Name it in dfs.namenode.plugins. A test controls it
- * through two files in the parent of the NameNode's name directory:
+ * through files in the parent of the NameNode's name directory:
  *
  * hold-lock: the namespace lock is held while the file exists.
  * hang-disk: writes to the local edit log block while the file exists, and one operation waits for them.
+ * overload: ten clients compete with a writer for the namespace lock. The file contains the response time, in seconds,
+ * of a NameNode with one RPC handler.
  */
 public final class StallPlugin implements ServicePlugin {
+  private static final int CLIENTS = 10;
+
   private interface Task {
     void run() throws Exception;
   }
@@ -40,6 +47,30 @@ public final class StallPlugin implements ServicePlugin {
       blockLocalEdits(namenode, hangDisk);
       mkdir(namenode, "/first");
     });
+    inBackground(() -> overload(namenode, new File(root, "overload")));
+  }
+
+  private static void overload(NameNode namenode, File trigger) throws Exception {
+    awaitExistence(trigger, true);
+    DFSClient client = new DFSClient(namenode.getNameNodeAddress(), new Configuration());
+    for (int i = 0; i < CLIENTS; i++) {
+      inBackground(() -> {
+        while (trigger.exists()) {
+          client.getFileInfo("/");
+        }
+      });
+    }
+    // The lock is fair, so the handler serves one client between two turns of the writer.
+    while (trigger.exists()) {
+      long seconds = Long.parseLong("0" + new String(Files.readAllBytes(trigger.toPath()), "UTF-8"));
+      namenode.getNamesystem().writeLock();
+      for (int turn = 0; turn < 10; turn++) {
+        Thread.sleep(seconds * 1000 / CLIENTS);
+        namenode.getNamesystem().writeUnlock();
+        namenode.getNamesystem().writeLock();
+      }
+      namenode.getNamesystem().writeUnlock();
+    }
   }
 
   private static void blockLocalEdits(NameNode namenode, File trigger) throws Exception {

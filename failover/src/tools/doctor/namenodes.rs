@@ -30,13 +30,12 @@ pub(super) fn check_service(info: &NameserviceInfo) -> impl Iterator<Item = Find
                 suspension.remedy(),
             ));
         }
-        if node.stall().is_some() {
-            return Some(Finding::bad(
-                AREA,
-                subject,
-                "the NameNode is active but has stalled",
-                SEE_STATUS,
-            ));
+        if let Some(stall) = node.stall().filter(|_| node.is_active()) {
+            let found = match stall.may_be_overload() {
+                true => format!("a request has been waiting for {} s", stall.duration_ms / 1000),
+                false => "the NameNode is active but has stalled".to_owned(),
+            };
+            return Some(Finding::bad(AREA, subject, found, SEE_STATUS));
         }
         let found =
             format!("the NameNode is in safe mode. {}", node.known_safe_mode()?.explanation);

@@ -12,7 +12,7 @@ const MAX_CONFIRMATION: Duration = Duration::from_secs(20);
 /// The time in which a controller notices that its NameNode has started or exited.
 const HEALTH_CHECK_DELAY: Duration = Duration::from_secs(3);
 
-/// The time in which Hadoop renews its cached metrics, and in which DataNodes find a new NameNode.
+/// The time in which Hadoop renews its cached metrics.
 const METRICS_DELAY: Duration = Duration::from_secs(12);
 
 /// Returns the time, from its first poll, for which a tool should poll again while the cluster
@@ -26,7 +26,8 @@ pub fn confirmation_time(cluster: &ClusterInfo) -> Duration {
 
 fn of_namenode(ns: &NameserviceInfo, node: &NameNodeInfo, now_ms: u64) -> Duration {
     let faults = &node.controller.host_faults;
-    let is_stall_suspected = node.stall().is_none()
+    let is_stall_suspected = node.is_active()
+        && node.stall().is_none()
         && node
             .stall_signs()
             .any(|sign| u128::from(sign.threshold_ms) <= MAX_CONFIRMATION.as_millis());
@@ -37,10 +38,9 @@ fn of_namenode(ns: &NameserviceInfo, node: &NameNodeInfo, now_ms: u64) -> Durati
     let may_be_joining = faults.absence.is_some()
         && node.is(NameNodeState::Standby)
         && node.health == Ok(Health::Healthy);
-    let lacks_datanodes = ns.namenodes.iter().any(|it| !node.missing_datanodes(it).is_empty());
     if is_stall_suspected || faults.is_checking {
         MAX_CONFIRMATION
-    } else if may_have_checkpointed || lacks_datanodes {
+    } else if may_have_checkpointed {
         METRICS_DELAY
     } else if may_be_joining || node.is_hidden() {
         HEALTH_CHECK_DELAY

@@ -12,6 +12,7 @@ mod journal;
 mod journal_node;
 mod namenode;
 mod nameservice;
+mod role_probe;
 mod service_probe;
 mod tailing;
 mod unsynced_edits;

@@ -1,15 +1,16 @@
 //! Polls one NameNode and its controller.
 
 use std::sync::Mutex;
+use std::time::Duration;
 
 use hadoop_common::conf::nameservices::{
     NAMENODE_RPC_PORT, NameNodeAddress, effective_key, namenode_web_servers, suffixed_key,
 };
 use hadoop_common::conf::{Configuration, HostPort};
 use hadoop_common::internal::cluster::{
-    Condition, FullControllerReport, Health, MIN_TOLERANCE_MS, NameNodeFacts, NameNodeInfo,
-    NameNodeProgress, NameNodeState, PollError, PollErrorKind, Polled, Readiness, SafeMode,
-    ServiceCheck, Sources, record_poll,
+    Condition, FullControllerReport, Health, LateRole, MIN_TOLERANCE_MS, NameNodeFacts,
+    NameNodeInfo, NameNodeProgress, NameNodeState, PollError, PollErrorKind, Polled, Readiness,
+    SafeMode, ServiceCheck, Sources, Stall, record_poll,
 };
 use hadoop_common::internal::keys::{
     HA_ZKFC_PORT, NAMENODE_LIFELINE_RPC_ADDRESS, NAMENODE_RPC_ADDRESS, NAMENODE_SERVICERPC_ADDRESS,
@@ -24,6 +25,7 @@ use hadoop_proto::common::{
 
 use super::controller::{ControllerPoller, PolledController};
 use super::denial::DenialCache;
+use super::role_probe::RoleProbe;
 use super::{ClusterAccess, HA_PROTOCOL, Reader, ServiceProbe, facts, locked, rpc_client};
 use crate::file_system::FileSystemClient;
 use crate::namenode::{NameNodeIdentity, NameNodePages, PolledPages};
@@ -32,6 +34,8 @@ use crate::reason;
 use crate::refusal::retry_while_busy;
 
 const ZKFC_PORT: i32 = 8019;
+
+const SLOW_REPLY_TIMEOUT: Duration = Duration::from_millis(Stall::SLOW_REPLY_TIMEOUT_MS);
 
 /// The addresses of one NameNode.
 #[derive(Clone, Debug)]
@@ -79,12 +83,15 @@ pub(super) struct NameNodePoller {
     lifeline: Option<Client>,
     pub(super) file_system: FileSystemClient,
     probe: ServiceProbe,
+    role_probe: RoleProbe,
     pages: NameNodePages,
     pub(super) controller: ControllerPoller,
     pub(super) denials: NameNodeDenials,
     /// The NameNode's identity. It is read again after a poll in which the NameNode or its web
     /// server did not respond, because the NameNode may have restarted.
     identity: Mutex<Option<NameNodeIdentity>>,
+    /// The facts from an earlier poll. They are reused, because a list of DataNodes has megabytes.
+    facts: Mutex<Option<NameNodeFacts>>,
 }
 
 #[derive(Default)]
@@ -123,10 +130,12 @@ impl NameNodePoller {
             lifeline: addresses.lifeline.as_ref().map(client),
             file_system: FileSystemClient::new(&addresses.client, identity.clone(), timeout),
             probe: ServiceProbe::new(&addresses.client, identity.clone()),
+            role_probe: RoleProbe::new(&addresses.client, identity.clone(), SLOW_REPLY_TIMEOUT),
             pages: NameNodePages::new(addresses.web_servers, timeout, &access.credentials),
             controller: ControllerPoller::new(addresses.controller, identity.clone(), reader),
             denials: NameNodeDenials::default(),
             identity: Mutex::default(),
+            facts: Mutex::default(),
             address: addresses.service,
         }
     }
@@ -169,6 +178,7 @@ impl NameNodePoller {
         let explanation = web.as_ref().ok().and_then(|pages| pages.safe_mode.as_deref());
         self.add_safe_mode(&mut info, explanation).await;
         explain_silence(&mut info, report);
+        self.add_late_role(&mut info, report);
         self.record_role(&info, sources);
         let checkpoint_txid = web.as_ref().ok().and_then(|pages| pages.figures.checkpoint_txid);
         info.progress = self.progress(web).await;
@@ -177,10 +187,39 @@ impl NameNodePoller {
         PolledNameNode { info, controller, checkpoint_txid, synced_txid }
     }
 
+    /// Finds out whether a NameNode that has not responded in time is merely slow.
+    fn add_late_role(&self, info: &mut NameNodeInfo, report: Option<&FullControllerReport>) {
+        let error = info.role.as_ref().err().filter(|error| error.is_fault());
+        let Some(error) = error.filter(|_| info.condition.is_none()) else {
+            return self.role_probe.reset();
+        };
+        // A controller checks the service only while its health checks find the NameNode active.
+        if let Some(check) = report.and_then(|report| report.service_check) {
+            self.role_probe.reset();
+            info.late_role = Some(LateRole::Active);
+            info.service_check = Ok(check);
+        } else if error.may_be_overload() && self.reader == Reader::Page {
+            let has_controller_given_up = report.is_some_and(|report| report.health.is_none());
+            let role = self.role_probe.poll();
+            info.late_role =
+                role.filter(|role| *role != LateRole::Unknown || !has_controller_given_up);
+        }
+    }
+
+    /// Makes the next poll read the DataNodes and the settings again.
+    pub(super) fn forget_facts(&self) {
+        *locked(&self.facts) = None;
+    }
+
     async fn progress(&self, web: Polled<PolledPages>) -> Polled<NameNodeProgress> {
         let facts = async {
+            let earlier = locked(&self.facts).take();
             if web.is_ok() && self.reader == Reader::Tool {
-                return facts::read(&self.pages, &self.address).await;
+                let facts = match earlier {
+                    Some(facts) => facts,
+                    None => facts::read(&self.pages, &self.address).await,
+                };
+                return locked(&self.facts).insert(facts).clone();
             }
             let why = "To compare them, run `zkfc-rs status`.";
             let error = Some(PollError::new(PollErrorKind::Unavailable, why));

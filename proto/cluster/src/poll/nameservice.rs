@@ -80,6 +80,11 @@ impl NameservicePoller {
         &self.sources
     }
 
+    /// Makes a tool's next poll read the NameNodes' DataNodes and settings again.
+    pub fn forget_facts(&self) {
+        self.namenodes.iter().for_each(NameNodePoller::forget_facts);
+    }
+
     /// Returns the clients of the controllers.
     pub fn controllers(&self) -> impl Iterator<Item = &ControllerPoller> {
         self.namenodes.iter().map(|namenode| &namenode.controller)
@@ -255,7 +260,11 @@ impl NameservicePoller {
         {
             history.down_since_ms = None;
         }
-        if nameservice.active().is_some_and(|active| active.known_safe_mode().is_none()) {
+        let is_serving = match nameservice.active() {
+            Some(active) => active.known_safe_mode().is_none(),
+            None => nameservice.namenodes.iter().any(NameNodeInfo::is_presumed_active),
+        };
+        if is_serving {
             history.down_since_ms = None;
             return;
         }

@@ -5,11 +5,11 @@
 //! calls would exhaust the handlers, block health checks and cause a failover. A probe therefore
 //! has at most one call in flight, with a very long timeout.
 
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use hadoop_common::conf::HostPort;
-use hadoop_common::internal::cluster::{Polled, ServiceCheck};
+use hadoop_common::internal::cluster::{Polled, ServiceCheck, Stall};
 use hadoop_ipc::client::{ClientError, Identity};
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -18,6 +18,7 @@ use super::denial::DenialCache;
 use super::locked;
 use crate::file_system::FileSystemClient;
 use crate::poll_error::{is_access_denied, of_call};
+use crate::refusal::is_busy;
 
 /// The timeout of the call. It is meant to expire only if the NameNode's host has disappeared.
 const CALL_TIMEOUT: Duration = Duration::from_secs(900);
@@ -27,6 +28,9 @@ const REPLY_TIMEOUT: Duration = Duration::from_millis(700);
 
 /// The time for which a reply is reused. Each call adds a line to the NameNode's audit log.
 const REPLY_TTL: Duration = Duration::from_secs(2);
+
+/// A NameNode that replies within this time counts as serving.
+const STALL_TIMEOUT: Duration = Duration::from_millis(Stall::NO_REPLY_THRESHOLD_MS);
 
 /// The probe of one NameNode.
 pub struct ServiceProbe {
@@ -38,6 +42,8 @@ pub struct ServiceProbe {
 #[derive(Clone)]
 struct ProbeCall {
     sent: Instant,
+    /// When `getFileInfo` returned, and the request for the synced transaction was sent.
+    replied: Arc<OnceLock<Instant>>,
     /// The reply, with the last synced transaction if the caller may read it.
     result: watch::Receiver<Option<Polled<Option<u64>>>>,
 }
@@ -51,12 +57,17 @@ impl ServiceProbe {
 
     /// Sends a call unless one is in flight or recent, and waits briefly for its reply.
     pub async fn check(&self) -> Polled<ServiceCheck> {
-        let ProbeCall { sent, mut result } = self.current_call();
+        let ProbeCall { sent, replied, mut result } = self.current_call();
         let _ = timeout(REPLY_TIMEOUT, result.wait_for(Option::is_some)).await;
         let result = result.borrow().clone();
+        let replied = replied.get().copied();
+        let wait = replied.unwrap_or(sent).elapsed();
         match result {
             Some(result) => result.map(|_| ServiceCheck::Replied),
-            None => Ok(ServiceCheck::Waiting { for_ms: sent.elapsed().as_millis() as u64 }),
+            None if replied.is_some_and(|at| wait.max(at - sent) < STALL_TIMEOUT) => {
+                Ok(ServiceCheck::Replied)
+            }
+            None => Ok(ServiceCheck::Waiting { for_ms: wait.as_millis() as u64 }),
         }
     }
 
@@ -79,19 +90,26 @@ impl ServiceProbe {
     fn send(&self) -> ProbeCall {
         let (sender, result) = watch::channel(None);
         let shared = Arc::clone(&self.client);
+        let call = ProbeCall { sent: Instant::now(), replied: Arc::default(), result };
+        let replied = Arc::clone(&call.replied);
         tokio::spawn(async move {
             let (client, [denials, sync_denials]) = &*shared;
             let synced = async { client.synced_txid().await.map_err(|error| of_call(&error)) };
             let call = async {
                 match client.exists("/").await {
-                    // An exception also counts as a reply.
+                    // An exception also counts as a reply, unless the call was not executed.
                     Err(error)
-                        if is_access_denied(&error) || !matches!(error, ClientError::Remote(_)) =>
+                        if is_access_denied(&error)
+                            || is_busy(&error)
+                            || !matches!(error, ClientError::Remote(_)) =>
                     {
                         Err(of_call(&error))
                     }
                     Err(_) => Ok(None),
-                    Ok(_) => Ok(sync_denials.call(synced).await.ok().filter(|txid| *txid > 0)),
+                    Ok(_) => {
+                        replied.get_or_init(Instant::now);
+                        Ok(sync_denials.call(synced).await.ok().filter(|txid| *txid > 0))
+                    }
                 }
             };
             tokio::select! {
@@ -99,7 +117,7 @@ impl ServiceProbe {
                 () = sender.closed() => {}
             }
         });
-        ProbeCall { sent: Instant::now(), result }
+        call
     }
 }
 

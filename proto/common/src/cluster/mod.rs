@@ -35,7 +35,7 @@ pub use journal::{
     LogEnd, SNAPSHOT_FAILURE, Standing, SyncState, full_disk, set_aside_foreign_nodes,
 };
 pub use namenode::{
-    Condition, ControllerInfo, Fact, Health, Implementation, NameNodeFacts, NameNodeInfo,
+    Condition, ControllerInfo, Fact, Health, Implementation, LateRole, NameNodeFacts, NameNodeInfo,
     NameNodeProgress, NameNodeState, Readiness, SafeMode, SafeModeCause, SelfFencing, ServiceCheck,
     Stall, StallSign,
 };

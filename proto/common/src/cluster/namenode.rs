@@ -30,6 +30,8 @@ pub struct NameNodeInfo {
     pub address: Text,
     /// The NameNode's HA state.
     pub role: Polled<NameNodeState>,
+    /// What a caller with a longer timeout knows, if the poll of `role` has failed.
+    pub late_role: Option<LateRole>,
     /// The result of `monitorHealth`.
     pub health: Polled<Health>,
     /// Whether a standby could become active.
@@ -62,6 +64,7 @@ impl NameNodeInfo {
             id,
             address,
             role: Err(PollError::not_polled()),
+            late_role: None,
             health: Err(PollError::not_polled()),
             readiness: Err(PollError::not_polled()),
             safe_mode: Err(PollError::not_polled()),
@@ -86,6 +89,18 @@ impl NameNodeInfo {
         self.is(NameNodeState::Active)
     }
 
+    /// Whether the NameNode has not responded to the poll, but was active at its last response to a
+    /// caller with a longer timeout.
+    pub fn is_presumed_active(&self) -> bool {
+        self.late_role == Some(LateRole::Active)
+    }
+
+    /// Whether the health check has no result, although the NameNode is known to respond.
+    pub fn is_health_check_late(&self) -> bool {
+        self.health.as_ref().is_err_and(PollError::may_be_overload)
+            && (self.role.is_ok() || self.is_hidden())
+    }
+
     /// Whether this NameNode's controller cannot fence `active`, but `shell(true)` would report
     /// success.
     pub fn skips_fencing_of(&self, active: &Self) -> bool {
@@ -98,7 +113,7 @@ impl NameNodeInfo {
     }
 
     /// Whether the NameNode does not respond to the poller, although it passes the health checks of
-    /// its controller. Either a firewall is in the way, or the NameNode has only just failed.
+    /// its controller. The NameNode is slow, is behind a firewall, or has only just failed.
     pub fn is_hidden(&self) -> bool {
         self.role.as_ref().is_err_and(PollError::is_fault)
             && self.condition.is_none()
@@ -120,6 +135,7 @@ impl NameNodeInfo {
         if error_kind(&self.health) == Some(PollErrorKind::Silent) {
             self.health = Err(error.clone());
         }
+        self.late_role = None;
         (self.role, self.condition) = (Err(error), Some(condition));
     }
 
@@ -183,9 +199,10 @@ impl NameNodeInfo {
         no_reply.into_iter().chain(self.unsynced_edits)
     }
 
-    /// Returns the confirmed stall of an active NameNode.
+    /// Returns the most conclusive confirmed stall of an active NameNode.
     pub fn stall(&self) -> Option<Stall> {
-        self.stall_signs().find(|stall| stall.is_confirmed())
+        let confirmed = self.stall_signs().filter(|stall| stall.is_confirmed());
+        confirmed.max_by_key(|stall| (!stall.may_be_overload(), stall.sign == StallSign::NoReply))
     }
 }
 
@@ -203,6 +220,17 @@ pub enum NameNodeState {
     /// Starting, stopping, or in a state that this release does not know.
     #[serde(other)]
     Initializing,
+}
+
+/// The role of a NameNode according to its controller, or to a call that outlasts the poll.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LateRole {
+    /// The NameNode was active at its last response.
+    Active,
+    /// The NameNode was not active at its last response.
+    NotActive,
+    /// The first call is still waiting, or this user may not make the call.
+    Unknown,
 }
 
 /// The result of a completed health check.
@@ -299,10 +327,19 @@ pub enum StallSign {
 
 impl Stall {
     /// Five seconds, which is also Hadoop's threshold for warning about a long-held lock.
-    const NO_REPLY_THRESHOLD_MS: u64 = 5000;
+    pub const NO_REPLY_THRESHOLD_MS: u64 = 5000;
+
+    /// The longest response time of a NameNode that is merely slow. This is Hadoop's default
+    /// timeout for a health check.
+    pub const SLOW_REPLY_TIMEOUT_MS: u64 = 45_000;
 
     fn no_reply(duration_ms: u64) -> Self {
         Self { sign: StallSign::NoReply, duration_ms, threshold_ms: Self::NO_REPLY_THRESHOLD_MS }
+    }
+
+    /// Whether a NameNode that serves its clients slowly would show the same symptom.
+    pub fn may_be_overload(self) -> bool {
+        self.sign == StallSign::NoReply && self.duration_ms < Self::SLOW_REPLY_TIMEOUT_MS
     }
 
     /// Whether the stall has lasted long enough to be reported.
@@ -370,16 +407,11 @@ pub struct NameNodeFacts {
 /// The subject of a value in [`NameNodeFacts`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, derive_more::Display)]
 pub enum Fact {
-    /// The kind of address on which the NameNode accepts clients.
-    #[display("the RPC address")]
+    /// The kind of address to which the polling host resolves the NameNode's name.
+    #[display("the RPC address, as this host resolves it,")]
     Listener,
     /// A configuration key.
     Setting(&'static str),
-}
-
-impl Fact {
-    /// The value of [`Self::Listener`] that no other host can reach.
-    pub const LOOPBACK: &str = "a loopback address";
 }
 
 /// The implementation of a JournalNode or a controller.

@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 
 use super::election::{Election, Failover, OngoingFailover};
 use super::journal::{JournalInfo, SyncState};
-use super::namenode::{Health, NameNodeInfo, NameNodeState};
+use super::namenode::{Health, LateRole, NameNodeInfo, NameNodeState};
 use super::poll_error::{PollError, PollErrorKind, Polled};
 use super::sources::SilentSource;
 use super::tailing::{CHECKPOINT_TIMEOUT_MS, TailingDelay, TailingPolicy};
@@ -194,6 +194,28 @@ impl NameserviceInfo {
     /// Returns the first NameNode that reports that it is active.
     pub fn active(&self) -> Option<&NameNodeInfo> {
         self.namenodes.iter().find(|node| node.is_active())
+    }
+
+    /// Returns the number of active NameNodes, or `None` if it is unknown. A NameNode that responds
+    /// to no caller, however long the caller waits, counts as not active.
+    pub fn active_count(&self) -> Option<usize> {
+        let nodes = || self.namenodes.iter();
+        let is_known = |node: &NameNodeInfo| {
+            node.role.as_ref().err().is_none_or(PollError::is_fault)
+                && node.late_role != Some(LateRole::Unknown)
+        };
+        match nodes().filter(|node| node.is_active()).count() {
+            // A late response may predate a failover, so it is no evidence of split-brain.
+            0 if nodes().any(NameNodeInfo::is_presumed_active) => Some(1),
+            0 if self.namenodes.is_empty() || !nodes().all(is_known) => None,
+            count => Some(count),
+        }
+    }
+
+    /// Whether some DataNodes report to one NameNode, but not to another.
+    pub fn has_missing_datanodes(&self) -> bool {
+        let nodes = || self.namenodes.iter();
+        nodes().any(|node| nodes().any(|other| !node.missing_datanodes(other).is_empty()))
     }
 
     /// Returns the NameNode with this ID.

@@ -25,6 +25,8 @@ pub enum PollErrorKind {
     Refused,
     /// The server sent nothing before the timeout, or its host is unreachable.
     Silent,
+    /// The server has rejected the call, because its call queue is full.
+    Busy,
     /// The server's host name does not resolve.
     Unresolved,
     /// The connection broke.
@@ -59,6 +61,11 @@ impl PollError {
     pub fn is_restriction(&self) -> bool {
         use PollErrorKind::{Denied, NotLoggedIn, Unavailable};
         matches!(self.kind, Denied | NotLoggedIn | Unavailable)
+    }
+
+    /// Whether a server that works, but is overloaded, can cause the error.
+    pub fn may_be_overload(&self) -> bool {
+        matches!(self.kind, PollErrorKind::Silent | PollErrorKind::Busy)
     }
 
     /// Whether the poll was attempted and failed because of a server fault.

@@ -71,6 +71,7 @@ fn namenode(node: &NameNodeInfo) -> NameNode {
     let (healthy, health_error) = match &node.health {
         Ok(Health::Healthy) => (Some(true), None),
         Ok(Health::Unhealthy(why)) => (Some(false), non_empty(why)),
+        Err(_) if node.is_health_check_late() => (None, error_text(&node.health)),
         Err(error) => {
             ((error.is_fault() && node.role.is_ok()).then_some(false), error_text(&node.health))
         }

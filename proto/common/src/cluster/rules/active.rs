@@ -4,7 +4,7 @@ use super::names::{brief, list};
 use super::{Opinion, Situation, agreement, edit_log, steps, takeover};
 use crate::cluster::journal::SyncState;
 use crate::cluster::namenode::{Health, NameNodeInfo, NameNodeState};
-use crate::cluster::poll_error::is_restricted;
+use crate::cluster::poll_error::{PollError, is_restricted};
 use crate::cluster::verdict::{Level, Margin};
 use crate::cluster::zookeeper::ZooKeeperRole;
 
@@ -30,9 +30,13 @@ pub(super) fn judge(situation: &Situation<'_>, active: &NameNodeInfo) -> Opinion
     } else {
         "take over"
     };
+    let will = match situation.ns.namenodes.iter().any(may_run_unseen) {
+        true => "is known to be able to",
+        false => "will",
+    };
     match namenodes.spare {
         Some(0) => findings.warn(format!(
-            "If the active NameNode fails, no standby will {ability}: {}.",
+            "If the active NameNode fails, no standby {will} {ability}: {}.",
             why.join("; ")
         )),
         Some(_) => {}
@@ -59,6 +63,13 @@ pub(super) fn judge(situation: &Situation<'_>, active: &NameNodeInfo) -> Opinion
     let sentence = findings.sentence().unwrap_or_else(|| survival(situation, &namenodes));
     let headline = format!("{} is active.", brief(&active.id));
     Opinion { level, headline, sentence, namenodes, steps, ..Opinion::default() }
+}
+
+/// Whether an unresponsive NameNode may be slow, or may listen on another address, without a
+/// controller that could report it.
+fn may_run_unseen(node: &NameNodeInfo) -> bool {
+    let may_be_slow = node.role.as_ref().is_err_and(PollError::may_be_overload);
+    may_be_slow && node.controller.is_hadoop() || node.is_stopped() && node.controller.is_down()
 }
 
 /// The problems that the rules have found, and the information that is missing.
@@ -108,6 +119,10 @@ fn health(active: &NameNodeInfo, findings: &mut Findings) {
                 .warn(format!("The active NameNode is unhealthy: {}.", steps::stated_reason(why)));
         }
         Err(error) if error.is_restriction() => {}
+        Err(error) if error.may_be_overload() => {
+            findings
+                .warn(format!("The health check of the active NameNode has no result: {error}."));
+        }
         Err(error) if error.is_fault() => {
             findings.warn(format!("The health check of the active NameNode failed: {error}."));
         }

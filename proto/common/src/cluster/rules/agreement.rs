@@ -26,8 +26,7 @@ pub(super) fn difference(situation: &Situation<'_>, node: &NameNodeInfo) -> Opti
             }
             Fact::Setting(AUTOMATIC_FAILOVER) => **own == *"false",
             Fact::Setting(SHARED_EDITS_DIR) => own.rsplit('/').next() != other.rsplit('/').next(),
-            Fact::Setting(_) => false,
-            Fact::Listener => **own == *Fact::LOOPBACK,
+            Fact::Setting(_) | Fact::Listener => false,
         };
         let found = format!("{fact} is {own} for {id}, but {other} for {active_id}");
         let files = if *fact == Fact::Listener { "/etc/hosts" } else { "the site files" };

@@ -48,6 +48,12 @@ pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
         return self_fenced(situation, node, suspension);
     }
     let by = brief(&situation.cluster.by);
+    if let Some(node) = nodes.iter().find(|node| node.is_presumed_active()) {
+        let why = format!(
+            "This NameNode was active at its last response, but is slow or unreachable from {by}."
+        );
+        return maybe(situation, brief(&node.id), why + &outlook(situation, &node.id));
+    }
     if let Some(holder) = situation.holder().filter(|id| silent.iter().any(|node| *node.id == **id))
     {
         let why = format!("This NameNode holds the election lock but is not responding to {by}.");
@@ -204,6 +210,9 @@ fn down(
     run: Option<&OngoingFailover>,
 ) -> Opinion {
     let headline = match silent {
+        _ if run.is_none() && unreachable_holder(situation).is_some() => {
+            "No NameNode is known to be active."
+        }
         [] => "No NameNode is active.",
         _ if run.is_some() => "No NameNode is active.",
         _ if silent.len() == situation.ns.namenodes.len() => "No NameNode is responding.",
@@ -328,6 +337,23 @@ fn is_login_refused(reason: &str) -> bool {
     refusals.iter().any(|refusal| reason.contains(refusal))
 }
 
+/// Returns the lock holder if neither the NameNode nor its controller accepts connections. The lock
+/// shows that the controller ran moments ago, so both may be listening on another address.
+fn unreachable_holder<'a>(situation: &Situation<'a>) -> Option<&'a NameNodeInfo> {
+    let holder = situation.ns.namenode(situation.holder()?)?;
+    let is_paused = situation.election()?.paused.is_some();
+    (holder.is_stopped() && holder.controller.is_down() && !is_paused).then_some(holder)
+}
+
+fn describe_refusal(situation: &Situation<'_>, holder: &NameNodeInfo) -> String {
+    format!(
+        "{} holds the election lock, but {} refuses connections from {}.",
+        brief(&holder.id),
+        brief(&holder.address),
+        brief(&situation.cluster.by)
+    )
+}
+
 /// Returns the first cause that explains why no NameNode is active.
 fn cause(
     situation: &Situation<'_>,
@@ -335,6 +361,9 @@ fn cause(
     run: Option<&OngoingFailover>,
     old: Option<&str>,
 ) -> String {
+    if let Some(holder) = unreachable_holder(situation).filter(|_| run.is_none()) {
+        return describe_refusal(situation, holder);
+    }
     let election = situation.election();
     let is_none_running = situation.ns.namenodes.iter().all(NameNodeInfo::is_stopped);
     if is_none_running && election.is_none_or(|election| election.formatted != Some(false)) {
@@ -376,6 +405,10 @@ fn cause(
     if silent.len() == situation.ns.namenodes.len() {
         let by = brief(&situation.cluster.by);
         return format!("All NameNodes are down or unreachable from {by}.");
+    }
+    let holder = situation.holder().and_then(|id| situation.ns.namenode(id));
+    if let Some(holder) = holder.filter(|holder| holder.is_stopped()) {
+        return describe_refusal(situation, holder);
     }
     match situation.holder().map(brief) {
         Some(holder) => format!("{holder} holds the election lock but has not become active."),

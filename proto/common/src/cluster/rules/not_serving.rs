@@ -39,8 +39,9 @@ pub(super) fn overrule(
         return usual;
     }
     match (active.stall(), active.known_safe_mode()) {
-        (Some(stall), _) => stalled(situation, active, stall, usual),
-        (None, Some(safe_mode)) => in_safe_mode(situation, active, safe_mode, usual),
+        (Some(stall), _) if !stall.may_be_overload() => stalled(situation, active, stall, usual),
+        (_, Some(safe_mode)) => in_safe_mode(situation, active, safe_mode, usual),
+        (Some(stall), None) => slow(active, stall, usual),
         (None, None) => usual,
     }
 }
@@ -66,6 +67,24 @@ fn in_safe_mode(
     }
 }
 
+/// Reports a request that has waited for long, but may still get its reply.
+fn slow(active: &NameNodeInfo, stall: Stall, usual: Opinion) -> Opinion {
+    let id = brief(&active.id);
+    let text = format!(
+        "A request to {id} has been waiting for {}. Check the NameNode's load and GC pauses. To see \
+         whether the wait ends, watch the status:",
+        span(Duration::from_millis(stall.duration_ms))
+    );
+    let mut steps = vec![step(text, "zkfc-rs status --watch", None)];
+    steps.extend(usual.steps);
+    Opinion {
+        level: Some(Level::Warning),
+        headline: format!("{id} is active, but is slow to respond."),
+        steps,
+        ..usual
+    }
+}
+
 fn stalled(
     situation: &Situation<'_>,
     active: &NameNodeInfo,
@@ -77,8 +96,8 @@ fn stalled(
     let duration = span(Duration::from_millis(stall.duration_ms));
     let (sign, check) = match stall.sign {
         StallSign::NoReply => (
-            "A request for the status of the root directory has received no reply. Either the \
-             namespace lock is being held or all RPC handlers are busy.",
+            "A read request has received no reply. Either the namespace lock is being held or all \
+             RPC handlers are busy.",
             step(
                 format!(
                     "{id} has been stalled for {duration}. A stall caused by a large delete or a \

@@ -379,7 +379,7 @@ fn namenode_and_host(situation: &Situation<'_>, node: &NameNodeInfo) -> impl Ite
 pub(super) fn hidden(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
     let text = format!(
         "{} does not respond to {}, but has passed the last health check of its controller. If \
-         that does not change within a minute, check that no firewall blocks {}.",
+         that lasts for a minute, check its load, and check that no firewall blocks {}.",
         brief(&node.id),
         brief(&situation.cluster.by),
         brief(&node.address)

@@ -164,7 +164,7 @@ pub(super) fn waits_for_self_fencing(active: &NameNodeInfo, other: &NameNodeInfo
 pub(super) fn readiness(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Obstacle> {
     let id = brief(&node.id);
     match &node.role {
-        _ if node.is_hidden() => {
+        _ if node.is_hidden() || node.late_role.is_some() => {
             let by = brief(&situation.cluster.by);
             return Some(Obstacle::missing(format!("{id} is not responding to {by}")));
         }
@@ -219,7 +219,7 @@ pub(super) fn may_controller_run(situation: &Situation<'_>, node: &NameNodeInfo)
 }
 
 /// Compares a polled value with `good`. Returns an obstacle with the text `bad` if the value
-/// differs or the server has failed, or with the text `missing` if the value was not polled.
+/// differs or the server has failed, or with the text `missing` if the value is unknown.
 fn check<T: PartialEq>(
     fact: &Polled<T>,
     good: &T,
@@ -228,7 +228,9 @@ fn check<T: PartialEq>(
     match fact {
         Ok(fact) if fact == good => None,
         Err(error) if error.is_restriction() => None,
-        Err(error) if !error.is_fault() => Some(Obstacle::missing(missing)),
+        Err(error) if !error.is_fault() || error.may_be_overload() => {
+            Some(Obstacle::missing(missing))
+        }
         _ => Some(Obstacle::known(bad)),
     }
 }

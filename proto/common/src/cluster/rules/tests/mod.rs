@@ -3,6 +3,7 @@
 
 mod alerts;
 mod takeover;
+mod unknowns;
 
 use crate::cluster::PollErrorKind::{
     Denied, NotLoggedIn, Refused, Silent, Unavailable, UnknownProtocol,
@@ -104,7 +105,7 @@ fn a_stall_is_trouble_once_it_is_confirmed() {
         judged(|ns| ns.namenodes[0].unsynced_edits = Some(stall)).verdict
     };
     assert_eq!([waiting(4999).level, unsynced(11_999).level], [Some(Level::Ok); 2]);
-    for verdict in [waiting(5000), unsynced(12_000)] {
+    for verdict in [waiting(45_000), unsynced(12_000)] {
         assert_eq!(
             (verdict.level, &*verdict.headline),
             (Some(Level::Trouble), "nn1 is active, but has stalled.")
