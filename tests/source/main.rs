@@ -4,6 +4,7 @@
 mod compat;
 mod configuration;
 mod documents;
+mod forbidden_phrases;
 mod ignored;
 mod imports;
 mod metrics;

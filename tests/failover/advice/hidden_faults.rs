@@ -114,7 +114,12 @@ fn namenodes_that_disagree_are_reported() {
         console.hosts.start_namenode("nn02")?;
         console.repeat("nn02", "zkfc-rs status | grep 'is a loopback address for nn2'")?;
         ensure_output(console, "nn02", "zkfc-rs doctor", "a loopback address;", "by these checks")?;
-        ensure_output(console, "client", "zkfc-rs status", "refuses conn", "nn2 is not running")?;
+        // A refused connection does not prove that nn2 is down.
+        let status = console.shell("client", "zkfc-rs status 2>&1 || true")?;
+        ensure!(
+            status.contains("refuses conn") && status.contains("If it is not running"),
+            "{status}"
+        );
         fs::write(&hosts_file, names)?;
         console.run("nn02", &format!("{RESTART} && systemctl start zkfc-rs"))?;
         // A DataNode that was refused does not try that NameNode again.

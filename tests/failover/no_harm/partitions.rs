@@ -40,9 +40,9 @@ fn a_partitioned_or_paused_host_is_replaced_and_its_namenode_is_killed() {
         println!("partition: {outcome}; the standby served after {:?}", outcome.failover_at);
         ensure!(outcome.stale_reads == 0 && outcome.failovers == 1, "{outcome}");
         ensure_logged(&outcome, "using self-fencing", true)?;
-        // The only fencing method is `sshfence`.
         let history = testbed.hosts.tool_output("client", "zkfc-rs", &["history", "--json"])?;
-        ensure!(history.contains("lease") && !history.contains("script"), "{history}");
+        let reason = "the lease has expired, so the old active NameNode no longer serves";
+        ensure!(history.contains(reason), "{history}");
         testbed.recover()?;
         pause_host(testbed)
     });

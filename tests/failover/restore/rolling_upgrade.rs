@@ -60,7 +60,9 @@ fn miss_a_rollback(name: &str, settings: Site, journalnodes: JournalNodeKind) {
         site.hosts.kill("nn01", UserProcess::NameNode)?;
         let (_, status) = site.try_run("client", "zkfc-rs status")?;
         ensure!(status.contains("DIVERGED") && status.contains("stop nn2 now"), "{status}");
-        ensure!(!status.contains("Start the controller"), "{status}");
+        // Any other command, such as a start of the controller, could promote nn2.
+        let commands: Vec<_> = status.lines().filter(|line| line.starts_with("     on ")).collect();
+        ensure!(matches!(commands[..], [only] if only.contains("stop namenode")), "{status}");
 
         site.stop_namenodes()?;
         site.start_namenode("nn01", &[], "active")?;

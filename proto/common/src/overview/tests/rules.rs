@@ -468,7 +468,7 @@ fn the_verdict_on_a_frozen_active_predicts_the_failover() {
         freeze(state);
         namenode(state, 0).controller_listens = Some(false);
     });
-    assert!(!alone.sentence.contains("will take over"), "{alone}");
+    assert!(!alone.sentence.contains("A failover begins"), "{alone}");
 }
 
 #[test]
@@ -483,7 +483,7 @@ fn a_host_that_refuses_the_login_is_not_to_be_switched_off() {
         "any: zkfc-rs confirm-fenced nn1",
     ];
     assert_eq!(outline(&verdict).2, commands);
-    assert!(!verdict.to_string().contains("power"), "{verdict}");
+    assert!(!verdict.to_string().contains("Power off"), "{verdict}");
 }
 
 #[test]
