@@ -127,7 +127,7 @@ pub struct SecureClient {
     pub(super) names: Arc<dyn HostNames>,
     /// The host in this process's principal, which selects the source address of connections.
     /// `None` if `ipc.client.bind.wildcard.addr` allows any source address.
-    pub(super) own_host: Option<String>,
+    pub(crate) own_host: Option<String>,
 }
 
 impl SecureClient {

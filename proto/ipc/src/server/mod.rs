@@ -34,3 +34,5 @@ pub use self::CallerState as CarriedCaller;
 pub use self::ConnectionState as Carried;
 pub use self::ExportedConnection as PassedConnection;
 pub use self::HandOverControl as Passage;
+#[doc(hidden)]
+pub use self::session::connection_closed;
