@@ -41,9 +41,9 @@ mod lost_active {
 
 /// Situations in which the controller must leave a healthy NameNode alone, with default timeouts.
 mod no_harm {
+    mod costs;
     mod fencing_script;
     mod fixture;
-    mod idle_load;
     mod journal_restart;
     mod maintenance;
     mod outages;
