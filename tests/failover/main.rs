@@ -24,6 +24,7 @@ mod coordination {
 
 /// The process `zkfc-rs` and its tools.
 mod process {
+    mod busy_namenodes;
     mod daemon;
     mod doctor;
     pub(crate) mod health;

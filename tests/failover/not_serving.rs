@@ -33,7 +33,7 @@ fn stalls_and_safe_mode_are_reported_and_cause_no_failover() {
         let healthy = await_status(&cluster, 0, "nn1 is active; no problem found")?;
         ensure!(!healthy.contains("UNHEALTHY"), "{healthy}");
         stall(&cluster, "hang-disk", "has stalled. The NameNode's edits are not being synced")?;
-        stall(&cluster, "hold-lock", "is slow to respond.")?;
+        stall(&cluster, "hold-lock", "is slow or has stalled.")?;
         cluster.client()?.dfsadmin(&["-safemode", "enter"])?;
         await_status(
             &cluster,
@@ -84,6 +84,18 @@ fn an_overloaded_namenode_is_no_outage() {
             }
         }
         exporters.into_iter().try_for_each(await_slow_active)?;
+        // The alerts for safe mode and for a stall must work while the NameNode is slow.
+        for exporter in exporters {
+            wait_until("the series of a slow NameNode", TIMEOUT, || {
+                let metrics = String::from_utf8(http_body(exporter, "/metrics")?)?;
+                let parts = [
+                    "nn1 may be active",
+                    "safe_mode{nameservice=\"ns1\",namenode=\"nn1\",role=\"active\"} 0",
+                    "stalled_seconds{nameservice=\"ns1\",namenode=\"nn1\"}",
+                ];
+                Ok(parts.iter().all(|part| metrics.contains(part)).then_some(()))
+            })?;
+        }
         cluster.namenodes[1].kill()?;
         cluster.namenodes[0].signal(Signal::STOP)?;
         await_active_count(&exporters, 0)

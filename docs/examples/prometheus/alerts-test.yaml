@@ -522,3 +522,21 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="ControllerFlapping"})
         eval_time: 30m
         exp_samples: [{labels: '{instance="nn01:8029"}', value: 1}]
+
+  - name: one nameservice of a federation is no longer scraped
+    interval: 1m
+    input_series:
+      - series: zkfc_verdict{nameservice="ns1", level="ok", instance="nn01:8029"}
+        values: 1x60
+      - series: zkfc_verdict{nameservice="ns2", level="ok", instance="nn03:8029"}
+        values: 1x10 stale
+    alert_rule_test:
+      - {eval_time: 15m, alertname: HdfsNameserviceMissing, exp_alerts: []}
+      - eval_time: 25m
+        alertname: HdfsNameserviceMissing
+        exp_alerts:
+          - exp_labels: {severity: warning, nameservice: ns2}
+            exp_annotations:
+              summary: No failover controller is reporting the state of ns2
+              description: The alerts of this nameservice cannot fire. Check that Prometheus scrapes the controllers of all nameservices.
+              manual: docs/monitoring.md#alert-hdfsnameservicemissing

@@ -54,6 +54,15 @@ groups:
           description: Either no zkfc-rs instance is running, or Prometheus cannot scrape /metrics on any controller.
           manual: docs/monitoring.md#alert-hdfsoverviewmissing
 
+      - alert: HdfsNameserviceMissing
+        expr: count by (nameservice) (count_over_time(zkfc_verdict[2h])) unless count by (nameservice) (zkfc_verdict) and on () zkfc_verdict
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: No failover controller is reporting the state of {{ $labels.nameservice }}
+          description: The alerts of this nameservice cannot fire. Check that Prometheus scrapes the controllers of all nameservices.
+          manual: docs/monitoring.md#alert-hdfsnameservicemissing
+
       - alert: HdfsNoCheckpoint
         expr: time() - max by (nameservice) (zkfc_last_checkpoint_timestamp_seconds) > 13 * 3600
         for: 10m

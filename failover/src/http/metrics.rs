@@ -242,6 +242,7 @@ impl Page {
         let role = match node.role {
             Ok(NameNodeState::Active) => "active",
             Ok(NameNodeState::Observer) => "observer",
+            _ if node.is_presumed_active() => "active",
             _ => "standby",
         };
         let labels = [("nameservice", nameservice), ("namenode", &*node.id), ("role", role)];

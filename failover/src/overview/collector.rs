@@ -113,13 +113,14 @@ impl Collector {
     /// Polls the nameservices whose metrics a controller of the first nameservice exports.
     ///
     /// The nameservices form a ring in the order of their names. A controller exports its own
-    /// nameservice and the following nameservices, up to the next that exports its own metrics.
-    /// Every NameNode is therefore polled by the controllers of exactly one nameservice.
+    /// nameservice and the following nameservices, up to the next whose controllers continue the
+    /// ring. If all site files list the same nameservices, every NameNode is therefore polled by the
+    /// controllers of exactly one nameservice.
     pub(crate) async fn poll_exported(&self) -> ClusterInfo {
         let mut ring: Vec<_> = self.nameservices.iter().collect();
         let own = ring.first().map(|own| &own.settings.name);
         ring.sort_by_key(|one| (Some(&one.settings.name) < own, &one.settings.name));
-        let adopted = count_unexported(ring.get(1..).unwrap_or_default()).await;
+        let adopted = count_adopted(&ring).await;
         ring.truncate(1 + adopted);
         self.poll_only(ring).await.cluster
     }
@@ -176,15 +177,14 @@ impl Collector {
     }
 }
 
-/// Counts the nameservices before the first that exports its own metrics.
-async fn count_unexported(nameservices: &[&NameserviceClient]) -> usize {
-    let Some((next, others)) = nameservices.split_first() else { return 0 };
-    if next.exports_own_metrics().await {
+/// Counts the nameservices between the first and the next that continues the ring.
+async fn count_adopted(ring: &[&NameserviceClient]) -> usize {
+    let [_, next, others @ ..] = ring else { return 0 };
+    if next.continues(ring).await {
         return 0;
     }
     // Check the others at the same time, so that the timeouts of dead hosts do not add up.
-    let mut checks: FuturesOrdered<_> =
-        others.iter().map(|one| one.exports_own_metrics()).collect();
+    let mut checks: FuturesOrdered<_> = others.iter().map(|one| one.continues(ring)).collect();
     let mut count = 1;
     while checks.next().await == Some(false) {
         count += 1;
@@ -193,10 +193,13 @@ async fn count_unexported(nameservices: &[&NameserviceClient]) -> usize {
 }
 
 impl NameserviceClient {
-    /// Whether the nameservice belongs to this cluster and has a responsive `zkfc-rs`.
-    async fn exports_own_metrics(&self) -> bool {
-        let checks = self.poller.controllers().map(ControllerPoller::responds_as_zkfc_rs);
-        if !join_all(checks).await.contains(&true) {
+    /// Whether the nameservice belongs to this cluster, and has a responsive `zkfc-rs` that can export
+    /// the metrics of every nameservice in the ring.
+    async fn continues(&self, ring: &[&Self]) -> bool {
+        let replies = self.poller.controllers().map(ControllerPoller::exportable_nameservices);
+        let has_all =
+            |names: &Vec<String>| ring.iter().all(|one| names.contains(&one.settings.name));
+        if !join_all(replies).await.iter().flatten().any(has_all) {
             return false;
         }
         if let Some(has_znode) = self.session.has_znode(&self.settings, self.timeout).await {

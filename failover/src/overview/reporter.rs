@@ -46,6 +46,8 @@ pub(crate) struct Reporter {
     probe: Option<ServiceProbe>,
     site_files: Arc<SiteFiles>,
     host_check: HostCheck,
+    /// The names of all nameservices, or no names if the HTTP server is off.
+    exportable: Vec<String>,
     /// The latest poll of the nameservices whose metrics this controller exports.
     exported: PollCache<ClusterInfo>,
     /// The latest poll of all nameservices; `None` if there is only one nameservice.
@@ -64,6 +66,10 @@ impl Reporter {
         let (files, NameNodeId { nameservice, namenode }) =
             (settings.conf.base(), &settings.local.id);
         let nameservices = settings.nameservices();
+        let exportable = match settings.http_address {
+            Some(_) => nameservices.iter().map(|one| one.name.clone()).collect(),
+            None => Vec::new(),
+        };
         let federation = (nameservices.len() > 1).then(PollCache::default);
         let collector = Collector::new(
             files,
@@ -86,6 +92,7 @@ impl Reporter {
             probe,
             site_files,
             host_check: HostCheck::new(settings, calls, credentials),
+            exportable,
             exported: PollCache::default(),
             federation,
         }
@@ -189,6 +196,10 @@ impl Reports for Reporter {
         let poll = self.collector.poll().map(|snapshot| snapshot.cluster);
         let latest = self.federation.as_ref().unwrap_or(&self.exported);
         latest.read(poll).map(|cluster| overview_data(&cluster)).boxed()
+    }
+
+    fn exportable_nameservices(&self) -> &[String] {
+        &self.exportable
     }
 
     fn poll_for_metrics(&self) -> BoxFuture<'_, ()> {

@@ -163,6 +163,12 @@ pub trait Reports: Send + Sync + 'static {
     /// not block.
     fn last_overview(&self) -> Option<Arc<Overview>>;
 
+    /// Returns the nameservices whose metrics this process can export. Not part of the supported API.
+    #[doc(hidden)]
+    fn exportable_nameservices(&self) -> &[String] {
+        &[]
+    }
+
     /// Updates the result of `last_poll`. Not part of the supported API.
     #[doc(hidden)]
     fn poll_for_metrics(&self) -> BoxFuture<'_, ()> {

@@ -111,8 +111,8 @@ impl ZkfcProtocol {
         let reports = self.reports.as_ref().ok_or(CallError::NoSuchMethod)?;
         let request = JsonProto::decode(request).unwrap_or_default().json;
         let json = match method {
-            ControllerReport::METHOD if request == ControllerPoller::BRIEF_REPORT => {
-                serde_json::to_string(&reports.report()).unwrap_or_default()
+            ControllerReport::METHOD if request == ControllerPoller::EXPORTS_REQUEST => {
+                serde_json::to_string(reports.exportable_nameservices()).unwrap_or_default()
             }
             ControllerReport::METHOD => {
                 let wants_test = request == ControllerReport::TEST_FENCING;

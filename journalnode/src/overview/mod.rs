@@ -113,9 +113,7 @@ impl OverviewRelay {
         let ask = others.map(|(at, one)| {
             Box::pin(async move {
                 // A dead host must not hold a permit until its request times out.
-                if !one.responds_as_zkfc_rs().await {
-                    return Err(());
-                }
+                one.exportable_nameservices().await.ok_or(())?;
                 let _permit = permits.acquire().await;
                 one.overview().await.map(|found| (at, found)).ok_or(())
             })

@@ -44,6 +44,7 @@ fn ten_nameservices_stay_within_the_table() {
         if cluster.kind == Rust {
             check_exported_series(&mut cluster)?;
             check_overviews(&mut cluster)?;
+            check_unlisted_nameservice(&mut cluster)?;
         }
         Ok(())
     });
@@ -108,8 +109,17 @@ fn check_exported_series(cluster: &mut MeasuredCluster) -> Result<()> {
     // The ring wraps around before ns1, and ns5 follows the remote nameservice.
     cluster.kill_nameservice("ns1");
     cluster.kill_nameservice("ns5");
-    cluster.switch_to_hadoop_zkfc("ns2")?;
+    cluster.replace_controllers("ns2", Java, &[])?;
     await_series(cluster, &["ns1", "ns5"])
+}
+
+/// Checks that the dead ns5 keeps its series if the preceding nameservice does not list it.
+fn check_unlisted_nameservice(cluster: &mut MeasuredCluster) -> Result<()> {
+    cluster.replace_controllers("ns4", Rust, &["-Ddfs.nameservices=ns4"])?;
+    wait_until("the series of ns5", WAIT_TIMEOUT, || {
+        let series = "zkfc_active_namenodes{nameservice=\"ns5\"} 0\n";
+        Ok((cluster.scrape_all()?.matches(series).count() == 2).then_some(()))
+    })
 }
 
 fn await_series(cluster: &MeasuredCluster, down: &[&str]) -> Result<()> {

@@ -82,11 +82,6 @@ impl Proxy {
         self.shared.state().accepted
     }
 
-    /// Returns the number of forwarded bytes, counted over both directions.
-    pub fn forwarded_bytes(&self) -> usize {
-        self.shared.state().forwarded_bytes
-    }
-
     /// Closes every open connection. The proxy still accepts new connections.
     pub fn cut(&self, how: Cut) {
         self.shared.cuts.send_replace(how);

@@ -49,8 +49,9 @@ pub(super) struct PolledController {
 }
 
 impl ControllerPoller {
-    /// The request for a report that the controller creates without calling any other server.
-    pub const BRIEF_REPORT: &str = "brief";
+    /// The request for the nameservices whose metrics a controller can export. The controller calls
+    /// no other server for the reply. Versions before 0.1.5 reply with their usual report.
+    pub const EXPORTS_REQUEST: &str = "exports";
 
     pub(super) fn new(address: HostPort, identity: Identity, reader: Reader) -> Self {
         Self {
@@ -65,12 +66,13 @@ impl ControllerPoller {
         }
     }
 
-    /// Whether the controller is `zkfc-rs` and responds. The check puts no load on its NameNode.
-    pub async fn responds_as_zkfc_rs(&self) -> bool {
-        let client = self.client(self.address.port);
+    /// Returns the nameservices whose metrics the controller is known to be able to export, or `None`
+    /// unless the controller is `zkfc-rs` and responds.
+    pub async fn exportable_nameservices(&self) -> Option<Vec<String>> {
+        let client = self.client(Some(self.address.port).filter(|port| *port != 0)?);
         let timeout = self.reader.timeout();
-        let report = self.call(&client, ControllerReport::METHOD, Self::BRIEF_REPORT, timeout);
-        self.address.port != 0 && matches!(report.await, Ok(Some(_)))
+        let reply = self.call(&client, ControllerReport::METHOD, Self::EXPORTS_REQUEST, timeout);
+        Some(serde_json::from_str(&reply.await.ok()??).unwrap_or_default())
     }
 
     /// Returns the JSON of the controller's overview; `None` if it is Hadoop's ZKFC or does not

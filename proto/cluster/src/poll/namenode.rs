@@ -167,6 +167,7 @@ impl NameNodePoller {
                 .ok_or(error)
         });
         let is_up = info.role.is_ok();
+        let explanation = web.as_ref().ok().and_then(|pages| pages.safe_mode.clone());
         // If the NameNode is down, do not report its web server as a separate failure.
         let web = if is_up { web } else { Err(PollError::not_polled()) };
         record_poll(
@@ -174,11 +175,12 @@ impl NameNodePoller {
             format!("web server of NameNode {}, {}", self.id, self.address.host),
             &if is_up { web.clone().map(drop) } else { Ok(()) },
         );
-        let synced_txid = self.check_service(&mut info, report).await;
-        let explanation = web.as_ref().ok().and_then(|pages| pages.safe_mode.as_deref());
-        self.add_safe_mode(&mut info, explanation).await;
         explain_silence(&mut info, report);
         self.add_late_role(&mut info, report);
+        let synced_txid = self.check_service(&mut info, report).await;
+        if is_up || info.is_presumed_active() && explanation.is_some() {
+            self.add_safe_mode(&mut info, explanation.as_deref()).await;
+        }
         self.record_role(&info, sources);
         let checkpoint_txid = web.as_ref().ok().and_then(|pages| pages.figures.checkpoint_txid);
         info.progress = self.progress(web).await;
@@ -194,10 +196,9 @@ impl NameNodePoller {
             return self.role_probe.reset();
         };
         // A controller checks the service only while its health checks find the NameNode active.
-        if let Some(check) = report.and_then(|report| report.service_check) {
+        if report.is_some_and(|report| report.service_check.is_some()) {
             self.role_probe.reset();
             info.late_role = Some(LateRole::Active);
-            info.service_check = Ok(check);
         } else if error.may_be_overload() && self.reader == Reader::Page {
             let has_controller_given_up = report.is_some_and(|report| report.health.is_none());
             let role = self.role_probe.poll();
@@ -335,7 +336,7 @@ impl NameNodePoller {
         info: &mut NameNodeInfo,
         report: Option<&FullControllerReport>,
     ) -> Option<u64> {
-        if !info.is_active() {
+        if !info.is_active() && !info.is_presumed_active() {
             // Do not reset the probe of an unresponsive NameNode, because the pending call may
             // still occupy a handler.
             if !info.is_silent() {

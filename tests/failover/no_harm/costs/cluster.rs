@@ -177,17 +177,22 @@ impl MeasuredCluster {
     }
 
     /// Replaces both controllers of another nameservice.
-    pub(super) fn switch_to_hadoop_zkfc(&mut self, name: &str) -> Result<()> {
+    pub(super) fn replace_controllers(
+        &mut self,
+        name: &str,
+        kind: FailoverControllerKind,
+        args: &[&str],
+    ) -> Result<()> {
         let pair: Vec<_> =
             self.neighbours.extract_if(.., |one| one.place.nameservice == name).collect();
         for Neighbour { place, controller, namenode, .. } in pair {
             controller.kill()?;
             let transitions = namenode.roles().len();
-            let mut controller = place.spawn_controller(&self.hosts, Java, &[])?;
+            let mut controller = place.spawn_controller(&self.hosts, kind, args)?;
             controller.await_ready("in the election", WAIT_TIMEOUT, || {
                 Ok((namenode.roles().len() > transitions).then_some(()))
             })?;
-            self.neighbours.push(Neighbour { place, kind: Java, controller, namenode });
+            self.neighbours.push(Neighbour { place, kind, controller, namenode });
         }
         Ok(())
     }

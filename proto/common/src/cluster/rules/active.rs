@@ -30,6 +30,11 @@ pub(super) fn judge(situation: &Situation<'_>, active: &NameNodeInfo) -> Opinion
     } else {
         "take over"
     };
+    let is_late =
+        |node: &&NameNodeInfo| node.is(NameNodeState::Standby) && node.is_health_check_late();
+    for node in situation.ns.namenodes.iter().filter(is_late) {
+        findings.warn(format!("The health check of {} has no result.", brief(&node.id)));
+    }
     let will = match situation.ns.namenodes.iter().any(may_run_unseen) {
         true => "is known to be able to",
         false => "will",

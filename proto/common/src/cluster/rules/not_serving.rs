@@ -79,7 +79,7 @@ fn slow(active: &NameNodeInfo, stall: Stall, usual: Opinion) -> Opinion {
     steps.extend(usual.steps);
     Opinion {
         level: Some(Level::Warning),
-        headline: format!("{id} is active, but is slow to respond."),
+        headline: format!("{id} is active, but is slow or has stalled."),
         steps,
         ..usual
     }

@@ -99,8 +99,9 @@ function namenodes(data, ns) {
     const isActive = node.state === 'active';
     const fault = (title, look, detail) => h('div', null, trouble(title, look), detail && small(detail));
     // A NameNode passes its health check while it is stalled or in safe mode, so "healthy" would mislead.
+    const stall = ns.verdict.level === 'trouble' ? ['stalled', 'trouble'] : ['slow or stalled', 'warning'];
     const faults = [
-      known(node.stalled_ms) && fault('stalled', 'trouble', `for ${atLeast(node.stalled_ms)}`),
+      known(node.stalled_ms) && fault(...stall, `for ${atLeast(node.stalled_ms)}`),
       node.safe_mode && (isActive ? fault('in safe mode', 'trouble', 'writes are rejected') : fault('in safe mode', 'warning')),
       known(node.state) && node.healthy === false && fault('unhealthy', 'warning', node.health_error),
       known(node.state) && node.healthy && node.ready === false && fault('not ready', 'warning', node.not_ready_reason),

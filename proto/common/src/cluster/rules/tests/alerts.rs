@@ -11,8 +11,9 @@ use crate::cluster::{
 const ALERTS: &str = include_str!("../../../../../../docs/examples/prometheus/alerts.yaml");
 
 /// The alerts for which the verdict has no rule with the same condition, and why.
-const EXCEPTIONS: [(&str, &str); 9] = [
+const EXCEPTIONS: [(&str, &str); 10] = [
     ("ControllerFlapping", "a poll has no trend; `zkfc-rs history` lists the failovers"),
+    ("HdfsNameserviceMissing", "it reports that there is no verdict"),
     ("HdfsOverviewMissing", "it reports that there is no verdict"),
     ("JournalNodeDiskFills", "a poll has no trend; the verdict warns below 1 GiB"),
     ("JournalNodeSlowDisk", "a poll cannot wait ten minutes; the verdict warns at a p99 of 1 s"),

@@ -40,6 +40,7 @@ fn a_slow_standby_is_not_called_unhealthy() {
     for kind in [Silent, Busy] {
         let verdict = judged(|ns| ns.namenodes[1].health = failed(kind)).verdict;
         assert_eq!(verdict.margins.namenodes.spare, None, "{verdict}");
+        assert_eq!(verdict.level, Some(Level::Warning), "{verdict}");
     }
 }
 
