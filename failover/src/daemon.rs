@@ -162,7 +162,7 @@ impl Daemon {
             &pages,
         ));
         let rpc = bind_rpc(&settings, secure.as_ref(), &handle, &reports).await?;
-        let http = bind_http(&settings).await;
+        let http = bind_http(&settings).await.inspect(|_| reports.note_http_server());
         let http = http.map(|http| http.showing(reports).logged_in(login));
         let (monitor, health) = health_monitor(&settings, &options)?;
         let controller = handle.clone();

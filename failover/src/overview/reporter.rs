@@ -1,6 +1,8 @@
 //! The reports of a running controller.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -46,8 +48,8 @@ pub(crate) struct Reporter {
     probe: Option<ServiceProbe>,
     site_files: Arc<SiteFiles>,
     host_check: HostCheck,
-    /// The names of all nameservices, or no names if the HTTP server is off.
-    exportable: Vec<String>,
+    nameservice_names: Vec<String>,
+    has_http_server: AtomicBool,
     /// The latest poll of the nameservices whose metrics this controller exports.
     exported: PollCache<ClusterInfo>,
     /// The latest poll of all nameservices; `None` if there is only one nameservice.
@@ -66,10 +68,7 @@ impl Reporter {
         let (files, NameNodeId { nameservice, namenode }) =
             (settings.conf.base(), &settings.local.id);
         let nameservices = settings.nameservices();
-        let exportable = match settings.http_address {
-            Some(_) => nameservices.iter().map(|one| one.name.clone()).collect(),
-            None => Vec::new(),
-        };
+        let nameservice_names = nameservices.iter().map(|one| one.name.clone()).collect();
         let federation = (nameservices.len() > 1).then(PollCache::default);
         let collector = Collector::new(
             files,
@@ -92,10 +91,16 @@ impl Reporter {
             probe,
             site_files,
             host_check: HostCheck::new(settings, calls, credentials),
-            exportable,
+            nameservice_names,
+            has_http_server: AtomicBool::default(),
             exported: PollCache::default(),
             federation,
         }
+    }
+
+    /// Records that `/metrics` is served, so that other controllers need not export this nameservice.
+    pub(crate) fn note_http_server(&self) {
+        self.has_http_server.store(true, Relaxed);
     }
 
     /// Returns the suspension of the local NameNode, if another program has sent it SIGSTOP.
@@ -199,7 +204,7 @@ impl Reports for Reporter {
     }
 
     fn exportable_nameservices(&self) -> &[String] {
-        &self.exportable
+        if self.has_http_server.load(Relaxed) { &self.nameservice_names } else { &[] }
     }
 
     fn poll_for_metrics(&self) -> BoxFuture<'_, ()> {

@@ -49,9 +49,12 @@ pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
     }
     let by = brief(&situation.cluster.by);
     if let Some(node) = nodes.iter().find(|node| node.is_presumed_active()) {
-        let why = format!(
+        let mut why = format!(
             "This NameNode was active at its last response, but is slow or unreachable from {by}."
         );
+        if node.known_safe_mode().is_some() {
+            why.push_str(" Its web page shows that it is in safe mode, so writes fail.");
+        }
         return maybe(situation, brief(&node.id), why + &outlook(situation, &node.id));
     }
     if let Some(holder) = situation.holder().filter(|id| silent.iter().any(|node| *node.id == **id))

@@ -2,7 +2,9 @@
 
 use super::{commands, failed, judged};
 use crate::cluster::PollErrorKind::{Busy, Refused, Silent};
-use crate::cluster::{Condition, Fact, LateRole, Level, NameNodeState, ServiceCheck, Suspension};
+use crate::cluster::{
+    Condition, Fact, LateRole, Level, NameNodeState, SafeMode, ServiceCheck, Suspension,
+};
 
 #[test]
 fn nobody_is_told_to_stop_a_slow_namenode() {
@@ -33,6 +35,16 @@ fn only_a_namenode_that_responds_to_nobody_counts_as_not_active() {
         ns.namenodes[0].explain_silence(Condition::Suspended(Suspension::by_other_program(7)));
         assert_eq!(ns.active_count(), Some(0));
     }
+}
+
+#[test]
+fn the_safe_mode_of_a_slow_namenode_is_reported() {
+    let ns = judged(|ns| {
+        ns.namenodes[0].role = failed(Silent);
+        ns.namenodes[0].late_role = Some(LateRole::Active);
+        ns.namenodes[0].safe_mode = Ok(Some(SafeMode::from_explanation("")));
+    });
+    assert!(ns.verdict.sentence.contains("is in safe mode"), "{}", ns.verdict);
 }
 
 #[test]
