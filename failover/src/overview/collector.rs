@@ -197,8 +197,11 @@ impl NameserviceClient {
     /// the metrics of every nameservice in the ring.
     async fn continues(&self, ring: &[&Self]) -> bool {
         let replies = self.poller.controllers().map(ControllerPoller::exportable_nameservices);
-        let has_all =
-            |names: &Vec<String>| ring.iter().all(|one| names.contains(&one.settings.name));
+        // A wrong address can lead to the controller of another nameservice.
+        let has_all = |names: &Vec<String>| {
+            names.first() == Some(&self.settings.name)
+                && ring.iter().all(|one| names.contains(&one.settings.name))
+        };
         if !join_all(replies).await.iter().flatten().any(has_all) {
             return false;
         }

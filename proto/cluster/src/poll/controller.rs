@@ -49,8 +49,9 @@ pub(super) struct PolledController {
 }
 
 impl ControllerPoller {
-    /// The request for the nameservices whose metrics a controller can export. The controller calls
-    /// no other server for the reply. Versions before 0.1.5 reply with their usual report.
+    /// The request for the nameservices whose metrics a controller can export, beginning with its
+    /// own. The controller calls no other server for the reply. Versions before 0.1.5 reply with
+    /// their usual report.
     pub const EXPORTS_REQUEST: &str = "exports";
 
     pub(super) fn new(address: HostPort, identity: Identity, reader: Reader) -> Self {

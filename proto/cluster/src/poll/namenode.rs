@@ -191,7 +191,10 @@ impl NameNodePoller {
 
     /// Finds out whether a NameNode that has not responded in time is merely slow.
     fn add_late_role(&self, info: &mut NameNodeInfo, report: Option<&FullControllerReport>) {
-        let error = info.role.as_ref().err().filter(|error| error.is_fault());
+        // A slow NameNode does not refuse connections, whatever a controller reports.
+        let may_be_slow =
+            |error: &&PollError| error.is_fault() && error.kind != PollErrorKind::Refused;
+        let error = info.role.as_ref().err().filter(may_be_slow);
         let Some(error) = error.filter(|_| info.condition.is_none()) else {
             return self.role_probe.reset();
         };
