@@ -74,6 +74,11 @@ fn a_partitioned_namenode_is_suspended_by_its_controller() {
         let load = Load::start(hosts.client(), "cut", NAMESERVICE, &root.join("cut.acked"))?;
         load.await_more(50)?;
         hosts.await_logged("nn01", "self-fencing is enabled")?;
+        // The controller enforces its lease first, and publishes the record afterwards.
+        let znodes = hosts.look_at_znodes()?;
+        wait_until("the lease record", WAIT_TIMEOUT, || {
+            Ok(znodes.has_lease_record()?.then_some(()))
+        })?;
 
         // Clients can still reach nn01.
         let others = ["node1", "node2", "node3", "nn02"];

@@ -11,7 +11,7 @@ use super::rounds::{ClientSettings, SETTLE};
 use super::stopwatch::Stopwatch;
 use super::{Fault, Fencing, Figures, Selection};
 use crate::cluster::Load;
-use crate::ha::{ElectorZnodes, NAMENODES, QUORUM, UserHosts, UserProcess};
+use crate::ha::{NAMENODES, UserHosts, UserProcess};
 use crate::hadoop::{FailoverControllerKind, JournalNodeKind, Site};
 use crate::lab::Lab;
 use crate::process::wait_until;
@@ -43,10 +43,6 @@ pub(super) fn measure(
     }
     let mut hosts = UserHosts::create(root, KeyKind::EcdsaPem, &site)?;
     hosts.format_and_start([kind; 2], JournalNodeKind::Rust, &[])?;
-    let servers: Vec<_> = QUORUM
-        .into_iter()
-        .map(|name| Ok(format!("{}:2181", hosts.lab.host(name)?.address())))
-        .collect::<Result<_>>()?;
     let acked = root.join("lost.acked");
     let writer = Rc::new(hosts.start_client("writer", &client_site(selection.client, &site)?)?);
     let load =
@@ -66,14 +62,7 @@ pub(super) fn measure(
         let log = hosts.lab.host(next)?.log("namenode");
         let address = Target::new(hosts.lab.host(next)?.address(), 8020);
         let client = hosts.lab.host("client")?;
-        let watch = client.inside(|| {
-            Stopwatch::arm(
-                ElectorZnodes::connect(&servers.join(","), NAMESERVICE, None)?,
-                address,
-                &log,
-                &acked,
-            )
-        })?;
+        let watch = Stopwatch::arm(hosts.look_at_znodes()?, address, &log, &acked)?;
         let struck = Instant::now();
         lose(&hosts.lab, active)?;
         let one = client.inside(|| watch.read_within(struck, NEXT_WRITE_TIMEOUT))?;

@@ -2,7 +2,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use failover::coordination::zookeeper::{Client, Ensemble};
+use failover::coordination::zookeeper::{Client, ElectionPaths, Ensemble};
 use failover::coordination::{AuthEntry, LockError};
 use failover::settings::ZooKeeperSettings;
 use failover::types::ActiveNode;
@@ -115,6 +115,12 @@ impl ElectorZnodes {
         let path = format!("{}/ActiveStandbyElectorLock", self.parent);
         let stat = self.runtime.block_on(self.client.exists(&path))?;
         Ok(stat.map(|stat| stat.ephemeral_owner))
+    }
+
+    /// Whether a controller has published a self-fencing lease.
+    pub fn has_lease_record(&self) -> Result<bool> {
+        let path = format!("{}/self-fencing", ElectionPaths::below(&self.parent).ledger());
+        Ok(self.runtime.block_on(self.client.exists(&path))?.is_some())
     }
 
     /// Runs something with the client itself.
