@@ -140,6 +140,8 @@ fn the_lease_is_used_after_a_reload_during_a_failing_script() {
 #[test]
 fn neither_namenode_responds() {
     assert_survived("NameNodeFrozen(Active) 0..100; GcPause(Standby) 60..105", &[]);
+    // This pause outlasts the timeout of the check before a takeover.
+    assert_survived("NameNodeFrozen(Active) 0..150; GcPause(Standby) 60..155", &[]);
 }
 
 #[test]
