@@ -143,7 +143,7 @@ pub fn circumstances(root: &Path, awake: &Awake, extent: &Extent) -> Result<Vec<
             extent.segments
         ),
         "all servers are measured with the Rust quorum client, except that the rows for \
-         IPCLoggerChannel and QuorumJournalManager use Hadoop's client, in one JVM"
+         IPCLoggerChannel use Hadoop's client, in one JVM"
             .to_owned(),
         "the JVM uses its default heap size and GC, and is warmed up until its timings are steady"
             .to_owned(),
