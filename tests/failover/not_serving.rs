@@ -2,11 +2,12 @@
 
 use std::fs;
 use std::net::SocketAddrV4;
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use rustix::process::Signal;
-use system_tests::ha::HaCluster;
+use system_tests::ha::{HaBuilder, HaCluster};
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::http_body;
 use system_tests::process::{Daemon, Launcher, PortLease, WorkDir, wait_until};
@@ -21,14 +22,7 @@ const REPORT_TIMEOUT: Duration = Duration::from_secs(30);
 #[test]
 fn stalls_and_safe_mode_are_reported_and_cause_no_failover() {
     WorkDir::run("failover.not_serving", |root| {
-        let builder = HaCluster::builder(root, &rust())
-            .with_ensemble()
-            .set("dfs.namenode.plugins", "StallPlugin")
-            .set("dfs.ha.log-roll.period", 120)
-            .set("ha.health-monitor.rpc-timeout.ms", 45_000)
-            .set("ha.zookeeper.session-timeout.ms", 10_000)
-            .set("dfs.ha.zkfc.rs.http-address", "127.0.0.1:0");
-        let mut cluster = builder.build()?;
+        let mut cluster = builder_with_stall_plugin(root).with_ensemble().build()?;
         cluster.bring_up()?;
         let healthy = await_status(&cluster, 0, "nn1 is active; no problem found")?;
         ensure!(!healthy.contains("UNHEALTHY"), "{healthy}");
@@ -52,14 +46,8 @@ fn stalls_and_safe_mode_are_reported_and_cause_no_failover() {
 #[test]
 fn an_overloaded_namenode_is_no_outage() {
     WorkDir::run("failover.overloaded", |root| {
-        let builder = HaCluster::builder(root, &rust())
-            .set("dfs.namenode.plugins", "StallPlugin")
-            .set("dfs.namenode.handler.count", 1)
-            .set("dfs.ha.log-roll.period", 120)
-            .set("ha.health-monitor.rpc-timeout.ms", 45_000)
-            .set("ha.zookeeper.session-timeout.ms", 10_000)
-            .set("dfs.ha.zkfc.rs.http-address", "127.0.0.1:0");
-        let mut cluster = builder.build()?;
+        let mut cluster =
+            builder_with_stall_plugin(root).set("dfs.namenode.handler.count", 1).build()?;
         cluster.bring_up()?;
         // This observer gets no help from ZooKeeper or from the active NameNode's controller.
         let page = PortLease::take()?;
@@ -100,6 +88,16 @@ fn an_overloaded_namenode_is_no_outage() {
         cluster.namenodes[0].signal(Signal::STOP)?;
         await_active_count(&exporters, 0)
     });
+}
+
+/// Restores Hadoop's defaults for the periods that decide when a stall is noticed.
+fn builder_with_stall_plugin(root: &Path) -> HaBuilder {
+    HaCluster::builder(root, &rust())
+        .set("dfs.namenode.plugins", "StallPlugin")
+        .set("dfs.ha.log-roll.period", 120)
+        .set("ha.health-monitor.rpc-timeout.ms", 45_000)
+        .set("ha.zookeeper.session-timeout.ms", 10_000)
+        .set("dfs.ha.zkfc.rs.http-address", "127.0.0.1:0")
 }
 
 fn has_active_count(metrics: &str, count: usize) -> bool {
