@@ -12,7 +12,7 @@ use serde_json::Value;
 use system_tests::hadoop::FailoverControllerKind::{Java, Rust};
 use system_tests::process::{WorkDir, wait_until};
 
-use self::cluster::{CONTROLLER_HTTP_PORT, JOURNALNODE_HTTP_PORT, MeasuredCluster};
+use self::cluster::{CONTROLLER_HTTP_PORT, HTTP_OFF, JOURNALNODE_HTTP_PORT, MeasuredCluster};
 use self::counters::{COUNTERS, count_http_requests, count_sessions};
 use super::fixture::WAIT_TIMEOUT;
 use crate::kinds::or_java;
@@ -44,6 +44,7 @@ fn ten_nameservices_stay_within_the_table() {
         if cluster.kind == Rust {
             check_exported_series(&mut cluster)?;
             check_overviews(&mut cluster)?;
+            check_wrong_controller_ports(&mut cluster)?;
             check_unlisted_nameservice(&mut cluster)?;
         }
         Ok(())
@@ -105,11 +106,21 @@ fn read_limit(row: &str, column: Column) -> Result<f64> {
 
 /// Checks that two controllers export each nameservice, even if it has no `zkfc-rs` of its own.
 fn check_exported_series(cluster: &mut MeasuredCluster) -> Result<()> {
+    cluster.start_remote_nameservice()?;
     await_series(cluster, &[])?;
     // The ring wraps around before ns1, and ns5 follows the remote nameservice.
     cluster.kill_nameservice("ns1");
     cluster.kill_nameservice("ns5");
     cluster.replace_controllers("ns2", Java, &[])?;
+    cluster.replace_controllers("ns7", Rust, &[HTTP_OFF])?;
+    await_series(cluster, &["ns1", "ns5"])
+}
+
+/// Checks that the controllers of ns9 do not hide the outage of ns5 if they are configured for ns5.
+fn check_wrong_controller_ports(cluster: &mut MeasuredCluster) -> Result<()> {
+    let ports = ["nn1", "nn2"]
+        .map(|id| format!("-Ddfs.ha.zkfc.port.ns5.{id}=${{dfs.ha.zkfc.port.ns9.{id}}}"));
+    cluster.replace_controllers("ns4", Rust, &[&ports[0], &ports[1]])?;
     await_series(cluster, &["ns1", "ns5"])
 }
 

@@ -20,10 +20,14 @@ use crate::no_harm::fixture::WAIT_TIMEOUT;
 pub(super) const CONTROLLER_HTTP_PORT: u16 = 8029;
 pub(super) const JOURNALNODE_HTTP_PORT: u16 = 8480;
 
+pub(super) const HTTP_OFF: &str = "-Ddfs.ha.zkfc.rs.http-address=off";
+
 const MEASURED: &str = "nsd1907";
 
-/// A nameservice without a znode, at whose controller addresses a `zkfc-rs` responds.
+/// A nameservice of another cluster. Its znodes are elsewhere, and its controllers are not scraped.
 const REMOTE: &str = "ns4remote";
+const REMOTE_NUMBER: u16 = 10;
+const REMOTE_ZNODE: &str = "-Dha.zookeeper.parent-znode=/remote";
 
 /// The host of all other nameservices.
 const NEIGHBOUR_HOST: &str = "client";
@@ -46,7 +50,7 @@ pub(super) struct MeasuredCluster {
 /// A NameNode of another nameservice, with its controller.
 struct Neighbour {
     place: Placement,
-    kind: FailoverControllerKind,
+    is_scraped: bool,
     controller: Daemon,
     namenode: FakeNameNode,
 }
@@ -116,7 +120,7 @@ impl MeasuredCluster {
         let runtime = Runtime::new()?;
         let mut cluster = Self { kind, nameservices, neighbours: Vec::new(), runtime, hosts };
         cluster.write_segment()?;
-        places.into_iter().try_for_each(|place| cluster.start_neighbour(place))?;
+        places.into_iter().try_for_each(|place| cluster.start_neighbour(place, &[]))?;
         for host in NAMENODES {
             for rule in COUNTING_RULES {
                 cluster.run(host, &format!("iptables -w -I {rule}"))?;
@@ -136,21 +140,27 @@ impl MeasuredCluster {
         client.dfsadmin(&["-rollEdits"]).map(drop)
     }
 
-    fn start_neighbour(&mut self, place: Placement) -> Result<()> {
+    pub(super) fn start_remote_nameservice(&mut self) -> Result<()> {
+        let places = Placement::pair(REMOTE, REMOTE_NUMBER);
+        places.into_iter().try_for_each(|place| self.start_neighbour(place, &[REMOTE_ZNODE]))
+    }
+
+    fn start_neighbour(&mut self, place: Placement, args: &[&str]) -> Result<()> {
         let address = self.address(NEIGHBOUR_HOST, place.port)?;
         let runtime = &self.runtime;
         let listen = || Ok(runtime.block_on(FakeNameNode::standby_at(address.into())));
         let namenode = self.hosts.lab.host(NEIGHBOUR_HOST)?.inside(listen)?;
         if place.id == "nn1" {
             place
-                .spawn_controller(&self.hosts, Rust, &["-formatZK"])?
+                .spawn_controller(&self.hosts, Rust, &[args, &["-formatZK"]].concat())?
                 .await_success(WAIT_TIMEOUT)?;
         }
-        let mut controller = place.spawn_controller(&self.hosts, self.kind, &[])?;
+        let mut controller = place.spawn_controller(&self.hosts, self.kind, args)?;
         controller.await_ready("in the election", WAIT_TIMEOUT, || {
             Ok((namenode.roles().len() > 1).then_some(()))
         })?;
-        self.neighbours.push(Neighbour { place, kind: self.kind, controller, namenode });
+        let is_scraped = self.kind == Rust && place.nameservice != REMOTE;
+        self.neighbours.push(Neighbour { place, is_scraped, controller, namenode });
         Ok(())
     }
 
@@ -192,14 +202,15 @@ impl MeasuredCluster {
             controller.await_ready("in the election", WAIT_TIMEOUT, || {
                 Ok((namenode.roles().len() > transitions).then_some(()))
             })?;
-            self.neighbours.push(Neighbour { place, kind, controller, namenode });
+            let is_scraped = kind == Rust && !args.contains(&HTTP_OFF);
+            self.neighbours.push(Neighbour { place, is_scraped, controller, namenode });
         }
         Ok(())
     }
 
-    /// Returns the metrics of every `zkfc-rs` and every JournalNode.
+    /// Returns the metrics of all daemons of this cluster that serve them.
     pub(super) fn scrape_all(&self) -> Result<String> {
-        let neighbours = self.neighbours.iter().filter(|one| one.kind == Rust);
+        let neighbours = self.neighbours.iter().filter(|one| one.is_scraped);
         let targets = neighbours
             .map(|one| (NEIGHBOUR_HOST, one.place.controller_http_port()))
             .chain(NAMENODES.map(|host| (host, CONTROLLER_HTTP_PORT)))
@@ -259,7 +270,7 @@ fn federation_site(nameservices: &[String], places: &[Placement]) -> Site {
     places.iter().for_each(|place| place.configure(&mut site));
     if !places.is_empty() {
         site.set("dfs.nameservices", format!("{},{REMOTE}", nameservices.join(",")));
-        Placement::pair(REMOTE, 9).iter().for_each(|place| place.configure(&mut site));
+        Placement::pair(REMOTE, REMOTE_NUMBER).iter().for_each(|place| place.configure(&mut site));
     }
     site
 }
