@@ -155,11 +155,23 @@ impl MeasuredCluster {
                 .spawn_controller(&self.hosts, Rust, &[args, &["-formatZK"]].concat())?
                 .await_success(WAIT_TIMEOUT)?;
         }
-        let mut controller = place.spawn_controller(&self.hosts, self.kind, args)?;
+        self.start_controller(place, namenode, self.kind, args)
+    }
+
+    /// Starts the controller of a neighbour, and waits until it has joined the election.
+    fn start_controller(
+        &mut self,
+        place: Placement,
+        namenode: FakeNameNode,
+        kind: FailoverControllerKind,
+        args: &[&str],
+    ) -> Result<()> {
+        let transitions = namenode.roles().len();
+        let mut controller = place.spawn_controller(&self.hosts, kind, args)?;
         controller.await_ready("in the election", WAIT_TIMEOUT, || {
-            Ok((namenode.roles().len() > 1).then_some(()))
+            Ok((namenode.roles().len() > transitions).then_some(()))
         })?;
-        let is_scraped = self.kind == Rust && place.nameservice != REMOTE;
+        let is_scraped = kind == Rust && place.nameservice != REMOTE && !args.contains(&HTTP_OFF);
         self.neighbours.push(Neighbour { place, is_scraped, controller, namenode });
         Ok(())
     }
@@ -197,13 +209,7 @@ impl MeasuredCluster {
             self.neighbours.extract_if(.., |one| one.place.nameservice == name).collect();
         for Neighbour { place, controller, namenode, .. } in pair {
             controller.kill()?;
-            let transitions = namenode.roles().len();
-            let mut controller = place.spawn_controller(&self.hosts, kind, args)?;
-            controller.await_ready("in the election", WAIT_TIMEOUT, || {
-                Ok((namenode.roles().len() > transitions).then_some(()))
-            })?;
-            let is_scraped = kind == Rust && !args.contains(&HTTP_OFF);
-            self.neighbours.push(Neighbour { place, is_scraped, controller, namenode });
+            self.start_controller(place, namenode, kind, args)?;
         }
         Ok(())
     }
