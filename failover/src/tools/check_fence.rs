@@ -18,9 +18,13 @@ pub use crate::cluster::{TargetCheck, check_fencing as check};
 
 /// Check whether fencing would work against every other NameNode.
 ///
-/// Checks the SSH keys, the login, the required tools and the permissions. This command does not
-/// kill any process or run any fencing script. Run it on each controller host, as the controller's
+/// Checks the SSH keys, the login, the required tools and the permissions. This command sends no
+/// kill command and runs no fencing script. Run it on each controller host, as the controller's
 /// user.
+///
+/// Warning: to test sshfence, this command logs in to the other NameNode hosts. If sshd has a
+/// `ForceCommand` for the fencing account, the login runs that command, which can kill the active
+/// NameNode. See docs/limits.md.
 ///
 /// Exit status: 0 if no fault was found, 1 if at least one NameNode cannot be fenced, 2 if there is
 /// no NameNode to check. A `shell(/bin/true)` after a broken method does not count as fencing.

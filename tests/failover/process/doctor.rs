@@ -42,6 +42,19 @@ fn a_fencing_setting_that_prevents_the_start_is_a_fault_of_the_configuration() {
 }
 
 #[test]
+fn autopurge_is_requested_only_for_self_fencing() {
+    with_server("failover-doctor-autopurge", async |server| {
+        for is_on in [true, false] {
+            let setting = ("dfs.ha.zkfc.rs.self-fencing", is_on.to_string());
+            let tool = Zkfc::tool(server.address(), &[setting])?;
+            let report = tool.json(1, &["doctor", "--json"]).await?;
+            ensure!(finding(&report, "zookeeper", "autopurge").is_ok() == is_on, "{report:#}");
+        }
+        Ok(())
+    });
+}
+
+#[test]
 fn planted_faults_are_found_each_with_its_fix() {
     with_server("failover-doctor", async |server| {
         let lock = formatted(&settings(server.address())).await?;

@@ -33,6 +33,7 @@ use super::Context;
 use crate::cluster::NameserviceSnapshot;
 use crate::coordination::zookeeper::ZooKeeperLock;
 use crate::daemon::listen_address;
+use crate::daemon_settings::is_self_fencing_disabled;
 use crate::fence::Fencer;
 use crate::overview::Reader;
 use crate::rpc::Admins;
@@ -50,7 +51,12 @@ const SEE_STATUS: &str = "run `zkfc-rs status` to see the next steps";
 ///
 /// Checks the configuration, DNS, ZooKeeper, znodes, the breadcrumb, JournalNodes, NameNodes,
 /// clocks, fencing, and the protection against accidental deletion. Run this command on each
-/// controller host, as the controller's user. It makes no changes.
+/// controller host, as the controller's user. It repairs nothing.
+///
+/// Warning: to test sshfence, this command logs in to the other NameNode hosts, even if the
+/// controller's periodic test and kept login are turned off. That login is the playbooks' only
+/// proof that fencing works. If sshd has a `ForceCommand` for the fencing account, the login runs
+/// that command, which can kill the active NameNode. See docs/limits.md.
 ///
 /// Exit status: 0 if no check is reported as BAD, 1 if at least one is, 2 if the configuration
 /// contains nothing to check.
@@ -114,7 +120,7 @@ async fn examine(
     if !is_manual {
         findings.extend(zookeeper::check_ensemble(settings, view));
         findings.extend(zookeeper::check_data_dirs(&data_dirs));
-        findings.push(zookeeper::autopurge_reminder());
+        findings.extend(may_write_leases(settings, view).then(zookeeper::autopurge_reminder));
         findings.extend(zookeeper::check_znodes(view));
         findings.extend(zookeeper::check_breadcrumb(settings, view));
     }
@@ -138,6 +144,12 @@ async fn examine(
             .extend(deletions::check(&context.conf, overview, calls.identity, &credentials).await);
     }
     findings
+}
+
+/// Whether self-fencing is enabled in the site files, or still in a running controller.
+fn may_write_leases(settings: &NameserviceSettings, view: &NameserviceSnapshot) -> bool {
+    !settings.good_namenodes().all(is_self_fencing_disabled)
+        || view.info.namenodes.iter().any(|node| node.controller.has_self_fencing() == Some(true))
 }
 
 /// Checks whether the controller of this host could start; returns nothing for a host without a
