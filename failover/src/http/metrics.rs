@@ -159,7 +159,8 @@ impl Page {
             if let Some(is_ok) = test.ok {
                 self.gauge("fencing_test_ok", help, &labels, bit(is_ok));
             }
-            let tested = test.tested_ms.unwrap_or(0) as f64 / 1e3;
+            let Some(tested_ms) = test.tested_ms else { continue };
+            let tested = tested_ms as f64 / 1e3;
             let help = "Time of the last fencing test, as Unix time.";
             self.gauge("fencing_test_timestamp_seconds", help, &labels, tested);
         }

@@ -11,7 +11,7 @@ use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tracing::{info, warn};
 
-use crate::cluster::{TargetCheck, check_fencing};
+use crate::cluster::{TargetCheck, check_fencing, fencing_targets};
 use crate::controller::ControllerHandle;
 use crate::daemon_settings::{DaemonSettings, FENCING_TEST_PART};
 use crate::fence::CheckState;
@@ -35,7 +35,7 @@ const REQUESTED_TEST_TIMEOUT: Duration = Duration::from_secs(4);
 const MIN_TEST_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The latest fencing test result for each peer NameNode. Like `zkfc-rs check-fence`, a test checks
-/// the keys, the login, the tools and the permissions. It kills no process and runs no script.
+/// the keys, the login, the tools and the permissions. It sends no kill and runs no script.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FencingTests(Arc<Shared>);
 
@@ -90,8 +90,13 @@ impl FencingTests {
         controller: ControllerHandle,
         failed_parts: FailedParts,
     ) {
-        let Some(interval) = settings.fencing_test_interval else { return };
         let nameservice = settings.nameservice();
+        let Some(interval) = settings.fencing_test_interval else {
+            for peer in fencing_targets(&nameservice, Some(&settings.local.id)) {
+                self.note_turned_off(peer.id.namenode.as_str().into());
+            }
+            return;
+        };
         let mut wait = FIRST_TEST_DELAY.min(interval);
         loop {
             tokio::select! {
@@ -121,6 +126,13 @@ impl FencingTests {
             Err(_) => warn!("the fencing test did not finish within {TEST_TIMEOUT:?}"),
         }
         self.0.ended.send_replace(Some(Instant::now()));
+    }
+
+    /// Reports that no test will run, so that the tools do not wait for a first result.
+    fn note_turned_off(&self, namenode: Text) {
+        let found = Some("the periodic test of fencing is turned off".into());
+        let test = FencingTest { found, ..FencingTest::default() };
+        locked(&self.0.latest).insert(namenode, LatestTest { test, is_failure_ignored: false });
     }
 
     fn note(&self, check: &TargetCheck) {

@@ -21,7 +21,8 @@ use crate::storage::{JournalFiles, StorageError};
 use crate::types::JournalId;
 
 /// A roll aborts a NameNode that lacks a quorum, which `ok-to-stop` for this node rules out.
-const ROLL_ADVICE: &str = "The node requests a roll as soon as that is safe, and logs any obstacle. \
+const ROLL_ADVICE: &str = "Unless dfs.journalnode.restart.request-roll is false, the node \
+    requests a roll as soon as that is safe, and logs any obstacle. \
     Run hdfs dfsadmin -rollEdits only if `journalnode ok-to-stop` succeeds on this host";
 
 /// The response body of `/ready`.

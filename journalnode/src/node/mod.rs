@@ -55,6 +55,8 @@ pub struct JournalNode {
     pub(crate) instance: u32,
     /// The failed parts that all journals share.
     pub(crate) failed_parts: FailedParts,
+    /// Set if the configuration forbids this node to request edit log rolls.
+    pub(crate) are_roll_requests_off: AtomicBool,
 }
 
 /// The slot for a journal, which is filled when the journal is loaded.
@@ -109,6 +111,7 @@ impl JournalNode {
             shutdown_phase: Mutex::default(),
             instance: rand::random(),
             failed_parts: FailedParts::default(),
+            are_roll_requests_off: AtomicBool::new(false),
         }
     }
 
@@ -116,6 +119,11 @@ impl JournalNode {
     #[must_use]
     pub fn with_syncers(self, syncers: Arc<Syncers>) -> Self {
         Self { syncers: Some(syncers), ..self }
+    }
+
+    /// Whether this node fetches a lost journal from its peers.
+    pub(crate) fn can_rejoin(&self) -> bool {
+        self.syncers.as_ref().is_some_and(|syncers| syncers.can_rejoin())
     }
 
     /// Adds an index, which tracks the journals' segments and provides position hints to readers.

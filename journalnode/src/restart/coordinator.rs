@@ -3,6 +3,7 @@
 use std::future::pending;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -93,6 +94,7 @@ impl RestartCoordinator {
                 node.failed_parts.set("the coordination of restarts", error);
             }
         }
+        node.are_roll_requests_off.store(!options.requests_rolls, Relaxed);
         Self { node, own, user, options, journals: journals.into_iter().map(coordinated).collect() }
     }
 
@@ -231,8 +233,10 @@ impl RestartCoordinator {
                         && self.is_expected(journal).await
                 }
             };
-            let reason =
-                if is_missing { journal.missing.check(&journal.probe).await } else { None };
+            if !is_missing {
+                return None;
+            }
+            let reason = journal.missing.check(&journal.probe, self.node.can_rejoin()).await;
             Some((id.to_owned(), reason?))
         };
         join_all(self.journals.iter().map(check)).await.into_iter().flatten().collect()

@@ -8,6 +8,9 @@ use futures_util::stream::FuturesUnordered;
 use super::probe::QuorumProbe;
 use super::quorum::MemberState;
 
+const COPY_ADVICE: &str = "the automatic rejoin is turned off, so copy the journal as described \
+    under \"New or empty disk\" in docs/recovery.md";
+
 /// Remembers the evidence that an unformatted journal was lost rather than newly created. This
 /// keeps a wiped node from becoming ready while its peers are briefly unreachable.
 #[derive(Debug, Default)]
@@ -17,7 +20,9 @@ impl MissingJournal {
     /// Polls the peers of a journal that is not formatted on this node, and returns the reason why
     /// this node is not ready. Returns `None` for a new cluster, in which the peers are unformatted
     /// or not started.
-    pub(super) async fn check(&self, probe: &QuorumProbe) -> Option<String> {
+    pub(super) async fn check(&self, probe: &QuorumProbe, can_rejoin: bool) -> Option<String> {
+        let remedy =
+            if can_rejoin { "wait until this node has fetched the journal" } else { COPY_ADVICE };
         let (journal, addresses) = (probe.journal.id(), probe.addresses().await);
         let mut polls: FuturesUnordered<_> =
             addresses.iter().map(|address| probe.poll_one(address)).collect();
@@ -30,8 +35,8 @@ impl MissingJournal {
                 MemberState::Unknown(_) => doubt = Some(member.describe()),
                 _ => {
                     return self.remember(Some(format!(
-                        "journal {journal} is not formatted on this node, but exists on {}; wait \
-                         until this node has fetched the journal",
+                        "journal {journal} is not formatted on this node, but exists on {}; \
+                         {remedy}",
                         member.address
                     )));
                 }

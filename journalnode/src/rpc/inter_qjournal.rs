@@ -1,5 +1,6 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -173,7 +174,12 @@ async fn journal_report(
             status.damaged_segments.iter().map(|(file, _)| file.first.0.cast_unsigned()).collect(),
         ),
         snapshot_failure: backup.snapshot_failure,
-        failed_parts: JournalPartFailures { own, archiver },
+        failed_parts: JournalPartFailures {
+            own,
+            archiver,
+            are_roll_requests_off: node.are_roll_requests_off.load(Relaxed),
+            is_rejoin_off: !node.can_rejoin(),
+        },
     };
     JsonProto { json: serde_json::to_string(&report).unwrap_or_default() }
 }

@@ -210,6 +210,11 @@ struct SyncedJournal {
 }
 
 impl Syncers {
+    /// Whether the automatic rejoin of an unformatted journal is turned on.
+    pub(crate) fn can_rejoin(&self) -> bool {
+        self.options.rejoin
+    }
+
     /// Creates the registry without starting any syncer. The peers are read from `conf`, and this
     /// node authenticates to them as `identity`.
     pub fn new(conf: Configuration, options: SyncOptions, identity: Identity) -> Self {

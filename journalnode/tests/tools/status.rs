@@ -159,6 +159,23 @@ fn a_node_that_cannot_list_its_segments_is_shown_with_its_other_data() {
 }
 
 #[test]
+fn a_repair_that_is_turned_off_is_not_promised() {
+    let mut quorum = Quorum::start(&[
+        ("dfs.journalnode.restart.request-roll", "false"),
+        ("dfs.journalnode.enable.sync.format", "false"),
+    ]);
+    quorum.format(&[0, 1]);
+    quorum.start_segment(&[0, 1], 1);
+    (1..=3).for_each(|txid| quorum.write(&[0, 1], 1, txid, 1));
+    let ran = status(&quorum.uri(), &[]);
+    assert!(ran.out.contains("the automatic rejoin is turned off"), "{}", ran.out);
+
+    quorum.format(&[2]);
+    let ran = status(&quorum.uri(), &[]);
+    assert!(ran.out.contains("remedy: hdfs dfsadmin -rollEdits"), "{}", ran.out);
+}
+
+#[test]
 fn the_configuration_is_found_as_the_daemon_finds_it() {
     let mut quorum = Quorum::formatted(&[]);
     quorum.start_segment(&[0, 1, 2], 1);

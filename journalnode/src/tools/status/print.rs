@@ -219,6 +219,11 @@ fn detail_remarks(details: &JournalNodeDetails) -> Vec<String> {
 
 /// Returns the problem, if any, found by comparing the node with the other nodes.
 fn fault(status: &QuorumStatus, node: &JournalNodeInfo) -> Option<String> {
+    if node.is(SyncState::NotFormatted) && node.failed_parts.is_rejoin_off && status.has_quorum() {
+        let advice = "the automatic rejoin is turned off; see \"New or empty disk\" in \
+                      docs/recovery.md";
+        return Some(advice.to_owned());
+    }
     let reason = node.reason.as_ref().filter(|_| !node.is(SyncState::NotFormatted))?;
     if !node.is(SyncState::Excluded) {
         return Some(reason.to_string());
@@ -228,7 +233,10 @@ fn fault(status: &QuorumStatus, node: &JournalNodeInfo) -> Option<String> {
             "{reason}; without a quorum, do not roll the edit log or leave safe mode"
         ));
     }
-    if node.implementation == Some(Implementation::Rust) && node.accepts_edits.is_some() {
+    if node.implementation == Some(Implementation::Rust)
+        && node.accepts_edits.is_some()
+        && !node.failed_parts.are_roll_requests_off
+    {
         return Some(format!(
             "{reason}; if the node does not rejoin within a few seconds, check its log"
         ));

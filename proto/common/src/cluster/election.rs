@@ -44,7 +44,7 @@ pub struct FencingTest {
     pub ok: Option<bool>,
     /// The fencing method that would work.
     pub method: Option<Text>,
-    /// The time of the test.
+    /// The time of the test; `None` if the controller's tests are turned off.
     pub tested_ms: Option<u64>,
     /// The problem that the test found.
     pub found: Option<Text>,

@@ -48,7 +48,7 @@ impl PartFailure {
     }
 }
 
-/// The failed parts in a JournalNode's report.
+/// The parts in a JournalNode's report that have failed, or that the operator has turned off.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct JournalPartFailures {
@@ -56,6 +56,10 @@ pub struct JournalPartFailures {
     pub own: Vec<PartFailure>,
     /// The failed parts in the archiver's last report.
     pub archiver: Vec<PartFailure>,
+    /// Whether the node stays excluded until somebody else rolls the edit log.
+    pub are_roll_requests_off: bool,
+    /// Whether a node without its journal stays empty until an operator copies the journal.
+    pub is_rejoin_off: bool,
 }
 
 /// Keeps the current failure of each part. Clones share their state.

@@ -251,6 +251,11 @@ pub(super) fn is_partial(test: &FencingTest) -> bool {
     test.ok.is_none() && test.method.is_some() && test.found.is_some()
 }
 
+/// Whether a controller reports, instead of a result, that its periodic test is turned off.
+pub(super) fn is_turned_off(test: &FencingTest) -> bool {
+    test.ok.is_none() && test.tested_ms.is_none() && test.method.is_none() && test.found.is_some()
+}
+
 /// Returns the obstacle that keeps the controller of `other` from fencing `active`.
 pub(super) fn fencing(
     situation: &Situation<'_>,
@@ -274,7 +279,7 @@ pub(super) fn fencing(
             "{id} has not recently tested whether it can fence {active_id}"
         ))),
         // The method has no known fault, and is listed as not checked.
-        None if is_partial(test) => None,
+        None if is_partial(test) || is_turned_off(test) => None,
         None => {
             Some(Obstacle::missing(format!("{id} could not test whether it can fence {active_id}")))
         }

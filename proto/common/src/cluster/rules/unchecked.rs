@@ -60,6 +60,7 @@ const LOG_IN: &str = "This check requires a Kerberos ticket. Run kinit to obtain
 pub(super) fn list_all(cluster: &ClusterInfo, ns: &NameserviceInfo) -> Vec<Text> {
     let namenodes = NAMENODE_FACTS.iter().filter_map(|fact| of_namenodes(ns, fact));
     let all = namenodes.chain(hosts(ns)).chain(fencing(ns)).chain(fencing_methods(ns));
+    let all = all.chain(disabled_fencing_tests(ns));
     let zookeeper = election(ns).into_iter().chain(ensemble(cluster));
     let zookeeper = zookeeper.filter(|_| !ns.has_manual_failover());
     all.chain(journalnodes(ns)).chain(zookeeper).map(Text::from).collect()
@@ -85,20 +86,36 @@ fn of_namenodes(ns: &NameserviceInfo, fact: &NameNodeFact) -> Option<String> {
 }
 
 fn fencing(ns: &NameserviceInfo) -> Option<String> {
+    let tests = &ns.active()?.fencing;
+    untested_fencing(ns, "Hadoop's ZKFC does not test fencing", |node| {
+        node.controller.is_hadoop() && !tests.iter().any(|test| test.by == node.id)
+    })
+}
+
+fn disabled_fencing_tests(ns: &NameserviceInfo) -> Option<String> {
+    let tests = &ns.active()?.fencing;
+    let why = "The periodic test of fencing is turned off (dfs.ha.zkfc.rs.fencing.test-interval)";
+    untested_fencing(ns, why, |node| {
+        tests.iter().any(|test| test.by == node.id && takeover::is_turned_off(test))
+    })
+}
+
+/// Lists the standbys whose controllers never test fencing, for the reason `why`.
+fn untested_fencing(
+    ns: &NameserviceInfo,
+    why: &str,
+    is_untested: impl Fn(&NameNodeInfo) -> bool,
+) -> Option<String> {
     let active = ns.active()?;
-    let is_untested = |node: &&NameNodeInfo| {
-        node.is(NameNodeState::Standby)
-            && node.controller.is_hadoop()
-            && !active.fencing.iter().any(|test| test.by == node.id)
-    };
-    let (names, hosts): (Vec<_>, Vec<_>) = (ns.namenodes.iter().filter(is_untested))
+    let standbys = ns.namenodes.iter().filter(|node| node.is(NameNodeState::Standby));
+    let (names, hosts): (Vec<_>, Vec<_>) = standbys
+        .filter(|node| is_untested(node))
         .map(|node| (brief(&node.id), brief(host(&node.address))))
         .unzip();
     (!names.is_empty()).then(|| {
         format!(
-            "Whether {} can fence {}. Hadoop's ZKFC does not test fencing. To test it manually, \
-             run `zkfc-rs check-fence` on {} as the ZKFC's user. The result is printed but not \
-             recorded.",
+            "Whether {} can fence {}. {why}. To test it manually, run `zkfc-rs check-fence` on {} \
+             as the ZKFC's user. The result is printed but not recorded.",
             list(&names, "and"),
             brief(&active.id),
             list(&hosts, "and")

@@ -72,6 +72,8 @@ function fencingTest(test, tester, now) {
   // An older server keeps reporting the last successful test of a controller that is down.
   const isTesterDown = tester?.controller_listens === false;
   if (test.ok && !isTesterDown) return result(`dry run passed on ${by}`, test.method, tested);
+  // A controller whose tests are turned off reports that fact instead of a result.
+  if (!tested && !test.method && test.found && !isTesterDown) return result(`not tested by ${by}`, test.found);
   const reason = (!test.ok && test.found) || (isTesterDown && `the controller for ${by} is not responding`);
   return result(trouble(`not confirmed by ${by}`, 'unknown'), reason, tested && `last ${tested}`);
 }
