@@ -329,7 +329,7 @@ tests:
           - exp_labels: {severity: warning, journal: ns, instance: "jn1:8480"}
             exp_annotations:
               summary: The active NameNode of ns has excluded JournalNode jn1:8480
-              description: The JournalNode was unable to resynchronize automatically. Check its log for the reason.
+              description: The JournalNode has not rejoined the quorum. Run journalnode status for the next step.
               manual: docs/monitoring.md#alert-journalnodeleftout
       - eval_time: 10m
         alertname: JournalNodeSlowDisk

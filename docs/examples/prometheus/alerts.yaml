@@ -156,7 +156,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The active NameNode of {{ $labels.journal }} has excluded JournalNode {{ $labels.instance }}
-          description: The JournalNode was unable to resynchronize automatically. Check its log for the reason.
+          description: The JournalNode has not rejoined the quorum. Run journalnode status for the next step.
           manual: docs/monitoring.md#alert-journalnodeleftout
 
       - alert: JournalNodeSegmentDamaged

@@ -29,6 +29,10 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// If no edits are being written and no NameNode's role can be determined, the answer is no.
 /// This check also works with Hadoop's JournalNodes.
 ///
+/// On an idle cluster, the check makes the active NameNode read an edit in order to test its
+/// connections. During a network fault, that read can later abort the NameNode, so do not run the
+/// check during work on the network or the firewall. See docs/limits.md.
+///
 /// Exit status: 0 if the node can be stopped, 1 if it cannot, 2 if the node or the configuration is
 /// unknown.
 #[derive(Clone, Debug, Args)]
