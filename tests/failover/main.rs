@@ -55,6 +55,7 @@ mod no_harm {
     mod scripts;
     mod slow_transitions;
     mod slow_zookeeper;
+    mod stops;
     mod upgrade;
 }
 
@@ -81,6 +82,7 @@ mod advice {
     mod model;
     mod namenode_procedures;
     mod operator;
+    mod outages;
     mod outcomes;
     mod proof;
     mod repairs;

@@ -1,8 +1,11 @@
+#[cfg(test)]
+mod outage_tests;
+
 use std::path::Path;
 
 use futures_util::future::join_all;
 use hadoop_common::conf::HostPort;
-use hadoop_common::internal::cluster::PollErrorKind;
+use hadoop_common::internal::cluster::{NameserviceInfo, PollErrorKind, Step};
 
 use super::Finding;
 use crate::cluster::{
@@ -239,36 +242,38 @@ fn acl(path: &str, entries: &[AclEntry]) -> Finding {
     )
 }
 
+/// Checks the lock. The cause of a fault and its remedy come from `status`, so both tools agree.
 fn lock(view: &NameserviceSnapshot, election: &ElectionView) -> Finding {
     const SUBJECT: &str = "lock";
-    let is_none_healthy = view.info.is_every_standby_unhealthy();
-    match (&election.lock, &view.info.to_be_fenced) {
-        (None, _) if is_none_healthy && view.info.active().is_none() => Finding::bad(
-            ZNODES,
-            SUBJECT,
-            "not held, because no NameNode is passing its health check",
-            "run `zkfc-rs status` to see the cause",
-        ),
-        (_, Some(old)) => Finding::bad(
-            ZNODES,
-            SUBJECT,
-            format!("no NameNode is active: {old} must be fenced first"),
-            "read the log of the lock holder's controller, and kill a fencing script that hangs. \
-             Otherwise fix the fencing problem (see below), or stop the old active NameNode. If \
-             you are sure that its host is powered off, run `zkfc-rs confirm-fenced`",
-        ),
-        (Some(lock), None) => Finding::good(ZNODES, SUBJECT, format!("held for {}", lock.text())),
-        (None, None) if election.paused.is_some() && view.info.active().is_some() => {
-            Finding::good(ZNODES, SUBJECT, "free while automatic failover is paused")
+    let NameserviceInfo { verdict, to_be_fenced, .. } = &view.info;
+    let state = match &election.lock {
+        Some(lock) => format!("held for {}", lock.text()),
+        None if election.paused.is_some() && view.info.active().is_some() => {
+            return Finding::good(ZNODES, SUBJECT, "free while automatic failover is paused");
         }
-        (None, None) => Finding::bad(
-            ZNODES,
-            SUBJECT,
-            "free",
-            "start the controllers; if they are already running, check their logs to see why they \
-             are not joining the election",
-        ),
+        None => "free".to_owned(),
+    };
+    let state = match to_be_fenced {
+        Some(old) => format!("{state}; the last active NameNode was {old}"),
+        None if election.lock.is_some() => return Finding::good(ZNODES, SUBJECT, state),
+        None => state,
+    };
+    let found = format!("{state}. {} {}", verdict.headline, verdict.sentence);
+    Finding::bad(ZNODES, SUBJECT, found, lock_remedy(&verdict.steps))
+}
+
+/// Formats the steps of `status` as one line. If `status` knows no step, it refers to this tool.
+fn lock_remedy(steps: &[Step]) -> String {
+    if steps.iter().all(|step| step.command.as_deref() == Some("zkfc-rs doctor")) {
+        return "read the logs of the controllers to see why the election does not complete"
+            .to_owned();
     }
+    let steps = steps.iter().zip(1..).map(|(Step { text, command, host }, number)| {
+        let host = host.as_ref().map(|host| format!(" on {host}")).unwrap_or_default();
+        let command = command.as_ref().map(|command| format!(" `{command}`{host}."));
+        format!("({number}) {text}{}", command.unwrap_or_default())
+    });
+    steps.collect::<Vec<_>>().join(" ")
 }
 
 fn pause(election: &ElectionView) -> Option<Finding> {

@@ -13,6 +13,7 @@ mod names;
 mod namespace;
 mod none_active;
 mod not_serving;
+mod outage_steps;
 mod steps;
 mod takeover;
 #[cfg(test)]
@@ -131,6 +132,10 @@ impl<'a> Situation<'a> {
     /// Returns a `dfsadmin` command for this nameservice.
     fn dfsadmin(&self, arguments: &str) -> String {
         format!("hdfs dfsadmin{} {arguments}", self.option("-fs hdfs://"))
+    }
+
+    fn may_have_journal_quorum(&self) -> bool {
+        self.journal.spare.is_none_or(|spare| spare >= 0)
     }
 
     /// Describes a shortage of JournalNodes: how many work, and how many a quorum needs.

@@ -1,7 +1,7 @@
 //! The rules for a nameservice in which no NameNode reports that it is active.
 
 use super::names::{advice, argument, brief, list, namenode, step};
-use super::{Opinion, Situation, host, not_serving, steps, takeover};
+use super::{Opinion, Situation, host, not_serving, outage_steps, steps, takeover};
 use crate::cluster::election::OngoingFailover;
 use crate::cluster::namenode::{Condition, Health, NameNodeInfo, NameNodeState};
 use crate::cluster::poll_error::{PollError, is_restricted};
@@ -19,7 +19,12 @@ pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
     // A NameNode that is known to be stopped cannot be active.
     let may_run = |node: &&NameNodeInfo| node.role.is_err() && !node.is_stopped();
     let silent: Vec<_> = nodes.iter().filter(may_run).collect();
-    if let Some(run) = &situation.ns.failover {
+    // A controller can still report its failed attempts after its own NameNode has exited.
+    let is_abandoned = |run: &OngoingFailover| {
+        let next = situation.ns.namenode(namenode(&run.to));
+        run.reason.is_some() && next.is_some_and(NameNodeInfo::is_stopped)
+    };
+    if let Some(run) = situation.ns.failover.as_ref().filter(|run| !is_abandoned(run)) {
         let age_ms = situation.cluster.at_ms.saturating_sub(run.began_ms);
         // The timeout no longer applies once the transition has begun, because the controller
         // enforces its own.
@@ -88,7 +93,7 @@ fn roles_unchecked(situation: &Situation<'_>) -> Opinion {
         situation.holder().map(|holder| format!(" {} holds the election lock.", brief(holder)));
     let mut steps =
         vec![step("Check the status again as the HDFS superuser:", "zkfc-rs status", None)];
-    steps.extend(steps::repairs_without_active(situation, false));
+    steps.extend(outage_steps::repairs(situation, None));
     Opinion {
         level: (steps.len() > 1).then_some(Level::Warning),
         headline: "The active NameNode is unknown.".to_owned(),
@@ -142,13 +147,15 @@ fn under_way(situation: &Situation<'_>, run: &OngoingFailover) -> Opinion {
         "zkfc-rs status",
         None,
     );
+    let steps =
+        outage_steps::during_hadoop_takeover(situation).unwrap_or_else(|| vec![advice(wait), late]);
     Opinion {
         level: Some(Level::Warning),
         headline: "No NameNode is active yet.".to_owned(),
         sentence,
         since_ms: Some(run.began_ms),
         namenodes: margin(situation, Some(-1)),
-        steps: vec![advice(wait), late],
+        steps,
     }
 }
 
@@ -222,24 +229,19 @@ fn down(
         _ => "No NameNode is known to be active.",
     };
     let old = situation.ns.to_be_fenced.as_deref().map(namenode);
-    let is_stuck = run.is_some_and(|run| run.reason.is_some());
-    let (sentence, mut steps) = match (old, run) {
-        (Some(old), Some(run)) if is_stuck => stuck(situation, old, run),
-        _ => (cause(situation, silent, run, old), Vec::new()),
+    let blocked = run.filter(|run| run.reason.is_some() && situation.may_have_journal_quorum());
+    let (sentence, mut steps) = match old.zip(blocked) {
+        Some((old, run)) => {
+            let sentence = format!(
+                "{} is waiting to take over because {} may still be running and cannot be fenced.",
+                brief(namenode(&run.to)),
+                brief(old)
+            );
+            (sentence, outage_steps::after_failed_fencing(situation, old, run))
+        }
+        None => (cause(situation, silent, run, old), outage_steps::for_election(situation, run)),
     };
-    // If no standby can take over, also include the repair steps for the old active NameNode.
-    let is_unusable = |node: &NameNodeInfo| {
-        node.is_stopped() || Some(&*node.id) != old && host::fault(situation, node).is_some()
-    };
-    let skips_old_active = !situation.ns.is_every_standby_unhealthy()
-        && !situation.ns.has_manual_failover()
-        && !situation.ns.namenodes.iter().all(is_unusable);
-    steps.extend(steps::repairs_without_active(situation, skips_old_active));
     steps.extend(manual_transition(situation));
-    if steps.is_empty() && !is_stuck {
-        steps = steps::repairs_without_active(situation, false);
-        steps.extend(hung_hadoop_controller(situation));
-    }
     Opinion {
         level: Some(Level::Trouble),
         headline: headline.to_owned(),
@@ -271,73 +273,8 @@ fn manual_transition(situation: &Situation<'_>) -> Option<Step> {
         "Failover is manual, because dfs.ha.automatic-failover.enabled is not true.{force} Make a \
          NameNode active:"
     );
-    let has_quorum = situation.journal.spare.is_none_or(|spare| spare >= 0);
+    let has_quorum = situation.may_have_journal_quorum();
     (ns.has_manual_failover() && has_quorum).then(|| step(text, command, None))
-}
-
-/// Returns the step for a ZKFC of Hadoop that has held the lock for too long without a promotion.
-/// Its sshfence can hang forever.
-fn hung_hadoop_controller(situation: &Situation<'_>) -> Option<Step> {
-    let holder = situation.ns.namenode(situation.holder()?)?;
-    let text = format!(
-        "Hadoop's ZKFC for {} holds the lock, but has not promoted its NameNode. If its log \
-         shows no progress, restart it:",
-        brief(&holder.id)
-    );
-    let command = situation.restart("zkfc");
-    (holder.controller.is_hadoop() && holder.is(NameNodeState::Standby))
-        .then(|| step(text, command, situation.host_of(&holder.id)))
-}
-
-/// Explains a failover that is blocked because the old active NameNode cannot be fenced.
-/// `confirm-fenced` is suggested only if the old active NameNode is unresponsive, and only after a
-/// step that ensures it is down.
-fn stuck(situation: &Situation<'_>, old: &str, run: &OngoingFailover) -> (String, Vec<Step>) {
-    let name = brief(old);
-    let next = namenode(&run.to);
-    let sentence = format!(
-        "{} is waiting to take over because {name} may still be running and cannot be fenced.",
-        brief(next)
-    );
-    let target = situation.ns.namenode(old);
-    let mut steps: Vec<_> = target
-        .iter()
-        .flat_map(|target| &target.fencing)
-        .filter(|test| *test.by == *next)
-        .filter_map(|test| steps::remedy(situation, test))
-        .collect();
-    if target.is_none_or(|target| target.role.is_err()) {
-        let host = situation.host_of(old).map_or_else(|| format!("the host of {name}"), brief);
-        if run.reason.as_deref().is_some_and(is_login_refused) {
-            // The host refused the SSH login, so it must be up.
-            if steps.is_empty() {
-                let text = format!(
-                    "The SSH login from {} to {host} failed. To find the cause, test fencing:",
-                    brief(next)
-                );
-                steps.push(step(text, "zkfc-rs check-fence", situation.host_of(next)));
-            }
-            let text = format!("Alternatively, make sure that {name} is not running:");
-            steps.push(step(text, situation.daemon("stop", "namenode"), situation.host_of(old)));
-        } else {
-            let off = format!("Power off {host} to make sure that it is down.");
-            steps.push(advice(off));
-        }
-        let nameservice = match situation.has_several_nameservices() {
-            true => argument(&situation.ns.name, "NAMESERVICE") + "/",
-            false => String::new(),
-        };
-        let command = format!("zkfc-rs confirm-fenced {nameservice}{}", argument(old, "NAMENODE"));
-        let text = format!("Only after you have verified that {name} is down, mark it as fenced:");
-        steps.push(step(text, command, None));
-    }
-    (sentence, steps)
-}
-
-/// Whether SSH reached the host, but the login failed.
-fn is_login_refused(reason: &str) -> bool {
-    let refusals = ["Permission denied", "Host key verification failed", "authentication failures"];
-    refusals.iter().any(|refusal| reason.contains(refusal))
 }
 
 /// Returns the lock holder if neither the NameNode nor its controller accepts connections. The lock
@@ -399,7 +336,12 @@ fn cause(
     {
         return format!("No standby has taken over: {}.", fault.why);
     }
-    if let Some(old) = old {
+    if let Some(why) = missing_controllers(situation) {
+        return why;
+    }
+    // A NameNode that reports that it is not active needs no fencing.
+    let may_be_active = |id: &&str| situation.ns.namenode(id).is_none_or(|it| it.role.is_err());
+    if let Some(old) = old.filter(may_be_active) {
         let old = brief(old);
         return format!(
             "{old} was the last active NameNode and must be fenced before another can take over."
@@ -416,6 +358,22 @@ fn cause(
     match situation.holder().map(brief) {
         Some(holder) => format!("{holder} holds the election lock but has not become active."),
         None => "No NameNode holds the election lock.".to_owned(),
+    }
+}
+
+/// Explains a free lock for which no controller competes.
+fn missing_controllers(situation: &Situation<'_>) -> Option<String> {
+    let standbys = situation.ns.namenodes.iter().filter(|node| node.is(NameNodeState::Standby));
+    let names: Vec<_> = standbys.clone().map(|node| brief(&node.id)).collect();
+    let are_all_down = standbys.into_iter().all(|node| node.controller.is_down());
+    match &names[..] {
+        _ if !are_all_down || situation.holder().is_some() => None,
+        [] => None,
+        [name] => Some(format!("{name} is running, but its controller is not responding.")),
+        _ => Some(format!(
+            "{} are running, but their controllers are not responding.",
+            list(&names, "and")
+        )),
     }
 }
 

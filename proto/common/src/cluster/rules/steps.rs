@@ -35,7 +35,10 @@ pub(super) fn stated_reason(reason: &str) -> &str {
 /// Returns the steps that repair a nameservice with an active NameNode.
 pub(super) fn repairs(situation: &Situation<'_>, active: &NameNodeInfo) -> Vec<Step> {
     let mut steps = servers(situation, Some(active));
-    steps.extend(situation.ns.namenodes.iter().flat_map(|node| namenode_and_host(situation, node)));
+    // If another controller started before the active NameNode's controller, it would fail over.
+    let mut nodes: Vec<_> = situation.ns.namenodes.iter().collect();
+    nodes.sort_by_key(|node| !(node.is_active() && node.controller.is_down()));
+    steps.extend(nodes.into_iter().flat_map(|node| namenode_and_host(situation, node)));
     steps.extend(situation.ns.namenodes.iter().filter_map(outdated_controller));
     steps.extend(edit_log::checkpoint(situation, active));
     steps.extend(situation.ns.namenodes.iter().filter_map(edit_log::lagging_observer));
@@ -43,22 +46,6 @@ pub(super) fn repairs(situation: &Situation<'_>, active: &NameNodeInfo) -> Vec<S
     steps.sort_by_key(|step| {
         step.command.as_ref().is_some_and(|command| command.starts_with(RESUME_COMMAND))
     });
-    steps
-}
-
-/// Returns the steps that repair a nameservice without an active NameNode. Starting the old active
-/// NameNode is no substitute for fencing it, so `skips_old_active` omits that NameNode.
-pub(super) fn repairs_without_active(
-    situation: &Situation<'_>,
-    skips_old_active: bool,
-) -> Vec<Step> {
-    let old_active = situation.ns.to_be_fenced.as_deref().map(super::namenode);
-    let skipped = old_active.filter(|_| skips_old_active);
-    let namenodes = situation.ns.namenodes.iter().filter(|node| skipped != Some(&*node.id));
-    let mut steps = servers(situation, None);
-    steps.extend(namenodes.flat_map(|node| namenode_and_host(situation, node)));
-    steps.extend(edit_log::unknown_beginning(situation));
-    steps.dedup();
     steps
 }
 
@@ -369,7 +356,10 @@ fn zookeeper(situation: &Situation<'_>) -> Vec<Step> {
 }
 
 /// Returns the steps for a NameNode. Its host comes first, because the NameNode would fail again.
-fn namenode_and_host(situation: &Situation<'_>, node: &NameNodeInfo) -> impl Iterator<Item = Step> {
+pub(super) fn namenode_and_host(
+    situation: &Situation<'_>,
+    node: &NameNodeInfo,
+) -> impl Iterator<Item = Step> {
     let (repair, replaces_start) = super::host::steps(situation, node);
     let repair = repair.or_else(|| following::repair(situation, node));
     repair.into_iter().chain(namenode(situation, node).filter(|_| !replaces_start))
@@ -408,7 +398,7 @@ fn start_namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Step {
     step(text, situation.daemon("start", "namenode"), Some(host(&node.address)))
 }
 
-fn start_controller(situation: &Situation<'_>, node: &NameNodeInfo) -> Step {
+pub(super) fn start_controller(situation: &Situation<'_>, node: &NameNodeInfo) -> Step {
     let id = brief(&node.id);
     let at = Some(host(&node.address));
     // If the controller has never responded, infer its implementation from the other controllers.
