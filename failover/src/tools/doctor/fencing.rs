@@ -2,7 +2,9 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use hadoop_common::conf::Configuration;
+use hadoop_common::host::ports::try_bind;
 use hadoop_common::internal::cluster::{FencingTest, NameserviceInfo};
+use hadoop_ipc::net::resolve;
 use tokio::time::timeout;
 
 use super::{Finding, SEE_STATUS, Verdict};
@@ -38,12 +40,26 @@ pub(super) async fn dry_run(
     join_all(checks).await
 }
 
+/// Whether this host is known to run no NameNode of the nameservice, so that it never fences.
+pub(super) async fn is_client_host(
+    settings: &NameserviceSettings,
+    local: Option<&NameNodeId>,
+) -> bool {
+    if local.is_some_and(|id| id.nameservice == settings.name) {
+        return false;
+    }
+    let hosts = settings.good_namenodes().map(|node| resolve(&node.service_address.host, 0));
+    let mut hosts = join_all(hosts).await.into_iter();
+    hosts.all(|host| host.is_ok_and(|all| all.into_iter().all(|one| try_bind(one).is_err())))
+}
+
 /// Checks the fencing of each NameNode. The controller's own test has the last word, because this
 /// command may run as another user and with other environment variables.
 pub(super) fn check_all(
     checks: &[TargetCheck],
     info: &NameserviceInfo,
     local: Option<&NameNodeId>,
+    is_client_host: bool,
 ) -> Vec<Finding> {
     let judge = |check: &TargetCheck| {
         let own = check_fencing(check);
@@ -51,20 +67,30 @@ pub(super) fn check_all(
         let is_local = |test: &&FencingTest| {
             local.is_some_and(|id| *id.nameservice == *info.name && *id.namenode == *test.by)
         };
-        match tests.into_iter().find(is_local) {
+        let is_relevant =
+            |test: &&FencingTest| is_local(test) || is_client_host && test.ok == Some(false);
+        match tests.into_iter().find(is_relevant) {
+            None if is_client_host && check.rows.is_ok() && !check.works() => Finding::unknown(
+                AREA,
+                &check.id,
+                "this host has no NameNode of the nameservice, and need not be able to fence. Run \
+                 this command on the NameNode hosts to test fencing",
+            ),
             // No automatic failover fences such a NameNode.
             _ if info.namenode(&check.id.namenode).is_some_and(|it| !info.needs_controller(it)) => {
                 own.at_most(Verdict::Doubtful)
             }
-            Some(test) if test.ok == Some(false) && check.works() => Finding::bad(
-                AREA,
-                &check.id,
-                format!(
-                    "the controller's test has failed: {}",
-                    test.found.clone().unwrap_or_default()
-                ),
-                test.remedy.as_deref().unwrap_or(SEE_STATUS),
-            ),
+            Some(test) if test.ok == Some(false) && (check.works() || is_client_host) => {
+                Finding::bad(
+                    AREA,
+                    &check.id,
+                    format!(
+                        "the controller's test has failed: {}",
+                        test.found.clone().unwrap_or_default()
+                    ),
+                    test.remedy.as_deref().unwrap_or(SEE_STATUS),
+                )
+            }
             // Up to version 0.1.4, a controller's test passes because of a final `shell(true)`.
             Some(test)
                 if check.false_success().is_some()

@@ -101,9 +101,10 @@ async fn examine(
 ) -> Vec<Finding> {
     let local = context.local();
     let overview = &view.info;
-    let (names, fences, lease) = tokio::join!(
+    let (names, fences, is_client, lease) = tokio::join!(
         configuration::check_names(context, settings),
         fencing::dry_run(&context.conf, settings, local.as_ref()),
+        fencing::is_client_host(settings, local.as_ref()),
         Box::pin(lease::predict(context, settings, view)),
     );
     let credentials = context.credentials();
@@ -135,7 +136,7 @@ async fn examine(
     findings.extend(namenodes::check_hosts(overview));
     findings.extend(namenodes::check_parts(overview));
     findings.extend(clocks::check(&clocks));
-    findings.extend(fencing::check_all(&fences, overview, local.as_ref()));
+    findings.extend(fencing::check_all(&fences, overview, local.as_ref(), is_client));
     findings.extend(prediction::check(settings, overview, ensemble, lease.as_ref()));
     findings.extend(fencing::check_evidence(settings).filter(|_| !is_manual));
     findings.extend(clients::check(&context.conf, settings, &credentials).await);
