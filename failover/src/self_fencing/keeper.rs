@@ -227,8 +227,8 @@ impl LeaseKeeper {
         }
         if is_new && is_fault {
             warn!(
-                "self-fencing is off, so a failover will require operator action if this host is \
-                 lost: {why}"
+                "self-fencing is off, so a failover after the loss of this host depends on a \
+                 fencing script, on fencing by evidence or on an operator: {why}"
             );
         } else if is_new {
             info!("self-fencing is temporarily off: {why}");
