@@ -2,6 +2,7 @@ mod evidence;
 mod lease_expiry;
 mod old_active;
 mod sequence;
+mod step_log;
 mod steps;
 
 use std::sync::Arc;
@@ -76,7 +77,9 @@ impl Fencing {
 
     async fn fence(&self, old: &OldActive) -> (FenceOutcome, String) {
         let attempt = Attempt::new(self, old);
-        let outcome = match (attempt.run_sequence().await, &attempt.fencer) {
+        let outcome = attempt.run_sequence().await;
+        attempt.end_step("cancelled before it had a result");
+        let outcome = match (outcome, &attempt.fencer) {
             (Some(outcome), _) => outcome,
             (None, Ok(_)) => attempt.consider_evidence().await,
             (None, Err(problem)) => {

@@ -262,7 +262,7 @@ impl Fencer {
 
     /// Returns the name of a method in reports. Check results are grouped by this name, so methods
     /// that differ only in their hidden arguments also get their position in the list.
-    fn label(&self, index: usize) -> String {
+    pub(crate) fn label(&self, index: usize) -> String {
         let method = &self.methods[index];
         let name = method.to_string();
         let is_ambiguous =

@@ -26,7 +26,11 @@ async fn fc_094_forced_fencing_uses_the_methods_configured_for_the_target() {
     // After a refused connection, the script waits for one retry, and not for the graceful timeout.
     let fence_ms = u128::from(timeline.phases.fence_ms.unwrap());
     assert!((200..GRACEFUL_TIMEOUT.as_millis()).contains(&fence_ms), "{timeline:?}");
-    assert!(timeline.fencing.unwrap().contains("shell(touch"));
+    let steps = timeline.fencing.unwrap();
+    assert!(steps.contains("shell(touch"));
+    let durations = steps.split("graceful (").filter_map(|rest| rest.split_once(" ms)"));
+    let graceful_ms: u128 = durations.map(|(ms, _)| ms.parse::<u128>().unwrap()).sum();
+    assert!((200..=fence_ms).contains(&graceful_ms), "{steps}");
 }
 
 /// This happens after all hosts are renamed: the configuration contains none of the names in the

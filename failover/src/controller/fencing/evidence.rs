@@ -16,13 +16,16 @@ impl Attempt<'_> {
     pub(super) async fn consider_evidence(&self) -> FenceOutcome {
         let settings = self.namenodes.settings.evidence.as_ref();
         if let Some((settings, watch)) = settings.zip(self.peer.watch_host(&self.old.namenode)) {
+            self.begin_step("evidence");
             match self.collect_evidence(settings, &watch).await {
                 Ok(evidence) => {
-                    self.note(format!("evidence: {evidence}"));
+                    self.end_step(&evidence.to_string());
                     return FenceOutcome::Evident(evidence);
                 }
                 Err(why) => {
-                    self.note(format!("there is no evidence yet that the NameNode is down: {why}"));
+                    self.end_step(&format!(
+                        "there is no evidence yet that the NameNode is down: {why}"
+                    ));
                 }
             }
         }

@@ -12,6 +12,7 @@ use tracing::{info, warn};
 use super::Fencing;
 use super::old_active::OldActive;
 use super::sequence::{Contact, Progress, Step};
+use super::step_log::StepLog;
 use crate::controller::handle::{Input, Inputs};
 use crate::controller::peer::{Peer, PortState};
 use crate::engine::{EngineInput, FenceOutcome};
@@ -43,7 +44,7 @@ pub(super) struct Attempt<'a> {
     /// The start of the latest graceful step.
     graceful_start: Mutex<Instant>,
     /// The result of each step, for the failover history.
-    results: Mutex<Vec<String>>,
+    results: Mutex<StepLog>,
 }
 
 impl<'a> Attempt<'a> {
@@ -55,19 +56,25 @@ impl<'a> Attempt<'a> {
     }
 
     pub(super) fn note(&self, result: String) {
-        locked(&self.results).push(result);
+        locked(&self.results).note(result);
+    }
+
+    pub(super) fn begin_step(&self, name: &str) {
+        locked(&self.results).begin(name.to_owned());
+    }
+
+    /// Records the result of the running step, if there is one, and returns the recorded text.
+    pub(super) fn end_step(&self, result: &str) -> String {
+        locked(&self.results).end(result).unwrap_or_default()
     }
 
     pub(super) fn report(&self) -> String {
-        locked(&self.results).join("; ")
+        locked(&self.results).report()
     }
 
     pub(super) async fn run_step(&self, step: Step, contact: Contact) -> Progress {
-        match (step, &self.fencer) {
-            (Step::Graceful | Step::LastGraceful, _) => self.run_graceful_step(step).await,
-            (Step::DelayedGraceful, _) => {
-                let transitions = &self.namenodes.settings.transitions;
-                sleep(transitions.connect_retry_pause * transitions.graceful_fence_retries).await;
+        let progress = match (step, &self.fencer) {
+            (Step::Graceful | Step::DelayedGraceful | Step::LastGraceful, _) => {
                 self.run_graceful_step(step).await
             }
             (Step::AwaitConnection, _) => self.await_connection().await,
@@ -79,12 +86,21 @@ impl<'a> Attempt<'a> {
                 self.run_script(fencer, index, contact).await
             }
             (_, Err(_)) => Progress::Failed,
-        }
+        };
+        self.end_step(match progress {
+            Progress::Reachable => "interrupted, because the NameNode accepts connections again",
+            _ => "failed",
+        });
+        progress
     }
 
     async fn run_graceful_step(&self, step: Step) -> Progress {
-        let begun = Instant::now();
-        *locked(&self.graceful_start) = begun;
+        self.begin_step("graceful");
+        if step == Step::DelayedGraceful {
+            let transitions = &self.namenodes.settings.transitions;
+            sleep(transitions.connect_retry_pause * transitions.graceful_fence_retries).await;
+        }
+        *locked(&self.graceful_start) = Instant::now();
         let result = match self.request_step_down(step).await {
             // A NameNode that is still starting cannot be active, and killing it would only make it
             // start again.
@@ -94,8 +110,7 @@ impl<'a> Attempt<'a> {
             result => result,
         };
         let text = result.as_ref().map_or_else(Fault::to_string, describe);
-        let text = format!("graceful ({} ms): {text}", begun.elapsed().as_millis());
-        self.note(text.clone());
+        let text = self.end_step(&text);
         let contact = match result.map_err(|fault| fault.kind) {
             Ok(outcome) => {
                 info!(peer = %self.old.namenode.id, "fencing {}: {text}", self.node);
@@ -149,15 +164,19 @@ impl<'a> Attempt<'a> {
 
     async fn await_connection(&self) -> Progress {
         info!("fencing {}: trying to connect before a fencing script may run", self.node);
+        // These connection attempts belong to the graceful step, as they do in Hadoop's ZKFC.
+        locked(&self.results).resume();
         let begun = *locked(&self.graceful_start);
-        if self.peer.connect_like_hadoop(&self.old.namenode.service_address, begun).await {
+        let address = &self.old.namenode.service_address;
+        if self.peer.connect_like_hadoop(address, begun).await {
             return Progress::Reachable;
         }
-        self.note(format!("no connection within {} s", begun.elapsed().as_secs()));
+        self.end_step(&format!("no connection to {address}"));
         self.if_journal_has_quorum(Progress::Failed).await
     }
 
     async fn run_ssh(&self, fencer: &Fencer, index: usize, contact: Contact) -> Progress {
+        self.begin_step(&fencer.label(index));
         let target = FenceTarget::look_up(self.node.clone(), &self.old.namenode).await;
         let mut open = if index == 0 { self.peer.take_login(&target) } else { None };
         // A firewall may allow only established connections. But a kill command in a login that
@@ -209,6 +228,7 @@ impl<'a> Attempt<'a> {
         }
         let fencer = fencer.clone();
         let running = RunningScript::announce(&self.inputs).await;
+        self.begin_step(&fencer.label(index));
         let script = task::spawn(Box::pin(async move {
             let _running = running;
             fencer.run_script(index, &target).await
@@ -217,7 +237,7 @@ impl<'a> Attempt<'a> {
     }
 
     fn method_ended(&self, attempt: MethodAttempt) -> Progress {
-        self.note(attempt.to_string());
+        self.end_step(&attempt.outcome.to_string());
         match attempt.outcome.is_fenced() {
             true => Progress::Decided(FenceOutcome::Fenced { by: attempt.method }),
             false => Progress::Failed,

@@ -93,7 +93,7 @@ fn fc_042_silent_host_counts_as_fenced_once_its_epoch_is_superseded() {
         assert!(by.ends_with("promised epoch 8 (previously 7)"), "{by}");
         let written = node.failover_that(|record| record.outcome == Outcome::Activated).await;
         let fencing = written.fencing.unwrap();
-        assert!(fencing.contains("sshfence") && fencing.contains("; evidence: "), "{fencing}");
+        assert!(fencing.contains("sshfence") && fencing.contains("; evidence ("), "{fencing}");
     });
 }
 
