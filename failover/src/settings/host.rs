@@ -1,5 +1,5 @@
 use std::fmt;
-use std::net::{IpAddr, UdpSocket};
+use std::net::IpAddr;
 
 use hadoop_common::conf::Configuration;
 use hadoop_common::conf::nameservices::{
@@ -7,6 +7,7 @@ use hadoop_common::conf::nameservices::{
     suffixed_key,
 };
 use hadoop_common::security::{HostNames, SystemHostNames};
+use hadoop_ipc::internal::is_local_address;
 
 use super::{StartFailure, keys, non_empty};
 use crate::simulation;
@@ -45,12 +46,11 @@ impl Host for SystemHost {
         self.names.name_of(address)
     }
 
-    /// Tries to bind the address, which works only for an interface of this host.
     fn is_local(&self, address: IpAddr) -> bool {
         if let Some(host) = simulation::host() {
             return address == host.address();
         }
-        address.is_unspecified() || address.is_loopback() || UdpSocket::bind((address, 0)).is_ok()
+        address.is_unspecified() || address.is_loopback() || is_local_address(address)
     }
 }
 

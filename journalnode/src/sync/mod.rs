@@ -15,7 +15,7 @@ mod syncer;
 pub use crate::journal::RejoinProgress;
 pub use goal::{Agreement, Goal, PeerReport, RejoinBlocked, agreed};
 pub use peer::QuorumMembers;
-pub(crate) use peer::{Peer, Peers, is_local, is_self};
+pub(crate) use peer::{Peer, Peers, is_self};
 pub use rejoin::namespace_of_node;
 pub use syncer::{SyncOptions, SyncTrigger, Syncers, missing};
 

@@ -1,4 +1,4 @@
-use std::net::{IpAddr, SocketAddr, UdpSocket};
+use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -7,6 +7,7 @@ use hadoop_common::conf::Configuration;
 use hadoop_common::conf::nameservices::{SharedEditsError, shared_journal};
 use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_ipc::client::{ClientError, Identity, Target};
+use hadoop_ipc::internal::is_local_address;
 use hadoop_ipc::net::resolve;
 use tracing::{info, warn};
 
@@ -192,12 +193,9 @@ pub(crate) async fn is_self(host: &str, port: u16, own: SocketAddr) -> bool {
 
 /// Whether a server bound to `own` is reached at `address`.
 fn serves(own: IpAddr, address: IpAddr) -> bool {
-    address.is_unspecified() || own == address || (own.is_unspecified() && is_local(address))
-}
-
-/// Whether an address belongs to this machine. Only local addresses can be bound.
-pub(crate) fn is_local(address: IpAddr) -> bool {
-    UdpSocket::bind((address, 0)).is_ok()
+    address.is_unspecified()
+        || own == address
+        || (own.is_unspecified() && is_local_address(address))
 }
 
 #[cfg(test)]

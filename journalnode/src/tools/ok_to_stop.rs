@@ -10,6 +10,7 @@ use futures_util::future::join_all;
 use hadoop_common::conf::{Configuration, HostPort};
 use hadoop_common::tools::ToolExit;
 use hadoop_common::tools::terminal::line;
+use hadoop_ipc::internal::is_local_address;
 use hadoop_ipc::net::resolve;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
@@ -17,7 +18,6 @@ use tokio::time::{Instant, sleep};
 use super::{block_on, failed, load_conf};
 use crate::restart::{ConfiguredJournal, NameNodes, QuorumProbe, StopCheck, StopVerdict};
 use crate::settings::{RPC_ADDRESS, user_access};
-use crate::sync::is_local;
 
 const DEFAULT_PORT: u16 = 8485;
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -149,7 +149,7 @@ impl WantedNode {
         match &self.host {
             Some((name, _)) if name.eq_ignore_ascii_case(host) => true,
             Some((_, wanted)) => addresses_of(host).await.iter().any(|one| wanted.contains(one)),
-            None => addresses_of(host).await.into_iter().any(is_local),
+            None => addresses_of(host).await.into_iter().any(is_local_address),
         }
     }
 }

@@ -8,6 +8,7 @@ use hadoop_common::conf::Configuration;
 use hadoop_common::conf::nameservices::effective_key;
 use hadoop_common::internal::keys::{HA_NAMENODE_ID, NAMENODE_EDITS_DIR, NAMENODE_NAME_DIR};
 use hadoop_common::internal::storage_directories;
+use hadoop_ipc::internal::is_local_address;
 use hadoop_ipc::net::resolve;
 use itertools::Itertools;
 
@@ -15,7 +16,6 @@ use super::console::say;
 use crate::backup::archive::{CURRENT, Cluster, ClusterNameNode};
 use crate::storage::layout::before_restore;
 use crate::storage::lock::holder;
-use crate::sync::is_local;
 
 const THRESHOLD: &str = "dfs.namenode.safemode.threshold-pct";
 
@@ -36,7 +36,7 @@ impl LocalNameNode {
             for namenode in &cluster.namenodes {
                 let address = &namenode.configured.address;
                 let addresses = resolve(&address.host, address.port).await.unwrap_or_default();
-                if addresses.iter().any(|address| is_local(address.ip()))
+                if addresses.iter().any(|address| is_local_address(address.ip()))
                     && (id.is_none() || id == namenode.configured.namenode)
                 {
                     found.push((cluster, namenode));

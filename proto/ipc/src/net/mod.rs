@@ -6,6 +6,7 @@
 //! not include the DNS lookup, because DNS may be slow while the server is healthy.
 
 mod destination;
+pub(crate) mod local;
 #[cfg(feature = "simulation")]
 pub(crate) mod network;
 mod race;

@@ -13,6 +13,7 @@ use std::{
 
 use hadoop_ipc::{
     client::{Client, ClientOptions, Target},
+    internal::is_local_address,
     net::{connect_within, listen, resolve},
     server::ServerOptions,
 };
@@ -84,6 +85,22 @@ fn start_again(test: &str, sources: &str) {
     command.args(["--", "sh", "-c", ENTER, "enter"]).arg(dir.path());
     command.arg(env::current_exe().unwrap()).args([test, "--exact", "--nocapture"]);
     assert!(command.env(INSIDE, "1").status().unwrap().success(), "hosts: {sources}");
+}
+
+#[test]
+fn a_foreign_address_is_not_local_even_if_it_can_be_bound() {
+    if env::var_os(INSIDE).is_none() {
+        return start_again(
+            "names::a_foreign_address_is_not_local_even_if_it_can_be_bound",
+            "files",
+        );
+    }
+    let script = "ip address add 10.9.0.1/32 dev lo && ip route add 10.9.0.0/24 dev lo";
+    assert!(Command::new("sh").args(["-c", script]).status().unwrap().success());
+    fs::write("/proc/sys/net/ipv4/ip_nonlocal_bind", "1").unwrap();
+    UdpSocket::bind("10.9.0.2:0").unwrap();
+    assert!(!is_local_address([10, 9, 0, 2].into()));
+    assert!(is_local_address([10, 9, 0, 1].into()));
 }
 
 #[tokio::test]
