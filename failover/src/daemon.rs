@@ -109,8 +109,8 @@ pub fn stop_signal() -> io::Result<impl Future<Output = Exit>> {
     })
 }
 
-/// The timeout for the failover at shutdown. Hadoop's scripts kill the process
-/// after 5 s, and the session must be closed or the lease withdrawn before then.
+/// The timeout of a shutdown. Hadoop's scripts kill the process after 5 s, and the session must be
+/// closed or the lease withdrawn before then. The engine extends it only to finish a failover.
 const STOP_TIMEOUT: Duration = Duration::from_millis(3500);
 /// How long calls in progress may take to finish at shutdown.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(500);

@@ -64,6 +64,7 @@ mod restore {
     mod deletions;
     mod fixture;
     mod in_place;
+    mod newer_files;
     mod releases;
     mod rolling_upgrade;
     mod spark;

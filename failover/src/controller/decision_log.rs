@@ -33,6 +33,9 @@ pub(super) fn log_note(own: &NameNodeId, session: &dyn Display, note: &Note) {
         | Note::SuspendedAndPossiblyStale
         | Note::ActiveButReplaced
         | Note::TakeoverRefused(_)
+        | Note::FinishingFailover(_)
+        | Note::DemotionPending
+        | Note::TakeoverAbandoned
         | Note::NotReclaimingDuringPause
         | Note::UnreportedLockChange => Level::WARN,
         Note::YieldingToReadyStandby { .. }

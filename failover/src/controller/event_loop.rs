@@ -63,7 +63,7 @@ impl EventLoop {
     pub fn new(parts: EventLoopParts, mailbox: Mailbox) -> Self {
         let Mailbox { inputs, received, latest } = mailbox;
         let own = parts.settings.own.clone();
-        let engine = Controller::new(parts.settings);
+        let engine = Controller::new(parts.settings).with_extended_stop();
         let start = Instant::now().min(parts.session.last_contact().into());
         // The send cannot fail, because this function owns the receiver. The queue is still empty,
         // so this input is handled first.

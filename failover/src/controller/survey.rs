@@ -14,7 +14,7 @@ use tracing::warn;
 use super::peer::{Peer, PortState};
 use crate::coordination::LockSession;
 use crate::daemon_settings::DaemonSettings;
-use crate::engine::{Observed, Standby, Survey, SurveyPurpose};
+use crate::engine::{JournalNodeCount, Observed, Standby, Survey, SurveyPurpose};
 use crate::evidence::JournalQuorum;
 use crate::namenode::{CallOptions, NameNode};
 use crate::settings::SiteFiles;
@@ -69,17 +69,42 @@ impl QuorumCheck {
         *locked(&self.last_success) = None;
     }
 
-    /// Checks the quorum and all host names before a planned failover. A NameNode resolves the name
-    /// of every JournalNode in each transition, and aborts if one lookup fails.
+    /// Checks the quorum and all host names before a planned failover.
     async fn before_step_down(&self) -> Result<(), String> {
+        let (quorum, names) = tokio::join!(self.check(STEP_DOWN_TIMEOUT), self.resolve_names());
+        quorum.and(names)
+    }
+
+    /// Checks all host names, and counts the available JournalNodes, before a failover at a stop.
+    async fn before_stop(&self) -> (Result<(), String>, Option<JournalNodeCount>) {
+        let is_enough = JournalNodeCount::allows_failover_at_stop;
+        let count_in = |journal| {
+            JournalQuorum::new(&journal, &self.nameservice, &self.options)
+                .count_available(STEP_DOWN_TIMEOUT, is_enough)
+        };
+        let count = async {
+            let count = count_in(self.journal.clone()).await;
+            // As long as the old JournalNodes have a quorum, the NameNodes may still use them.
+            if count.on_this_host + count.on_other_hosts <= count.configured / 2
+                && let Some(written) = self.site_files.moved_journal().await
+            {
+                return count_in(SharedJournal { written, ..self.journal.clone() }).await;
+            }
+            count
+        };
+        let (names, count) = tokio::join!(self.resolve_names(), count);
+        (names, Some(count))
+    }
+
+    /// A NameNode resolves the name of every JournalNode in each transition, and aborts if one
+    /// lookup fails.
+    async fn resolve_names(&self) -> Result<(), String> {
         let names = async {
             let Err(why) = check_names(&self.journal.written).await else { return Ok(()) };
             check_names(&self.site_files.moved_journal().await.ok_or(why)?).await
         };
-        let (quorum, names) =
-            tokio::join!(self.check(STEP_DOWN_TIMEOUT), timeout(STEP_DOWN_TIMEOUT, names));
         // A slow lookup does not show that a name is missing.
-        quorum.and(names.unwrap_or(Ok(())))
+        timeout(STEP_DOWN_TIMEOUT, names).await.unwrap_or(Ok(()))
     }
 
     async fn check(&self, limit: Duration) -> Result<(), String> {
@@ -110,11 +135,14 @@ pub(super) async fn survey(
     health_timeout: Duration,
     peers: &[impl AsRef<Peer>],
 ) -> Survey {
-    let journal_quorum = async {
+    let journal = async {
         match (quorum, purpose) {
-            (None, _) => Ok(()),
-            (Some(quorum), SurveyPurpose::Takeover) => quorum.check(quorum.takeover_timeout).await,
-            (Some(quorum), SurveyPurpose::StepDown) => quorum.before_step_down().await,
+            (None, _) => (Ok(()), None),
+            (Some(quorum), SurveyPurpose::Takeover) => {
+                (quorum.check(quorum.takeover_timeout).await, None)
+            }
+            (Some(quorum), SurveyPurpose::StepDown) => (quorum.before_step_down().await, None),
+            (Some(quorum), SurveyPurpose::Stop) => quorum.before_stop().await,
         }
     };
     let namenodes = async {
@@ -131,9 +159,9 @@ pub(super) async fn survey(
         let standbys = join_all(peers.iter().map(|peer| as_standby(peer.as_ref()))).await;
         (is_ready, standbys.into_iter().flatten().collect())
     };
-    let (journal_quorum, is_paused, (is_ready, standbys)) =
-        tokio::join!(journal_quorum, read_pause(purpose, session), namenodes);
-    Survey { journal_quorum, is_paused, is_ready, standbys }
+    let ((journal_quorum, journal_nodes), is_paused, (is_ready, standbys)) =
+        tokio::join!(journal, read_pause(purpose, session), namenodes);
+    Survey { journal_quorum, journal_nodes, is_paused, is_ready, standbys }
 }
 
 /// Reads the pause. This also shows whether ZooKeeper responds, which a session notices only after

@@ -73,15 +73,20 @@ pub(crate) enum SurveyPurpose {
     /// Whether to request the lock. The other NameNodes matter only if the local NameNode is not
     /// ready.
     Takeover,
-    /// Whether to transition the active local NameNode to standby.
+    /// Whether to transition the active local NameNode to standby in a planned failover.
     StepDown,
+    /// Whether to start a failover because this controller is stopping.
+    Stop,
 }
 
 /// The current state of the other servers that a failover depends on.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Survey {
-    /// An error if no majority of JournalNodes is reachable.
+    /// An error if no majority of JournalNodes is reachable. Before a stop, only a host name that
+    /// does not resolve is an error, and `journal_nodes` has the responses.
     pub(crate) journal_quorum: Result<(), String>,
+    /// The JournalNodes that respond. They are counted only before a stop.
+    pub(crate) journal_nodes: Option<JournalNodeCount>,
     /// Whether automatic failover is paused, according to ZooKeeper. The engine's own pause state
     /// is outdated if the controller has had no session.
     pub(crate) is_paused: Observed<bool>,
@@ -98,10 +103,31 @@ impl Survey {
         let standbys = vec![Standby { id: standby, is_ready: true }];
         Self {
             journal_quorum: Ok(()),
+            journal_nodes: None,
             is_paused: Observed::Known(false),
             is_ready: Observed::Known(true),
             standbys,
         }
+    }
+}
+
+/// The number of JournalNodes that respond and have the journal.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub(crate) struct JournalNodeCount {
+    pub(crate) configured: usize,
+    pub(crate) on_this_host: usize,
+    pub(crate) on_other_hosts: usize,
+}
+
+impl JournalNodeCount {
+    /// Whether a stopping controller may start a failover.
+    ///
+    /// The whole host may be shutting down. If its JournalNode then took the quorum away, the new
+    /// active NameNode would abort. If no JournalNode is missing, the failover takes place even
+    /// if the quorum depends on this host, because such a cluster never survives a reboot.
+    pub(crate) fn allows_failover_at_stop(self) -> bool {
+        self.on_other_hosts > self.configured / 2
+            || self.on_this_host + self.on_other_hosts == self.configured
     }
 }
 
@@ -158,6 +184,24 @@ pub(crate) enum Note {
     TakeoverPostponed(&'static str),
     #[display("a standby's controller did not take over: {_0}")]
     TakeoverRefused(String),
+    #[display(
+        "delaying the exit for up to {} ms, because a failover is in progress. If this process is \
+         killed now, all NameNodes may remain standby until a controller runs",
+        _0.as_millis()
+    )]
+    FinishingFailover(Duration),
+    #[display(
+        "exiting while the NameNode's transition to standby is pending. When the transition \
+         completes, no NameNode is active until a controller takes over. If all controllers are \
+         stopped, start one"
+    )]
+    DemotionPending,
+    #[display(
+        "exiting during a failover to this node. The active NameNode may still become standby, and \
+         no NameNode is then active until a controller takes over. If all controllers are stopped, \
+         start one"
+    )]
+    TakeoverAbandoned,
     #[display(
         "releasing the lock: automatic failover is paused, and it is not certain that this \
          NameNode is the only active NameNode"

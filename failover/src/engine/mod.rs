@@ -80,7 +80,8 @@ use time::BackOff;
 pub use controller::Controller;
 pub use ids::{CallId, RequestId, SessionId, SessionSeq};
 pub(crate) use input::{
-    EngineInput, EngineOutput, LocalRole, Note, Observed, Standby, Survey, SurveyPurpose,
+    EngineInput, EngineOutput, JournalNodeCount, LocalRole, Note, Observed, Standby, Survey,
+    SurveyPurpose,
 };
 pub use interface::{
     Answer, Call, Command, ElectorState, Event, SessionEvent, Status, Step, Stop, Stuck, Timer,

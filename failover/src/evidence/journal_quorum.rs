@@ -5,15 +5,18 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use hadoop_common::conf::{HostPort, QuorumJournalUri};
 use hadoop_common::journal_nodes::SharedJournal;
+use hadoop_ipc::net::resolve;
 use hadoop_proto::Required;
 use hadoop_proto::hdfs::{NamespaceInfoProto, VersionRequestProto, VersionResponseProto};
 use hadoop_proto::qjournal::{
     GetJournalStateRequestProto, GetJournalStateResponseProto, JournalIdProto,
     NewEpochRequestProto, NewEpochResponseProto,
 };
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep, timeout_at};
 
+use crate::engine::JournalNodeCount;
 use crate::namenode::{BoundedClient, CallOptions, Fault, FaultKind, rpc_target};
+use crate::settings::{Host, SystemHost};
 
 const PROTOCOL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtocol";
 
@@ -93,24 +96,11 @@ impl JournalQuorum {
     /// NameNode may have different credentials or may still have the address.
     pub(crate) async fn check_reachable(self, limit: Duration) -> Result<(), String> {
         let this = self.moved().await.ok().flatten().unwrap_or(self);
-        let request = this.state_request();
-        let call_once = async |node: &BoundedClient| {
-            // Connecting has its own short timeout, so that a healed partition is noticed soon.
-            // A late ticket counts as denied access, so a slow KDC does not block a failover.
-            node.connect_with_sasl_timeouts(limit, this.options.connect_timeout).await?;
-            node.call::<_, GetJournalStateResponseProto>(limit, "getJournalState", &request).await
-        };
-        // A node that closes the connection may have denied access or crashed. A second call shows
-        // which.
         let call = async |index: usize, delay: Option<Duration>| {
             if let Some(delay) = delay {
                 sleep(delay).await;
             }
-            let node = &this.clients[index];
-            match call_once(node).await {
-                Err(Fault { kind: FaultKind::Broken(_), .. }) => (index, call_once(node).await),
-                result => (index, result),
-            }
+            (index, this.probe(&this.clients[index], limit).await)
         };
         let total = this.clients.len();
         let mut calls: FuturesUnordered<_> = (0..total).map(|index| call(index, None)).collect();
@@ -137,6 +127,63 @@ impl JournalQuorum {
             }
         }
         Ok(())
+    }
+
+    /// Counts the JournalNodes that respond in time and do not lack the journal, until the count
+    /// `is_enough`. A node that denies access to this caller has responded.
+    pub(crate) async fn count_available(
+        self,
+        limit: Duration,
+        is_enough: fn(JournalNodeCount) -> bool,
+    ) -> JournalNodeCount {
+        let deadline = Instant::now() + limit;
+        let Ok(Ok(Some(this))) = timeout_at(deadline, self.moved()).await else {
+            let configured = self.uri().journal_nodes.len();
+            return JournalNodeCount { configured, ..JournalNodeCount::default() };
+        };
+        let addresses_if_available = async |node: &BoundedClient| {
+            let target = node.target();
+            match tokio::join!(this.probe(node, limit), resolve(&target.host, target.port)) {
+                (Err(fault), _) if is_unreachable(&fault) || is_unformatted(&fault) => None,
+                (_, addresses) => addresses.ok(),
+            }
+        };
+        let mut calls = FuturesUnordered::new();
+        for node in &this.clients {
+            calls.push(addresses_if_available(node));
+        }
+        let mut count = JournalNodeCount { configured: calls.len(), ..JournalNodeCount::default() };
+        let host = SystemHost::default();
+        while !is_enough(count)
+            && let Ok(Some(addresses)) = timeout_at(deadline, calls.next()).await
+        {
+            match addresses {
+                Some(all) if all.iter().any(|it| host.is_local(it.ip())) => count.on_this_host += 1,
+                Some(_) => count.on_other_hosts += 1,
+                None => {}
+            }
+        }
+        count
+    }
+
+    async fn probe(
+        &self,
+        node: &BoundedClient,
+        limit: Duration,
+    ) -> Result<GetJournalStateResponseProto, Fault> {
+        let request = self.state_request();
+        let call_once = async || {
+            // Connecting has its own short timeout, so that a healed partition is noticed soon.
+            // A late ticket counts as denied access, so a slow KDC does not block a failover.
+            node.connect_with_sasl_timeouts(limit, self.options.connect_timeout).await?;
+            node.call(limit, "getJournalState", &request).await
+        };
+        // A node that closes the connection may have denied access or crashed. A second call shows
+        // which.
+        match call_once().await {
+            Err(Fault { kind: FaultKind::Broken(_), .. }) => call_once().await,
+            result => result,
+        }
     }
 
     /// Returns the epoch that each JournalNode has promised, if the node responds in time. Calls
@@ -256,6 +303,10 @@ pub(crate) fn journal_of_lease(
 
 fn is_unreachable(fault: &Fault) -> bool {
     fault.is_silence() || fault.kind == FaultKind::Refused
+}
+
+fn is_unformatted(fault: &Fault) -> bool {
+    fault.message.contains("JournalNotFormattedException")
 }
 
 /// An epoch that a majority of JournalNodes has promised.

@@ -17,7 +17,7 @@ import org.apache.hadoop.util.ServicePlugin;
  * Makes a NameNode stall while it keeps passing health checks. Name it in dfs.namenode.plugins. A test controls it
  * through files in the parent of the NameNode's name directory:
  *
- * hold-lock: the namespace lock is held while the file exists.
+ * hold-lock: the namespace lock is held while the file exists. The plugin writes "held" into the file.
  * hang-disk: writes to the local edit log block while the file exists, and one operation waits for them.
  * overload: ten clients compete with a writer for the namespace lock. The file contains the response time, in seconds,
  * of a NameNode with one RPC handler.
@@ -36,10 +36,13 @@ public final class StallPlugin implements ServicePlugin {
     File holdLock = new File(root, "hold-lock");
     File hangDisk = new File(root, "hang-disk");
     inBackground(() -> {
-      awaitExistence(holdLock, true);
-      namenode.getNamesystem().writeLock();
-      awaitExistence(holdLock, false);
-      namenode.getNamesystem().writeUnlock();
+      while (true) {
+        awaitExistence(holdLock, true);
+        namenode.getNamesystem().writeLock();
+        Files.write(holdLock.toPath(), "held".getBytes("UTF-8"));
+        awaitExistence(holdLock, false);
+        namenode.getNamesystem().writeUnlock();
+      }
     });
     inBackground(() -> {
       awaitExistence(hangDisk, true);

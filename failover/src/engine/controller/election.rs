@@ -299,7 +299,8 @@ impl Controller {
     }
 
     fn lock_is_ours(&mut self) {
-        if self.elector.state == ElectorState::Active {
+        // A stopping controller must not undo the demotion that it is waiting for.
+        if self.elector.state == ElectorState::Active || self.lifecycle.stopping.is_some() {
             return;
         }
         self.out.explain(Reason::LockOurs);

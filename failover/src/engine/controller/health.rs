@@ -20,6 +20,7 @@ impl Controller {
         if health == Health::NotResponding {
             // The NameNode may have a different state after a restart.
             self.namenode.reported = None;
+            self.namenode.demotion_sent_at = None;
         }
         self.recheck();
     }
@@ -73,6 +74,9 @@ impl Controller {
         if reported == ServiceState::Observer && self.is_before_promotion() {
             self.stop_activation();
             return self.become_observer();
+        }
+        if reported == ServiceState::Standby {
+            self.confirm_late_demotion();
         }
         if self.work.task.is_some() || self.lifecycle.paused || self.lifecycle.stopping.is_some() {
             return;

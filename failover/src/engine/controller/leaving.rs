@@ -59,13 +59,22 @@ impl Controller {
         self.out.explain(Reason::Demoting);
         let call = self.out.call(Call::TransitionToStandby);
         self.work.task = Some(Task::StepDown(call, after));
+        if self.elector.state == ElectorState::Active {
+            self.namenode.demotion_sent_at.get_or_insert(self.out.now);
+        }
     }
 
     pub(super) fn continue_step_down(&mut self, answer: &Answer, after: AfterRelease) {
         let result = transition_result(answer);
         self.namenode.service_state = ServiceState::Standby;
         self.report_demotion(&result);
+        let sent_at = self.namenode.demotion_sent_at.take();
+        let after = if result.is_err() { self.adopt_step_down(after) } else { after };
         if result.is_err() && after == AfterRelease::Stop {
+            // A NameNode executes a call even after that call has timed out.
+            let timeout = self.settings.graceful_fence_timeout;
+            self.namenode.demotion_sent_at =
+                sent_at.filter(|at| self.out.now.since(*at) >= timeout);
             // The NameNode may have aborted in the transition. If its health check fails before the
             // stop timeout, the lock is released, and the standby need not wait for the session to
             // expire.
@@ -77,8 +86,11 @@ impl Controller {
         };
         let fence = result.is_err();
         self.out.explain(Reason::Leaving { why, fence });
+        // A stopping controller does not become active again after a reconnection.
+        let was_active = self.elector.state == ElectorState::Active
+            || self.lifecycle.stopping.is_some() && sent_at.is_some();
         match self.elector.open_no() {
-            Some(session) if !fence && self.elector.state == ElectorState::Active => {
+            Some(session) if !fence && was_active => {
                 let call = self.out.call(Call::ReadBreadcrumb(session));
                 self.work.task = Some(Task::ReadOwnBreadcrumb(call, after));
             }

@@ -21,7 +21,7 @@ use bytes::Bytes;
 use election::{Elector, OpenSession};
 use fencing::Fencing;
 use graceful::Graceful;
-use stopping::Succession;
+use stopping::{StopExtension, Succession};
 
 use super::{
     Answer, Call, CallId, Command, EngineInput, EngineOutput, Event, Note, Observed, Reason,
@@ -69,6 +69,9 @@ struct NameNodeState {
     /// Whether the NameNode has confirmed that it is standby or observer, and has not been promoted
     /// since.
     has_stepped_down: bool,
+    /// The time at which the last step-down of an active NameNode was sent, as long as the NameNode
+    /// may still execute that call.
+    demotion_sent_at: Option<Time>,
     /// Whether self-fencing has suspended the NameNode.
     is_suspended: bool,
     /// The time at which the NameNode's last suspension or promotion ended. The timeout of a health
@@ -86,6 +89,7 @@ struct Lifecycle {
     /// A request to stop that waits for a graceful failover to this node.
     postponed_stop: Option<Stop>,
     succession: Succession,
+    extension: StopExtension,
     exited: bool,
 }
 
@@ -107,6 +111,7 @@ impl Controller {
                 mismatched: false,
                 quit_on_bad_state: false,
                 has_stepped_down: false,
+                demotion_sent_at: None,
                 is_suspended: false,
                 responsive_from: Time::default(),
             },
@@ -140,6 +145,7 @@ impl Controller {
             EngineInput::TakeoverRefused(call, why) => self.takeover_refused(call, why),
         }
         self.run_deferred();
+        self.exit_instead_of_fencing();
         self.keep_session_during_pause();
         mem::take(&mut self.out.output)
     }

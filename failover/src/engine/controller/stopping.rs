@@ -3,13 +3,35 @@
 //! Hadoop's ZKFC simply exits, and its lock stays until the session expires. This controller
 //! releases the lock earlier only if its NameNode has confirmed that it is standby. It demotes an
 //! active NameNode only if a ready standby's controller has agreed to take over.
+//!
+//! A demotion cannot be cancelled. Both controllers therefore extend their shutdown to finish the
+//! failover, but neither fences during that extension.
 
-use super::{AfterRelease, Controller};
+use std::time::Duration;
+
+use super::{AfterRelease, Controller, Task};
 use crate::engine::{
     CallId, Command, ElectorState, Event, LeaveReason, Note, Reason, Refusal, RequestId, Standby,
-    Stop, Timer,
+    Stop, Time, Timer,
 };
 use crate::types::Health;
+
+/// The timeout of a shutdown that finishes a failover. The systemd unit kills the process after
+/// 10 s, and the session must be closed or the lease withdrawn before then.
+const EXTENDED_STOP_TIMEOUT: Duration = Duration::from_secs(8);
+
+/// The extension of a shutdown beyond the stop timeout.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) enum StopExtension {
+    /// The stop timeout is final, as the public API documents.
+    #[default]
+    Disabled,
+    Enabled,
+    /// The current shutdown may be extended until this time.
+    AllowedUntil(Time),
+    /// The stop timeout has expired, and the extension has begun.
+    Running,
+}
 
 /// The state of the search for a controller that takes over the active role.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -23,11 +45,22 @@ pub(super) struct Succession {
 }
 
 impl Controller {
+    /// Lets a shutdown outlast the stop timeout if a failover is in progress.
+    pub(crate) fn with_extended_stop(mut self) -> Self {
+        self.lifecycle.extension = StopExtension::Enabled;
+        self
+    }
+
     /// Stops the controller. Cancels an activation unless `transitionToActive` is in progress, and
     /// lets the running task finish within the stop timeout.
     pub(super) fn stop(&mut self, stop: Stop) {
         if self.lifecycle.stopping.or(self.lifecycle.postponed_stop).is_some() {
             return;
+        }
+        // After a reload, the next process continues the election.
+        if stop == Stop::HandOver && self.lifecycle.extension == StopExtension::Enabled {
+            let deadline = self.out.now.after(EXTENDED_STOP_TIMEOUT);
+            self.lifecycle.extension = StopExtension::AllowedUntil(deadline);
         }
         if self.has_asked_active_to_cede() {
             // Exiting now would leave the cluster without an active NameNode.
@@ -63,9 +96,13 @@ impl Controller {
     /// Continues the shutdown after the running task has finished.
     pub(super) fn end_stop(&mut self) {
         self.apply_deferred_health();
+        if self.awaits_demotion() {
+            return;
+        }
+        let Succession { request, cede, .. } = self.lifecycle.succession;
         if self.lifecycle.stopping == Some(Stop::Detach) || !self.may_fail_over() {
             self.exit_without_failover();
-        } else if self.lifecycle.succession.request.is_none() {
+        } else if request.is_none() && cede.is_none() {
             self.request_step_down(AfterRelease::Stop);
         } else {
             // A graceful failover may have asked this node to cede during the survey.
@@ -123,8 +160,70 @@ impl Controller {
         self.exit();
     }
 
+    /// Treats the unconfirmed step-down of a planned failover as part of the shutdown, so that the
+    /// lock is kept. Hadoop's ZKFC would have exited before it released the lock.
+    pub(super) fn adopt_step_down(&mut self, after: AfterRelease) -> AfterRelease {
+        match after {
+            AfterRelease::Cede { request, .. }
+                if self.lifecycle.stopping == Some(Stop::HandOver) =>
+            {
+                self.lifecycle.succession.cede = Some(request);
+                AfterRelease::Stop
+            }
+            _ => after,
+        }
+    }
+
+    /// Repeats a demotion that has timed out, after the NameNode has reported that it is standby.
+    /// A report can be outdated, so only the response to a demotion lets the breadcrumb be deleted.
+    pub(super) fn confirm_late_demotion(&mut self) {
+        if self.work.task.is_none() && self.awaits_demotion() {
+            self.step_down(AfterRelease::Stop);
+        }
+    }
+
+    /// Whether this node may still hold the lock, and its NameNode may be about to step down.
+    fn awaits_demotion(&self) -> bool {
+        self.namenode.demotion_sent_at.is_some()
+            && self.elector.open_no().is_some()
+            && !self.namenode.is_suspended
+    }
+
+    /// Whether an exit could leave all NameNodes standby, and waiting can prevent that without
+    /// fencing.
+    fn is_finishing_failover(&self) -> bool {
+        self.awaits_demotion()
+            || matches!(
+                self.work.task,
+                Some(Task::ReadOwnBreadcrumb(..) | Task::DeleteBreadcrumb(..))
+            )
+            || self.lifecycle.postponed_stop.is_some() && !self.is_fencing()
+    }
+
+    fn is_fencing(&self) -> bool {
+        matches!(&self.work.task, Some(Task::Activate(activation)) if activation.fencing().is_some())
+    }
+
+    /// Ends the extension of a shutdown if the old active NameNode would have to be fenced.
+    pub(super) fn exit_instead_of_fencing(&mut self) {
+        if self.lifecycle.extension == StopExtension::Running && self.is_fencing() {
+            self.stop_timed_out();
+        }
+    }
+
     pub(super) fn stop_timed_out(&mut self) {
+        if let StopExtension::AllowedUntil(deadline) = self.lifecycle.extension
+            && self.out.now < deadline
+            && self.is_finishing_failover()
+        {
+            self.lifecycle.extension = StopExtension::Running;
+            self.out.note(Note::FinishingFailover(deadline.since(self.out.now)));
+            return self.out.set_timer(Timer::Stop, deadline);
+        }
         if let Some(stop) = self.lifecycle.postponed_stop.take() {
+            if stop == Stop::HandOver && !self.is_promoting() {
+                self.out.note(Note::TakeoverAbandoned);
+            }
             self.begin_stop(stop);
         }
         self.out.explain(Reason::StopTimedOut);
@@ -160,6 +259,9 @@ impl Controller {
     }
 
     fn exit(&mut self) {
+        if self.namenode.demotion_sent_at.is_some() && !self.namenode.has_stepped_down {
+            self.out.note(Note::DemotionPending);
+        }
         self.end(0, "stopped".to_owned());
     }
 

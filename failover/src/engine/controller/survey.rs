@@ -34,6 +34,9 @@ impl Controller {
     /// The survey precedes the lock request, because the old active's controller demotes its
     /// NameNode as soon as it sees another holder.
     pub(super) fn request_lock(&mut self) {
+        if self.lifecycle.stopping.is_some() {
+            return;
+        }
         if self.namenode.reported == Some(ServiceState::Active) && self.is_still_active() {
             return self.create_lock();
         }
@@ -50,7 +53,10 @@ impl Controller {
         if self.elector.state != ElectorState::Active && !may_hold_lock {
             return self.step_down(after);
         }
-        let survey = self.out.survey(SurveyPurpose::StepDown);
+        let survey = self.out.survey(match after {
+            AfterRelease::Cede { .. } => SurveyPurpose::StepDown,
+            AfterRelease::Stop => SurveyPurpose::Stop,
+        });
         self.work.task = Some(Task::CheckStepDown(survey, after));
     }
 
@@ -116,15 +122,21 @@ impl Controller {
     }
 
     fn step_down_surveyed(&mut self, survey: Survey, after: AfterRelease) {
-        let obstacle = match (survey.journal_quorum, after) {
-            (Err(why), _) => {
+        let shortage = survey.journal_nodes.filter(|count| !count.allows_failover_at_stop());
+        let obstacle = match (survey.journal_quorum, shortage, after) {
+            (Err(why), ..) => {
                 format!("the NameNode could abort during the transition to standby: {why}")
             }
+            (_, Some(count), AfterRelease::Stop) => format!(
+                "the JournalNodes that are available on other hosts are no majority ({} of {}), \
+                 so the next active NameNode could abort if this host shuts down",
+                count.on_other_hosts, count.configured
+            ),
             _ if survey.is_paused == Observed::Unknown => {
                 "ZooKeeper is not responding in time, so a takeover could fail".to_owned()
             }
             // The caller of `cedeActive` is the successor, and acts on an operator's request.
-            (_, AfterRelease::Cede { .. }) => return self.step_down(after),
+            (.., AfterRelease::Cede { .. }) => return self.step_down(after),
             _ if survey.is_paused == Observed::Known(true) => {
                 "automatic failover is paused".to_owned()
             }

@@ -116,6 +116,7 @@ impl World {
             node.session.map_or(Observed::Unknown, |_| Observed::Known(node.is_paused()));
         let survey = Survey {
             journal_quorum,
+            journal_nodes: None,
             is_paused,
             is_ready: Observed::Known(true),
             standbys: Vec::new(),

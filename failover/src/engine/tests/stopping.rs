@@ -133,3 +133,83 @@ fn a_planned_failover_reports_no_success_after_the_lock_may_have_been_lost() {
     sim.transitioned(Ok(()));
     assert!(sim.replies[0].1.as_ref().unwrap_err().contains("may have taken the lock"));
 }
+
+fn with_extended_stop(mut sim: Sim) -> Sim {
+    sim.controller = sim.controller.with_extended_stop();
+    sim
+}
+
+/// Returns a stopping controller whose demotion has timed out. The signal precedes the request to
+/// cede, or arrives during a planned failover.
+fn awaiting_demotion(is_planned: bool) -> Sim {
+    let mut sim = with_extended_stop(Sim::active());
+    match is_planned {
+        true => sim.on(cede(10_000)).on(SIGTERM),
+        false => sim.on(SIGTERM).on(cede(10_000)),
+    };
+    sim.fires(Timer::Stop, SECOND * 4).does(["Stop in 4000 ms"]).logs("delaying the exit");
+    sim.now = sim.now.after(SECOND);
+    sim.transitioned(Err("timed out")).does([]);
+    sim
+}
+
+#[test]
+fn a_demotion_that_completes_after_its_timeout_ends_the_failover() {
+    for is_planned in [false, true] {
+        let mut sim = awaiting_demotion(is_planned);
+        sim.on(SIGTERM).does([]).on(Event::Reported(ServiceState::Active)).does([]);
+        sim.on(Event::Reported(ServiceState::Standby)).does(["to standby"]);
+        sim.transitioned(Ok(())).crumb(Ok(Some(crumb(&node("nn1"), 0))));
+        sim.deleted(Ok(())).does(["close 0", "reply", "exit 0"]);
+        assert_eq!(sim.replies, [(RequestId(1), Ok(()))]);
+    }
+}
+
+#[test]
+fn a_reconnection_neither_undoes_a_pending_demotion_nor_leaves_the_breadcrumb() {
+    let mut sim = awaiting_demotion(false);
+    sim.session(SessionEvent::Disconnected).session(SessionEvent::Connected).does(["stat"]);
+    sim.owner(Ok(sim.controller.status().session)).does([]);
+    sim.on(Event::Reported(ServiceState::Standby)).transitioned(Ok(())).does(["read crumb"]);
+}
+
+#[test]
+fn a_demotion_that_outlasts_the_extension_keeps_the_lock_and_is_logged() {
+    for is_planned in [false, true] {
+        let mut sim = awaiting_demotion(is_planned);
+        sim.fires(Timer::Stop, SECOND * 3).does(["detach 0", "exit 0"]).logs("standby is pending");
+    }
+}
+
+#[test]
+fn only_a_pending_demotion_extends_the_stop_of_the_active() {
+    let stops: [fn(&mut Sim) -> &mut Sim; 3] = [
+        |sim| sim.on(SIGTERM),
+        |sim| sim.on(SIGTERM).on(cede(10_000)).transitioned(Err("refused")),
+        |sim| sim.on(cede(10_000)).on(Event::Stop(Stop::Detach)),
+    ];
+    for stop in stops {
+        let mut sim = with_extended_stop(Sim::active());
+        stop(&mut sim).fires(Timer::Stop, SECOND * 4).does(["detach 0", "exit 0"]);
+    }
+}
+
+#[test]
+fn a_successor_extends_its_stop_to_promote_but_not_to_fence() {
+    let with_lock = || {
+        let mut sim = with_extended_stop(Sim::standby()).failing_over();
+        sim.on(SIGTERM).fires(Timer::Stop, SECOND * 4).does(["Stop in 4000 ms"]);
+        sim.ceded("nn2", Ok(())).session(SessionEvent::LockDeleted).created(Ok(()));
+        sim
+    };
+    let mut sim = with_lock();
+    sim.crumb(Ok(None)).wrote(Ok(())).does(["to active"]).transitioned(Ok(()));
+    // The host may be shutting down, so the active role moves on if another controller runs.
+    assert_eq!(sim.did.last().unwrap(), "ask ns1/nn2 to take over");
+    sim.handle(refusal(&sim)).does(["detach 0", "exit 0"]);
+
+    let mut sim = with_lock();
+    sim.crumb(Ok(Some(crumb(&node("nn2"), 4)))).logs("exiting during a failover");
+    let exit = ["abort fence".into(), "close 0".into(), "exit 0".into()];
+    assert!(sim.did.ends_with(&exit), "{:?}", sim.did);
+}

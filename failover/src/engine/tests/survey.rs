@@ -1,13 +1,14 @@
 //! Tests of the surveys that precede a takeover or a step-down.
 
 use super::*;
-use crate::engine::{Observed, Standby, Stop};
+use crate::engine::{JournalNodeCount, Observed, Standby, Stop};
 
 fn survey(has_quorum: bool, is_ready: bool, standby_is_ready: Option<bool>) -> Survey {
     let standby = standby_is_ready.map(|is_ready| Standby { id: node("nn2").id, is_ready });
     let journal_quorum = has_quorum.then_some(()).ok_or_else(|| "2 of 3 are down".to_owned());
     Survey {
         journal_quorum,
+        journal_nodes: None,
         is_paused: Observed::Known(false),
         is_ready: Observed::Known(is_ready),
         standbys: standby.into_iter().collect(),
@@ -86,12 +87,36 @@ fn a_stopping_controller_hands_over_only_if_another_namenode_can_take_over() {
         (Survey { is_paused: Observed::Unknown, ..healthy() }, &["detach 0", "exit 0"]),
     ] {
         let mut sim = Sim::active().with_manual_surveys();
-        sim.on(Event::Stop(Stop::HandOver)).does(["Stop in 4000 ms", "survey StepDown"]);
+        sim.on(Event::Stop(Stop::HandOver)).does(["Stop in 4000 ms", "survey Stop"]);
         assert_eq!(sim.surveyed(found).did, did);
     }
     let mut sim = Sim::active().with_manual_surveys();
     sim.on(Event::Stop(Stop::HandOver));
     sim.fires(Timer::Stop, SECOND * 4).does(["detach 0", "exit 0"]);
+}
+
+#[test]
+fn beside_a_missing_journalnode_a_stop_needs_a_majority_on_other_hosts() {
+    for (configured, on_this_host, on_other_hosts, fails_over) in [
+        (3, 1, 2, true),
+        (3, 0, 2, true),
+        (3, 1, 1, false),
+        (3, 0, 1, false),
+        (3, 3, 0, true),
+        (3, 2, 0, false),
+        (1, 1, 0, true),
+        (4, 1, 2, false),
+        (5, 1, 3, true),
+        (5, 1, 2, false),
+    ] {
+        let journal_nodes = Some(JournalNodeCount { configured, on_this_host, on_other_hosts });
+        let mut sim = Sim::active().with_manual_surveys();
+        sim.on(Event::Stop(Stop::HandOver)).surveyed(Survey { journal_nodes, ..healthy() });
+        match fails_over {
+            true => sim.does(["ask ns1/nn2 to take over"]),
+            false => sim.does(["detach 0", "exit 0"]).logs("no majority"),
+        };
+    }
 }
 
 #[test]
