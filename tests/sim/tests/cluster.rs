@@ -285,6 +285,8 @@ schedules! {
         "idle; ControllerFrozen(Standby) 0..30; ControllerDown(Active, Stop) 1..30",
     both_controllers_stop_together:
         "busy; ControllerDown(Active, Stop) 0..30; ControllerDown(Standby, Stop) 0.017..30",
+    both_controllers_stop_during_a_slow_demotion:
+        "busy; demotions of 6 s; ControllerDown(Active, Stop) 0..60; ControllerDown(Standby, Stop) 1..60",
     response_to_the_breadcrumb_write_is_lost:
         "busy; Reconnection(Active) 0..0.5; ResponseLost(Active) 0..1",
     gc_pause_of_a_minute:

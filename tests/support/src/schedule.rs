@@ -40,6 +40,8 @@ pub struct Schedule {
     pub is_mixed: bool,
     /// The length of every transition to active.
     pub transition_seconds: u64,
+    /// The length of every transition to standby. Only the cluster simulation supports this.
+    pub demotion_seconds: u64,
     /// The fencing methods. Only the cluster simulation supports scripts.
     pub fencing: Fencing,
     /// The faults, which may overlap.
@@ -89,9 +91,10 @@ fn parse_seconds(text: &str) -> Option<Duration> {
     Some(Duration::from_millis((seconds * 1000.0).round() as u64))
 }
 
-fn parse_transitions(text: &str) -> Option<u64> {
-    let seconds = text.strip_prefix("transitions of ")?.strip_suffix(" s")?;
-    seconds.parse::<u16>().ok().map(u64::from)
+/// Splits a text such as "transitions of 3 s" into its subject and its seconds.
+fn parse_length(text: &str) -> Option<(&str, u64)> {
+    let (subject, seconds) = text.strip_suffix(" s")?.split_once(" of ")?;
+    Some((subject, seconds.parse::<u16>().ok()?.into()))
 }
 
 impl fmt::Display for Schedule {
@@ -115,6 +118,9 @@ impl fmt::Display for Schedule {
         if self.transition_seconds > 0 {
             write!(f, "; transitions of {} s", self.transition_seconds)?;
         }
+        if self.demotion_seconds > 0 {
+            write!(f, "; demotions of {} s", self.demotion_seconds)?;
+        }
         if self.fencing != Fencing::default() {
             write!(f, "; {}", self.fencing)?;
         }
@@ -135,14 +141,15 @@ impl FromStr for Schedule {
                 schedule.fencing = fencing;
                 continue;
             }
-            match (part, parse_transitions(part)) {
+            match (part, parse_length(part)) {
                 ("busy" | "idle", _) => schedule.is_busy = part == "busy",
                 ("three NameNodes", _) => schedule.has_third_namenode = true,
                 ("short sessions", _) => schedule.has_short_sessions = true,
                 ("controllers", _) => schedule.has_controllers = true,
                 ("in-progress tailing", _) => schedule.tails_in_progress = true,
                 ("mixed", _) => schedule.is_mixed = true,
-                (_, Some(seconds)) => schedule.transition_seconds = seconds,
+                (_, Some(("transitions", seconds))) => schedule.transition_seconds = seconds,
+                (_, Some(("demotions", seconds))) => schedule.demotion_seconds = seconds,
                 _ => schedule.faults.push(schedule.parse_fault(part).ok_or_else(|| {
                     format!(
                         "{part:?} is not a fault of this cluster with a start and a later end in \
@@ -172,6 +179,7 @@ mod tests {
             tails_in_progress: true,
             is_mixed: true,
             transition_seconds: 20,
+            demotion_seconds: 6,
             fencing: "sshfence, shell(PowerOff 15)".parse().unwrap(),
             faults: faults.map(|fault| TimedFault(fault, span.clone())).collect(),
         };

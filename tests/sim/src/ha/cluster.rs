@@ -47,6 +47,7 @@ pub(super) struct Cluster<'a> {
     faults: Vec<Fault>,
     /// The length of a transition to active, which is zero while the cluster is being set up.
     pub(super) transition_duration: Duration,
+    pub(super) demotion_duration: Duration,
 }
 
 impl<'a> Cluster<'a> {
@@ -90,6 +91,7 @@ impl<'a> Cluster<'a> {
             wants_pause: operator::start_pausing(topology::site(schedule, Role::Active)),
             faults: Vec::new(),
             transition_duration: Duration::ZERO,
+            demotion_duration: Duration::ZERO,
         }
     }
 
@@ -297,6 +299,7 @@ impl<'a> Cluster<'a> {
             namenode.set_conditions(Conditions {
                 has_writing_client: self.schedule.is_busy,
                 transition_duration: self.transition_duration,
+                demotion_duration: self.demotion_duration,
                 is_overloaded: self.has(Fault::NameNodeBusy(role)),
                 is_unhealthy: self.has(Fault::NameNodeUnhealthy(role)),
                 is_in_safe_mode: self.has(Fault::SafeMode(role)),

@@ -158,7 +158,13 @@ pub fn generate(number: u64) -> Schedule {
     match methods.index(100) {
         0..5 => slow_servers::add_slow_server(seed, &mut schedule),
         5 => themes::last_resort(seed, &mut schedule),
-        _ => add_mixed_faults(seed, &mut schedule, number),
+        _ => {
+            // Only a demotion of 6 s outlasts its call, but not the stop of a controller.
+            if methods.percent(12) {
+                schedule.demotion_seconds = methods.pick(&[3, 6, 6, 20, 50, 70]);
+            }
+            add_mixed_faults(seed, &mut schedule, number);
+        }
     }
     schedule
 }

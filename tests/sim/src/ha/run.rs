@@ -102,7 +102,8 @@ async fn simulate(plan: &RunPlan) {
     record::with(|record| record.start = Some(start));
     kernel::set_routes(Routes { start, faults: schedule.faults.clone() });
     let mut actions = actions(schedule);
-    let deadline = schedule.end() + RECOVERY_TIMEOUT + cluster.transition_duration * 3;
+    let transitions = cluster.transition_duration + cluster.demotion_duration;
+    let deadline = schedule.end() + RECOVERY_TIMEOUT + transitions * 3;
     // An abandoned session expires while the cluster must stay settled.
     let settle_time = longest_session_timeout(schedule) + Duration::from_secs(4);
     let mut quiet_since = schedule.end();
@@ -151,6 +152,7 @@ pub(super) async fn set_up(plan: &RunPlan, cluster: &mut Cluster<'_>) {
     sleep(kernel::choose(|seed| seed.millis(2500, 4500))).await;
     plan.dead.iter().for_each(|role| cluster.kill_namenode(*role));
     cluster.transition_duration = Duration::from_secs(plan.schedule.transition_seconds);
+    cluster.demotion_duration = Duration::from_secs(plan.schedule.demotion_seconds);
 }
 
 #[derive(Clone, Copy, Debug)]

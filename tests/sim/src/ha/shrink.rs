@@ -35,6 +35,7 @@ fn simplifications(schedule: &Schedule) -> Vec<Schedule> {
     };
     let mut all: Vec<_> = (0..schedule.faults.len()).rev().map(without).collect();
     all.extend([
+        Schedule { demotion_seconds: 0, ..schedule.clone() },
         Schedule { transition_seconds: 0, ..schedule.clone() },
         Schedule { has_third_namenode: false, ..schedule.clone() },
         Schedule { has_short_sessions: false, ..schedule.clone() },

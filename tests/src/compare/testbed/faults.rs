@@ -80,6 +80,7 @@ impl Testbed {
         ensure!(!schedule.has_third_namenode, "cannot replay \"three NameNodes\": {REASON}");
         ensure!(!schedule.tails_in_progress, "cannot replay \"in-progress tailing\": {REASON}");
         ensure!(!schedule.is_mixed, "cannot replay \"mixed\": {REASON}");
+        ensure!(schedule.demotion_seconds == 0, "cannot replay slow demotions: {REASON}");
         let fencing = schedule.fencing;
         ensure!(fencing == Fencing::default(), "cannot replay \"{fencing}\": {REASON}");
         for TimedFault(fault, _) in &schedule.faults {

@@ -23,6 +23,9 @@ pub(super) const VACANT: &str = "a NameNode fills the vacant active role in time
 /// The time that a failover may take in addition to the session timeout and the transition.
 pub(super) const FAILOVER_TIMEOUT: Duration = seconds(20);
 
+/// The time for which a stopping controller waits for a failover whose demotion has been sent.
+pub(super) const EXTENDED_STOP_TIMEOUT: Duration = seconds(8);
+
 /// The timeout of a health check, plus the wait for a paused JVM.
 pub(super) const HANG_TIMEOUT: Duration = seconds(45 + 20);
 

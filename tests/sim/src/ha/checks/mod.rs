@@ -137,7 +137,8 @@ impl Run<'_> {
     /// timeout of 5 s.
     fn is_too_slow_to_step_down(self, role: Role, at: Duration) -> bool {
         let delay = |server| self.delay(at, |slow| slow == server);
-        delay(Server::JournalNodes) * 2 + delay(Server::NameNode(role))
+        let demotion = seconds(self.schedule.demotion_seconds);
+        demotion + delay(Server::JournalNodes) * 2 + delay(Server::NameNode(role))
             >= Duration::from_millis(4800)
     }
 

@@ -96,8 +96,17 @@ fn check_successor(run: Run<'_>, role: Role, demoted_at: Duration, verdict: &mut
 }
 
 fn check_exit(run: Run<'_>, TimedFault(fault, span): &TimedFault, verdict: &mut Verdict) {
-    let Fault::ControllerDown(role, _) = *fault else { return };
-    let deadline = span.start + seconds(6);
+    let Fault::ControllerDown(role, shutdown) = *fault else { return };
+    // A controller that takes part in a failover has the whole time that its unit allows.
+    let has_request =
+        Role::ALL.into_iter().any(|it| it != role && is_requested(run, it, span.start))
+            || run.record.last(Event::Demoting(role), span.start + seconds(4))
+                >= Some(span.start.saturating_sub(seconds(5)))
+            || run.recent_faults(span.start, 80).any(
+                |other| matches!(other, Fault::ControllerDown(it, Shutdown::Stop) if it != role),
+            );
+    let limit = if shutdown == Shutdown::Stop && has_request { 10 } else { 6 };
+    let deadline = span.start + seconds(limit);
     let process = |at| run.record.sample_before(at)?.host(role).controller;
     if let Some(signalled) = process(span.start)
         && !run.faults_in(span.start..deadline).any(|other| other == Fault::ControllerFrozen(role))
@@ -139,7 +148,11 @@ impl Trigger<'_> {
             }),
             _ => 0,
         };
-        let deadline = self.timed.1.start + limit + seconds(script);
+        let demotion = match self.timed.0 {
+            ControllerDown(..) | NameNodeUnhealthy(_) => self.run.schedule.demotion_seconds,
+            _ => 0,
+        };
+        let deadline = self.timed.1.start + limit + seconds(script + demotion);
         let successors = self.ready_standbys(deadline);
         if role == self.active
             && deadline < self.timed.1.end
@@ -154,7 +167,7 @@ impl Trigger<'_> {
     }
 
     fn check_planned_failover(&self, target: Role, verdict: &mut Verdict) {
-        let transition = self.run.schedule.transition_seconds;
+        let transition = self.run.schedule.transition_seconds + self.run.schedule.demotion_seconds;
         let deadline = self.timed.1.start + seconds(transition + 3);
         if (target == self.active || self.ready_standbys(deadline).contains(&target))
             && self.others(deadline).all(|fault| fault == Fault::Paused)

@@ -8,7 +8,7 @@ use failover::internal::ControllerEvent::{
 use test_support::fault::{Fault, Role, Shutdown};
 use test_support::schedule::TimedFault;
 
-use super::deadlines::FAILOVER_TIMEOUT;
+use super::deadlines::{EXTENDED_STOP_TIMEOUT, FAILOVER_TIMEOUT};
 use super::{Run, Verdict, exceptions, seconds};
 use crate::ha::fault_traits::traits;
 use crate::ha::record::{Event, Loss, Sample, Service};
@@ -138,14 +138,19 @@ fn check_routine(run: Run<'_>, verdict: &mut Verdict) {
     }
 }
 
-/// Looks for an outage of two seconds while controllers have only been stopped and reloaded.
+/// Looks for an outage that lasts two seconds longer than a demotion, while controllers have only
+/// been stopped and reloaded.
 fn check_stops(run: Run<'_>, verdict: &mut Verdict) {
     let is_stop =
         |fault| matches!(fault, Fault::ControllerDown(_, Shutdown::Stop | Shutdown::Reload));
     let others = run.schedule.faults.iter().filter(|timed| !is_stop(timed.0));
     let until = others.map(|timed| timed.1.start).min().unwrap_or(Duration::MAX);
-    if run.schedule.transition_seconds == 0 && run.faults_in(Duration::ZERO..until).any(is_stop) {
-        for window in run.record.samples_in(Duration::ZERO..until).windows(20) {
+    if run.schedule.transition_seconds == 0
+        && seconds(run.schedule.demotion_seconds) < EXTENDED_STOP_TIMEOUT
+        && run.faults_in(Duration::ZERO..until).any(is_stop)
+    {
+        let length = 10 * (2 + run.schedule.demotion_seconds as usize);
+        for window in run.record.samples_in(Duration::ZERO..until).windows(length) {
             let detail = || format!("HDFS is down at {:?}", window[0].at);
             verdict.require(SAFE_STOPS, window.iter().any(Sample::is_available), detail);
         }

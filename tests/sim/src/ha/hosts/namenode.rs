@@ -95,6 +95,7 @@ pub(super) fn lose(process: ProcessId, loss: Loss) {
 pub(in crate::ha) struct Conditions {
     pub(in crate::ha) has_writing_client: bool,
     pub(in crate::ha) transition_duration: Duration,
+    pub(in crate::ha) demotion_duration: Duration,
     pub(in crate::ha) is_overloaded: bool,
     pub(in crate::ha) rejects_half_of_calls: bool,
     /// For each JournalNode, whether its user is not an HDFS superuser.
@@ -394,7 +395,9 @@ impl NameNode {
         cause.into_iter().for_each(record::event);
         record::event(Event::Demoting(self.role));
         self.state().is_in_transition = true;
-        sleep(kernel::choose(|seed| seed.millis(0, 100))).await;
+        // The transition waits for the namespace lock, and uses no CPU time meanwhile.
+        let duration = self.state().conditions.demotion_duration;
+        sleep(duration + kernel::choose(|seed| seed.millis(0, 100))).await;
         if let Some(mut log) = self.edit_log.lock().await.take() {
             or_abort(log.end_segment().await).await;
             self.note_written(&log);

@@ -8,8 +8,10 @@ use hadoop_ipc::client::Target;
 use super::*;
 use crate::ha::topology::LOCK_ZNODE;
 
-/// The time that the daemon allows for a failover.
-const STOP_TIMEOUT: Duration = Duration::from_millis(3500);
+/// The time that the daemon allows for a failover whose demotion has been sent.
+const STOP_TIMEOUT: Duration = Duration::from_secs(8);
+/// The time after which systemd kills a controller that is stopping.
+const UNIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The time after which Hadoop's scripts kill a daemon that is stopping.
 const KILL_TIMEOUT: Duration = Duration::from_secs(5);
 /// The lifetime of a controller in a crash loop.
@@ -101,7 +103,8 @@ fn a_stop_that_times_out_during_the_survey_leaves_the_lock() {
 fn hung_namenode_delays_shutdown_only_until_the_stop_timeout() {
     scenario(async |world| {
         let took = stop_during_hang(&world, Behaviour::HangsInDemotion).await;
-        assert!((STOP_TIMEOUT..KILL_TIMEOUT).contains(&took), "{took:?}");
+        assert!((STOP_TIMEOUT..UNIT_TIMEOUT).contains(&took), "{took:?}");
+        assert!(is_logged("transition to standby is pending"));
         assert_eq!(world.ensemble.owner(LOCK_ZNODE), Some(namenode_host(NN1)));
         assert!(world.breadcrumb().is_some(), "standby was never confirmed");
     });
