@@ -141,7 +141,25 @@ pub trait LockSession: Send + Sync + 'static {
 pub(crate) async fn confirm_session(session: Option<&dyn LockSession>) -> bool {
     let Some(session) = session else { return false };
     let is_valid = || !session.lease_left().is_zero();
-    is_valid() || session.read_lock().await.is_ok() && is_valid()
+    is_valid()
+        || with_retries(session.timeout(), || session.read_lock()).await.is_ok() && is_valid()
+}
+
+/// Repeats an idempotent request that has failed, so that the loss of one server does not end a
+/// failover. No attempt starts later than one session timeout after the first attempt.
+pub(crate) async fn with_retries<T, E, R: Future<Output = Result<T, E>>>(
+    session_timeout: Duration,
+    request: impl Fn() -> R,
+) -> Result<T, E> {
+    const RETRIES: u32 = 2;
+    let begun = tokio::time::Instant::now();
+    for _ in 0..RETRIES {
+        let result = request().await;
+        if result.is_ok() || begun.elapsed() >= session_timeout {
+            return result;
+        }
+    }
+    request().await
 }
 
 /// The owner of the lock.
@@ -194,5 +212,27 @@ impl SessionEvent {
     /// Whether this is the last event of the session.
     pub fn is_final(self) -> bool {
         matches!(self, Self::Expired | Self::AuthFailed)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_request_is_repeated_after_a_lost_server_but_not_throughout_an_outage() {
+        for (failures, seconds, expected) in
+            [(0, 0, Ok(1)), (1, 7, Ok(2)), (2, 0, Ok(3)), (9, 0, Err(3)), (9, 10, Err(1))]
+        {
+            let attempts = Cell::new(0);
+            let request = || async {
+                tokio::time::sleep(Duration::from_secs(seconds)).await;
+                attempts.set(attempts.get() + 1);
+                if attempts.get() > failures { Ok(attempts.get()) } else { Err(attempts.get()) }
+            };
+            assert_eq!(with_retries(Duration::from_secs(10), request).await, expected);
+        }
     }
 }

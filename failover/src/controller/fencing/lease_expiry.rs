@@ -6,7 +6,7 @@ use tracing::{debug, info};
 
 use super::sequence::Progress;
 use super::steps::Attempt;
-use crate::coordination::{LockSession, confirm_session};
+use crate::coordination::{LockSession, confirm_session, with_retries};
 use crate::evidence::journal_of_lease;
 use crate::self_fencing::EXPIRY_WAIT;
 use crate::simulation::{self, ControllerEvent};
@@ -58,7 +58,9 @@ impl Attempt<'_> {
         if self.peer.has_dead_controller(port).await {
             return Err("the NameNode's host is up, but its controller is not running".to_owned());
         }
-        let record = store.rely(&self.node, self.locked_at, self.delay).await;
+        let timeout = session.map(LockSession::timeout).unwrap_or_default();
+        let rely = || store.rely(&self.node, self.locked_at, self.delay);
+        let record = with_retries(timeout, rely).await;
         let record = record.map_err(|error| error.to_string())?;
         let record =
             record.ok_or("the NameNode's controller has no current lease record in ZooKeeper")?;

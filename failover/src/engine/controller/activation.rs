@@ -12,7 +12,10 @@ use crate::types::{ActiveNode, ServiceState};
 pub(super) struct Activation {
     session: SessionSeq,
     begun: Time,
+    /// The number of retries of the first read of the breadcrumb, and later of the write.
     retries: u32,
+    /// The number of reads that have tried to confirm the session since the last failed write.
+    confirmations: u32,
     stage: Stage,
     /// Whether it is certain that no other node is active. That holds if the old active NameNode is
     /// fenced, is no longer active, is confirmed to be down or is the local NameNode, or if there
@@ -93,6 +96,7 @@ impl Controller {
             session,
             begun: self.out.now,
             retries: 0,
+            confirmations: 0,
             stage: Stage::Reading(call),
             cleared: false,
             written: false,
@@ -128,6 +132,10 @@ impl Controller {
         mut activation: Activation,
         result: &Result<Option<Breadcrumb>, LockError>,
     ) {
+        if result.is_ok() {
+            activation.retries = 0;
+            activation.confirmations = 0;
+        }
         match result {
             Ok(breadcrumb) if self.namenode.is_suspended && !self.names_this_node(breadcrumb) => {
                 self.out.note(Note::SuspendedAndPossiblyStale);
@@ -186,6 +194,9 @@ impl Controller {
         expected: Option<i32>,
         result: &Result<(), LockError>,
     ) {
+        if result.is_err() {
+            activation.confirmations = 0;
+        }
         match result {
             Ok(()) if !self.is_session_valid(&activation) => {
                 self.confirm_breadcrumb(activation, expected);
@@ -209,12 +220,13 @@ impl Controller {
     }
 
     /// Reads the breadcrumb again without ending the activation. A new activation would repeat the
-    /// fencing, and a write that is too slow to confirm the session.
+    /// fencing, and a write that is too slow to confirm the session. The number of reads is limited,
+    /// because an operator may promote the fenced NameNode during a long outage of ZooKeeper.
     fn confirm_breadcrumb(&mut self, mut activation: Activation, expected: Option<i32>) {
-        if activation.retries > self.settings.lock_retries {
+        if activation.confirmations > self.settings.lock_retries {
             return self.abort_for_unconfirmed_session();
         }
-        activation.retries += 1;
+        activation.confirmations += 1;
         let call = self.out.call(Call::ReadBreadcrumb(activation.session));
         activation.stage = Stage::Confirming(call, expected);
         self.work.task = Some(Task::Activate(activation));
@@ -226,7 +238,12 @@ impl Controller {
         expected: Option<i32>,
         result: &Result<Option<Breadcrumb>, LockError>,
     ) {
-        let Ok(found) = result else { return self.abort_for_unconfirmed_session() };
+        let found = match result {
+            Ok(found) => found,
+            // A fencing script may have switched off this session's server, or ZooKeeper's leader.
+            Err(LockError::ConnectionLoss) => return self.confirm_breadcrumb(activation, expected),
+            Err(_) => return self.abort_for_unconfirmed_session(),
+        };
         let version = found.as_ref().map(|breadcrumb| breadcrumb.version);
         let next_version = expected.map_or(0, |version| version.wrapping_add(1));
         if version == expected {
@@ -234,7 +251,7 @@ impl Controller {
         } else if version == Some(next_version) && self.names_this_node(found) {
             self.breadcrumb_written(activation, expected, &Ok(()));
         } else {
-            self.breadcrumb_read(Activation { retries: 0, cleared: false, ..activation }, result);
+            self.breadcrumb_read(Activation { cleared: false, ..activation }, result);
         }
     }
 

@@ -56,3 +56,65 @@ fn a_script_that_starts_during_an_abort_delays_the_next_activation() {
     sim.contact().owner(Ok(Some(US))).does(["RetryLock in 1000 ms"]);
     sim.handle(ENDED).fires(Timer::RetryLock, SECOND).owner(Ok(Some(US))).does(["read crumb"]);
 }
+
+/// Returns a controller whose script has switched off its ZooKeeper server. The write of the
+/// breadcrumb and the next read have failed.
+fn disconnected_by_script() -> Sim {
+    let mut sim = running_script();
+    sim.handle(ENDED).fenced(FenceOutcome::Fenced { by: "shell".to_owned() });
+    sim.is_cut_off(SECOND * 7).session(SessionEvent::Disconnected);
+    sim.wrote(Err(LockError::ConnectionLoss)).does(["read crumb"]);
+    sim.crumb(Err(LockError::ConnectionLoss)).does(["read crumb"]);
+    sim
+}
+
+#[test]
+fn after_a_reconnect_the_script_runs_again_only_if_another_node_has_written_the_breadcrumb() {
+    for (name, version, next) in
+        [("nn2", 4, "write crumb 4"), ("nn1", 5, "to active"), ("nn2", 5, "fence ns1/nn2")]
+    {
+        let mut sim = disconnected_by_script();
+        sim.session(SessionEvent::Connected).contact();
+        sim.crumb(Ok(Some(crumb(&node(name), version)))).does([next]);
+    }
+}
+
+#[test]
+fn each_request_of_an_activation_has_its_own_retries() {
+    let retries = Sim::settings().lock_retries;
+    let read_at_last_attempt = |sim: &mut Sim| {
+        for _ in 0..retries {
+            sim.crumb(Err(LockError::ConnectionLoss)).does(["read crumb"]);
+        }
+        sim.contact().crumb(Ok(Some(crumb(&node("nn2"), 4))));
+    };
+    for is_silent in [false, true] {
+        let mut sim = Sim::joining();
+        read_at_last_attempt(sim.created(Ok(())));
+        sim.fenced(FenceOutcome::Fenced { by: "shell".to_owned() });
+        for _ in 0..retries {
+            if is_silent {
+                sim.is_cut_off(SECOND * 7).wrote(Err(LockError::ConnectionLoss));
+                read_at_last_attempt(&mut sim);
+            } else {
+                sim.wrote(Err(LockError::ConnectionLoss));
+            }
+            sim.does(["write crumb 4"]);
+        }
+        sim.wrote(Ok(())).does(["to active"]);
+    }
+}
+
+#[test]
+fn the_result_of_a_script_outlives_neither_the_session_nor_a_long_outage() {
+    let mut expired = disconnected_by_script();
+    expired.session(SessionEvent::Expired).opened(false).created(Ok(()));
+    let mut cut_off = disconnected_by_script();
+    for _ in 0..Sim::settings().lock_retries {
+        cut_off.is_cut_off(SESSION_TIMEOUT).crumb(Err(LockError::ConnectionLoss));
+    }
+    cut_off.does(["stat"]).session(SessionEvent::Connected).contact().owner(Ok(Some(US)));
+    for mut sim in [expired, cut_off] {
+        sim.crumb(Ok(Some(crumb(&node("nn2"), 4)))).does(["fence ns1/nn2"]);
+    }
+}

@@ -117,7 +117,10 @@ impl Worker {
         let id = self.session.id;
         loop {
             if let Some(connected) = connection {
-                let refusal = self.serve(connected).await;
+                // Dropping these requests wakes their callers. That must come last, or an immediate
+                // retry would be dropped with the queue instead of waiting for the next server.
+                let mut sent = VecDeque::new();
+                let refusal = self.serve(connected, &mut sent).await;
                 *connection = None;
                 self.shared.link.send_replace(Link::Down);
                 // Drop the queued requests, so that their callers stop waiting for a response.
@@ -139,16 +142,19 @@ impl Worker {
     }
 
     /// Serves one connection until it is lost.
-    async fn serve(&mut self, connection: &mut Connection) -> ServerRefusal {
+    async fn serve(
+        &mut self,
+        connection: &mut Connection,
+        sent: &mut VecDeque<Sent>,
+    ) -> ServerRefusal {
         if let Some(watches) = self.watches.request(self.session.zxid) {
             let asked = connection.request(xid::SET_WATCHES, code::SET_WATCHES, &watches).await;
             if let Err(error) = asked {
                 return error.into();
             }
         }
-        let mut sent = VecDeque::new();
         loop {
-            if let Err(refusal) = self.step(connection, &mut sent).await {
+            if let Err(refusal) = self.step(connection, sent).await {
                 return refusal;
             }
         }
@@ -205,9 +211,9 @@ impl Worker {
         }
         let at = Instant::now();
         let xid = self.next_xid();
-        connection.request(xid, request.operation, &request.record).await?;
+        let result = connection.request(xid, request.operation, &request.record).await;
         sent.push_back(Sent { xid, at, request });
-        Ok(())
+        Ok(result?)
     }
 
     fn take(
