@@ -8,7 +8,8 @@
 //! Like Hadoop, `sshfence` logs in and runs `fuser -v -k -n tcp PORT`. Whatever `fuser` returns,
 //! fencing succeeds only if a probe on the target then finds the port free, or if the kernel is
 //! still tearing down the killed process. A probe is trusted only if it also reports the port of
-//! the sshd that serves this connection as in use.
+//! the sshd that serves this connection as in use. For the first two probes, an established
+//! connection is enough, because a login that is kept open can outlive sshd's listener.
 //!
 //! | order | probe | reports "in use" | reports "free" |
 //! |---|---|---|---|

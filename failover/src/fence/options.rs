@@ -202,8 +202,8 @@ pub struct SshOptions {
     pub key_files: Vec<PathBuf>,
     /// The timeout for connecting, and for each step of the login. It starts after the DNS lookup.
     pub connect_timeout: Duration,
-    /// The total timeout of the commands that run on the target after the login. Hadoop has no such
-    /// timeout.
+    /// The total timeout of the commands that run on the target after the login. Zero means no
+    /// timeout, as in Hadoop.
     pub command_deadline: Duration,
     /// How host keys are verified.
     pub known_hosts: KnownHosts,

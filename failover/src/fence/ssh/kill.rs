@@ -3,6 +3,7 @@ use std::time::Duration;
 
 use hadoop_common::internal::counted;
 use tokio::time::{Instant, sleep};
+use tracing::info;
 
 use super::connection::{CommandResult, Connection, END};
 use super::probe::{LIST, Listening, Probe, ProbeFailure, SBIN, owners_in_list, owners_in_ss};
@@ -196,6 +197,8 @@ impl Kill<'_> {
         mut seen: Option<Listening>,
     ) -> Outcome {
         let port = self.probe.port;
+        // The outcome is discarded if another login finishes first, or if fencing is aborted.
+        info!("sshfence on {}, port {port}: {done}", self.probe.hosts.join("/"));
         let started = Instant::now();
         loop {
             match self.check_port(seen.take()).await {

@@ -93,6 +93,9 @@ impl SshMethod<'_> {
                 }
             }
         };
+        if self.options.command_deadline.is_zero() {
+            return kill.await;
+        }
         // A hung command keeps its channel open. The timeout drops the login, which terminates ssh.
         let outcome = timeout(self.options.command_deadline, kill).await;
         outcome.unwrap_or_else(|_| Outcome::NotFenced(self.timeout_message(target)))
@@ -116,17 +119,21 @@ impl SshMethod<'_> {
         tokio::select! {
             outcome = &mut by_ready => match outcome {
                 fenced @ Outcome::Fenced(_) => fenced,
-                Outcome::NotFenced(_) => by_fresh.await.0,
+                Outcome::NotFenced(ready) => match by_fresh.await.0 {
+                    fenced @ Outcome::Fenced(_) => fenced,
+                    Outcome::NotFenced(fresh) => both_failed(&ready, fresh),
+                },
             },
             (outcome, is_unreachable) = &mut by_fresh => match outcome {
                 fenced @ Outcome::Fenced(_) => fenced,
                 // A host can refuse new logins and still serve an existing connection.
-                refused @ Outcome::NotFenced(_) => {
+                Outcome::NotFenced(fresh) => {
                     let grace_period =
                         if is_unreachable { GRACE_PERIOD } else { self.options.connect_timeout };
                     match timeout_at(begun + grace_period, by_ready).await {
                         Ok(fenced @ Outcome::Fenced(_)) => fenced,
-                        _ => refused,
+                        Ok(Outcome::NotFenced(ready)) => both_failed(&ready, fresh),
+                        Err(_) => both_failed("no result in time, so the kill is unconfirmed", fresh),
                     }
                 }
             },
@@ -147,7 +154,11 @@ impl SshMethod<'_> {
                     Some(true) => check.forced_command(),
                     None => check.unwritable_log(&self.options.run_dir),
                     Some(false) => {
-                        let limit = self.options.command_deadline;
+                        // A test must end even if fencing has no timeout.
+                        let limit = match self.options.command_deadline {
+                            Duration::ZERO => SshOptions::DEFAULT_COMMAND_DEADLINE,
+                            limit => limit,
+                        };
                         let probe = self.probe(target, port_of(target).unwrap_or_default());
                         let checking = check.target(&connection, &probe, self.user());
                         if timeout(limit, checking).await.is_err() {
@@ -225,6 +236,14 @@ impl SshMethod<'_> {
         let user = self.login.user.as_ref().map(|user| format!("{user}@")).unwrap_or_default();
         format!("{user}{}:{}", target.node.hostname, self.login.port)
     }
+}
+
+/// Reports the failures of both logins, because either login may have killed the NameNode.
+fn both_failed(ready: &str, fresh: String) -> Outcome {
+    if ready == fresh {
+        return Outcome::NotFenced(fresh);
+    }
+    Outcome::NotFenced(format!("{fresh}; through the login that was already open: {ready}"))
 }
 
 fn port_of(target: &FenceTarget) -> Result<u16, String> {

@@ -13,12 +13,12 @@ pub(super) const SBIN: &str = "PATH=$PATH:/sbin:/usr/sbin";
 pub(super) const LIST: &str = "ss -ltn";
 
 /// The command that prints the addresses of the SSH connection. They include sshd's port, which is
-/// certain to have a listener.
+/// certain to be in use: by this connection, even if sshd's listener has stopped.
 const VARIABLE: &str = "echo $SSH_CONNECTION";
 
-/// Prints the sockets in state LISTEN from the kernel's table, using only shell built-ins.
-const PROC: &str = "sh -c 'for f in /proc/net/tcp /proc/net/tcp6; do [ -r $f ] || continue; \
-    while read -r l; do case \"$l\" in *\" 0A \"*) echo \"$l\";; esac; done <$f; done'";
+/// The codes of socket states in `/proc/net/tcp`.
+const TCP_ESTABLISHED: &str = "01";
+const TCP_LISTEN: &str = "0A";
 
 /// The timeout for a test connection. An attempt that is neither accepted nor refused proves
 /// nothing.
@@ -80,7 +80,8 @@ impl Probe {
             Ok(server) => server,
             Err(why) => return Listening::Unknown(ProbeFailure { why, has_shell: false }),
         };
-        match self.in_table(Table::Kernel, connection.run(PROC).await, sshd_port) {
+        let table = connection.run(&Table::Kernel.command(sshd_port)).await;
+        match self.in_table(Table::Kernel, table, sshd_port) {
             Ok(listening) => return listening,
             Err(why) => failed.push(why),
         }
@@ -103,7 +104,15 @@ impl Probe {
         };
         // Nothing listens on port 0, so the probe proves nothing unless sshd's port is known.
         let sshd_port = server_of(variable).map_or(0, |(_, port)| port);
-        self.in_table(Table::Ss, remote, sshd_port)
+        let has_run = sshd_port != 0 && matches!(remote, CommandResult::Exited { status: 0, .. });
+        match self.in_table(Table::Ss, remote, sshd_port) {
+            // sshd's listener may have stopped since the login.
+            Err(_) if has_run => {
+                let table = connection.run(&Table::Ss.command(sshd_port)).await;
+                self.in_table(Table::Ss, table, sshd_port)
+            }
+            result => result,
+        }
     }
 
     /// Returns the state of the port from the complete output of [`LIST`], or `None` if the output
@@ -122,14 +131,15 @@ impl Probe {
         sshd_port: u16,
     ) -> Result<Listening, String> {
         let name = table.name();
-        let listed = match remote {
-            CommandResult::Exited { status: 0, stdout, .. } => table.ports(&stdout),
+        let output = match remote {
+            CommandResult::Exited { status: 0, stdout, .. } => stdout,
             other => return Err(format!("{name}: {}", other.summary())),
         };
+        let listed = table.ports(&output);
         if listed.contains(&self.port) {
             return Ok(Listening::Yes(name));
         }
-        if listed.contains(&sshd_port) {
+        if listed.contains(&sshd_port) || table.has_connection(&output, sshd_port) {
             return Ok(Listening::No(name));
         }
         Err(format!("{name} is unreliable: it does not list sshd's port {sshd_port}"))
@@ -184,6 +194,27 @@ impl Table {
             Self::Ss => "ss",
             Self::Kernel => "/proc/net/tcp",
         }
+    }
+
+    /// Returns the command that prints all listening sockets, and the connections to sshd. The
+    /// command for the kernel's table uses only shell built-ins.
+    fn command(self, sshd_port: u16) -> String {
+        match self {
+            Self::Ss => format!("{SBIN} {LIST} && {SBIN} ss -tn sport = :{sshd_port}"),
+            Self::Kernel => format!(
+                "sh -c 'for f in /proc/net/tcp /proc/net/tcp6; do [ -r $f ] || continue; \
+                 while read -r l; do case \"$l\" in *\" 0A \"*|*\":{sshd_port:04X} \"*) \
+                 echo \"$l\";; esac; done <$f; done'"
+            ),
+        }
+    }
+
+    /// Whether the table has an established connection with this local port.
+    fn has_connection(self, table: &str, port: u16) -> bool {
+        table.lines().any(|line| match self {
+            Self::Ss => port_in_ss(line, "ESTAB") == Some(port),
+            Self::Kernel => port_in_proc(line, TCP_ESTABLISHED) == Some(port),
+        })
     }
 
     fn ports(self, table: &str) -> BTreeSet<u16> {
@@ -263,14 +294,15 @@ pub(super) fn of_ss(table: &str) -> BTreeSet<u16> {
 
 /// Like [`of_ss`], but parses the listening sockets in `/proc/net/tcp` and `tcp6`.
 pub(super) fn of_proc(table: &str) -> BTreeSet<u16> {
-    let local = |line: &str| -> Option<u16> {
-        let mut words = line.split_whitespace().skip(1);
-        let (_, port) = words.next()?.rsplit_once(':')?;
-        // 0A is LISTEN.
-        words.nth(1).filter(|state| *state == "0A")?;
-        u16::from_str_radix(port, 16).ok()
-    };
-    table.lines().filter_map(local).collect()
+    table.lines().filter_map(|line| port_in_proc(line, TCP_LISTEN)).collect()
+}
+
+/// Returns the local port in a line of `/proc/net/tcp`, if the socket is in this state.
+fn port_in_proc(line: &str, state: &str) -> Option<u16> {
+    let mut words = line.split_whitespace().skip(1);
+    let (_, port) = words.next()?.rsplit_once(':')?;
+    words.nth(1).filter(|found| *found == state)?;
+    u16::from_str_radix(port, 16).ok()
 }
 
 /// Returns the processes that listen on `port`, from `ss -ltnp`; `None` unless every listener's
@@ -295,7 +327,11 @@ pub(super) fn owners_in_list(list: &str) -> Option<BTreeSet<u32>> {
 
 /// Returns the local port in a line of `ss`, if the line describes a listening socket.
 fn listening_port(line: &str) -> Option<u16> {
-    let address = line.split_whitespace().nth(3).filter(|_| line.starts_with("LISTEN"))?;
+    port_in_ss(line, "LISTEN")
+}
+
+fn port_in_ss(line: &str, state: &str) -> Option<u16> {
+    let address = line.split_whitespace().nth(3).filter(|_| line.starts_with(state))?;
     address.rsplit_once(':')?.1.parse().ok()
 }
 
@@ -363,6 +399,14 @@ LISTEN 0      50             [::1]:8020          [::]:*     users:((\"java\",pid
         assert_eq!(of_proc(PROC), BTreeSet::from([22, 8020]));
         for junk in ["", "LISTEN", "LISTEN a b c d", "a b 0A", ": : :", "bash: ss: not found"] {
             assert!(of_ss(junk).is_empty() && of_proc(junk).is_empty(), "{junk}");
+        }
+    }
+
+    #[test]
+    fn only_the_local_port_of_a_connection_validates_a_table() {
+        let ss = "ESTAB 0 0 10.0.0.1:56476 10.0.0.2:443";
+        for (table, text) in [(Table::Ss, ss), (Table::Kernel, PROC)] {
+            assert!(table.has_connection(text, 56476) && !table.has_connection(text, 443));
         }
     }
 
