@@ -146,7 +146,7 @@ impl InvalidValues {
 #[cfg(test)]
 mod tests {
     use hadoop_common::conf::HostPort;
-    use test_support::manual::defaults::{DefaultsCheck, Pairs};
+    use test_support::manual::defaults::{DefaultsCheck, Pairs, Zero};
 
     use super::*;
     use crate::settings::LOCAL_PAGES;
@@ -214,6 +214,23 @@ mod tests {
             never_empty: &[],
         };
         check.run();
+        let valid = |manual, setting| Zero::Valid { manual, setting };
+        check.run_with_zero(&[
+            (
+                "dfs.ha.zkfc.rs.fencing.test-interval",
+                valid("0 disables", "fencing_test_interval: None"),
+            ),
+            ("dfs.ha.zkfc.rs.fencing.evidence.silence", valid("0 disables", "evidence: None")),
+            ("dfs.ha.zkfc.rs.fencing.graceful-connect-timeout.ms", Zero::Ignored),
+            (
+                "dfs.ha.zkfc.rs.fencing.ssh.command-timeout",
+                valid("0 means no timeout", "command_deadline: 0ns"),
+            ),
+            (
+                "dfs.ha.zkfc.rs.fencing.shell.timeout",
+                valid("0 means no timeout", " deadline: None"),
+            ),
+        ]);
     }
 
     #[test]

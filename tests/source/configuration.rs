@@ -136,3 +136,16 @@ fn the_defaults_in_the_manual_are_those_of_the_daemons() {
     assert!(wrong.is_empty(), "other defaults:\n{}", wrong.join("\n"));
     assert!(found > 50, "{found}");
 }
+
+/// The tests of each daemon's `DaemonSettings` check the same for the configuration keys.
+#[test]
+fn the_manual_says_what_zero_means_for_each_duration_flag() {
+    let flags_in = |page: &str, pattern: &str| -> BTreeSet<String> {
+        let text = fs::read_to_string(root().join(page)).unwrap();
+        Regex::new(pattern).unwrap().captures_iter(&text).map(|flag| flag[1].to_owned()).collect()
+    };
+    let mut flags = flags_in("docs/commands.md", r"(--[\w-]+) \[?<(?:SECONDS|TIME|DURATION)>");
+    // This flag takes a point in time.
+    flags.remove("--to-time");
+    assert_eq!(flags, flags_in("docs/timeouts.md", r"(?m)^\| `[\w -]+ (--[\w-]+) 0` \|"));
+}

@@ -74,7 +74,7 @@ fn is_main_process_of_container() -> bool {
 mod tests {
     use hadoop_common::conf::GenericOptions;
     use hadoop_common::tls::{pem_authorities, pem_identity};
-    use test_support::manual::defaults::{DefaultsCheck, Pairs};
+    use test_support::manual::defaults::{DefaultsCheck, Pairs, Zero};
 
     use super::*;
     use crate::http::{HttpOptions, shows_text_attributes};
@@ -114,5 +114,12 @@ mod tests {
             never_empty: &inspect_tls,
         };
         check.run();
+        let valid = |manual, setting| Zero::Valid { manual, setting };
+        check.run_with_zero(&[
+            (keys::IDLE_AFTER, Zero::Ignored),
+            (SHUTDOWN_WAIT, valid("0 disables", "shutdown_wait: 0ns")),
+            (keys::SYNC_FORMAT_WAIT, valid("0 disables", "settle: 0ns")),
+            (keys::SCRUB_INTERVAL, valid("0 disables", "ScrubOptions { interval: None")),
+        ]);
     }
 }

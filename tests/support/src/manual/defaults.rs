@@ -15,6 +15,20 @@ const OTHER_VALUES: [&str; 7] = ["true", "false", "77777", "off", "strict", "jav
 /// Configuration keys and their values.
 pub type Pairs<'a> = &'a [(&'a str, &'a str)];
 
+/// The effect of the value 0 on a duration key.
+#[derive(Clone, Copy, Debug)]
+pub enum Zero {
+    /// The value is ignored with a warning, so the default applies.
+    Ignored,
+    /// The value is valid.
+    Valid {
+        /// The words with which the key's row in the manual explains the value.
+        manual: &'static str,
+        /// A part of the debug output of the resulting settings.
+        setting: &'static str,
+    },
+}
+
 /// The inputs for checking one daemon's defaults.
 pub struct DefaultsCheck<'a> {
     /// One of [`PREFIXES`].
@@ -46,6 +60,39 @@ impl DefaultsCheck<'_> {
         }
         assert!(wrong.is_empty(), "in docs/configuration.md:\n{}", wrong.join("\n"));
         assert!(found > 15, "{found}");
+    }
+
+    /// Panics unless `table` lists exactly the daemon's duration keys, and 0 has the listed effect.
+    pub fn run_with_zero(&self, table: &[(&str, Zero)]) {
+        let mut found = 0;
+        for row in PAGE.lines().filter(|line| line.starts_with('|') && line.contains('†')) {
+            let key = row.split('`').nth(1).unwrap_or_default();
+            if !key.starts_with(self.prefix) {
+                continue;
+            }
+            let with = |value| (self.describe)(&[(key, value)]);
+            let takes_units = with("2h") == with("7200s") && with("2h") != with("3h");
+            let has_duration_name =
+                [".ms", "timeout", "interval", "wait"].iter().any(|end| key.ends_with(end));
+            assert!(takes_units || !has_duration_name, "{key} must accept a unit");
+            if !takes_units {
+                continue;
+            }
+            found += 1;
+            let zero = with("0");
+            assert!(zero.is_ok() && zero == with("0s"), "{key}: {zero:?}");
+            let (manual, has_effect) = match table.iter().find(|entry| entry.0 == key) {
+                None => panic!("decide what 0 means for {key}, and add the key to the table"),
+                Some((_, Zero::Ignored)) => ("0 is ignored", zero == (self.describe)(&[])),
+                Some((_, Zero::Valid { manual, setting })) => {
+                    let shows = |value| with(value).is_ok_and(|text| text.contains(setting));
+                    (*manual, shows("0") && !shows("2h"))
+                }
+            };
+            assert!(has_effect, "{key}: {zero:?}");
+            assert!(row.contains(manual), "the manual's row for {key} must say {manual:?}");
+        }
+        assert_eq!(found, table.len(), "the table lists a key that is not a duration");
     }
 
     fn problem(&self, key: &str, documented: &str) -> Option<String> {
