@@ -1,6 +1,7 @@
 //! The repair steps that are suggested to an operator for each problem.
 
 mod commands;
+mod missing_journal;
 
 use std::time::Duration;
 
@@ -138,7 +139,9 @@ fn excluded(situation: &Situation<'_>, active: &NameNodeInfo, names: &[String]) 
     // automatically.
     let (self_healing, others): (Vec<_>, Vec<_>) =
         nodes.filter(|(node, _)| node.is(SyncState::Excluded)).partition(|(node, _)| {
-            node.implementation == Some(Implementation::Rust) && node.accepts_edits.is_some()
+            node.implementation == Some(Implementation::Rust)
+                && node.accepts_edits.is_some()
+                && !node.failed_parts.are_roll_requests_off
         });
     let logs = self_healing.into_iter().map(|(node, name)| {
         let text = format!(
@@ -182,7 +185,6 @@ fn lagging(node: &JournalNodeInfo, name: &str, newest_epoch: Option<u64>) -> Opt
 
 fn journalnode(situation: &Situation<'_>, node: &JournalNodeInfo, name: &str) -> Option<Step> {
     let at = Some(host(&node.address));
-    let is_java = node.implementation == Some(Implementation::Hadoop);
     if namespace::is_foreign_journal(situation, node) {
         let text = format!(
             "The journal on {name} belongs to another namespace. If the right disk is mounted, \
@@ -205,23 +207,7 @@ fn journalnode(situation: &Situation<'_>, node: &JournalNodeInfo, name: &str) ->
             None,
         )),
         Ok(SyncState::OutOfService) => Some(out_of_service(node, name)),
-        Ok(SyncState::NotFormatted) if is_java => Some(step(
-            format!(
-                "The journal is missing on {name}. If the disk is mounted, copy the journal \
-                 directory from another JournalNode. First, check that the disk is mounted:"
-            ),
-            "df -h",
-            at,
-        )),
-        Ok(SyncState::NotFormatted) => {
-            let how = node.reason.as_deref().map(|how| format!(" ({how})")).unwrap_or_default();
-            let text = format!(
-                "The journal is missing on {name}{how}. The JournalNode recovers automatically \
-                 while the other JournalNodes form a quorum and a NameNode accepts writes. \
-                 Check that the disk is mounted:"
-            );
-            Some(step(text, "df -h", at))
-        }
+        Ok(SyncState::NotFormatted) => Some(step(missing_journal::advice(node, name), "df -h", at)),
         _ => None,
     }
 }

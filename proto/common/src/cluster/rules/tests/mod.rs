@@ -3,6 +3,7 @@
 
 mod alerts;
 mod takeover;
+mod turned_off;
 mod unknowns;
 
 use crate::cluster::PollErrorKind::{
