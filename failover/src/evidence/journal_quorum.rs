@@ -129,8 +129,8 @@ impl JournalQuorum {
         Ok(())
     }
 
-    /// Counts the JournalNodes that respond in time and do not lack the journal, until the count
-    /// `is_enough`. A node that denies access to this caller has responded.
+    /// Counts the JournalNodes that respond in time and without an error, until the count
+    /// `is_enough`. A node that denies access to this caller counts too.
     pub(crate) async fn count_available(
         self,
         limit: Duration,
@@ -144,7 +144,7 @@ impl JournalQuorum {
         let addresses_if_available = async |node: &BoundedClient| {
             let target = node.target();
             match tokio::join!(this.probe(node, limit), resolve(&target.host, target.port)) {
-                (Err(fault), _) if is_unreachable(&fault) || is_unformatted(&fault) => None,
+                (Err(fault), _) if is_unreachable(&fault) || has_failed(&fault) => None,
                 (_, addresses) => addresses.ok(),
             }
         };
@@ -305,8 +305,9 @@ fn is_unreachable(fault: &Fault) -> bool {
     fault.is_silence() || fault.kind == FaultKind::Refused
 }
 
-fn is_unformatted(fault: &Fault) -> bool {
-    fault.message.contains("JournalNotFormattedException")
+/// Whether a JournalNode has responded with an error of its own, such as a missing journal.
+fn has_failed(fault: &Fault) -> bool {
+    matches!(fault.kind, FaultKind::Remote | FaultKind::NotStartedYet)
 }
 
 /// An epoch that a majority of JournalNodes has promised.

@@ -20,6 +20,7 @@ use super::fixture::WAIT_TIMEOUT;
 const SECOND: Duration = Duration::from_secs(1);
 const NAMENODE_HOSTS: [&str; 2] = ["nn01", "nn02"];
 const THIRD_HOST: &str = "node3";
+const REQUESTED: &str = "requested a graceful failover";
 /// `TimeoutStopSec` of the controller's systemd unit.
 const UNIT_STOP_TIMEOUT: Duration = Duration::from_secs(10);
 /// The time in which a lock expires, a standby is promoted, and its JournalNodes time out.
@@ -36,6 +37,7 @@ fn a_reboot_fails_over_only_if_the_quorum_survives() {
             }
             let (active, standby) = cluster.recover()?;
             cluster.0.kill(THIRD_HOST, JournalNode)?;
+            let before = cluster.count_logged(standby, REQUESTED)?;
             cluster.shut_down(active)?;
             let begun = Instant::now();
             while begun.elapsed() < ABORT_PERIOD {
@@ -44,6 +46,8 @@ fn a_reboot_fails_over_only_if_the_quorum_survives() {
                 ensure!(cluster.0.is_running(standby, NameNode)?, "no NameNode is left");
                 sleep(SECOND);
             }
+            // On a busy machine, the standby may survive a failover too.
+            ensure!(cluster.count_logged(standby, REQUESTED)? == before, "a failover has begun");
             println!("{standby} has survived the reboot of {active} beside a dead JournalNode");
         }
 

@@ -272,6 +272,7 @@ impl Controller {
             {
                 graceful.asked.retain(|request| request.peer != active);
             }
+            self.note_abandoned_takeover();
             return self.end_failover(Err(Refusal::NotCeded { peer: active, fault }));
         }
         self.out.explain(Reason::ActiveCeded(active));

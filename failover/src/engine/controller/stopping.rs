@@ -211,6 +211,13 @@ impl Controller {
         }
     }
 
+    /// Warns if a postponed stop is about to proceed, although the NameNode was not promoted.
+    pub(super) fn note_abandoned_takeover(&mut self) {
+        if self.lifecycle.postponed_stop == Some(Stop::HandOver) && !self.is_promoting() {
+            self.out.note(Note::TakeoverAbandoned);
+        }
+    }
+
     pub(super) fn stop_timed_out(&mut self) {
         if let StopExtension::AllowedUntil(deadline) = self.lifecycle.extension
             && self.out.now < deadline
@@ -220,10 +227,8 @@ impl Controller {
             self.out.note(Note::FinishingFailover(deadline.since(self.out.now)));
             return self.out.set_timer(Timer::Stop, deadline);
         }
+        self.note_abandoned_takeover();
         if let Some(stop) = self.lifecycle.postponed_stop.take() {
-            if stop == Stop::HandOver && !self.is_promoting() {
-                self.out.note(Note::TakeoverAbandoned);
-            }
             self.begin_stop(stop);
         }
         self.out.explain(Reason::StopTimedOut);

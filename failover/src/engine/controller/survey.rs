@@ -128,8 +128,9 @@ impl Controller {
                 format!("the NameNode could abort during the transition to standby: {why}")
             }
             (_, Some(count), AfterRelease::Stop) => format!(
-                "the JournalNodes that are available on other hosts are no majority ({} of {}), \
-                 so the next active NameNode could abort if this host shuts down",
+                "the available JournalNodes on other hosts ({} of {}) do not form a majority, so \
+                 the next active NameNode could abort if this host shuts down. Run `journalnode \
+                 status` to find the missing JournalNodes",
                 count.on_other_hosts, count.configured
             ),
             _ if survey.is_paused == Observed::Unknown => {

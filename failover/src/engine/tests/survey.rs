@@ -114,7 +114,7 @@ fn beside_a_missing_journalnode_a_stop_needs_a_majority_on_other_hosts() {
         sim.on(Event::Stop(Stop::HandOver)).surveyed(Survey { journal_nodes, ..healthy() });
         match fails_over {
             true => sim.does(["ask ns1/nn2 to take over"]),
-            false => sim.does(["detach 0", "exit 0"]).logs("no majority"),
+            false => sim.does(["detach 0", "exit 0"]).logs("do not form a majority"),
         };
     }
 }
