@@ -1,7 +1,7 @@
 //! Waits for the old active NameNode's lease to expire. See [`crate::self_fencing`].
 
 use hadoop_common::journal_nodes::SharedJournal;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 use tracing::{debug, info};
 
 use super::sequence::Progress;
@@ -39,11 +39,16 @@ impl Attempt<'_> {
     }
 
     pub(super) async fn await_expiry(&self) -> Progress {
+        let begun = Instant::now();
         sleep(EXPIRY_WAIT).await;
         if !confirm_session(self.session.as_deref()).await {
             return Progress::LeaseUnusable;
         }
-        self.note("the lease has expired, so the old active NameNode no longer serves".to_owned());
+        self.note(format!(
+            "self-fencing ({} ms): the lease has expired, so the old active NameNode no longer \
+             serves",
+            begun.elapsed().as_millis()
+        ));
         Progress::LeaseExpired
     }
 
