@@ -1,5 +1,7 @@
 //! `journalnode restore`: recovers deleted files, or the whole namespace, from an archive.
 
+mod newer_files;
+
 use std::ffi::{OsStr, OsString};
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
@@ -69,6 +71,11 @@ pub struct RestoreArgs {
     /// or add the lost files to them (keep). By default, --apply prints a command for each choice.
     #[arg(long, value_name = "CHOICE", requires = "apply")]
     newer: Option<NewerFiles>,
+    /// After a recovery, move these groups of newer files aside. --deleted prints each group as
+    /// FIRST-LAST, which are modification times in milliseconds. Nothing is deleted.
+    #[arg(long, value_name = "GROUPS", requires = "apply", value_delimiter = ',')]
+    #[arg(value_parser = newer_files::parse_times, conflicts_with = "newer")]
+    move_aside: Vec<RangeInclusive<u64>>,
     /// Replace the journal and the directories of this host's NameNode. The old data is kept.
     #[arg(long, group = "task")]
     in_place: bool,
@@ -158,6 +165,8 @@ impl RestoreArgs {
             only: &self.only,
             apply: self.apply.then(|| self.consent()),
             newer: self.newer,
+            move_aside: &self.move_aside,
+            notify: newer_files::print,
         })
     }
 

@@ -24,7 +24,7 @@ thread_local! {
 
 /// Prints a line without control characters. Ignores errors, because a closed pipe must not abort a
 /// restore halfway.
-pub(super) fn say(text: impl Display) {
+pub(crate) fn say(text: impl Display) {
     #[cfg(feature = "testing")]
     if IS_SIMULATED.get() {
         return tracing::info!("{text}");

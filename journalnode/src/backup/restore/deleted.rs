@@ -7,6 +7,7 @@ mod copy_jobs;
 mod fs_shell;
 mod hdfs;
 mod mirror;
+mod newer_files;
 mod planner;
 mod report;
 mod staging;
@@ -28,10 +29,14 @@ use tokio::time::{Instant, sleep};
 
 use self::fs_shell::FsShell;
 use self::hdfs::{RunningHdfs, describe};
+use self::newer_files::MoveAside;
+pub(crate) use self::newer_files::NewerNotice;
 use self::planner::{
     Action, Edits, Listings, Loss, Losses, Pattern, Plan, Planner, Selection, Step,
     has_unarchived_changes,
 };
+pub(crate) use self::planner::{NewerGroup, REPLACED_PREFIX};
+pub(crate) use self::report::describe_files;
 pub(crate) use self::swap::NewerFiles;
 use self::swap::SwapCommands;
 use super::console::{Consent, say};
@@ -75,6 +80,9 @@ pub(crate) struct Recovery<'a> {
     /// `None` without `--apply`.
     pub(crate) apply: Option<Consent>,
     pub(crate) newer: Option<NewerFiles>,
+    /// The modification times of the newer files to move aside, instead of recovering anything.
+    pub(crate) move_aside: &'a [RangeInclusive<u64>],
+    pub(crate) notify: fn(NewerNotice<'_>),
 }
 
 /// The nameservice that serves the archived namespace.
@@ -159,13 +167,27 @@ impl Recovery<'_> {
                     return Ok(ToolExit::Clean);
                 }
             }
+            let command = self.command(timeline, &selection);
+            if let Some((connection, consent)) = connection.zip(self.apply)
+                && !self.move_aside.is_empty()
+            {
+                let task = MoveAside {
+                    written_ms: self.move_aside,
+                    consent,
+                    command: &command,
+                    label: &label,
+                    is_archived: connection.is_archived,
+                    notify: self.notify,
+                };
+                let is_done = task.run(files, &plan).await?;
+                return Ok(if is_done { ToolExit::Clean } else { ToolExit::Found });
+            }
             let is_latest = edits.timeline() == restorer.end().0;
             if !is_latest {
                 say("This loss is in an earlier timeline, so a restore may have undone it.");
             }
             self.print_plan(&planner, &plan, connection.map(|it| it.is_archived && is_latest));
             let Some(connection) = connection else { return Ok(ToolExit::Clean) };
-            let command = self.command(timeline, &selection);
             self.print_earlier_moment(&plan, timeline);
             let latest = Planner { edits: &timelines[0], ..planner };
             return self
@@ -185,6 +207,8 @@ impl Recovery<'_> {
         command: &str,
         is_default: bool,
     ) -> Result<ToolExit> {
+        let groups = &self.newer.unwrap_or(NewerFiles::Replace).fates(plan);
+        (self.notify)(NewerNotice::Planned { groups, is_decided: self.newer.is_some() });
         if is_default
             && self.newer.is_none()
             && plan.placement.swaps.iter().any(|swap| swap.is_compaction)
@@ -214,6 +238,7 @@ impl Recovery<'_> {
         }
         let is_complete =
             self.recover(connection, planner.files, plan, command).await? && !is_stale;
+        (self.notify)(NewerNotice::Finished { groups, command });
         Ok(if is_complete || self.apply.is_none() { ToolExit::Clean } else { ToolExit::Found })
     }
 
@@ -363,7 +388,7 @@ impl Recovery<'_> {
             say(format_args!("Missing or incomplete: {}; see above.", counted(missing, "path")));
         }
         let verdict = plan.inventory.verdict();
-        if verdict.unchecked_paths > 0 {
+        if verdict.unchecked_paths > plan.inventory.unlisted.len() {
             say(
                 "Files may be missing or outdated, because the archive lacks the changes that followed \
                  the snapshot. Check the result.",
@@ -396,7 +421,8 @@ impl Recovery<'_> {
             && plan.inventory.is_selective
         {
             say(format_args!(
-                "All other files stay. To undo later work too, use --to-txid {moment} instead of --only."
+                "All other files stay. To undo later work too, use --to-txid {moment} instead of \
+                 --only, before you move the old files into place."
             ));
         }
         Ok(!swaps.iter().any(|swap| swap.is_ambiguous))
@@ -427,6 +453,9 @@ impl Recovery<'_> {
         let paths = counted(steps.iter().filter(is_content).count(), "path");
         consent.confirm(&format!("Recover {paths}?"))?;
         let failures = apply::run(files, shell.as_ref(), steps, consent.is_forced).await;
+        if !matches!(failures, Ok(0)) {
+            report_expired_snapshots(hdfs, steps).await;
+        }
         let failures = failures.map_err(|error| anyhow!(describe(&error)));
         let failures =
             failures.context("the recovery is incomplete; run the command above to continue")?;
@@ -469,6 +498,19 @@ impl Recovery<'_> {
             program.map_or_else(String::new, |program| format!(" --hdfs {}", quote(&program)));
         let restore = self.restore_command(timeline);
         format!("{restore}{program} --deleted {} {}", self.quoted_paths(), option(selection))
+    }
+}
+
+async fn report_expired_snapshots(hdfs: &RunningHdfs, steps: &[Step]) {
+    let entries = steps.iter().flat_map(|step| &step.entries);
+    for snapshot in entries.filter_map(|entry| entry.source.snapshot.as_ref()).unique() {
+        if let Ok(false) = hdfs.client.exists(&snapshot.path()).await {
+            say(format_args!(
+                "The snapshot {} was deleted during the recovery. Run the command again to see \
+                 which sources and copies remain.",
+                quote(&snapshot.path())
+            ));
+        }
     }
 }
 

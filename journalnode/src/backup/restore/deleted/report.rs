@@ -134,6 +134,11 @@ pub(super) fn print_plan(Plan { inventory, placement, renames, .. }: &Plan, limi
         &mut inventory.unchecked.iter(),
     );
     paths(
+        "Not checked: whether these directories had more entries than an earlier run has copied, \
+         because their snapshot has expired:",
+        &mut inventory.unlisted.iter(),
+    );
+    paths(
         "The edit log of Hadoop 2 does not show whether these paths were moved to the logged \
          target or into it. Move them back by hand:",
         &mut inventory.unclear_moves.iter(),
@@ -162,7 +167,7 @@ fn print_departures(inventory: &Inventory, steps: &[Step]) {
 }
 
 /// Returns the number, the size and the age of files; `None` if there are none.
-pub(super) fn describe_files(files: &[&FileStatus], noun: &str) -> Option<String> {
+pub(crate) fn describe_files(files: &[&FileStatus], noun: &str) -> Option<String> {
     let (first_ms, last_ms) = files.iter().map(|it| it.modification_time).minmax().into_option()?;
     let bytes = size(files.iter().map(|it| it.length).sum());
     Some(format!(

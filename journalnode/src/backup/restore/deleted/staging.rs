@@ -177,6 +177,8 @@ impl<'a> Staging<'a> {
         let Some(FilePair { source, copy, .. }) = self.shell.find_difference(&pairs).await? else {
             return Ok(());
         };
+        // If the snapshot has expired, the copy may be all that is left.
+        self.hdfs.status(source).await?;
         self.hdfs.client.delete_file(copy).await?;
         bail!(
             "the copy of {} differs from its source, or one of the two cannot be read",

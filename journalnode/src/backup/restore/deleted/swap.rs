@@ -1,5 +1,7 @@
 //! Puts recovered files into place, or prints the commands with which the operator does so.
 
+use std::collections::HashSet;
+
 use anyhow::{Context, Result, anyhow};
 use clap::ValueEnum;
 use hadoop_common::internal::{counted, quote};
@@ -7,7 +9,7 @@ use itertools::Itertools;
 
 use super::fs_shell::escape_glob;
 use super::hdfs::{RunningHdfs, describe, for_all, or_root};
-use super::planner::{Exchange, Obstacle, Swap};
+use super::planner::{Exchange, NewerGroup, Obstacle, Plan, Swap, group_newer};
 use super::report::{describe_files, print_list};
 use crate::backup::archive::split_path;
 use crate::backup::restore::console::{Consent, say};
@@ -26,6 +28,13 @@ pub(crate) enum NewerFiles {
 }
 
 impl NewerFiles {
+    /// Returns the newer files of a plan, with what this choice does to them.
+    pub(super) fn fates(self, plan: &Plan) -> Vec<NewerGroup<'_>> {
+        let exchanges = self.exchanges(&plan.placement.swaps);
+        let displaced: HashSet<_> = exchanges.iter().flat_map(|it| it.displaced.keys()).collect();
+        group_newer(&plan.newer, |file| displaced.contains(&file.path))
+    }
+
     fn exchange(self, swap: &Swap) -> Option<&Exchange> {
         let replace = swap.replace.as_ref();
         match self {
@@ -126,7 +135,7 @@ impl SwapCommands<'_> {
         let displaced = exchanges.iter().flat_map(|it| it.displaced.keys());
         print_list(
             "The command moves these files aside:",
-            self.limit,
+            usize::MAX,
             displaced.map(|it| quote(it)),
         );
         let withheld = exchanges.iter().flat_map(|it| &it.withheld);

@@ -28,6 +28,10 @@ pub(crate) struct Source {
     pub(crate) has_later_changes: bool,
     /// Whether the archive lacks the edits that followed the snapshot.
     pub(crate) is_unchecked: bool,
+    /// If the source is a copy from an expired snapshot, the entries that were copied into it.
+    pub(crate) copied_names: Option<Vec<String>>,
+    /// Whether the directory in the expired snapshot may have had further entries.
+    pub(crate) may_lack_entries: bool,
 }
 
 /// A snapshot that exists now.

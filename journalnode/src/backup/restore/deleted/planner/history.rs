@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use super::names::{is_hidden, is_scratch};
-use crate::backup::archive::{AccessChange, Change, Edit, Effect, split_path};
+use super::names::{final_path, is_hidden, is_scratch, staged_digest};
+use crate::backup::archive::{AccessChange, Change, Edit, Effect, PathMap, split_path};
 use crate::types::TxId;
 
 /// The time before the first edit of the window.
@@ -84,11 +84,25 @@ pub(super) struct AssumedRename {
     pub(super) new_name: String,
 }
 
+pub(super) struct ExpiredSnapshot {
+    pub(super) top: InodeId,
+    pub(super) path: String,
+    /// `None` if the snapshot is older than the window.
+    pub(super) created: Option<TxId>,
+}
+
 #[derive(Default)]
 pub(super) struct History {
     inodes: Vec<Inode>,
     /// The creation of each snapshot, by its directory and its latest name.
     pub(super) snapshots: HashMap<(InodeId, String), TxId>,
+    /// The copies of earlier runs, by the digest of the source's directory and by the source's
+    /// name. Each copy has its target, and the transaction that moved the copy there.
+    pub(super) copies: HashMap<String, BTreeMap<String, (String, TxId)>>,
+    /// The keys of `copies`, by the directory to which the copies belong.
+    pub(super) copy_targets: PathMap<HashSet<String>>,
+    /// The snapshots that were deleted after the first copy.
+    pub(super) expired_snapshots: Vec<ExpiredSnapshot>,
     pub(super) assumed_renames: Vec<AssumedRename>,
     times_ms: Timeline<Option<u64>>,
 }
@@ -232,7 +246,9 @@ impl History {
             }
             Change::SnapshotDeleted(path) => {
                 let key = self.snapshot_key(path, txid);
-                self.snapshots.remove(&key);
+                let created = self.snapshots.remove(&key);
+                let expired = ExpiredSnapshot { top: key.0, path: path.clone(), created };
+                self.expired_snapshots.extend((!self.copies.is_empty()).then_some(expired));
             }
         }
     }
@@ -240,6 +256,12 @@ impl History {
     fn rename(&mut self, edit: &Edit, from: &str, to: &str, is_move_inside: bool) {
         let txid = edit.txid;
         let old_name = split_path(from).1;
+        if let Some(digest) = staged_digest(from) {
+            let copies = self.copies.entry(digest.to_owned()).or_default();
+            copies.insert(old_name.to_owned(), (to.to_owned(), txid));
+            let directory = final_path(split_path(to).0);
+            self.copy_targets.0.entry(directory).or_default().insert(digest.to_owned());
+        }
         let moved = self.take(from, txid);
         let (parent, name) = self.parent_of(to, txid);
         let known = self.inode(parent).entries.get(name);

@@ -40,6 +40,8 @@ pub(crate) struct Inventory {
     pub(crate) scratch: Vec<String>,
     /// The new files that may have overwritten older files, for which there is no evidence.
     pub(crate) unchecked: Vec<String>,
+    /// The directories of which only the entries that an earlier run has copied are known.
+    pub(crate) unlisted: Vec<String>,
     /// The paths that a rename of Hadoop 2 may have taken to either of two places.
     pub(crate) unclear_moves: Vec<String>,
     /// The moment before the arrival of files that may be a compaction of the removed files.
@@ -61,7 +63,8 @@ impl Inventory {
         let mut amount = self.amount("");
         amount.unknown_paths += self.unclear_moves.len();
         amount.missing_paths = self.count_missing();
-        amount.unchecked_paths = self.paths_with(|source| source.is_unchecked).count();
+        amount.unchecked_paths =
+            self.paths_with(|source| source.is_unchecked).count() + self.unlisted.len();
         amount
     }
 

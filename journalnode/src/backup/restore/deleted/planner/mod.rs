@@ -8,10 +8,11 @@
 //! 4. [`losses`] presents the result, so that the operator can choose. [`choice`] has the default.
 //! 5. [`placement`] chooses targets that mix nothing, and [`steps`] fills them.
 //! 6. If [`successors`] finds files that took the place of the lost files, [`exchange`] plans the
-//!    renames between which the operator chooses.
+//!    renames between which the operator chooses. [`newer`] lists the files that this choice concerns.
 
 mod arrival;
 mod choice;
+mod copies;
 mod exchange;
 mod files;
 mod freshness;
@@ -19,6 +20,7 @@ mod history;
 mod inventory;
 mod losses;
 mod names;
+mod newer;
 mod pattern;
 mod placement;
 mod removal;
@@ -42,8 +44,10 @@ pub(crate) use self::freshness::has_unarchived_changes;
 use self::history::History;
 pub(crate) use self::inventory::Inventory;
 pub(crate) use self::losses::{Amount, Loss};
-pub(crate) use self::names::STAGING_PREFIX;
-use self::names::{RECOVERED_PREFIX, REPLACED_PREFIX};
+use self::names::RECOVERED_PREFIX;
+pub(crate) use self::names::{REPLACED_PREFIX, STAGING_PREFIX};
+use self::newer::NewerFile;
+pub(crate) use self::newer::{NewerGroup, group_newer, steps_aside};
 pub(crate) use self::pattern::Pattern;
 pub(crate) use self::placement::{Obstacle, Placement, Swap};
 use self::removal::Search;
@@ -80,6 +84,8 @@ pub(super) struct Losses {
 pub(super) struct Plan {
     pub(super) inventory: Inventory,
     pub(super) placement: Placement,
+    /// The newer files next to the old files, in the order of writing.
+    pub(super) newer: Vec<NewerFile>,
     /// The renames that the recovery does not undo, because they have lost no data.
     pub(super) renames: Vec<Removal>,
     /// The missing and the damaged segments.
@@ -180,10 +186,12 @@ impl<'a, E: Edits, F: Files> Planner<'a, E, F> {
         let moment = chosen.or(removals.first().map(|first| first.moment)).unwrap_or(TxId(0));
         let take =
             async |surveyor: &mut Surveyor<'_, F>| surveyor.take(&removals, chosen, ranges).await;
-        let (mut surveyor, inventory) = self.survey(&removals, moment, take).await?;
+        let (mut surveyor, mut inventory) = self.survey(&removals, moment, take).await?;
+        copies::add_remains(self.files, &surveyor.history, &mut inventory).await;
         renames.retain(|one| surveyor.history.find(&one.path, moment).is_some());
         let placement = placement::place(&mut surveyor, &inventory, moment, label).await?;
-        Ok(Plan { inventory, placement, renames, gaps })
+        let newer = newer::list(&surveyor, &inventory, &placement, moment).await?;
+        Ok(Plan { inventory, placement, newer, renames, gaps })
     }
 
     /// Runs `work` on the history of the removed paths, and repeats it if earlier edits may help.

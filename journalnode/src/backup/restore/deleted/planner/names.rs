@@ -43,6 +43,16 @@ pub(super) fn is_auxiliary(name: &str) -> bool {
         || [STAGING_PREFIX, RECOVERED_PREFIX, REPLACED_PREFIX].iter().any(|it| name.starts_with(it))
 }
 
+/// Returns the path that an entry of a directory `.recovered-…` has once the entry is in place.
+pub(super) fn final_path(path: &str) -> String {
+    path.split('/').filter(|name| !name.starts_with(RECOVERED_PREFIX)).collect::<Vec<_>>().join("/")
+}
+
+/// If `path` is the root of a staged copy, returns the digest of the directory of its source.
+pub(super) fn staged_digest(path: &str) -> Option<&str> {
+    split_path(split_path(path).0).1.strip_prefix(STAGING_PREFIX)
+}
+
 /// Whether Hadoop's input formats skip this name.
 pub(super) fn is_hidden(name: &str) -> bool {
     name.starts_with(['.', '_'])

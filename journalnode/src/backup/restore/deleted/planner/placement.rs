@@ -26,6 +26,8 @@ pub(crate) struct Placement {
     /// The paths that an earlier run or the operator has put back.
     pub(crate) recovered: Vec<String>,
     pub(crate) swaps: Vec<Swap>,
+    /// The files that may have taken the place of entries that are back already.
+    pub(super) successors: Vec<String>,
 }
 
 /// What the operator has to move in one table.
@@ -122,7 +124,14 @@ impl<'a, F: Files> Table<'a, F> {
         }
         let parents = missing.iter().map(|top| split_path(top).0).unique();
         let hidden = parents.map(|parent| self.hidden(parent, RECOVERED_PREFIX)).collect_vec();
-        let Some(first) = hidden.first() else { return Ok(()) };
+        let Some(first) = hidden.first() else {
+            if self.inventory.is_selective {
+                let search = SuccessorSearch::new(surveyor, self.tree, self.inventory, self.path);
+                let tops = self.tops.iter().copied().collect_vec();
+                placement.successors.extend(search.run(&tops, self.label).await?.files);
+            }
+            return Ok(());
+        };
         obstacle = obstacle.max(surveyor.files.find(first).await?.map(|_| Obstacle::EarlierRun));
         let mut moment = self.moment;
         let mut is_ambiguous = false;

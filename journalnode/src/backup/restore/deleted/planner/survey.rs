@@ -7,6 +7,7 @@ use std::ops::RangeInclusive;
 use anyhow::Result;
 use itertools::Itertools;
 
+use super::copies::find_copy;
 use super::files::{Files, Listings, Snapshot, Source};
 use super::history::{BEGINNING, History, InodeId, NOW, Origin, ROOT};
 use super::inventory::{Inventory, Item};
@@ -29,6 +30,8 @@ pub(super) struct View {
     pub(super) txid: TxId,
     top: InodeId,
     snapshot: Option<Snapshot>,
+    /// The path of a snapshot that has expired. Only the copies of earlier runs remain of it.
+    expired: Option<String>,
 }
 
 pub(super) struct Surveyor<'a, F> {
@@ -37,6 +40,8 @@ pub(super) struct Surveyor<'a, F> {
     pub(super) history: History,
     /// The newest first.
     pub(super) views: Vec<View>,
+    /// The expired snapshots, the newest first.
+    expired_views: Vec<View>,
     /// The inodes whose place after a rename is unknown.
     pub(super) unclear: HashSet<InodeId>,
     /// Whether earlier edits may reveal a source or a size, or may decide a rename.
@@ -57,7 +62,7 @@ impl<'a, F: Files> Surveyor<'a, F> {
         snapshots: &[Snapshot],
         is_window_final: bool,
     ) -> Self {
-        let mut views = vec![View { txid: NOW, top: ROOT, snapshot: None }];
+        let mut views = vec![View { txid: NOW, top: ROOT, snapshot: None, expired: None }];
         let mut newest_first: Vec<_> = snapshots.iter().collect();
         newest_first.sort_by_key(|snapshot| std::cmp::Reverse(snapshot.created_ms));
         for snapshot in newest_first {
@@ -65,16 +70,22 @@ impl<'a, F: Files> Surveyor<'a, F> {
             let created = history.snapshots.get(&(top, snapshot.name.clone())).copied();
             let has_old = || views.iter().any(|view| view.top == top && view.txid == BEGINNING);
             if let Some(txid) = created.or((is_window_final && !has_old()).then_some(BEGINNING)) {
-                views.push(View { txid, top, snapshot: Some(snapshot.clone()) });
+                views.push(View { txid, top, snapshot: Some(snapshot.clone()), expired: None });
             }
         }
         views.sort_by_key(|view| std::cmp::Reverse(view.txid));
+        let expired = history.expired_snapshots.iter().filter_map(|it| {
+            let txid = it.created.or(is_window_final.then_some(BEGINNING))?;
+            Some(View { txid, top: it.top, snapshot: None, expired: Some(it.path.clone()) })
+        });
+        let expired_views = expired.sorted_by_key(|view| std::cmp::Reverse(view.txid)).collect();
         let (unclear, needs_earlier_edits, visited, inventory) = Default::default();
         Self {
             files,
             pattern,
             history,
             views,
+            expired_views,
             unclear,
             needs_earlier_edits,
             uses_old_snapshot: false,
@@ -86,7 +97,19 @@ impl<'a, F: Files> Surveyor<'a, F> {
     /// Returns the path at which a view shows an inode, if it does.
     pub(super) fn locate(&self, view: &View, id: InodeId) -> Option<String> {
         let below = self.history.path_below(view.top, id, view.txid)?;
-        Some(view.snapshot.as_ref().map(Snapshot::path).unwrap_or_default() + &below)
+        let top = view.snapshot.as_ref().map(Snapshot::path).or_else(|| view.expired.clone());
+        Some(top.unwrap_or_default() + &below)
+    }
+
+    /// Finds an inode in a view, or its copy if the view has expired.
+    async fn find_in(&self, view: &View, id: InodeId, moment: TxId) -> Result<Option<Source>> {
+        let locate = |id| self.locate(view, id);
+        if view.expired.is_some() {
+            return find_copy(self.files, &self.history, id, moment, locate).await;
+        }
+        let Some(location) = locate(id) else { return Ok(None) };
+        let status = self.files.find(&location).await?;
+        Ok(status.map(|status| Source { location, status, ..Source::default() }))
     }
 
     /// Groups the removals into rows, each with the amount that its own command finds.
@@ -324,6 +347,10 @@ impl<'a, F: Files> Surveyor<'a, F> {
             return Ok(());
         }
         self.uses_old_snapshot |= source.as_ref().is_some_and(|it| it.is_unchecked);
+        if source.as_ref().is_some_and(|it| it.may_lack_entries) {
+            self.needs_earlier_edits = true;
+            self.inventory.unlisted.push(path.to_owned());
+        }
         let is_above = self.pattern.relation(path) == Relation::Above;
         let mut entries = self.entries(id, path, source.as_ref(), removal.moment).await?;
         if is_above {
@@ -446,7 +473,9 @@ impl<'a, F: Files> Surveyor<'a, F> {
         moment: TxId,
     ) -> Result<Vec<(String, InodeId)>> {
         let mut names: BTreeSet<_> = self.history.names(id).cloned().collect();
-        if let Some(source) = source.filter(|source| source.status.is_directory()) {
+        if let Some(copied) = source.and_then(|source| source.copied_names.clone()) {
+            names.extend(copied);
+        } else if let Some(source) = source.filter(|source| source.status.is_directory()) {
             names.extend(self.files.list(&source.location).await?.keys().cloned());
         }
         let entry = |name| Some((format!("{path}/{name}"), self.history.entry(id, name, moment)?));
@@ -457,7 +486,9 @@ impl<'a, F: Files> Surveyor<'a, F> {
     /// beginning.
     async fn source(&self, id: InodeId, removal: &Removal) -> Result<Option<Source>> {
         let inode = self.history.inode(id);
-        for view in &self.views {
+        for view in
+            self.views.iter().merge_by(&self.expired_views, |one, other| one.txid >= other.txid)
+        {
             let before = removal.moment;
             let is_between =
                 |txid: &TxId| view.txid.min(before) < *txid && *txid <= view.txid.max(before);
@@ -465,25 +496,26 @@ impl<'a, F: Files> Surveyor<'a, F> {
             if inode.truncations.iter().any(is_between) || is_later && self.unclear.contains(&id) {
                 continue;
             }
-            let Some(location) = self.locate(view, id) else { continue };
-            let Some(status) = self.files.find(&location).await? else { continue };
+            let Some(found) = self.find_in(view, id, before).await? else { continue };
             let is_unchecked = view.txid == BEGINNING;
             // A snapshot whose creation is not archived may also be newer than the archive.
-            if is_unchecked && removal.at_ms.is_some_and(|at_ms| status.modification_time > at_ms) {
+            if is_unchecked
+                && view.expired.is_none()
+                && removal.at_ms.is_some_and(|at_ms| found.status.modification_time > at_ms)
+            {
                 continue;
             }
             let access = inode.access.iter().filter(|(txid, _)| !is_later && is_between(txid));
             let writes = || inode.writes.iter().map(|(txid, _)| txid);
             let is_open = inode.origin == Origin::NewFile && !writes().any(|txid| *txid <= before);
             return Ok(Some(Source {
-                location,
-                status,
                 snapshot: view.snapshot.clone(),
                 later_access: access.map(|(_, change)| change.clone()).collect(),
                 is_incomplete: !is_later && (is_open || writes().any(is_between)),
                 has_later_changes: is_later
                     && writes().chain(inode.access.iter().map(|(txid, _)| txid)).any(is_between),
                 is_unchecked,
+                ..found
             }));
         }
         Ok(None)

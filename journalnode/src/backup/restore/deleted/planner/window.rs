@@ -5,6 +5,7 @@ use std::ops::ControlFlow;
 use anyhow::Result;
 
 use super::files::Snapshot;
+use super::names::{final_path, staged_digest};
 use super::pattern::{Pattern, Relation};
 use super::removal::{Edits, Removal};
 use crate::backup::archive::{Change, Edit, Effect, Found, PathMap, is_within, split_path};
@@ -126,6 +127,9 @@ impl Interest {
     fn follow_forward(&mut self, edit: &Edit) {
         for (from, to) in moves(edit) {
             self.copy(from, &to);
+            if staged_digest(from).is_some() {
+                self.copy(&final_path(&to), &to);
+            }
         }
     }
 

@@ -90,13 +90,19 @@ async fn check(mut hdfs: Namespace, accident: &Accident, paths: &str, seed: u64)
         let is_recovered = before.0.iter().any(|(path, old)| {
             old.id == inode.id && row.operations.iter().any(|one| is_within(path, &one.path))
         });
+        let is_named = plan.newer.iter().any(|file| file.path == *path);
+        assert!(is_in_place || is_recovered || is_named, "{path} was moved aside unnamed");
         if wrong.contains(&inode.id) {
             assert!(!is_in_place || expected.is_empty(), "{path} is mixed with the old files");
         } else {
             assert!(is_in_place || is_recovered, "{path} was moved aside");
         }
     }
-    let again = plan_for(&hdfs, paths, &select(row)).await.placement;
+    let again = plan_for(&hdfs, paths, &select(row)).await;
+    let staying = plan.newer.iter().map(|file| &file.path);
+    let staying = staying.filter(|path| hdfs.tree.0.get(*path) == unrecovered.tree.0.get(*path));
+    assert_eq!(staying.collect_vec(), again.newer.iter().map(|file| &file.path).collect_vec());
+    let again = again.placement;
     assert!(again.steps.is_empty() && again.swaps.is_empty(), "a second run has work: {again:?}");
     match (swaps.is_empty(), wrong.is_empty()) {
         (true, _) => "direct",

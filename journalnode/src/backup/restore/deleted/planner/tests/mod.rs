@@ -2,6 +2,7 @@ mod histories;
 mod later_work;
 mod moments;
 mod namespace;
+mod newer_files;
 mod partitions;
 mod reports;
 

@@ -1,0 +1,80 @@
+//! Prints the newer files that `--deleted` finds next to the old files. No list is shortened,
+//! because only the operator can tell a wrong reload from good later work.
+
+use std::ops::RangeInclusive;
+
+use anyhow::{Context, Result};
+use hadoop_common::internal::{counted, quote};
+use itertools::Itertools;
+
+use crate::backup::restore::console::say;
+use crate::backup::restore::deleted::{NewerGroup, NewerNotice, REPLACED_PREFIX, describe_files};
+
+/// Parses one value of `--move-aside`.
+pub(super) fn parse_times(text: &str) -> Result<RangeInclusive<u64>> {
+    let ends = text.split_once('-');
+    let range = ends.and_then(|(first, last)| Some(first.parse().ok()?..=last.parse().ok()?));
+    let range = range.filter(|range| !range.is_empty());
+    range.context("expected FIRST-LAST, as in the list of newer files that --deleted prints")
+}
+
+pub(super) fn print(notice: NewerNotice<'_>) {
+    match notice {
+        NewerNotice::Planned { groups, is_decided } => print_groups(groups, is_decided),
+        NewerNotice::Finished { groups, command } => print_command(groups, command),
+        NewerNotice::MovedAside { files: 0, .. } => say("No file was moved aside."),
+        NewerNotice::MovedAside { files, label } => say(format_args!(
+            "Moved {} aside. The only copy of each file is now in the subdirectory \
+             {REPLACED_PREFIX}{label} of its directory.",
+            counted(files, "newer file")
+        )),
+        NewerNotice::NotInPlace { command } => {
+            say("Some old files are NOT IN PLACE YET. To continue the recovery, run:");
+            say(format_args!("  {command} --apply"));
+        }
+        NewerNotice::NotArchived => {
+            say("No file was moved aside, because the archive may lack the edits of the recovery. \
+             Update the archive, and run this command again as an HDFS superuser.")
+        }
+    }
+}
+
+fn print_groups(groups: &[NewerGroup<'_>], is_decided: bool) {
+    if !groups.is_empty() {
+        say("The directories that get old files back have these newer files:");
+    }
+    for NewerGroup { files, written_ms, stays } in groups {
+        let statuses = files.iter().map(|file| &file.status).collect_vec();
+        let summary = describe_files(&statuses, "file").unwrap_or_default();
+        say(format_args!("  {summary}, group {}-{}:", written_ms.start(), written_ms.end()));
+        let fate = match (stays, is_decided) {
+            (true, _) => "stays",
+            (false, true) => "moves aside",
+            (false, false) => "moves aside if you choose to replace",
+        };
+        files.iter().for_each(|file| say(format_args!("    {fate}: {}", quote(&file.path))));
+    }
+    if let Some(staying) = describe_staying(groups) {
+        say(format_args!("WARNING: {staying} next to the old files, so queries may read both."));
+    }
+}
+
+fn print_command(groups: &[NewerGroup<'_>], command: &str) {
+    let ranges = groups.iter().filter(|group| group.stays).map(|group| &group.written_ms);
+    let ends = ranges.flat_map(|range| [range.start(), range.end()]).minmax().into_option();
+    let Some(((first, last), staying)) = ends.zip(describe_staying(groups)) else { return };
+    say(format_args!("WARNING: {staying} in place; see the list above."));
+    say("If those files are good later work, or belong to Delta Lake or Iceberg, leave them.");
+    say("If they are wrong, run this command after the recovery. It deletes nothing:");
+    // Scripts run the commands that are indented by two spaces, but this command is optional.
+    say(format_args!("    {command} --apply --move-aside {first}-{last}"));
+    say("To move only some groups, pass their numbers instead, separated by commas.");
+}
+
+fn describe_staying(groups: &[NewerGroup<'_>]) -> Option<String> {
+    match groups.iter().filter(|group| group.stays).map(|group| group.files.len()).sum::<usize>() {
+        0 => None,
+        1 => Some("1 newer file stays".to_owned()),
+        count => Some(format!("{count} newer files stay")),
+    }
+}
