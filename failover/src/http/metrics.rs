@@ -374,7 +374,7 @@ mod tests {
 
     impl Reports for Shown {
         fn report(&self) -> ControllerReport {
-            let test = FencingTest { ok: Some(false), ..FencingTest::default() };
+            let test = FencingTest { ok: Some(false), tested_ms: Some(0), ..Default::default() };
             ControllerReport {
                 fencing: [("nn1".into(), test)].into(),
                 self_fencing: Some(true),
