@@ -87,20 +87,21 @@ fn of_namenodes(ns: &NameserviceInfo, fact: &NameNodeFact) -> Option<String> {
 
 fn fencing(ns: &NameserviceInfo) -> Option<String> {
     let tests = &ns.active()?.fencing;
-    untested_fencing(ns, "Hadoop's ZKFC does not test fencing", |node| {
+    untested_fencing(ns, ". Hadoop's ZKFC does not test fencing", |node| {
         node.controller.is_hadoop() && !tests.iter().any(|test| test.by == node.id)
     })
 }
 
 fn disabled_fencing_tests(ns: &NameserviceInfo) -> Option<String> {
     let tests = &ns.active()?.fencing;
-    let why = "The periodic test of fencing is turned off (dfs.ha.zkfc.rs.fencing.test-interval)";
+    // `zkfc-rs status` prints only the first sentence.
+    let why = ", because the test of fencing is turned off (dfs.ha.zkfc.rs.fencing.test-interval)";
     untested_fencing(ns, why, |node| {
         tests.iter().any(|test| test.by == node.id && takeover::is_turned_off(test))
     })
 }
 
-/// Lists the standbys whose controllers never test fencing, for the reason `why`.
+/// Lists the standbys whose controllers never test fencing. `why` begins with its punctuation.
 fn untested_fencing(
     ns: &NameserviceInfo,
     why: &str,
@@ -114,7 +115,7 @@ fn untested_fencing(
         .unzip();
     (!names.is_empty()).then(|| {
         format!(
-            "Whether {} can fence {}. {why}. To test it manually, run `zkfc-rs check-fence` on {} \
+            "Whether {} can fence {}{why}. To test it manually, run `zkfc-rs check-fence` on {} \
              as the ZKFC's user. The result is printed but not recorded.",
             list(&names, "and"),
             brief(&active.id),
