@@ -4,7 +4,7 @@ use std::fs;
 use std::future::pending;
 use std::time::Duration;
 
-use failover::fence::{FenceTarget, Fencer, PreparedLogin};
+use failover::fence::{FenceReport, FenceTarget, Fencer, PreparedLogin};
 use system_tests::ssh::{Sshd, Victim};
 use tokio::time::sleep;
 
@@ -101,6 +101,62 @@ async fn a_host_that_refuses_new_logins_is_fenced_through_the_open_one() {
     let ready = fencer.begin(&target).await;
     fs::write(case.path().join("authorized_keys"), "").unwrap();
     proof(&fencer.fence_with(Some(ready), fencer.begin(&target), &target).await);
+    assert_eq!(victim.killed_by().unwrap(), Some(9));
+}
+
+/// Opens a login, stops sshd's listener, and then fences.
+async fn fence_without_listener(case: &Case, mut sshd: Sshd, port: u16) -> FenceReport {
+    let (fencer, target) = (sshfence(&sshd, case.options()), target(port));
+    let ready = fencer.begin_ahead(&target).await;
+    sshd.stop_listening().unwrap();
+    fencer.fence_with(Some(ready), fencer.begin(&target), &target).await
+}
+
+#[tokio::test]
+async fn without_sshds_listener_the_open_login_verifies_its_kill() {
+    for (tools, probe) in [
+        (&[][..], "ss"),
+        (&["fuser"], "/proc/net/tcp"),
+        (&["ss"], "ss"),
+        (&["lsof"], "/proc/net/tcp"),
+    ] {
+        let case = Case::new();
+        let sshd = match tools {
+            [] => case.sshd(),
+            tools => Sshd::with_only(case.path(), &[&case.key], tools).unwrap(),
+        };
+        let mut victim = Victim::start().unwrap();
+        let report = fence_without_listener(&case, sshd, victim.port()).await;
+        assert!(proof(&report).contains(&format!("killed PID {}", victim.pid())), "{report}");
+        assert!(proof(&report).contains(&format!("{probe} shows that port")), "{report}");
+        assert_eq!(victim.killed_by().unwrap(), Some(9));
+    }
+}
+
+#[tokio::test]
+async fn without_sshds_listener_a_failure_reports_what_the_open_login_did() {
+    // `fuser` kills nothing. In the second case it claims success, and no probe works.
+    for (fakes, expected) in [
+        ("fuser() { return 1; }; ss() { /usr/bin/ss \"$@\"; }", "is in use"),
+        ("fuser() { echo 4711; }", "fuser killed PID 4711"),
+    ] {
+        let case = Case::new();
+        let script = format!("{fakes}; PATH=/nowhere; eval \"$SSH_ORIGINAL_COMMAND\"");
+        let sshd = Sshd::forcing(case.path(), &[&case.key], &script).unwrap();
+        let victim = Victim::start().unwrap();
+        let report = fence_without_listener(&case, sshd, victim.port()).await;
+        assert!(reason(&report).contains(expected), "{report}");
+        assert!(reason(&report).contains("cannot log in"), "{report}");
+    }
+}
+
+#[tokio::test]
+async fn a_command_timeout_of_zero_means_no_timeout() {
+    let case = Case::new();
+    let (sshd, mut victim) = (case.sshd(), Victim::start().unwrap());
+    let mut options = case.options();
+    options.ssh.command_deadline = Duration::ZERO;
+    proof(&sshfence(&sshd, options).fence(&target(victim.port())).await);
     assert_eq!(victim.killed_by().unwrap(), Some(9));
 }
 

@@ -167,6 +167,11 @@ impl Sshd {
         Ok(())
     }
 
+    /// Stops the listener, as `systemctl stop sshd` does. Existing logins stay open.
+    pub fn stop_listening(&mut self) -> Result<()> {
+        self.daemon.take().context("sshd is not running")?.terminate().map(drop)
+    }
+
     /// Returns the port that it listens on.
     pub fn port(&self) -> u16 {
         self.port
