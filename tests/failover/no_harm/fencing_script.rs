@@ -49,8 +49,17 @@ pub(super) fn with_methods(
     methods: &[&str],
     scenario: impl FnOnce(&mut Testbed, &FencingScript<'_>) -> Result<()>,
 ) {
+    with_site(name, Site::new(), methods, scenario);
+}
+
+/// Like [`with_methods`], with further properties.
+pub(super) fn with_site(
+    name: &str,
+    mut site: Site,
+    methods: &[&str],
+    scenario: impl FnOnce(&mut Testbed, &FencingScript<'_>) -> Result<()>,
+) {
     WorkDir::run(&format!("failover.no_harm.{name}"), |root| {
-        let mut site = Site::new();
         let script = format!("shell(cd {} && bash -e fence.sh)", root.display());
         site.set("dfs.ha.fencing.methods", methods.join("\n").replace(SCRIPT, &script));
         let mut testbed = Testbed::start(root, daemons(), &site)?;
