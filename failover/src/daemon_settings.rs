@@ -214,14 +214,17 @@ mod tests {
             never_empty: &[],
         };
         check.run();
-        let valid = |manual, setting| Zero::Valid { manual, setting };
+        let valid = |manual, setting| Zero { manual, setting };
         check.run_with_zero(&[
             (
                 "dfs.ha.zkfc.rs.fencing.test-interval",
                 valid("0 disables", "fencing_test_interval: None"),
             ),
             ("dfs.ha.zkfc.rs.fencing.evidence.silence", valid("0 disables", "evidence: None")),
-            ("dfs.ha.zkfc.rs.fencing.graceful-connect-timeout.ms", Zero::Ignored),
+            (
+                "dfs.ha.zkfc.rs.fencing.graceful-connect-timeout.ms",
+                valid("0 means no timeout", "graceful_connect_timeout: 2147483.647s"),
+            ),
             (
                 "dfs.ha.zkfc.rs.fencing.ssh.command-timeout",
                 valid("0 means no timeout", "command_deadline: 0ns"),

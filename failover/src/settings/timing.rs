@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use hadoop_common::conf::{ConfError, Configuration, TimeUnit};
+use hadoop_common::conf::{ConfError, Configuration};
 use hadoop_common::internal::Fallbacks;
 
 use super::keys;
@@ -30,7 +30,10 @@ pub(crate) fn transitions(conf: &Configuration) -> Result<TransitionSettings, Co
 fn read_transitions(conf: &Configuration) -> Result<TransitionSettings, ConfError> {
     let connect_timeout = limit(conf, keys::CONNECT_TIMEOUT, 20_000)?;
     let graceful = limit(conf, keys::GRACEFUL_FENCE_TIMEOUT, 5000)?;
-    let graceful_connect = graceful_connect_timeout(conf)?.unwrap_or(graceful.min(connect_timeout));
+    let graceful_connect = match conf.raw(keys::GRACEFUL_CONNECT_TIMEOUT) {
+        Some(_) => limit(conf, keys::GRACEFUL_CONNECT_TIMEOUT, 0)?,
+        None => graceful.min(connect_timeout),
+    };
     Ok(TransitionSettings {
         new_active_timeout: limit(conf, keys::NEW_ACTIVE_TIMEOUT, 60_000)?,
         graceful_fence_timeout: graceful,
@@ -40,18 +43,6 @@ fn read_transitions(conf: &Configuration) -> Result<TransitionSettings, ConfErro
         connect_retries_on_timeouts: count(conf, keys::CONNECT_RETRIES_ON_TIMEOUTS, 45)?,
         connect_retry_pause: millis(conf, keys::CONNECT_RETRY_PAUSE, 1000)?,
     })
-}
-
-/// Reads the operator's timeout for connecting to the old active NameNode. 0 is invalid. Without a
-/// timeout, a lost host would hold up the failover, and without a wait, a healthy NameNode would be
-/// killed.
-fn graceful_connect_timeout(conf: &Configuration) -> Result<Option<Duration>, ConfError> {
-    let key = keys::GRACEFUL_CONNECT_TIMEOUT;
-    let Some(text) = conf.trimmed(key)?.filter(|text| !text.is_empty()) else { return Ok(None) };
-    match conf.duration(key, TimeUnit::Milliseconds)? {
-        Duration::ZERO => Err(conf.bad_value(key, &text, "a duration greater than 0")),
-        timeout => Ok(Some(timeout.min(NO_TIMEOUT))),
-    }
 }
 
 /// Reads a duration in milliseconds as a Java `int`, as Hadoop does. A value of 0 is returned
@@ -125,7 +116,8 @@ impl TransitionSettings {
     /// Returns the timeout for connecting to the old active NameNode if a fencing script may
     /// follow. It is Hadoop's timeout, unless the operator has set another.
     pub(crate) fn connect_timeout_before_script(&self, conf: &Configuration) -> Duration {
-        let is_set = matches!(graceful_connect_timeout(conf), Ok(Some(_)));
+        let is_set = conf.raw(keys::GRACEFUL_CONNECT_TIMEOUT).is_some()
+            && limit(conf, keys::GRACEFUL_CONNECT_TIMEOUT, 0).is_ok();
         if is_set { self.graceful_connect_timeout } else { self.connect_timeout }
     }
 }

@@ -114,9 +114,9 @@ mod tests {
             never_empty: &inspect_tls,
         };
         check.run();
-        let valid = |manual, setting| Zero::Valid { manual, setting };
+        let valid = |manual, setting| Zero { manual, setting };
         check.run_with_zero(&[
-            (keys::IDLE_AFTER, Zero::Ignored),
+            (keys::IDLE_AFTER, valid("With 0, every journal", "idle_after: 0ns")),
             (SHUTDOWN_WAIT, valid("0 disables", "shutdown_wait: 0ns")),
             (keys::SYNC_FORMAT_WAIT, valid("0 disables", "settle: 0ns")),
             (keys::SCRUB_INTERVAL, valid("0 disables", "ScrubOptions { interval: None")),

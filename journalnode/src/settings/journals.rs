@@ -54,12 +54,7 @@ pub(super) fn idle_after(conf: &Configuration) -> Result<Duration, ConfError> {
     };
     let seconds = u64::try_from(seconds).ok().filter(|seconds| *seconds > 0);
     let period = Duration::from_secs(seconds.unwrap_or(LOG_ROLL_PERIOD_SECONDS));
-    let default = period.saturating_mul(PERIODS);
-    match conf.duration_or(keys::IDLE_AFTER, TimeUnit::Milliseconds, default)? {
-        // Every journal would count as idle, and thus as ready, even if it misses edits.
-        Duration::ZERO => Err(conf.bad_value(keys::IDLE_AFTER, "0", "a duration greater than 0")),
-        idle_after => Ok(idle_after),
-    }
+    conf.duration_or(keys::IDLE_AFTER, TimeUnit::Milliseconds, period.saturating_mul(PERIODS))
 }
 
 /// The default writer timeout from `DFSConfigKeys`, used if no configuration file sets one.

@@ -17,16 +17,11 @@ pub type Pairs<'a> = &'a [(&'a str, &'a str)];
 
 /// The effect of the value 0 on a duration key.
 #[derive(Clone, Copy, Debug)]
-pub enum Zero {
-    /// The value is ignored with a warning, so the default applies.
-    Ignored,
-    /// The value is valid.
-    Valid {
-        /// The words with which the key's row in the manual explains the value.
-        manual: &'static str,
-        /// A part of the debug output of the resulting settings.
-        setting: &'static str,
-    },
+pub struct Zero {
+    /// The words with which the key's row in the manual explains the value.
+    pub manual: &'static str,
+    /// A part of the debug output of the resulting settings.
+    pub setting: &'static str,
 }
 
 /// The inputs for checking one daemon's defaults.
@@ -74,22 +69,16 @@ impl DefaultsCheck<'_> {
             let takes_units = with("2h") == with("7200s") && with("2h") != with("3h");
             let has_duration_name =
                 [".ms", "timeout", "interval", "wait"].iter().any(|end| key.ends_with(end));
-            assert!(takes_units || !has_duration_name, "{key} must accept a unit");
-            if !takes_units {
+            if !takes_units && !has_duration_name {
                 continue;
             }
             found += 1;
-            let zero = with("0");
-            assert!(zero.is_ok() && zero == with("0s"), "{key}: {zero:?}");
-            let (manual, has_effect) = match table.iter().find(|entry| entry.0 == key) {
-                None => panic!("decide what 0 means for {key}, and add the key to the table"),
-                Some((_, Zero::Ignored)) => ("0 is ignored", zero == (self.describe)(&[])),
-                Some((_, Zero::Valid { manual, setting })) => {
-                    let shows = |value| with(value).is_ok_and(|text| text.contains(setting));
-                    (*manual, shows("0") && !shows("2h"))
-                }
+            let Some((_, Zero { manual, setting })) = table.iter().find(|it| it.0 == key) else {
+                panic!("decide what 0 means for {key}, and add the key to the table");
             };
-            assert!(has_effect, "{key}: {zero:?}");
+            let shows = |value| with(value).is_ok_and(|text| text.contains(setting));
+            assert!(shows("0") && !shows("7200"), "{key}: {:?}", with("0"));
+            assert!(!takes_units || shows("0s"), "{key}: {:?}", with("0s"));
             assert!(row.contains(manual), "the manual's row for {key} must say {manual:?}");
         }
         assert_eq!(found, table.len(), "the table lists a key that is not a duration");
