@@ -85,6 +85,7 @@
 
 - name: Point out the consequences of self-fencing
   ansible.builtin.import_tasks: self_fencing.yml
+  when: not hdfs_ha_is_self_fencing_off | bool
 
 - name: Point out problems that do not prevent an upgrade
   ansible.builtin.debug:

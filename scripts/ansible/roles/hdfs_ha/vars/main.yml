@@ -44,10 +44,18 @@ hdfs_ha_journal_paths: >-
 # migration stops, because both may work with Hadoop's daemons. An invalid whitelist entry harms only Hadoop's daemons, which an
 # upgrade does not restart.
 hdfs_ha_tolerated_findings: >-
-  {{ hdfs_ha_checks.results | default([]) | map(attribute='stdout') | map('from_json') | map(attribute='findings', default=[])
-     | flatten | selectattr('found', 'search',
+  {{ hdfs_ha_findings | selectattr('found', 'search',
        'would report success without stopping the NameNode|the restriction is not enforced|Hadoop rejects a whitelist entry')
      | list if hdfs_ha_action == 'upgrade' else [] }}
+
+# The rows of `journalnode check` and `zkfc-rs doctor` on this host.
+hdfs_ha_findings: >-
+  {{ hdfs_ha_checks.results | default([]) | map(attribute='stdout') | map('from_json') | map(attribute='findings', default=[])
+     | flatten }}
+
+# `zkfc-rs doctor` omits its row about autopurge if self-fencing is turned off.
+hdfs_ha_is_self_fencing_off: >-
+  {{ 'znodes' in hdfs_ha_findings | map(attribute='part') and 'autopurge' not in hdfs_ha_findings | map(attribute='what') }}
 
 # What to do if a host of the cluster is not a part of this run.
 hdfs_ha_missing_host_advice: >-
