@@ -336,9 +336,6 @@ fn cause(
     {
         return format!("No standby has taken over: {}.", fault.why);
     }
-    if let Some(why) = missing_controllers(situation) {
-        return why;
-    }
     // A NameNode that reports that it is not active needs no fencing.
     let may_be_active = |id: &&str| situation.ns.namenode(id).is_none_or(|it| it.role.is_err());
     if let Some(old) = old.filter(may_be_active) {
@@ -346,6 +343,9 @@ fn cause(
         return format!(
             "{old} was the last active NameNode and must be fenced before another can take over."
         );
+    }
+    if let Some(why) = missing_controllers(situation) {
+        return why;
     }
     if silent.len() == situation.ns.namenodes.len() {
         let by = brief(&situation.cluster.by);
