@@ -14,7 +14,7 @@ const MANY_FILES: usize = 2000;
 
 /// Each name is a word of the shell, as the tool prints it.
 const ODD_PATHS: [&str; 4] =
-    ["'/csv/t/a b.csv'", r#"'/csv/t/it'\''s "$x"'"#, "'/csv/t/*[1]{a,b}?'", "'/csv/t/größe-表'"];
+    ["'/csv/t/*[1]{a,b}?'", "'/csv/t/a b.csv'", r#"'/csv/t/it'\''s "$x"'"#, "'/csv/t/größe-表'"];
 
 #[test]
 fn newer_files_are_named_and_can_be_moved_aside_after_the_recovery() {
@@ -64,7 +64,10 @@ fn spared_readme(site: &Accident) -> Result<()> {
     let steps = "create /t/README r; create /t/1.csv a; create /t/2.csv b; snapshot /.snapshot/s; \
                  rm /t/1.csv; rm /t/2.csv; create /t/wrong.csv w";
     replay(site, "/csv", steps)?;
-    site.expect("client", &format!("hdfs dfs -touchz {}", ODD_PATHS.join(" ")), 0, "")?;
+    // `hdfs dfs` cannot create a name that is a glob pattern.
+    let [glob, others @ ..] = ODD_PATHS;
+    site.hosts.client().call(&["create", URI, glob.trim_matches('\'')])?;
+    site.expect("client", &format!("hdfs dfs -touchz {}", others.join(" ")), 0, "")?;
     for number in 0..MANY_FILES {
         site.hosts.client().call(&["create", URI, &format!("/csv/t/part-{number}")])?;
     }

@@ -209,16 +209,32 @@ fn describe_step(step: &Step) -> String {
 /// later operation and every snapshot.
 pub(super) fn print_missing(inventory: &Inventory, limit: usize, is_certain: bool) {
     let has_entries = |path: &str| inventory.items.within(path).nth(1).is_some();
-    let lines = inventory.losses().map(|(path, item)| match &item.remains {
-        Some(file) => format!("{} (its data, or a part, may be in {})", quote(path), quote(file)),
-        None if item.is_uncertain => format!("{} (overwritten, if it existed before)", quote(path)),
-        None if !item.amount.has_data() => format!("{} (empty)", quote(path)),
-        None if has_entries(path) => format!("{} (its other entries, if it had any)", quote(path)),
-        None => quote(path),
-    });
+    let lines = |may_have_copy: bool| {
+        inventory.losses().filter(move |(_, item)| item.may_have_copy == may_have_copy).map(
+            |(path, item)| match &item.remains {
+                Some(file) => {
+                    format!("{} (its data, or a part, may be in {})", quote(path), quote(file))
+                }
+                None if item.is_uncertain => {
+                    format!("{} (overwritten, if it existed before)", quote(path))
+                }
+                None if !item.amount.has_data() => format!("{} (empty)", quote(path)),
+                None if has_entries(path) => {
+                    format!("{} (its other entries, if it had any)", quote(path))
+                }
+                None => quote(path),
+            },
+        )
+    };
     let heading = "Neither the trash nor a snapshot has these paths as they were, so they CANNOT BE \
                    RECOVERED while HDFS runs:";
-    print_list(heading, limit, lines);
+    print_list(heading, limit, lines(false));
+    print_list(
+        "No snapshot has these paths, but an earlier run may have copied them. Update the archive \
+         and try again, or check and move the copies by hand:",
+        limit,
+        lines(true),
+    );
     if is_certain
         && inventory
             .losses()

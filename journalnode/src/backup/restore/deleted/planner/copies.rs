@@ -93,7 +93,10 @@ pub(super) async fn add_remains(
         {
             remains = Some(path.clone());
         }
-        inventory.items.0.entry(path).and_modify(|item| item.remains = remains);
+        inventory.items.0.entry(path).and_modify(|item| {
+            item.may_have_copy = remains.is_some();
+            item.remains = remains;
+        });
     }
 }
 

@@ -19,6 +19,8 @@ pub(crate) struct Item {
     pub(crate) is_uncertain: bool,
     /// For a file without a source, a file that has some of its data.
     pub(crate) remains: Option<String>,
+    /// Whether `remains` may be a copy that an earlier run has made.
+    pub(crate) may_have_copy: bool,
     /// Whether the source is in the namespace and has gained nothing, so that it can be moved back.
     pub(super) is_movable: bool,
     /// The HDFS inode ID of the file's recovered copy, if that copy has been appended to since.

@@ -379,6 +379,7 @@ impl<'a, F: Files> Surveyor<'a, F> {
                 } else {
                     None
                 },
+                may_have_copy: false,
                 is_movable: self.is_movable(path, source.as_ref()).await?,
                 appended_copy: self.find_appended_copy(path, source.as_ref()).await?,
                 complete_since: Some(inode.placed_at(removal.moment)),
