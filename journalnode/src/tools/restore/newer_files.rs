@@ -10,6 +10,9 @@ use itertools::Itertools;
 use crate::backup::restore::console::say;
 use crate::backup::restore::deleted::{NewerGroup, NewerNotice, REPLACED_PREFIX, describe_files};
 
+/// With more groups, adjacent groups share a range, so that the command can still be pasted.
+const MAX_PRINTED_RANGES: usize = 100;
+
 /// Parses one value of `--move-aside`.
 pub(super) fn parse_times(text: &str) -> Result<RangeInclusive<u64>> {
     let ends = text.split_once('-');
@@ -32,6 +35,10 @@ pub(super) fn print(notice: NewerNotice<'_>) {
             say("Some old files are NOT IN PLACE YET. To continue the recovery, run:");
             say(format_args!("  {command} --apply"));
         }
+        NewerNotice::OldFilesHidden => say(
+            "WARNING: some old files are not in place yet. Until you finish the recovery, queries \
+             will find neither those files nor the files that move aside.",
+        ),
         NewerNotice::NotArchived => {
             say("No file was moved aside, because the archive may lack the edits of the recovery. \
              Update the archive, and run this command again as an HDFS superuser.")
@@ -60,14 +67,19 @@ fn print_groups(groups: &[NewerGroup<'_>], is_decided: bool) {
 }
 
 fn print_command(groups: &[NewerGroup<'_>], command: &str) {
-    let ranges = groups.iter().filter(|group| group.stays).map(|group| &group.written_ms);
-    let ends = ranges.flat_map(|range| [range.start(), range.end()]).minmax().into_option();
-    let Some(((first, last), staying)) = ends.zip(describe_staying(groups)) else { return };
+    let Some(staying) = describe_staying(groups) else { return };
+    // A wider range could include the files of a job that commits after this listing.
+    let must_merge = groups.len() > MAX_PRINTED_RANGES;
+    let runs = groups.chunk_by(|one, next| must_merge && one.stays == next.stays);
+    let ranges = runs
+        .filter(|run| run[0].stays)
+        .map(|run| format!("{}-{}", run[0].written_ms.start(), run[run.len() - 1].written_ms.end()))
+        .join(",");
     say(format_args!("WARNING: {staying} in place; see the list above."));
     say("If those files are good later work, or belong to Delta Lake or Iceberg, leave them.");
     say("If they are wrong, run this command after the recovery. It deletes nothing:");
     // Scripts run the commands that are indented by two spaces, but this command is optional.
-    say(format_args!("    {command} --apply --move-aside {first}-{last}"));
+    say(format_args!("    {command} --apply --move-aside {ranges}"));
     say("To move only some groups, pass their numbers instead, separated by commas.");
 }
 

@@ -30,6 +30,8 @@ pub(crate) enum NewerNotice<'a> {
     NotInPlace {
         command: &'a str,
     },
+    /// Newer files are about to move, although some old files still wait in a hidden directory.
+    OldFilesHidden,
     /// The archive lacks the edits that show where the old files are now.
     NotArchived,
 }
@@ -63,6 +65,9 @@ impl MoveAside<'_> {
         notify(NewerNotice::Planned { groups, is_decided: true });
         let steps = steps_aside(files, groups, label).await?;
         if !steps.is_empty() {
+            if !plan.placement.swaps.is_empty() {
+                notify(NewerNotice::OldFilesHidden);
+            }
             consent.confirm("Move these newer files aside?")?;
             let failures = apply::run(files, None, &steps, false).await?;
             ensure!(
