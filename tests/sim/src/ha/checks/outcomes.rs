@@ -1,8 +1,11 @@
 //! Checks what the manual promises for a single fault or command in a settled cluster. Without
 //! other faults, the deadlines are much shorter than in [`super::deadlines`].
 
+use std::mem::discriminant;
 use std::time::Duration;
 
+use failover::engine::Reason;
+use failover::internal::ControllerEvent::Other;
 use test_support::fault::{Fault, Role, Shutdown};
 use test_support::fencing::Fencing;
 use test_support::schedule::TimedFault;
@@ -12,7 +15,7 @@ use super::exceptions::is_requested;
 use super::scripts::time_before_script;
 use super::{Run, Verdict, seconds};
 use crate::ha::hosts::fencing_script::LOGIN_TIMEOUT;
-use crate::ha::record::{Event, Sample, Service};
+use crate::ha::record::{Event, SAMPLE_INTERVAL, Sample, Service};
 use crate::ha::topology::longest_session_timeout;
 
 pub(super) const PLANNED: &str = "a planned failover reaches its target";
@@ -98,14 +101,15 @@ fn check_successor(run: Run<'_>, role: Role, demoted_at: Duration, verdict: &mut
 fn check_exit(run: Run<'_>, TimedFault(fault, span): &TimedFault, verdict: &mut Verdict) {
     let Fault::ControllerDown(role, shutdown) = *fault else { return };
     // A controller that takes part in a failover has the whole time that its unit allows.
-    let has_request =
-        Role::ALL.into_iter().any(|it| it != role && is_requested(run, it, span.start))
-            || run.record.last(Event::Demoting(role), span.start + seconds(4))
-                >= Some(span.start.saturating_sub(seconds(5)))
-            || run.recent_faults(span.start, 80).any(
-                |other| matches!(other, Fault::ControllerDown(it, Shutdown::Stop) if it != role),
-            );
-    let limit = if shutdown == Shutdown::Stop && has_request { 10 } else { 6 };
+    let last = |reason: Reason, until: Duration| {
+        run.record.last(Event::Controller(role, Other(discriminant(&reason))), until)
+    };
+    let is_demoting = last(Reason::Demoting, span.start + seconds(4))
+        >= Some(span.start.saturating_sub(seconds(5)));
+    let is_taking_over =
+        last(Reason::FailoverAsked { caller: String::new() }, span.start + SAMPLE_INTERVAL)
+            > last(Reason::FailoverEnded(Ok(())), span.start);
+    let limit = if shutdown == Shutdown::Stop && (is_demoting || is_taking_over) { 10 } else { 6 };
     let deadline = span.start + seconds(limit);
     let process = |at| run.record.sample_before(at)?.host(role).controller;
     if let Some(signalled) = process(span.start)
