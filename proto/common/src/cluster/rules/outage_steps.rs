@@ -127,7 +127,7 @@ fn hung_controller(situation: &Situation<'_>, run: Option<&OngoingFailover>) -> 
     if holder.controller.is_hadoop() {
         let text = format!(
             "Hadoop's ZKFC for {id} holds the lock, but has not promoted its NameNode. If its log \
-             shows no progress, restart it:"
+             shows no progress for two minutes, restart it:"
         );
         return Some(step(text, situation.restart("zkfc"), at));
     }
