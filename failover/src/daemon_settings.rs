@@ -1,7 +1,7 @@
 //! The daemon's private settings. The released [`ControllerSettings`] cannot gain fields, so newer
 //! settings belong here.
 //!
-//! To add a key, define and parse the key in this file, and describe it in `docs/configuration.md`.
+//! To add a key, define and parse the key in this file, and describe it in `docs/reference/configuration.md`.
 
 use std::sync::Arc;
 use std::time::Duration;

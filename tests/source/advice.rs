@@ -56,7 +56,7 @@ impl Scanner {
         }
         let option = Regex::new("^--?[A-Za-z][A-Za-z0-9-]*").unwrap();
         let name = Regex::new(r"^[a-z][A-Za-z0-9-]*(\.sh)?$").unwrap();
-        let own_help = fs::read_to_string(root().join("docs/commands.md")).unwrap();
+        let own_help = fs::read_to_string(root().join("docs/reference/commands.md")).unwrap();
         Self { checked, own_help, option, name }
     }
 

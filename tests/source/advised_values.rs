@@ -61,7 +61,7 @@ fn is_listed(list: &str, key: &str, value: &str) -> bool {
 #[test]
 fn every_advised_value_is_tested_with_hadoop() {
     let list = fs::read_to_string(root().join("tests/source/advised_values.txt")).unwrap();
-    let reference = fs::read_to_string(root().join("docs/configuration.md")).unwrap();
+    let reference = fs::read_to_string(root().join("docs/reference/configuration.md")).unwrap();
     let passages = passages();
     let definition = Regex::new(&format!(r#"const (\w+): &str =\s*"{KEY}""#)).unwrap();
     let definitions = passages.iter().flat_map(|passage| definition.captures_iter(&passage.text));
@@ -79,7 +79,7 @@ fn every_advised_value_is_tested_with_hadoop() {
             continue;
         }
         // The second column of these pages has defaults and differences, and no advice.
-        if ["docs/configuration.md", "docs/compatibility.md"].contains(&passage.file.as_str()) {
+        if ["docs/reference/configuration.md", "docs/reference/compatibility.md"].contains(&passage.file.as_str()) {
             text = text.replace("| `", "| | ").into();
         }
         for (key, value) in advice_in(&text, &patterns) {

@@ -1,4 +1,4 @@
-//! `docs/configuration.md` has every key that the daemons read, and no other, with its default.
+//! `docs/reference/configuration.md` has every key that the daemons read, and no other, with its default.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -75,7 +75,7 @@ fn strings_and_keys() -> (BTreeSet<String>, BTreeSet<String>) {
 }
 
 fn page() -> String {
-    fs::read_to_string(root().join("docs/configuration.md")).unwrap()
+    fs::read_to_string(root().join("docs/reference/configuration.md")).unwrap()
 }
 
 fn named_keys() -> BTreeSet<String> {
@@ -95,7 +95,7 @@ fn every_key_that_is_read_is_in_the_manual() {
             || patterns.iter().any(|(begin, end)| key.starts_with(begin) && key.ends_with(end))
     };
     let missing: Vec<_> = read.into_iter().filter(|key| !is_named(key)).collect();
-    assert!(missing.is_empty(), "not in docs/configuration.md:\n{}", missing.join("\n"));
+    assert!(missing.is_empty(), "not in docs/reference/configuration.md:\n{}", missing.join("\n"));
 }
 
 #[test]
@@ -144,7 +144,7 @@ fn the_manual_says_what_zero_means_for_each_duration_flag() {
         let text = fs::read_to_string(root().join(page)).unwrap();
         Regex::new(pattern).unwrap().captures_iter(&text).map(|flag| flag[1].to_owned()).collect()
     };
-    let mut flags = flags_in("docs/commands.md", r"(--[\w-]+) \[?<(?:SECONDS|TIME|DURATION)>");
+    let mut flags = flags_in("docs/reference/commands.md", r"(--[\w-]+) \[?<(?:SECONDS|TIME|DURATION)>");
     // This flag takes a point in time.
     flags.remove("--to-time");
     assert_eq!(flags, flags_in("docs/timeouts.md", r"(?m)^\| `[\w -]+ (--[\w-]+) 0` \|"));

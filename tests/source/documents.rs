@@ -197,7 +197,7 @@ fn sources() -> String {
 #[test]
 fn every_message_of_the_troubleshooting_page_is_in_the_sources() {
     let sources = sources();
-    let page = fs::read_to_string(root().join("docs/troubleshooting.md")).unwrap();
+    let page = fs::read_to_string(root().join("docs/reference/troubleshooting.md")).unwrap();
     let message = Regex::new("`([^`]+)`").unwrap();
     let (mut found, mut wrong) = (0, Vec::new());
     for row in page.lines().filter_map(|line| line.strip_prefix("| `")) {

@@ -1,4 +1,4 @@
-//! `docs/metrics.md` is generated from scrapes in the daemons' tests. These checks find a metric
+//! `docs/reference/metrics.md` is generated from scrapes in the daemons' tests. These checks find a metric
 //! that those scrapes miss because it is exported only in some states, and a misspelled name.
 
 use std::fs;
@@ -9,7 +9,7 @@ use super::documents::documents;
 use super::{files_below, root, shown};
 
 fn page() -> String {
-    fs::read_to_string(root().join("docs/metrics.md")).unwrap()
+    fs::read_to_string(root().join("docs/reference/metrics.md")).unwrap()
 }
 
 #[test]
@@ -32,7 +32,7 @@ fn every_metric_in_the_sources_is_in_the_reference() {
             }
         }
     }
-    assert!(missing.is_empty(), "no scrape for docs/metrics.md has:\n{}", missing.join("\n"));
+    assert!(missing.is_empty(), "no scrape for docs/reference/metrics.md has:\n{}", missing.join("\n"));
     assert!(found > 100, "{found}");
 }
 

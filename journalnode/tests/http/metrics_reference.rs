@@ -1,4 +1,4 @@
-//! Generates the JournalNode's sections of docs/metrics.md from the pages of a running daemon.
+//! Generates the JournalNode's sections of docs/reference/metrics.md from the pages of a running daemon.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

@@ -1,5 +1,5 @@
 //! The configuration keys that more than one file reads.
-#![allow(missing_docs, reason = "docs/configuration.md describes the keys")]
+#![allow(missing_docs, reason = "docs/reference/configuration.md describes the keys")]
 
 pub const HA_LOG_ROLL_PERIOD: &str = "dfs.ha.log-roll.period";
 pub const HA_NAMENODE_ID: &str = "dfs.ha.namenode.id";

@@ -1,4 +1,4 @@
-//! Every key of `docs/configuration.md` with many spellings of its value. Hadoop is the oracle.
+//! Every key of `docs/reference/configuration.md` with many spellings of its value. Hadoop is the oracle.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -19,7 +19,7 @@ use regex::Regex;
 use system_tests::hadoop::{Release, Site, java};
 use system_tests::process::{Launcher, PortLease, WorkDir, run_to_end};
 
-const MANUAL: &str = include_str!("../../../docs/configuration.md");
+const MANUAL: &str = include_str!("../../../docs/reference/configuration.md");
 
 /// Values for every key that is not an address. In all lists, `|` separates the values.
 const ODD_VALUES: &str = "| |0|-1|99999999999|5s|${unset}";
@@ -183,7 +183,7 @@ fn cases() -> Result<BTreeSet<(&'static str, String)>> {
         } else if key.ends_with("bind-host") {
             lists.push((key, "|\n 127.0.0.1 |LOCALHOST|::ffff:127.0.0.1|[::ffff:127.0.0.1]"));
         } else if key.ends_with("known-hosts") {
-            // An invalid mode is one of the refusals in `docs/compatibility.md`.
+            // An invalid mode is one of the refusals in `docs/reference/compatibility.md`.
             lists.push((key, "| |ACCEPT|\n accept-new "));
         } else if key.ends_with("shell.comma") {
             // An invalid rule is such a refusal too.

@@ -1,4 +1,4 @@
-//! Generates docs/commands.md from the help of both binaries. `UPDATE_EXPECT=1` rewrites the page.
+//! Generates docs/reference/commands.md from the help of both binaries. `UPDATE_EXPECT=1` rewrites the page.
 
 use std::fmt::Write;
 use std::fs;
@@ -7,7 +7,7 @@ use std::process::Command;
 use anyhow::{Result, ensure};
 use system_tests::process::built_binary;
 
-const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/commands.md");
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/commands.md");
 const UPDATE: &str = "UPDATE_EXPECT=1 scripts/scenario failover reference";
 
 fn help(binary: &str, tool: Option<&str>) -> Result<String> {
@@ -36,6 +36,6 @@ fn the_command_reference_is_current() -> Result<()> {
     if std::env::var_os("UPDATE_EXPECT").is_some() {
         fs::write(PAGE, &page)?;
     }
-    ensure!(fs::read_to_string(PAGE)? == page, "docs/commands.md is stale; run: {UPDATE}");
+    ensure!(fs::read_to_string(PAGE)? == page, "docs/reference/commands.md is stale; run: {UPDATE}");
     Ok(())
 }

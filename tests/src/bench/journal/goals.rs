@@ -7,7 +7,7 @@ use super::Section::{
 use super::Who::{Bare, Empty, Floor, Java};
 use super::{Section, Who};
 
-// Each limit leaves some headroom above the ratios in `docs/performance.md`. A ratio to the raw
+// Each limit leaves some headroom above the ratios in `docs/reference/performance.md`. A ratio to the raw
 // disk depends on the hardware, so it has no limit.
 const ROUND_TRIP: &[Goal] = &[AtMost(0.9, Java), Shown(Floor), Shown(Bare)];
 

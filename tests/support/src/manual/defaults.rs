@@ -1,9 +1,9 @@
-//! Checks the defaults of the keys that `docs/configuration.md` marks with †.
+//! Checks the defaults of the keys that `docs/reference/configuration.md` marks with †.
 //!
 //! Hadoop has no defaults for these keys, so each default is a constant in the code that parses the
 //! key. A documented default is correct if setting the key to that value changes no setting.
 
-const PAGE: &str = include_str!("../../../../docs/configuration.md");
+const PAGE: &str = include_str!("../../../../docs/reference/configuration.md");
 
 /// The prefixes of the keys of `journalnode` and of `zkfc-rs`.
 pub const PREFIXES: [&str; 2] = ["dfs.journalnode.", "dfs.ha.zkfc."];
@@ -53,7 +53,7 @@ impl DefaultsCheck<'_> {
                 wrong.extend(self.problem(key, cells[1]).map(|why| format!("{key}: {why}")));
             }
         }
-        assert!(wrong.is_empty(), "in docs/configuration.md:\n{}", wrong.join("\n"));
+        assert!(wrong.is_empty(), "in docs/reference/configuration.md:\n{}", wrong.join("\n"));
         assert!(found > 15, "{found}");
     }
 

@@ -1,4 +1,4 @@
-//! Generates the sections of `docs/metrics.md`. `UPDATE_EXPECT=1` rewrites them.
+//! Generates the sections of `docs/reference/metrics.md`. `UPDATE_EXPECT=1` rewrites them.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -6,7 +6,7 @@ use std::io;
 
 use itertools::Itertools;
 
-const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/metrics.md");
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/metrics.md");
 const UPDATE: &str = "UPDATE_EXPECT=1 cargo test -p journalnode -p failover metrics_reference";
 const END: &str = "<!-- End of the generated section -->";
 
@@ -73,13 +73,13 @@ pub fn check_section(name: &str, content: &str) -> io::Result<()> {
     let parts =
         page.split_once(&start).and_then(|(head, rest)| Some((head, rest.split_once(END)?)));
     let (head, (_, tail)) =
-        parts.ok_or_else(|| io::Error::other(format!("docs/metrics.md has no section {name}")))?;
+        parts.ok_or_else(|| io::Error::other(format!("docs/reference/metrics.md has no section {name}")))?;
     let current = format!("{head}{start}\n{content}\n{END}{tail}");
     if current == page {
         Ok(())
     } else if std::env::var_os("UPDATE_EXPECT").is_some() {
         fs::write(PAGE, current)
     } else {
-        Err(io::Error::other(format!("section {name} of docs/metrics.md is stale; run: {UPDATE}")))
+        Err(io::Error::other(format!("section {name} of docs/reference/metrics.md is stale; run: {UPDATE}")))
     }
 }
