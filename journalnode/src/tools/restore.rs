@@ -1,25 +1,34 @@
 //! `journalnode restore`: recovers deleted files, or the whole namespace, from an archive.
 
-mod newer_files;
+mod console;
+mod deleted;
+mod finish;
+mod in_place;
+mod join;
+mod point;
+mod rehearsal;
+mod statement;
+mod time_input;
 
 use std::ffi::{OsStr, OsString};
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
-use clap::{ArgGroup, Args};
+use clap::builder::PossibleValue;
+use clap::{ArgGroup, Args, ValueEnum};
 use hadoop_common::internal::parse_directories;
 use hadoop_common::tools::ToolExit;
 
+use self::console::Consent;
+use self::deleted::Recovery;
+use self::in_place::{InPlaceRestore, Parameters};
+use self::point::RestorePoint;
 use super::{block_on, failed, load_conf};
 use crate::backup::archive::{Store, ensure_free};
-use crate::backup::restore::console::Consent;
-use crate::backup::restore::deleted::{NewerFiles, Recovery};
-use crate::backup::restore::in_place::{self, InPlaceRestore, Parameters};
+use crate::backup::restore::deleted::newer_files::NewerFiles;
 use crate::backup::restore::local_namenode::{LocalNameNode, non_empty};
-use crate::backup::restore::point::{self, RestorePoint};
 use crate::backup::restore::site::Site;
-use crate::backup::restore::{finish, join, rehearsal, statement};
 use crate::types::TxId;
 
 /// Recover deleted files, or the whole namespace, from an archive.
@@ -74,7 +83,7 @@ pub struct RestoreArgs {
     /// After a recovery, move these groups of newer files aside. --deleted prints each group as
     /// FIRST-LAST, which are modification times in milliseconds. Nothing is deleted.
     #[arg(long, value_name = "GROUPS", requires = "apply", value_delimiter = ',')]
-    #[arg(value_parser = newer_files::parse_times, conflicts_with = "newer")]
+    #[arg(value_parser = parse_times, conflicts_with = "newer")]
     move_aside: Vec<RangeInclusive<u64>>,
     /// Replace the journal and the directories of this host's NameNode. The old data is kept.
     #[arg(long, group = "task")]
@@ -113,6 +122,27 @@ pub struct RestoreArgs {
     /// Hadoop's generic options: --config DIR, -conf FILE, -D KEY=VALUE.
     #[arg(last = true, hide = true)]
     generic: Vec<String>,
+}
+
+impl ValueEnum for NewerFiles {
+    fn value_variants<'a>() -> &'a [Self] {
+        &[Self::Replace, Self::Keep]
+    }
+
+    fn to_possible_value(&self) -> Option<PossibleValue> {
+        Some(PossibleValue::new(match self {
+            Self::Replace => "replace",
+            Self::Keep => "keep",
+        }))
+    }
+}
+
+/// Parses one value of `--move-aside`.
+fn parse_times(text: &str) -> Result<RangeInclusive<u64>> {
+    let ends = text.split_once('-');
+    let range = ends.and_then(|(first, last)| Some(first.parse().ok()?..=last.parse().ok()?));
+    let range = range.filter(|range| !range.is_empty());
+    range.context("expected FIRST-LAST, as in the list of newer files that --deleted prints")
 }
 
 /// Runs the requested action and prints to standard output.
@@ -166,7 +196,6 @@ impl RestoreArgs {
             apply: self.apply.then(|| self.consent()),
             newer: self.newer,
             move_aside: &self.move_aside,
-            notify: newer_files::print,
         })
     }
 
@@ -227,7 +256,7 @@ pub(crate) async fn simulate(
     store: Store,
     starts_generation: bool,
 ) -> Result<ToolExit> {
-    crate::backup::restore::console::IS_SIMULATED.set(true);
+    console::IS_SIMULATED.set(true);
     let site = Site::new(Ok(conf.clone()), None, &[]);
     let cluster = site.only_cluster()?;
     let local = LocalNameNode::of(conf, cluster, &cluster.namenodes[namenode])?;

@@ -12,7 +12,6 @@ use hadoop_ipc::internal::is_local_address;
 use hadoop_ipc::net::resolve;
 use itertools::Itertools;
 
-use super::console::say;
 use crate::backup::archive::{CURRENT, Cluster, ClusterNameNode};
 use crate::storage::layout::before_restore;
 use crate::storage::lock::holder;
@@ -22,11 +21,11 @@ const THRESHOLD: &str = "dfs.namenode.safemode.threshold-pct";
 /// The NameNode that is configured to run on this host.
 pub(crate) struct LocalNameNode {
     pub(crate) cluster: Cluster,
-    pub(super) name: String,
+    pub(crate) name: String,
     /// The fsimage directories, followed by the directories that hold only edits.
-    pub(super) directories: Vec<PathBuf>,
-    pub(super) image_directories: usize,
-    pub(super) safe_mode_threshold: f64,
+    pub(crate) directories: Vec<PathBuf>,
+    pub(crate) image_directories: usize,
+    pub(crate) safe_mode_threshold: f64,
 }
 
 impl LocalNameNode {
@@ -83,7 +82,7 @@ impl LocalNameNode {
 
     /// Fails if a process has locked one of the directories. A starting NameNode locks them before
     /// it opens its RPC port.
-    pub(super) fn ensure_stopped(&self) -> Result<()> {
+    pub(crate) fn ensure_stopped(&self) -> Result<()> {
         match self.directories.iter().find(|directory| holder(directory).is_some()) {
             Some(locked) => bail!(
                 "NameNode {} is running and holds the lock on {}. Stop the NameNode and its \
@@ -96,7 +95,7 @@ impl LocalNameNode {
     }
 
     /// Locks out other restores on this host until the returned value is dropped.
-    pub(super) fn lock(&self) -> Result<File> {
+    pub(crate) fn lock(&self) -> Result<File> {
         let path = &self.directories[0];
         let directory = fs::create_dir_all(path).and_then(|()| File::open(path));
         let directory = directory.with_context(|| {
@@ -107,15 +106,20 @@ impl LocalNameNode {
     }
 
     /// Returns the content of the file `name` from each `current` directory that contains the file.
-    pub(super) fn read_current(&self, name: &str) -> impl Iterator<Item = String> {
+    pub(crate) fn read_current(&self, name: &str) -> impl Iterator<Item = String> {
         let read =
             move |directory: &PathBuf| fs::read_to_string(directory.join(CURRENT).join(name));
         self.directories.iter().filter_map(move |directory| read(directory).ok())
     }
 }
 
-/// Renames `current`, if it exists. Nothing is ever deleted.
-pub(super) fn move_current_aside(directory: &Path, restore_ms: u64) -> Result<()> {
+/// Renames `current`, if it exists, and passes the old and the new path to `on_moved`. Nothing is
+/// ever deleted.
+pub(crate) fn move_current_aside(
+    directory: &Path,
+    restore_ms: u64,
+    on_moved: impl FnOnce(&Path, &Path),
+) -> Result<()> {
     let current = directory.join(CURRENT);
     if !current.exists() {
         return Ok(());
@@ -127,7 +131,7 @@ pub(super) fn move_current_aside(directory: &Path, restore_ms: u64) -> Result<()
     fs::rename(&current, &aside)
         .and_then(|()| File::open(directory)?.sync_all())
         .with_context(|| format!("cannot move {} aside", current.display()))?;
-    say(format_args!("Moved {} to {}", current.display(), aside.display()));
+    on_moved(&current, &aside);
     Ok(())
 }
 

@@ -7,42 +7,42 @@ use std::path::PathBuf;
 use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
 
+use super::local_namenode::LocalNameNode;
+use super::shared_journal::NodeState;
 use crate::backup::archive::{Generation, Namespace, RollingUpgrade, is_epoch_of_restore};
-use crate::backup::restore::local_namenode::LocalNameNode;
-use crate::backup::restore::shared_journal::NodeState;
 
 /// The record of a restore whose new directories have been written. It is kept in a file until the
 /// journal and all directories have been replaced.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct PendingRestore {
+pub(crate) struct PendingRestore {
     /// The command-line options that selected the restore point.
-    pub(super) options: String,
-    pub(super) started_ms: u64,
-    pub(super) statement: Vec<String>,
-    pub(super) namespace: Namespace,
-    pub(super) rolling_upgrade: RollingUpgrade,
-    pub(super) must_restart_datanodes: bool,
-    pub(super) is_journal_replaced: bool,
+    pub(crate) options: String,
+    pub(crate) started_ms: u64,
+    pub(crate) statement: Vec<String>,
+    pub(crate) namespace: Namespace,
+    pub(crate) rolling_upgrade: RollingUpgrade,
+    pub(crate) must_restart_datanodes: bool,
+    pub(crate) is_journal_replaced: bool,
     /// `None` if a release before version 0.1.2 wrote the record.
     #[serde(default)]
-    pub(super) baseline: Option<Baseline>,
+    pub(crate) baseline: Option<Baseline>,
 }
 
 /// The state of the cluster on which the plan rests.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Baseline {
-    pub(super) nodes: Vec<NodeState>,
+pub(crate) struct Baseline {
+    pub(crate) nodes: Vec<NodeState>,
     /// The generation that the restore starts.
-    pub(super) generation: Generation,
+    pub(crate) generation: Generation,
     /// Whether a request to format the journal may have been sent.
-    pub(super) may_have_formatted: bool,
+    pub(crate) may_have_formatted: bool,
     /// The command that restores the newest state from before this restore.
-    pub(super) way_back: String,
+    pub(crate) way_back: String,
 }
 
 /// What has happened to the journal since a restore was planned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum JournalChange {
+pub(crate) enum JournalChange {
     None,
     /// Only this restore has changed the journal.
     ByThisRestore,
@@ -51,7 +51,7 @@ pub(super) enum JournalChange {
 }
 
 impl Baseline {
-    pub(super) fn compare(&self, nodes: &[NodeState]) -> JournalChange {
+    pub(crate) fn compare(&self, nodes: &[NodeState]) -> JournalChange {
         let is_unchanged = |node: &NodeState| self.nodes.contains(node);
         let is_own = |node: &NodeState| {
             let is_uploaded = is_epoch_of_restore(node.epoch)
@@ -69,7 +69,7 @@ impl Baseline {
 }
 
 impl PendingRestore {
-    pub(super) fn read(local: &LocalNameNode) -> Result<Option<Self>> {
+    pub(crate) fn read(local: &LocalNameNode) -> Result<Option<Self>> {
         let path = path(local);
         let content = match fs::read(&path) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
@@ -84,7 +84,7 @@ impl PendingRestore {
         })
     }
 
-    pub(super) fn write(&self, local: &LocalNameNode) -> Result<()> {
+    pub(crate) fn write(&self, local: &LocalNameNode) -> Result<()> {
         let unfinished = path(local).with_extension("tmp");
         let mut file = File::create(&unfinished)?;
         file.write_all(&serde_json::to_vec_pretty(self)?)?;
@@ -93,7 +93,7 @@ impl PendingRestore {
         Ok(File::open(&local.directories[0])?.sync_all()?)
     }
 
-    pub(super) fn remove(local: &LocalNameNode) -> Result<()> {
+    pub(crate) fn remove(local: &LocalNameNode) -> Result<()> {
         fs::remove_file(path(local))?;
         Ok(File::open(&local.directories[0])?.sync_all()?)
     }

@@ -15,10 +15,8 @@ use hadoop_ipc::client::{ClientError, Target};
 use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
-use super::console::say;
 use crate::backup::archive::{Cluster, Generation, Namespace};
 use crate::editlog::{HEADER_BYTES, Header, read_header};
-use crate::progress_bar::Progress;
 use crate::quorum::engine::OpDecoder;
 use crate::quorum::{NamespaceInfo, QuorumAdmin, QuorumOptions, QuorumWriter};
 use crate::storage::layout;
@@ -28,7 +26,7 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(60);
 const BATCH_BYTES: usize = 1 << 20;
 
 /// The journal of a nameservice.
-pub(super) struct SharedJournal {
+pub(crate) struct SharedJournal {
     id: JournalId,
     nodes: Vec<JournalNodeClient>,
     options: QuorumOptions,
@@ -36,10 +34,18 @@ pub(super) struct SharedJournal {
 
 /// The values that change whenever a writer uses a JournalNode.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(super) struct NodeState {
-    pub(super) epoch: u64,
+pub(crate) struct NodeState {
+    pub(crate) epoch: u64,
     /// The first and the last transaction of the newest segment.
     segment: Option<(u64, u64)>,
+}
+
+/// The progress of the upload in [`SharedJournal::replace`].
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum UploadProgress {
+    Started { total_bytes: u64 },
+    Advanced { done_bytes: u64 },
+    Finished,
 }
 
 /// An edits file to upload.
@@ -52,7 +58,7 @@ struct LocalSegment {
 }
 
 impl SharedJournal {
-    pub(super) fn new(conf: &Configuration, cluster: &Cluster) -> Result<Self> {
+    pub(crate) fn new(conf: &Configuration, cluster: &Cluster) -> Result<Self> {
         let options = QuorumOptions {
             identity: cluster.to_journalnodes.clone(),
             name_service_id: cluster.nameservice.clone(),
@@ -66,7 +72,7 @@ impl SharedJournal {
     /// Returns the JournalNodes that have the journal. Fails unless all nodes respond, because a
     /// node that came back later with the old journal would serve the abandoned edits to the
     /// NameNodes.
-    pub(super) async fn formatted_nodes(&self) -> Result<Vec<&JournalNodeClient>> {
+    pub(crate) async fn formatted_nodes(&self) -> Result<Vec<&JournalNodeClient>> {
         let responses = join_all(self.nodes.iter().map(JournalNodeClient::is_formatted)).await;
         let mut formatted = Vec::new();
         for (node, response) in self.nodes.iter().zip(responses) {
@@ -83,7 +89,7 @@ impl SharedJournal {
     }
 
     /// Returns the state of each JournalNode that has the journal.
-    pub(super) async fn states(&self) -> Result<Vec<NodeState>> {
+    pub(crate) async fn states(&self) -> Result<Vec<NodeState>> {
         let states = self
             .formatted_nodes()
             .await?
@@ -93,28 +99,27 @@ impl SharedJournal {
     }
 
     /// Instructs each `journalnode` daemon to keep a copy of the journal. Hadoop's JournalNode does
-    /// not support keeping a copy.
-    pub(super) async fn keep_copies(&self, restore_ms: u64) -> Result<()> {
+    /// not support keeping a copy. `on_response` receives each node with the path of its copy.
+    pub(crate) async fn keep_copies(
+        &self,
+        restore_ms: u64,
+        on_response: impl Fn(&Target, Option<&str>),
+    ) -> Result<()> {
         for node in self.formatted_nodes().await? {
-            match keep_journal(node, restore_ms).await.map_err(|error| failure(node, &error))? {
-                Some(copy) => {
-                    say(format_args!("{} saved the old journal in {copy}", node.target()));
-                }
-                None => say(format_args!(
-                    "{} cannot save the old journal; the old edits will remain only in the archive",
-                    node.target()
-                )),
-            }
+            let copy =
+                keep_journal(node, restore_ms).await.map_err(|error| failure(node, &error))?;
+            on_response(node.target(), copy.as_deref());
         }
         Ok(())
     }
 
     /// Formats the journal, and uploads all segments of a directory to every node.
-    pub(super) async fn replace(
+    pub(crate) async fn replace(
         &self,
         directory: &Path,
         namespace: &Namespace,
         mut generation: Option<Generation>,
+        mut on_progress: impl FnMut(UploadProgress),
     ) -> Result<()> {
         let segments = local_segments(directory)?;
         let targets: Vec<Target> = self.nodes.iter().map(|node| node.target().clone()).collect();
@@ -128,8 +133,9 @@ impl SharedJournal {
             "cannot format the journal. JournalNodes running Hadoop 3.0 to 3.2 reject this \
              request; stop them, move the journal directory aside, and start them again",
         )?;
-        let (progress, mut done_bytes) = (Progress::on_terminal(), 0);
-        progress.expect(segments.iter().map(|segment| segment.bytes).sum());
+        let total_bytes = segments.iter().map(|segment| segment.bytes).sum();
+        on_progress(UploadProgress::Started { total_bytes });
+        let mut done_bytes = 0;
         let mut promised = Epoch(0);
         // A writer uses a single layout version, so segments from before and after an upgrade need
         // separate writers.
@@ -147,10 +153,10 @@ impl SharedJournal {
             for segment in run {
                 upload(&mut writer, segment).await?;
                 done_bytes += segment.bytes;
-                progress.reached(done_bytes);
+                on_progress(UploadProgress::Advanced { done_bytes });
             }
         }
-        progress.clear();
+        on_progress(UploadProgress::Finished);
         try_join_all(self.nodes.iter().map(|node| ensure_has(node, &segments))).await.map(drop)
     }
 }

@@ -53,7 +53,7 @@ impl Site {
         self.loaded.as_ref().map_or(&[], |(_, clusters)| clusters)
     }
 
-    pub(super) fn is_configured(&self, owner: &Owner) -> bool {
+    pub(crate) fn is_configured(&self, owner: &Owner) -> bool {
         self.all_clusters().iter().any(|cluster| cluster.owner().nameservice == owner.nameservice)
     }
 
@@ -122,7 +122,7 @@ impl Site {
     }
 
     /// Returns the nameservice whose NameNodes serve the namespace with this folder name.
-    pub(super) async fn running(&self, folder: &str) -> Result<&Cluster> {
+    pub(crate) async fn running(&self, folder: &str) -> Result<&Cluster> {
         let mut failure = anyhow!("no NameNode serves namespace {folder}");
         for cluster in self.clusters()? {
             match cluster.namespace().await {
@@ -140,7 +140,7 @@ impl Site {
 
     /// Returns the nameservice of an archived namespace. If the archive does not record the
     /// nameservice, finds out which journal has the namespace.
-    pub(super) async fn owner(&self, restorer: &Restorer) -> Result<Option<Owner>> {
+    pub(crate) async fn owner(&self, restorer: &Restorer) -> Result<Option<Owner>> {
         let Some(namespace) = restorer.namespace().await? else { return Ok(None) };
         if namespace.owner.is_some() {
             return Ok(namespace.owner);
@@ -186,16 +186,16 @@ impl Site {
     }
 
     /// Returns the start of a command line for the same archive and nameservice on this host.
-    pub(super) fn restore_command(&self, store: &Store) -> String {
+    pub(crate) fn restore_command(&self, store: &Store) -> String {
         format!("journalnode restore --from {}{}", quote(&store.to_string()), self.options())
     }
 
     /// Returns the options that select the same site files and nameservice on this host.
-    pub(super) fn options(&self) -> String {
+    pub(crate) fn options(&self) -> String {
         journal_option(self.selected.as_deref()) + &words(&self.generic)
     }
 
-    pub(super) fn options_for(&self, cluster: &Cluster) -> String {
+    pub(crate) fn options_for(&self, cluster: &Cluster) -> String {
         let name = (self.all_clusters().len() > 1).then(|| cluster.owner().nameservice);
         journal_option(name.as_deref()) + &words(&self.generic)
     }

@@ -3,6 +3,7 @@
 use std::cell::Cell;
 use std::fmt::Display;
 use std::io::{self, IsTerminal, Write};
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
@@ -12,6 +13,8 @@ use hadoop_common::tools::time::{ago, now_ms, utc};
 use tokio::time::timeout;
 
 use crate::backup::archive::Store;
+use crate::backup::restore::deleted::hdfs::for_all;
+use crate::backup::restore::shared_journal::UploadProgress;
 use crate::progress_bar::Progress;
 
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
@@ -30,6 +33,10 @@ pub(crate) fn say(text: impl Display) {
         return tracing::info!("{text}");
     }
     let _ = io::stdout().write_all(line(text).as_bytes());
+}
+
+pub(super) fn say_moved(from: &Path, to: &Path) {
+    say(format_args!("Moved {} to {}", from.display(), to.display()));
 }
 
 /// Formats a time together with its age.
@@ -93,6 +100,19 @@ pub(super) async fn with_progress<T>(
     }
 }
 
+/// Returns a callback that shows the upload of a journal as a progress bar on a terminal.
+pub(super) fn upload_progress_bar() -> impl FnMut(UploadProgress) {
+    let mut progress = Progress::hidden();
+    move |event| match event {
+        UploadProgress::Started { total_bytes } => {
+            progress = Progress::on_terminal();
+            progress.expect(total_bytes);
+        }
+        UploadProgress::Advanced { done_bytes } => progress.reached(done_bytes),
+        UploadProgress::Finished => progress.clear(),
+    }
+}
+
 /// The progress bar for one pass over the files of a recovery. It is cleared when it is dropped.
 pub(super) struct Stage {
     progress: Progress,
@@ -125,4 +145,13 @@ impl Drop for Stage {
     fn drop(&mut self) {
         self.progress.clear();
     }
+}
+
+/// Like [`for_all`], and counts the items on a progress bar.
+pub(super) async fn for_all_shown<I: IntoIterator, T>(
+    items: I,
+    stage: &Stage,
+    call: impl AsyncFn(I::Item) -> Result<T>,
+) -> Result<Vec<T>> {
+    for_all(items, async |item| call(item).await.inspect(|_| stage.advance())).await
 }

@@ -1,21 +1,17 @@
 //! `journalnode restore --deleted`: shows what was lost, and recovers it while HDFS keeps running.
 
-mod access;
 mod apply;
 mod capacity;
-mod copy_jobs;
 mod fs_shell;
-mod hdfs;
 mod mirror;
+mod move_aside;
 mod newer_files;
-mod planner;
 mod report;
 mod staging;
 mod swap;
-mod work_paths;
 
 use std::fs::File;
-use std::ops::{ControlFlow, RangeInclusive};
+use std::ops::RangeInclusive;
 use std::path::Path;
 use std::time::Duration;
 
@@ -28,21 +24,19 @@ use itertools::Itertools;
 use tokio::time::{Instant, sleep};
 
 use self::fs_shell::FsShell;
-use self::hdfs::{RunningHdfs, describe};
-use self::newer_files::MoveAside;
-pub(crate) use self::newer_files::NewerNotice;
-use self::planner::{
-    Action, Edits, Listings, Loss, Losses, Pattern, Plan, Planner, Selection, Step,
-    has_unarchived_changes,
-};
-pub(crate) use self::planner::{NewerGroup, REPLACED_PREFIX};
-pub(crate) use self::report::describe_files;
-pub(crate) use self::swap::NewerFiles;
+use self::move_aside::MoveAside;
+use self::newer_files::{NewerNotice, print_notice};
 use self::swap::SwapCommands;
 use super::console::{Consent, say};
 use super::point::{RestorePoint, format_ranges};
-use super::site::Site;
-use crate::backup::archive::{Cluster, Edit, EditReader, Found, Restorer, Store};
+use crate::backup::archive::{Cluster, EditReader, Restorer, Store};
+use crate::backup::restore::deleted::hdfs::{RunningHdfs, describe};
+use crate::backup::restore::deleted::newer_files::NewerFiles;
+use crate::backup::restore::deleted::planner::{
+    Action, Listings, Losses, Pattern, Plan, Planner, Selection, Step, digest,
+    has_unarchived_changes, select,
+};
+use crate::backup::restore::site::Site;
 use crate::types::TxId;
 
 /// How long to wait for a running archiver to copy the latest edits.
@@ -54,19 +48,6 @@ const SHOWN_LOSSES: usize = 5;
 const SHOWN_LINES: usize = 3;
 
 type ArchivePlanner<'a> = Planner<'a, EditReader<'a>, RunningHdfs>;
-
-impl Edits for EditReader<'_> {
-    async fn forward(&self, first: TxId, visit: impl FnMut(Edit)) -> Result<()> {
-        EditReader::forward(*self, first, visit).await
-    }
-
-    async fn backward(
-        &self,
-        visit: impl FnMut(Found) -> ControlFlow<()>,
-    ) -> Result<ControlFlow<()>> {
-        EditReader::backward(*self, visit).await
-    }
-}
 
 /// A search for deleted files, as specified on the command line.
 pub(crate) struct Recovery<'a> {
@@ -82,7 +63,6 @@ pub(crate) struct Recovery<'a> {
     pub(crate) newer: Option<NewerFiles>,
     /// The modification times of the newer files to move aside, instead of recovering anything.
     pub(crate) move_aside: &'a [RangeInclusive<u64>],
-    pub(crate) notify: fn(NewerNotice<'_>),
 }
 
 /// The nameservice that serves the archived namespace.
@@ -147,8 +127,7 @@ impl Recovery<'_> {
                     }
                 }
             };
-            let label =
-                work_paths::digest(&format!("{} {}", self.paths.join(" "), option(&selection)));
+            let label = digest(&format!("{} {}", self.paths.join(" "), option(&selection)));
             let plan = planner.plan(&selection, &label).await?;
             warn_of_gaps(&plan.gaps);
             if plan.inventory.removed().count() + plan.inventory.count_missing() == 0 {
@@ -177,7 +156,6 @@ impl Recovery<'_> {
                     command: &command,
                     label: &label,
                     is_archived: connection.is_archived,
-                    notify: self.notify,
                 };
                 let is_done = task.run(files, &plan).await?;
                 return Ok(if is_done { ToolExit::Clean } else { ToolExit::Found });
@@ -208,7 +186,7 @@ impl Recovery<'_> {
         is_default: bool,
     ) -> Result<ToolExit> {
         let groups = &self.newer.unwrap_or(NewerFiles::Replace).fates(plan);
-        (self.notify)(NewerNotice::Planned { groups, is_decided: self.newer.is_some() });
+        print_notice(NewerNotice::Planned { groups, is_decided: self.newer.is_some() });
         if is_default
             && self.newer.is_none()
             && plan.placement.swaps.iter().any(|swap| swap.is_compaction)
@@ -238,7 +216,7 @@ impl Recovery<'_> {
         }
         let is_complete =
             self.recover(connection, planner.files, plan, command).await? && !is_stale;
-        (self.notify)(NewerNotice::Finished { groups, command });
+        print_notice(NewerNotice::Finished { groups, command });
         Ok(if is_complete || self.apply.is_none() { ToolExit::Clean } else { ToolExit::Found })
     }
 
@@ -512,10 +490,6 @@ async fn report_expired_snapshots(hdfs: &RunningHdfs, steps: &[Step]) {
             ));
         }
     }
-}
-
-fn select(loss: &Loss) -> Selection {
-    Selection::Only(loss.txids.clone())
 }
 
 fn option(selection: &Selection) -> String {

@@ -8,7 +8,6 @@
 //! The task yields between the steps, so that the simulation can interrupt it at each step.
 
 mod abandon;
-mod pending;
 
 use std::io::ErrorKind;
 use std::time::Duration;
@@ -17,21 +16,22 @@ use anyhow::{Context, Result, bail, ensure};
 use hadoop_common::internal::quote;
 use hadoop_common::tools::report;
 use hadoop_common::tools::time::now_ms;
+use hadoop_ipc::client::Target;
 use hadoop_ipc::net::connect_within;
 use tokio::task::yield_now;
 use url::Url;
 
-use self::pending::{Baseline, JournalChange, PendingRestore};
-use super::console::{Consent, say, time_and_age, with_progress};
-use super::local_namenode::{LocalNameNode, move_current_aside};
+use super::console::{Consent, say, say_moved, time_and_age, upload_progress_bar, with_progress};
 use super::point::RestorePoint;
-use super::shared_journal::{NodeState, SharedJournal};
-use super::site::Site;
 use super::statement::{next_steps, upgrade_advice};
 use crate::backup::archive::{
     Archiver, ArchiverOptions, CURRENT, Cluster, Generation, Hold, NameDirectory, Restorer, Store,
     UNFINISHED,
 };
+use crate::backup::restore::local_namenode::{LocalNameNode, move_current_aside};
+use crate::backup::restore::pending::{Baseline, JournalChange, PendingRestore};
+use crate::backup::restore::shared_journal::{NodeState, SharedJournal};
+use crate::backup::restore::site::Site;
 use crate::storage::layout::before_restore;
 use crate::types::TxId;
 
@@ -250,10 +250,10 @@ impl InPlaceRestore<'_> {
             directories.iter().filter(|one| one.join(UNFINISHED).exists()).collect();
         for directory in &unfinished {
             yield_now().await;
-            move_current_aside(directory, pending.started_ms)?;
+            move_current_aside(directory, pending.started_ms, say_moved)?;
         }
         if !pending.is_journal_replaced {
-            journal.keep_copies(pending.started_ms).await?;
+            journal.keep_copies(pending.started_ms, print_journal_copy).await?;
             self.ensure_plan_holds(journal, pending).await?;
             let generation = match &mut pending.baseline {
                 Some(baseline) => {
@@ -265,9 +265,8 @@ impl InPlaceRestore<'_> {
             pending.write(self.local)?;
             say("Replacing the journal");
             let generation = self.parameters.starts_generation.then_some(generation);
-            journal
-                .replace(&directories[0].join(UNFINISHED), &pending.namespace, generation)
-                .await?;
+            let source = directories[0].join(UNFINISHED);
+            journal.replace(&source, &pending.namespace, generation, upload_progress_bar()).await?;
             pending.is_journal_replaced = true;
             pending.write(self.local)?;
         }
@@ -368,4 +367,13 @@ async fn ensure_none_listens(cluster: &Cluster) -> Result<Vec<String>> {
         }));
     }
     Ok(warnings)
+}
+
+fn print_journal_copy(node: &Target, copy: Option<&str>) {
+    match copy {
+        Some(copy) => say(format_args!("{node} saved the old journal in {copy}")),
+        None => say(format_args!(
+            "{node} cannot save the old journal; the old edits will remain only in the archive"
+        )),
+    }
 }

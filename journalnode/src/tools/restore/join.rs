@@ -10,9 +10,9 @@ use hadoop_cluster::reason;
 use hadoop_common::conf::Configuration;
 use hadoop_common::tools::time::now_ms;
 
-use super::console::say;
-use super::local_namenode::{LocalNameNode, move_current_aside};
-use super::site::Site;
+use super::console::{say, say_moved};
+use crate::backup::restore::local_namenode::{LocalNameNode, move_current_aside};
+use crate::backup::restore::site::Site;
 
 /// Moves the old directories aside, and runs `hdfs namenode -bootstrapStandby`.
 pub(crate) async fn run(
@@ -41,7 +41,10 @@ pub(crate) async fn run(
         local.name
     );
     let restore_ms = now_ms();
-    local.directories.iter().try_for_each(|directory| move_current_aside(directory, restore_ms))?;
+    local
+        .directories
+        .iter()
+        .try_for_each(|directory| move_current_aside(directory, restore_ms, say_moved))?;
     say("Running hdfs namenode -bootstrapStandby");
     bootstrap_standby(site.conf()?, hdfs)?;
     say(format_args!(

@@ -10,10 +10,10 @@ use hadoop_common::tools::time::now_ms;
 use itertools::Itertools;
 
 use super::console::say;
-use super::site::Site;
 use super::statement::describe;
 use super::time_input::GivenTime;
 use crate::backup::archive::{RestorePlan, RestoreRequest, Restorer, Store, Target, UndoRequest};
+use crate::backup::restore::site::Site;
 use crate::types::TxId;
 
 #[derive(Clone, Debug, Args)]

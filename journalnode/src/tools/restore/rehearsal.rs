@@ -7,9 +7,9 @@ use hadoop_common::tools::report;
 
 use super::console::{say, with_progress};
 use super::point::RestorePoint;
-use super::site::Site;
 use super::statement::upgrade_advice;
 use crate::backup::archive::{NameDirectory, Store};
+use crate::backup::restore::site::Site;
 
 /// Prints the restore point, and what a restore would discard.
 pub(crate) async fn dry_run(site: &Site, store: &Store, point: &RestorePoint) -> Result<()> {

@@ -20,18 +20,18 @@ const MAX_NAME_BYTES: usize = 245;
 
 /// One run of `hdfs dfs -cp`.
 #[derive(Default)]
-pub(super) struct CopyJob<'a> {
+pub(crate) struct CopyJob<'a> {
     /// The directory that contains `arguments`, or a single file whose copy gets a shorter name.
-    pub(super) base: &'a str,
-    pub(super) arguments: Vec<&'a str>,
-    pub(super) files: Vec<&'a Source>,
+    pub(crate) base: &'a str,
+    pub(crate) arguments: Vec<&'a str>,
+    pub(crate) files: Vec<&'a Source>,
     /// The number of directories at and below `arguments` that the job enters.
-    pub(super) directories: usize,
-    pub(super) placeholders: Vec<String>,
+    pub(crate) directories: usize,
+    pub(crate) placeholders: Vec<String>,
 }
 
 /// Returns jobs with about `share` files at most. No job enters a directory that contains `target`.
-pub(super) async fn divide<'a>(
+pub(crate) async fn divide<'a>(
     listings: &Listings<'_, impl Files>,
     files: impl IntoIterator<Item = &'a Source>,
     target: &str,

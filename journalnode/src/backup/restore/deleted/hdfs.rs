@@ -13,27 +13,26 @@ use hadoop_proto::internal::{AclEntry, FileStatus, QuotaUsage, XAttr};
 use super::access::Access;
 use super::planner::{Files, Snapshot, Source};
 use crate::backup::archive::{AccessChange, lineage, split_path};
-use crate::backup::restore::console::Stage;
 
 /// Below this prefix, HDFS exposes the ciphertext and the keys of encrypted files.
-pub(super) const RAW: &str = "/.reserved/raw";
+pub(crate) const RAW: &str = "/.reserved/raw";
 
 /// The number of calls in flight. It is below a NameNode's default of ten handlers.
 const CONCURRENT_CALLS: usize = 8;
 
 /// The active NameNode.
-pub(super) struct RunningHdfs {
-    pub(super) client: FileSystemClient,
-    pub(super) is_superuser: bool,
+pub(crate) struct RunningHdfs {
+    pub(crate) client: FileSystemClient,
+    pub(crate) is_superuser: bool,
 }
 
 /// A file or directory in a tree.
 #[derive(Clone, Debug)]
-pub(super) struct TreeEntry {
+pub(crate) struct TreeEntry {
     /// The path relative to the root of the tree. It starts with a slash, and is empty for the
     /// root.
-    pub(super) path: String,
-    pub(super) status: FileStatus,
+    pub(crate) path: String,
+    pub(crate) status: FileStatus,
 }
 
 struct Attributes {
@@ -67,29 +66,20 @@ enum Attribute {
 }
 
 /// Runs `call` for several items at a time, and returns the results in order.
-pub(super) async fn for_all<I: IntoIterator, T>(
+pub(crate) async fn for_all<I: IntoIterator, T>(
     items: I,
     call: impl AsyncFn(I::Item) -> Result<T>,
 ) -> Result<Vec<T>> {
     stream::iter(items).map(|item| call(item)).buffered(CONCURRENT_CALLS).try_collect().await
 }
 
-/// Like [`for_all`], and counts the items on a progress bar.
-pub(super) async fn for_all_shown<I: IntoIterator, T>(
-    items: I,
-    stage: &Stage,
-    call: impl AsyncFn(I::Item) -> Result<T>,
-) -> Result<Vec<T>> {
-    for_all(items, async |item| call(item).await.inspect(|_| stage.advance())).await
-}
-
 /// Formats an error without the Java stack trace of a remote exception.
-pub(super) fn describe(error: &anyhow::Error) -> String {
+pub(crate) fn describe(error: &anyhow::Error) -> String {
     error.downcast_ref::<ClientError>().map_or_else(|| format!("{error:#}"), reason)
 }
 
 /// The planner writes the root directory as the empty string.
-pub(super) fn or_root(path: &str) -> &str {
+pub(crate) fn or_root(path: &str) -> &str {
     if path.is_empty() { "/" } else { path }
 }
 
@@ -138,12 +128,12 @@ impl Files for RunningHdfs {
 }
 
 impl RunningHdfs {
-    pub(super) async fn status(&self, path: &str) -> Result<FileStatus> {
+    pub(crate) async fn status(&self, path: &str) -> Result<FileStatus> {
         self.find(path).await?.with_context(|| format!("{path} no longer exists"))
     }
 
     /// Lists a tree level by level.
-    pub(super) async fn walk(&self, root: &str) -> Result<Vec<TreeEntry>> {
+    pub(crate) async fn walk(&self, root: &str) -> Result<Vec<TreeEntry>> {
         let mut entries = vec![TreeEntry { path: String::new(), status: self.status(root).await? }];
         let mut listed = 0;
         while listed < entries.len() {
@@ -174,7 +164,7 @@ impl RunningHdfs {
 
     /// Gives `copy` the attributes of `source`, and reads them back. `status` is the present status
     /// of the copy. Returns a description of each attribute that still differs.
-    pub(super) async fn copy_attributes(
+    pub(crate) async fn copy_attributes(
         &self,
         source: &Source,
         copy: &str,
@@ -206,7 +196,7 @@ impl RunningHdfs {
     }
 
     /// Gives a directory the mode and the ACL of `model`, so that the same users can list both.
-    pub(super) async fn copy_permissions(&self, model: &str, directory: &str) -> Result<()> {
+    pub(crate) async fn copy_permissions(&self, model: &str, directory: &str) -> Result<()> {
         let Access { mode, acl, .. } = self.access(model, &self.status(model).await?, &[]).await?;
         if !acl.is_empty() {
             self.client.set_acl(directory, &acl).await?;
@@ -245,7 +235,7 @@ impl RunningHdfs {
     }
 
     /// Creates a directory that only this user can enter, or continues with an existing one.
-    pub(super) async fn create_work_directory(&self, directory: &str) -> Result<()> {
+    pub(crate) async fn create_work_directory(&self, directory: &str) -> Result<()> {
         let client = &self.client;
         client.create_private_directory(directory).await?;
         // The name is predictable, and a user who has created the directory could read the copies.

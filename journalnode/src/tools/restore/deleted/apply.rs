@@ -8,11 +8,11 @@ use hadoop_common::internal::{counted, quote};
 use hadoop_ipc::client::ClientError;
 
 use super::fs_shell::FsShell;
-use super::hdfs::{RunningHdfs, for_all_shown};
-use super::planner::{Action, Files, Listings, Step};
 use super::staging::Staging;
 use crate::backup::archive::{lineage, split_path};
-use crate::backup::restore::console::{Stage, say};
+use crate::backup::restore::deleted::hdfs::RunningHdfs;
+use crate::backup::restore::deleted::planner::{Action, Files, Listings, Step};
+use crate::tools::restore::console::{Stage, for_all_shown, say};
 
 /// Returns the number of steps with problems.
 pub(super) async fn run(

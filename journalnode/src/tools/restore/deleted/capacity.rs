@@ -8,11 +8,11 @@ use hadoop_common::internal::quote;
 use hadoop_proto::internal::{FileStatus, QuotaUsage};
 
 use super::fs_shell::escape_glob;
-use super::hdfs::RunningHdfs;
-use super::planner::{Action, Step};
-use super::work_paths::{mirror_directory, staging_directory};
 use crate::backup::archive::{is_within, lineage, split_path};
-use crate::backup::restore::console::{say, size};
+use crate::backup::restore::deleted::hdfs::RunningHdfs;
+use crate::backup::restore::deleted::planner::{Action, Step};
+use crate::backup::restore::deleted::work_paths::{mirror_directory, staging_directory};
+use crate::tools::restore::console::{say, size};
 
 /// What a recovery adds to a directory.
 #[derive(Clone, Copy, Debug, Default)]

@@ -14,8 +14,8 @@ use rustix::fs::OFlags;
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, BufReader};
 use tokio::process::Command;
 
-use super::hdfs::RAW;
-use crate::backup::restore::console::{Stage, say};
+use crate::backup::restore::deleted::hdfs::RAW;
+use crate::tools::restore::console::{Stage, say};
 
 /// The total size of the paths on one command line. Linux allows about 2 MiB.
 const ARGUMENT_BYTES: usize = 512 << 10;

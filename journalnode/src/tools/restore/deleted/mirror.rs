@@ -10,12 +10,12 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use hadoop_ipc::client::ClientError;
 use tokio::time::timeout;
 
-use super::copy_jobs::{CopyJob, divide};
 use super::fs_shell::{FsShell, max_jvms};
-use super::hdfs::{RunningHdfs, describe, for_all, for_all_shown};
-use super::planner::{Action, Listings, Source, Step};
-use super::work_paths::{digest, mirror_directory};
-use crate::backup::restore::console::Stage;
+use crate::backup::restore::deleted::copy_jobs::{CopyJob, divide};
+use crate::backup::restore::deleted::hdfs::{RunningHdfs, describe, for_all};
+use crate::backup::restore::deleted::planner::{Action, Listings, Source, Step, digest};
+use crate::backup::restore::deleted::work_paths::mirror_directory;
+use crate::tools::restore::console::{Stage, for_all_shown};
 
 /// How often the progress is measured. Each measurement makes the NameNode walk the mirror.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);

@@ -1,27 +1,44 @@
 //! Prints the newer files that `--deleted` finds next to the old files. No list is shortened,
 //! because only the operator can tell a wrong reload from good later work.
 
-use std::ops::RangeInclusive;
-
-use anyhow::{Context, Result};
 use hadoop_common::internal::{counted, quote};
 use itertools::Itertools;
 
-use crate::backup::restore::console::say;
-use crate::backup::restore::deleted::{NewerGroup, NewerNotice, REPLACED_PREFIX, describe_files};
+use super::report::describe_files;
+use crate::backup::restore::deleted::planner::{NewerGroup, REPLACED_PREFIX};
+use crate::tools::restore::console::say;
 
 /// With more groups, adjacent groups share a range, so that the command can still be pasted.
 const MAX_PRINTED_RANGES: usize = 100;
 
-/// Parses one value of `--move-aside`.
-pub(super) fn parse_times(text: &str) -> Result<RangeInclusive<u64>> {
-    let ends = text.split_once('-');
-    let range = ends.and_then(|(first, last)| Some(first.parse().ok()?..=last.parse().ok()?));
-    let range = range.filter(|range| !range.is_empty());
-    range.context("expected FIRST-LAST, as in the list of newer files that --deleted prints")
+/// What the operator has to know about the newer files. `command` is the command line of the
+/// recovery, without `--apply`.
+#[derive(Clone, Copy)]
+pub(super) enum NewerNotice<'a> {
+    /// Unless `is_decided`, the groups show the effect of `--newer replace`.
+    Planned {
+        groups: &'a [NewerGroup<'a>],
+        is_decided: bool,
+    },
+    /// The recovery has nothing more to print.
+    Finished {
+        groups: &'a [NewerGroup<'a>],
+        command: &'a str,
+    },
+    MovedAside {
+        files: usize,
+        label: &'a str,
+    },
+    NotInPlace {
+        command: &'a str,
+    },
+    /// Newer files are about to move, although some old files still wait in a hidden directory.
+    OldFilesHidden,
+    /// The archive lacks the edits that show where the old files are now.
+    NotArchived,
 }
 
-pub(super) fn print(notice: NewerNotice<'_>) {
+pub(super) fn print_notice(notice: NewerNotice<'_>) {
     match notice {
         NewerNotice::Planned { groups, is_decided } => print_groups(groups, is_decided),
         NewerNotice::Finished { groups, command } => print_command(groups, command),

@@ -8,11 +8,13 @@ use hadoop_common::tools::time::utc;
 use hadoop_proto::internal::FileStatus;
 use itertools::Itertools;
 
-use super::hdfs::or_root;
-use super::planner::{Action, Amount, Inventory, Loss, Obstacle, Plan, Removal, Step, Swap};
 use crate::backup::archive::{Change, common_ancestor};
-use crate::backup::restore::console::{say, size, time_and_age};
-use crate::backup::restore::point::format_ranges;
+use crate::backup::restore::deleted::hdfs::or_root;
+use crate::backup::restore::deleted::planner::{
+    Action, Amount, Inventory, Loss, Obstacle, Plan, Removal, Step, Swap,
+};
+use crate::tools::restore::console::{say, size, time_and_age};
+use crate::tools::restore::point::format_ranges;
 use crate::types::TxId;
 
 /// The maximum number of ranges in a suggested option. Beyond that, one range covers all

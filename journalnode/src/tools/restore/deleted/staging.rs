@@ -10,12 +10,12 @@ use hadoop_proto::internal::FileStatus;
 use itertools::Itertools;
 
 use super::fs_shell::{FilePair, FsShell};
-use super::hdfs::{RunningHdfs, TreeEntry, describe, for_all, for_all_shown, or_root};
 use super::mirror::Mirror;
-use super::planner::{Entry, Listings, STAGING_PREFIX, Step};
-use super::work_paths::{mirror_directory, staging_directory};
 use crate::backup::archive::{lineage, split_path};
-use crate::backup::restore::console::{Stage, say};
+use crate::backup::restore::deleted::hdfs::{RunningHdfs, TreeEntry, describe, for_all, or_root};
+use crate::backup::restore::deleted::planner::{Entry, Listings, STAGING_PREFIX, Step};
+use crate::backup::restore::deleted::work_paths::{mirror_directory, staging_directory};
+use crate::tools::restore::console::{Stage, for_all_shown, say};
 
 /// Steps whose targets are in the same encryption zone, and their staging directories.
 pub(super) struct Staging<'a> {

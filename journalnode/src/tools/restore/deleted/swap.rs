@@ -1,52 +1,20 @@
 //! Puts recovered files into place, or prints the commands with which the operator does so.
 
-use std::collections::HashSet;
-
 use anyhow::{Context, Result, anyhow};
-use clap::ValueEnum;
 use hadoop_common::internal::{counted, quote};
 use itertools::Itertools;
 
 use super::fs_shell::escape_glob;
-use super::hdfs::{RunningHdfs, describe, for_all, or_root};
-use super::planner::{Exchange, NewerGroup, Obstacle, Plan, Swap, group_newer};
 use super::report::{describe_files, print_list};
 use crate::backup::archive::split_path;
-use crate::backup::restore::console::{Consent, say};
+use crate::backup::restore::deleted::hdfs::{RunningHdfs, describe, for_all, or_root};
+use crate::backup::restore::deleted::newer_files::NewerFiles;
+use crate::backup::restore::deleted::planner::{Exchange, Obstacle, Swap};
+use crate::tools::restore::console::{Consent, say};
 
 /// If the printed `hdfs dfs` commands would exceed either limit, the tool offers `--newer` instead.
 const MAX_JVMS: usize = 12;
 const MAX_COMMAND_BYTES: usize = 8 << 10;
-
-/// What happens to the files that have taken the place of the lost files.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, derive_more::Display)]
-pub(crate) enum NewerFiles {
-    #[display("replace")]
-    Replace,
-    #[display("keep")]
-    Keep,
-}
-
-impl NewerFiles {
-    /// Returns the newer files of a plan, with what this choice does to them.
-    pub(super) fn fates(self, plan: &Plan) -> Vec<NewerGroup<'_>> {
-        let exchanges = self.exchanges(&plan.placement.swaps);
-        let displaced: HashSet<_> = exchanges.iter().flat_map(|it| it.displaced.keys()).collect();
-        group_newer(&plan.newer, |file| displaced.contains(&file.path))
-    }
-
-    fn exchange(self, swap: &Swap) -> Option<&Exchange> {
-        let replace = swap.replace.as_ref();
-        match self {
-            Self::Replace => replace,
-            Self::Keep => swap.keep.as_ref().or(replace.filter(|it| it.displaced.is_empty())),
-        }
-    }
-
-    fn exchanges(self, swaps: &[Swap]) -> Vec<&Exchange> {
-        swaps.iter().filter_map(|swap| self.exchange(swap)).collect()
-    }
-}
 
 pub(super) struct SwapCommands<'a> {
     /// The command `hdfs dfs` with the options that select the nameservice.

@@ -6,13 +6,13 @@ use anyhow::{Context, Result};
 use hadoop_common::tools::ToolExit;
 use tokio::task::yield_now;
 
-use super::pending::{JournalChange, PendingRestore};
 use crate::backup::archive::{CURRENT, UNFINISHED};
-use crate::backup::restore::console::say;
 use crate::backup::restore::local_namenode::LocalNameNode;
+use crate::backup::restore::pending::{JournalChange, PendingRestore};
 use crate::backup::restore::shared_journal::SharedJournal;
 use crate::backup::restore::site::Site;
 use crate::storage::layout::before_restore;
+use crate::tools::restore::console::say;
 
 /// Returns [`ToolExit::Found`] if this host's NameNode needs another step before it can start.
 pub(crate) async fn abandon(site: &Site, local: &LocalNameNode) -> Result<ToolExit> {

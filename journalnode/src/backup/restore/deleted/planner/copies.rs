@@ -6,9 +6,8 @@ use itertools::Itertools;
 use super::files::{Files, Listings, Source};
 use super::history::{History, InodeId, NOW, Origin, ROOT};
 use super::inventory::Inventory;
-use super::names::{RECOVERED_PREFIX, STAGING_PREFIX, final_path, is_marker};
+use super::names::{RECOVERED_PREFIX, STAGING_PREFIX, digest, final_path, is_marker};
 use crate::backup::archive::{lineage, split_path};
-use crate::backup::restore::deleted::work_paths::digest;
 use crate::types::TxId;
 
 /// Returns the copy of an inode as a source. `locate` returns the path that an inode had in the

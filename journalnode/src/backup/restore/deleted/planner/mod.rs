@@ -45,7 +45,7 @@ use self::history::History;
 pub(crate) use self::inventory::Inventory;
 pub(crate) use self::losses::{Amount, Loss};
 use self::names::RECOVERED_PREFIX;
-pub(crate) use self::names::{REPLACED_PREFIX, STAGING_PREFIX};
+pub(crate) use self::names::{REPLACED_PREFIX, STAGING_PREFIX, digest};
 use self::newer::NewerFile;
 pub(crate) use self::newer::{NewerGroup, group_newer, steps_aside};
 pub(crate) use self::pattern::Pattern;
@@ -63,39 +63,44 @@ const DELETION_LOOKBACK_MS: u64 = 24 * 3_600_000;
 
 /// What the operator wants back.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Selection {
+pub(crate) enum Selection {
     /// Everything that was there after this transaction.
     Moment(TxId),
     /// What these transactions have removed.
     Only(Vec<RangeInclusive<TxId>>),
 }
 
-pub(super) struct Losses {
+/// Returns the selection that recovers exactly this loss.
+pub(crate) fn select(loss: &Loss) -> Selection {
+    Selection::Only(loss.txids.clone())
+}
+
+pub(crate) struct Losses {
     /// The oldest first. If no data was lost, these are the latest other removals.
-    pub(super) rows: Vec<Loss>,
-    pub(super) default: Option<DefaultChoice>,
+    pub(crate) rows: Vec<Loss>,
+    pub(crate) default: Option<DefaultChoice>,
     /// The time at which the search has stopped, if older edits remain.
-    pub(super) since_ms: Option<u64>,
+    pub(crate) since_ms: Option<u64>,
     /// The missing and the damaged segments.
-    pub(super) gaps: Vec<Option<Error>>,
+    pub(crate) gaps: Vec<Option<Error>>,
 }
 
 /// What a recovery does, and what it cannot do.
-pub(super) struct Plan {
-    pub(super) inventory: Inventory,
-    pub(super) placement: Placement,
+pub(crate) struct Plan {
+    pub(crate) inventory: Inventory,
+    pub(crate) placement: Placement,
     /// The newer files next to the old files, in the order of writing.
-    pub(super) newer: Vec<NewerFile>,
+    pub(crate) newer: Vec<NewerFile>,
     /// The renames that the recovery does not undo, because they have lost no data.
-    pub(super) renames: Vec<Removal>,
+    pub(crate) renames: Vec<Removal>,
     /// The missing and the damaged segments.
-    pub(super) gaps: Vec<Option<Error>>,
+    pub(crate) gaps: Vec<Option<Error>>,
 }
 
-pub(super) struct Planner<'a, E, F> {
-    pub(super) edits: &'a E,
-    pub(super) files: &'a Listings<'a, F>,
-    pub(super) pattern: &'a Pattern,
+pub(crate) struct Planner<'a, E, F> {
+    pub(crate) edits: &'a E,
+    pub(crate) files: &'a Listings<'a, F>,
+    pub(crate) pattern: &'a Pattern,
 }
 
 /// Whether the operator has made this move on purpose, to finish an earlier recovery.
@@ -107,7 +112,7 @@ fn is_by_exchange(removal: &Removal) -> bool {
 
 impl<'a, E: Edits, F: Files> Planner<'a, E, F> {
     /// Lists the losses, from [`LOOKBACK_MS`] before the latest deletion unless `is_exhaustive`.
-    pub(super) async fn losses(&self, is_exhaustive: bool) -> Result<Losses> {
+    pub(crate) async fn losses(&self, is_exhaustive: bool) -> Result<Losses> {
         let mut span_ms = if is_exhaustive { u64::MAX } else { 2 * LOOKBACK_MS };
         loop {
             let mut horizon_ms = None;
@@ -155,7 +160,7 @@ impl<'a, E: Edits, F: Files> Planner<'a, E, F> {
     }
 
     /// `label` names the directories of this recovery, and must be the same in a repeated run.
-    pub(super) async fn plan(&self, selection: &Selection, label: &str) -> Result<Plan> {
+    pub(crate) async fn plan(&self, selection: &Selection, label: &str) -> Result<Plan> {
         let (ranges, chosen) = match selection {
             Selection::Moment(moment) => (&vec![moment.next()..=history::NOW], Some(*moment)),
             Selection::Only(ranges) => (ranges, None),

@@ -1,6 +1,7 @@
 //! The naming conventions of Hadoop's jobs and tables, and the names of the tool's own directories.
 
 use hadoop_proto::internal::FileStatus;
+use md5::{Digest, Md5};
 
 use crate::backup::archive::{lineage, split_path};
 
@@ -100,4 +101,16 @@ pub(super) fn table_of(path: &str) -> &str {
 /// Returns the table to which the entries of a directory belong.
 pub(super) fn table_at(directory: &str) -> &str {
     lineage(directory).rfind(|it| !is_part_of_table(it)).unwrap_or_default()
+}
+
+/// Returns a short name that stands for a path.
+pub(crate) fn digest(path: &str) -> String {
+    hex::encode(&Md5::digest(path)[..6])
+}
+
+/// Whether `path` is in a staging directory, and is the place for the copy of `source`.
+pub(super) fn is_staged_copy(path: &str, source: &str) -> bool {
+    path.rsplit_once(STAGING_PREFIX).is_some_and(|(_, staged)| {
+        lineage(source).any(|parent| staged == digest(parent) + &source[parent.len()..])
+    })
 }

@@ -13,12 +13,12 @@ use super::history::{BEGINNING, History, InodeId, NOW, Origin, ROOT};
 use super::inventory::{Inventory, Item};
 use super::losses::{Amount, Loss, group};
 use super::names::{
-    STAGING_PREFIX, UPLOAD_SUFFIX, is_auxiliary, is_hidden, is_pointer, is_scratch, table_of,
+    STAGING_PREFIX, UPLOAD_SUFFIX, is_auxiliary, is_hidden, is_pointer, is_scratch, is_staged_copy,
+    table_of,
 };
 use super::pattern::{Pattern, Relation};
 use super::removal::{Removal, RemovalKind, is_named};
 use crate::backup::archive::{Change, PathMap, lineage, split_path};
-use crate::backup::restore::deleted::work_paths::is_staged_copy;
 use crate::types::TxId;
 
 /// The longest time for which a pointer is absent while a table format rewrites it.

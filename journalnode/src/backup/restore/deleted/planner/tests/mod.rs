@@ -9,10 +9,9 @@ mod reports;
 use itertools::Itertools;
 
 use self::namespace::Namespace;
-use super::{Listings, Loss, Pattern, Plan, Planner, Selection};
+use super::{Listings, Loss, Pattern, Plan, Planner, Selection, select};
 use crate::backup::archive::split_path;
 use crate::backup::restore::deleted::copy_jobs::divide;
-use crate::backup::restore::deleted::select;
 
 fn parse(paths: &str) -> Pattern {
     Pattern::parse(&paths.split(' ').map(str::to_owned).collect_vec()).unwrap()

@@ -10,7 +10,7 @@ use rand_chacha::ChaCha8Rng;
 use super::super::{Action, Listings, Selection, group_newer, steps_aside};
 use super::namespace::Namespace;
 use super::{losses, plan_for, select};
-use crate::backup::restore::deleted::swap::NewerFiles;
+use crate::backup::restore::deleted::newer_files::NewerFiles;
 
 const SEEDS: u64 = 1500;
 const NAMES: [&str; 6] = ["x.csv", "a b.csv", "it's \"x\"", "[1]*?{a,b}\\", "größe.csv", "_index"];
