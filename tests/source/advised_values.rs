@@ -79,7 +79,9 @@ fn every_advised_value_is_tested_with_hadoop() {
             continue;
         }
         // The second column of these pages has defaults and differences, and no advice.
-        if ["docs/reference/configuration.md", "docs/reference/compatibility.md"].contains(&passage.file.as_str()) {
+        if ["docs/reference/configuration.md", "docs/reference/compatibility.md"]
+            .contains(&passage.file.as_str())
+        {
             text = text.replace("| `", "| | ").into();
         }
         for (key, value) in advice_in(&text, &patterns) {

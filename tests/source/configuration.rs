@@ -144,8 +144,12 @@ fn the_manual_says_what_zero_means_for_each_duration_flag() {
         let text = fs::read_to_string(root().join(page)).unwrap();
         Regex::new(pattern).unwrap().captures_iter(&text).map(|flag| flag[1].to_owned()).collect()
     };
-    let mut flags = flags_in("docs/reference/commands.md", r"(--[\w-]+) \[?<(?:SECONDS|TIME|DURATION)>");
+    let mut flags =
+        flags_in("docs/reference/commands.md", r"(--[\w-]+) \[?<(?:SECONDS|TIME|DURATION)>");
     // This flag takes a point in time.
     flags.remove("--to-time");
-    assert_eq!(flags, flags_in("docs/timeouts.md", r"(?m)^\| `[\w -]+ (--[\w-]+) 0` \|"));
+    assert_eq!(
+        flags,
+        flags_in("docs/reference/configuration.md", r"(?m)^\| `[\w -]+ (--[\w-]+) 0` \|")
+    );
 }

@@ -27,12 +27,39 @@ const SHORT: [(&str, &str); 12] = [
 /// The hosts on which `tests/failover/manual.rs` can run a block.
 const HOSTS: [&str; 6] = ["client", "node1", "node2", "node3", "nn01", "nn02"];
 
+/// The pages and headings that released binaries, playbooks, packages and examples name.
+const RELEASED_LINKS: [&str; 15] = [
+    "changelog.md",
+    "containers.md#managed-clusters",
+    "failover.md",
+    "hdfs-upgrade.md#repair-a-diverged-standby",
+    "install.md#upgrade",
+    "monitoring.md",
+    "reconfiguration.md",
+    "recovery.md#fill-a-gap-in-the-journal",
+    "recovery.md#recover-from-the-loss-of-a-majority",
+    "recovery.md#repair-a-namenode-with-another-namespace",
+    "restore.md",
+    "security.md",
+    "swap.md#decide-on-self-fencing",
+    "swap.md#disable-the-old-services",
+    "swap.md#turn-on-autopurge-in-zookeeper",
+];
+
 pub(crate) fn documents() -> Vec<PathBuf> {
     let mut found = files_below(&root().join("docs"), ".md");
-    let others =
-        ["README.md", "CONTRIBUTING.md", "DEVELOPERS.md", "proto/README.md", "tests/behaviours.md"];
+    let others = [
+        "README.md",
+        "CONTRIBUTING.md",
+        "SECURITY.md",
+        "proto/README.md",
+        "tests/README.md",
+        "tests/behaviours.md",
+        "tests/mutants/README.md",
+        "tests/sim/README.md",
+        "tests/src/bench/README.md",
+    ];
     found.extend(others.map(|name| root().join(name)));
-    found.retain(|document| document.exists());
     found
 }
 
@@ -138,6 +165,57 @@ fn every_page_that_the_sources_name_exists() {
         }
     }
     assert!(wrong.is_empty(), "there is no such page:\n{}", wrong.join("\n"));
+}
+
+#[test]
+fn every_heading_that_a_program_names_exists() {
+    let citation = Regex::new(r#"\\"([^"\\]+)\\" in docs/([\w/-]+\.md)"#).unwrap();
+    let sources = sources();
+    let mut links: Vec<String> = citation
+        .captures_iter(&sources)
+        .map(|found| format!("{}#{}", &found[2], anchor(&found[1])))
+        .collect();
+    assert!(links.len() > 5, "{links:?}");
+    links.extend(RELEASED_LINKS.map(String::from));
+    links.retain(|link| is_broken(&root().join("docs/README.md"), link));
+    assert!(links.is_empty(), "programs send their users to:\n{}", links.join("\n"));
+}
+
+#[test]
+fn every_alert_links_to_its_own_section() {
+    let rules = fs::read_to_string(root().join("docs/examples/prometheus/alerts.yaml")).unwrap();
+    let mut sections = anchors(&root().join("docs/monitoring.md"));
+    sections.retain(|section| section.starts_with("alert-"));
+    let mut linked = BTreeSet::new();
+    for rule in rules.split("- alert: ").skip(1) {
+        let section = format!("alert-{}", anchor(rule.lines().next().unwrap()));
+        assert!(rule.contains(&format!("manual: docs/monitoring.md#{section}\n")), "{rule}");
+        linked.insert(section);
+    }
+    assert!(linked.len() > 20, "{linked:?}");
+    assert_eq!(linked, sections);
+}
+
+/// The manual describes the current version. The changelog's headings list the other versions.
+#[test]
+fn only_the_changelog_names_old_versions() {
+    let changelog = root().join("docs/changelog.md");
+    let history = fs::read_to_string(&changelog).unwrap();
+    let is_old = |version: &str| {
+        version != env!("CARGO_PKG_VERSION") && history.contains(&format!("\n## {version}"))
+    };
+    assert!(is_old("0.1.5"), "the changelog needs a heading for each version");
+    let number = Regex::new(r"\d+(?:\.\d+){2,}").unwrap();
+    let mut pages = files_below(&root().join("docs"), ".md");
+    pages.retain(|page| *page != changelog);
+    pages.push(root().join("README.md"));
+    let mut wrong = Vec::new();
+    for page in pages {
+        let text = fs::read_to_string(&page).unwrap();
+        let old = number.find_iter(&text).filter(|found| is_old(found.as_str()));
+        wrong.extend(old.map(|found| format!("{}: {}", shown(&page), found.as_str())));
+    }
+    assert!(wrong.is_empty(), "move these to the changelog:\n{}", wrong.join("\n"));
 }
 
 /// A code block with an unknown info string would be skipped silently by the test of the manual.

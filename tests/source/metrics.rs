@@ -32,7 +32,11 @@ fn every_metric_in_the_sources_is_in_the_reference() {
             }
         }
     }
-    assert!(missing.is_empty(), "no scrape for docs/reference/metrics.md has:\n{}", missing.join("\n"));
+    assert!(
+        missing.is_empty(),
+        "no scrape for docs/reference/metrics.md has:\n{}",
+        missing.join("\n")
+    );
     assert!(found > 100, "{found}");
 }
 

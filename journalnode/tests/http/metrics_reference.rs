@@ -1,4 +1,5 @@
-//! Generates the JournalNode's sections of docs/reference/metrics.md from the pages of a running daemon.
+//! Generates the JournalNode's sections of docs/reference/metrics.md from the pages
+//! of a running daemon.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -35,7 +36,7 @@ async fn the_jmx_beans_are_current() {
     // In `/prom`, the help text of a metric is the name of its attribute.
     let mut columns = BTreeMap::new();
     for (name, family) in families(&get(address, "/prom").await.text()) {
-        let other = columns.insert(family.help, format!("{} | `{name}`", family.kind));
+        let other = columns.insert(family.help, (family.kind, name));
         assert_eq!(other, None, "two beans have an attribute of the same name");
     }
     let jmx = get(address, "/jmx").await.json();
@@ -43,8 +44,8 @@ async fn the_jmx_beans_are_current() {
     check_section("jmx", &beans.join("\n")).unwrap();
 }
 
-/// Returns a bean's heading, a list of its plain attributes, and a table of its metrics.
-fn describe(bean: &Value, columns: &BTreeMap<String, String>) -> String {
+/// Returns a bean's heading, its attributes by type, and examples of their names in `/prom`.
+fn describe(bean: &Value, columns: &BTreeMap<String, (String, String)>) -> String {
     let name = bean["name"].as_str().unwrap().replace(&format!("Journal-{J}"), "Journal-JOURNAL");
     let name = match name.trim_end_matches(|c: char| c.is_ascii_digit()) {
         start if start == name => name.clone(),
@@ -63,16 +64,26 @@ fn describe(bean: &Value, columns: &BTreeMap<String, String>) -> String {
         let methods =
             metrics.iter().filter_map(|key| key.strip_prefix("Overall")?.strip_suffix("NumOps"));
         text += &format!(
-            "\nThe table shows the attributes for `{EXAMPLE_METHOD}`. The bean has the same \
+            "\nThe lists show the attributes for `{EXAMPLE_METHOD}`. The bean has the same \
              attributes for each exception that a call has thrown, and for each of these methods: \
              {}.\n",
             methods.map(|method| format!("`{method}`")).join(", ")
         );
         metrics.retain(|key| key.contains(EXAMPLE_METHOD));
     }
-    if !metrics.is_empty() {
-        text += "\n| Attribute | Type | Name in `/prom` |\n|---|---|---|\n";
-        text.extend(metrics.iter().map(|key| format!("| `{key}` | {} |\n", columns[*key])));
+    let mut lists: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for key in metrics {
+        let (kind, exported) = &columns[key];
+        let list = lists.entry(kind.as_str()).or_default();
+        // The word boundaries around a digit are hard to guess.
+        if list.is_empty() || key.contains(|c: char| c.is_ascii_digit()) {
+            list.push(format!("`{key}` (`{exported}`)"));
+        } else {
+            list.push(format!("`{key}`"));
+        }
+    }
+    for (kind, list) in lists {
+        text += &format!("\nAttributes of type {kind}: {}.\n", list.join(", "));
     }
     text
 }

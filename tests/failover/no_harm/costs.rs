@@ -1,4 +1,5 @@
-//! Compares the load that the daemons put on other servers with the table in `docs/costs.md`.
+//! Compares the load that the daemons put on other servers with the table in
+//! `docs/reference/performance.md`.
 
 mod cluster;
 mod counters;
@@ -18,7 +19,7 @@ use self::counters::{COUNTERS, count_http_requests, count_sessions};
 use super::fixture::WAIT_TIMEOUT;
 use crate::kinds::or_java;
 
-const MANUAL: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/costs.md");
+const MANUAL: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/performance.md");
 
 const SCRAPE_INTERVAL: Duration = Duration::from_secs(30);
 
@@ -63,7 +64,11 @@ fn check_table(cluster: &mut MeasuredCluster) -> Result<()> {
         (0..rounds).try_for_each(|_| run_interval(cluster, Column::Scraped))?;
         [idle, measure(cluster, Column::Scraped)?].concat()
     };
-    ensure!(excesses.is_empty(), "docs/costs.md does not hold:\n{}", excesses.join("\n"));
+    ensure!(
+        excesses.is_empty(),
+        "docs/reference/performance.md does not hold:\n{}",
+        excesses.join("\n")
+    );
     Ok(())
 }
 

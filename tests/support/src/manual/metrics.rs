@@ -72,14 +72,17 @@ pub fn check_section(name: &str, content: &str) -> io::Result<()> {
     let start = format!("<!-- Generated section: {name} -->\n");
     let parts =
         page.split_once(&start).and_then(|(head, rest)| Some((head, rest.split_once(END)?)));
-    let (head, (_, tail)) =
-        parts.ok_or_else(|| io::Error::other(format!("docs/reference/metrics.md has no section {name}")))?;
+    let (head, (_, tail)) = parts.ok_or_else(|| {
+        io::Error::other(format!("docs/reference/metrics.md has no section {name}"))
+    })?;
     let current = format!("{head}{start}\n{content}\n{END}{tail}");
     if current == page {
         Ok(())
     } else if std::env::var_os("UPDATE_EXPECT").is_some() {
         fs::write(PAGE, current)
     } else {
-        Err(io::Error::other(format!("section {name} of docs/reference/metrics.md is stale; run: {UPDATE}")))
+        Err(io::Error::other(format!(
+            "section {name} of docs/reference/metrics.md is stale; run: {UPDATE}"
+        )))
     }
 }
