@@ -184,10 +184,7 @@ const LOGGERS: [(&str, &str); 15] = [
     ("org.apache.hadoop.hdfs.qjournal.server.GetJournalEditServlet", "journalnode::http"),
     ("org.apache.hadoop.hdfs.qjournal.server.JournalNodeSyncer", "journalnode::sync"),
     ("org.apache.hadoop.hdfs.qjournal.server.JournalNode", "journalnode::node"),
-    (
-        "org.apache.hadoop.hdfs.qjournal.server.JournaledEditsCache",
-        "journalnode::engine::edits::cache",
-    ),
+    ("org.apache.hadoop.hdfs.qjournal.server.JournaledEditsCache", "journalnode::engine::cache"),
     ("org.apache.hadoop.hdfs.qjournal.server.JNStorage", "journalnode::storage"),
     ("org.apache.hadoop.hdfs.qjournal.server.Journal", "journalnode::journal"),
     ("org.apache.hadoop.hdfs.qjournal", "journalnode"),

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
+use regex::Regex;
 use syn::visit::{self, Visit};
 use syn::{Attribute, ItemMod, ItemUse, UseTree};
 
@@ -31,7 +32,7 @@ pub(super) const ORDER: [(&str, &str); 5] = [
         "journalnode/src",
         "types editlog throttle engine wire storage tls fetch metrics journal index sync node \
          restart logging overview http scrub quorum inspect rpc settings slow_disk daemon \
-         progress_bar backup tools simulation compat",
+         backup progress_bar tools simulation compat",
     ),
     (
         "failover/src",
@@ -157,21 +158,30 @@ impl Crate {
         }
     }
 
-    /// Returns the files that a file needs. A folder's `mod.rs` does not count for the files in it:
-    /// it holds what they share, and calls them.
-    fn needs(&self, module: &[String]) -> BTreeSet<Names> {
-        let paths = &self.0[module];
-        // Names inside of macros are seen only where they are imported. A `mod.rs` imports to
-        // export.
-        let imported = paths.imported.values().map(|path| self.resolve(module, path));
-        let imported = imported.filter(|other| !other.starts_with(module));
-        let in_code = paths.in_code.iter().map(|path| self.resolve(module, path));
-        in_code.chain(imported).filter(|other| !module.starts_with(other)).collect()
+    /// Returns the siblings that each module needs. A folder counts as one module, which includes
+    /// its `mod.rs` and all files below. A file may use the items of its own folder's `mod.rs`,
+    /// which holds what the files share, and calls them.
+    fn needs(&self) -> BTreeMap<Names, BTreeSet<Names>> {
+        let mut needs: BTreeMap<Names, BTreeSet<Names>> =
+            self.0.keys().map(|module| (module.clone(), BTreeSet::new())).collect();
+        for (module, paths) in &self.0 {
+            // Names inside of macros are seen only where they are imported.
+            for path in paths.imported.values().chain(&paths.in_code) {
+                let other = self.resolve(module, path);
+                if let Some(fork) = module.iter().zip(&other).position(|(a, b)| a != b) {
+                    let siblings = needs.entry(module[..=fork].to_vec()).or_default();
+                    siblings.insert(other[..=fork].to_vec());
+                }
+            }
+        }
+        needs
     }
 
-    /// Returns the files of an import cycle, if there is one.
+    /// Returns the files and folders of an import cycle, if there is one.
     fn find_cycle(&self) -> Option<Vec<String>> {
-        let mut left: BTreeMap<_, _> = self.0.keys().map(|one| (one, self.needs(one))).collect();
+        let all = self.needs();
+        let mut left: BTreeMap<_, _> =
+            all.iter().map(|(one, needs)| (one, needs.clone())).collect();
         while let Some((&leaf, _)) = left.iter().find(|(_, needs)| needs.is_empty()) {
             left.remove(leaf);
             left.values_mut().for_each(|needs| _ = needs.remove(leaf));
@@ -237,13 +247,48 @@ fn files_have_no_import_cycles() {
     }
 }
 
+fn cycle_in(files: &[(&str, &str)]) -> Option<Vec<String>> {
+    let names = |module: &str| module.split('/').map(str::to_owned).collect::<Names>();
+    let files = files.iter().map(|&(module, text)| (names(module), Paths::parse(text)));
+    Crate(files.collect()).find_cycle()
+}
+
 #[test]
 fn a_cycle_is_found_through_a_re_export() {
     let cycle_with = |b: &str| {
-        let files = [("f", "pub use a::A as Old;"), ("f/a", "struct A(super::b::B);"), ("f/b", b)];
-        let names = |module: &str| module.split('/').map(str::to_owned).collect();
-        Crate(files.map(|(module, text)| (names(module), Paths::parse(text))).into()).find_cycle()
+        cycle_in(&[("f", "pub use a::A as Old;"), ("f/a", "struct A(super::b::B);"), ("f/b", b)])
     };
     assert_eq!(cycle_with("use crate::f::Old; struct B(Old);").unwrap(), ["f/a", "f/b"]);
     assert_eq!(cycle_with("struct B(super::Shared);"), None);
+}
+
+#[test]
+fn a_cycle_is_found_between_a_folder_and_its_sibling() {
+    let cycle_with = |sibling: &str| {
+        cycle_in(&[
+            ("f", "pub use a::A; struct Own;"),
+            ("f/a", "struct A;"),
+            ("f/b", "use crate::g::G;"),
+            ("g", sibling),
+        ])
+    };
+    for import in ["use crate::f::A;", "use crate::f::Own;", "use super::f::a::A;"] {
+        assert_eq!(cycle_with(import).unwrap(), ["f", "g"], "{import}");
+    }
+    assert_eq!(cycle_with("struct G;"), None);
+}
+
+/// The order of the modules already keeps `tools` and `progress_bar` out of `backup`.
+#[test]
+fn the_backup_module_leaves_the_terminal_and_the_arguments_to_the_tools() {
+    let banned = r"\be?print(ln)?!|\bstd(in|out|err)\(\)|\bclap\b|\bToolExit\b|\btools::(\{[^;]*)?\b(report|terminal|table)\b";
+    let banned = Regex::new(banned).unwrap();
+    let source = root().join("journalnode/src");
+    let files = files_below(&source.join("backup"), ".rs");
+    for file in files.iter().filter(|file| module(&source, file).is_some()) {
+        let text = fs::read_to_string(file).unwrap();
+        let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
+        let found = banned.find(code).map(|found| found.as_str());
+        assert_eq!(found, None, "{}: move this code to journalnode/src/tools", shown(file));
+    }
 }

@@ -1,4 +1,4 @@
-use super::edits::cache::CachedEdits;
+use super::cache::CachedEdits;
 use super::{Effect, Failure, Fault, Refusal, State, Tail};
 use crate::types::{Epoch, PaxosRecord, SegmentFile, SegmentState, StorageInfo, TxId};
 

@@ -7,12 +7,14 @@
 //! is durable. The engine uses no files, sockets, clocks or threads.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
+pub mod cache;
 mod check;
 mod decision;
 mod edits;
 mod effect;
 #[cfg(test)]
 pub(crate) mod fixture;
+mod messages;
 mod refusal;
 mod requests;
 mod segment_files;
@@ -28,8 +30,12 @@ mod tests;
 
 pub use crate::editlog::Tail;
 pub use decision::{Answer, Decision, Facts, Fetch, Query, ScanTarget};
-pub use edits::{EditsQuery, EditsSource, TailPeriod, cache, committed_edits, journaled_edits};
+pub use edits::{EditsQuery, EditsSource, TailPeriod, committed_edits, journaled_edits};
 pub use effect::{Contents, Effect, Failure, Fault, Outcome, SegmentDamage, SegmentFault};
+pub use messages::{
+    AcceptRecovery, CanRollBack, FinalizeLogSegment, Format, Journal, NewEpoch, PrepareRecovery,
+    PurgeLogs, Rejoin, RequestInfo, StartLogSegment,
+};
 pub use refusal::Refusal;
 pub use requests::accept_recovery::accept_recovery;
 pub use requests::finalize_log_segment::finalize_log_segment;
@@ -46,10 +52,6 @@ pub use requests::repair::{install_synced, note_damaged, note_sound, rejoin, rep
 pub use requests::start_log_segment::start_log_segment;
 pub use requests::upgrade::{
     can_roll_back, finalize_upgrade, format, pre_upgrade, rollback, upgrade,
-};
-pub use requests::{
-    AcceptRecovery, CanRollBack, FinalizeLogSegment, Format, Journal, NewEpoch, PrepareRecovery,
-    PurgeLogs, Rejoin, RequestInfo, StartLogSegment,
 };
 pub use segment_files::SegmentFiles;
 pub use state::{OpenSegment, State};

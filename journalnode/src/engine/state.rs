@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use super::edits::cache::EditsCache;
+use super::cache::EditsCache;
 use super::{Contents, Effect, Outcome, SegmentDamage, SegmentFault, SegmentFiles, Tail};
 use crate::editlog::{Defect, Survey};
 use crate::types::{Epoch, LayoutVersion, SegmentFile, StorageInfo, TxId};

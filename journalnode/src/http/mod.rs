@@ -11,6 +11,7 @@ mod journal_metrics;
 mod page;
 mod prometheus;
 mod readiness;
+mod requestors;
 mod router;
 mod server;
 pub(crate) mod site;
@@ -19,7 +20,7 @@ mod ui;
 pub use authentication::{
     Accepted, Filter, FilterOptions, Kdc, Kind, KnownCallers, Negotiator, Spnego,
 };
-pub use get_journal::requestors::Requestors;
+pub use requestors::Requestors;
 pub use server::{HttpListener, HttpServer};
 pub(crate) use site::shows_text_attributes;
 pub use site::{Access, HttpOptions, Site};

@@ -2,12 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{DownloadRefusal, IO};
-use crate::http::authentication::{Caller, Filter};
-
-const UNAUTHENTICATED: &str = "Security enabled but user not authenticated by filter";
-
-const NOT_PERMITTED: &str = "Only Namenode and another JournalNode may access this servlet";
+use super::authentication::Caller;
 
 /// Callers that may fetch segments on a secure cluster: NameNodes and other JournalNodes
 /// (`GetJournalEditServlet.isValidRequestor`).
@@ -20,23 +15,9 @@ pub struct Requestors {
 }
 
 impl Requestors {
-    pub(super) fn check(
-        &self,
-        caller: &Caller,
-        filter: Option<&Filter>,
-    ) -> Result<(), DownloadRefusal> {
-        let claimed_user = filter.and_then(|filter| filter.claimed_user(caller));
-        match caller {
-            Caller::Anonymous => Err(DownloadRefusal::failed(IO, UNAUTHENTICATED)),
-            caller if self.admit(caller) => Ok(()),
-            _ if claimed_user.as_ref() == Some(&self.own_user) => Ok(()),
-            _ => Err(DownloadRefusal::Forbidden(NOT_PERMITTED.to_owned())),
-        }
-    }
-
     /// Whether the caller may fetch segments. With simple authentication, a NameNode sends its full
     /// principal as its user name.
-    fn admit(&self, caller: &Caller) -> bool {
+    pub(super) fn admit(&self, caller: &Caller) -> bool {
         let is_namenode = match caller {
             Caller::Proven { principal, .. } | Caller::Claimed(principal) => {
                 self.principals.contains(principal)

@@ -14,7 +14,7 @@ use tracing::warn;
 
 use super::activity::{Activity, RequestRate};
 use super::authentication::Filter;
-use super::get_journal::requestors::Requestors;
+use super::requestors::Requestors;
 use crate::logging::LogLevels;
 use crate::node::JournalNode;
 use crate::overview::OverviewRelay;

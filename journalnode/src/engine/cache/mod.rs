@@ -2,12 +2,14 @@
 //! (`JournaledEditsCache`). Unlike Hadoop's cache, it is filled by `commit`, so it never holds an
 //! edit before that edit is durable on this node or on a quorum (HDFS-17710).
 
+mod block;
+
 use std::collections::VecDeque;
 
 use bytes::{BufMut, Bytes, BytesMut};
 use thiserror::Error;
 
-use super::block::{BatchBlock, CachedBatch};
+use self::block::{BatchBlock, CachedBatch};
 use crate::editlog::{HEADER_BYTES, OpFrame, split};
 use crate::types::{LayoutVersion, TxId};
 

@@ -1,5 +1,5 @@
 use super::EditsSource;
-use super::cache::CachedEdits;
+use crate::engine::cache::CachedEdits;
 use crate::engine::decision::{EditsQuery, Stop, decide};
 use crate::engine::{Decision, Facts, Query, Refusal, State};
 use crate::types::{SegmentFile, TxId};

@@ -2,15 +2,13 @@
 //! edits files. Like the rest of the engine, this module does no I/O: it decides which files may be
 //! read and how far, and the I/O layer reads them.
 
-mod block;
-pub mod cache;
 mod from_disk;
 
 use std::time::Duration;
 
-use cache::{CacheMiss, CachedEdits, EditsCache};
 use from_disk::from_disk;
 
+use super::cache::{CacheMiss, CachedEdits, EditsCache};
 use super::decision::{Stop, decide};
 use super::{Decision, Facts, Fault, Refusal, State};
 use crate::types::TxId;

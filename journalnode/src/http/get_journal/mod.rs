@@ -1,7 +1,6 @@
 //! `GET /getJournal`: returns a segment of a journal as a file, for NameNodes that read edits and
 //! for peers that recover. Source: `GetJournalEditServlet`.
 
-pub(super) mod requestors;
 mod transfer;
 
 use std::sync::Arc;
@@ -16,8 +15,9 @@ use hadoop_ipc::class_name::{ILLEGAL_ARGUMENT, IO};
 use tracing::{debug, warn};
 use transfer::Transfer;
 
-use super::authentication::Caller;
+use super::authentication::{Caller, Filter};
 use super::page::{ErrorPage, Query, TEXT, page};
+use super::requestors::Requestors;
 use super::site::Shared;
 use crate::engine::Failure;
 use crate::node::{DirectoryError, NodeError};
@@ -28,6 +28,10 @@ pub(super) use transfer::{FileQueue, FileSocket, MAX_TRANSFERS};
 
 /// The header in which Hadoop's clients expect the file name.
 const NAME_HEADER: HeaderName = HeaderName::from_static("x-image-edits-name");
+
+const UNAUTHENTICATED: &str = "Security enabled but user not authenticated by filter";
+
+const NOT_PERMITTED: &str = "Only Namenode and another JournalNode may access this servlet";
 
 /// Handles `GET` and `HEAD`.
 pub(super) async fn get_journal(
@@ -62,7 +66,7 @@ async fn open(
 ) -> Result<OpenedSegment, DownloadRefusal> {
     let journal = shared.site.node.find_journal(request.journal()?).await?;
     if let Some(requestors) = &shared.site.access.requestors {
-        requestors.check(caller, shared.site.access.filter.as_ref())?;
+        check_requestor(requestors, caller, shared.site.access.filter.as_ref())?;
     }
     let status = journal.status();
     request.check_storage(status.info.as_ref())?;
@@ -204,6 +208,20 @@ fn number_format(value: &str) -> DownloadRefusal {
 fn index_out_of_bounds(index: usize, fields: &[&str]) -> DownloadRefusal {
     let message = format!("Index {index} out of bounds for length {}", fields.len());
     DownloadRefusal::failed("java.lang.ArrayIndexOutOfBoundsException", message)
+}
+
+fn check_requestor(
+    requestors: &Requestors,
+    caller: &Caller,
+    filter: Option<&Filter>,
+) -> Result<(), DownloadRefusal> {
+    let claimed_user = filter.and_then(|filter| filter.claimed_user(caller));
+    match caller {
+        Caller::Anonymous => Err(DownloadRefusal::failed(IO, UNAUTHENTICATED)),
+        caller if requestors.admit(caller) => Ok(()),
+        _ if claimed_user.as_ref() == Some(&requestors.own_user) => Ok(()),
+        _ => Err(DownloadRefusal::Forbidden(NOT_PERMITTED.to_owned())),
+    }
 }
 
 #[cfg(test)]
