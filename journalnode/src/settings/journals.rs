@@ -16,6 +16,10 @@ use crate::sync::SyncOptions;
 /// and a small cache is enough because older edits are read from the segment files.
 const DEFAULT_BYTES: usize = 64 << 20;
 
+/// The largest cache size to advise. Older Hadoop releases hold both the size and the usage of the
+/// cache in an `int`, so the size must leave room for one more batch below 2 GiB.
+const MAX_ADVISED_BYTES: i64 = 2_000_000_000;
+
 /// Returns the size of each journal's edits cache in bytes, or `None` if in-progress tailing is
 /// disabled.
 pub(super) fn cache_bytes(conf: &Configuration) -> Result<Option<usize>, ConfError> {
@@ -25,8 +29,13 @@ pub(super) fn cache_bytes(conf: &Configuration) -> Result<Option<usize>, ConfErr
     if conf.trimmed(keys::CACHE_SIZE)?.is_some() {
         let bytes = conf.long_bytes(keys::CACHE_SIZE)?;
         if conf.long(keys::CACHE_SIZE).is_err() {
+            let advice = if bytes > MAX_ADVISED_BYTES {
+                format!("write {MAX_ADVISED_BYTES}, because older releases need less than 2 GiB")
+            } else {
+                format!("write {bytes}")
+            };
             let message = format!(
-                "{} has a unit, so Hadoop's JournalNode would fail after a rollback; write {bytes}",
+                "{} has a unit, so Hadoop's JournalNode would fail after a rollback; {advice}",
                 keys::CACHE_SIZE
             );
             conf.note_ignored(keys::CACHE_SIZE, message);

@@ -142,6 +142,7 @@ fn the_advice_for_shared_keys_keeps_hadoops_daemons_working() {
     let ldap = "org.apache.hadoop.security.LdapGroupsMapping";
     for (key, value, advice) in [
         ("dfs.journalnode.edit-cache-size.bytes", "64m", "write 67108864"),
+        ("dfs.journalnode.edit-cache-size.bytes", "2g", "write 2000000000,"),
         ("hadoop.security.group.mapping", ldap, "keep the mapping"),
         ("hadoop.http.authentication.kerberos.endpoint.whitelist", "metrics", "with /metrics"),
     ] {
@@ -150,4 +151,18 @@ fn the_advice_for_shared_keys_keeps_hadoops_daemons_working() {
         let report = String::from_utf8(report).unwrap();
         assert!(report.contains(advice), "{report}");
     }
+}
+
+#[test]
+fn the_remedy_for_a_blocked_group_is_to_replace_the_group() {
+    let key = "hadoop.security.group.mapping";
+    let config = ConfigDir::new(&[
+        (key, "org.apache.hadoop.security.LdapGroupsMapping"),
+        ("hadoop.security.authorization", "true"),
+        ("security.qjournal.service.protocol.acl.blocked", "guest contractors"),
+    ]);
+    let report = check(&config, &["--json"]).json();
+    let row = row(&report, "configuration", key).to_string();
+    assert!(row.contains("blocked group contractors"), "{row}");
+    assert!(row.contains("replace the groups in the service-level ACLs with user names"), "{row}");
 }

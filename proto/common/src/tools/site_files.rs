@@ -33,6 +33,10 @@ pub fn check(conf: &Configuration) -> Vec<Finding> {
     let unusable = conf.unusable().into_iter().map(|setting| {
         let remedy = match setting.key.as_str() {
             // Another mapping would also change the groups on the NameNodes.
+            GROUP_MAPPING if setting.is_severe => {
+                "keep the mapping, and replace the groups in the service-level ACLs with user names"
+                    .into()
+            }
             GROUP_MAPPING => {
                 "keep the mapping, and list the affected users by name in the ACLs".into()
             }
