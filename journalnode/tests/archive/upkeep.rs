@@ -21,6 +21,27 @@ fn segment(first: u64, last: u64) -> String {
     format!("CID-test.12345/timeline-1/edits/{first:020}-{last:020}.zst")
 }
 
+fn fsimage(txid: u64) -> String {
+    let md5 = hex::encode(Md5::digest(format!("fsimage_{txid:019}")));
+    format!("CID-test.12345/timeline-1/images/{txid:020}-{md5}.zst")
+}
+
+fn with_three_archived_segments() -> Site {
+    let mut site = Site::start();
+    (0..3).for_each(|roll| site.quorum.segment(&ALL, 1 + 2 * roll, 2 + 2 * roll));
+    site.archive_up_to(6);
+    site
+}
+
+/// Returns a site whose archive has a directory in the place of the second segment.
+fn with_unwritable_segment() -> Site {
+    let site = with_three_archived_segments();
+    let blocked = site.place().join(segment(3, 4));
+    fs::remove_file(&blocked).unwrap();
+    fs::create_dir(&blocked).unwrap();
+    site
+}
+
 #[test]
 fn missing_and_damaged_segments_are_copied_again() {
     let mut site = Site::start();
@@ -57,18 +78,11 @@ fn status_names_an_archiver_that_has_never_completed_a_pass() {
 
 #[test]
 fn status_names_the_failed_parts_of_an_archiver() {
-    let mut site = Site::start();
-    (0..3).for_each(|roll| site.quorum.segment(&ALL, 1 + 2 * roll, 2 + 2 * roll));
-    site.archive_up_to(6);
-    let blocked = site.place().join(segment(3, 4));
-    fs::remove_file(&blocked).unwrap();
-    fs::create_dir(&blocked).unwrap();
+    let site = with_unwritable_segment();
     *site.namenode.image.lock().unwrap() = Some(4);
     site.archive("--once");
     *site.namenode.image.lock().unwrap() = Some(6);
-    let md5 = hex::encode(Md5::digest(format!("fsimage_{:019}", 6)));
-    let image = format!("CID-test.12345/timeline-1/images/{:020}-{md5}.zst", 6);
-    fs::create_dir(site.place().join(image)).unwrap();
+    fs::create_dir(site.place().join(fsimage(6))).unwrap();
     fs::create_dir(site.config.path().join("one.prom")).unwrap();
     let _archiver = site.service("one");
     site.await_status("the archiving of fsimages is not working: cannot write");
@@ -78,24 +92,15 @@ fn status_names_the_failed_parts_of_an_archiver() {
 
 #[test]
 fn a_repair_that_cannot_copy_a_segment_fails() {
-    let mut site = Site::start();
-    (0..3).for_each(|roll| site.quorum.segment(&ALL, 1 + 2 * roll, 2 + 2 * roll));
-    site.archive_up_to(6);
-    let blocked = site.place().join(segment(3, 4));
-    fs::remove_file(&blocked).unwrap();
-    fs::create_dir(&blocked).unwrap();
+    let site = with_unwritable_segment();
     assert_ended(&site.archive("--repair"), 2, "the repair is incomplete");
 }
 
 #[test]
 fn a_repair_fails_if_an_fsimage_is_not_copied_or_damage_remains() {
-    let mut site = Site::start();
-    (0..3).for_each(|roll| site.quorum.segment(&ALL, 1 + 2 * roll, 2 + 2 * roll));
-    site.archive_up_to(6);
+    let mut site = with_three_archived_segments();
     *site.namenode.image.lock().unwrap() = Some(4);
-    let md5 = hex::encode(Md5::digest(format!("fsimage_{:019}", 4)));
-    let blocked =
-        site.place().join(format!("CID-test.12345/timeline-1/images/{:020}-{md5}.zst", 4));
+    let blocked = site.place().join(fsimage(4));
     fs::create_dir(&blocked).unwrap();
     assert_ended(&site.archive("--repair"), 2, "a newer fsimage was not");
     fs::remove_dir(blocked).unwrap();
