@@ -2,7 +2,7 @@ use std::net::IpAddr;
 
 use hadoop_common::conf::nameservices::namenode_ids;
 use hadoop_common::conf::{Configuration, HostPort};
-use hadoop_common::internal::{Fallbacks, check_group_mapping};
+use hadoop_common::internal::{Fallbacks, note_group_mapping};
 use hadoop_common::security::ADMINISTRATORS;
 use hadoop_ipc::kerberos::KerberosOptions;
 use thiserror::Error;
@@ -80,7 +80,7 @@ impl ControllerSettings {
         if let Some(kerberos) = &mut kerberos {
             kerberos.protections = port_protections(&promoted, rpc_bind.port)?;
         }
-        check_group_mapping(&promoted);
+        note_group_mapping(&promoted);
         Ok(Self {
             local_host_name: host_name(&local.service_address.host, host),
             peers,

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use hadoop_common::conf::Configuration;
-use hadoop_common::internal::{RpcService, server_protection};
+use hadoop_common::internal::{RpcService, port_protection};
 use hadoop_common::security::{Authentication, PrincipalPattern, SecurityError, SystemHostNames};
 use hadoop_ipc::kerberos::KerberosOptions;
 use hadoop_ipc::sasl::QopMask;
@@ -33,7 +33,7 @@ pub(super) fn kerberos_options(
 
 /// Returns the protection levels that the controller offers on its RPC port.
 pub(super) fn port_protections(conf: &Configuration, port: u16) -> Result<QopMask, StartFailure> {
-    let levels = server_protection(conf, RpcService::Controller, port)?.levels;
+    let levels = port_protection(conf, RpcService::Controller, port)?.levels;
     QopMask::parse(&levels).map_err(|error| StartFailure::Security(error.into()))
 }
 

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use hadoop_common::internal::cluster::{PartFailure, WithSnapshotFailure};
+use hadoop_common::internal::cluster::{FullArchiveReport, PartFailure};
 use hadoop_common::overview::Archive;
 use tokio::time::Instant;
 use tracing::{debug, warn};
@@ -27,7 +27,7 @@ pub(super) struct BackupReports(Mutex<Reports>);
 
 #[derive(Debug, Default)]
 struct Reports {
-    newest: Option<WithSnapshotFailure<Archive>>,
+    newest: Option<FullArchiveReport<Archive>>,
     /// The timestamp of the report that was last written to disk.
     stored_ms: Option<u64>,
     was_file_read: bool,
@@ -55,7 +55,7 @@ impl Journal {
     }
 
     /// Records the report of an archiver.
-    pub(crate) async fn record_backup(&self, status: WithSnapshotFailure<Archive>) {
+    pub(crate) async fn record_backup(&self, status: FullArchiveReport<Archive>) {
         {
             let mut reports = self.backup.lock();
             reports.newest = Some(status.clone());
@@ -77,7 +77,7 @@ impl Journal {
     }
 
     /// Returns the last report of an archiver.
-    pub(crate) fn backup(&self) -> Option<WithSnapshotFailure<Archive>> {
+    pub(crate) fn backup(&self) -> Option<FullArchiveReport<Archive>> {
         if !self.backup.lock().was_file_read {
             let content = self.files.backup_report().ok().flatten();
             let stored = content.and_then(|content| serde_json::from_slice(&content).ok());

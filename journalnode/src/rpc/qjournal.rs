@@ -4,7 +4,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use hadoop_common::internal::cluster::{ArchiverStartReport, WithSnapshotFailure};
+use hadoop_common::internal::cluster::{ArchiverStartReport, FullArchiveReport};
 use hadoop_common::internal::{KEEP_JOURNAL_METHOD, KeepJournalRequest};
 use hadoop_common::overview::ArchiveReport;
 use hadoop_ipc::call::{RpcException, class_name};
@@ -318,7 +318,7 @@ impl QJournalProtocol {
             journal.record_archiver_start_failure(&report.start_failure);
             return Ok(JsonProto::default());
         }
-        let WithSnapshotFailure::<ArchiveReport> { report, snapshot_failure, failed_parts } =
+        let FullArchiveReport::<ArchiveReport> { report, snapshot_failure, failed_parts } =
             serde_json::from_str(&request.json).map_err(|error| {
                 RpcException::new(
                     class_name::ILLEGAL_ARGUMENT,
@@ -328,7 +328,7 @@ impl QJournalProtocol {
         let journal = JournalIdProto { identifier: report.journal };
         let journal = self.find(&journal, report.nameservice.as_deref()).await?;
         journal
-            .record_backup(WithSnapshotFailure {
+            .record_backup(FullArchiveReport {
                 report: report.archive,
                 snapshot_failure,
                 failed_parts,

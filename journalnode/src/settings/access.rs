@@ -8,7 +8,7 @@ use hadoop_common::conf::{ConfError, Configuration};
 use hadoop_common::internal::keys::{
     HTTP_ANONYMOUS_ALLOWED as ANONYMOUS, HTTP_FILTER_INITIALIZERS as FILTERS,
 };
-use hadoop_common::internal::{Fallbacks, NOT_ENFORCED, check_group_mapping, custom_filters};
+use hadoop_common::internal::{Fallbacks, NOT_ENFORCED, custom_filters, note_group_mapping};
 use hadoop_common::security::{
     AuthToLocal, HostNames, NameError, PrincipalPattern, SecurityError, SystemHostNames,
     default_realm,
@@ -34,7 +34,7 @@ const SECRET_FILE: &str = "hadoop.http.authentication.signature.secret.file";
 /// Returns the access rules of the web server. `login` is this node's Kerberos login on a secure
 /// cluster.
 pub fn access(conf: &Configuration, login: Option<&Login>) -> Result<Access, SettingsError> {
-    check_group_mapping(conf);
+    note_group_mapping(conf);
     let Some(options) = FilterOptions::from_conf(conf)? else {
         return closed_pages(conf, login, "only simple and kerberos are supported");
     };

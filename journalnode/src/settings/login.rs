@@ -2,7 +2,7 @@ use std::path::PathBuf;
 
 use hadoop_cluster::journal::Caller;
 use hadoop_common::conf::Configuration;
-use hadoop_common::internal::{RpcService, server_protection, simple_user};
+use hadoop_common::internal::{RpcService, port_protection, simple_user};
 use hadoop_common::security::{Authentication, HostNames, PrincipalPattern, SecurityError};
 use hadoop_ipc::client::Identity;
 use hadoop_ipc::kerberos::{KerberosOptions, Login};
@@ -85,7 +85,7 @@ pub(super) fn kerberos_options(
     let principal = PrincipalPattern::new(&principal);
     // Hadoop uses the configured host, not the bind host.
     let address = conf.socket_address(keys::RPC_ADDRESS, 0)?;
-    let protection = server_protection(conf, RpcService::Journal, address.port)?.levels;
+    let protection = port_protection(conf, RpcService::Journal, address.port)?.levels;
     Ok(Some(KerberosOptions {
         principal: principal.on_host(&address.host, names),
         keytab: PathBuf::from(required(keys::KEYTAB)?),

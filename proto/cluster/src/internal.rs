@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use hadoop_common::internal::cluster::{
-    Archive, FullJournalReport, PartFailure, WithSnapshotFailure,
+    Archive, FullArchiveReport, FullJournalReport, PartFailure, WithSnapshotFailure,
 };
 use hadoop_common::overview::JournalReport;
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
@@ -47,9 +47,9 @@ pub async fn keep_journal(
 }
 
 /// Reports the state of a backup and of its snapshots to a `journalnode`.
-pub async fn report_archive(
+pub async fn send_archive_report(
     node: &JournalNodeClient,
-    status: &WithSnapshotFailure<Archive>,
+    status: &FullArchiveReport<Archive>,
 ) -> Result<(), ClientError> {
     // The age of the archive is unknown until the first pass succeeds.
     if status.report.at_ms == 0 {
@@ -78,4 +78,15 @@ pub async fn software_version(pages: &NameNodePages) -> Option<String> {
 /// Returns the last transaction that a NameNode has written or applied.
 pub fn last_txid(figures: &NameNodeFigures) -> Option<u64> {
     figures.last_txid
+}
+
+/// Calls [`send_archive_report`] without any failed parts.
+#[deprecated(note = "use `send_archive_report`")]
+pub async fn report_archive(
+    node: &JournalNodeClient,
+    status: &WithSnapshotFailure<Archive>,
+) -> Result<(), ClientError> {
+    let WithSnapshotFailure { report, snapshot_failure } = status.clone();
+    let status = FullArchiveReport { report, snapshot_failure, failed_parts: Vec::new() };
+    send_archive_report(node, &status).await
 }

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::conf::{ConfError, Configuration};
 use crate::overview::{OngoingFailover, Response, json_response};
+use crate::security::cached_groups::are_groups_disabled;
 use crate::tools::time::utc;
 
 pub use crate::conf::advice::fallbacks::Fallbacks;
@@ -17,10 +18,9 @@ pub use crate::overview::full_overview::overview_data;
 pub use crate::plural::counted;
 pub use crate::poll_cache::PollCache;
 pub use crate::security::endpoint_whitelist::{is_whitelisted, whitelist_entry_for};
-pub use crate::security::group_check::{check_daemon_groups, check_group_mapping};
+pub use crate::security::group_check::{check_daemon_groups, note_group_mapping};
 pub use crate::security::restrictions::{
-    NOT_ENFORCED, PortProtection, RpcService, check_sasl_whitelist, custom_filters,
-    server_protection,
+    NOT_ENFORCED, PortProtection, RpcService, check_sasl_whitelist, custom_filters, port_protection,
 };
 pub use crate::security::whitelist::SaslWhitelist;
 pub use crate::storage_directories::{DirectoryError, parse_directories, storage_directories};
@@ -29,6 +29,17 @@ pub use crate::tools::shell::quote;
 /// The cluster model.
 pub mod cluster {
     pub use crate::cluster::*;
+
+    /// The predecessor of [`FullArchiveReport`], which only older callers use.
+    #[derive(Clone, Debug, Default, serde::Serialize, serde::Deserialize)]
+    pub struct WithSnapshotFailure<R> {
+        /// The fields that every release sends.
+        #[serde(flatten)]
+        pub report: R,
+        /// The directories that the archiver cannot snapshot, with the reasons.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub snapshot_failure: Option<Text>,
+    }
 }
 
 /// Signals, the log and resource limits of a daemon's process.
@@ -110,4 +121,30 @@ pub fn check_server_chain(
 /// The configuration keys that more than one module reads.
 pub mod keys {
     pub use crate::keys::*;
+}
+
+/// The result of the deprecated [`check_group_mapping`].
+#[derive(Debug, Clone, Copy)]
+pub enum GroupSource {
+    /// The static mappings and the operating system.
+    System,
+    /// Only the static mappings.
+    StaticOnly,
+}
+
+/// Calls [`note_group_mapping`], and returns the source of groups that the daemons use.
+#[deprecated(note = "use `note_group_mapping`")]
+pub fn check_group_mapping(conf: &Configuration) -> GroupSource {
+    note_group_mapping(conf);
+    if are_groups_disabled(conf) { GroupSource::StaticOnly } else { GroupSource::System }
+}
+
+/// Returns the levels of [`port_protection`], without the exceptions for whitelisted clients.
+#[deprecated(note = "use `port_protection`")]
+pub fn server_protection(
+    conf: &Configuration,
+    service: RpcService,
+    port: u16,
+) -> Result<String, ConfError> {
+    Ok(port_protection(conf, service, port)?.levels)
 }

@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use hadoop_common::conf::HostPort;
 use hadoop_common::internal::cluster::{
-    ArchiverStartReport, PollError, PollErrorKind, Polled, Text, WithSnapshotFailure,
+    ArchiverStartReport, FullArchiveReport, PollError, PollErrorKind, Polled, Text,
 };
 use hadoop_common::internal::{KEEP_JOURNAL_METHOD, KeepJournalRequest};
 use hadoop_common::overview::{Archive, ArchiveReport, JournalReport};
@@ -136,21 +136,21 @@ impl JournalNodeClient {
     /// Reports the state of a backup to a `journalnode`. Hadoop's JournalNode does not have this
     /// method.
     pub async fn report_archive(&self, archive: &Archive) -> Result<(), ClientError> {
-        let status = WithSnapshotFailure { report: archive.clone(), ..Default::default() };
+        let status = FullArchiveReport { report: archive.clone(), ..Default::default() };
         self.report_archive_with(status).await
     }
 
     pub(crate) async fn report_archive_with(
         &self,
-        status: WithSnapshotFailure<Archive>,
+        status: FullArchiveReport<Archive>,
     ) -> Result<(), ClientError> {
-        let WithSnapshotFailure { report: archive, snapshot_failure, failed_parts } = status;
+        let FullArchiveReport { report: archive, snapshot_failure, failed_parts } = status;
         let report = ArchiveReport {
             journal: self.journal.identifier.clone(),
             nameservice: self.nameservice.clone(),
             archive,
         };
-        let report = WithSnapshotFailure { report, snapshot_failure, failed_parts };
+        let report = FullArchiveReport { report, snapshot_failure, failed_parts };
         let request = JsonProto { json: serde_json::to_string(&report).unwrap_or_default() };
         self.writers.call::<_, JsonProto>(ArchiveReport::METHOD, &request).await.map(drop)
     }

@@ -45,7 +45,7 @@ pub use parts::{FailedParts, JournalPartFailures, PartFailure};
 pub(crate) use poll_error::is_restricted;
 pub use poll_error::{PollError, PollErrorKind, Polled};
 pub use reports::{
-    ArchiveReport, ArchiverStartReport, ControllerReport, FullControllerReport, WithSnapshotFailure,
+    ArchiveReport, ArchiverStartReport, ControllerReport, FullArchiveReport, FullControllerReport,
 };
 pub use sources::{SilentSource, Sources, record_poll};
 pub use suspension::Suspension;

@@ -100,7 +100,7 @@ pub struct ArchiverStartReport {
 
 /// The wire and file format of a report on an archive: the released report, and newer fields.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct WithSnapshotFailure<R> {
+pub struct FullArchiveReport<R> {
     /// The fields that every release sends.
     #[serde(flatten)]
     pub report: R,
@@ -115,6 +115,22 @@ pub struct WithSnapshotFailure<R> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// The content of `backup-report.json` must survive an upgrade and a rollback.
+    #[test]
+    fn saved_archive_reports_of_version_0_1_5_are_read_and_written_unchanged() {
+        let healthy = r#"{"at_ms":7,"last_txid":9,"place":"/backup","error":null}"#;
+        let failing = r#"{"at_ms":7,"last_txid":9,"place":"/backup","error":"disk full",
+            "snapshot_failure":"cannot snapshot /data"}"#;
+        for (json, failure) in [(healthy, None), (failing, Some("cannot snapshot /data"))] {
+            let saved: FullArchiveReport<Archive> = serde_json::from_str(json).unwrap();
+            assert_eq!((saved.report.at_ms, saved.report.last_txid), (7, Some(9)));
+            assert_eq!(saved.snapshot_failure, failure.map(Text::from));
+            assert!(saved.failed_parts.is_empty());
+            let original: serde_json::Value = serde_json::from_str(json).unwrap();
+            assert_eq!(serde_json::to_value(&saved).unwrap(), original);
+        }
+    }
 
     #[test]
     fn controller_reports_of_older_and_newer_releases_are_parsed() {

@@ -71,7 +71,7 @@ pub(super) fn mapping_class(conf: &Configuration) -> String {
 
 /// Whether only the static mappings apply. If a service-level ACL names a group, the lookup must
 /// continue, because a NameNode may be admitted only through that group.
-pub(super) fn are_groups_disabled(conf: &Configuration) -> bool {
+pub(crate) fn are_groups_disabled(conf: &Configuration) -> bool {
     mapping_class(conf) == NULL_MAPPING
         && service_lists(conf).unwrap_or_default().iter().all(|list| list.groups().next().is_none())
 }

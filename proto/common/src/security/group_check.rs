@@ -19,7 +19,7 @@ use crate::keys::{JOURNALNODE_KERBEROS_PRINCIPAL, NAMENODE_KERBEROS_PRINCIPAL};
 
 /// Records how the operating system's groups differ from the configured mapping, for the log and
 /// for the checks of the configuration.
-pub fn check_group_mapping(conf: &Configuration) {
+pub fn note_group_mapping(conf: &Configuration) {
     let class = mapping_class(conf);
     let lists = service_lists(conf).unwrap_or_default();
     let may_differ = |group: &String| may_differ(&class, group);

@@ -95,7 +95,7 @@ pub struct PortProtection {
 
 /// Returns the protection levels that an RPC port offers.
 /// Records a SASL properties resolver that cannot be followed exactly.
-pub fn server_protection(
+pub fn port_protection(
     conf: &Configuration,
     service: RpcService,
     port: u16,
@@ -152,7 +152,7 @@ pub fn server_protection(
 /// Records a whitelist that keeps the NameNode hosts from calling a controller. Blocks on DNS, so a
 /// starting daemon must not call this function.
 pub fn check_sasl_whitelist(conf: &Configuration, port: u16) -> Result<(), ConfError> {
-    let protection = server_protection(conf, RpcService::Controller, port)?;
+    let protection = port_protection(conf, RpcService::Controller, port)?;
     let required = protection.levels;
     let configured = client_levels(conf)?;
     let is_offered = |level: &String| required.split(',').any(|offered| offered == level);

@@ -6,7 +6,7 @@ use std::{
 };
 
 use hadoop_common::conf::Configuration;
-use hadoop_common::internal::{RpcService, SaslWhitelist, server_protection};
+use hadoop_common::internal::{RpcService, SaslWhitelist, port_protection};
 use hadoop_common::security::{KerberosName, SecurityError, SystemHostNames};
 use tokio::{
     task::{JoinError, spawn_blocking},
@@ -149,7 +149,7 @@ pub fn controller_auth(
     port: u16,
 ) -> Result<Auth, SecurityError> {
     let Some(secure) = secure else { return Ok(Auth::Simple) };
-    let protection = server_protection(conf, RpcService::Controller, port)?;
+    let protection = port_protection(conf, RpcService::Controller, port)?;
     // A reloaded controller must not wait for DNS, because its ZooKeeper session would expire.
     if let Some(whitelist) = protection.whitelist.clone() {
         spawn_blocking(move || whitelist.resolve(&SystemHostNames::new()));

@@ -5,10 +5,10 @@ use futures_util::StreamExt;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use hadoop_cluster::internal::HadoopDaemonCache;
-use hadoop_cluster::internal::report_archive;
+use hadoop_cluster::internal::send_archive_report;
 use hadoop_cluster::journal::JournalNodeClient;
 use hadoop_cluster::{is_unknown_method, reason};
-use hadoop_common::internal::cluster::WithSnapshotFailure;
+use hadoop_common::internal::cluster::FullArchiveReport;
 use hadoop_common::overview::Archive;
 use hadoop_ipc::client::ClientError;
 use hyper::body::Incoming;
@@ -121,11 +121,11 @@ impl JournalSource {
     }
 
     /// Reports the state of the archive to the JournalNodes, which show it on the overview page.
-    pub(crate) async fn announce(&self, status: &WithSnapshotFailure<Archive>) {
+    pub(crate) async fn announce(&self, status: &FullArchiveReport<Archive>) {
         let reports = self.nodes.iter().zip(&self.hadoop).map(async |(node, hadoop)| {
             if !hadoop.is_hadoop()
                 && let Ok(Err(error)) =
-                    timeout(STRAGGLER_TIMEOUT, report_archive(node, status)).await
+                    timeout(STRAGGLER_TIMEOUT, send_archive_report(node, status)).await
                 && is_unknown_method(&error)
             {
                 hadoop.remember(node.target(), STRAGGLER_TIMEOUT).await;

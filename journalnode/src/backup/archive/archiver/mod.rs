@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
-use hadoop_common::internal::cluster::{FailedParts, Text, WithSnapshotFailure};
+use hadoop_common::internal::cluster::{FailedParts, FullArchiveReport, Text};
 use hadoop_common::internal::{task, without_error_codes};
 use hadoop_common::overview::Archive;
 use hadoop_common::tools::time::now_ms;
@@ -141,7 +141,7 @@ impl Archiver {
         let is_due = self.announced.is_none_or(|at| at.elapsed() >= ANNOUNCEMENT_INTERVAL);
         if has_changed || is_due {
             self.announced = Some(Instant::now());
-            let status = WithSnapshotFailure {
+            let status = FullArchiveReport {
                 report: self.shown.clone(),
                 snapshot_failure,
                 failed_parts: self.failed_parts.list(),
