@@ -29,6 +29,7 @@ const ABORT_PERIOD: Duration = Duration::from_secs(25);
 #[test]
 fn a_reboot_fails_over_only_if_the_quorum_survives() {
     on_cluster("reboot", |cluster| {
+        let mut failovers = 0;
         for _ in 0..rounds() {
             // Only warm JVMs are fast enough for the race.
             for _ in 0..4 {
@@ -46,10 +47,11 @@ fn a_reboot_fails_over_only_if_the_quorum_survives() {
                 ensure!(cluster.0.is_running(standby, NameNode)?, "no NameNode is left");
                 sleep(SECOND);
             }
-            // On a busy machine, the standby may survive a failover too.
-            ensure!(cluster.count_logged(standby, REQUESTED)? == before, "a failover has begun");
+            failovers += cluster.count_logged(standby, REQUESTED)? - before;
             println!("{standby} has survived the reboot of {active} beside a dead JournalNode");
         }
+        // On a busy machine, the standby survives a failover too.
+        ensure!(failovers == 0, "{failovers} reboots have started a failover");
 
         let (active, standby) = cluster.recover()?;
         cluster.0.kill(THIRD_HOST, JournalNode)?;
