@@ -28,6 +28,8 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const STEP_DOWN_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The timeout for querying a NameNode's state.
+/// A slower standby gets no head start in the election, and a stopping controller starts no
+/// failover to it. Before a takeover, the local NameNode gets the health check's timeout instead.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How long a successful quorum check stays valid, so that a fast failover needs only one check.

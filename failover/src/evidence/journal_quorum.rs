@@ -21,6 +21,8 @@ use crate::settings::{Host, SystemHost};
 const PROTOCOL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtocol";
 
 /// The timeout of each call.
+/// If the epoch cannot be raised in time, the attempt uses neither the lease nor evidence. The
+/// configured fencing methods still run.
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The pause before an unreachable JournalNode is called again, while the quorum is undecided.

@@ -18,6 +18,7 @@ use crate::types::{Epoch, JournalId, StorageInfo, TxId};
 use crate::wire;
 
 /// The timeout for an RPC call to a peer. These calls never delay a NameNode's request.
+/// After a timeout, the syncer continues with the next peer, and tries again in a later round.
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// An RPC client for one journal on another JournalNode.
