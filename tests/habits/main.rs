@@ -1,5 +1,5 @@
 //! Does to single daemons what operators, cron jobs and agents do to a healthy host, and fails if
-//! `journalnode` or `zkfc-rs` fails a check that Hadoop's daemon passes. See docs/testing.md.
+//! `journalnode` or `zkfc-rs` fails a check that Hadoop's daemon passes. See tests/README.md.
 
 mod cases;
 mod controller;

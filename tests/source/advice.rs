@@ -16,7 +16,7 @@ const REMEDY: &str = "check these uses against \"Oldest supported versions\" in 
                       and then add them to tests/source/advice.txt";
 
 /// These pages describe earlier releases, or commands for a developer's machine.
-const SKIPPED_PAGES: [&str; 4] = ["changelog.md", "performance.md", "simulation.md", "testing.md"];
+const SKIPPED_PAGES: [&str; 3] = ["changelog.md", "performance.md", "testing.md"];
 const PROGRAMS_WITH_SUBCOMMANDS: [&str; 6] =
     ["systemctl", "hdfs", "openssl", "yum", "ip", "zkCli.sh"];
 /// These programs run or print a command that is among their arguments.

@@ -1,3 +1,16 @@
+//! The controller's ZooKeeper sessions.
+//!
+//! A new session takes over the lock of an earlier session in one transaction, as
+//! `docs/design/failover.md` explains. These alternatives were rejected:
+//!
+//! - Resume the old session, with a session password stored on disk. The password would be an
+//!   additional secret to protect, and it would have to be written to disk before the controller
+//!   crashes.
+//! - Wait for the old session to expire. The standby's controller waits for the same event, and
+//!   wins the lock half of the time.
+//! - Delete the lock, and then create it in a second request. The standby's controller is notified
+//!   of the deletion, and can take the lock between the two requests.
+
 use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::Arc;

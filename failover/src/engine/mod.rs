@@ -49,7 +49,7 @@
 //! [`Controller::step`] cannot perform surveys, so that method assumes a healthy cluster.
 //!
 //! A missing response is never evidence. Every action beyond those of Hadoop's ZKFC needs a
-//! response that justifies it; `docs/decisions.md` lists these actions.
+//! response that justifies it; `docs/design/failover.md` lists these actions.
 //!
 //! # Duties of the event loop
 //!

@@ -1,5 +1,11 @@
 //! The network side of self-fencing: offers and withdraws the lease in ZooKeeper, and polls the
 //! JournalNodes while the lock does not renew it.
+//!
+//! If a node of the lease is unresponsive, or the lease has moved before, the active NameNode's
+//! controller reads the site files at each renewal. If they name other JournalNodes that would keep
+//! their majority after at least as many further failures, the controller withdraws the record and
+//! starts a lease on those nodes. The lease does not follow the site files if the command line
+//! named a different list at startup.
 
 use std::sync::{Arc, Mutex};
 use std::thread;

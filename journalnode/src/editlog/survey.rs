@@ -3,7 +3,7 @@
 //! A torn write affects only edits that were never synced, which a recovery may drop. Corruption
 //! can destroy edits that the node has acknowledged. The file format does not mark the syncs, so
 //! the evidence is the content of the damaged sectors and the committed transaction ID. See
-//! `docs/decisions.md`.
+//! `docs/design/journal.md`.
 
 use super::format::{OpPrefix, PREFIX_BYTES, UNCOUNTED_BYTES};
 use super::frame::{Frame, WINDOW_BYTES, Window, read_frame};

@@ -6,6 +6,17 @@
 //! edits files. The scrub's results are then lost, and the history is reduced to the times at which
 //! the remaining segments were finalized. The index must not be inside an edits directory, where
 //! Hadoop's JournalNode treats every subdirectory as a journal.
+//!
+//! An incorrect index could cause the loss of edits, and a synced database would add a second sync
+//! to every write. The index therefore also follows these rules:
+//!
+//! - The index reads the journals as any other reader does, and its own writes are not synced.
+//! - Every result is a hint, which is verified against the file. If the two disagree, the copies on
+//!   the other nodes decide whether the file is corrupt.
+//! - The format is never migrated. An index that is corrupt or has another format version is
+//!   renamed, and a new index is built.
+//! - The index is tied to the namespace, so formatting the journal invalidates the index. A journal
+//!   that is copied to another node must not take the index along.
 
 mod entries;
 mod events;

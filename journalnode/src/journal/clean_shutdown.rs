@@ -1,7 +1,7 @@
 //! Resumes the in-progress segment after a clean shutdown. The previous process's note is only a
 //! claim, because the disk may have been damaged or reverted since. The segment stays closed, as in
-//! Hadoop, until its content and the peers have confirmed the claim. See `docs/decisions.md` for
-//! the safety argument.
+//! Hadoop, until its content and the peers have confirmed the claim. See `docs/design/journal.md`
+//! for the safety argument.
 
 use std::fmt::Display;
 use std::sync::atomic::Ordering::Relaxed;

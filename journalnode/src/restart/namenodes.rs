@@ -1,4 +1,12 @@
 //! Queries the roles of one nameservice's NameNodes, and requests edit log rolls.
+//!
+//! A roll uses `ClientProtocol.rollEdits`, because service-level authorization reserves
+//! `NamenodeProtocol` for NameNodes. A roll holds the NameNode's write lock, so the node backs off
+//! between requests.
+//!
+//! Hadoop uses `RetriableException` and `StandbyException` for a full call queue too, so the
+//! message decides. An observer serves reads, so a successful read does not identify the active
+//! NameNode.
 
 use std::io::ErrorKind;
 use std::time::Duration;

@@ -1,4 +1,7 @@
 //! Keeps checking during a shutdown whether a journal has a writer.
+//!
+//! The check runs every 0.1 s, concurrently with the polls of the peers, because a silent peer
+//! delays each poll by seconds.
 
 use std::time::Duration;
 

@@ -5,6 +5,20 @@
 //! concurrently with it, and writes only auxiliary files such as downloads. Each rename, except
 //! within the staging directory `edits.sync/`, is followed by a sync of the directory, which
 //! Hadoop's JournalNode omits.
+//!
+//! # The directory listing
+//!
+//! The first request for a journal waits until the daemon has listed the journal's directory once.
+//! Later requests do not list the directory.
+//!
+//! The listing is necessary because the responses to `newEpoch`, `prepareRecovery` and
+//! `startLogSegment` assert that certain segments do *not* exist. If a node reported an older
+//! segment as its newest, a recovery could skip acknowledged edits.
+//!
+//! The index cannot replace the listing. The index may be out of date after `kill -9`, and it does
+//! not reflect changes that Hadoop's JournalNode, an operator or a backup tool made while the
+//! daemon was stopped. The directory's timestamps cannot replace the listing either, because clocks
+//! can be set back.
 
 pub mod content;
 pub mod disk;

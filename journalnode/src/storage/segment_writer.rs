@@ -1,3 +1,17 @@
+//! Appends to the in-progress segment, with one sync per batch.
+//!
+//! If dozens of journals share a disk, a single sync for several journals would save a lot of CPU
+//! time. The following ways to share a sync between journals were considered and rejected:
+//!
+//! - Write out the pages of all files (`sync_file_range` or direct I/O), and then flush the disk
+//!   cache by syncing one file. If a file's blocks have moved since its last sync, a power failure
+//!   loses acknowledged edits. A copy with `cp --reflink` is enough to move the blocks, and newer
+//!   versions of `cp` use reflinks by default on XFS.
+//! - Call `syncfs`. The call also waits for everything that other programs have written, such as a
+//!   NameNode's fsimage. Before Linux 5.8, `syncfs` also does not report write errors.
+//! - Use one shared log for all journals. After a power failure, Hadoop's JournalNode and earlier
+//!   versions of `journalnode` would not find the edits.
+
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;

@@ -1,7 +1,7 @@
 //! The syncer (`JournalNodeSyncer`) fetches missing finalized segments from the other JournalNodes
 //! of the shared edits directory. It also lets a node that has lost its directory rejoin the
 //! quorum. The rejoin corresponds to HDFS-16690, but requires a majority of the nodes; see
-//! docs/decisions.md.
+//! docs/design/journal.md.
 //!
 //! Pure functions ([`missing`], [`agreed`]) make the decisions. The remaining code polls peers and
 //! fetches files, and leaves every change of the journal to the engine.

@@ -1,4 +1,4 @@
-//! Hand-over to a new process (docs/decisions.md), successful or not, as a writer sees it. Against the
+//! Hand-over to a new process, successful or not, as a writer sees it. Against the
 //! real binary.
 
 mod at_any_moment;

@@ -142,7 +142,7 @@ pub enum Harm {
 pub struct Verdict {
     /// The harm that no accepted difference explains.
     pub harms: Vec<Harm>,
-    /// The accepted differences that occurred. `docs/testing.md` gives the reason for each.
+    /// The accepted differences that occurred. `tests/README.md` gives the reason for each.
     pub accepted: Vec<&'static str>,
 }
 

@@ -1,5 +1,12 @@
 //! The self-fencing znodes: the lease record written by the active NameNode's controller, and one
 //! ephemeral znode for each controller that could rely on that record.
+//!
+//! A record's age is the difference between ZooKeeper's timestamps of the record and of the lock.
+//! Two leaders with different clocks may have written those timestamps. A standby's controller
+//! therefore reads the record every 2 s, and limits the age to what those reads allow by its own
+//! clock. A controller that started after the last renewal knows only a lower limit.
+//!
+//! Version 0.1.0-859 neither writes nor reads the record's key `terms`.
 
 use std::time::Duration;
 

@@ -1,5 +1,11 @@
 //! NameNode health monitoring. [`HealthMonitor`] queries the NameNode and reports its health, and
 //! [`watch`] makes the decisions without I/O.
+//!
+//! A controller could declare an unresponsive NameNode hung before the health check times out, if
+//! the NameNode's process uses no CPU time. However, a JVM with blocked handlers still uses about
+//! one clock tick of CPU time per second, and a healthy JVM at a safepoint may use none. The
+//! controller therefore uses CPU time only to extend its wait during a transition to active, and
+//! never to shorten a wait.
 
 mod safepoint;
 mod watch;

@@ -1,9 +1,50 @@
 //! Hand-over to a new process on the same node. Sockets, connections and in-progress segments are
-//! transferred without interrupting writers (docs/decisions.md).
+//! transferred without interrupting writers.
 //!
 //! [`Predecessor`] represents the old process in the new process, and [`Successor`] represents the
 //! new process in the old process. The two exchange [`Message`](channel::Message)s through a
 //! [`Channel`](channel::Channel).
+//!
+//! # Why a second process
+//!
+//! After one failed call, a NameNode excludes a JournalNode until the next segment starts
+//! (HDFS-15060). A closed connection counts as a failed call. A restart that is invisible to the
+//! NameNode must therefore neither close a connection nor fail a call.
+//!
+//! `journalnode` starts a second process and passes its file descriptors to that process through a
+//! socket pair. The new process proves that it can serve before the old process exits. These
+//! alternatives were rejected:
+//!
+//! - Use `SO_REUSEPORT`. The option applies only to new connections, so established connections
+//!   would still be closed.
+//! - Return an error that asks the client to retry. Hadoop's client counts every exception as a
+//!   failure.
+//! - Call `exec` in the same process. The old process cannot resume if the new binary or
+//!   configuration is broken.
+//! - Use systemd's file descriptor store. The store would preserve the sockets, but not the state
+//!   of the process.
+//!
+//! # The protocol
+//!
+//! The old process answers every pending call, syncs its data, and passes on its connections, its
+//! state and its file locks. The new process compares that state with the disk, and serves only
+//! after the final message, "go". The protocol has two safety properties:
+//!
+//! - Only one of the two processes writes at any time. If the hand-over fails, the old process
+//!   resumes only after it has killed the new process and has confirmed that the new process has
+//!   exited.
+//! - No third process can open the directory. The lock belongs to the open file description
+//!   (`F_OFD_SETLK`), which both processes share, so the lock is never released. The same lock also
+//!   prevents Hadoop's JournalNode from opening the directory. Some old kernels lack such locks.
+//!
+//! If the old process crashes, the new process continues only if it has verified the whole state.
+//! All timeouts of the hand-over add up to less than the NameNode's timeout of 20 s. Only the old
+//! process's sync has no timeout, because a sync cannot be cancelled.
+//!
+//! Connections that were authenticated with Kerberos are handed over too. If such a connection is
+//! encrypted, its session key is handed over with the connection. HTTP connections, the edit cache,
+//! the metrics and the log level are not handed over. A process with PID 1 refuses a hand-over,
+//! because its container would stop when the process exits.
 
 mod channel;
 mod pid_file;

@@ -6,6 +6,18 @@
 //! is made to read, and the node has to complete a test write. The read waits until the writer
 //! should have closed its connections. On an open connection, TCP would retransmit the read with a
 //! growing back-off, which could delay a write long after a partition has healed.
+//!
+//! That wait is skipped if the quorum depends on a node that is shutting down. These steps follow:
+//!
+//! 1. The NameNode is made to read, while the nodes delay their responses to its
+//!    `getJournaledEdits` for half a second. Hadoop's client cancels the slowest call once a
+//!    majority has responded, even in the middle of a SASL handshake.
+//! 2. Each node must report a new connection from the writer, or a second call after TCP's
+//!    retransmission timeout. Either shows that packets pass in both directions. The second form is
+//!    needed because Hadoop's client does not close an idle connection on which it has cancelled an
+//!    unsent call. For `ok-to-stop`, nothing counts that happened before the test began.
+//! 3. Each node writes and syncs one byte of padding in its open segment, because a read says
+//!    nothing about the disk.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::collections::BTreeMap;

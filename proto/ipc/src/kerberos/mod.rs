@@ -7,6 +7,20 @@
 //!
 //! Without the feature `kerberos` the API is the same, and every login fails with
 //! [`KerberosError::NotBuiltIn`].
+//!
+//! The MIT library is loaded on first use, so the binary also starts on hosts without it. Tickets
+//! stay in memory, and a new key takes effect at their next renewal.
+//!
+//! The library gets its files through `gss_acquire_cred_from`, because environment variables allow
+//! only one keytab per process, and changing them needs `unsafe` code. These alternatives were
+//! rejected:
+//!
+//! - Re-execute the daemon with the environment variables set. All principals would have to share
+//!   one keytab, so keys would be copied to a second file.
+//! - Run `kinit` or `k5start` next to the daemon. This approach requires an additional supervised
+//!   process, and stores tickets on disk.
+//! - Use a Kerberos implementation in pure Rust. No complete Kerberos implementation in Rust is
+//!   known to exist.
 
 #[cfg(not(feature = "kerberos"))]
 mod absent;

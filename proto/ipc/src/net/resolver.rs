@@ -1,3 +1,19 @@
+//! Host name resolution that tolerates an outage of DNS.
+//!
+//! The daemons use the last known address of a host while DNS is slow or down, so that an outage of
+//! DNS does not prevent a failover. However, if a name was deleted from DNS, its former address may
+//! now belong to a different host, and `sshfence` must not log in to that host. The daemons
+//! therefore keep the cached address if a lookup fails temporarily (`EAI_AGAIN`), and discard the
+//! address if the lookup reports "no such name" (`EAI_NONAME`). The same rule applies to the cached
+//! results of reverse lookups. If glibc may report an outage as "no such name",
+//! `proto/common/src/host/dns.rs` first confirms the result with the servers in `/etc/resolv.conf`.
+//!
+//! While no DNS server replies, the daemons cannot detect that a name was deleted, even if the name
+//! was deleted from `/etc/hosts`. If DNS takes longer than 250 ms or has just failed, connections
+//! use the old address until the negative reply has arrived. If a name that resolves to all
+//! JournalNodes is deleted, the daemons keep the cached addresses, because the number of addresses
+//! determines the size of the quorum.
+
 use std::{
     collections::HashMap,
     io,

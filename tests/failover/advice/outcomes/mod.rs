@@ -1,6 +1,6 @@
 //! Breaks a real cluster in one way at a time, asks `status` and `doctor` whether a standby would
 //! take over, and kills the active NameNode. The answers must match the outcome, and the advice
-//! must then repair the cluster. docs/testing.md lists the variables that select cases.
+//! must then repair the cluster. tests/README.md lists the variables that select cases.
 
 mod cases;
 mod testbed;

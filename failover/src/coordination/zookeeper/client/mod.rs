@@ -6,6 +6,29 @@
 //! [`Client`] passes requests to the `Worker`, a task that lives as long as the session. The worker
 //! owns the current `Connection`, and the `Session` with the data that servers need to resume it.
 //! Only the ensemble expires a session, never a local clock.
+//!
+//! The crate `zookeeper-client` 0.11 was rejected for these reasons:
+//!
+//! - It sends `removeWatches` when a watcher is dropped, and `create2` unless it is told that the
+//!   servers are old. ZooKeeper 3.4, which Hadoop 2 clusters use, closes the connection.
+//! - It declares a session expired after 1.4 session timeouts without contact. An outage of
+//!   ZooKeeper looks like the loss of the lock, although the ensemble still has the session.
+//! - It queues requests while it is disconnected, and reports only the latest state of the session.
+//!   A request can take effect after the controller has abandoned it, and a short disconnection can
+//!   go unnoticed.
+//! - Its Kerberos login takes no keytab. The login would depend on environment variables.
+//! - It has its own I/O reactor and timers. The binary would contain a second runtime, and the
+//!   simulation could not run the real client.
+//!
+//! The cost is about 1,800 lines for the protocol and the session, plus SASL and TLS.
+//! `scripts/versions` tests the client against real servers.
+//!
+//! # Slow servers
+//!
+//! The worker leaves one slow server early, but waits as long as ZooKeeper's Java client if a move
+//! cannot help (see `silence_timeout`). A slow response can arrive too late to confirm the session.
+//! The activation then reads the breadcrumb again and continues. Starting over would repeat the
+//! fencing and the slow write, possibly forever.
 
 mod connection;
 mod operation;

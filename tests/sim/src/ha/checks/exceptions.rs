@@ -1,5 +1,5 @@
 //! The differences from Hadoop's ZKFC that are accepted on purpose. Each has a row in
-//! `docs/simulation.md`, and is only as wide as its reason.
+//! `tests/sim/README.md`, and is only as wide as its reason.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
