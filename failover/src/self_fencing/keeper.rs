@@ -46,6 +46,8 @@ const TICK_INTERVAL: Duration = Duration::from_millis(250);
 /// does not confirm that this controller holds the lock.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
+/// The timeout for a call to a JournalNode or the NameNode. A slower JournalNode does not count
+/// towards the majority that renews the lease.
 const CALL_TIMEOUT: Duration = Duration::from_millis(1500);
 
 /// The time that a renewal may spend on JournalNodes that are new in the site files.

@@ -20,6 +20,7 @@ use crate::storage::ExportedSegment;
 use crate::types::Epoch;
 
 /// How long a batch waits for the peers' confirmation: half of the writer's default timeout.
+/// Without the confirmation, the writer excludes the node until the next roll.
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The state that a process leaves for the next process.

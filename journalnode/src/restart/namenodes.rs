@@ -29,7 +29,9 @@ use hadoop_proto::internal::{EmptyProto, TxIdRequest};
 use super::configured::RpcAddresses;
 use super::quorum::WriterState;
 
+/// A NameNode that accepts no connection in this time does not delay a shutdown.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+/// If a NameNode does not respond in this time, the node requests no roll, and a shutdown waits.
 const CALL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Longer than a NameNode waits for its JournalNodes, so that repeated reads never occupy more than

@@ -21,6 +21,7 @@ use crate::types::locked;
 /// stop script sends SIGKILL 5 s after SIGTERM.
 /// A server still executes a request that it has received. Otherwise the session expires.
 /// A server still executes a request that it has received. Otherwise the session expires.
+/// A server still executes a request that it has received. Otherwise the session expires.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How long after a timeout the whole ensemble is assumed to be slow if the next server is silent.
