@@ -20,8 +20,6 @@ use crate::types::locked;
 /// The timeout for the ensemble to confirm that a session is closed. It is short because Hadoop's
 /// stop script sends SIGKILL 5 s after SIGTERM.
 /// A server still executes a request that it has received. Otherwise the session expires.
-/// A server still executes a request that it has received. Otherwise the session expires.
-/// A server still executes a request that it has received. Otherwise the session expires.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How long after a timeout the whole ensemble is assumed to be slow if the next server is silent.
