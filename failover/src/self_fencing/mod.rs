@@ -25,6 +25,17 @@
 //! - [`LeaseKeeper`] talks to ZooKeeper and the JournalNodes. It offers a lease only while another
 //!   controller could rely on it, and withdraws it during a pause.
 //! - The [`watchdog`] is a child process that takes over if the controller crashes or hangs.
+//!
+//! # Rejected alternatives
+//!
+//! - Renew the lease through ZooKeeper alone. An outage of ZooKeeper would suspend every active
+//!   NameNode.
+//! - Call `transitionToStandby` instead of sending a signal. The call closes the edit log, and
+//!   closing the edit log blocks while the JournalNodes are unreachable.
+//! - Send SIGKILL instead of SIGSTOP. The restart of a network switch would kill all NameNodes
+//!   connected to it.
+//! - Omit the watchdog process. The standby's controller cannot distinguish a crashed controller
+//!   from a partitioned host, so it would rely on a lease that nobody enforces.
 
 mod enforcer;
 mod keeper;

@@ -1,4 +1,8 @@
 //! Schedules the passes of the archiver and the HDFS snapshots, and reports their results.
+//!
+//! Hadoop's JournalNode sends the whole in-progress segment in response to every poll. The archiver
+//! therefore lengthens its polling interval, up to one minute, so that these transfers occupy at
+//! most 10 % of the time.
 
 use std::cell::RefCell;
 use std::fs::{self, Permissions};

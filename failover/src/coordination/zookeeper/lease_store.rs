@@ -6,7 +6,7 @@
 //! therefore reads the record every 2 s, and limits the age to what those reads allow by its own
 //! clock. A controller that started after the last renewal knows only a lower limit.
 //!
-//! Version 0.1.0-859 neither writes nor reads the record's key `terms`.
+//! Version 0.1.0-859 ignores the record's key `terms`.
 
 use std::time::Duration;
 

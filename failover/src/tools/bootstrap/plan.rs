@@ -1,4 +1,8 @@
 //! Decides the next step for a NameNode without a namespace. It does no I/O.
+//!
+//! Without `dfs.internal.nameservices`, `bootstrap` adopts another nameservice's cluster ID only if
+//! that nameservice has a znode in the same ensemble, or if one of the new nameservice's
+//! JournalNodes stores its journal. Any other ID might belong to a remote cluster.
 
 use std::collections::BTreeMap;
 

@@ -20,7 +20,7 @@
 //! - It has its own I/O reactor and timers. The binary would contain a second runtime, and the
 //!   simulation could not run the real client.
 //!
-//! The cost is about 1,800 lines for the protocol and the session, plus SASL and TLS.
+//! This client costs about 1,800 lines for the protocol and the session, plus SASL and TLS.
 //! `scripts/versions` tests the client against real servers.
 //!
 //! # Slow servers

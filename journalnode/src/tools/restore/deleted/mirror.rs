@@ -1,5 +1,9 @@
 //! Runs the copy jobs in a private directory, where the files have the names of their sources. A
 //! later run finds the same jobs, and keeps the files that are there.
+//!
+//! `hdfs dfs -cp` cannot rename or filter what it copies, and a JVM takes seconds to start. The
+//! tool therefore lets one JVM copy many files into a mirror of the source, in which empty
+//! placeholder files block the unwanted entries, and then moves the copies.
 
 use std::collections::HashMap;
 use std::pin::pin;

@@ -1,6 +1,9 @@
 //! Builds copies in a private directory, and renames each copy into place once it equals its
 //! source. Users therefore never see a partial copy, and a later run continues with the files that
 //! are there.
+//!
+//! The comparison covers the content and the attributes, so the data passes through `hdfs dfs`
+//! three times.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 

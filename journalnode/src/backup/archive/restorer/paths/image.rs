@@ -1,4 +1,8 @@
 //! Reads selected paths from an archived fsimage, without storing the fsimage.
+//!
+//! To check the renames of `--without` in advance, the tool reads the fsimage. It supports
+//! uncompressed fsimages, `DefaultCodec` and `GzipCodec`, and otherwise says what it could not
+//! check. With `--recover-into`, it keeps all directory paths in memory.
 
 use std::collections::HashMap;
 use std::io::{self, Cursor, Write};

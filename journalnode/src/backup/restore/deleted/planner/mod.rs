@@ -9,6 +9,10 @@
 //! 5. [`placement`] chooses targets that mix nothing, and [`steps`] fills them.
 //! 6. If [`successors`] finds files that took the place of the lost files, [`exchange`] plans the
 //!    renames between which the operator chooses. [`newer`] lists the files that this choice concerns.
+//!
+//! The window begins at the last snapshot. If a file has no source, the planner reads up to 48
+//! hours of earlier edits, because the file may have come from another snapshot's directory. If a
+//! source is a snapshot that is even older, the planner reads back to that snapshot.
 
 mod arrival;
 mod choice;
