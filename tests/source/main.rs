@@ -6,6 +6,7 @@ mod advised_values;
 mod compat;
 mod configuration;
 mod documents;
+mod features;
 mod forbidden_phrases;
 mod ignored;
 mod imports;

@@ -3,11 +3,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hadoop_common::internal::crypto_provider;
 use hadoop_common::tls::{CallerVerifier, Renewed, first_end};
 use regex::Regex;
 use rustls::ServerConfig;
 use rustls::crypto::CryptoProvider;
-use rustls::crypto::ring::default_provider;
 use rustls::sign::SingleCertAndKey;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsAcceptor;
@@ -117,7 +117,7 @@ pub struct CipherRules {
 impl CipherRules {
     fn provider(&self) -> Result<Arc<CryptoProvider>, TlsError> {
         let (include, exclude) = (patterns(&self.include), patterns(&self.exclude));
-        let mut provider = default_provider();
+        let mut provider = crypto_provider();
         provider.cipher_suites.retain(|suite| {
             let name = java_name(&format!("{:?}", suite.suite()));
             let is_in = |list: &[Regex]| list.iter().any(|pattern| pattern.is_match(&name));
@@ -161,7 +161,7 @@ mod tests {
     #[test]
     fn names_and_patterns_select_among_safe_cipher_suites() {
         let all = offered(&[], &["TLS_DHE_RSA_WITH_AES_128_CBC_SHA", "SSL_RSA_.*"]).unwrap();
-        assert_eq!(all.len(), default_provider().cipher_suites.len());
+        assert_eq!(all.len(), crypto_provider().cipher_suites.len());
         let one = offered(&["TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384"], &[]).unwrap();
         assert_eq!(one, ["TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384"]);
         let rest = offered(&[], &["TLS_ECDHE_.*", "TLS_AES_128_GCM_SHA256"]).unwrap();

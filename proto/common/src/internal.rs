@@ -24,6 +24,8 @@ pub use crate::security::restrictions::{
 };
 pub use crate::security::whitelist::SaslWhitelist;
 pub use crate::storage_directories::{DirectoryError, parse_directories, storage_directories};
+#[cfg(feature = "tls")]
+pub use crate::tls::provider::crypto_provider;
 pub use crate::tools::shell::quote;
 
 /// The cluster model.

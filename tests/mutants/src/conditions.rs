@@ -175,8 +175,8 @@ impl Visit<'_> for Finder<'_> {
     }
 
     fn visit_arm(&mut self, arm: &syn::Arm) {
-        if let Some((_, guard)) = &arm.guard {
-            self.add(guard);
+        if let syn::Pat::Guard(guarded) = &arm.pat {
+            self.add(&guarded.guard);
         }
         visit::visit_arm(self, arm);
     }
@@ -210,7 +210,11 @@ impl Visit<'_> for Finder<'_> {
 }
 
 fn is_boolean(pattern: &syn::Pat) -> bool {
-    matches!(pattern, syn::Pat::Lit(literal) if matches!(literal.lit, syn::Lit::Bool(_)))
+    match pattern {
+        syn::Pat::Guard(guarded) => is_boolean(&guarded.pat),
+        syn::Pat::Lit(literal) => matches!(literal.lit, syn::Lit::Bool(_)),
+        _ => false,
+    }
 }
 
 fn is_for_tests(attributes: &[Attribute]) -> bool {

@@ -1,7 +1,7 @@
 //! The directories of the local NameNode (`NNStorage`).
 
 use std::fs::{self, File};
-use std::io::{self, ErrorKind};
+use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
@@ -89,10 +89,9 @@ impl Directories {
         currents.dedup();
         for current in currents {
             for name in names(&current)?.iter().filter(|name| is_image(name)) {
-                let (image, mut hasher) = (current.join(name), Md5::new());
-                io::copy(&mut File::open(&image)?, &mut hasher)?;
+                let image = current.join(name);
                 let digest = fs::read_to_string(image.with_extension("md5")).unwrap_or_default();
-                if !digest.starts_with(&hex::encode(hasher.finalize())) {
+                if !digest.starts_with(&md5_of(&image)?) {
                     fs::rename(&image, current.join(name.replace('_', ".ckpt_")))?;
                     bail!("{} does not match its MD5 checksum; check the disk", image.display());
                 }
@@ -100,6 +99,16 @@ impl Directories {
         }
         Ok(())
     }
+}
+
+fn md5_of(path: &Path) -> io::Result<String> {
+    const CHUNK_BYTES: u64 = 64 * 1024;
+    let (file, mut hasher, mut chunk) = (File::open(path)?, Md5::new(), Vec::new());
+    while (&file).take(CHUNK_BYTES).read_to_end(&mut chunk)? > 0 {
+        hasher.update(&chunk);
+        chunk.clear();
+    }
+    Ok(hex::encode(hasher.finalize()))
 }
 
 fn content(directory: &Path) -> Result<Content> {

@@ -9,6 +9,7 @@ mod exchange;
 mod names;
 mod path;
 mod policies;
+pub(crate) mod provider;
 mod refusal;
 mod renewed;
 mod resource;
@@ -22,7 +23,7 @@ mod weakness;
 
 use std::sync::Arc;
 
-use rustls::{ClientConfig, Error, crypto::ring::default_provider, sign::SingleCertAndKey};
+use rustls::{ClientConfig, Error, sign::SingleCertAndKey};
 
 pub use names::{HostCheck, Names, Wildcard};
 pub use refusal::explain;
@@ -40,7 +41,7 @@ pub fn client_config(
     identity: Option<&IdentitySource>,
     host_check: (HostCheck, Wildcard),
 ) -> Result<ClientConfig, TlsError> {
-    let mut provider = default_provider();
+    let mut provider = provider::crypto_provider();
     provider.kx_groups.push(&exchange::P521);
     let builder = ClientConfig::builder_with_provider(Arc::new(provider))
         .with_safe_default_protocol_versions()

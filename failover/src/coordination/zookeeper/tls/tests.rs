@@ -6,10 +6,10 @@ use std::process::Command;
 use std::sync::Arc;
 
 use hadoop_common::conf::{Configuration, Environment};
+use hadoop_common::internal::crypto_provider;
 use hadoop_common::tls::{CallerVerifier, IdentitySource, TrustSource};
 use hadoop_ipc::net::{self, TcpStream};
 use rustls::ServerConfig;
-use rustls::crypto::ring::default_provider;
 use rustls::sign::SingleCertAndKey;
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -54,7 +54,7 @@ async fn connect(tls: &Tls, directory: &Path, host: &str) -> Result<TlsStream<Tc
     let passwords = Default::default;
     let trust = TrustSource { path: truststore, passwords: passwords() }.read().unwrap();
     let identity = IdentitySource::KeyStore { path: keystore, passwords: passwords() };
-    let config = ServerConfig::builder_with_provider(Arc::new(default_provider()))
+    let config = ServerConfig::builder_with_provider(Arc::new(crypto_provider()))
         .with_safe_default_protocol_versions()
         .unwrap()
         .with_client_cert_verifier(Arc::new(CallerVerifier::new(trust)))

@@ -156,8 +156,13 @@ const ADVICE: &str = "install krb5-libs (Red Hat), libgssapi-krb5-2 (Debian) or 
 const NO_LIBRARY: OM_uint32 = 1;
 
 /// The functions, loaded on first use. If the library is missing, the error gives the remedy.
-static FUNCTIONS: LazyLock<Result<Functions, String>> =
-    LazyLock::new(|| Functions::load().map_err(|error| format!("{error}; {ADVICE}")));
+static FUNCTIONS: LazyLock<Result<Functions, String>> = LazyLock::new(|| {
+    Functions::load().map_err(|error| {
+        // Only the source contains the dynamic loader's message, which names the missing file.
+        let cause = std::error::Error::source(&error).unwrap_or(&error);
+        format!("{cause}; {ADVICE}")
+    })
+});
 
 type DisplayStatus = unsafe extern "C" fn(
     *mut OM_uint32,
