@@ -52,8 +52,11 @@ each-crate:
 	done
 
 # Tests the journalnode process, tests components against a real sshd and KDC, and replays the fuzzing corpus.
+# Also runs the crates' tests that `cargo test` ignores because they need root or a KDC.
 parts:
 	$(CARGO) test $(CRATES) --test processes --test fence --test fuzz --test kerberos --quiet
+	$(CARGO) test $(CRATES) --lib --quiet -- --ignored lab:: ha::host_faults:: kdc_starts
+	$(CARGO) test $(CRATES) --test rpc --quiet -- --ignored
 
 packages:
 	scripts/package/test

@@ -23,7 +23,9 @@ impl Selection {
         if !words.iter().any(|word| ["--ignored", "--include-ignored"].contains(word)) {
             return None;
         }
-        let (target, arguments) = match words.iter().position(|word| *word == "scripts/scenario") {
+        let before_target =
+            words.iter().position(|word| ["scripts/scenario", "--test"].contains(word));
+        let (target, arguments) = match before_target {
             Some(at) => (words[at + 1], &words[at + 2..]),
             None => (LIBRARY, &words[words.iter().position(|word| *word == "--lib")?..]),
         };
@@ -49,12 +51,13 @@ fn read(path: &str) -> String {
 }
 
 /// Returns the selections of all steps, including those in the scripts and make targets that the
-/// steps call directly.
+/// steps or `scripts/test` call directly.
 fn selections() -> Vec<Selection> {
-    let steps = read("tests/release-steps.txt");
+    let steps = read("tests/release-steps.txt") + &read("scripts/test");
     let makefile = read("Makefile");
     let mut commands = steps.clone();
-    for called in Regex::new(r"make ([\w-]+)|scripts/\w+/[\w-]+").unwrap().captures_iter(&steps) {
+    let call = Regex::new(r"make (?:--silent )?(\w[\w-]*)|scripts/\w+/[\w-]+").unwrap();
+    for called in call.captures_iter(&steps) {
         commands += &match called.get(1) {
             Some(target) => {
                 let recipe = makefile.split_once(&format!("\n{}:", target.as_str())).unwrap().1;

@@ -157,6 +157,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[ignore = "needs a KDC: `scripts/test all`"]
     fn kdc_starts_quickly_and_issues_tickets() {
         let folder = tempfile::tempdir().unwrap();
         let started = Instant::now();

@@ -13,11 +13,13 @@ fn simulate(arguments: &[&str]) -> String {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn two_hundred_seeds_show_no_harm() {
     assert!(simulate(&["--seeds", "200", "--max-failures", "1"]).contains("200 seeds, 0 failed"));
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_seed_always_produces_the_same_trace() {
     let mut previous = String::new();
     for seed in (0..20).map(|seed| seed.to_string()) {
@@ -40,6 +42,7 @@ fn assert_survived(schedule: &str, events: &[(&str, usize)]) {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn both_namenodes_survive_when_zookeeper_returns_before_the_journalnodes() {
     assert_survived(
         "ZooKeeperDown(Frozen) 0..20; JournalNodesDown(Frozen) 0..23",
@@ -53,6 +56,7 @@ fn both_namenodes_survive_when_zookeeper_returns_before_the_journalnodes() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_suspended_namenode_survives_a_restart_of_its_controller() {
     let outage = "ZooKeeperDown(Frozen) 0..17; JournalNodesDown(Frozen) 0..17";
     for (shutdown, end) in [("Reload", 14), ("Crash", 14), ("Stop", 30)] {
@@ -64,6 +68,7 @@ fn a_suspended_namenode_survives_a_restart_of_its_controller() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_namenode_at_a_safepoint_is_not_killed() {
     let failovers = |count| [("** Promoted(Standby)", count), ("** Suspended", 0)];
     assert_survived("GcPause(Active) 0..20", &failovers(0));
@@ -72,6 +77,7 @@ fn a_namenode_at_a_safepoint_is_not_killed() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_slow_promotion_outlasts_its_session() {
     assert_survived(
         "transitions of 50 s; NameNodeDown(Active) 0..90; SessionExpired(Standby) 1..2",
@@ -80,6 +86,7 @@ fn a_slow_promotion_outlasts_its_session() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn journalnodes_restart_while_the_lease_is_claimed() {
     let schedule = "idle; three NameNodes; short sessions; \
         Partitioned(Active, ZooKeeper, Dropped) 0..45; \
@@ -91,6 +98,7 @@ fn journalnodes_restart_while_the_lease_is_claimed() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn partition_heals_during_fencing() {
     let partition = "Partitioned(Active, All, Dropped) 3..18";
     assert_survived(
@@ -100,11 +108,13 @@ fn partition_heals_during_fencing() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_stopped_namenode_gets_all_timeouts() {
     assert_survived("NameNodeFrozen(Active) 0..59", &[("** Demoting", 0)]);
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_namenode_that_recovers_during_the_check_of_the_journalnodes_is_not_killed() {
     assert_survived(
         "shell(Kill 15); ControllerDown(Active, Crash) 0..11; GcPause(Active) 0..11; \
@@ -114,6 +124,7 @@ fn a_namenode_that_recovers_during_the_check_of_the_journalnodes_is_not_killed()
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn the_graceful_step_counts_towards_the_wait_before_a_script() {
     let schedule = "shell(PowerOff 0); Reconfigured(Active, NoSelfFencing) 0..60; \
                     Partitioned(Active, All, Dropped) 5..60; SessionExpired(Active) 5.1..6";
@@ -123,6 +134,7 @@ fn the_graceful_step_counts_towards_the_wait_before_a_script() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn no_script_starts_during_a_short_partition() {
     assert_survived(
         "shell(Kill 7); Reconfigured(Active, NoSelfFencing) 0..60; \
@@ -132,6 +144,7 @@ fn no_script_starts_during_a_short_partition() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn the_lease_is_used_after_a_reload_during_a_failing_script() {
     assert_survived(
         "shell(Fail 30); NameNodeDown(Active) 0..120; ControllerDown(Standby, Reload) 20..20.5",
@@ -140,6 +153,7 @@ fn the_lease_is_used_after_a_reload_during_a_failing_script() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn neither_namenode_responds() {
     assert_survived("NameNodeFrozen(Active) 0..100; GcPause(Standby) 60..105", &[]);
     // This pause outlasts the timeout of the check before a takeover.
@@ -147,6 +161,7 @@ fn neither_namenode_responds() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn reload_while_the_namenode_is_silent() {
     assert_survived(
         "GcPause(Active) 0..25; ControllerDown(Active, Reload) 3..3.5",
@@ -160,6 +175,7 @@ fn reload_while_the_namenode_is_silent() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_stop_is_recorded_as_the_cause_of_an_outage_only_after_a_step_down() {
     let cause = |count| [("the controller of nn1 was stopped", count)];
     assert_survived("ControllerDown(Active, Stop) 0..5", &cause(1));
@@ -167,6 +183,7 @@ fn a_stop_is_recorded_as_the_cause_of_an_outage_only_after_a_step_down() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn journalnodes_crash_during_the_survey() {
     assert_survived(
         "JournalNodesDown(Frozen) 0..6; ActiveKilled 1..2; JournalNodesDown(Killed) 5..25",
@@ -175,12 +192,14 @@ fn journalnodes_crash_during_the_survey() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn resume_after_the_old_lock_has_expired() {
     let reload = "Paused 0..20; ControllerDown(Active, Reload) 1..1.5";
     assert_survived(&format!("{reload}; SlowNetwork(Active) 19..22"), &[("** Demoting", 0)]);
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn planned_failover_to_a_namesake() {
     let schedule = "idle; Renamed(Standby) 0..10; FailoverTo(Standby) 2..3";
     check_schedule(16, schedule);
@@ -198,6 +217,7 @@ fn check_schedule(orders: usize, schedule: &str) {
 
 /// About one order of tasks in twelve produces the race.
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn request_and_check_of_the_lock_race() {
     check_schedule(
         100,
@@ -208,6 +228,7 @@ fn request_and_check_of_the_lock_race() {
 
 /// About one order of tasks in ten produces the race.
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn change_and_check_of_the_lock_race() {
     check_schedule(
         100,
@@ -218,6 +239,7 @@ fn change_and_check_of_the_lock_race() {
 
 /// The difference between the leaders' clocks is noticeable in about one seed in seventy.
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn zookeeper_elects_a_leader_during_an_outage() {
     check_schedule(
         400,
@@ -230,6 +252,7 @@ fn zookeeper_elects_a_leader_during_an_outage() {
 macro_rules! schedules {
     ($($name:ident: $schedule:literal,)*) => {$(
         #[test]
+        #[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
         fn $name() {
             check_schedule(16, $schedule);
         }
@@ -354,6 +377,7 @@ schedules! {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn archivers_and_interrupted_restores_keep_the_histories_apart() {
     let summary = simulate(&["--archive", "--seeds", "50", "--max-failures", "1"]);
     assert!(summary.contains("50 seeds, 0 failed"));

@@ -28,6 +28,7 @@ fn runs(seeds: Range<u64>, arguments: &[&str]) -> Vec<Summary> {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn invariants_hold_for_two_hundred_seeds() {
     let started = Instant::now();
     let summaries = runs(0..SEEDS, &[]);
@@ -38,6 +39,7 @@ fn invariants_hold_for_two_hundred_seeds() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn the_same_seed_is_the_same_run() {
     let trace = |seed: u64| {
         let mut command = Command::new(SIM);
@@ -63,11 +65,13 @@ fn is_found(flaw: &str) {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn reply_before_sync_is_detected() {
     is_found("reply-before-sync");
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_directory_that_is_never_synced_is_found() {
     is_found("skip-directory-sync");
 }

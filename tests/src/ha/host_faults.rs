@@ -175,6 +175,7 @@ mod tests {
     const HOUR_SECONDS: i64 = 3600;
 
     #[test]
+    #[ignore = "needs root: `scripts/test all`"]
     fn wall_clock_of_a_running_process_jumps_and_monotonic_clock_does_not() {
         let folder = tempfile::tempdir().unwrap();
         let lab = Lab::create(folder.path(), &["a"]).unwrap();

@@ -150,6 +150,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs root: `scripts/test all`"]
     fn a_share_of_the_packets_is_lost_until_the_filter_is_removed() {
         with_two_hosts(|lab| {
             let mut filter = PacketFilter::default();
@@ -163,6 +164,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs root: `scripts/test all`"]
     fn delay_reorders_packets_without_loss() {
         with_two_hosts(|lab| {
             let mut filter = PacketFilter::default();
@@ -180,6 +182,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs root: `scripts/test all`"]
     fn overlapping_filters_are_removed_independently() {
         with_two_hosts(|lab| {
             let a = lab.host("a")?;
@@ -203,6 +206,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs root: `scripts/test all`"]
     fn blocking_ports_leaves_other_ports_reachable() {
         with_two_hosts(|lab| {
             let b = lab.host("b")?;

@@ -469,6 +469,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[ignore = "needs root: `scripts/test all`"]
     fn a_lab_below_var_sees_its_own_files_and_no_others() {
         let folder = tempfile::tempdir_in("/var/tmp").unwrap();
         let lab = Lab::create(folder.path(), &["a"]).unwrap();
@@ -482,6 +483,7 @@ mod tests {
 
     /// Labs that start together all remove the namespaces of a killed test runner.
     #[test]
+    #[ignore = "needs root: `scripts/test all`"]
     fn a_namespace_that_another_lab_has_removed_has_no_processes_to_kill() {
         let folder = tempfile::tempdir().unwrap();
         let lab = Lab::create(folder.path(), &["a"]).unwrap();

@@ -157,6 +157,7 @@ mod tests {
     use crate::lab::Lab;
 
     #[test]
+    #[ignore = "needs root: `scripts/test all`"]
     fn a_port_of_a_host_answers_on_the_loopback_of_the_machine() {
         let root = tempfile::tempdir().unwrap();
         let lab = Lab::create(root.path(), &["server"]).unwrap();

@@ -83,11 +83,17 @@ fn start_again(test: &str, sources: &str) {
         command.arg("--map-root-user");
     }
     command.args(["--", "sh", "-c", ENTER, "enter"]).arg(dir.path());
-    command.arg(env::current_exe().unwrap()).args([test, "--exact", "--nocapture"]);
+    command.arg(env::current_exe().unwrap()).args([
+        test,
+        "--exact",
+        "--include-ignored",
+        "--nocapture",
+    ]);
     assert!(command.env(INSIDE, "1").status().unwrap().success(), "hosts: {sources}");
 }
 
 #[test]
+#[ignore = "needs a network namespace: `scripts/test all`"]
 fn a_foreign_address_is_not_local_even_if_it_can_be_bound() {
     if env::var_os(INSIDE).is_none() {
         return start_again(
@@ -104,6 +110,7 @@ fn a_foreign_address_is_not_local_even_if_it_can_be_bound() {
 }
 
 #[tokio::test]
+#[ignore = "needs a network namespace: `scripts/test all`"]
 async fn a_call_does_not_wait_for_its_name_servers_or_a_dead_address() {
     if env::var_os(INSIDE).is_none() {
         return start_again(
@@ -162,6 +169,7 @@ fn serve_code(socket: &UdpSocket, code: &AtomicU8) {
 }
 
 #[tokio::test]
+#[ignore = "needs a network namespace: `scripts/test all`"]
 async fn an_address_survives_a_failure_of_dns_but_not_the_deletion_of_its_name() {
     static CODE: AtomicU8 = AtomicU8::new(NOERROR);
     if env::var_os(INSIDE).is_none() {

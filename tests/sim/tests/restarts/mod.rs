@@ -16,11 +16,13 @@ fn check_accepting(schedule: &str, accepted: &[&str]) {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn two_hundred_seeds_show_no_abort() {
     assert!(simulate(&["--restarts", "--max-failures", "1"]).contains("200 seeds, 0 failed"));
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_seed_of_restarts_always_produces_the_same_trace() {
     for seed in (0..20).map(|seed| seed.to_string()) {
         let trace = || simulate(&["--restarts", "--seed", &seed]);
@@ -29,6 +31,7 @@ fn a_seed_of_restarts_always_produces_the_same_trace() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn idle_writer_does_not_reach_a_peer() {
     for shutdown in ["Stop", "Crash"] {
         check(&format!(
@@ -39,6 +42,7 @@ fn idle_writer_does_not_reach_a_peer() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn ok_to_stop_beside_a_partitioned_node() {
     check(
         "Journal(Write) 0..1; Partitioned(Active, QuorumHost(1), InboundDropped) 1..60; \
@@ -48,6 +52,7 @@ fn ok_to_stop_beside_a_partitioned_node() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn all_nodes_restart_beside_a_busy_namenode() {
     let all = "JournalNodeDown(0, Stop) 1..3; JournalNodeDown(1, Stop) 1..3; \
         JournalNodeDown(2, Stop) 1..3";
@@ -56,6 +61,7 @@ fn all_nodes_restart_beside_a_busy_namenode() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_standby_reads_from_a_node_that_missed_the_failover() {
     for restart in ["", "JournalNodeDown(0, Stop) 15..16", "JournalNodeDown(0, Crash) 15..16"] {
         check(&format!(
@@ -68,6 +74,7 @@ fn a_standby_reads_from_a_node_that_missed_the_failover() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_disk_is_reverted_to_a_time_before_the_failover() {
     let revert = "JournalNodeDown(2, Stop) 1..2; Journal(DiskReverted(2)) 1..38";
     for failover in [
@@ -79,6 +86,7 @@ fn a_disk_is_reverted_to_a_time_before_the_failover() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_reverted_disk_forgets_a_pending_write_a_finalized_segment_or_an_epoch() {
     let pending = "busy; in-progress tailing; JournalNodeDown(2, Stop) 5..6.659; \
         Journal(DiskReverted(2)) 5..20.512; Journal(IsolatedWithActive(2)) 19.839..21.372; \
@@ -97,6 +105,7 @@ fn a_reverted_disk_forgets_a_pending_write_a_finalized_segment_or_an_epoch() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_promotion_begins_while_two_stopping_nodes_find_no_writer() {
     let schedule = "busy; controllers; Journal(Backoff) 4.605..9.404; \
         JournalNodeDown(1, Stop) 5..6.718; JournalNodeDown(2, Stop) 6.929..7.472; \
@@ -105,6 +114,7 @@ fn a_promotion_begins_while_two_stopping_nodes_find_no_writer() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_node_restarts_between_the_loss_of_a_host_and_the_failover() {
     for failover in ["FailoverTo(Standby) 6..6.5; JournalNodeDown(1, Crash) 4..6", "controllers"] {
         check(&format!(
@@ -115,6 +125,7 @@ fn a_node_restarts_between_the_loss_of_a_host_and_the_failover() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn the_active_host_restarts_its_services_beside_a_dead_node() {
     for dead in ["JournalNodeDown(2, Crash) 0..60", "JournalNodeFrozen(2) 0..60"] {
         check(&format!(
@@ -125,6 +136,7 @@ fn the_active_host_restarts_its_services_beside_a_dead_node() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn all_nodes_restart_before_a_slow_promotion() {
     check(
         "busy; PromotionHangs(Standby) 0..34.6; NameNodeDown(Active) 15..60; \
@@ -135,6 +147,7 @@ fn all_nodes_restart_before_a_slow_promotion() {
 
 /// A refused connection ends a poll at once, so only frequent edits reveal that writer.
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn edits_reveal_a_writer_behind_a_firewall() {
     let excluded = "JournalNodeDown(1, Crash) 1..2; Journal(NotSuperuser(1)) 0..40";
     let stop = "JournalNodeFrozen(1) 5..18; JournalNodeDown(0, Stop) 6..30";
@@ -153,6 +166,7 @@ fn edits_reveal_a_writer_behind_a_firewall() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_node_stops_beside_a_peer_that_requests_no_roll() {
     for peer in [
         "mixed; JournalNodeDown(0, Stop) 1..2",
@@ -165,6 +179,7 @@ fn a_node_stops_beside_a_peer_that_requests_no_roll() {
 
 /// In the second case, the stopping node requests no roll, like a node of version 0.1.3.
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_node_stops_between_two_checks_of_an_excluded_peer() {
     for obstacle in ["", "Journal(NotSuperuser(1)) 0..210"] {
         let schedule = format!(
@@ -177,6 +192,7 @@ fn a_node_stops_between_two_checks_of_an_excluded_peer() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn ok_to_stop_during_a_roll() {
     for start in 1..5 {
         let roll = format!("Journal(Roll) 1.{start:03}..2");
@@ -185,11 +201,13 @@ fn ok_to_stop_during_a_roll() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_block_is_lost_during_a_restart() {
     check("JournalNodeDown(2, Stop) 1..2; Journal(BlockLost(2)) 1..5");
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_node_restarts_beside_a_stalled_disk() {
     check(
         "Journal(DiskStalled(1)) 0..45; JournalNodeDown(2, Crash) 2..3; \
@@ -198,11 +216,13 @@ fn a_node_restarts_beside_a_stalled_disk() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_write_outlasts_the_shutdown_of_the_rpc_server() {
     check("Journal(DiskStalled(2)) 0..19; Journal(Write) 1..2; JournalNodeDown(2, Stop) 5..6");
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn the_writer_cancels_its_call_to_the_slowest_node() {
     check("in-progress tailing; JournalNodeDown(2, Crash) 1..2");
     let schedule = "in-progress tailing; Journal(OkToStop(0)) 1..2";
@@ -211,6 +231,7 @@ fn the_writer_cancels_its_call_to_the_slowest_node() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn nodes_restart_in_a_short_safe_mode() {
     check(
         "busy; SafeMode(Active) 0..7; JournalNodeDown(0, Stop) 1..2; \

@@ -6,6 +6,7 @@ use failover::types::ActiveNode;
 use super::*;
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn fc_023_healthy_namenode_becomes_active_after_lock_and_breadcrumb() {
     scenario(async |world| {
         let node = world.run_until(NN1, "ACTIVE").await;
@@ -20,6 +21,7 @@ fn fc_023_healthy_namenode_becomes_active_after_lock_and_breadcrumb() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn fc_024_second_node_becomes_standby_and_takes_over_when_the_lock_is_free() {
     scenario(async |world| {
         let first = world.run_until(NN1, "ACTIVE").await;
@@ -46,6 +48,7 @@ fn fc_024_second_node_becomes_standby_and_takes_over_when_the_lock_is_free() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn fc_040_a_failed_activation_gives_the_lock_to_another() {
     scenario(async |world| {
         world.nn1.set_behaviour(Behaviour::FailsPromotion);
@@ -62,6 +65,7 @@ fn fc_040_a_failed_activation_gives_the_lock_to_another() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn fc_060_a_node_made_an_observer_since_its_last_check_fences_no_namenode() {
     scenario(async |world| {
         let world = world.with_sshd();
@@ -82,6 +86,7 @@ fn fc_060_a_node_made_an_observer_since_its_last_check_fences_no_namenode() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn fc_111_lease_expiry_during_fencing_aborts_the_failover() {
     scenario(async |world| {
         // The graceful step outlasts the lease, but not the session.

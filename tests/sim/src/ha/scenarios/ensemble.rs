@@ -8,6 +8,7 @@ use crate::ha::record;
 use crate::ha::topology::PARENT_ZNODE;
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn fc_028_without_contact_the_namenode_is_left_as_it_is() {
     scenario(async |world| {
         let node = world.run_until(NN1, "ACTIVE").await;
@@ -23,6 +24,7 @@ fn fc_028_without_contact_the_namenode_is_left_as_it_is() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn fc_030_controller_rejoins_with_a_new_session_after_expiry() {
     scenario(async |world| {
         let node = world.run_until(NN1, "ACTIVE").await;
@@ -50,6 +52,7 @@ async fn rejoin_without_zookeeper(world: &World, node: &ControllerProcess) {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn controller_waits_for_an_unreachable_ensemble() {
     scenario(async |world| {
         let node = world.run_until(NN1, "ACTIVE").await;
@@ -70,6 +73,7 @@ fn controller_waits_for_an_unreachable_ensemble() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn fc_019_controller_exits_without_zookeeper_if_configured_to() {
     scenario(async |world| {
         let world = world.set("dfs.ha.zkfc.rs.exit-without-zookeeper", true);
@@ -82,6 +86,7 @@ fn fc_019_controller_exits_without_zookeeper_if_configured_to() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn fc_017_controller_exits_if_its_credentials_are_rejected() {
     scenario(async |world| {
         let node = world.run_until(NN1, "ACTIVE").await;
@@ -92,6 +97,7 @@ fn fc_017_controller_exits_if_its_credentials_are_rejected() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn controller_rechecks_the_lock_after_a_stall() {
     scenario(async |world| {
         let node = world.run_until(NN1, "ACTIVE").await;
@@ -106,6 +112,7 @@ fn controller_rechecks_the_lock_after_a_stall() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn fc_057_an_unhealthy_namenode_leaves_the_election_and_comes_back() {
     scenario(async |world| {
         let node = world.run_until(NN1, "ACTIVE").await;
@@ -120,6 +127,7 @@ fn fc_057_an_unhealthy_namenode_leaves_the_election_and_comes_back() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn the_active_survives_the_loss_of_the_data_and_can_be_replaced_again() {
     scenario(async |world| {
         let world = world.with_sshd();
@@ -143,6 +151,7 @@ fn the_active_survives_the_loss_of_the_data_and_can_be_replaced_again() {
 
 /// Simulates `-formatZK -force -force`.
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn clearing_zookeeper_under_running_controllers_makes_no_second_active() {
     scenario(async |world| {
         let one = world.run_until(NN1, "ACTIVE").await;
@@ -161,6 +170,7 @@ fn clearing_zookeeper_under_running_controllers_makes_no_second_active() {
 /// This happens if the active NameNode's controller is Hadoop's ZKFC, which exits when its znodes
 /// are lost, and ZooKeeper was then formatted.
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn an_active_that_no_breadcrumb_names_is_left_alone() {
     scenario(async |world| {
         let world = world.with_active_nn2().await;

@@ -82,6 +82,7 @@ impl LostActive {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn fc_042_silent_host_counts_as_fenced_once_its_epoch_is_superseded() {
     scenario(async |world| {
         let lost = LostActive::silent(world).with_policy();
@@ -98,6 +99,7 @@ fn fc_042_silent_host_counts_as_fenced_once_its_epoch_is_superseded() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn host_that_refuses_connections_is_not_silent_and_keeps_its_epoch() {
     scenario(async |world| {
         let lost = LostActive::on_a_living_host(world).await.with_policy();
@@ -109,6 +111,7 @@ fn host_that_refuses_connections_is_not_silent_and_keeps_its_epoch() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn without_the_policy_silence_counts_for_nothing() {
     scenario(async |world| {
         let lost = LostActive::silent(world);
@@ -120,6 +123,7 @@ fn without_the_policy_silence_counts_for_nothing() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn silence_without_a_majority_of_journalnodes_is_not_enough() {
     scenario(async |world| {
         let lost = LostActive::silent(world).with_policy();
@@ -137,6 +141,7 @@ fn silence_without_a_majority_of_journalnodes_is_not_enough() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_lost_race_for_the_epoch_is_run_again() {
     scenario(async |world| {
         let lost = LostActive::silent(world).with_policy();
@@ -148,6 +153,7 @@ fn a_lost_race_for_the_epoch_is_run_again() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_method_that_works_comes_before_evidence() {
     scenario(async |world| {
         let world = world.with_sshd().set("dfs.ha.fencing.ssh.connect-timeout", 60_000);
@@ -161,6 +167,7 @@ fn a_method_that_works_comes_before_evidence() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn controller_that_may_have_lost_the_lock_does_not_raise_the_epoch() {
     scenario(async |world| {
         // `sshfence` fails after the lease has expired, but before the session does.

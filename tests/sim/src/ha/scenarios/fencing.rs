@@ -14,6 +14,7 @@ use crate::hosts::{JOURNAL, RPC_PORT};
 const GRACEFUL_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn fc_091_a_node_that_steps_down_is_not_fenced_by_force() {
     scenario(async |world| {
         let world = world.with_active_nn2().await.with_sshd();
@@ -26,6 +27,7 @@ fn fc_091_a_node_that_steps_down_is_not_fenced_by_force() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_node_that_reports_standby_is_left_alone() {
     scenario(async |world| {
         world.leave_breadcrumb_of_nn2();
@@ -36,6 +38,7 @@ fn a_node_that_reports_standby_is_left_alone() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn hung_namenode_is_fenced_by_force_after_the_graceful_timeout() {
     scenario(async |world| {
         let world = world.with_active_nn2().await.with_sshd();
@@ -51,6 +54,7 @@ fn hung_namenode_is_fenced_by_force_after_the_graceful_timeout() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_slow_namenode_is_asked_to_stand_by_and_not_forced() {
     scenario(async |world| {
         let world = world.with_active_nn2().await.with_sshd();
@@ -65,6 +69,7 @@ fn a_slow_namenode_is_asked_to_stand_by_and_not_forced() {
 /// The NameNode may be in a GC pause that ends during the graceful step. Hadoop's ZKFC would not
 /// kill the NameNode in that case.
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_silent_namenode_on_a_running_host_gets_the_whole_graceful_step() {
     scenario(async |world| {
         let world = world.with_active_nn2().await.with_sshd();
@@ -77,6 +82,7 @@ fn a_silent_namenode_on_a_running_host_gets_the_whole_graceful_step() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn fc_042_breadcrumb_is_kept_if_fencing_fails() {
     scenario(async |world| {
         let world = world.with_active_nn2().await;
@@ -96,6 +102,7 @@ fn fc_042_breadcrumb_is_kept_if_fencing_fails() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn fencing_is_no_longer_reported_as_stuck_when_the_old_controller_returns() {
     scenario(async |world| {
         let world = world.with_active_nn2().await;
@@ -110,6 +117,7 @@ fn fencing_is_no_longer_reported_as_stuck_when_the_old_controller_returns() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn operator_can_confirm_fencing_that_fails() {
     scenario(async |world| {
         let world = world.with_active_nn2().await;
@@ -125,6 +133,7 @@ fn operator_can_confirm_fencing_that_fails() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_starting_node_is_not_killed() {
     scenario(async |world| {
         let world = world.with_sshd();
@@ -148,6 +157,7 @@ fn a_starting_node_is_not_killed() {
 
 /// This happens if `dfs.namenode.servicerpc-address` is added while nn2 is active.
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_node_that_became_active_at_an_older_port_is_fenced_there() {
     scenario(async |world| {
         let key = "dfs.namenode.servicerpc-address.ns1.nn2";
@@ -160,6 +170,7 @@ fn a_node_that_became_active_at_an_older_port_is_fenced_there() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_namenode_that_is_not_configured_steps_down_unless_it_is_of_another_cluster() {
     scenario(async |world| {
         let world = world.with_sshd();
@@ -182,6 +193,7 @@ fn a_namenode_that_is_not_configured_steps_down_unless_it_is_of_another_cluster(
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn the_open_login_fences_through_a_firewall_that_drops_new_connections() {
     scenario(async |world| {
         let world = world.with_sshd().set("dfs.ha.zkfc.rs.self-fencing", false);
@@ -198,6 +210,7 @@ fn the_open_login_fences_through_a_firewall_that_drops_new_connections() {
 
 /// An epoch on the first JournalNode alone would let the other two keep renewing the lease.
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_lease_expires_although_the_controllers_list_different_journalnodes() {
     scenario(async |world| {
         world.run_until(NN2, "ACTIVE").await;
@@ -215,6 +228,7 @@ fn a_lease_expires_although_the_controllers_list_different_journalnodes() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn an_epoch_on_other_journalnodes_does_not_end_a_lease() {
     scenario(async |world| {
         let journal = |node| format!("qjournal://{}:{RPC_PORT}/{JOURNAL}", quorum_host(node));
@@ -237,6 +251,7 @@ fn an_epoch_on_other_journalnodes_does_not_end_a_lease() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_slow_namenode_steps_down_when_its_partition_heals() {
     scenario(async |world| {
         let world = world.with_active_nn2().await.with_sshd();

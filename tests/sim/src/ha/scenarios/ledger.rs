@@ -13,6 +13,7 @@ fn by_ann() -> Pause {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_pause_in_the_ledger_holds_until_resumed() {
     scenario(async |world| {
         let node = world.run_until(NN1, "ACTIVE").await;
@@ -29,6 +30,7 @@ fn a_pause_in_the_ledger_holds_until_resumed() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_controller_started_while_paused_does_not_join() {
     scenario(async |world| {
         let session = world.open_session().await;
@@ -56,6 +58,7 @@ async fn record_confirmation(world: &World, namenode: NameNodeId) -> Arc<dyn Loc
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn operator_confirmation_in_the_ledger_is_consumed_by_the_node_that_needs_it() {
     scenario(async |world| {
         let world = world.with_active_nn2().await;
@@ -71,6 +74,7 @@ fn operator_confirmation_in_the_ledger_is_consumed_by_the_node_that_needs_it() {
 
 /// If another program has written an invalid breadcrumb, each attempt fails without a delay.
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn confirmation_is_used_even_if_each_attempt_fails_immediately() {
     scenario(async |world| {
         let strange =

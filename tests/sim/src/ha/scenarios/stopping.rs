@@ -45,6 +45,7 @@ async fn left_behind(world: &World) -> ControllerProcess {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_stop_hands_over_without_fencing() {
     scenario(async |world| {
         let (first, second) = start_both(&world).await;
@@ -56,6 +57,7 @@ fn a_stop_hands_over_without_fencing() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_standby_with_an_unknown_controller_port_takes_over_when_the_lock_expires() {
     scenario(async |world| {
         let key = "dfs.ha.zkfc.port.ns1.nn2";
@@ -73,6 +75,7 @@ fn a_standby_with_an_unknown_controller_port_takes_over_when_the_lock_expires() 
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_stop_of_a_standby_touches_nothing() {
     scenario(async |world| {
         world.run_until(NN1, "ACTIVE").await;
@@ -90,6 +93,7 @@ fn a_stop_of_a_standby_touches_nothing() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_stop_that_times_out_during_the_survey_leaves_the_lock() {
     scenario(async |world| {
         let took = stop_during_hang(&world, Behaviour::Hung).await;
@@ -100,6 +104,7 @@ fn a_stop_that_times_out_during_the_survey_leaves_the_lock() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn hung_namenode_delays_shutdown_only_until_the_stop_timeout() {
     scenario(async |world| {
         let took = stop_during_hang(&world, Behaviour::HangsInDemotion).await;
@@ -112,6 +117,7 @@ fn hung_namenode_delays_shutdown_only_until_the_stop_timeout() {
 
 /// The exit times cover one renewal interval, so that a renewal follows some exits immediately.
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn the_lease_record_stays_if_the_namenode_exits_during_a_stop() {
     for exit_ms in (100..=2100).step_by(100) {
         scenario(async |world| {
@@ -130,6 +136,7 @@ fn the_lease_record_stays_if_the_namenode_exits_during_a_stop() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn the_next_process_takes_the_lock_over_and_the_namenode_stays_active() {
     scenario(async |world| {
         let second = left_behind(&world).await;
@@ -147,6 +154,7 @@ fn the_next_process_takes_the_lock_over_and_the_namenode_stays_active() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_crash_looping_controller_loses_the_lock_of_a_hung_namenode() {
     scenario(async |world| {
         let world = world.with_sshd();
@@ -163,6 +171,7 @@ fn a_crash_looping_controller_loses_the_lock_of_a_hung_namenode() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn the_lock_survives_one_reload_in_every_gc_pause() {
     scenario(async |world| {
         let (mut controller, _) = start_both(&world).await;
@@ -183,6 +192,7 @@ fn the_lock_survives_one_reload_in_every_gc_pause() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_new_session_takes_over_the_lock_of_a_session_that_was_reported_as_expired() {
     scenario(async |world| {
         let first = world.run_until(NN1, "ACTIVE").await;
@@ -201,6 +211,7 @@ fn a_new_session_takes_over_the_lock_of_a_session_that_was_reported_as_expired()
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn session_left_by_a_controller_on_another_port_is_not_taken_over() {
     scenario(async |world| {
         let second = left_behind(&world).await;
@@ -216,6 +227,7 @@ fn session_left_by_a_controller_on_another_port_is_not_taken_over() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_namenode_that_was_fenced_meanwhile_is_not_taken_for_active() {
     scenario(async |world| {
         left_behind(&world).await;
@@ -236,6 +248,7 @@ fn caller(node: &ControllerProcess) -> PeerController {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn fc_069_after_ceding_there_is_no_lock_and_no_breadcrumb() {
     scenario(async |world| {
         let node = world.run_until(NN1, "ACTIVE").await;
@@ -253,6 +266,7 @@ fn fc_069_after_ceding_there_is_no_lock_and_no_breadcrumb() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn fc_076_a_graceful_failover_moves_the_active_without_fencing() {
     scenario(async |world| {
         let first = world.run_until(NN1, "ACTIVE").await;
@@ -266,6 +280,7 @@ fn fc_076_a_graceful_failover_moves_the_active_without_fencing() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn fc_075_graceful_failover_without_an_active_returns_the_reason() {
     scenario(async |world| {
         let node = world.run_until(NN1, "ACTIVE").await;
@@ -279,6 +294,7 @@ fn fc_075_graceful_failover_without_an_active_returns_the_reason() {
 }
 
 #[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn fc_078_when_the_actives_controller_is_down_the_active_stays() {
     scenario(async |world| {
         let first = world.run_until(NN1, "ACTIVE").await;
