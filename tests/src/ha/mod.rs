@@ -17,6 +17,7 @@ pub use cluster::HaCluster;
 pub use coordination::{Coordination, ElectorZnodes};
 pub use host_faults::{HostClock, JournalDisk};
 pub(crate) use slow_disk::ZooKeeperDisk;
+pub use slow_disk::compile_sync_delay;
 pub use user_hosts::{JOURNALS, NAMENODES, QUORUM, UserHosts};
 pub(crate) use user_hosts::{ZOOKEEPER_PORT, ZOOKEEPERS};
 pub use user_processes::{Restart, UserProcess};
