@@ -16,8 +16,29 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  test:
+  # This job needs no privileges. The long jobs start only if it passes.
+  quick:
     if: github.event_name != 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    container:
+      image: rust:1.95-bookworm
+      options: --init
+    steps:
+      - uses: actions/checkout@v4
+      - name: Trust the checkout, which belongs to another user
+        run: git config --global --add safe.directory '*'
+      - run: rustup component add clippy rustfmt
+      - run: cargo fmt --all --check
+      - run: scripts/prepare quickstart && scripts/rocksdb
+      - run: . scripts/env && cargo clippy --locked --workspace --all-targets --all-features -- -D warnings
+        shell: bash
+      - name: Run the unit tests, and check the source and the manual
+        run: . scripts/env && cargo test --workspace --exclude simulation --lib --test source
+        shell: bash
+
+  test:
+    needs: quick
     strategy:
       fail-fast: false
       matrix:
