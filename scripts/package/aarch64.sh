@@ -37,9 +37,14 @@ fetch_system() {
   mkdir -p "$1"/apt/{lists,archives}/partial
   "${apt[@]}" update
   "${apt[@]}" install --yes --download-only --no-install-recommends libc-bin libstdc++6 libgssapi-krb5-2 bash coreutils openssh-client
-  for package in "$1"/apt/archives/*.deb; do dpkg-deb -x "$package" "$1"; done
+  # scripts/package/image looks up the package of each file in this dpkg database.
+  mkdir -p "$1/dpkg/info"
+  for package in "$1"/apt/archives/*.deb; do
+    dpkg-deb --vextract "$package" "$1" | sed -n '/[^/]$/s/^\.//p' >"$1/dpkg/info/$(dpkg-deb --field "$package" Package).list"
+    printf '%s\nStatus: install ok unpacked\n\n' "$(dpkg-deb --field "$package")" >>"$1/dpkg/status"
+  done
   # Otherwise, qemu would present this /etc, /proc and so on to programs instead of the host's.
-  find "$1" -mindepth 1 -maxdepth 1 ! -name bin ! -name lib ! -name usr -exec rm -r {} +
+  find "$1" -mindepth 1 -maxdepth 1 ! -name bin ! -name dpkg ! -name lib ! -name usr -exec rm -r {} +
 }
 
 if ! command -v qemu-aarch64 >/dev/null || ! command -v aarch64-linux-gnu-strip >/dev/null; then
@@ -52,7 +57,7 @@ if [ ! -d "$(rustc --print target-libdir --target aarch64-unknown-linux-gnu)" ];
   export RUSTC="$cross/rust-$RUST/bin/rustc"
 fi
 once "rocksdb-$ROCKSDB" fetch_rocksdb
-once system fetch_system
+once debian fetch_system
 unset ROCKSDB_STATIC
 export PACKAGE_MACHINE=aarch64 PACKAGE_EMULATOR=qemu-aarch64 STRIP=aarch64-linux-gnu-strip
-export ROCKSDB_LIB_DIR="$cross/rocksdb-$ROCKSDB" QEMU_LD_PREFIX="$cross/system"
+export ROCKSDB_LIB_DIR="$cross/rocksdb-$ROCKSDB" QEMU_LD_PREFIX="$cross/debian"
