@@ -159,8 +159,9 @@ fn extra_headers(conf: &Configuration) -> Vec<(HeaderName, HeaderValue)> {
     let mut headers = Vec::from_iter(frame_option(conf).map(|value| (X_FRAME_OPTIONS, value)));
     for property in conf.properties() {
         let Some(name) = property.key.strip_prefix(HEADER_PREFIX) else { continue };
-        let name_and_value = (name.parse(), property.value.trim().parse());
-        let (Ok(name), Ok(value)) = name_and_value else {
+        // Unlike `parse`, `from_bytes` accepts characters outside ASCII.
+        let value = HeaderValue::from_bytes(property.value.trim().as_bytes());
+        let (Ok(name), Ok(value)) = (name.parse(), value) else {
             warn!("ignoring {}, because it does not define a valid HTTP header", property.key);
             continue;
         };

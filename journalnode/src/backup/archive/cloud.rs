@@ -91,8 +91,8 @@ fn check_request_values(variables: &Variables) -> Result<()> {
     for name in HEADER_VARIABLES {
         ensure!(
             variables.get(name).is_none_or(|value| HeaderValue::from_str(value).is_ok()),
-            "cannot use {name}, because it contains a line break or another control character. \
-             Correct the value in the environment or in the profile"
+            "cannot use {name}, because it contains a line break or another character that is not \
+             printable ASCII. Correct the value in the environment or in the profile"
         );
     }
     let is_url = |text: &str| {
