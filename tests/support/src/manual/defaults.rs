@@ -77,7 +77,7 @@ impl DefaultsCheck<'_> {
                 panic!("decide what 0 means for {key}, and add the key to the table");
             };
             let shows = |value| with(value).is_ok_and(|text| text.contains(setting));
-            assert!(shows("0") && !shows("7200"), "{key}: {:?}", with("0"));
+            assert!(shows("0") && !shows("7200000"), "{key}: {:?}", with("0"));
             assert!(!takes_units || shows("0s"), "{key}: {:?}", with("0s"));
             assert!(row.contains(manual), "the manual's row for {key} must say {manual:?}");
         }
