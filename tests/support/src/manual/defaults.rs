@@ -73,9 +73,9 @@ impl DefaultsCheck<'_> {
                 continue;
             }
             found += 1;
-            let Some((_, Zero { manual, setting })) = table.iter().find(|it| it.0 == key) else {
-                panic!("decide what 0 means for {key}, and add the key to the table");
-            };
+            let entries: Vec<_> = table.iter().filter(|entry| entry.0 == key).collect();
+            assert_eq!(entries.len(), 1, "decide what 0 means for {key}, and add it to the table");
+            let Zero { manual, setting } = entries[0].1;
             let shows = |value| with(value).is_ok_and(|text| text.contains(setting));
             assert!(shows("0") && !shows("7200000"), "{key}: {:?}", with("0"));
             assert!(!takes_units || shows("0s"), "{key}: {:?}", with("0s"));

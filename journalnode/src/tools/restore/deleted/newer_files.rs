@@ -57,8 +57,10 @@ pub(super) fn print_notice(notice: NewerNotice<'_>) {
              will find neither those files nor the files that move aside.",
         ),
         NewerNotice::NotArchived => {
-            say("No file was moved aside, because the archive may lack the edits of the recovery. \
-             Update the archive, and run this command again as an HDFS superuser.")
+            say(
+                "No file was moved aside, because the archive may lack the edits of the recovery. \
+             Update the archive, and run this command again as an HDFS superuser.",
+            );
         }
     }
 }
