@@ -106,6 +106,9 @@ fn fc_111_lease_expiry_during_fencing_aborts_the_failover() {
             node.status().session.is_some_and(|session| session.lease_remaining_seconds <= 0.0)
         })
         .await;
+        // Each of the four reads that try to confirm the session waits for one session timeout.
+        sleep(Duration::from_secs(90)).await;
+        assert!(node.status().failovers.is_empty());
         until("the failover has ended", || !node.status().failovers.is_empty()).await;
         let ended = node.status().failovers.remove(0);
         assert!(!ended.ok, "{ended:?}");
