@@ -142,8 +142,9 @@ impl Snapshot {
             attempts: stuck.attempts,
             reason: self.stuck_reason.clone(),
             what_to_do: format!(
-                "make sure that the old active NameNode is not running (power off its host), then \
-                 run `zkfc-rs confirm-fenced {}`",
+                "if the old active NameNode is stopped and its host is up, start that NameNode and \
+                 its controller; otherwise, make sure that it is not running (power off its host), \
+                 then run `zkfc-rs confirm-fenced {}`",
                 stuck.node.id.namenode
             ),
         })

@@ -433,8 +433,9 @@ impl fmt::Display for Reason {
             Self::Stuck { node, stuck_for, attempts } => write!(
                 f,
                 "FAILOVER STUCK for {}: {node} could not be fenced (attempts: {attempts}) and no \
-                 NameNode is active. Make sure that the old active NameNode is not running (power \
-                 off its host), then run `zkfc-rs confirm-fenced {}`",
+                 NameNode is active. If the old active NameNode is stopped and its host is up, \
+                 start that NameNode and its controller. Otherwise, make sure that it is not \
+                 running (power off its host), then run `zkfc-rs confirm-fenced {}`",
                 ms(*stuck_for),
                 node.id.namenode
             ),

@@ -38,26 +38,34 @@ type Histories<'a> = Vec<(&'a str, Vec<FailoverRecord>)>;
 pub(super) async fn run(context: &Context, options: &HistoryArgs) -> anyhow::Result<ToolExit> {
     let mut histories = Vec::new();
     for settings in &context.nameservices {
-        let mut history = with_ledger(settings, async |ledger| ledger.history().await).await?;
-        history.truncate(options.limit);
+        let history = with_ledger(settings, async |ledger| ledger.history().await).await?;
         histories.push((settings.name.as_str(), history));
     }
     let mut latest = histories.iter().filter_map(|(_, history)| history.first());
     let failed = latest.any(|record| !record.outcome.is_activated());
     let exit = if failed { ToolExit::Found } else { ToolExit::Clean };
-    Ok(ToolExit::of("zkfc-rs", write_output(&output(&histories, options.json)).map(|()| exit)))
+    Ok(ToolExit::of("zkfc-rs", write_output(&output(&histories, options)).map(|()| exit)))
 }
 
-fn output(histories: &Histories<'_>, as_json: bool) -> String {
-    if as_json {
-        let all = histories
-            .iter()
-            .map(|(name, history)| json!({ "nameservice": name, "failovers": history }));
+fn output(histories: &Histories<'_>, options: &HistoryArgs) -> String {
+    if options.json {
+        let all = histories.iter().map(|(name, history)| {
+            json!({ "nameservice": name, "failovers": newest(history, options.limit) })
+        });
         return format!("{}\n", json!({ "nameservices": all.collect::<Vec<_>>() }));
     }
     let style = OutputStyle::of_stdout();
-    let tables = histories.iter().map(|(name, history)| render(name, history, style));
+    let tables = histories.iter().map(|(name, history)| match newest(history, options.limit) {
+        [] if !history.is_empty() => {
+            line(format_args!("{name}: --limit 0 hides all recorded failovers"))
+        }
+        records => render(name, records, style),
+    });
     tables.collect::<Vec<_>>().join("\n")
+}
+
+fn newest(history: &[FailoverRecord], limit: usize) -> &[FailoverRecord] {
+    history.get(..limit).unwrap_or(history)
 }
 
 const HEAD: [&str; 9] =
@@ -77,6 +85,11 @@ fn render(nameservice: &str, history: &[FailoverRecord], style: OutputStyle) -> 
         if record.is_own() {
             text += &line(format_args!(
                 "    {to} was also the previous active NameNode, so there was nothing to fence"
+            ));
+        }
+        if record.is_own() && record.outcome.is_activated() {
+            text += &line(format_args!(
+                "    if {to} stayed active, as in a reload of its controller, TOTAL is not downtime"
             ));
         }
         if let Outcome::Failed(why) = &record.outcome {
@@ -179,7 +192,12 @@ nsd1907, newest first
     failed: not fenced
   2025-11-25 04:19:40Z by nn02: the lock was free
     nsd1907/nn2 was also the previous active NameNode, so there was nothing to fence
+    if nsd1907/nn2 stayed active, as in a reload of its controller, TOTAL is not downtime
 ";
+        let histories = vec![("a", vec![done.clone()])];
+        let hidden = |json| output(&histories, &HistoryArgs { json, limit: 0 });
+        assert_eq!(hidden(false), "a: --limit 0 hides all recorded failovers\n");
+        assert!(hidden(true).contains(r#""failovers":[]"#));
         let render = |name, history: &[_]| render(name, history, OutputStyle::default());
         let mut unobserved = done.clone();
         unobserved.mark_as_lower_bound();

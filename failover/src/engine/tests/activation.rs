@@ -120,6 +120,7 @@ fn a_stuck_failover_is_logged_once() {
     for attempt in 1..=5 {
         sim.fenced(fails("no route"));
         let stuck = sim.logged.iter().filter(|line| line.contains("FAILOVER STUCK for 2000 ms"));
+        assert!(stuck.clone().all(|line| line.contains("start that NameNode and its controller")));
         assert_eq!(stuck.count(), usize::from(attempt == 3), "{:?}", sim.logged);
         fences_again(&mut sim, SECOND);
     }

@@ -2,8 +2,8 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use hadoop_common::conf::Configuration;
-use hadoop_common::host::ports::try_bind;
 use hadoop_common::internal::cluster::{FencingTest, NameserviceInfo};
+use hadoop_ipc::internal::is_local_address;
 use hadoop_ipc::net::resolve;
 use tokio::time::timeout;
 
@@ -50,7 +50,7 @@ pub(super) async fn is_client_host(
     }
     let hosts = settings.good_namenodes().map(|node| resolve(&node.service_address.host, 0));
     let mut hosts = join_all(hosts).await.into_iter();
-    hosts.all(|host| host.is_ok_and(|all| all.into_iter().all(|one| try_bind(one).is_err())))
+    hosts.all(|host| host.is_ok_and(|all| all.into_iter().all(|one| !is_local_address(one.ip()))))
 }
 
 /// Checks the fencing of each NameNode. The controller's own test has the last word, because this

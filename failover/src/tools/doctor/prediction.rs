@@ -87,6 +87,11 @@ pub(super) fn check(
     vec![crash, if inherited.verdict > power_cut.verdict { inherited } else { power_cut }]
 }
 
+/// Returns the verdict's sentence after the headline to which it refers.
+fn verdict_text(info: &NameserviceInfo) -> String {
+    format!("{} {}", info.verdict.headline, info.verdict.sentence)
+}
+
 fn manual_failover(info: &NameserviceInfo, active: &NameNodeInfo) -> Finding {
     let subject = format!("failure of {}", active.id);
     let margin = &info.verdict.margins.namenodes;
@@ -97,7 +102,7 @@ fn manual_failover(info: &NameserviceInfo, active: &NameNodeInfo) -> Finding {
             "failover is manual; a standby is ready, if its host reaches the JournalNodes",
         ),
         (Some(false), _) | (_, Some(..1)) => {
-            Finding::bad(AREA, subject, &info.verdict.sentence, SEE_STATUS)
+            Finding::bad(AREA, subject, verdict_text(info), SEE_STATUS)
         }
         _ => Finding::unknown(AREA, subject, &margin.detail),
     }
@@ -118,9 +123,9 @@ fn after_crash(info: &NameserviceInfo, active: &NameNodeInfo, has_usable_lease: 
             SEE_STATUS,
         ),
         (_, Some(..1)) if is_paused || is_starting => {
-            Finding::doubtful(AREA, subject, &info.verdict.sentence, SEE_STATUS)
+            Finding::doubtful(AREA, subject, verdict_text(info), SEE_STATUS)
         }
-        (_, Some(..1)) => Finding::bad(AREA, subject, &info.verdict.sentence, SEE_STATUS),
+        (_, Some(..1)) => Finding::bad(AREA, subject, verdict_text(info), SEE_STATUS),
         (_, None) => unknown(&margin.detail),
         (None, _) => unknown("the state of too many JournalNodes is unknown"),
         _ => match unchecked_condition(info, active, has_usable_lease) {
@@ -343,6 +348,17 @@ mod tests {
             (ensemble.servers[0].address, ensemble.voters_up) = ("nn01:2181".into(), Some(2));
         });
         assert_eq!([shared_journalnode, shared_zookeeper], [[Good, Doubtful]; 2]);
+    }
+
+    #[test]
+    fn a_quoted_verdict_begins_with_its_headline() {
+        let mut cluster = crate::tools::doctor::tests::healthy_cluster();
+        let ns = &mut cluster.nameservices[0];
+        ns.election.as_mut().unwrap().lock = None;
+        ns.namenodes[1].role = Err(PollError::new(PollErrorKind::Refused, ""));
+        let info = cluster.judge().nameservices.remove(0);
+        let finding = after_crash(&info, &info.namenodes[0], false);
+        assert!(finding.found.starts_with("nn1 is active. However,"), "{finding:?}");
     }
 
     #[test]

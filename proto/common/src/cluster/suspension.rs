@@ -69,15 +69,22 @@ impl Suspension {
              suspended NameNode's host",
             self.pid
         );
+        // Unlike self-fencing, an operator may have suspended a standby. A suspended process does
+        // not handle SIGTERM.
+        let by_role = format!(
+            "run `kill -CONT {pid}` on its host if it was a standby or no other NameNode has taken \
+             over; otherwise, run `kill -KILL {pid}` there and start it again",
+            pid = self.pid
+        );
         match self.by {
             SuspendedBy::Controller => format!(
                 "the NameNode will resume automatically once ZooKeeper or the JournalNodes are \
                  reachable; to resume it now, {manually}"
             ),
-            SuspendedBy::OtherProgram => format!("to resume the NameNode, {manually}"),
+            SuspendedBy::OtherProgram => format!("to resume the NameNode, {by_role}"),
             SuspendedBy::Unknown => format!(
                 "start the controller, which resumes any NameNode that it suspended; \
-                 alternatively, {manually}"
+                 alternatively, {by_role}"
             ),
         }
     }

@@ -108,7 +108,7 @@ impl fmt::Display for Verdict {
         }
         writeln!(f, "{} {}", self.headline, self.sentence)?;
         if let Some(since_ms) = self.since_ms {
-            writeln!(f, "  since {}", utc(since_ms))?;
+            writeln!(f, "  since {} or earlier", utc(since_ms))?;
         }
         for (at, step) in self.steps.iter().enumerate() {
             writeln!(f, "  {}. {}", at + 1, step.text)?;

@@ -36,6 +36,11 @@ impl MoveAside<'_> {
             written_ms.iter().any(|range| range.contains(&file.status.modification_time))
         });
         print_notice(NewerNotice::Planned { groups, is_decided: true });
+        let newer = groups.iter().flat_map(|group| group.files.iter());
+        let times_ms: Vec<_> = newer.map(|file| file.status.modification_time).collect();
+        for range in unmatched(written_ms, &times_ms) {
+            print_notice(NewerNotice::NoMatch { first_ms: *range.start(), last_ms: *range.end() });
+        }
         let steps = steps_aside(files, groups, label).await?;
         if !steps.is_empty() {
             if !plan.placement.swaps.is_empty() {
@@ -55,5 +60,22 @@ impl MoveAside<'_> {
             print_notice(NewerNotice::NotInPlace { command });
         }
         Ok(plan.placement.swaps.is_empty())
+    }
+}
+
+/// Returns the ranges that contain none of the times. Such a range is not an error, because a
+/// successful command may be repeated.
+fn unmatched(ranges: &[RangeInclusive<u64>], times_ms: &[u64]) -> Vec<RangeInclusive<u64>> {
+    ranges.iter().filter(|range| !times_ms.iter().any(|ms| range.contains(ms))).cloned().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::unmatched;
+
+    #[test]
+    fn each_range_without_a_file_is_reported() {
+        assert_eq!(unmatched(&[1..=2, 3..=3, 4..=6], &[3, 7]), [1..=2, 4..=6]);
+        assert_eq!(unmatched(&[1..=2, 3..=3], &[]), [1..=2, 3..=3]);
     }
 }

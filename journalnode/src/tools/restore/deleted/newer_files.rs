@@ -32,6 +32,11 @@ pub(super) enum NewerNotice<'a> {
     NotInPlace {
         command: &'a str,
     },
+    /// A range of `--move-aside` selects no file.
+    NoMatch {
+        first_ms: u64,
+        last_ms: u64,
+    },
     /// Newer files are about to move, although some old files still wait in a hidden directory.
     OldFilesHidden,
     /// The archive lacks the edits that show where the old files are now.
@@ -52,6 +57,10 @@ pub(super) fn print_notice(notice: NewerNotice<'_>) {
             say("Some old files are NOT IN PLACE YET. To continue the recovery, run:");
             say(format_args!("  {command} --apply"));
         }
+        NewerNotice::NoMatch { first_ms, last_ms } => say(format_args!(
+            "WARNING: --move-aside {first_ms}-{last_ms} matches no newer file. Unless an earlier \
+             run has already moved those files, check the numbers of the group."
+        )),
         NewerNotice::OldFilesHidden => say(
             "WARNING: some old files are not in place yet. Until you finish the recovery, queries \
              will find neither those files nor the files that move aside.",

@@ -166,6 +166,7 @@ fn health(active: &NameNodeInfo, findings: &mut Findings) {
 /// check, because it is already listed as an obstacle for the standbys.
 fn lock(situation: &Situation<'_>, active: &NameNodeInfo, findings: &mut Findings) {
     let Some(election) = situation.election() else { return };
+    let may_compete = |node: &NameNodeInfo| node.id != active.id && !node.controller.is_down();
     match situation.holder() {
         Some(holder) if *holder == *active.id => {}
         Some(holder) => {
@@ -173,6 +174,9 @@ fn lock(situation: &Situation<'_>, active: &NameNodeInfo, findings: &mut Finding
         }
         // No controller takes the lock while automatic failover is paused.
         None if election.lock.is_none() && election.paused.is_some() => {}
+        None if election.lock.is_none() && !situation.ns.namenodes.iter().any(may_compete) => {
+            findings.warn("However, no NameNode holds the election lock.");
+        }
         None if election.lock.is_none() => {
             findings.warn(
                 "However, no NameNode holds the election lock, so a standby may take over at any \

@@ -11,7 +11,8 @@ use crate::cluster::election::FencingTest;
 use crate::cluster::host::AccessResult;
 use crate::cluster::journal::{JournalNodeInfo, SyncState};
 use crate::cluster::namenode::{
-    Health, Implementation, NameNodeInfo, NameNodeState, Readiness, SafeMode, SafeModeCause,
+    Condition, Health, Implementation, NameNodeInfo, NameNodeState, Readiness, SafeMode,
+    SafeModeCause,
 };
 use crate::cluster::poll_error::PollErrorKind;
 use crate::cluster::verdict::Step;
@@ -419,6 +420,9 @@ pub(super) fn start_controller(situation: &Situation<'_>, node: &NameNodeInfo) -
 fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
     let id = brief(&node.id);
     let at = Some(host(&node.address));
+    if let Some(Condition::Suspended(suspension)) = &node.condition {
+        return Some(advice(format!("{id} is suspended: {}.", suspension.remedy())));
+    }
     if node.role.as_ref().is_err_and(|error| error.is_fault()) {
         return hidden(situation, node).or_else(|| Some(start_namenode(situation, node)));
     }

@@ -49,7 +49,7 @@ nsd1907: WARNING: nn1 may be active. This NameNode holds the election lock but i
 "
     a_failover_in_progress_advises_waiting "failover-in-progress.json" "\
 nsd1907: WARNING: No NameNode is active yet. nn2 is taking over from nn1.
-  since 2026-11-25 03:14:05Z
+  since 2026-11-25 03:14:05Z or earlier
   1. Wait for the failover to complete.
   2. If the failover takes longer than a minute, check the status again:
      on any host:  zkfc-rs status
@@ -69,7 +69,7 @@ nsd1907: nn1 is active. Based on the checks that could be run, HDFS can tolerate
 "
     an_old_active_that_cannot_be_fenced_needs_a_person "no-active.json" "\
 nsd1907: TROUBLE: No NameNode is active. nn2 is waiting to take over because nn1 may still be running and cannot be fenced.
-  since 2026-11-25 03:09:49Z
+  since 2026-11-25 03:09:49Z or earlier
   1. Power off nn01 to make sure that it is down.
   2. Only after you have verified that nn1 is down, mark it as fenced:
      on any host:  zkfc-rs confirm-fenced nn1

@@ -470,3 +470,34 @@ fn a_namenode_that_self_fencing_has_suspended_is_an_outage() {
     // The standby may have taken over on the other side of a partition.
     assert_eq!(verdict(Suspension::by_controller(7, 0), failed(Silent)).level, None);
 }
+
+#[test]
+fn a_suspended_standby_is_resumed_and_not_started() {
+    for suspension in [Suspension::by_other_program(7), Suspension::without_controller(7)] {
+        let ns = judged(|ns| {
+            ns.namenodes[1].role = failed(Silent);
+            ns.namenodes[1].explain_silence(Condition::Suspended(suspension));
+        });
+        let text = ns.verdict.to_string();
+        assert!(text.contains("`kill -CONT 7` on its host if it was a standby"), "{text}");
+        assert!(text.contains("`kill -KILL 7` there and start it again."), "{text}");
+        assert!(!text.contains("start namenode") && !text.contains("make sure that no"), "{text}");
+    }
+}
+
+#[test]
+fn without_controllers_neither_a_takeover_nor_the_start_of_an_outage_is_claimed() {
+    let text = |role| {
+        let ns = judged(|ns| {
+            ns.election.as_mut().unwrap().lock = None;
+            ns.namenodes.iter_mut().for_each(|node| node.controller.listens = failed(Refused));
+            ns.namenodes[0].role = Ok(role);
+            ns.down_since_ms = Some(1_764_044_400_000);
+        });
+        ns.verdict.to_string()
+    };
+    let serving = text(NameNodeState::Active);
+    assert!(serving.contains("no NameNode holds the election lock."), "{serving}");
+    let outage = text(NameNodeState::Standby);
+    assert!(outage.contains("since 2025-11-25 04:20:00Z or earlier"), "{outage}");
+}
