@@ -79,10 +79,9 @@ impl QuorumCheck {
 
     /// Checks all host names, and counts the available JournalNodes, before a failover at a stop.
     async fn before_stop(&self) -> (Result<(), String>, Option<JournalNodeCount>) {
-        let is_enough = JournalNodeCount::allows_failover_at_stop;
         let count_in = |journal| {
             JournalQuorum::new(&journal, &self.nameservice, &self.options)
-                .count_available(STEP_DOWN_TIMEOUT, is_enough)
+                .count_available(STEP_DOWN_TIMEOUT)
         };
         let count = async {
             let count = count_in(self.journal.clone()).await;

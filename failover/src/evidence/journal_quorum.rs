@@ -131,13 +131,9 @@ impl JournalQuorum {
         Ok(())
     }
 
-    /// Counts the JournalNodes that respond in time and without an error, until the count
-    /// `is_enough`. A node that denies access to this caller counts too.
-    pub(crate) async fn count_available(
-        self,
-        limit: Duration,
-        is_enough: fn(JournalNodeCount) -> bool,
-    ) -> JournalNodeCount {
+    /// Counts the JournalNodes that respond in time and without an error, until the count allows a
+    /// failover at a stop. A node that denies access to this caller counts too.
+    pub(crate) async fn count_available(self, limit: Duration) -> JournalNodeCount {
         let deadline = Instant::now() + limit;
         let Ok(Ok(Some(this))) = timeout_at(deadline, self.moved()).await else {
             let configured = self.uri().journal_nodes.len();
@@ -146,7 +142,7 @@ impl JournalQuorum {
         let addresses_if_available = async |node: &BoundedClient| {
             let target = node.target();
             match tokio::join!(this.probe(node, limit), resolve(&target.host, target.port)) {
-                (Err(fault), _) if is_unreachable(&fault) || has_failed(&fault) => None,
+                (Err(fault), _) if fault.kind != FaultKind::AccessDenied => None,
                 (_, addresses) => addresses.ok(),
             }
         };
@@ -156,7 +152,7 @@ impl JournalQuorum {
         }
         let mut count = JournalNodeCount { configured: calls.len(), ..JournalNodeCount::default() };
         let host = SystemHost::default();
-        while !is_enough(count)
+        while !count.allows_failover_at_stop()
             && let Ok(Some(addresses)) = timeout_at(deadline, calls.next()).await
         {
             match addresses {
@@ -307,11 +303,6 @@ fn is_unreachable(fault: &Fault) -> bool {
     fault.is_silence() || fault.kind == FaultKind::Refused
 }
 
-/// Whether a JournalNode has responded with an error of its own, such as a missing journal.
-fn has_failed(fault: &Fault) -> bool {
-    matches!(fault.kind, FaultKind::Remote | FaultKind::NotStartedYet)
-}
-
 /// An epoch that a majority of JournalNodes has promised.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct EpochPromise {
@@ -353,17 +344,29 @@ mod tests {
         }
     }
 
+    fn quorum_at(address: SocketAddr) -> JournalQuorum {
+        let written = QuorumJournalUri::parse(&format!("qjournal://{address}/ns")).unwrap();
+        let journal = SharedJournal { written, has_group_names: false };
+        JournalQuorum::new(&journal, "ns", &CallOptions::new(None))
+    }
+
+    /// A proxy behaves like this if its JournalNode is down.
+    #[tokio::test]
+    async fn a_port_that_closes_every_connection_is_not_available() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let quorum = quorum_at(listener.local_addr().unwrap());
+        tokio::spawn(async move { while listener.accept().await.is_ok() {} });
+        let expected = JournalNodeCount { configured: 1, ..JournalNodeCount::default() };
+        assert_eq!(quorum.count_available(CALL_TIMEOUT).await, expected);
+    }
+
     #[tokio::test]
     async fn a_journalnode_that_denies_access_counts_as_reachable() {
         let options = ServerOptions { authorize: Some(Arc::new(DenyAll)), ..Default::default() };
         let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
         let server = Server::bind(any_port, options, Vec::new()).await.unwrap();
-        let written = QuorumJournalUri::parse(&format!("qjournal://{}/ns", server.local_addr()));
-        let journal = SharedJournal { written: written.unwrap(), has_group_names: false };
-        let check = || {
-            let quorum = JournalQuorum::new(&journal, "ns", &CallOptions::new(None));
-            quorum.check_reachable(CALL_TIMEOUT)
-        };
+        let address = server.local_addr();
+        let check = || quorum_at(address).check_reachable(CALL_TIMEOUT);
         let (stop, stopped) = tokio::sync::oneshot::channel::<()>();
         let serving = tokio::spawn(server.serve(async { stopped.await.unwrap_or_default() }));
         assert_eq!(check().await, Ok(()));
