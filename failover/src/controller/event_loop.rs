@@ -224,6 +224,7 @@ impl EventLoop {
             _ => None,
         };
         let now = self.timers.turn();
+        let was_connected = self.latest.read().status.connected;
         let output = self.engine.handle(now, input);
         for note in &output.notes {
             log_note(&self.own.id, &self.session_name(), note);
@@ -244,6 +245,8 @@ impl EventLoop {
         if !output.step.commands.iter().any(|command| matches!(command, Command::DetachSession(_)))
         {
             self.update_self_fencing();
+        } else if was_connected && let Some(session) = self.executor.sessions.current() {
+            self.ledger.write(session.as_ref());
         }
         for command in output.step.commands {
             self.carry_out(command);
@@ -378,7 +381,8 @@ impl EventLoop {
         debug!("exiting: {}", ended.text);
         // Dropping the calls cancels fencing and transitions, and terminates their child processes.
         self.executor.calls.clear();
-        if timeout(SHUTDOWN_TIMEOUT, self.executor.sessions.closed()).await.is_err() {
+        let closed = timeout(SHUTDOWN_TIMEOUT, self.executor.sessions.closed());
+        if let (Err(_), ()) = tokio::join!(closed, self.ledger.flush()) {
             warn!("timed out waiting for ZooKeeper to confirm that the session is closed");
         }
         ended

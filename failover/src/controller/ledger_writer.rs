@@ -3,7 +3,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hadoop_common::internal::task;
-use tokio::time::sleep;
+use tokio::task::JoinHandle;
+use tokio::time::{sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::{debug, warn};
 
@@ -14,6 +15,9 @@ use crate::coordination::ledger::{FailoverRecord, Ledger, OperatorRequests, Paus
 
 /// The delay before the ledger is read again after a failure.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+
+/// The time for which an exiting controller waits for a failover record to be written.
+const FLUSH_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The maximum number of failover records that are queued for writing.
 const MAX_UNWRITTEN: usize = 16;
@@ -28,6 +32,7 @@ pub(super) struct LedgerWriter {
     pub(super) breadcrumb: Option<i32>,
     unwritten: VecDeque<FailoverRecord>,
     last: Option<FailoverRecord>,
+    writing: Option<JoinHandle<()>>,
     watch: Option<AbortOnDropHandle<()>>,
     taking: Option<AbortOnDropHandle<()>>,
 }
@@ -40,6 +45,7 @@ impl LedgerWriter {
             breadcrumb: None,
             unwritten: VecDeque::new(),
             last: None,
+            writing: None,
             watch: None,
             taking: None,
         }
@@ -96,7 +102,7 @@ impl LedgerWriter {
         let ledger = session.ledger();
         let records = std::mem::take(&mut self.unwritten);
         let inputs = self.inputs.clone();
-        task::spawn(async move {
+        self.writing = Some(task::spawn(async move {
             for record in records {
                 match ledger.record(record.clone()).await {
                     Ok(()) => report_amendment(ledger.as_ref(), &record, &inputs).await,
@@ -107,7 +113,15 @@ impl LedgerWriter {
                     Err(problem) => warn!("cannot add the failover to the history: {problem}"),
                 }
             }
-        });
+        }));
+    }
+
+    /// Waits briefly for the latest write, so that the history includes a failover that has ended
+    /// just before the process exits.
+    pub(super) async fn flush(self) {
+        if let Some(writing) = self.writing {
+            let _ = timeout(FLUSH_TIMEOUT, writing).await;
+        }
     }
 
     /// Claims the operator's confirmation for the breadcrumb that blocks this node's takeover. Only

@@ -76,6 +76,7 @@ fn both_controllers_finish_a_slow_demotion_or_report_it() {
     on_cluster("slow_demotion", |cluster| {
         for _ in 0..rounds() {
             let (active, standby) = cluster.recover()?;
+            let recorded = cluster.count_failovers_to(standby)?;
             let namespace_lock = cluster.stop_both_under_lock(active, standby)?;
             // A second signal changes nothing.
             cluster.0.signal(active, Controller, Signal::TERM)?;
@@ -85,6 +86,7 @@ fn both_controllers_finish_a_slow_demotion_or_report_it() {
             cluster.0.await_state(&id(standby), "active")?;
             cluster.write(standby)?;
             ensure!(cluster.0.is_running(active, NameNode)?, "{active} was fenced");
+            ensure!(cluster.count_failovers_to(standby)? > recorded, "the history is incomplete");
             println!("{standby} is active after a demotion of 6 s");
         }
 
@@ -107,7 +109,18 @@ fn both_controllers_finish_a_slow_demotion_or_report_it() {
         cluster.0.kill(active, Controller)?;
         fs::remove_file(namespace_lock)?;
         cluster.0.await_state(&id(standby), "active")?;
-        cluster.0.await_state(&id(active), "standby")
+        cluster.0.await_state(&id(active), "standby")?;
+
+        // The NameNode hangs when its host shuts down, and systemd kills it after the controller.
+        let (active, standby) = cluster.recover()?;
+        cluster.0.signal(active, NameNode, Signal::STOP)?;
+        cluster.0.signal(active, Controller, Signal::TERM)?;
+        wait_until("the controller to exit", UNIT_STOP_TIMEOUT, || {
+            Ok((!cluster.0.is_running(active, Controller)?).then_some(()))
+        })?;
+        cluster.0.kill(active, NameNode)?;
+        cluster.0.await_state(&id(standby), "active")?;
+        cluster.write(standby)
     });
 }
 
@@ -199,6 +212,11 @@ impl Cluster {
     fn write(&self, host: &str) -> Result<()> {
         let path = format!("/{}", UNIX_EPOCH.elapsed()?.as_nanos());
         self.0.client().mkdirs(&format!("hdfs://{host}:8020"), &path)
+    }
+
+    fn count_failovers_to(&self, host: &str) -> Result<usize> {
+        let history = self.0.tool_output("client", "zkfc-rs", &["history", "--limit", "100"])?;
+        Ok(history.matches(&format!("Z by {host}")).count())
     }
 
     fn count_logged(&self, host: &str, text: &str) -> Result<usize> {
