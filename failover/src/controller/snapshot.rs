@@ -143,8 +143,8 @@ impl Snapshot {
             reason: self.stuck_reason.clone(),
             what_to_do: format!(
                 "if the old active NameNode is stopped and its host is up, start that NameNode and \
-                 its controller; otherwise, make sure that it is not running (power off its host), \
-                 then run `zkfc-rs confirm-fenced {}`",
+                 its controller; if that is not possible, make sure that the NameNode is not \
+                 running (power off its host), then run `zkfc-rs confirm-fenced {}`",
                 stuck.node.id.namenode
             ),
         })

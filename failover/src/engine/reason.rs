@@ -434,8 +434,9 @@ impl fmt::Display for Reason {
                 f,
                 "FAILOVER STUCK for {}: {node} could not be fenced (attempts: {attempts}) and no \
                  NameNode is active. If the old active NameNode is stopped and its host is up, \
-                 start that NameNode and its controller. Otherwise, make sure that it is not \
-                 running (power off its host), then run `zkfc-rs confirm-fenced {}`",
+                 start that NameNode and its controller. If that is not possible, make sure that \
+                 the NameNode is not running (power off its host), then run \
+                 `zkfc-rs confirm-fenced {}`",
                 ms(*stuck_for),
                 node.id.namenode
             ),

@@ -14,13 +14,13 @@ use hadoop_cluster::internal::{
 use hadoop_cluster::journal::Caller;
 use hadoop_cluster::web::Credentials;
 use hadoop_common::conf::{Configuration, HostPort};
-use hadoop_common::host::ports::try_bind;
 use hadoop_common::internal::cluster::{
     ClusterInfo, Condition, EnsembleInfo, NameNodeInfo, NameserviceInfo, OngoingFailover, Phases,
     PollError, PollErrorKind, Polled, Suspension, Text, record_poll,
 };
 use hadoop_common::internal::keys::NAMESERVICE_ID;
 use hadoop_common::tools::time::now_ms;
+use hadoop_ipc::internal::is_local_address;
 use hadoop_ipc::net::resolve;
 use tokio::time::sleep;
 
@@ -286,7 +286,7 @@ async fn explain_local_suspension(node: &mut NameNodeInfo) {
 /// Returns the process of the NameNode at an address, if it runs on this host.
 async fn local_process(address: &str) -> Option<NameNodeProcess> {
     let address = HostPort::parse(address, 0).ok()?;
-    resolve(&address.host, 0).await.ok()?.into_iter().find(|own| try_bind(*own).is_ok())?;
+    resolve(&address.host, 0).await.ok()?.into_iter().find(|own| is_local_address(own.ip()))?;
     NameNodeProcess::find(&address).await.ok()
 }
 

@@ -62,6 +62,17 @@ impl Suspension {
         }
     }
 
+    /// Returns the commands for a NameNode that may have been a standby or may have been replaced.
+    /// A suspended process does not handle SIGTERM.
+    pub(super) fn remedy_by_role(&self) -> String {
+        format!(
+            "run `kill -CONT {pid}` if the NameNode was a standby or you have verified that no \
+             other NameNode is active; otherwise, run `kill -KILL {pid}` and start the NameNode \
+             again",
+            pid = self.pid
+        )
+    }
+
     /// Returns instructions for resuming the NameNode.
     pub fn remedy(&self) -> String {
         let manually = format!(
@@ -69,19 +80,13 @@ impl Suspension {
              suspended NameNode's host",
             self.pid
         );
-        // Unlike self-fencing, an operator may have suspended a standby. A suspended process does
-        // not handle SIGTERM.
-        let by_role = format!(
-            "run `kill -CONT {pid}` on its host if it was a standby or no other NameNode has taken \
-             over; otherwise, run `kill -KILL {pid}` there and start it again",
-            pid = self.pid
-        );
+        let by_role = format!("on the NameNode's host, {}", self.remedy_by_role());
         match self.by {
             SuspendedBy::Controller => format!(
                 "the NameNode will resume automatically once ZooKeeper or the JournalNodes are \
                  reachable; to resume it now, {manually}"
             ),
-            SuspendedBy::OtherProgram => format!("to resume the NameNode, {by_role}"),
+            SuspendedBy::OtherProgram => by_role,
             SuspendedBy::Unknown => format!(
                 "start the controller, which resumes any NameNode that it suspended; \
                  alternatively, {by_role}"

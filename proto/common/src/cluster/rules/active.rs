@@ -166,7 +166,10 @@ fn health(active: &NameNodeInfo, findings: &mut Findings) {
 /// check, because it is already listed as an obstacle for the standbys.
 fn lock(situation: &Situation<'_>, active: &NameNodeInfo, findings: &mut Findings) {
     let Some(election) = situation.election() else { return };
-    let may_compete = |node: &NameNodeInfo| node.id != active.id && !node.controller.is_down();
+    let may_compete = |node: &NameNodeInfo| {
+        node.id != active.id
+            && (!node.controller.is_down() || takeover::may_controller_run(situation, node))
+    };
     match situation.holder() {
         Some(holder) if *holder == *active.id => {}
         Some(holder) => {

@@ -421,7 +421,8 @@ fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
     let id = brief(&node.id);
     let at = Some(host(&node.address));
     if let Some(Condition::Suspended(suspension)) = &node.condition {
-        return Some(advice(format!("{id} is suspended: {}.", suspension.remedy())));
+        let remedy = suspension.remedy_by_role();
+        return Some(advice(format!("{id} is suspended. On {}, {remedy}.", host(&node.address))));
     }
     if node.role.as_ref().is_err_and(|error| error.is_fault()) {
         return hidden(situation, node).or_else(|| Some(start_namenode(situation, node)));

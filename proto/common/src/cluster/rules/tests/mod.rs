@@ -479,8 +479,8 @@ fn a_suspended_standby_is_resumed_and_not_started() {
             ns.namenodes[1].explain_silence(Condition::Suspended(suspension));
         });
         let text = ns.verdict.to_string();
-        assert!(text.contains("`kill -CONT 7` on its host if it was a standby"), "{text}");
-        assert!(text.contains("`kill -KILL 7` there and start it again."), "{text}");
+        assert!(text.contains("`kill -CONT 7` if the NameNode was a standby"), "{text}");
+        assert!(text.contains("`kill -KILL 7` and start the NameNode again."), "{text}");
         assert!(!text.contains("start namenode") && !text.contains("make sure that no"), "{text}");
     }
 }
