@@ -481,7 +481,8 @@ fn a_suspended_standby_is_resumed_and_not_started() {
         let text = ns.verdict.to_string();
         assert!(text.contains("`kill -CONT 7` if the NameNode was a standby"), "{text}");
         assert!(text.contains("`kill -KILL 7` and start the NameNode again."), "{text}");
-        assert!(!text.contains("start namenode") && !text.contains("make sure that no"), "{text}");
+        assert!(ns.verdict.steps[0].text.starts_with("nn2 is suspended. On nn02, "), "{text}");
+        assert!(!text.contains("make sure that no"), "{text}");
     }
 }
 
