@@ -134,8 +134,11 @@ impl<'a> Situation<'a> {
         format!("hdfs dfsadmin{} {arguments}", self.option("-fs hdfs://"))
     }
 
+    /// Whether a NameNode that becomes active may find a quorum. Unlike the margin, this always
+    /// counts the nodes that lag behind the previous writer.
     fn may_have_journal_quorum(&self) -> bool {
-        self.journal.spare.is_none_or(|spare| spare >= 0)
+        let available = self.ns.journal.nodes.iter().filter(|node| node.is_available());
+        self.journal.spare.is_none() || margins::count(available) >= self.journal.needed
     }
 
     /// Describes a shortage of JournalNodes: how many work, and how many a quorum needs.

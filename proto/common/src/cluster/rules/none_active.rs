@@ -309,7 +309,7 @@ fn cause(
     if is_none_running && election.is_none_or(|election| election.formatted != Some(false)) {
         return "None of the NameNodes is running.".to_owned();
     }
-    if situation.journal.spare.is_some_and(|spare| spare < 0) {
+    if !situation.may_have_journal_quorum() {
         return format!("No NameNode can become active: {}.", situation.quorum());
     }
     if situation.ns.has_manual_failover() {

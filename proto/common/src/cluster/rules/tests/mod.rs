@@ -502,3 +502,19 @@ fn without_controllers_neither_a_takeover_nor_the_start_of_an_outage_is_claimed(
     let outage = text(NameNodeState::Standby);
     assert!(outage.contains("since 2025-11-25 04:20:00Z or earlier"), "{outage}");
 }
+
+#[test]
+fn a_blocked_failover_needs_available_journalnodes_even_if_they_are_not_in_sync() {
+    use SyncState::{Excluded, InSync, Lagging, NotFormatted, OutOfService, Resuming};
+    let overview: Overview =
+        serde_json::from_str(include_str!("../../../overview/testdata/no-active.json")).unwrap();
+    for state in [InSync, Lagging, Excluded, Resuming, OutOfService, NotFormatted] {
+        let mut cluster = ClusterInfo::from(&overview);
+        let nodes = &mut cluster.nameservices[0].journal.nodes;
+        (nodes[0].state, nodes[1].state, nodes[2].state) = (failed(Silent), Ok(state), Ok(InSync));
+        let verdict = cluster.judge().nameservices.swap_remove(0).verdict;
+        let has_quorum = !matches!(state, OutOfService | NotFormatted);
+        let confirms = commands(&verdict).contains(&"zkfc-rs confirm-fenced nn1");
+        assert_eq!(confirms, has_quorum, "{state:?}: {verdict}");
+    }
+}
