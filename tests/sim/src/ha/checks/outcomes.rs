@@ -99,7 +99,7 @@ fn check_successor(run: Run<'_>, role: Role, demoted_at: Duration, verdict: &mut
 }
 
 fn check_exit(run: Run<'_>, TimedFault(fault, span): &TimedFault, verdict: &mut Verdict) {
-    let Fault::ControllerDown(role, shutdown) = *fault else { return };
+    let Fault::ControllerDown(role, _) = *fault else { return };
     // A controller that takes part in a failover has the whole time that its unit allows.
     let last = |reason: Reason, until: Duration| {
         run.record.last(Event::Controller(role, Other(discriminant(&reason))), until)
@@ -109,9 +109,15 @@ fn check_exit(run: Run<'_>, TimedFault(fault, span): &TimedFault, verdict: &mut 
     let is_taking_over =
         last(Reason::FailoverAsked { caller: String::new() }, span.start + SAMPLE_INTERVAL)
             > last(Reason::FailoverEnded(Ok(())), span.start);
-    let limit = if shutdown == Shutdown::Stop && (is_demoting || is_taking_over) { 10 } else { 6 };
-    let deadline = span.start + seconds(limit);
     let process = |at| run.record.sample_before(at)?.host(role).controller;
+    // A reload does not shorten a stop that has begun, whose own deadline still applies.
+    let is_stopping = run.schedule.faults.iter().any(|TimedFault(other, sent)| {
+        *other == Fault::ControllerDown(role, Shutdown::Stop)
+            && sent.start <= span.start
+            && process(sent.start) == process(span.start)
+    });
+    let limit = if is_stopping && (is_demoting || is_taking_over) { 10 } else { 6 };
+    let deadline = span.start + seconds(limit);
     if let Some(signalled) = process(span.start)
         && !run.faults_in(span.start..deadline).any(|other| other == Fault::ControllerFrozen(role))
     {
