@@ -88,6 +88,8 @@ fn check_successor(run: Run<'_>, role: Role, demoted_at: Duration, verdict: &mut
         && record.holds_in(before.clone(), |it| it.lock_holder == Some(role))
         && run.keeps_process(role, before)
         && !run.has_new_fault(began..period.end, |_| true)
+        // A pause is a new fault when it takes effect, which is a little after its request.
+        && record.last(Event::Paused, period.end) < Some(began)
         && !run.faults_in(period.clone()).any(|fault| fault == Fault::HadoopController(role))
         && run.schedule.roles().iter().all(|it| run.is_connected(*it, period.clone()))
         && run.schedule.roles().iter().all(|it| *it == role || is_ready(*it))
