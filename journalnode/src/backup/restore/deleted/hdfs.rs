@@ -89,7 +89,8 @@ impl Files for RunningHdfs {
     }
 
     async fn list(&self, directory: &str) -> Result<Vec<FileStatus>> {
-        let mut entries = self.client.list_statuses(or_root(directory), "").await?;
+        let listed = self.client.list_statuses(or_root(directory), "").await;
+        let mut entries = self.empty_unless_directory(directory, listed).await?;
         // A NameNode lists a file as one entry without a name.
         entries.retain(|entry| !entry.name.is_empty());
         Ok(entries)
@@ -115,8 +116,9 @@ impl Files for RunningHdfs {
             roots.extend(removed.iter().flat_map(|path| lineage(split_path(path).0)));
         }
         let list = async |root: &str| {
-            let entries = self.client.snapshots(root).await?.unwrap_or_default().into_iter();
-            let snapshots = entries.map(|one| Snapshot {
+            let listed = self.client.snapshots(root).await;
+            let entries = self.empty_unless_directory(root, listed).await?.unwrap_or_default();
+            let snapshots = entries.into_iter().map(|one| Snapshot {
                 root: root.to_owned(),
                 created_ms: one.modified_ms,
                 name: one.name,
@@ -130,6 +132,21 @@ impl Files for RunningHdfs {
 impl RunningHdfs {
     pub(crate) async fn status(&self, path: &str) -> Result<FileStatus> {
         self.find(path).await?.with_context(|| format!("{path} no longer exists"))
+    }
+
+    /// Turns the refusal to list `path` into an empty result, unless `path` is a directory. A file
+    /// can take the name of a deleted directory, and a NameNode refuses to list paths below a file.
+    async fn empty_unless_directory<T: Default>(
+        &self,
+        path: &str,
+        listed: Result<T, ClientError>,
+    ) -> Result<T> {
+        if matches!(listed, Err(ClientError::Remote(_)))
+            && self.find(path).await?.is_none_or(|status| !status.is_directory())
+        {
+            return Ok(T::default());
+        }
+        Ok(listed?)
     }
 
     /// Lists a tree level by level.
