@@ -312,6 +312,8 @@ schedules! {
         "busy; ControllerDown(Active, Stop) 0..30; ControllerDown(Standby, Stop) 0.017..30",
     both_controllers_stop_during_a_slow_demotion:
         "busy; demotions of 6 s; ControllerDown(Active, Stop) 0..60; ControllerDown(Standby, Stop) 1..60",
+    pause_begins_during_the_slow_demotion_of_a_stop:
+        "idle; demotions of 6 s; ControllerDown(Active, Stop) 0..30; Paused 1..20",
     response_to_the_breadcrumb_write_is_lost:
         "busy; Reconnection(Active) 0..0.5; ResponseLost(Active) 0..1",
     gc_pause_of_a_minute:

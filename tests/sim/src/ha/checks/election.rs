@@ -6,6 +6,8 @@ use std::time::Duration;
 use failover::internal::ControllerEvent::LockCreated;
 use test_support::fault::{Fault, Role, Server};
 
+use super::deadlines::EXTENDED_STOP_TIMEOUT;
+use super::exceptions::is_requested;
 use super::properties::PAUSE_HOLDS;
 use super::{Run, Verdict, seconds};
 use crate::ha::record::{Event, Health, SAMPLE_INTERVAL, Sample, Service};
@@ -144,8 +146,19 @@ fn check_pause(run: Run<'_>, role: Role, at: Duration, verdict: &mut Verdict) {
         matches!(fault, Fault::ZooKeeperDataLost | Fault::HadoopController(_))
             || fault == Fault::FailoverTo(role)
     };
+    // A pause cannot cancel a demotion, so a stopping controller finishes its failover.
+    let finishes_failover = |paused_at| {
+        Role::ALL.into_iter().filter(|old| *old != role).any(|old| {
+            record.last(Event::Demoting(old), paused_at).is_some_and(|began| {
+                is_requested(run, old, began)
+                    && at <= began + EXTENDED_STOP_TIMEOUT
+                    && record.last(Event::Demoted(old), at) > Some(paused_at)
+            })
+        })
+    };
     if let Some(paused_at) = record.last(Event::Paused, at)
         && paused_at + seconds(4) < at
+        && !finishes_failover(paused_at)
         && record.last(Event::ResumeRequested, at) < Some(paused_at)
         && record.recent_samples(at, 4).iter().all(|it| it.at > at || is_standby(it))
         && !run.faults_in(Duration::ZERO..at).any(is_void)
