@@ -114,6 +114,7 @@ fn limits() -> Vec<Case> {
     // By default, Tokio stops a thread that has been idle for 10 s.
     let mut cases = vec![
         Case::once(NO_NEW_THREADS, "limit nproc 1 && sleep 12"),
+        Case::once("limit nproc 1 while the index opens", "reopen_index_without_threads"),
         Case::once("limit nofile 12, soft", "crash; limit nofile 12:4096; start"),
     ];
     for (resource, values) in limits {

@@ -151,6 +151,20 @@ unlimit() {
     await 10 has_exited
 }
 
+has_index() { [ "$kind $daemon" = "rust journalnode" ]; }
+
+# has_logged TEXT COUNT
+has_logged() { [ "$(print_logs 2>&1 | grep -c "$1")" -ge "$2" ]; }
+
+# await_index [COUNT]: waits until the daemon has created its index that many times.
+await_index() { ! has_index || await 60 has_logged 'building a new index' "${1:-1}"; }
+
+# RocksDB starts threads whenever it opens the index.
+reopen_index_without_threads() {
+  has_index || return 0
+  limit nproc 1 && rm -r data/edits-index && await 60 has_logged 'the index is unavailable' 1 && unlimit nproc && await_index 2
+}
+
 # leave_free DISK KIB
 leave_free() {
   echo >>"$1/filler"

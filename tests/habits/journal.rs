@@ -72,7 +72,9 @@ impl Subject for Journal {
     fn warm_up(&mut self) -> Result<()> {
         ["format", "roll", "finalize", "roll", "write"]
             .into_iter()
-            .try_for_each(|name| self.check(name, CHECK_TIMEOUT))
+            .try_for_each(|name| self.check(name, CHECK_TIMEOUT))?;
+        // The index opens in the background. Without this wait, a habit would hit a random step.
+        self.host.run("await_index").map(drop)
     }
 
     fn checks(&mut self, workload: Workload) -> &'static [&'static str] {

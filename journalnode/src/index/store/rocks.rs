@@ -1,4 +1,6 @@
 use std::path::Path;
+use std::sync::RwLock;
+use std::{io, thread};
 
 use rocksdb::properties::{CUR_SIZE_ALL_MEM_TABLES, ESTIMATE_NUM_KEYS, TOTAL_SST_FILES_SIZE};
 use rocksdb::{
@@ -21,6 +23,9 @@ const LOG_FILES: usize = 2;
 const OPEN_FILES: i32 = 32;
 /// The number of RocksDB background threads: one for flushes and one for compactions.
 const BACKGROUND_JOBS: i32 = 2;
+/// The number of threads that the process must be able to start before it opens a store. RocksDB
+/// needs the background threads and a timer. The rest is a margin for the daemon's other work.
+const SPARE_THREADS: usize = 8;
 
 /// A RocksDB store. It is tuned for a small footprint rather than speed, because it is not on any
 /// critical path.
@@ -31,8 +36,25 @@ impl RocksStore {
     pub(super) fn open(directory: &Path) -> Result<Self, StoreError> {
         std::fs::create_dir_all(directory)
             .map_err(|error| StoreError::Failed(format!("{}: {error}", directory.display())))?;
+        check_spare_threads().map_err(|error| {
+            StoreError::Failed(format!(
+                "cannot start threads for RocksDB, so check the nproc limit and TasksMax: {error}"
+            ))
+        })?;
         DB::open(&options(), directory).map(Self).map_err(classify)
     }
+}
+
+/// Fails unless [`SPARE_THREADS`] more threads can run at the same time. RocksDB aborts the whole
+/// process if it cannot start a thread.
+fn check_spare_threads() -> io::Result<()> {
+    let gate = RwLock::new(());
+    thread::scope(|scope| {
+        let _closed = gate.write();
+        (0..SPARE_THREADS).try_for_each(|_| {
+            thread::Builder::new().spawn_scoped(scope, || drop(gate.read())).map(drop)
+        })
+    })
 }
 
 impl Store for RocksStore {
