@@ -1,5 +1,6 @@
 //! Margins: the number of JournalNodes and ZooKeeper servers that can still fail.
 
+use super::names::holder;
 use crate::cluster::journal::{JournalNodeInfo, SyncState};
 use crate::cluster::namenode::NameNodeInfo;
 use crate::cluster::nameservice::NameserviceInfo;
@@ -7,10 +8,19 @@ use crate::cluster::poll_error::is_restricted;
 use crate::cluster::verdict::Margin;
 use crate::cluster::zookeeper::{EnsembleInfo, ZooKeeperRole};
 
-/// Whether a NameNode is active, or might be active but does not report its role.
+/// Whether a NameNode is active, or does not report its role and may hold the lock. A NameNode that
+/// has lost the lock is about to be replaced, so only the next writer matters.
 fn may_have_writer(ns: &NameserviceInfo) -> bool {
-    let may_write =
-        |node: &NameNodeInfo| node.is_active() || node.role.is_err() && !node.is_stopped();
+    let may_hold_lock = |node: &NameNodeInfo| {
+        node.is_presumed_active() || ns.election.is_err() || holder(ns) == Some(&*node.id)
+    };
+    let may_write = |node: &NameNodeInfo| {
+        node.is_active()
+            || node.role.is_err()
+                && !node.is_stopped()
+                && ns.failover.is_none()
+                && may_hold_lock(node)
+    };
     ns.namenodes.is_empty() || ns.namenodes.iter().any(may_write)
 }
 

@@ -20,7 +20,7 @@ mod takeover;
 mod tests;
 mod unchecked;
 
-use names::{argument, brief, host, list, namenode, step};
+use names::{argument, brief, host, list, step};
 
 use super::election::Election;
 use super::namenode::{NameNodeInfo, NameNodeState};
@@ -92,11 +92,8 @@ impl<'a> Situation<'a> {
         self.ns.election.as_ref().ok()
     }
 
-    /// The ID of the NameNode that holds the lock; `None` if the lock is free or its holder is
-    /// unknown.
     fn holder(&self) -> Option<&'a str> {
-        let lock = self.election()?.lock.as_ref()?;
-        lock.namenode.as_deref().map(namenode)
+        names::holder(self.ns)
     }
 
     /// Whether the poller contacted ZooKeeper. The poller in a JournalNode relies on the
@@ -134,11 +131,8 @@ impl<'a> Situation<'a> {
         format!("hdfs dfsadmin{} {arguments}", self.option("-fs hdfs://"))
     }
 
-    /// Whether a NameNode that becomes active may find a quorum. Unlike the margin, this always
-    /// counts the nodes that lag behind the previous writer.
     fn may_have_journal_quorum(&self) -> bool {
-        let available = self.ns.journal.nodes.iter().filter(|node| node.is_available());
-        self.journal.spare.is_none() || margins::count(available) >= self.journal.needed
+        self.journal.spare.is_none_or(|spare| spare >= 0)
     }
 
     /// Describes a shortage of JournalNodes: how many work, and how many a quorum needs.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::cluster::nameservice::NameserviceInfo;
 use crate::cluster::text::Text;
 use crate::cluster::verdict::Step;
 
@@ -21,6 +22,12 @@ pub(super) fn brief(name: &str) -> String {
 pub(super) fn namenode(id: &str) -> &str {
     let name = id.split_once('/').map_or(id, |(_, name)| name);
     name.split(' ').next().unwrap_or(name)
+}
+
+/// The ID of the NameNode that holds the lock; `None` if the lock is free or its holder is unknown.
+pub(super) fn holder(ns: &NameserviceInfo) -> Option<&str> {
+    let lock = ns.election.as_ref().ok()?.lock.as_ref()?;
+    lock.namenode.as_deref().map(namenode)
 }
 
 /// The host of `host:port`.

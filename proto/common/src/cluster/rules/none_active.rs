@@ -111,10 +111,7 @@ fn roles_unchecked(situation: &Situation<'_>) -> Opinion {
 fn self_fenced(situation: &Situation<'_>, node: &NameNodeInfo, suspension: &Suspension) -> Opinion {
     let name = brief(&node.id);
     let mut steps = steps::servers(situation, None);
-    steps.push(advice(format!(
-        "Make sure that the host of {name} can reach ZooKeeper and all JournalNodes. The \
-         controller then resumes {name}, unless another NameNode has taken over."
-    )));
+    steps.push(steps::end_suspension(node, suspension));
     Opinion {
         level: Some(Level::Trouble),
         headline: "No NameNode is serving.".to_owned(),

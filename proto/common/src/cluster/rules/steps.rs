@@ -15,6 +15,7 @@ use crate::cluster::namenode::{
     SafeModeCause,
 };
 use crate::cluster::poll_error::PollErrorKind;
+use crate::cluster::suspension::Suspension;
 use crate::cluster::verdict::Step;
 use crate::cluster::zookeeper::ZooKeeperRole;
 use crate::keys::{HA_ZKFC_PORT, HA_ZOOKEEPER_QUORUM};
@@ -416,13 +417,25 @@ pub(super) fn start_controller(situation: &Situation<'_>, node: &NameNodeInfo) -
     step(text, command, at)
 }
 
+/// Returns the step for a suspended NameNode. A self-fenced NameNode is left to its controller.
+pub(super) fn end_suspension(node: &NameNodeInfo, suspension: &Suspension) -> Step {
+    let id = brief(&node.id);
+    advice(if suspension.is_by_controller() {
+        format!(
+            "Make sure that the host of {id} can reach ZooKeeper and all JournalNodes. The \
+             controller then resumes {id}, unless another NameNode has taken over."
+        )
+    } else {
+        format!("{id} is suspended. On {}, {}.", host(&node.address), suspension.remedy_by_role())
+    })
+}
+
 /// Returns the step for the first problem of a NameNode or its controller.
 fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
     let id = brief(&node.id);
     let at = Some(host(&node.address));
     if let Some(Condition::Suspended(suspension)) = &node.condition {
-        let remedy = suspension.remedy_by_role();
-        return Some(advice(format!("{id} is suspended. On {}, {remedy}.", host(&node.address))));
+        return Some(end_suspension(node, suspension));
     }
     if node.role.as_ref().is_err_and(|error| error.is_fault()) {
         return hidden(situation, node).or_else(|| Some(start_namenode(situation, node)));
@@ -508,9 +521,7 @@ fn leave_command(situation: &Situation<'_>, node: &NameNodeInfo) -> String {
     let is_alike = |other: &NameNodeInfo| {
         other.role.is_ok() && (cause(other).is_none() || cause(other) == cause(node))
     };
-    match situation.ns.namenodes.iter().all(is_alike)
-        && situation.journal.spare.is_none_or(|spare| spare >= 0)
-    {
+    match situation.ns.namenodes.iter().all(is_alike) && situation.may_have_journal_quorum() {
         true => situation.dfsadmin("-safemode leave"),
         false => format!(
             "hdfs dfsadmin -fs {} -safemode leave",

@@ -487,6 +487,17 @@ fn a_suspended_standby_is_resumed_and_not_started() {
 }
 
 #[test]
+fn a_self_fenced_namenode_is_left_to_its_controller() {
+    let ns = judged(|ns| {
+        ns.namenodes[1].role = failed(Silent);
+        ns.namenodes[1].explain_silence(Condition::Suspended(Suspension::by_controller(7, 0)));
+    });
+    let step = &ns.verdict.steps[0].text;
+    assert!(step.starts_with("Make sure that the host of nn2 can reach ZooKeeper"), "{step}");
+    assert!(!ns.verdict.to_string().contains("kill -"), "{}", ns.verdict);
+}
+
+#[test]
 fn without_controllers_neither_a_takeover_nor_the_start_of_an_outage_is_claimed() {
     let text = |role| {
         let ns = judged(|ns| {
@@ -516,5 +527,8 @@ fn a_blocked_failover_needs_available_journalnodes_even_if_they_are_not_in_sync(
         let has_quorum = !matches!(state, OutOfService | NotFormatted);
         let confirms = commands(&verdict).contains(&"zkfc-rs confirm-fenced nn1");
         assert_eq!(confirms, has_quorum, "{state:?}: {verdict}");
+        let margin = &verdict.margins.journalnodes;
+        assert_eq!(margin.spare, Some(if has_quorum { 0 } else { -1 }), "{state:?}: {verdict}");
+        assert!(!verdict.to_string().contains("in sync"), "{state:?}: {verdict}");
     }
 }
