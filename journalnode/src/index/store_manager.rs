@@ -171,8 +171,9 @@ impl StoreManager {
         if self.logged.as_deref() != Some(why) {
             warn!(
                 "the index is unavailable: {why}. Journals are served without the index, which is \
-                 slower after a restart. Make {} writable, or set dfs.journalnode.index.dir to \
-                 another directory or to off. Retrying every {RETRY_INTERVAL:?}",
+                 slower after a restart. If {} is not writable, correct that, or set \
+                 dfs.journalnode.index.dir to another directory or to off. Retrying every \
+                 {RETRY_INTERVAL:?}",
                 self.store.display()
             );
             self.logged = Some(why.to_owned());

@@ -38,7 +38,7 @@ impl RocksStore {
             .map_err(|error| StoreError::Failed(format!("{}: {error}", directory.display())))?;
         check_spare_threads().map_err(|error| {
             StoreError::Failed(format!(
-                "cannot start threads for RocksDB, so check the nproc limit and TasksMax: {error}"
+                "cannot start threads for RocksDB: {error}; raise the nproc limit or TasksMax"
             ))
         })?;
         DB::open(&options(), directory).map(Self).map_err(classify)
@@ -50,10 +50,15 @@ impl RocksStore {
 fn check_spare_threads() -> io::Result<()> {
     let gate = RwLock::new(());
     thread::scope(|scope| {
-        let _closed = gate.write();
-        (0..SPARE_THREADS).try_for_each(|_| {
-            thread::Builder::new().spawn_scoped(scope, || drop(gate.read())).map(drop)
-        })
+        let closed = gate.write();
+        let spawn = |_| thread::Builder::new().spawn_scoped(scope, || drop(gate.read()));
+        let threads = (0..SPARE_THREADS).map(spawn).collect::<io::Result<Vec<_>>>()?;
+        drop(closed);
+        // The scope waits only for the closures, but the limit counts each thread until it exits.
+        for thread in threads {
+            let _ = thread.join();
+        }
+        Ok(())
     })
 }
 

@@ -8,19 +8,16 @@ use crate::cluster::poll_error::is_restricted;
 use crate::cluster::verdict::Margin;
 use crate::cluster::zookeeper::{EnsembleInfo, ZooKeeperRole};
 
-/// Whether a NameNode is active, or does not report its role and may hold the lock. A NameNode that
-/// has lost the lock is about to be replaced, so only the next writer matters.
+/// Whether a NameNode is active, or does not report its role and may be active. If a failover is in
+/// progress or an unresponsive NameNode has lost the lock, only the next writer matters.
 fn may_have_writer(ns: &NameserviceInfo) -> bool {
-    let may_hold_lock = |node: &NameNodeInfo| {
-        node.is_presumed_active() || ns.election.is_err() || holder(ns) == Some(&*node.id)
+    let may_be_active = |node: &NameNodeInfo| {
+        let may_hold_lock = ns.election.is_err() || holder(ns) == Some(&*node.id);
+        let is_plausible = may_hold_lock || node.is_presumed_active() || is_restricted(&node.role);
+        node.role.is_err() && !node.is_stopped() && is_plausible
     };
-    let may_write = |node: &NameNodeInfo| {
-        node.is_active()
-            || node.role.is_err()
-                && !node.is_stopped()
-                && ns.failover.is_none()
-                && may_hold_lock(node)
-    };
+    let may_write =
+        |node: &NameNodeInfo| node.is_active() || ns.failover.is_none() && may_be_active(node);
     ns.namenodes.is_empty() || ns.namenodes.iter().any(may_write)
 }
 

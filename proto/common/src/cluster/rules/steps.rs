@@ -422,8 +422,9 @@ pub(super) fn end_suspension(node: &NameNodeInfo, suspension: &Suspension) -> St
     let id = brief(&node.id);
     advice(if suspension.is_by_controller() {
         format!(
-            "Make sure that the host of {id} can reach ZooKeeper and all JournalNodes. The \
-             controller then resumes {id}, unless another NameNode has taken over."
+            "Make sure that the host of the suspended {id} can reach ZooKeeper and all \
+             JournalNodes. Its controller then resumes {id}. If another NameNode has taken over, \
+             the controller kills {id} instead, and you must start {id} again."
         )
     } else {
         format!("{id} is suspended. On {}, {}.", host(&node.address), suspension.remedy_by_role())

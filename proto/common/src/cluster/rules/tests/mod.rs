@@ -493,7 +493,7 @@ fn a_self_fenced_namenode_is_left_to_its_controller() {
         ns.namenodes[1].explain_silence(Condition::Suspended(Suspension::by_controller(7, 0)));
     });
     let step = &ns.verdict.steps[0].text;
-    assert!(step.starts_with("Make sure that the host of nn2 can reach ZooKeeper"), "{step}");
+    assert!(step.starts_with("Make sure that the host of the suspended nn2 can"), "{step}");
     assert!(!ns.verdict.to_string().contains("kill -"), "{}", ns.verdict);
 }
 
@@ -531,4 +531,14 @@ fn a_blocked_failover_needs_available_journalnodes_even_if_they_are_not_in_sync(
         assert_eq!(margin.spare, Some(if has_quorum { 0 } else { -1 }), "{state:?}: {verdict}");
         assert!(!verdict.to_string().contains("in sync"), "{state:?}: {verdict}");
     }
+}
+
+#[test]
+fn a_namenode_whose_role_is_restricted_may_write_without_the_lock() {
+    let ns = judged(|ns| {
+        ns.election.as_mut().unwrap().lock = None;
+        ns.journal.nodes[2].state = Ok(SyncState::Excluded);
+        ns.namenodes.iter_mut().for_each(|node| node.role = failed(Denied));
+    });
+    assert_eq!(ns.verdict.margins.journalnodes.spare, Some(0), "{}", ns.verdict);
 }
