@@ -106,7 +106,7 @@ impl EventLoop {
     pub async fn run(mut self, mut turned: impl FnMut()) -> ControllerExit {
         let _watch = self.executor.namenodes.watch_peers();
         if let Some(paused) = self.ledger.operator_requests.paused.clone() {
-            self.step(Event::Pause { caller: caller_of(&paused) });
+            self.step(Event::Pause { caller: caller_of(&paused.by, &paused.why) });
         }
         loop {
             if let Some(ended) = self.ended.take() {
@@ -529,7 +529,7 @@ impl EventLoop {
         self.ledger.operator_requests = operator_requests;
         match paused {
             Some(paused) if !was_paused => {
-                self.step(Event::Pause { caller: caller_of(&paused) });
+                self.step(Event::Pause { caller: caller_of(&paused.by, &paused.why) });
             }
             None if was_paused => self.step(Event::Resume { caller: "an operator".to_owned() }),
             _ => self.use_confirmation(),
@@ -553,15 +553,16 @@ impl EventLoop {
     fn confirmed(&mut self, confirmation: Confirmation) {
         let (reply, _) = oneshot::channel();
         let request = self.executor.requests.add(reply);
-        let caller = format!("{} ({})", confirmation.by, confirmation.why);
+        let caller = caller_of(&confirmation.by, &confirmation.why);
         self.step(Event::ConfirmFenced { request, node: confirmation.namenode, caller });
     }
 }
 
-fn caller_of(paused: &Pause) -> String {
-    match paused.why.as_str() {
-        "" => paused.by.clone(),
-        why => format!("{} ({why})", paused.by),
+/// Describes an operator, with the reason if the operator gave one.
+fn caller_of(operator: &str, why: &str) -> String {
+    match why {
+        "" => operator.to_owned(),
+        why => format!("{operator} ({why})"),
     }
 }
 

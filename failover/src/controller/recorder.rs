@@ -4,7 +4,7 @@ use std::time::Duration;
 use hadoop_common::overview::{self, OngoingFailover};
 
 use crate::coordination::ledger::{FailoverRecord, Outcome, Phases};
-use crate::engine::{Reason, Time};
+use crate::engine::{BY_CONFIRMATION, Reason, Time};
 use crate::http::Counters;
 use crate::types::NameNodeId;
 
@@ -24,6 +24,9 @@ pub(super) struct Recorder {
     /// The NameNode that stepped down for a planned failover. It is stored because a step-down
     /// leaves no breadcrumb.
     ceded: Option<NameNodeId>,
+    /// The operator and the reason of the latest manual confirmation. The confirmation may arrive
+    /// between two attempts.
+    confirmed_by: Option<String>,
     running: Option<Running>,
     /// Whether this controller has left the election, or has seen another lock holder, since the
     /// last failover began.
@@ -42,6 +45,7 @@ struct Running {
     stalled: Duration,
     fencing: Option<String>,
     fenced_by: Option<String>,
+    confirmed_by: Option<String>,
 }
 
 impl Recorder {
@@ -54,6 +58,7 @@ impl Recorder {
             timelines: Vec::new(),
             sign: None,
             ceded: None,
+            confirmed_by: None,
             running: None,
             has_left: false,
         }
@@ -119,6 +124,9 @@ impl Recorder {
 
     fn note(&mut self, now: Time, unix_time_ms: u64, reason: &Reason) -> Option<Timeline> {
         self.count(reason);
+        if let Reason::Confirmed { caller, .. } = reason {
+            self.confirmed_by = Some(caller.clone());
+        }
         match reason {
             Reason::LockFree | Reason::Joining | Reason::FailoverAsked { .. } => {
                 if self.running.is_none() {
@@ -170,11 +178,15 @@ impl Recorder {
                 // NameNode.
                 running.from.get_or_insert_with(|| node.id.clone());
                 running.fenced_by.get_or_insert_with(|| by.clone());
+                if by == BY_CONFIRMATION {
+                    running.confirmed_by.clone_from(&self.confirmed_by);
+                }
             }
             Reason::Harmless { state, .. } => running.fenced_by = Some(format!("being {state}")),
             Reason::Confirmed { node, caller } => {
                 running.from.get_or_insert_with(|| node.clone());
                 running.fenced_by = Some(format!("confirmation from {caller}"));
+                running.confirmed_by = Some(caller.clone());
             }
             Reason::WritingBreadcrumb => running.fenced = Some(now),
             Reason::Activating => running.written = Some(now),
@@ -207,6 +219,8 @@ impl Recorder {
         let now = Time::from_start(now.since(Time::default()).saturating_sub(running.stalled));
         let unix_time_ms = unix_time_ms.saturating_sub(running.stalled.as_millis() as u64);
         let part = |from: Option<Time>, to: Option<Time>| Some(millis(from?, to.unwrap_or(now)));
+        let confirmation = running.confirmed_by.map(|by| format!("confirmed manually by {by}"));
+        let fencing = running.fencing.into_iter().chain(confirmation);
         let record = FailoverRecord {
             at_ms: unix_time_ms,
             from: running.from.or(self.ceded.take()),
@@ -221,7 +235,7 @@ impl Recorder {
                 transition_ms: part(running.written, None),
                 total_ms: millis(running.begun, now),
             },
-            fencing: running.fencing,
+            fencing: fencing.reduce(|tried, confirmation| format!("{tried}; {confirmation}")),
         };
         Some(Timeline { record, fenced_by: running.fenced_by })
     }
@@ -401,6 +415,22 @@ mod tests {
         ]);
         assert_eq!(timelines[0].record.from, Some(node));
         assert_eq!(timelines[0].fenced_by.as_deref(), Some("confirmation from ann"));
+    }
+
+    #[test]
+    fn a_confirmation_is_recorded_only_for_the_failover_that_uses_it() {
+        let confirmed = Reason::Confirmed { node: nn2().id, caller: "ann (off)".to_owned() };
+        let fenced = |by: &str| Reason::Fenced { node: nn2(), by: by.to_owned() };
+        let activated = Reason::Activated { took: Duration::ZERO };
+        let during_attempt = vec![Reason::LockTaken, confirmed.clone()];
+        let between_attempts = vec![confirmed, Reason::LockTaken, fenced(BY_CONFIRMATION)];
+        for mut reasons in [during_attempt, between_attempts] {
+            reasons.extend([activated.clone(), Reason::LockTaken, fenced("sshfence")]);
+            reasons.push(activated.clone());
+            let timelines = timelines_of(&(0..).zip(reasons).collect::<Vec<_>>());
+            let fencing: Vec<_> = timelines.iter().map(|it| it.record.fencing.as_deref()).collect();
+            assert_eq!(fencing, [Some("confirmed manually by ann (off)"), None]);
+        }
     }
 
     #[test]

@@ -87,6 +87,7 @@ pub use interface::{
     Answer, Call, Command, ElectorState, Event, SessionEvent, Status, Step, Stop, Stuck, Timer,
 };
 pub use outcome::{Breadcrumb, Evidence, Fault, FenceOutcome, LockError, Refusal};
+pub(crate) use reason::BY_CONFIRMATION;
 pub use reason::{LeaveReason, Reason};
 pub use settings::{EvidencePolicy, FlapGuard, Settings};
 pub use time::Time;

@@ -6,6 +6,9 @@ use hadoop_common::internal::counted;
 use super::{CallId, LockError, SessionId, SessionSeq};
 use crate::types::{ActiveNode, Health, NameNodeId, ServiceState};
 
+/// The method in [`Reason::Fenced`] if an operator has confirmed the fencing.
+pub(crate) const BY_CONFIRMATION: &str = "confirmation";
+
 /// A decision and its reason. Its text is the log line for the operator.
 ///
 /// A reason is more than a log line. The controller builds its history, its metrics and `/status`

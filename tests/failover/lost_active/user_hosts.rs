@@ -156,6 +156,12 @@ fn confirm_fenced_unblocks_the_failover(hosts: &mut UserHosts, load: &Load) -> R
     hosts.tool("nn02", &["confirm-fenced", "nn1", "--yes", "--reason", "cut"])?;
     hosts.await_state("nn2", "active")?;
     hosts.await_logged("nn02", " failed attempt")?;
+    wait_until("the confirmation in the history", WAIT_TIMEOUT, || {
+        let history = hosts.tool_output("nn02", "zkfc-rs", &["history"])?;
+        let is_confirmed =
+            |line: &str| line.contains("confirmed manually by ") && line.ends_with("(cut)");
+        Ok(history.lines().any(is_confirmed).then_some(()))
+    })?;
     hosts.await_logged("nn02", "failover from nsd1907/nn1 to nsd1907/nn2 done")?;
     load.await_more(30)?;
     hosts.lab.heal("nn01")?;

@@ -1,8 +1,8 @@
 use super::health::transition_result;
 use super::{Controller, Task};
 use crate::engine::{
-    Answer, BackOff, Breadcrumb, Call, CallId, Command, ElectorState, FenceOutcome, LockError,
-    Note, Reason, SessionSeq, Time, Timer,
+    Answer, BY_CONFIRMATION, BackOff, Breadcrumb, Call, CallId, Command, ElectorState,
+    FenceOutcome, LockError, Note, Reason, SessionSeq, Time, Timer,
 };
 use crate::types::{ActiveNode, ServiceState};
 
@@ -426,7 +426,7 @@ impl Controller {
                 self.is_own(activation, &breadcrumb);
             }
             Ok(node) if self.fencing.is_confirmed_down(&breadcrumb) => {
-                self.out.explain(Reason::Fenced { node, by: "confirmation".to_owned() });
+                self.out.explain(Reason::Fenced { node, by: BY_CONFIRMATION.to_owned() });
                 self.fencing.succeeded();
                 self.write_breadcrumb(activation, version);
             }
