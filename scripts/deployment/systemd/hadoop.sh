@@ -188,7 +188,7 @@ start_client() {
   rm -rf "$WORK/client"
   mkdir "$WORK/client"
   write_configuration "$WORK/client"
-  javac "${JVM_OPTIONS[@]/#/-J}" --release 11 -proc:none -cp "$jars/*" -d "$WORK/client" "$parts/../WritingClient.java"
+  javac "${JVM_OPTIONS[@]/#/-J}" --release 11 -encoding UTF-8 -proc:none -cp "$jars/*" -d "$WORK/client" "$parts/../WritingClient.java"
   if $kerberos; then log_in_client; fi
   spawn_in /sys/fs/cgroup/client "$WORK/client/log" env HADOOP_USER_NAME="$user" KRB5CCNAME="$WORK/client/ticket" \
     "$java_home/bin/java" "${JVM_OPTIONS[@]}" "-Djava.security.krb5.conf=$WORK/krb5.conf" \

@@ -164,7 +164,8 @@ fn compile(sources: &[&str], options: &[&str], folder: &Path, jars: &Path) -> Re
         return Ok(classes);
     }
     let mut javac = Command::new("javac");
-    javac.args(["-nowarn", "-proc:none", "-d"]).arg(&classes).args(options);
+    // Before Java 18, the default is the locale's encoding, which is often ASCII in a container.
+    javac.args(["-encoding", "UTF-8", "-nowarn", "-proc:none", "-d"]).arg(&classes).args(options);
     javac.arg("-cp").arg(jars.join("*")).args(&files);
     run(javac, "javac", "openjdk-17-jdk-headless")?;
     File::create(classes.join(COMPLETE))?;
