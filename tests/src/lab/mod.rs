@@ -304,14 +304,14 @@ echo 51000 60999 > /proc/sys/net/ipv4/ip_local_port_range
 if [ -n "$4" ]; then
   mkdir -p /var/.home
   cp -a "$4" /var/own
-  mount --bind /root /var/.home
+  mount --rbind /root /var/.home
   mount -t tmpfs -o mode=700 tmpfs /root
   cp -a /var/own/. /root/
   for entry in /var/.home/.[!.]* /var/.home/*; do
     place="/root/${entry##*/}"
     if [ -e "$place" ] || [ ! -e "$entry" ]; then continue; fi
     if [ -d "$entry" ]; then mkdir "$place"; else touch "$place"; fi
-    mount --bind "$entry" "$place"
+    mount --rbind "$entry" "$place"
   done
 fi
 shift 5
