@@ -208,10 +208,11 @@ fn tail(log: &Path) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::process::Launcher;
 
+    /// These tests use no `Launcher`, because plain `cargo test` must not need `setpriv`. Nothing
+    /// kills their shells if the test program is interrupted, so no script may run forever.
     fn sh(script: &str) -> Command {
-        let mut command = Launcher::here().command("sh");
+        let mut command = Command::new("sh");
         command.args(["-c", script]);
         command
     }
@@ -241,7 +242,7 @@ mod tests {
     #[test]
     fn caught_signals_are_reported() {
         let folder = tempfile::tempdir().unwrap();
-        let script = "trap : USR2; echo ready; while :; do sleep 1; done";
+        let script = "trap : USR2; echo ready; while kill -0 $PPID; do sleep 1; done";
         let log = folder.path().join("log");
         let mut daemon = Daemon::spawn("bash", bash(script), &log).unwrap();
         let ready = || Ok(std::fs::read_to_string(&log)?.contains("ready").then_some(()));
@@ -254,7 +255,9 @@ mod tests {
     fn a_process_with_a_successor_has_not_ended() {
         let folder = tempfile::tempdir().unwrap();
         let successor = format!("sleep 600 & echo \"{REPLACED}$!: all of it\"; exit");
-        let script = format!("trap '{successor}' USR2; echo ready; while :; do sleep 0.01; done");
+        let script = format!(
+            "trap '{successor}' USR2; echo ready; while kill -0 $PPID; do sleep 0.01; done"
+        );
         let log = folder.path().join("log");
         let mut daemon = Daemon::spawn("bash", bash(&script), &log).unwrap();
         let ready = || Ok(std::fs::read_to_string(&log)?.contains("ready").then_some(()));
@@ -266,7 +269,7 @@ mod tests {
     }
 
     fn bash(script: &str) -> Command {
-        let mut command = Launcher::here().command("bash");
+        let mut command = Command::new("bash");
         command.args(["-c", script]);
         command
     }
