@@ -1,6 +1,9 @@
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File};
+use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddrV4, TcpListener};
 use std::ops::Range;
+use std::os::linux::net::SocketAddrExt;
+use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::mpsc::channel;
@@ -89,26 +92,21 @@ static NEXT: AtomicU32 = AtomicU32::new(0);
 #[derive(Debug)]
 pub struct PortLease {
     port: u16,
-    _locked: File,
+    _lock: UnixDatagram,
 }
 
 impl PortLease {
     /// Takes any free port.
     pub fn take() -> Result<Self> {
-        let folder = std::env::temp_dir().join("hdfs-ha-quorum-ports");
-        fs::create_dir_all(&folder).with_context(|| format!("create {}", folder.display()))?;
         let count = PORTS.len() as u32;
         let start = std::process::id().wrapping_mul(97) % count;
         for _ in 0..count {
             let step = NEXT.fetch_add(1, Ordering::Relaxed) % count;
             let port = PORTS.start + ((start + step) % count) as u16;
-            let file = OpenOptions::new()
-                .create(true)
-                .truncate(false)
-                .write(true)
-                .open(folder.join(port.to_string()))?;
-            if flock(&file, FlockOperation::NonBlockingLockExclusive).is_ok() && is_free(port) {
-                return Ok(Self { port, _locked: file });
+            if let Some(lock) = try_lock(port)?
+                && is_free(port)
+            {
+                return Ok(Self { port, _lock: lock });
             }
         }
         bail!("no free port in {PORTS:?}")
@@ -125,6 +123,17 @@ impl PortLease {
     }
 }
 
+/// Locks a port number, or returns `None` if another lease holds the lock.
+///
+/// The lock is an abstract socket, because a lock file from a run as root would block other users.
+fn try_lock(port: u16) -> Result<Option<UnixDatagram>> {
+    let name = SocketAddr::from_abstract_name(format!("hdfs-ha-quorum-port-{port}"))?;
+    match UnixDatagram::bind_addr(&name) {
+        Err(error) if error.kind() == ErrorKind::AddrInUse => Ok(None),
+        bound => bound.map(Some).with_context(|| format!("cannot lock port {port}")),
+    }
+}
+
 fn is_free(port: u16) -> bool {
     TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok()
 }
@@ -132,6 +141,12 @@ fn is_free(port: u16) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_leased_port_cannot_be_locked_again() {
+        let lease = PortLease::take().unwrap();
+        assert!(try_lock(lease.port()).unwrap().is_none());
+    }
 
     #[test]
     fn two_leases_differ_even_if_one_was_given_back() {
