@@ -443,9 +443,11 @@ impl fmt::Display for Reason {
                 ms(*stuck_for),
                 node.id.namenode
             ),
-            Self::FencingAborted(node) => {
-                write!(f, "stopped fencing {node}, because this node may have lost the lock")
-            }
+            Self::FencingAborted(node) => write!(
+                f,
+                "stopped fencing {node}, because this controller is exiting, may have lost the \
+                 lock, or has found that its NameNode is an observer"
+            ),
             Self::Confirmed { node, caller } => {
                 write!(
                     f,
