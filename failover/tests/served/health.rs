@@ -1,9 +1,12 @@
 use std::time::Duration;
 
-use failover::namenode::{HealthMonitor, HealthReport, HealthSettings};
-use failover::types::{Health, ServiceState};
+use failover::namenode::{CallOptions, HealthMonitor, HealthReport, HealthSettings, NameNode};
+use failover::types::{Health, NameNodeId, ServiceState};
 use hadoop_ipc::call::class_name;
+use hadoop_ipc::client::Target;
 use test_support::proxy::{Cut, Proxy};
+use tokio::io::copy_bidirectional;
+use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc::Receiver;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
@@ -137,6 +140,39 @@ async fn namenode_killed_during_a_call_is_detected_immediately() {
     assert!(report.why.contains("the process has exited"), "{}", report.why);
 }
 
+/// The kernel closes the sockets of a killed process one at a time. The listening socket can close
+/// before, during or after each of the monitor's next connection attempts.
+#[tokio::test]
+async fn killed_namenode_is_detected_whenever_its_listening_socket_closes() {
+    let server = FakeNameNode::standby().await;
+    for polls in 0..4 {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let mut watched = Watched::start(listener.local_addr().unwrap(), rare_checks());
+        let (mut connection, _) = soon(listener.accept()).await.unwrap();
+        let mut upstream = TcpStream::connect(server.address).await.unwrap();
+        tokio::select! {
+            report = watched.next() => assert_eq!(report.health, Health::Healthy),
+            ended = copy_bidirectional(&mut connection, &mut upstream) => panic!("{ended:?}"),
+        }
+        drop(connection);
+        // A plain `accept` would return only after the monitor has seen its probe succeed.
+        let listener = listener.into_std().unwrap();
+        soon(async {
+            while listener.accept().is_err() {
+                tokio::task::yield_now().await;
+            }
+        })
+        .await;
+        // The monitor runs on this thread, and advances by one network event at a time.
+        for _ in 0..polls {
+            tokio::task::yield_now().await;
+        }
+        drop(listener);
+        let report = watched.next().await;
+        assert!(report.why.ends_with("the process has exited"), "{polls}: {report:?}");
+    }
+}
+
 #[tokio::test]
 async fn fc_085_hung_namenode_gets_exactly_the_rpc_timeout() {
     let server = FakeNameNode::standby().await;
@@ -195,6 +231,34 @@ async fn fc_086_absent_namenode_is_tried_twice_and_detected_when_it_starts() {
     assert!(begun.elapsed() >= pause);
     let _server = FakeNameNode::standby_at(gone).await;
     assert_eq!(watched.next().await.health, Health::Healthy);
+}
+
+#[tokio::test]
+async fn fc_086_unreachable_namenode_is_tried_twice() {
+    let pause = Duration::from_millis(300);
+    let settings = HealthSettings { connect_retry_interval: pause, ..frequent_checks() };
+    // TCP has no route to the broadcast address of the loopback network.
+    let report = Watched::start(([127, 255, 255, 255], 1).into(), settings).next().await;
+    assert!(report.why.contains("unreachable"), "{report:?}");
+    assert!(report.detected_after >= pause, "{report:?}");
+}
+
+#[tokio::test]
+async fn fc_086_refused_connection_is_retried_after_the_client_closed_an_idle_connection() {
+    let server = FakeNameNode::standby().await;
+    let mut proxy = Proxy::start(server.address).unwrap();
+    // If the port closes late, the monitor sees a reset instead, which takes 200 ms to confirm.
+    let (max_idle, pause) = (Duration::from_millis(300), Duration::from_millis(150));
+    let options = CallOptions { max_idle, ..CallOptions::new(None).without_retries() };
+    let target = Target::new("127.0.0.1", proxy.address().port());
+    let namenode = NameNode::new(NameNodeId::new("ns1", "nn1"), target, &options);
+    let settings = HealthSettings { connect_retry_interval: pause, ..rare_checks() };
+    let (monitor, reports) = HealthMonitor::new(namenode, settings);
+    let mut watched = Watched { reports, task: tokio::spawn(monitor.run()) };
+    watched.next().await;
+    proxy.refuse().await;
+    let report = watched.next_change().await;
+    assert!(report.detected_after >= pause, "{report:?}");
 }
 
 #[tokio::test]

@@ -70,7 +70,7 @@ pub(crate) struct TimedOutCheck {
 
 impl HealthMonitor {
     /// Creates a monitor and the receiver of its reports. Pass a separate [`NameNode`] without
-    /// retries, because the monitor itself retries refused connections.
+    /// retries, because the monitor itself retries failed connection attempts.
     pub fn new(
         namenode: NameNode,
         settings: HealthSettings,
@@ -157,7 +157,7 @@ impl HealthMonitor {
             // Without a connection there is nothing to watch: `disconnected` is disabled.
         };
         self.begin();
-        self.broken_peer = Some(ended.peer);
+        self.discard_broken_connection().await;
         let how = match &ended.error {
             ClientError::Closed(closed) => closed.how,
             _ => HowClosed::Broken,
@@ -176,10 +176,12 @@ impl HealthMonitor {
     async fn failed(&mut self, fault: Fault) -> Observation {
         match fault.kind {
             FaultKind::HealthCheckFailed => Observation::Unhealthy(fault.message),
-            FaultKind::Refused => Observation::Failed(Failure::Refused, fault.to_string()),
-            FaultKind::NotStartedYet => Observation::Failed(Failure::Refused, fault.to_string()),
+            _ if fault.is_worth_another_connect() => {
+                Observation::Failed(Failure::Unconnected, fault.to_string())
+            }
+            FaultKind::NotStartedYet => Observation::Failed(Failure::Busy, fault.to_string()),
             FaultKind::Broken(how) => {
-                self.broken_peer = self.namenode.peer().await;
+                self.discard_broken_connection().await;
                 Observation::Failed(Failure::Broken(how), fault.to_string())
             }
             FaultKind::TimedOut | FaultKind::ConnectTimedOut if self.on_timeout.is_some() => {
@@ -188,6 +190,14 @@ impl HealthMonitor {
             }
             _ => Observation::Failed(Failure::Other, fault.to_string()),
         }
+    }
+
+    /// Remembers the address of the broken connection, and discards the connection. If the client
+    /// kept it, the next pause would observe the same break again, and end before the retry is due.
+    async fn discard_broken_connection(&mut self) {
+        // A connection that breaks during its handshake leaves no address.
+        self.broken_peer = self.namenode.peer().await.or(self.broken_peer);
+        self.namenode.disconnect().await;
     }
 
     async fn pass_on_timeout(&mut self, fault: &Fault) {
@@ -202,7 +212,7 @@ impl HealthMonitor {
         if !recovery.await {
             self.on_timeout.iter().for_each(|listener| listener(check.clone()));
         }
-        (self.first_sign, self.status) = (None, None);
+        (self.first_sign, self.status, self.broken_peer) = (None, None, None);
         self.namenode.disconnect().await;
     }
 
@@ -244,6 +254,7 @@ impl HealthMonitor {
         let HealthConclusion { health, changed, why } = settled;
         let detected_after = self.first_sign.take().map_or(Duration::ZERO, |sign| sign.elapsed());
         let status = self.status.take();
+        self.broken_peer = None;
         if health == Health::NotResponding {
             self.namenode.disconnect().await;
             if !changed {
@@ -295,7 +306,7 @@ pub struct HealthSettings {
     /// The RPC timeout, including connecting (`ha.health-monitor.rpc-timeout.ms`). A slower
     /// NameNode counts as not responding, so keep this above the longest GC pause.
     pub rpc_timeout: Duration,
-    /// The number of retries after a connection is refused for no known reason
+    /// The number of retries after a connection attempt has failed for no known reason
     /// (`ha.health-monitor.rpc.connect.max.retries`).
     pub connect_retries: u32,
     /// The delay before each retry (`ipc.client.connect.retry.interval`).

@@ -26,8 +26,8 @@ const MAX_BREAKS: u32 = 3;
 ///   (`tcp_abort_on_overflow`). It never refuses them, and does not affect open connections.
 /// - A firewall may refuse or reset connections on the server's behalf, but does not close them
 ///   cleanly. A reset therefore needs a second refusal shortly afterwards.
-/// - A refused connection on its own may mean that the server is restarting. As in Hadoop, one
-///   retry follows a second later.
+/// - A connection attempt that is refused, is reset or finds no route proves nothing on its own. As
+///   in Hadoop, one retry follows a second later.
 ///
 /// A restarting NameNode also counts as gone, because the new process starts as standby. A silent
 /// NameNode never counts as gone before the RPC timeout, because a GC pause looks the same.
@@ -35,9 +35,10 @@ const MAX_BREAKS: u32 = 3;
 pub(super) struct HealthWatch {
     settings: HealthSettings,
     health: Health,
-    /// The number of broken connections since the last complete check.
+    /// The number of broken connections since the last complete check. The first break counts twice
+    /// if it needed a second probe.
     breaks: u32,
-    /// The number of refused connections since the last complete check.
+    /// The number of refused probes and of checks that need a retry, since the last complete check.
     refusals: u32,
     /// The broken connection that is being checked.
     broken: Option<(HowClosed, String)>,
@@ -54,7 +55,8 @@ impl HealthWatch {
         match seen {
             Observation::Passed => self.answered(Health::Healthy, String::new()),
             Observation::Unhealthy(why) => self.answered(Health::Unhealthy, why),
-            Observation::Failed(Failure::Refused, why) => self.refused(why),
+            Observation::Failed(Failure::Unconnected, why) => self.unconnected(why),
+            Observation::Failed(Failure::Busy, why) => self.retry_later(why),
             Observation::Failed(Failure::Broken(how), why) => self.broke(how, why),
             Observation::Failed(Failure::Other, why) => self.gone(why),
             Observation::TimeoutPassedOn => {
@@ -94,7 +96,17 @@ impl HealthWatch {
         matches!(self.health, Health::Healthy | Health::Unhealthy)
     }
 
-    fn refused(&mut self, why: String) -> WatchStep {
+    /// The listening socket of a dying process may close just after the first probe, so a second
+    /// probe follows. Otherwise the check gets Hadoop's retry, unless a probe was refused already.
+    fn unconnected(&mut self, why: String) -> WatchStep {
+        match self.broken.take() {
+            Some((how, cause)) if self.breaks == 1 => self.broke(how, cause),
+            _ => self.retry_later(why),
+        }
+    }
+
+    fn retry_later(&mut self, why: String) -> WatchStep {
+        self.broken = None;
         self.refusals += 1;
         if self.health == Health::NotResponding || self.refusals > self.settings.connect_retries {
             return self.gone(why);
@@ -120,7 +132,10 @@ impl HealthWatch {
                 self.broken = Some(broken);
                 WatchStep { settled: None, then: NextCheck::Probe(PAUSE_AFTER_RESET) }
             }
-            _ => check_now(),
+            (_, broken) => {
+                self.broken = broken;
+                check_now()
+            }
         }
     }
 
@@ -180,8 +195,10 @@ pub(super) enum Observation {
 /// The kinds of check failure that the state machine distinguishes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Failure {
-    /// The connection was refused, or the NameNode has asked the caller to retry later.
-    Refused,
+    /// The connection attempt failed for a reason other than a timeout or a DNS failure.
+    Unconnected,
+    /// The NameNode has asked the caller to retry later.
+    Busy,
     /// The connection broke during the call.
     Broken(HowClosed),
     /// Any other failure, such as a timeout or an exception. The NameNode counts as not responding
@@ -262,10 +279,10 @@ mod tests {
     #[test]
     fn fc_086_unexplained_refused_connection_is_retried_once() {
         for mut watch in [watch(), healthy()] {
-            let first = watch.step(failed(Failure::Refused));
+            let first = watch.step(failed(Failure::Unconnected));
             assert_eq!((first.settled, first.then), (None, NextCheck::After(SECOND)));
-            assert_eq!(health(&watch.step(failed(Failure::Refused))), GONE);
-            let again = watch.step(failed(Failure::Refused));
+            assert_eq!(health(&watch.step(failed(Failure::Unconnected))), GONE);
+            let again = watch.step(failed(Failure::Unconnected));
             assert_eq!(health(&again), Some((Health::NotResponding, false)));
         }
     }
@@ -320,6 +337,39 @@ mod tests {
         assert_eq!((next.settled, next.then), (None, NextCheck::Probe(Duration::ZERO)));
         watch.step(Observation::Probed(Probe::Refused));
         assert_eq!(health(&watch.step(Observation::Probed(Probe::Refused))), GONE);
+    }
+
+    #[test]
+    fn a_listening_socket_may_close_between_the_probe_and_the_check() {
+        for probe in [Probe::Accepted, Probe::Unclear] {
+            let mut watch = healthy();
+            watch.step(disconnected(HowClosed::HungUp));
+            watch.step(Observation::Probed(probe));
+            let next = watch.step(failed(Failure::Unconnected));
+            assert_eq!((next.settled, next.then), (None, NextCheck::Probe(Duration::ZERO)));
+            assert_eq!(health(&watch.step(Observation::Probed(Probe::Refused))), GONE);
+        }
+    }
+
+    #[test]
+    fn fc_086_unreachable_namenode_is_retried_after_a_broken_connection() {
+        let mut watch = healthy();
+        watch.step(disconnected(HowClosed::Reset));
+        watch.step(Observation::Probed(Probe::Unclear));
+        watch.step(failed(Failure::Unconnected));
+        watch.step(Observation::Probed(Probe::Unclear));
+        let next = watch.step(failed(Failure::Unconnected));
+        assert_eq!((next.settled, next.then), (None, NextCheck::After(SECOND)));
+        assert_eq!(health(&watch.step(failed(Failure::Unconnected))), GONE);
+    }
+
+    #[test]
+    fn a_response_shows_that_the_process_survived_the_broken_connection() {
+        let mut watch = healthy();
+        watch.step(disconnected(HowClosed::HungUp));
+        watch.step(Observation::Probed(Probe::Accepted));
+        assert_eq!(watch.step(failed(Failure::Busy)).then, NextCheck::After(SECOND));
+        assert_eq!(watch.step(failed(Failure::Unconnected)).settled.unwrap().why, "why");
     }
 
     #[test]
