@@ -17,6 +17,7 @@ use crate::libraries::{Library, with_each_library};
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// The status for an authorized caller, because the journal has no segments.
 const ADMITTED: &str = "404";
+const REJECTED: &str = "cannot accept a SPNEGO token";
 const WITH_TICKET: [&str; 3] = ["--negotiate", "-u", ":"];
 
 struct Host {
@@ -139,9 +140,13 @@ fn an_unusable_replay_cache_is_reported_and_closes_downloads_until_it_is_repaire
             let node = host.start();
             assert_eq!(host.download(&[]).status, "401");
             assert_eq!(host.download(&WITH_TICKET).status, "403");
-            let log = fs::read_to_string(node.log()).unwrap();
-            let rejection = log.lines().find(|line| line.contains("cannot accept a SPNEGO token"));
-            assert!(rejection.is_some_and(|line| line.contains("cache")), "{log}");
+            let is_logged = || {
+                let log = fs::read_to_string(node.log())?;
+                let mut rejections = log.lines().filter(|line| line.contains(REJECTED));
+                anyhow::ensure!(rejections.next().is_some_and(|line| line.contains("cache")), log);
+                Ok(Some(()))
+            };
+            wait_until("the cause in the log", TIMEOUT, is_logged).unwrap();
             let is_reported = || {
                 let status = host.status();
                 anyhow::ensure!(status.contains("KRB5RCACHEDIR"), "{status}");

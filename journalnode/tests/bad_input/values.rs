@@ -177,6 +177,8 @@ fn odd_ids_stay_in_their_directory_and_out_of_the_log_lines() {
         target.connection.call("format", &requests::format(id, false)).ok::<()>();
         assert!(names(&target.config.edits()).contains(&id.to_owned()));
     }
+    // The lines are written in order, so this waits for those of all IDs.
+    target.node.line_with("%2e%2e");
     let log = target.node.log();
     assert!(!log.lines().any(|line| line.starts_with("FORGED")), "{log}");
     assert!(!log.contains('\u{1b}'), "{log}");

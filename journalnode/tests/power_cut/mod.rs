@@ -20,6 +20,7 @@ use hadoop_proto::qjournal::IsFormattedResponseProto;
 use rand::seq::SliceRandom;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
+use rustix::process::Signal;
 
 use self::host::{CutPoint, Host, JOURNAL, RPC_ADDRESS, Segment, finalized_name};
 use self::sandbox::Sandbox;
@@ -154,12 +155,17 @@ impl Trial {
         peers.nodes[2] = None;
         let [a, b] = [0, 1].map(|peer| peers.nodes[peer].as_ref().unwrap().rpc);
         let uri = format!("qjournal://{a};{b};{RPC_ADDRESS}/{JOURNAL}");
+        let signal_peers =
+            |signal| peers.nodes.iter().flatten().for_each(|peer| peer.signal(signal));
 
         for point in (0..).map(CutPoint::BeforeSync) {
             println!("cut {point:?} in a rejoin");
             self.host.wipe();
+            // The syncer starts a rejoin on its own, so no peer may respond before the cut is armed.
+            signal_peers(Signal::STOP);
             self.host.start_with_peers(&uri);
             self.host.interrupt_at(point);
+            signal_peers(Signal::CONT);
             let has_rejoined = self.await_rejoin().is_some();
             if !has_rejoined {
                 self.maybe_commit_metadata();
@@ -180,7 +186,7 @@ impl Trial {
         }
     }
 
-    /// Returns `None` if the rejoin is interrupted. The first request starts the rejoin.
+    /// Returns `None` if the rejoin is interrupted.
     fn await_rejoin(&mut self) -> Option<()> {
         let deadline = Instant::now() + REJOIN_TIMEOUT;
         while !self.is_formatted()? {

@@ -142,11 +142,15 @@ fn lose_kdc_and_active(root: &Path, kdc: &mut Kdc, cluster: &mut Cluster) -> Res
     cluster.journalnodes[2].daemon()?.signal(Signal::CONT)?;
     ensure!(cluster.exists("/before")?, "nn2 did not read what nn1 wrote");
     let logs = ["jn1", "jn2"].map(|node| root.join(node).join(format!("{node}-rust.log")));
-    let is_said = logs.iter().any(|log| {
-        let text = fs::read_to_string(log).unwrap_or_default();
-        text.contains("the KDC is not responding; allowing nn/")
-    });
-    ensure!(is_said || cluster.journalnodes[0].kind() != Rust, "it had a ticket");
+    if cluster.journalnodes[0].kind() == Rust {
+        wait_until("a download without a ticket", SYNC_TIMEOUT, || {
+            let is_logged = logs.iter().any(|log| {
+                let text = fs::read_to_string(log).unwrap_or_default();
+                text.contains("the KDC is not responding; allowing nn/")
+            });
+            Ok(is_logged.then_some(()))
+        })?;
+    }
     cluster.mkdirs("/after")?;
     kdc.resume()
 }

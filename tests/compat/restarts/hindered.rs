@@ -137,8 +137,9 @@ fn reload_before_the_confirmation(cluster: &mut Cluster) -> Result<()> {
 
 fn return_from_hadoops_journalnode(cluster: &mut Cluster) -> Result<()> {
     let node = &mut cluster.journalnodes[0];
-    let resumed = times_logged(node, "resumed segment")?;
+    let log = node.daemon()?.log().to_owned();
     node.terminate()?;
+    let resumed = fs::read_to_string(log)?.matches("resumed segment").count();
     node.become_kind(Java);
     node.start()?;
     ensure_tool(node, &["status"], 1, "2 of 3 in sync")?;

@@ -23,11 +23,8 @@ const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 fn zkfc_rs_recognizes_its_own_breadcrumb_and_fences_an_unconfigured_namenode() {
     WorkDir::run("failover.breadcrumb", |root| {
         let server = Chroot::create()?;
-        let (mut cluster, itself) = spelled_differently(root, &server, Rust)?;
-        ensure!(
-            itself.contains("no NameNode needs to be fenced; rewriting the breadcrumb"),
-            "{itself}"
-        );
+        let expected = "no NameNode needs to be fenced; rewriting the breadcrumb";
+        let mut cluster = spelled_differently(root, &server, Rust, expected)?;
         leave(&cluster, "nn9")?;
         cluster.controllers[0].start()?;
         // nn9 has the address of nn1, so it is the same NameNode under another name.
@@ -43,8 +40,7 @@ fn zkfc_rs_recognizes_its_own_breadcrumb_and_fences_an_unconfigured_namenode() {
 fn hadoop_zkfc_fences_its_own_namenode_and_never_backs_off() {
     WorkDir::run("failover.breadcrumb_java", |root| {
         let server = Chroot::create()?;
-        let (mut cluster, itself) = spelled_differently(root, &server, Java)?;
-        ensure!(itself.contains("Should fence: NameNode at"), "{itself}");
+        let mut cluster = spelled_differently(root, &server, Java, "Should fence: NameNode at")?;
         leave(&cluster, "nn9")?;
         cluster.controllers[0].start()?;
         let await_failures = |count| {
@@ -64,21 +60,26 @@ fn hadoop_zkfc_fences_its_own_namenode_and_never_backs_off() {
     });
 }
 
-/// Returns a cluster whose nn1 became active despite a breadcrumb that spells nn1 differently. Also
-/// returns the log of nn1's controller, which has been killed.
+/// Returns a cluster whose nn1 became active despite a breadcrumb that spells nn1 differently. The
+/// controller of nn1 has logged `expected`, and has then been killed.
 // FC-008, FC-038
 fn spelled_differently(
     root: &Path,
     server: &Chroot,
     kind: FailoverControllerKind,
-) -> Result<(Controlled, String)> {
+    expected: &str,
+) -> Result<Controlled> {
     let mut cluster = Controlled::new(root, server.address(), kind, &Site::new())?;
     leave(&cluster, "nn1")?;
     cluster.controllers[0].start()?;
     cluster.await_active(0)?;
-    let itself = cluster.controllers[0].logged()?;
+    wait_until(expected, WAIT_TIMEOUT, || {
+        let log = cluster.controllers[0].logged()?;
+        ensure!(log.contains(expected), "{log}");
+        Ok(Some(()))
+    })?;
     cluster.controllers[0].kill()?;
-    Ok((cluster, itself))
+    Ok(cluster)
 }
 
 /// Writes a breadcrumb of a NameNode of ns1 at the address of nn1.

@@ -191,8 +191,10 @@ impl Tour {
             let record: FailoverRecord = serde_json::from_value(latest)?;
             Ok((record.at_ms >= killed).then_some(record))
         })?;
-        let log = fs::read_to_string(self.hosts.lab.host("nn01")?.log("zkfc"))?;
-        Timeline::of(&record, &log, killed, &load.acked_at_ms()?)
+        wait_until("the failover in the controller's log", RECORD_TIMEOUT, || {
+            let log = fs::read_to_string(self.hosts.lab.host("nn01")?.log("zkfc"))?;
+            Timeline::of(&record, &log, killed, &load.acked_at_ms()?).map(Some)
+        })
     }
 
     fn check(&self, load: &Load, file: &Path) -> Result<()> {
