@@ -125,8 +125,13 @@ impl HealthWatch {
 
     fn probed(&mut self, probe: Probe) -> WatchStep {
         match (probe, self.broken.take()) {
-            (Probe::Refused, Some((HowClosed::HungUp, why))) => self.proven(&why),
-            (Probe::Refused, Some((_, why))) if self.refusals > 0 => self.proven(&why),
+            (Probe::Refused, Some((HowClosed::HungUp, why))) => self.gone(format!(
+                "{why}, and the NameNode's address refuses connections, so the process has exited"
+            )),
+            (Probe::Refused, Some((_, why))) if self.refusals > 0 => self.gone(format!(
+                "{why}, and the NameNode's address refuses connections, so either a firewall \
+                 rejects them or the process has exited"
+            )),
             (Probe::Refused, Some(broken)) => {
                 self.refusals += 1;
                 self.broken = Some(broken);
@@ -137,12 +142,6 @@ impl HealthWatch {
                 check_now()
             }
         }
-    }
-
-    fn proven(&mut self, why: &str) -> WatchStep {
-        self.gone(format!(
-            "{why}, and the NameNode's address refuses connections, so the process has exited"
-        ))
     }
 }
 
@@ -306,7 +305,9 @@ mod tests {
         watch.step(disconnected(HowClosed::Reset));
         let next = watch.step(Observation::Probed(Probe::Refused));
         assert_eq!((next.settled, next.then), (None, NextCheck::Probe(PAUSE_AFTER_RESET)));
-        assert_eq!(health(&watch.step(Observation::Probed(Probe::Refused))), GONE);
+        let next = watch.step(Observation::Probed(Probe::Refused));
+        assert_eq!(health(&next), GONE);
+        assert!(next.settled.unwrap().why.contains("a firewall"), "a reset proves no exit");
     }
 
     #[test]
