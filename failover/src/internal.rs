@@ -4,7 +4,7 @@
 use hadoop_common::conf::{Configuration, Environment, GenericOptions};
 
 use crate::cli::{Arguments, run_with, watch_lease};
-use crate::fence::PreparedLogin;
+use crate::fence::{FenceTarget, PreparedLogin};
 use crate::self_fencing::watchdog;
 use crate::settings::StartFailure;
 use crate::tools::doctor::clients;
@@ -30,6 +30,11 @@ pub fn recommended_client_settings(version: &str) -> Option<Vec<(&'static str, S
 /// Waits for a response through an SSH login. Returns false if the connection is closed.
 pub async fn ping_login(login: &mut PreparedLogin) -> bool {
     login.ping().await
+}
+
+/// Whether the target shows through an SSH login that the NameNode's port is free.
+pub async fn login_shows_free_port(login: &mut PreparedLogin, target: &FenceTarget) -> bool {
+    login.shows_free_port(target).await
 }
 
 /// Whether a controller has started this process as its lease watchdog.

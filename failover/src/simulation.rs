@@ -103,6 +103,9 @@ pub trait SimulatedLogin: std::fmt::Debug + Send + Sync {
     /// Waits until the target responds or the connection closes.
     fn ping(&self) -> BoxFuture<'_, ()>;
 
+    /// Whether the target reports that no process listens on a port.
+    fn shows_free_port(&self, port: u16) -> BoxFuture<'_, bool>;
+
     /// Kills the process that listens on a port, and confirms that the port is free.
     fn kill(self: Box<Self>, port: u16) -> BoxFuture<'static, Result<String, String>>;
 }

@@ -44,6 +44,7 @@ mod lost_active {
 mod no_harm {
     mod costs;
     mod fencing_script;
+    mod firewall;
     mod fixture;
     mod journal_restart;
     mod maintenance;

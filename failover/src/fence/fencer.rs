@@ -311,6 +311,14 @@ impl PreparedLogin {
         login.is_open()
     }
 
+    /// Waits, without a timeout, for the target to show that no process listens on the NameNode's
+    /// port. Only a login from [`Fencer::begin_ahead`] with a ready shell is used, because a new
+    /// session could run a forced command that kills the NameNode.
+    pub(crate) async fn shows_free_port(&mut self, target: &FenceTarget) -> bool {
+        let Some(login) = &mut self.login else { return false };
+        login.shows_free_port(target).await
+    }
+
     /// Whether the login failed because the host is unreachable.
     pub fn is_unreachable(&self) -> bool {
         self.login.as_ref().is_some_and(Login::is_unreachable)

@@ -1,11 +1,11 @@
-//! Tests the check of an existing SSH login against a real sshd.
+//! Tests the checks through an existing SSH login against a real sshd.
 
 use std::fs;
 use std::time::Duration;
 
 use anyhow::ensure;
 use failover::fence::{FenceOptions, FenceTarget, Fencer};
-use failover::internal::ping_login;
+use failover::internal::{login_shows_free_port, ping_login};
 use failover::types::{ActiveNode, NameNodeId};
 use system_tests::process::WorkDir;
 use system_tests::ssh::{KeyKind, KeyPair, Sshd, Victim};
@@ -43,9 +43,33 @@ fn a_ping_needs_a_response_and_does_not_run_the_forced_command() {
             ensure!(timeout(SILENCE_TIMEOUT, &mut ping).await.is_err(), "sshd was not contacted");
             proxy.resume();
             ensure!(timeout(EVENT_TIMEOUT, ping).await?, "the login has closed");
+            ensure!(!login_shows_free_port(&mut login, &target).await);
             ensure!(victim.is_alive()? && victim.answers(), "the forced command has run");
             fencer.fence_from(login, &target).await;
             ensure!(victim.killed_by()? == Some(9), "the login no longer works");
+            Ok(())
+        })
+    });
+}
+
+/// With one session only, the checks and the kill must share the shell that is waiting.
+#[test]
+fn the_check_of_a_port_kills_nothing_and_leaves_the_login_usable() {
+    WorkDir::run("failover-port-check", |root| {
+        let key = KeyPair::generate(root, "key", KeyKind::Ed25519)?;
+        let sshd = Sshd::with_setting(root, &[&key], "MaxSessions 1")?;
+        let mut victim = Victim::start()?;
+        let mut options = FenceOptions::default();
+        options.ssh.key_files = vec![key.private().to_owned()];
+        let fencer = Fencer::parse(&format!("sshfence(:{})", sshd.port()), options)?;
+        let (used, free) = (target(victim.port()), target(1));
+        block_on(async {
+            let mut login = fencer.begin_ahead(&used).await;
+            ensure!(!login_shows_free_port(&mut login, &used).await);
+            ensure!(login_shows_free_port(&mut login, &free).await);
+            ensure!(victim.is_alive()? && victim.answers());
+            ensure!(fencer.fence_from(login, &used).await.fenced_by.is_some());
+            ensure!(victim.killed_by()? == Some(9) && sshd.logins()? == 1);
             Ok(())
         })
     });

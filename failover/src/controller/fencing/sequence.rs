@@ -2,7 +2,8 @@
 //!
 //! The steps run one at a time, in Hadoop's order: the graceful step, and then each fencing method.
 //! An operator's script cannot be cancelled, so it starts only after all of Hadoop's attempts to
-//! connect to the NameNode.
+//! connect to the NameNode. A refusal may come from a firewall, so `sshfence` too waits for Hadoop's
+//! retry, unless the host itself shows that no process listens on the port.
 //!
 //! The self-fencing lease is the last real method. It is claimed only when no script is left to run,
 //! because a suspended NameNode keeps its clients waiting, and a script may do more than fencing.
@@ -21,7 +22,7 @@ use crate::fence::MethodKind;
 pub(super) enum Contact {
     /// The NameNode has had its chance to step down, or its address is unknown.
     Failed,
-    /// The host, or a firewall, has refused the connection.
+    /// The host, or a firewall, has rejected the connection.
     Refused,
     /// The host has neither accepted nor refused the connection.
     Silent,
@@ -32,6 +33,8 @@ pub(super) enum Contact {
 pub(super) enum Step {
     /// Ask the NameNode to step down.
     Graceful,
+    /// Ask the host, through the SSH login that was kept open, whether the NameNode's port is free.
+    CheckPort,
     /// Repeat the graceful step after Hadoop's pause between refused connections.
     DelayedGraceful,
     /// Repeat the graceful step for a NameNode that has become reachable.
@@ -67,6 +70,10 @@ pub(super) enum Progress {
     GracefulFailed(Contact),
     /// The failure of the graceful step is outdated, usually because the NameNode has returned.
     Reachable,
+    /// The host has shown that no process listens on the NameNode's port.
+    PortIsFree,
+    /// The port is in use, or its state is unknown.
+    PortMayBeInUse,
     /// Any other step has failed.
     Failed,
     /// This `sshfence` method has taken longer than it does on a healthy host.
@@ -104,6 +111,8 @@ pub(super) struct Sequence {
     running: Option<Step>,
     /// Whether the NameNode has become reachable during this attempt.
     has_returned: bool,
+    /// Whether the host has shown that the port is free since the last graceful step.
+    is_port_free: bool,
     lease: Lease,
     outcome: Option<FenceOutcome>,
 }
@@ -122,6 +131,7 @@ impl Sequence {
             started: Vec::new(),
             running: None,
             has_returned: false,
+            is_port_free: false,
             lease: Lease::Unneeded,
             outcome: None,
         }
@@ -137,6 +147,7 @@ impl Sequence {
             Progress::Decided(outcome) => (self.running, self.outcome) = (None, Some(outcome)),
             Progress::GracefulFailed(contact) => {
                 (self.running, self.contact) = (None, Some(contact));
+                self.is_port_free = false;
                 self.need_lease_if(contact == Contact::Silent);
             }
             // Every attempt must end, and the next attempt begins with the graceful step.
@@ -147,6 +158,8 @@ impl Sequence {
             Progress::Reachable => {
                 (self.running, self.contact, self.has_returned) = (None, None, true);
             }
+            Progress::PortIsFree => (self.running, self.is_port_free) = (None, true),
+            Progress::PortMayBeInUse => self.running = None,
             Progress::Failed => {
                 let failed = self.running.take();
                 self.methods.retain(|method| Some(*method) != failed);
@@ -220,7 +233,13 @@ impl Sequence {
         let wait = match contact {
             // An early `sshfence` could fail on a host that returns in time for Hadoop's login.
             Contact::Silent if self.methods.iter().any(is_shell) => Step::AwaitConnection,
-            Contact::Refused if is_shell(&method) => Step::DelayedGraceful,
+            // Only the first method has a login that is kept open.
+            Contact::Refused
+                if method == Step::Ssh(0) && !self.started.contains(&Step::CheckPort) =>
+            {
+                Step::CheckPort
+            }
+            Contact::Refused if is_shell(&method) || !self.is_port_free => Step::DelayedGraceful,
             _ => return Some(method),
         };
         Some(if self.started.contains(&wait) { method } else { wait })

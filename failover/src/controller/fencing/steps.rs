@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use hadoop_common::internal::task;
 use tokio::sync::oneshot;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 use tracing::{info, warn};
 
 use super::Fencing;
@@ -43,6 +43,8 @@ pub(super) struct Attempt<'a> {
     pub(super) fencer: Result<Fencer, FenceConfigError>,
     /// The start of the latest graceful step.
     graceful_start: Mutex<Instant>,
+    /// The login that was kept open, between the check of the port and `sshfence`.
+    checked_login: Mutex<Option<PreparedLogin>>,
     /// The result of each step, for the failover history.
     results: Mutex<StepLog>,
 }
@@ -52,7 +54,8 @@ impl<'a> Attempt<'a> {
         let peer = fencing.namenodes.peer(&old.namenode);
         let fencer = fencing.namenodes.settings.fencer(&old.namenode);
         let graceful_start = Mutex::new(Instant::now());
-        Self { fencing, old, peer, fencer, graceful_start, results: Mutex::default() }
+        let (checked_login, results) = Default::default();
+        Self { fencing, old, peer, fencer, graceful_start, checked_login, results }
     }
 
     pub(super) fn note(&self, result: String) {
@@ -77,6 +80,7 @@ impl<'a> Attempt<'a> {
             (Step::Graceful | Step::DelayedGraceful | Step::LastGraceful, _) => {
                 self.run_graceful_step(step).await
             }
+            (Step::CheckPort, _) => self.check_port().await,
             (Step::AwaitConnection, _) => self.await_connection().await,
             (Step::Ssh(index), Ok(fencer)) => tokio::select! {
                 progress = Box::pin(self.run_ssh(fencer, index, contact)) => progress,
@@ -87,8 +91,14 @@ impl<'a> Attempt<'a> {
             }
             (_, Err(_)) => Progress::Failed,
         };
-        self.end_step(match progress {
-            Progress::Reachable => "interrupted, because the NameNode accepts connections again",
+        self.end_step(match (&progress, step) {
+            (Progress::Reachable, Step::Ssh(_)) => {
+                "interrupted, because the NameNode accepts connections again; the kill command \
+                 may already have been sent"
+            }
+            (Progress::Reachable, _) => {
+                "interrupted, because the NameNode accepts connections again"
+            }
             _ => "failed",
         });
         progress
@@ -97,8 +107,7 @@ impl<'a> Attempt<'a> {
     async fn run_graceful_step(&self, step: Step) -> Progress {
         self.begin_step("graceful");
         if step == Step::DelayedGraceful {
-            let transitions = &self.namenodes.settings.transitions;
-            sleep(transitions.connect_retry_pause * transitions.graceful_fence_retries).await;
+            sleep_until(self.retry_time()).await;
         }
         *locked(&self.graceful_start) = Instant::now();
         let result = match self.request_step_down(step).await {
@@ -115,6 +124,10 @@ impl<'a> Attempt<'a> {
             Ok(outcome) => {
                 info!(peer = %self.old.namenode.id, "fencing {}: {text}", self.node);
                 return Progress::Decided(outcome);
+            }
+            // A firewall can reject a connection with "no route to host", as firewalld does.
+            Err(FaultKind::Unreachable) if step == Step::Graceful && !self.is_long_silent() => {
+                Contact::Refused
             }
             Err(FaultKind::ConnectTimedOut | FaultKind::Unreachable) => Contact::Silent,
             Err(FaultKind::Refused) => Contact::Refused,
@@ -134,6 +147,28 @@ impl<'a> Attempt<'a> {
             }
             progress => progress,
         }
+    }
+
+    /// Returns the time at which Hadoop's ZKFC retries a rejected connection. It retries once,
+    /// whatever `ha.failover-controller.graceful-fence.connection.retries` says.
+    fn retry_time(&self) -> Instant {
+        *locked(&self.graceful_start) + self.namenodes.settings.transitions.connect_retry_pause
+    }
+
+    /// Whether the NameNode has not responded to polls for as long as the graceful step waits.
+    fn is_long_silent(&self) -> bool {
+        self.peer.silence() >= Some(self.namenodes.settings.transitions.graceful_fence_timeout)
+    }
+
+    /// Waits for the host only until Hadoop's retry is due.
+    async fn check_port(&self) -> Progress {
+        let target = FenceTarget::look_up(self.node.clone(), &self.old.namenode).await;
+        let Some(mut login) = self.peer.take_login(&target) else {
+            return Progress::PortMayBeInUse;
+        };
+        let is_free = timeout_at(self.retry_time(), login.shows_free_port(&target)).await;
+        *locked(&self.checked_login) = Some(login);
+        if is_free == Ok(true) { Progress::PortIsFree } else { Progress::PortMayBeInUse }
     }
 
     async fn request_step_down(&self, step: Step) -> Result<FenceOutcome, Fault> {
@@ -178,7 +213,9 @@ impl<'a> Attempt<'a> {
     async fn run_ssh(&self, fencer: &Fencer, index: usize, contact: Contact) -> Progress {
         self.begin_step(&fencer.label(index));
         let target = FenceTarget::look_up(self.node.clone(), &self.old.namenode).await;
-        let mut open = if index == 0 { self.peer.take_login(&target) } else { None };
+        let checked = locked(&self.checked_login).take().filter(|login| login.leads_to(&target));
+        let mut open =
+            if index == 0 { checked.or_else(|| self.peer.take_login(&target)) } else { None };
         // A firewall may allow only established connections. But a kill command in a login that
         // does not respond would be delivered as soon as a partition heals.
         if let Some(login) = open.as_mut().filter(|_| contact == Contact::Silent) {

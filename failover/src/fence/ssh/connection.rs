@@ -95,12 +95,21 @@ impl Connection {
     /// Runs a script in the shell that was started in advance. If there is no such shell, or that
     /// shell has exited, the script runs in a new login shell.
     pub(super) async fn run_script(&mut self, script: &str) -> CommandResult {
-        if let Some(shell) = self.shell.take()
-            && let result @ CommandResult::Exited { .. } = shell.run(script).await
+        if let Some(mut shell) = self.shell.take()
+            && let result @ CommandResult::Exited { .. } = shell.run(script, "exit").await
         {
             return result;
         }
         self.run_unless_cancelled(script).await
+    }
+
+    /// Returns the output of a script in the shell that was started in advance, if there is such a
+    /// shell. The shell stays available, unless the script fails or is cancelled.
+    pub(super) async fn query_waiting_shell(&mut self, script: &str) -> Option<String> {
+        let mut shell = self.shell.take()?;
+        let output = shell.run(script, "").await.success()?;
+        self.shell = Some(shell);
+        Some(output)
     }
 
     /// Like [`run`](Self::run), but the command does not run if the connection closes while the
@@ -325,8 +334,8 @@ const DELIVERY_TIMEOUT: Duration = Duration::from_secs(5);
 /// only.
 const READ_UPTIME: &str = "{ read -r up _ </proc/uptime; } 2>/dev/null";
 
-/// A shell that is started on the target in advance and runs one script. Some startup files take a
-/// quarter of a second, which would otherwise be added to the HDFS outage.
+/// A shell that is started on the target in advance. Some startup files take a quarter of a second,
+/// which would otherwise be added to the HDFS outage.
 #[derive(Debug)]
 struct WaitingShell {
     child: Child<Arc<Session>>,
@@ -358,18 +367,18 @@ impl WaitingShell {
     }
 
     /// Runs a script and returns at its [`END`] line, because the exit status takes another round
-    /// trip.
-    pub(super) async fn run(self, script: &str) -> CommandResult {
-        let Self { mut child, mut stdin, stdout, clock } = self;
+    /// trip. The shell then runs the command `then`.
+    pub(super) async fn run(&mut self, script: &str, then: &str) -> CommandResult {
+        let Self { child, stdin, stdout, clock } = self;
         let guard = clock.map(|clock| clock.guard(DELIVERY_TIMEOUT)).unwrap_or_default();
-        let lines = format!("{guard}{{ {script}\n}} </dev/null\nexit\n");
+        let lines = format!("{guard}{{ {script}\n}} </dev/null\n{then}\n");
         let sent = stdin.write_all(lines.as_bytes()).await;
         if let Err(error) = sent {
             return CommandResult::Lost(format!("the connection was lost: {error}"));
         }
         let mut output = stdout.take(MAX_OUTPUT_BYTES);
         let (mut message, mut errors) = (Vec::new(), Vec::new());
-        let mut stderr = child.stderr().take();
+        let mut stderr = child.stderr().as_mut();
         let mut whole = pin!(async {
             while !message.ends_with(format!("{END}\n").as_bytes()) {
                 if output.read_until(b'\n', &mut message).await? == 0 {

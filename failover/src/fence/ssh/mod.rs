@@ -8,7 +8,6 @@ mod place;
 mod private_key;
 mod probe;
 
-use std::iter;
 use std::pin::pin;
 use std::time::Duration;
 
@@ -83,7 +82,7 @@ impl SshMethod<'_> {
             match login.0.and_then(|channel| Ok((channel, port_of(target)?))) {
                 Err(why) => Outcome::NotFenced(why),
                 Ok((Channel::Ssh(mut connection), port)) => {
-                    let probe = self.probe(target, port);
+                    let probe = Probe::of(target, port);
                     Kill { connection: &mut connection, probe: &probe, user: self.user() }
                         .run()
                         .await
@@ -159,7 +158,7 @@ impl SshMethod<'_> {
                             Duration::ZERO => SshOptions::DEFAULT_COMMAND_DEADLINE,
                             limit => limit,
                         };
-                        let probe = self.probe(target, port_of(target).unwrap_or_default());
+                        let probe = Probe::of(target, port_of(target).unwrap_or_default());
                         let checking = check.target(&connection, &probe, self.user());
                         if timeout(limit, checking).await.is_err() {
                             check.hangs(limit);
@@ -183,12 +182,6 @@ impl SshMethod<'_> {
         port_of(target)?;
         let connection = Connection::open(host, self.login, self.options, remarks).await;
         connection.map_err(|why| format!("cannot log in to {}: {why}", self.place(target)))
-    }
-
-    fn probe(self, target: &FenceTarget, port: u16) -> Probe {
-        let host = bare_host(target).to_owned();
-        let ip = target.address.map(|address| address.ip().to_string()).filter(|ip| *ip != host);
-        Probe { hosts: iter::once(host).chain(ip).collect(), port }
     }
 
     fn timeout_message(&self, target: &FenceTarget) -> String {
@@ -289,6 +282,17 @@ impl Login {
             }
             Ok(Channel::Simulated(login)) => login.ping().await,
             Err(_) => {}
+        }
+    }
+
+    /// Whether the target shows that the NameNode's port is free. This changes nothing on the target.
+    pub(super) async fn shows_free_port(&mut self, target: &FenceTarget) -> bool {
+        match (&mut self.0, port_of(target)) {
+            (Ok(Channel::Ssh(connection)), Ok(port)) => {
+                Probe::of(target, port).is_free_in_waiting_shell(connection).await
+            }
+            (Ok(Channel::Simulated(login)), Ok(port)) => login.shows_free_port(port).await,
+            _ => false,
         }
     }
 

@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use tokio::time::timeout;
 
-use super::connection::{CommandResult, Connection};
+use super::bare_host;
+use super::connection::{CommandResult, Connection, END};
+use crate::fence::FenceTarget;
 
 /// Adds the sbin directories to the path, because some logins lack them. Hadoop does the same.
 pub(super) const SBIN: &str = "PATH=$PATH:/sbin:/usr/sbin";
@@ -64,6 +66,23 @@ pub(super) struct Probe {
 }
 
 impl Probe {
+    pub(super) fn of(target: &FenceTarget, port: u16) -> Self {
+        let host = bare_host(target).to_owned();
+        let ip = target.address.map(|address| address.ip().to_string()).filter(|ip| *ip != host);
+        Self { hosts: iter::once(host).chain(ip).collect(), port }
+    }
+
+    /// Whether `ss` shows a free port in the shell that was started in advance.
+    pub(super) async fn is_free_in_waiting_shell(&self, connection: &mut Connection) -> bool {
+        let script = format!(
+            "list=$({SBIN} {LIST} 2>/dev/null) || list=; \
+             printf '%s\\n%s\\n{END}\\n' \"$SSH_CONNECTION\" \"$list\""
+        );
+        let output = connection.query_waiting_shell(&script).await.unwrap_or_default();
+        let state = output.split_once('\n').and_then(|(sshd, list)| self.judge_list(list, sshd));
+        matches!(state, Some(Listening::No(_)))
+    }
+
     /// Tries the probes in order until one of them gives a valid result.
     pub(super) async fn check_port(&self, connection: &Connection) -> Listening {
         let mut failed = Vec::new();

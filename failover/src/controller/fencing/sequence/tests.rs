@@ -37,8 +37,23 @@ fn sshfence_follows_a_crash_at_once_and_needs_no_new_epoch() {
     assert_course(
         &[SSH, SCRIPT],
         &[
-            (GracefulFailed(Refused), &[Run(Ssh(0))]),
+            (GracefulFailed(Refused), &[Run(CheckPort)]),
+            (PortIsFree, &[Run(Ssh(0))]),
             (Decided(fenced("sshfence")), &[Finish(Some(fenced("sshfence")))]),
+        ],
+    );
+}
+
+#[test]
+fn a_refusal_alone_gets_hadoops_retry_before_sshfence_and_only_one_retry() {
+    assert_course(
+        &[SSH, SCRIPT],
+        &[
+            (GracefulFailed(Refused), &[Run(CheckPort)]),
+            (PortMayBeInUse, &[Run(DelayedGraceful)]),
+            (GracefulFailed(Refused), &[Run(Ssh(0))]),
+            (Failed, &[ReserveLease]),
+            (ReservationEnded, &[Run(Script(1))]),
         ],
     );
 }
@@ -146,6 +161,7 @@ fn results(action: &Action, contact: Contact) -> Vec<Progress> {
                 .chain((*action != Run(LastGraceful)).then_some(Reachable))
                 .collect()
         }
+        Run(CheckPort) => vec![PortIsFree, PortMayBeInUse],
         Run(AwaitConnection) => vec![Failed, Reachable],
         Run(_) => [Failed, Decided(fenced("method"))].into_iter().chain(reachable).collect(),
         ReserveLease => vec![ReservationEnded],
@@ -162,6 +178,11 @@ fn explore(mut sequence: Sequence, mut running: Vec<Action>, past: &[Progress]) 
     assert!(steps <= 1 && !running.is_empty() && past.len() < 20, "{running:?} after {past:?}");
     if running.iter().any(|action| matches!(action, Run(Script(_) | True(_)))) {
         assert_eq!(running.len(), 1, "a script overlaps: {running:?} after {past:?}");
+    }
+    let is_method = |action: &Action| matches!(action, Run(Ssh(_) | Script(_) | True(_)));
+    if running.iter().any(is_method) && sequence.contact() == Refused {
+        let is_retried = sequence.started.contains(&DelayedGraceful);
+        assert!(is_retried || past.contains(&PortIsFree), "no retry: {past:?}");
     }
     if running.contains(&ClaimLease) {
         assert!(!sequence.methods.iter().any(|it| matches!(it, Script(_))), "{past:?}");

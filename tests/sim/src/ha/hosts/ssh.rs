@@ -1,5 +1,5 @@
-//! A model of sshd and of the SSH client, as far as `sshfence` uses them. A request names the port
-//! whose owner is to be killed, or port 0 for a keep-alive message.
+//! A model of sshd and of the SSH client, as far as `sshfence` uses them. A request checks a port or
+//! kills its owner, and the response says whether the port was in use.
 
 use std::cell::Cell;
 use std::io;
@@ -21,12 +21,21 @@ use crate::ha::kernel::{self, ProcessId};
 use crate::ha::record::{self, Event, Loss};
 use crate::ha::topology::{SSH_PORT, any_address, role_of};
 
-const KEEP_ALIVE: u16 = 0;
+const KEEP_ALIVE: Request = Request { port: 0, kills: false };
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(5);
 /// The time after which ssh gives up on a server that does not respond.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
 /// The remote shell ignores a command that takes longer than this to arrive.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(5);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Request {
+    port: u16,
+    kills: bool,
+}
+
+/// A request that kills nothing, and the channel for whether the port is in use.
+type Query = (Request, oneshot::Sender<bool>);
 
 thread_local! {
     /// The process through which the next login connects. If a partition spares the host of that
@@ -47,28 +56,31 @@ async fn serve(mut stream: TcpStream) -> io::Result<()> {
     sleep(delay + kernel::choose(|seed| seed.millis(100, 400))).await;
     loop {
         let port = stream.read_u16().await?;
+        let request = Request { port, kills: stream.read_u8().await? != 0 };
         let sent_ms = stream.read_u64().await?;
-        if port != KEEP_ALIVE {
+        if request != KEEP_ALIVE {
             if kernel::uptime() > Duration::from_millis(sent_ms) + DELIVERY_TIMEOUT {
                 return Ok(());
             }
             sleep(kernel::choose(|seed| seed.millis(10, 60))).await;
-            if let Some(owner) = kernel::port_owner(port) {
-                namenode::lose(owner, Loss::KilledOverSsh);
-            }
         }
-        stream.write_u8(0).await?;
+        let owner = kernel::port_owner(port);
+        if let Some(owner) = owner.filter(|_| request.kills) {
+            namenode::lose(owner, Loss::KilledOverSsh);
+        }
+        stream.write_u8(owner.is_some().into()).await?;
     }
 }
 
-async fn request(stream: &mut TcpStream, port: u16) -> io::Result<()> {
-    timeout(RESPONSE_TIMEOUT, exchange(stream, port)).await?
+async fn request(stream: &mut TcpStream, request: Request) -> io::Result<bool> {
+    timeout(RESPONSE_TIMEOUT, exchange(stream, request)).await?
 }
 
-async fn exchange(stream: &mut TcpStream, port: u16) -> io::Result<()> {
+async fn exchange(stream: &mut TcpStream, request: Request) -> io::Result<bool> {
     let sent_ms = kernel::uptime().as_millis() as u64;
-    stream.write_all(&[&port.to_be_bytes()[..], &sent_ms.to_be_bytes()].concat()).await?;
-    stream.read_u8().await.map(drop)
+    let fields = [&request.port.to_be_bytes()[..], &[request.kills.into()], &sent_ms.to_be_bytes()];
+    stream.write_all(&fields.concat()).await?;
+    Ok(stream.read_u8().await? != 0)
 }
 
 pub(in crate::ha) async fn log_in(
@@ -80,42 +92,53 @@ pub(in crate::ha) async fn log_in(
             None => connect(&host, SSH_PORT).await?,
             relay => Scheduled::new(relay, connect(&host, SSH_PORT)).await?,
         };
-        exchange(&mut stream, KEEP_ALIVE).await.map(|()| stream)
+        exchange(&mut stream, KEEP_ALIVE).await.map(|_| stream)
     };
     let stream = timeout(limit, handshake).await.unwrap_or_else(|elapsed| Err(elapsed.into()));
     let stream = stream.map_err(|error| format!("cannot log in to {host}: {error}"))?;
     let (command, commanded) = oneshot::channel();
-    let (pings, pinged) = mpsc::unbounded_channel();
+    let (queries, queried) = mpsc::unbounded_channel();
     Ok(Box::new(Login {
-        pings,
+        queries,
         command: Some(command),
-        client: task::spawn(run_client(stream, commanded, pinged)),
+        client: task::spawn(run_client(stream, commanded, queried)),
     }))
 }
 
 async fn run_client(
     mut stream: TcpStream,
     mut commanded: oneshot::Receiver<u16>,
-    mut pinged: mpsc::UnboundedReceiver<oneshot::Sender<()>>,
+    mut queried: mpsc::UnboundedReceiver<Query>,
 ) -> io::Result<()> {
     loop {
         tokio::select! {
-            port = &mut commanded => return request(&mut stream, port.map_err(io::Error::other)?).await,
-            Some(response) = pinged.recv() => {
-                request(&mut stream, KEEP_ALIVE).await?;
-                let _ = response.send(());
+            port = &mut commanded => {
+                let kill = Request { port: port.map_err(io::Error::other)?, kills: true };
+                return request(&mut stream, kill).await.map(drop);
+            }
+            Some((query, response)) = queried.recv() => {
+                let _ = response.send(request(&mut stream, query).await?);
             }
             _ = stream.read_u8() => return Err(io::ErrorKind::ConnectionAborted.into()),
-            () = sleep(KEEP_ALIVE_INTERVAL) => request(&mut stream, KEEP_ALIVE).await?,
+            () = sleep(KEEP_ALIVE_INTERVAL) => request(&mut stream, KEEP_ALIVE).await.map(drop)?,
         }
     }
 }
 
 #[derive(Debug)]
 struct Login {
-    pings: mpsc::UnboundedSender<oneshot::Sender<()>>,
+    queries: mpsc::UnboundedSender<Query>,
     command: Option<oneshot::Sender<u16>>,
     client: JoinHandle<io::Result<()>>,
+}
+
+impl Login {
+    /// Returns whether the port is in use, or `None` if the client has exited.
+    async fn query(&self, request: Request) -> Option<bool> {
+        let (response, responded) = oneshot::channel();
+        self.queries.send((request, response)).ok()?;
+        responded.await.ok()
+    }
 }
 
 impl SimulatedLogin for Login {
@@ -124,12 +147,11 @@ impl SimulatedLogin for Login {
     }
 
     fn ping(&self) -> BoxFuture<'_, ()> {
-        Box::pin(async {
-            let (response, responded) = oneshot::channel();
-            // Both channels close when the client exits.
-            let _ = self.pings.send(response);
-            let _ = responded.await;
-        })
+        Box::pin(async { _ = self.query(KEEP_ALIVE).await })
+    }
+
+    fn shows_free_port(&self, port: u16) -> BoxFuture<'_, bool> {
+        Box::pin(async move { self.query(Request { port, kills: false }).await == Some(false) })
     }
 
     fn kill(mut self: Box<Self>, port: u16) -> BoxFuture<'static, Result<String, String>> {
