@@ -22,37 +22,31 @@ fn a_namenode_steps_down_if_a_firewall_opens_before_hadoops_retry() {
     let mut site = Site::new();
     site.set("ipc.client.connect.retry.interval", 8000);
     on_testbed("firewall", &site, |testbed| {
-        for reject in [PacketFilter::reject_packets, PacketFilter::prohibit_packets] {
-            testbed.recover()?;
-            let (active, standby) = (testbed.host(Active), testbed.host(Standby));
-            let hosts = &mut testbed.hosts;
-            let (old, new) = (hosts.lab.host(active)?, hosts.lab.host(standby)?);
-            let log = new.log("zkfc");
-            let old_length = fs::read(&log)?.len();
-            let await_line = |texts: [&str; 2]| {
-                wait_until(texts[1], WAIT_TIMEOUT, || {
-                    let log = fs::read_to_string(&log)?;
-                    let mut lines = log[old_length..].lines();
-                    ensure!(
-                        lines.any(|line| texts.iter().all(|text| line.contains(text))),
-                        "{log}"
-                    );
-                    Ok(Some(()))
-                })
-            };
-            let mut filter = PacketFilter::default();
-            reject(&mut filter, new, old, RPC_PORT)?;
-            // This rule fails the health check, which starts the failover.
-            filter.reject_packets(old, old, RPC_PORT)?;
-            await_line(["graceful (", "cannot connect"])?;
-            // The kill would follow the rejection at once.
-            let is_killed =
-                || Ok((!hosts.is_running(active, UserProcess::NameNode)?).then_some(()));
-            ensure!(wait_until("a kill", KILL_TIMEOUT, is_killed).is_err(), "there was no retry");
-            filter.remove()?;
-            await_line(["failover from ", " done in "])?;
-            ensure!(hosts.is_running(active, UserProcess::NameNode)?, "the NameNode was killed");
-        }
+        testbed.recover()?;
+        let (active, standby) = (testbed.host(Active), testbed.host(Standby));
+        let hosts = &mut testbed.hosts;
+        let (old, new) = (hosts.lab.host(active)?, hosts.lab.host(standby)?);
+        let log = new.log("zkfc");
+        let old_length = fs::read(&log)?.len();
+        let await_line = |texts: [&str; 2]| {
+            wait_until(texts[1], WAIT_TIMEOUT, || {
+                let log = fs::read_to_string(&log)?;
+                let mut lines = log[old_length..].lines();
+                ensure!(lines.any(|line| texts.iter().all(|text| line.contains(text))), "{log}");
+                Ok(Some(()))
+            })
+        };
+        let mut filter = PacketFilter::default();
+        filter.reject_packets(new, old, RPC_PORT)?;
+        // This rule fails the health check, which starts the failover.
+        filter.reject_packets(old, old, RPC_PORT)?;
+        await_line(["graceful (", "cannot connect"])?;
+        // The kill would follow the rejection at once.
+        let is_killed = || Ok((!hosts.is_running(active, UserProcess::NameNode)?).then_some(()));
+        ensure!(wait_until("a kill", KILL_TIMEOUT, is_killed).is_err(), "there was no retry");
+        filter.remove()?;
+        await_line(["failover from ", " done in "])?;
+        ensure!(hosts.is_running(active, UserProcess::NameNode)?, "the NameNode was killed");
         Ok(())
     });
 }

@@ -47,18 +47,6 @@ impl PacketFilter {
         self.add(to, format!("INPUT {} {action}", selector(from, port)))
     }
 
-    /// Answers the TCP packets from one host to a port of another with "no route to host", as
-    /// firewalld does.
-    pub fn prohibit_packets(
-        &mut self,
-        from: &LabHost,
-        to: &LabHost,
-        port: Option<u16>,
-    ) -> Result<()> {
-        let action = "-j REJECT --reject-with icmp-host-prohibited";
-        self.add(to, format!("INPUT {} {action}", selector(from, port)))
-    }
-
     /// Delays each packet to or from a host by a random time. A host can have only one delay.
     pub fn delay_packets(&mut self, host: &LabHost, delay_ms: Range<u64>) -> Result<()> {
         self.slow_links.push(SlowLink::of(host, delay_ms, 0)?);

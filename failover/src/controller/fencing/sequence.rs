@@ -22,7 +22,7 @@ use crate::fence::MethodKind;
 pub(super) enum Contact {
     /// The NameNode has had its chance to step down, or its address is unknown.
     Failed,
-    /// The host, or a firewall, has rejected the connection.
+    /// The host, or a firewall, has refused the connection.
     Refused,
     /// The host has neither accepted nor refused the connection.
     Silent,

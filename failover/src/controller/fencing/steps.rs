@@ -125,10 +125,6 @@ impl<'a> Attempt<'a> {
                 info!(peer = %self.old.namenode.id, "fencing {}: {text}", self.node);
                 return Progress::Decided(outcome);
             }
-            // A firewall can reject a connection with "no route to host", as firewalld does.
-            Err(FaultKind::Unreachable) if step == Step::Graceful && !self.is_long_silent() => {
-                Contact::Refused
-            }
             Err(FaultKind::ConnectTimedOut | FaultKind::Unreachable) => Contact::Silent,
             Err(FaultKind::Refused) => Contact::Refused,
             Err(_) => Contact::Failed,
@@ -149,15 +145,10 @@ impl<'a> Attempt<'a> {
         }
     }
 
-    /// Returns the time at which Hadoop's ZKFC retries a rejected connection. It retries once,
+    /// Returns the time at which Hadoop's ZKFC retries a refused connection. It retries once,
     /// whatever `ha.failover-controller.graceful-fence.connection.retries` says.
     fn retry_time(&self) -> Instant {
         *locked(&self.graceful_start) + self.namenodes.settings.transitions.connect_retry_pause
-    }
-
-    /// Whether the NameNode has not responded to polls for as long as the graceful step waits.
-    fn is_long_silent(&self) -> bool {
-        self.peer.silence() >= Some(self.namenodes.settings.transitions.graceful_fence_timeout)
     }
 
     /// Waits for the host only until Hadoop's retry is due.
