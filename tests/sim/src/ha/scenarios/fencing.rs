@@ -208,6 +208,23 @@ fn the_open_login_fences_through_a_firewall_that_drops_new_connections() {
     });
 }
 
+#[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
+fn only_a_check_through_the_open_login_replaces_the_retry_after_a_crash() {
+    for keeps_login in [true, false] {
+        scenario(async |world| {
+            let world = world.with_sshd().set("dfs.ha.zkfc.rs.fencing.ssh.keep-login", keeps_login);
+            world.run_until(NN2, "ACTIVE").await;
+            let node = world.run_until(NN1, "STANDBY").await;
+            tokio::time::sleep(Duration::from_secs(5)).await;
+            world.nn2.kill();
+            let timeline = node.failover().await;
+            assert_eq!(node.fenced_by().as_deref(), Some("sshfence"));
+            assert_eq!(timeline.phases.fence_ms.unwrap() < 1000, keeps_login, "{timeline:?}");
+        });
+    }
+}
+
 /// An epoch on the first JournalNode alone would let the other two keep renewing the lease.
 #[test]
 #[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
