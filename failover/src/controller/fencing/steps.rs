@@ -43,6 +43,8 @@ pub(super) struct Attempt<'a> {
     pub(super) fencer: Result<Fencer, FenceConfigError>,
     /// The start of the latest graceful step.
     graceful_start: Mutex<Instant>,
+    /// The end of the latest graceful step.
+    graceful_end: Mutex<Instant>,
     /// The login that was kept open, between the check of the port and `sshfence`.
     checked_login: Mutex<Option<PreparedLogin>>,
     /// The result of each step, for the failover history.
@@ -53,9 +55,9 @@ impl<'a> Attempt<'a> {
     pub(super) fn new(fencing: &'a Fencing, old: &'a OldActive) -> Self {
         let peer = fencing.namenodes.peer(&old.namenode);
         let fencer = fencing.namenodes.settings.fencer(&old.namenode);
-        let graceful_start = Mutex::new(Instant::now());
+        let [graceful_start, graceful_end] = [Instant::now(); 2].map(Mutex::new);
         let (checked_login, results) = Default::default();
-        Self { fencing, old, peer, fencer, graceful_start, checked_login, results }
+        Self { fencing, old, peer, fencer, graceful_start, graceful_end, checked_login, results }
     }
 
     pub(super) fn note(&self, result: String) {
@@ -118,6 +120,7 @@ impl<'a> Attempt<'a> {
             }
             result => result,
         };
+        *locked(&self.graceful_end) = Instant::now();
         let text = result.as_ref().map_or_else(Fault::to_string, describe);
         let text = self.end_step(&text);
         let contact = match result.map_err(|fault| fault.kind) {
@@ -148,17 +151,22 @@ impl<'a> Attempt<'a> {
     /// Returns the time at which Hadoop's ZKFC retries a refused connection. It retries once,
     /// whatever `ha.failover-controller.graceful-fence.connection.retries` says.
     fn retry_time(&self) -> Instant {
-        *locked(&self.graceful_start) + self.namenodes.settings.transitions.connect_retry_pause
+        *locked(&self.graceful_end) + self.namenodes.settings.transitions.connect_retry_pause
     }
 
     /// Waits for the host only until Hadoop's retry is due.
     async fn check_port(&self) -> Progress {
         let target = FenceTarget::look_up(self.node.clone(), &self.old.namenode).await;
-        let Some(mut login) = self.peer.take_login(&target) else {
+        // A cancelled check would cost `sshfence` the shell that is waiting.
+        let has_time = Instant::now() < self.retry_time();
+        let Some(mut login) = has_time.then(|| self.peer.take_login(&target)).flatten() else {
             return Progress::PortMayBeInUse;
         };
         let is_free = timeout_at(self.retry_time(), login.shows_free_port(&target)).await;
         *locked(&self.checked_login) = Some(login);
+        if is_free.is_err() {
+            self.note("the check of the port got no response before the retry was due".to_owned());
+        }
         if is_free == Ok(true) { Progress::PortIsFree } else { Progress::PortMayBeInUse }
     }
 

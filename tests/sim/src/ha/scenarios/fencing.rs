@@ -225,6 +225,25 @@ fn only_a_check_through_the_open_login_replaces_the_retry_after_a_crash() {
     }
 }
 
+/// The first SYN is lost, so the refusal arrives only after a second.
+#[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
+fn the_pause_before_the_retry_begins_with_the_refusal() {
+    scenario(async |world| {
+        let world = world.with_active_nn2().await.with_sshd();
+        world.leave_breadcrumb_of_nn2();
+        world.set_faults(
+            "Partitioned(Standby, NameNodeHosts, Dropped) 0..0.7; \
+             Partitioned(Standby, NameNodeHosts, Rejected) 0.7..1.8",
+        );
+        let node = world.run(NN1).await;
+        let timeline = node.failover().await;
+        assert_eq!(timeline.outcome, Outcome::Activated);
+        assert!(timeline.phases.fence_ms.unwrap() >= 2000, "{timeline:?}");
+        assert_eq!(node.fenced_by().as_deref(), Some("transitionToStandby"));
+    });
+}
+
 /// An epoch on the first JournalNode alone would let the other two keep renewing the lease.
 #[test]
 #[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
