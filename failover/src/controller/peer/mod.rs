@@ -174,7 +174,7 @@ impl Peer {
         while let Err(error) = self.options.probe(address, attempt_limit).await {
             let is_timeout = error.kind() == ErrorKind::TimedOut;
             let retries = if is_timeout { &mut timeouts } else { &mut errors };
-            if *retries == transitions.graceful_fence_retries {
+            if *retries == self.retry_limit(is_timeout) {
                 return false;
             }
             *retries += 1;
@@ -194,16 +194,23 @@ impl Peer {
         limit: Duration,
     ) -> Result<ServiceStatus, namenode::Fault> {
         let transitions = &self.settings.transitions;
-        let mut retries = transitions.graceful_fence_retries;
+        let mut retries = 0;
         let sasl_timeout = limit.max(self.options.connect_timeout);
         while let Err(fault) = client.connect_with_sasl_timeout(sasl_timeout).await {
-            if retries == 0 || !fault.is_silence() {
+            let is_timeout = fault.kind != FaultKind::Unreachable;
+            if !fault.is_silence() || retries >= self.retry_limit(is_timeout) {
                 return Err(fault);
             }
-            retries -= 1;
+            retries += 1;
             sleep(transitions.connect_retry_pause).await;
         }
         client.get_service_status(limit).await
+    }
+
+    /// Returns how often a failed connection attempt is retried. As in Hadoop, the configured number
+    /// applies only to timeouts.
+    fn retry_limit(&self, is_timeout: bool) -> u32 {
+        if is_timeout { self.settings.transitions.graceful_fence_retries } else { 1 }
     }
 
     /// Waits until the NameNode has been unresponsive for `limit`.

@@ -244,6 +244,22 @@ fn the_pause_before_the_retry_begins_with_the_refusal() {
     });
 }
 
+#[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
+fn a_missing_route_is_retried_even_if_timeouts_are_not() {
+    scenario(async |world| {
+        let world = world.with_active_nn2().await.with_sshd();
+        let world = world.set("ha.failover-controller.graceful-fence.connection.retries", 0);
+        world.leave_breadcrumb_of_nn2();
+        // Only the routes are lost. After 30 s, each connection attempt fails within 3 s.
+        world.set_faults("PowerLoss(Standby) 0..33.5");
+        tokio::time::sleep(Duration::from_secs(30)).await;
+        world.run_until(NN1, "ACTIVE").await;
+        assert_eq!(world.nn2.transitions(), ["transitionToStandby"]);
+        assert!(!is_logged("trying method"));
+    });
+}
+
 /// An epoch on the first JournalNode alone would let the other two keep renewing the lease.
 #[test]
 #[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
