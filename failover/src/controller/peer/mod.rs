@@ -207,10 +207,11 @@ impl Peer {
         client.get_service_status(limit).await
     }
 
-    /// Returns how often a failed connection attempt is retried. As in Hadoop, the configured number
-    /// applies only to timeouts.
+    /// Returns how often a failed connection attempt is retried. Hadoop retries an error other than
+    /// a timeout once, even if the configured number is 0.
     fn retry_limit(&self, is_timeout: bool) -> u32 {
-        if is_timeout { self.settings.transitions.graceful_fence_retries } else { 1 }
+        let configured = self.settings.transitions.graceful_fence_retries;
+        if is_timeout { configured } else { configured.max(1) }
     }
 
     /// Waits until the NameNode has been unresponsive for `limit`.

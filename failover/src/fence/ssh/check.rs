@@ -66,8 +66,8 @@ impl Check {
     pub(super) fn forced_command(&mut self) {
         let found =
             "the key has a forced command (command=) in authorized_keys; the command was not run";
-        let remedy = "make sure that the forced command kills the NameNode and exits with status \
-                      0, or remove the command= option";
+        let remedy = "make sure that the forced command runs $SSH_ORIGINAL_COMMAND, or remove the \
+                      command= option; otherwise sshfence cannot confirm its result and fails";
         self.doubtful("target", found, remedy);
     }
 
