@@ -1,6 +1,5 @@
 //! A firewall that rejects connections only briefly must not get a healthy NameNode killed.
 
-use std::fs;
 use std::time::Duration;
 
 use anyhow::ensure;
@@ -10,7 +9,7 @@ use system_tests::lab::PacketFilter;
 use system_tests::process::wait_until;
 use test_support::fault::Role::{Active, Standby};
 
-use super::fixture::{WAIT_TIMEOUT, on_testbed};
+use super::fixture::on_testbed;
 
 const RPC_PORT: Option<u16> = Some(8020);
 /// Longer than `sshfence` takes, and shorter than the pause before the retry.
@@ -26,26 +25,16 @@ fn a_namenode_steps_down_if_a_firewall_opens_before_hadoops_retry() {
         let (active, standby) = (testbed.host(Active), testbed.host(Standby));
         let hosts = &mut testbed.hosts;
         let (old, new) = (hosts.lab.host(active)?, hosts.lab.host(standby)?);
-        let log = new.log("zkfc");
-        let old_length = fs::read(&log)?.len();
-        let await_line = |texts: [&str; 2]| {
-            wait_until(texts[1], WAIT_TIMEOUT, || {
-                let log = fs::read_to_string(&log)?;
-                let mut lines = log[old_length..].lines();
-                ensure!(lines.any(|line| texts.iter().all(|text| line.contains(text))), "{log}");
-                Ok(Some(()))
-            })
-        };
         let mut filter = PacketFilter::default();
         filter.reject_packets(new, old, RPC_PORT)?;
         // This rule fails the health check, which starts the failover.
         filter.reject_packets(old, old, RPC_PORT)?;
-        await_line(["graceful (", "cannot connect"])?;
+        hosts.await_logged(standby, "ms): nn01:8020: cannot connect")?;
         // The kill would follow the rejection at once.
         let is_killed = || Ok((!hosts.is_running(active, UserProcess::NameNode)?).then_some(()));
         ensure!(wait_until("a kill", KILL_TIMEOUT, is_killed).is_err(), "there was no retry");
         filter.remove()?;
-        await_line(["failover from ", " done in "])?;
+        hosts.await_logged(standby, "failover from nsd1907/nn1 to nsd1907/nn2 done in ")?;
         ensure!(hosts.is_running(active, UserProcess::NameNode)?, "the NameNode was killed");
         Ok(())
     });
