@@ -138,6 +138,21 @@ async fn fc_103_a_fuser_that_claims_success_needs_a_free_port_too() {
     assert!(reason(&report).contains("because every probe failed"), "{report}");
 }
 
+/// The exit status of a forced command does not show what that command has done.
+#[tokio::test]
+async fn a_forced_command_that_ignores_the_request_is_named_in_the_remedy() {
+    let case = Case::new();
+    for script in ["exit 0", "exit 1", "echo denied"] {
+        let directory = case.path().join(script.replace(' ', "-"));
+        std::fs::create_dir(&directory).unwrap();
+        let sshd = Sshd::forcing(&directory, &[&case.key], script).unwrap();
+        let report = fence(&sshd, case.options(), free_port()).await;
+        let why = reason(&report);
+        assert!(why.contains("forced command runs $SSH_ORIGINAL_COMMAND"), "{script}: {report}");
+        assert!(!why.contains("killed"), "{script}: {report}");
+    }
+}
+
 /// Hadoop's sshfence fails in this case.
 #[tokio::test]
 async fn without_fuser_the_owner_is_found_by_ss() {

@@ -43,10 +43,14 @@ impl Kill<'_> {
         log_output(&fuser, &killed);
         match killed {
             CommandResult::Exited { status: 0, stdout, .. } => {
-                // A forced command may print anything, including a password.
-                let done = match stdout.split_whitespace().all(|pid| pid.parse::<u32>().is_ok()) {
-                    true => format!("fuser killed PID {}", stdout.trim()),
-                    false => "fuser killed the process on the port".to_owned(),
+                // A forced command may print anything, including a password, and may not run
+                // `fuser` at all.
+                let done = if owners_in_list(&stdout).is_some() {
+                    format!("fuser killed PID {}", stdout.trim())
+                } else if stdout.lines().last().and_then(owners_in_list).is_some() {
+                    "fuser killed the process on the port".to_owned()
+                } else {
+                    "the fencing command exited with status 0".to_owned()
                 };
                 self.wait_until_port_is_free(&done, &stdout, seen).await
             }

@@ -52,7 +52,8 @@ impl ProbeFailure {
             "install ss on the target (iproute on RHEL, iproute2 on Debian)"
         } else {
             "check that sshd lets the account run commands, that the account's shell is not \
-             nologin, and that its password has not expired"
+             nologin, and that its password has not expired. If the login has a forced command, \
+             make sure that the forced command runs $SSH_ORIGINAL_COMMAND"
         }
     }
 }
