@@ -141,6 +141,7 @@ async fn fc_103_a_fuser_that_claims_success_needs_a_free_port_too() {
 /// The exit status of a forced command does not show what that command has done.
 #[tokio::test]
 async fn a_forced_command_that_ignores_the_request_is_named_in_the_remedy() {
+    const ADVISED: &str = "sh -c \"$SSH_ORIGINAL_COMMAND\"";
     let case = Case::new();
     for script in ["exit 0", "exit 1", "echo denied"] {
         let directory = case.path().join(script.replace(' ', "-"));
@@ -148,9 +149,13 @@ async fn a_forced_command_that_ignores_the_request_is_named_in_the_remedy() {
         let sshd = Sshd::forcing(&directory, &[&case.key], script).unwrap();
         let report = fence(&sshd, case.options(), free_port()).await;
         let why = reason(&report);
-        assert!(why.contains("forced command runs $SSH_ORIGINAL_COMMAND"), "{script}: {report}");
+        assert!(why.contains(&format!("`{ADVISED}`")), "{script}: {report}");
         assert!(!why.contains("killed"), "{script}: {report}");
     }
+    let sshd = Sshd::forcing(case.path(), &[&case.key], ADVISED).unwrap();
+    let mut victim = Victim::start().unwrap();
+    proof(&fence(&sshd, case.options(), victim.port()).await);
+    assert_eq!(victim.killed_by().unwrap(), Some(9));
 }
 
 /// Hadoop's sshfence fails in this case.

@@ -166,6 +166,7 @@ impl Peer {
 
     /// Tries to connect until Hadoop's ZKFC would give up a graceful step that began at `begun`.
     /// Returns true on success. Hadoop's RPC client counts timeouts and other errors separately.
+    /// If more than one retry is configured, the other errors get more retries than in Hadoop.
     pub(super) async fn connect_like_hadoop(&self, address: &HostPort, begun: Instant) -> bool {
         let transitions = &self.settings.transitions;
         let limit = self.settings.connect_timeout_before_script;

@@ -66,8 +66,10 @@ impl Check {
     pub(super) fn forced_command(&mut self) {
         let found =
             "the key has a forced command (command=) in authorized_keys; the command was not run";
-        let remedy = "make sure that the forced command runs $SSH_ORIGINAL_COMMAND, or remove the \
-                      command= option; otherwise sshfence cannot confirm its result and fails";
+        let remedy = "make sure that the forced command runs every request with `sh -c \
+                      \"$SSH_ORIGINAL_COMMAND\"`, or remove the command= option; otherwise \
+                      sshfence cannot confirm its result and fails. To keep the key restricted, \
+                      fence with shell(SCRIPT) instead";
         self.doubtful("target", found, remedy);
     }
 

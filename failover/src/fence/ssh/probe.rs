@@ -53,7 +53,7 @@ impl ProbeFailure {
         } else {
             "check that sshd lets the account run commands, that the account's shell is not \
              nologin, and that its password has not expired. If the login has a forced command, \
-             make sure that the forced command runs $SSH_ORIGINAL_COMMAND"
+             make sure that it runs every request with `sh -c \"$SSH_ORIGINAL_COMMAND\"`"
         }
     }
 }
