@@ -108,6 +108,14 @@ migrate() {
   is_migrated=true
 }
 
+# A standby aborts if it becomes active while it still has idle connections to JournalNodes that have restarted. See
+# "JournalNode restarts" in docs/limits.md.
+has_no_stale_connection() {
+  local sockets
+  sockets="$(on "$1" 'ss -tnp state close-wait dport = :8485')" || return
+  ! grep -F '"java"' <<<"$sockets"
+}
+
 # Gives the next case a complete, healthy and migrated cluster.
 restore_cluster() {
   if [ -n "$powered_off" ]; then hosts boot "$powered_off"; fi
@@ -116,6 +124,7 @@ restore_cluster() {
   wait_for_sync
   wait_for_standby
   wait_for_self_fencing
+  wait_until "the NameNode on $standby has closed its connections to restarted JournalNodes" has_no_stale_connection "$standby"
   initial_epoch="$(epoch)"
   case_start="$(date +%s.%6N)"
 }
