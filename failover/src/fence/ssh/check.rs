@@ -8,7 +8,7 @@ use super::connection::{CommandResult, Connection};
 use super::control_master::ControlDir;
 use super::kill::owners;
 use super::private_key::public_key;
-use super::probe::{Listening, Probe, SBIN, owners_in_list};
+use super::probe::{Listening, Probe, SBIN, owners_in_last_line};
 use crate::fence::CheckResult;
 
 /// How long a port without a visible owner gets to be closed.
@@ -124,8 +124,7 @@ impl Check {
         match remote {
             CommandResult::Exited { status: status @ (0 | 1), ref stdout, .. } => {
                 self.good(OPTIONAL_TOOL, "installed");
-                // The login shell may print a banner before the line of `fuser`.
-                stdout.lines().last().filter(|_| status == 0).and_then(owners_in_list)
+                owners_in_last_line(stdout).filter(|_| status == 0)
             }
             other => {
                 let remedy = "install psmisc on the target";

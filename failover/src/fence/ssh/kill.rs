@@ -6,7 +6,9 @@ use tokio::time::{Instant, sleep};
 use tracing::info;
 
 use super::connection::{CommandResult, Connection, END};
-use super::probe::{LIST, Listening, Probe, ProbeFailure, SBIN, owners_in_list, owners_in_ss};
+use super::probe::{
+    LIST, Listening, Probe, ProbeFailure, SBIN, owners_in_last_line, owners_in_list, owners_in_ss,
+};
 use crate::fence::Outcome;
 use crate::fence::process::{LogLevel, OutputLog};
 
@@ -47,7 +49,7 @@ impl Kill<'_> {
                 // `fuser` at all.
                 let done = if owners_in_list(&stdout).is_some() {
                     format!("fuser killed PID {}", stdout.trim())
-                } else if stdout.lines().last().and_then(owners_in_list).is_some() {
+                } else if owners_in_last_line(&stdout).is_some() {
                     "fuser killed the process on the port".to_owned()
                 } else {
                     "the fencing command exited with status 0".to_owned()
@@ -180,10 +182,9 @@ impl Kill<'_> {
         }
     }
 
-    /// Whether all processes in the last line of `pids` are exiting after a SIGKILL. Any earlier
-    /// lines come from the shell's startup files.
+    /// Whether all processes in the last line of `pids` are exiting after a SIGKILL.
     async fn are_exiting(&self, pids: &str) -> bool {
-        let Some(pids) = pids.lines().last().and_then(owners_in_list) else { return false };
+        let Some(pids) = owners_in_last_line(pids) else { return false };
         for pid in pids {
             let status = self.connection.run(&format!("cat /proc/{pid}/status")).await.success();
             if !status.is_some_and(|status| is_exiting(&status)) {

@@ -345,6 +345,11 @@ pub(super) fn owners_in_list(list: &str) -> Option<BTreeSet<u32>> {
     pids.ok().filter(|pids| !pids.is_empty() && !pids.contains(&0))
 }
 
+/// Returns the process ids that `fuser` has printed. The login shell may print a banner before them.
+pub(super) fn owners_in_last_line(output: &str) -> Option<BTreeSet<u32>> {
+    owners_in_list(output.lines().last()?)
+}
+
 /// Returns the local port in a line of `ss`, if the line describes a listening socket.
 fn listening_port(line: &str) -> Option<u16> {
     port_in_ss(line, "LISTEN")
