@@ -10,7 +10,7 @@ use anyhow::{Context, Result, ensure};
 use system_tests::ha::UserHosts;
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::{JournalNodeKind, Site};
-use system_tests::process::{Daemon, WorkDir};
+use system_tests::process::{Daemon, WorkDir, wait_until};
 use system_tests::quickstart::Commands;
 use system_tests::ssh::KeyKind;
 
@@ -26,6 +26,8 @@ fn every_command_in_the_manual_runs() {
 fn scenario(root: &Path) -> Result<()> {
     let mut hosts = UserHosts::create(root, KeyKind::RsaOpenSsh, &Site::new())?;
     hosts.format_and_start([Rust, Rust], JournalNodeKind::Rust, &[])?;
+    // The standby's controller joins the election some time after its NameNode has started.
+    wait_until("a healthy cluster", BLOCK_TIMEOUT, || hosts.tool("client", &["status"]).map(Some))?;
     Commands::write(root, &hosts)?;
     let (mut ran, mut failed) = (0, Vec::new());
     for page in pages()? {
