@@ -173,7 +173,7 @@ fn fail_over(
     search(cluster)
 }
 
-fn report(controller: SocketAddrV4, user: &str, method: &str) -> Result<String> {
+pub(crate) fn report(controller: SocketAddrV4, user: &str, method: &str) -> Result<String> {
     block_on(async {
         let identity = Identity::Claimed(Some(user.to_owned()));
         let options = ClientOptions::new("org.apache.hadoop.ha.ZKFCProtocol", 1, identity);

@@ -365,6 +365,7 @@ impl EventLoop {
             snapshot.no_active_since = no_active_since;
             snapshot.status = self.engine.status();
             snapshot.session = self.executor.sessions.current_with_start();
+            snapshot.has_lost_session = self.engine.has_lost_session();
             snapshot.note_failovers(&self.recorder);
         });
     }

@@ -53,6 +53,17 @@ impl ControllerHandle {
         self.latest.read().no_active_since.map(|since| since.elapsed())
     }
 
+    /// Whether this controller is in the election, and ZooKeeper has failed to respond. A missing
+    /// session does not show that, because the controller opens a new session each time it joins.
+    pub(crate) fn lacks_zookeeper(&self) -> bool {
+        let latest = self.latest.read();
+        latest.status.in_election
+            && match &latest.session {
+                Some((session, _)) => session.lease_left().is_zero(),
+                None => latest.has_lost_session,
+            }
+    }
+
     /// Reports a health check timeout to the engine.
     pub(crate) fn report_timeout(&self, check: TimedOutCheck) {
         let _ = self.inputs.send(Input::CheckTimedOut(check));

@@ -12,8 +12,9 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
 use crate::cluster::{LocalHost, NameDirectories};
+use crate::controller::ControllerHandle;
 use crate::daemon_settings::DaemonSettings;
-use crate::http::ControllerStatus;
+use crate::http::{ControllerStatus, StatusSource};
 use crate::namenode::CallOptions;
 use crate::settings::SiteFiles;
 use crate::types::{Health, ServiceState};
@@ -80,7 +81,8 @@ impl HostCheck {
     }
 
     /// Returns the faults. With `wants_test`, a result from before this call is not reused.
-    pub(super) async fn run(&self, status: &ControllerStatus, wants_test: bool) -> HostFaults {
+    pub(super) async fn run(&self, controller: &ControllerHandle, wants_test: bool) -> HostFaults {
+        let (status, lacks_zookeeper) = (controller.status(), controller.lacks_zookeeper());
         let is_down = status.health == Health::NotResponding;
         if status.reported_state == Some(ServiceState::Active) && !is_down {
             self.state.send_modify(|state| state.last = None);
@@ -97,12 +99,10 @@ impl HostCheck {
         drop(timeout(WAIT_TIMEOUT, updates.wait_for(|state| !state.is_running)).await);
         let state = self.state.borrow();
         let last = state.last.as_ref().filter(|last| last.ended.elapsed() < PREVIOUS_RESULT_TTL);
-        let has_session =
-            status.session.as_ref().is_some_and(|session| session.lease_remaining_seconds > 0.0);
         HostFaults {
             is_checking: state.is_running,
-            lacks_zookeeper: status.in_election && !has_session,
-            absence: absence(status),
+            lacks_zookeeper,
+            absence: absence(&status).filter(|_| !lacks_zookeeper),
             ..last.map(|last| last.faults.clone()).unwrap_or_default()
         }
     }
@@ -125,10 +125,13 @@ impl HostCheck {
 }
 
 fn absence(status: &ControllerStatus) -> Option<Text> {
+    if status.in_election {
+        return status.session.is_none().then(|| "it is connecting to ZooKeeper".into());
+    }
     let reason = match status.health {
         Health::Healthy => "it has not joined yet".to_owned(),
         _ if status.health_reason.is_empty() => "no health check has passed yet".to_owned(),
         _ => format!("its health checks fail ({})", status.health_reason),
     };
-    (!status.in_election && status.delay_remaining_seconds <= 0.0).then(|| reason.into())
+    (status.delay_remaining_seconds <= 0.0).then(|| reason.into())
 }

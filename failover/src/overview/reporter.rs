@@ -145,7 +145,7 @@ impl Reporter {
             unfenced,
             service_check,
             self.site_files.changed_keys(),
-            self.host_check.run(&status, wants_test),
+            self.host_check.run(&self.controller, wants_test),
             self.foreign_suspension()
         );
         faults.unfenced_namenodes = unfenced;

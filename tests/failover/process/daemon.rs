@@ -2,7 +2,7 @@
 //! `WatchdogSec`).
 
 use std::io::ErrorKind;
-use std::net::TcpStream;
+use std::net::{SocketAddr, TcpStream};
 use std::os::unix::net::UnixDatagram;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
@@ -11,14 +11,19 @@ use anyhow::{Context, Result, ensure};
 use failover::coordination::LockService;
 use failover::namenode::CallOptions;
 use failover::rpc::PeerController;
+use hadoop_common::overview::ControllerReport;
 use hadoop_ipc::client::Target;
 use rustix::process::{Pid, Signal, kill_process};
+use serde_json::Value;
 use system_tests::hadoop::http_body;
 use system_tests::process::{PortLease, wait_until};
 use system_tests::zookeeper::Chroot;
 use tempfile::TempDir;
+use test_support::namenode::{Answer, FakeNameNode};
+use test_support::proxy::Proxy;
 
 use crate::fixture::{EVENT_TIMEOUT, lock, settings, with_server};
+use crate::secrets::report;
 use crate::zkfc::Zkfc;
 
 /// Hadoop's stop scripts send SIGKILL after this time.
@@ -229,7 +234,7 @@ fn fc_109_http_endpoints_are_served_at_the_configured_address() {
                 Ok(metrics.contains("zkfc_session_connected 1\n").then_some(()))
             })?;
             let status = http_body(web.address(), "/status")?;
-            let status: serde_json::Value = serde_json::from_slice(&status)?;
+            let status: Value = serde_json::from_slice(&status)?;
             ensure!(status["namenode"] == "nsd1907/nn1", "{status}");
             ensure!(status["in_election"] == false, "{status}");
             let unready = http_body(web.address(), "/ready").err().context("ready alone")?;
@@ -237,6 +242,51 @@ fn fc_109_http_endpoints_are_served_at_the_configured_address() {
             Ok(())
         })
     });
+}
+
+/// A controller opens a new session each time it joins the election. Until that attempt has failed,
+/// nothing shows that ZooKeeper is unreachable.
+#[test]
+fn zookeeper_is_reported_unreachable_only_after_a_failed_attempt_to_connect() {
+    with_server("failover-daemon-connecting", async |server| {
+        let mut lonely = LoneController::formatted(&server, "shell(true)").await?;
+        let quorum = server.address();
+        let (address, chroot) = quorum.split_once('/').context("no chroot")?;
+        let proxy = Proxy::start(address.parse::<SocketAddr>()?)?;
+        let namenode = FakeNameNode::standby().await;
+        let unhealthy = "org.apache.hadoop.ha.HealthCheckFailedException";
+        namenode.answer(Answer::FailExceptStatus(unhealthy, "no resources"));
+        lonely.controller.set("dfs.namenode.rpc-address.nsd1907.nn1", namenode.address)?;
+        lonely.controller.set("ha.zookeeper.quorum", format!("{}/{chroot}", proxy.address()))?;
+        lonely.controller.set("ha.zookeeper.session-timeout.ms", 10_000)?;
+        let await_faults = |what: &str, is_awaited: fn(&Value) -> bool| {
+            wait_until(what, EVENT_TIMEOUT, || {
+                let json = report(lonely.port.address(), "hdfs", ControllerReport::METHOD)?;
+                let faults = serde_json::from_str::<Value>(&json)?["host_faults"].take();
+                Ok(is_awaited(&faults).then_some(faults))
+            })
+        };
+        tokio::task::block_in_place(|| {
+            let _running = lonely.start()?;
+            await_faults("a failed health check", |one| is_absent(one, "health checks fail"))?;
+            proxy.pause();
+            namenode.answer(Answer::Normal);
+            let faults = await_faults("an attempt to join", |one| {
+                one["lacks_zookeeper"] == true || is_absent(one, "it is connecting to ZooKeeper")
+            })?;
+            ensure!(faults["lacks_zookeeper"] == false, "{faults}");
+            await_faults("the failure", |one| one["lacks_zookeeper"] == true)?;
+            proxy.resume();
+            await_faults("a session", |one| {
+                one["lacks_zookeeper"] == false && one["absence"].is_null()
+            })?;
+            Ok(())
+        })
+    });
+}
+
+fn is_absent(faults: &Value, reason: &str) -> bool {
+    faults["absence"].as_str().is_some_and(|absence| absence.contains(reason))
 }
 
 #[test]
@@ -249,7 +299,7 @@ fn the_daemon_logs_json_if_configured() {
         ensure!(output.status.code() == Some(3), "{}", output.status);
         let text = String::from_utf8(output.stderr)?;
         for line in text.lines() {
-            let event: serde_json::Value = serde_json::from_str(line).context(line.to_owned())?;
+            let event: Value = serde_json::from_str(line).context(line.to_owned())?;
             ensure!(event["message"].is_string() && event["level"].is_string(), "{line}");
         }
         ensure!(text.contains("-formatZK"), "{text}");

@@ -177,6 +177,11 @@ impl Controller {
         }
     }
 
+    /// Whether the last session has expired or the last attempt to open a session has failed.
+    pub(crate) fn has_lost_session(&self) -> bool {
+        self.elector.outage.has_lost_session
+    }
+
     fn take(&mut self, event: Event) {
         if self.work.must_wait(&event, &self.elector) {
             return self.work.deferred.push_back(event);

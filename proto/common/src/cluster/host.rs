@@ -10,7 +10,8 @@ use super::text::Text;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct HostFaults {
-    /// Whether the controller is in the election, but has no live ZooKeeper session.
+    /// Whether the controller is in the election, but has lost its ZooKeeper session or has failed
+    /// to open a session.
     pub lacks_zookeeper: bool,
     /// Whether calls to a majority of JournalNodes fail.
     pub lacks_journalnodes: bool,
