@@ -53,8 +53,8 @@ impl ControllerHandle {
         self.latest.read().no_active_since.map(|since| since.elapsed())
     }
 
-    /// Whether this controller is in the election, and ZooKeeper has failed to respond. A missing
-    /// session does not show that, because the controller opens a new session each time it joins.
+    /// Whether this controller is in the election, but has lost ZooKeeper. A missing session alone
+    /// is no evidence, because the controller opens a new session each time it joins.
     pub(crate) fn lacks_zookeeper(&self) -> bool {
         let latest = self.latest.read();
         latest.status.in_election

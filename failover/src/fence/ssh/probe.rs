@@ -345,7 +345,7 @@ pub(super) fn owners_in_list(list: &str) -> Option<BTreeSet<u32>> {
     pids.ok().filter(|pids| !pids.is_empty() && !pids.contains(&0))
 }
 
-/// Returns the process ids that `fuser` has printed. The login shell may print a banner before them.
+/// Returns the PIDs that `fuser` has printed. The login shell may print a banner before them.
 pub(super) fn owners_in_last_line(output: &str) -> Option<BTreeSet<u32>> {
     owners_in_list(output.lines().last()?)
 }

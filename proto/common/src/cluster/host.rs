@@ -10,8 +10,8 @@ use super::text::Text;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct HostFaults {
-    /// Whether the controller is in the election, but has lost its ZooKeeper session or has failed
-    /// to open a session.
+    /// Whether the controller is in the election, but its ZooKeeper session has timed out or its
+    /// last attempt to open a session has failed.
     pub lacks_zookeeper: bool,
     /// Whether calls to a majority of JournalNodes fail.
     pub lacks_journalnodes: bool,
@@ -19,7 +19,8 @@ pub struct HostFaults {
     pub unresolved_name: Option<Text>,
     /// Whether none of the NameNode's directories contains a namespace.
     pub lacks_namespace: bool,
-    /// Why the controller stays out of the election, unless it only waits for a delay to end.
+    /// Why the controller does not compete for the lock, unless it only waits for a delay to end or
+    /// `lacks_zookeeper` is set.
     pub absence: Option<Text>,
     /// Whether a check is running. The fields below then come from the previous check, if any.
     pub is_checking: bool,
