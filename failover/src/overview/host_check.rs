@@ -129,7 +129,7 @@ fn absence(status: &ControllerStatus) -> Option<Text> {
         return status.session.is_none().then(|| "it is connecting to ZooKeeper".into());
     }
     let reason = match status.health {
-        Health::Healthy => "it has not joined yet".to_owned(),
+        Health::Healthy => "it has not joined or rejoined yet".to_owned(),
         _ if status.health_reason.is_empty() => "no health check has passed yet".to_owned(),
         _ => format!("its health checks fail ({})", status.health_reason),
     };
