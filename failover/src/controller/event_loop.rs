@@ -1,13 +1,16 @@
+mod operator_requests;
+
 use std::sync::Arc;
 use std::time::Duration;
 
 use hadoop_common::internal::counted;
 use hadoop_common::internal::task;
 use hadoop_common::tools::time::now_ms;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until, timeout};
 use tracing::{debug, info, warn};
 
+use self::operator_requests::caller_of;
 use super::commands::Executor;
 use super::decision_log::{log_decision, log_note};
 use super::handle::Input;
@@ -18,9 +21,7 @@ use super::recorder::Recorder;
 use super::snapshot::SharedSnapshot;
 use super::timers::Timers;
 use super::{Mailbox, sessions};
-use crate::coordination::ledger::{
-    Confirmation, FailoverRecord, NameNodeFailure, OperatorRequests, Pause,
-};
+use crate::coordination::ledger::{FailoverRecord, NameNodeFailure, Pause};
 use crate::coordination::{LockService, LockSession};
 use crate::engine::{
     Answer, CallId, Command, Controller, EngineInput, Event, LockError, Note, Reason, SessionSeq,
@@ -519,51 +520,6 @@ impl EventLoop {
                 let _ = inputs.send(Input::LockRead(owner));
             }
         });
-    }
-}
-
-/// Handles the requests that operators leave in the ledger.
-impl EventLoop {
-    fn apply_operator_requests(&mut self, operator_requests: OperatorRequests) {
-        let was_paused = self.ledger.operator_requests.paused.is_some();
-        let paused = operator_requests.paused.clone();
-        self.ledger.operator_requests = operator_requests;
-        match paused {
-            Some(paused) if !was_paused => {
-                self.step(Event::Pause { caller: caller_of(&paused.by, &paused.why) });
-            }
-            None if was_paused => self.step(Event::Resume { caller: "an operator".to_owned() }),
-            _ => self.use_confirmation(),
-        }
-    }
-
-    /// Claims an operator's fencing confirmation. A confirmation can be used only once, so this
-    /// node claims it only when it is needed.
-    fn use_confirmation(&mut self) {
-        let Some(confirmation) = &self.ledger.operator_requests.confirmation else {
-            return;
-        };
-        let stuck = self.engine.status().stuck;
-        if stuck.is_some_and(|stuck| stuck.node.id == confirmation.namenode)
-            && let Some(session) = self.executor.sessions.current()
-        {
-            self.ledger.take_confirmation(session.ledger());
-        }
-    }
-
-    fn confirmed(&mut self, confirmation: Confirmation) {
-        let (reply, _) = oneshot::channel();
-        let request = self.executor.requests.add(reply);
-        let caller = caller_of(&confirmation.by, &confirmation.why);
-        self.step(Event::ConfirmFenced { request, node: confirmation.namenode, caller });
-    }
-}
-
-/// Describes an operator, with the reason if the operator gave one.
-fn caller_of(operator: &str, why: &str) -> String {
-    match why {
-        "" => operator.to_owned(),
-        why => format!("{operator} ({why})"),
     }
 }
 
