@@ -12,7 +12,7 @@ use super::{files_below, root, shown};
 
 /// The top-level modules of each crate. A module may only import those to its left.
 /// `backup` must stay between `daemon` and `tools`, so that the daemon cannot use the backup code.
-pub(super) const ORDER: [(&str, &str); 5] = [
+const ORDER: [(&str, &str); 5] = [
     (
         "proto/common/src",
         "keys plural task process host mutant keystore conf tls security journal_nodes logging \
@@ -111,7 +111,7 @@ impl<'ast> Visit<'ast> for Paths {
     }
 }
 
-pub(super) fn is_for_tests(attributes: &[Attribute]) -> bool {
+fn is_for_tests(attributes: &[Attribute]) -> bool {
     attributes.iter().any(|attribute| {
         attribute.path().is_ident("cfg")
             && matches!(&attribute.meta, syn::Meta::List(list) if list.tokens.to_string() == "test")

@@ -3,7 +3,6 @@
 
 mod advice;
 mod advised_values;
-mod compat;
 mod configuration;
 mod documents;
 mod features;
