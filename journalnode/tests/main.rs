@@ -20,6 +20,7 @@ mod http;
 mod hung_disk;
 mod long_log;
 mod quorum;
+mod released;
 mod scan_table;
 #[allow(dead_code, unused_imports, reason = "the other program needs the rest")]
 mod support;

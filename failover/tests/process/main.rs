@@ -4,6 +4,7 @@
 // A panic in a helper function fails the test that called it.
 #![allow(unreachable_pub, clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
+mod released;
 mod watchdog;
 
 use std::fmt::Write as _;

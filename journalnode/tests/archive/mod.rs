@@ -2,7 +2,6 @@
 
 mod released;
 mod restores;
-mod site;
 mod upkeep;
 
 use std::fs;
@@ -11,19 +10,10 @@ use hadoop_proto::qjournal::*;
 use journalnode::editlog::encode_op;
 use journalnode::types::TxId;
 use rustix::process::Signal;
-use site::Site;
 
 use crate::support::quorum::ALL;
-use crate::support::{Ended, requests};
-
-/// Returns a site with the finalized segment 1-3 and transactions 4 and 5 in progress.
-fn written() -> Site {
-    let mut site = Site::start();
-    site.quorum.segment(&ALL, 1, 3);
-    site.quorum.start_segment(&ALL, 4);
-    site.quorum.write(&ALL, 4, 4, 2);
-    site
-}
+use crate::support::site::{self, Site, written};
+use crate::support::{assert_ended, requests};
 
 fn finalize(site: &mut Site, first: u64, last: u64) {
     site.quorum
@@ -53,11 +43,6 @@ fn format(site: &mut Site) {
 fn restored_ops(site: &Site, moment: &[&str]) -> Vec<u8> {
     let files = site.restored(moment);
     files[..files.len() - 1].iter().flat_map(|file| &file[8..]).copied().collect()
-}
-
-#[track_caller]
-fn assert_ended(ended: &Ended, status: i32, text: &str) {
-    assert!(ended.status == Some(status) && ended.log.contains(text), "{ended:?}");
 }
 
 #[test]

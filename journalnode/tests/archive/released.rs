@@ -6,13 +6,10 @@
 //! recreate `/zone/a`, and overwrite the file. `restored.md5` lists the files that the release itself
 //! restores, without those that contain the time of the restore.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
-use md5::{Digest, Md5};
-
 use super::assert_ended;
-use crate::support::{ConfigDir, Ended, run_to_the_end};
+use crate::support::site::{assert_restored_byte_for_byte, run_on_archive};
 
 fn fixtures() -> [PathBuf; 2] {
     ["1aeaab30", "8e7b478c"].map(|release| {
@@ -20,35 +17,19 @@ fn fixtures() -> [PathBuf; 2] {
     })
 }
 
-fn run(tool: [&str; 2], archive: &Path, arguments: &[&str]) -> Ended {
-    let config = ConfigDir::new(&[]);
-    let mut command = config.command();
-    command.args(tool).arg(archive).args(arguments);
-    run_to_the_end(command)
-}
-
 #[test]
 fn archives_of_earlier_releases_are_restored_byte_for_byte() {
     for archive in fixtures() {
-        assert_ended(&run(["archive", "--to"], &archive, &["--verify"]), 0, "are intact");
-        let into = tempfile::tempdir().unwrap();
-        let restored =
-            run(["restore", "--from"], &archive, &["--into", into.path().to_str().unwrap()]);
-        assert_ended(&restored, 0, "contains the namespace");
-        let sums = fs::read_to_string(archive.join("restored.md5")).unwrap();
-        assert!(sums.contains("fsimage_") && sums.contains("edits_"));
-        for (sum, name) in sums.lines().map(|line| line.split_once("  ").unwrap()) {
-            let content = fs::read(into.path().join("current").join(name)).unwrap();
-            assert_eq!(hex::encode(Md5::digest(content)), sum, "{name}");
-        }
+        assert_restored_byte_for_byte(&archive);
     }
 }
 
 #[test]
 fn plans_are_checked_against_real_fsimages() {
     for archive in fixtures() {
-        let restore =
-            |line: &str| run(["restore", "--from"], &archive, &line.split(' ').collect::<Vec<_>>());
+        let restore = |line: &str| {
+            run_on_archive(["restore", "--from"], &archive, &line.split(' ').collect::<Vec<_>>())
+        };
         let advice = restore("--deleted /zone/a").log;
         let option = |name: &str| advice[advice.find(name).unwrap()..].split("  ").next().unwrap();
         let without = option("--without");

@@ -6,7 +6,6 @@ use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use hadoop_common::internal::compact_utc;
 use hadoop_common::tools::time::{now_ms, utc_with_ms};
 use journalnode::editlog::encode_op;
 use journalnode::types::TxId;
@@ -93,17 +92,7 @@ fn interrupted() -> (Site, [PathBuf; 3]) {
     site.archive_up_to(5);
     site.serving = None;
     let directories = name_directories(&site, 4);
-    // A JournalNode cannot save a copy of the journal if a file has the copy's temporary name.
-    for second in 0..120 {
-        let name =
-            format!("j/before-restore-{}.tmp", compact_utc(now_ms() / 1000 * 1000 + second * 500));
-        fs::write(site.quorum.configs[0].edits().join(name), "").unwrap();
-    }
-    let restore = run_to_the_end(in_place(&site, &directories, &["--yes"]));
-    assert_ended(&restore, 2, "the restore is incomplete");
-    kept(&site.quorum.configs[0].edits().join("j"))
-        .iter()
-        .for_each(|file| fs::remove_file(file).unwrap());
+    site.interrupt_restore(in_place(&site, &directories, &["--yes"]));
     (site, directories)
 }
 

@@ -2,8 +2,7 @@
 //! data.
 
 use std::fs::{File, OpenOptions};
-use std::io::{BufRead, BufReader, IoSlice, Read, Write};
-use std::mem::MaybeUninit;
+use std::io::{BufRead, BufReader};
 use std::net::TcpListener;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::os::unix::net::UnixStream;
@@ -11,12 +10,10 @@ use std::process::{Child, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use nix::fcntl::{FcntlArg, fcntl};
-use nix::libc;
-use rustix::net::{SendAncillaryBuffer, SendAncillaryMessage, SendFlags, sendmsg};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
+use super::support::hand_over::{lock, receive, send, start_successor};
 use super::support::{ConfigDir, Node, RawConnection, requests};
 use super::writing::{J, Writing};
 
@@ -46,12 +43,7 @@ impl Played {
         let mut writing = Writing::begin(&node);
         writing.write();
         node.stop(Signal::KILL);
-        let (channel, theirs) = UnixStream::pair().unwrap();
-        channel.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
-        let mut command = config.command();
-        command.env("JOURNALNODE_PREDECESSOR", std::process::id().to_string());
-        command.stdin(Stdio::from(OwnedFd::from(theirs))).stderr(Stdio::piped());
-        let successor = command.spawn().unwrap();
+        let (successor, channel) = start_successor(&config);
         let lock = lock(&config);
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         Self { config, writing, listener, lock, channel, successor }
@@ -103,25 +95,11 @@ impl Played {
     }
 
     fn say(&self, message: &Value, descriptors: &[BorrowedFd<'_>]) {
-        let text = message.to_string();
-        let head = [(text.len() as u32).to_be_bytes(), [0; 4]].concat();
-        let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(3))];
-        let mut control = SendAncillaryBuffer::new(&mut space);
-        if !descriptors.is_empty() {
-            control.push(SendAncillaryMessage::ScmRights(descriptors));
-        }
-        let flags = SendFlags::NOSIGNAL;
-        let sent = sendmsg(&self.channel, &[IoSlice::new(&head)], &mut control, flags).unwrap();
-        assert_eq!(sent, head.len());
-        (&self.channel).write_all(text.as_bytes()).unwrap();
+        send(&self.channel, message, descriptors);
     }
 
     fn receive_message(&self) -> Value {
-        let mut head = [0; 8];
-        (&self.channel).read_exact(&mut head).unwrap();
-        let mut text = vec![0; u32::from_be_bytes(*head.first_chunk().unwrap()) as usize];
-        (&self.channel).read_exact(&mut text).unwrap();
-        serde_json::from_slice(&text).unwrap()
+        receive(&self.channel)
     }
 
     /// Waits for the end of the new process, which must not have taken anything.
@@ -136,21 +114,6 @@ impl Played {
             "the lock is not its own"
         );
     }
-}
-
-/// Locks the journal as its process does.
-fn lock(config: &ConfigDir) -> File {
-    let path = config.edits().join(J).join("in_use.lock");
-    let file = OpenOptions::new().read(true).write(true).open(path).unwrap();
-    let whole = libc::flock {
-        l_type: libc::F_WRLCK as i16,
-        l_whence: libc::SEEK_SET as i16,
-        l_start: 0,
-        l_len: 0,
-        l_pid: 0,
-    };
-    fcntl(&file, FcntlArg::F_OFD_SETLK(&whole)).unwrap();
-    file
 }
 
 #[test]

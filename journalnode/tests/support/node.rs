@@ -210,6 +210,11 @@ pub fn run_to_the_end(mut command: Command) -> Ended {
     ended(status, log)
 }
 
+#[track_caller]
+pub fn assert_ended(ended: &Ended, status: i32, text: &str) {
+    assert!(ended.status == Some(status) && ended.log.contains(text), "{ended:?}");
+}
+
 fn ended(status: ExitStatus, log: String) -> Ended {
     Ended { status: status.code(), log }
 }

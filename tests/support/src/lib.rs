@@ -5,8 +5,10 @@
 
 pub mod fault;
 pub mod fencing;
+pub mod fixtures;
 pub mod manual;
 pub mod namenode;
 pub mod proxy;
 pub mod schedule;
+pub mod scripted_server;
 pub mod zookeeper;

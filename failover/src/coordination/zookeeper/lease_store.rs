@@ -244,4 +244,6 @@ fn encode(record: &LeaseRecord) -> Bytes {
 }
 
 #[cfg(test)]
+mod released;
+#[cfg(test)]
 mod tests;

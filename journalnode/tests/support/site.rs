@@ -3,7 +3,7 @@
 
 use std::fs;
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -11,6 +11,8 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use hadoop_common::internal::compact_utc;
+use hadoop_common::tools::time::now_ms;
 use hadoop_ipc::server::{Call, CallError, Protocol, ProtocolDescriptor, Server, ServerOptions};
 use hadoop_proto::Message;
 use hadoop_proto::hdfs::{NamespaceInfoProto, VersionResponseProto};
@@ -19,8 +21,8 @@ use rustix::process::{Pid, Signal, kill_process};
 use tokio::net::TcpSocket;
 use tokio::runtime::Runtime;
 
-use crate::support::quorum::Quorum;
-use crate::support::{ConfigDir, Ended, requests, run_to_the_end};
+use super::quorum::{ALL, Quorum};
+use super::{ConfigDir, Ended, assert_ended, requests, run_to_the_end};
 
 pub struct Site {
     pub quorum: Quorum,
@@ -145,6 +147,18 @@ impl Site {
             .collect()
     }
 
+    /// Runs an in-place restore, and makes it fail before it can format the journal.
+    pub fn interrupt_restore(&self, restore: Command) {
+        // A JournalNode cannot save a copy of the journal if a file has the copy's temporary name.
+        let journal = self.quorum.configs[0].edits().join("j");
+        let now = now_ms();
+        let name = |second: u64| format!("before-restore-{}.tmp", compact_utc(now + second * 1000));
+        let obstacles: Vec<_> = (0..60).map(|second| journal.join(name(second))).collect();
+        obstacles.iter().for_each(|file| fs::write(file, "").unwrap());
+        assert_ended(&run_to_the_end(restore), 2, "the restore is incomplete");
+        obstacles.iter().for_each(|file| fs::remove_file(file).unwrap());
+    }
+
     pub fn service(&self, name: &str) -> Service {
         self.service_with(name, |command| command)
     }
@@ -171,6 +185,38 @@ impl Site {
 
     pub fn await_listed(&self, text: &str) {
         await_text(text, || self.restore(&["--list"]).log);
+    }
+}
+
+/// Returns a site with the finalized segment 1-3 and transactions 4 and 5 in progress.
+pub fn written() -> Site {
+    let mut site = Site::start();
+    site.quorum.segment(&ALL, 1, 3);
+    site.quorum.start_segment(&ALL, 4);
+    site.quorum.write(&ALL, 4, 4, 2);
+    site
+}
+
+/// Runs a tool on an archive, without any cluster.
+pub fn run_on_archive(tool: [&str; 2], archive: &Path, arguments: &[&str]) -> Ended {
+    let config = ConfigDir::new(&[]);
+    let mut command = config.command();
+    command.args(tool).arg(archive).args(arguments);
+    run_to_the_end(command)
+}
+
+/// Verifies and restores an archive, and compares the result with the archive's `restored.md5`.
+pub fn assert_restored_byte_for_byte(archive: &Path) {
+    assert_ended(&run_on_archive(["archive", "--to"], archive, &["--verify"]), 0, "are intact");
+    let into = tempfile::tempdir().unwrap();
+    let arguments = ["--into", into.path().to_str().unwrap()];
+    let restored = run_on_archive(["restore", "--from"], archive, &arguments);
+    assert_ended(&restored, 0, "contains the namespace");
+    let sums = fs::read_to_string(archive.join("restored.md5")).unwrap();
+    assert!(sums.contains("fsimage_") && sums.contains("edits_"));
+    for (sum, name) in sums.lines().map(|line| line.split_once("  ").unwrap()) {
+        let content = fs::read(into.path().join("current").join(name)).unwrap();
+        assert_eq!(hex::encode(Md5::digest(content)), sum, "{name}");
     }
 }
 
@@ -206,7 +252,8 @@ impl Drop for Service {
     }
 }
 
-fn await_text(text: &str, read: impl Fn() -> String) {
+/// Waits until the result of `read` contains the text.
+pub fn await_text(text: &str, read: impl Fn() -> String) {
     let deadline = Instant::now() + Duration::from_secs(40);
     while !read().contains(text) {
         assert!(Instant::now() < deadline, "no {text:?} in {}", read());
