@@ -52,6 +52,8 @@ fn bootstrap_resumes_after_kills_and_never_formats_over_data() {
         ["zookeeper", "namenode-1"].into_iter().try_for_each(|name| site.start(name))?;
         site.await_logged("namenode-1", "The cluster has already been formatted")?;
         site.start("namenode-0")?;
+        // Only namenode-1 may create the znodes, once it has seen that namenode-0 is not hidden.
+        site.await_logged("namenode-0", "a NameNode that does not respond may still be active")?;
         site.await_pair()?;
         ensure!(client.exists("hdfs://ns1", "/kept")?, "the namespace is another one");
         Ok(())

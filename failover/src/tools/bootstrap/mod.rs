@@ -148,8 +148,12 @@ async fn obtain_namespace(
         if was_interrupted(directories)?.is_none() {
             return Ok(());
         }
-        let (lock, journals, peer) =
-            tokio::join!(survey.lock(LockChange::None), survey.journals(), survey.peer());
+        let (lock, journals, peers) = tokio::join!(
+            survey.lock(LockChange::None),
+            survey.journals(),
+            survey.responding_peers()
+        );
+        let peer = peers.into_iter().next();
         // Check the directories again, because the queries may have taken seconds.
         let Some(was_interrupted) = was_interrupted(directories)? else { return Ok(()) };
         let step = match lock {

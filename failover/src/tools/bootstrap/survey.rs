@@ -21,6 +21,9 @@ use crate::settings::ControllerSettings;
 /// holder's ID.
 const SPENT: &[u8] = b"";
 
+const SILENT_ACTIVE: &str = "the znodes are missing, and a NameNode that does not respond may still \
+                             be active. Make sure that it is not, and then run `zkfc-rs -formatZK`";
+
 /// A change to the format lock.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum LockChange {
@@ -37,7 +40,8 @@ pub(super) struct Survey<'a> {
 }
 
 impl Survey<'_> {
-    /// Creates the znodes if they are missing, and returns the lock as it was before the change.
+    /// Creates the znodes if they are missing and that is safe. Returns the lock as it was before
+    /// the change.
     pub(super) async fn lock(&self, change: LockChange) -> Result<FormatLock> {
         let lock = async {
             let session = self.zookeeper.session().await?;
@@ -54,6 +58,12 @@ impl Survey<'_> {
         change: LockChange,
     ) -> Result<FormatLock, LockError> {
         if !session.parent_exists().await? {
+            if self.may_have_silent_active().await {
+                return match change {
+                    LockChange::None => Ok(FormatLock::Free),
+                    _ => Err(LockError::Other(SILENT_ACTIVE.to_owned())),
+                };
+            }
             let administration = self.zookeeper.administer().await?;
             let created = administration.create(AncestorAcls::configured(self.settings)).await;
             administration.close().await;
@@ -79,6 +89,13 @@ impl Survey<'_> {
         }
     }
 
+    /// Whether a NameNode could be active unnoticed. New znodes have no breadcrumb, so a controller
+    /// would promote its own NameNode without fencing that one.
+    async fn may_have_silent_active(&self) -> bool {
+        self.journals().await > Journals::Unused
+            && self.responding_peers().await.len() < self.settings.peers.len()
+    }
+
     pub(super) async fn journals(&self) -> Journals {
         let uri = match self.journal.resolve_apart().await {
             Ok(uri) => uri,
@@ -101,15 +118,15 @@ impl Survey<'_> {
         join_all(each).await.into_iter().max().unwrap_or(Journals::Unformatted)
     }
 
-    /// Returns the ID of another NameNode that responds, if there is one.
-    pub(super) async fn peer(&self) -> Option<String> {
+    /// Returns the IDs of the other NameNodes that respond.
+    pub(super) async fn responding_peers(&self) -> Vec<String> {
         let each = self.settings.peers.iter().map(async |peer| {
             let namenode =
                 NameNode::new(peer.id.clone(), rpc_target(&peer.service_address), &self.calls);
             let status = namenode.get_service_status(TOOL_REQUEST_TIMEOUT).await;
             status.is_ok().then(|| peer.id.namenode.clone())
         });
-        join_all(each).await.into_iter().flatten().next()
+        join_all(each).await.into_iter().flatten().collect()
     }
 }
 
