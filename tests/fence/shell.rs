@@ -135,7 +135,7 @@ impl std::io::Write for Log {
 }
 
 #[tokio::test]
-async fn fc_099_output_is_logged_by_line_with_the_prefix() {
+async fn fc_099_output_is_logged_by_line_with_the_program() {
     let log = Log::default();
     let writer = log.clone();
     let subscriber =
@@ -147,7 +147,7 @@ async fn fc_099_output_is_logged_by_line_with_the_prefix() {
     run("echo one; echo two; echo three >&2").with_subscriber(subscriber).await;
     let text = String::from_utf8(log.0.lock().unwrap().clone()).unwrap();
     for (level, line) in [("INFO", "one"), ("INFO", "two"), ("WARN", "three")] {
-        let expected = format!("echo one...three >&2: {line}");
+        let expected = format!("echo …: {line}");
         let found = text.lines().find(|found| found.ends_with(&expected));
         assert!(found.is_some_and(|found| found.contains(level)), "{expected}: {text}");
     }

@@ -58,21 +58,28 @@ pub struct Fencer {
 impl Fencer {
     /// Reads the value of `dfs.ha.fencing.methods`.
     pub fn parse(methods: &str, options: FenceOptions) -> Result<Self, FenceConfigError> {
-        Ok(Self::new(Methods::parse(methods)?, options))
+        Self::new(Methods::parse(methods)?, options)
     }
 
-    fn new(Methods { list, mut warnings }: Methods, options: FenceOptions) -> Self {
-        for method in &list {
+    fn new(
+        Methods { list, mut warnings }: Methods,
+        options: FenceOptions,
+    ) -> Result<Self, FenceConfigError> {
+        for (index, method) in list.iter().enumerate() {
             if let Some(problem) = method.problem() {
                 warnings.push(format!("the fencing method {method} will always fail: {problem}"));
             }
             if let Method::Shell { command } = method
                 && let Err(why) = options.shell.comma.command(command)
             {
-                warnings.push(format!("{method} will always fail: {why}"));
+                let problem = format!("{method} will always fail: {why}");
+                if list[index..].iter().any(Method::always_succeeds) {
+                    return Err(FenceConfigError::OnlyTrueWouldRun(problem));
+                }
+                warnings.push(problem);
             }
         }
-        Self { methods: list, options, warnings, scripts_outlive_parent: false }
+        Ok(Self { methods: list, options, warnings, scripts_outlive_parent: false })
     }
 
     /// Returns the fencer with the methods that are configured for this NameNode.
@@ -89,7 +96,7 @@ impl Fencer {
         options: FenceOptions,
     ) -> Result<Self, FenceConfigError> {
         let methods = namenode.fencing_methods.as_deref().ok_or(FenceConfigError::NoMethods)?;
-        Ok(Self::new(Methods::parse_like_hadoop(methods)?, options))
+        Self::new(Methods::parse_like_hadoop(methods)?, options)
     }
 
     /// Returns the startup warnings about settings that are valid but suspicious.
@@ -366,6 +373,16 @@ mod tests {
         );
     }
 
+    #[test]
+    fn a_script_that_cannot_run_must_not_leave_the_fencing_to_true() {
+        let parse = |last| {
+            let methods = format!("shell(/bin/fence nn1,/bin/sh)\n{last}");
+            Fencer::parse(&methods, FenceOptions::default())
+        };
+        assert_eq!(parse("sshfence").unwrap().warnings().len(), 1);
+        assert!(matches!(parse("shell(/bin/true)"), Err(FenceConfigError::OnlyTrueWouldRun(_))));
+    }
+
     /// Hadoop 2.7 passed a command with a comma to bash unchanged.
     #[tokio::test]
     async fn fc_098_a_command_with_a_comma_fences() {
@@ -400,7 +417,7 @@ mod tests {
     async fn fc_093_an_unusable_method_fails_and_no_script_may_follow_it() {
         Methods::parse_like_hadoop("sshfence(:0)\nshell(true)").unwrap_err();
         let methods = Methods::parse_like_hadoop("sshfence(:0)\norg.example.Fencer").unwrap();
-        let fencer = Fencer::new(methods, FenceOptions::default());
+        let fencer = Fencer::new(methods, FenceOptions::default()).unwrap();
         let report = fencer.fence(&target()).await;
         assert!(!report.attempts[0].outcome.is_fenced(), "{report}");
         assert_eq!(report.attempts.len(), 2);

@@ -119,7 +119,9 @@ fn shell_options(conf: &Configuration) -> Result<ShellOptions, ConfError> {
     Ok(ShellOptions {
         deadline: (!deadline.is_zero()).then_some(deadline),
         comma: CommaRule::default(),
-        export_secrets: conf.boolean_or(SHELL_SECRETS, true)?,
+        // An operator who writes an invalid value such as `no` does not want the default.
+        export_secrets: conf
+            .boolean_or(SHELL_SECRETS, non_empty(conf, SHELL_SECRETS)?.is_none())?,
     })
 }
 
@@ -146,6 +148,9 @@ pub enum FenceConfigError {
          NameNode or take over after a crash; configure a method such as sshfence"
     )]
     NoMethods,
+    /// A script can never run, and `shell(true)` would report success in its place.
+    #[error("dfs.ha.fencing.methods would rely on shell(true) alone, because {0}")]
+    OnlyTrueWouldRun(String),
     /// A line that is not `NAME` or `NAME(ARGUMENT)`.
     #[error(
         "dfs.ha.fencing.methods: a line is not of the form NAME or NAME(ARGUMENT); write one \
@@ -294,6 +299,14 @@ mod tests {
         let mut conf = Configuration::empty(Environment::empty());
         pairs.iter().for_each(|(key, value)| conf.set(key, value, "test"));
         FenceOptions::from_conf(&conf)
+    }
+
+    #[test]
+    fn only_true_or_no_value_exports_secrets() {
+        for (value, expected) in [("", true), ("TRUE", true), ("no", false), ("0", false)] {
+            let shell = options(&[(SHELL_SECRETS, value)]).unwrap().shell;
+            assert_eq!(shell.export_secrets, expected, "{value}");
+        }
     }
 
     #[test]

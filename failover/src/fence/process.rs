@@ -3,6 +3,7 @@ use std::os::fd::AsFd;
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
+use hadoop_common::internal::redact_command;
 use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, BufReader};
 use tokio::process::{Child, Command};
@@ -96,9 +97,6 @@ fn duplicate(pipe: Option<&impl AsFd>) -> io::Result<Stdio> {
 /// The maximum length of a logged line, in bytes. Longer lines are split.
 const MAX_LINE_BYTES: u64 = 8 << 10;
 
-/// The maximum number of characters of the command that are used to prefix each log line.
-const PREFIX_CHARS: usize = 20;
-
 /// Logs the output of a fencing command line by line, like Hadoop's `StreamPumper`. The output may
 /// contain a password, so it goes nowhere else.
 #[derive(Debug)]
@@ -108,7 +106,7 @@ pub(super) struct OutputLog {
 
 impl OutputLog {
     pub(super) fn new(command: &str) -> Self {
-        Self { prefix: abbreviate(command) }
+        Self { prefix: redact_command(command) }
     }
 
     /// Logs `stream` until EOF.
@@ -135,20 +133,6 @@ impl OutputLog {
     }
 }
 
-/// Shortens a command for the log, like Hadoop's `ShellCommandFencer.abbreviate`.
-fn abbreviate(command: &str) -> String {
-    const DOTS: &str = "...";
-    let chars: Vec<char> = command.chars().collect();
-    if chars.len() <= PREFIX_CHARS {
-        return command.to_owned();
-    }
-    let first = (PREFIX_CHARS - DOTS.len()) / 2;
-    let rest = PREFIX_CHARS - DOTS.len() - first;
-    let head = &chars[..first];
-    let tail = &chars[chars.len() - rest..];
-    head.iter().copied().chain(DOTS.chars()).chain(tail.iter().copied()).collect()
-}
-
 /// The log level for output of a fencing command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum LogLevel {
@@ -163,12 +147,6 @@ mod tests {
     use std::os::unix::process::ExitStatusExt;
 
     use super::*;
-
-    #[test]
-    fn fc_099_the_prefix_is_eight_characters_dots_and_nine() {
-        assert_eq!(abbreviate("a command with 20 ch"), "a command with 20 ch");
-        assert_eq!(abbreviate("/usr/local/bin/fence-the-namenode"), "/usr/loc...-namenode");
-    }
 
     #[tokio::test]
     async fn a_group_dies_when_the_pipe_to_its_parent_closes() {
