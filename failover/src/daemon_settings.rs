@@ -17,7 +17,7 @@ use crate::settings::{
 
 /// Whether the controller suspends its active NameNode in a network partition, so that another
 /// controller can take over without fencing it.
-const SELF_FENCING: &str = "dfs.ha.zkfc.rs.self-fencing";
+pub(crate) const SELF_FENCING: &str = "dfs.ha.zkfc.rs.self-fencing";
 
 /// Whether a standby's controller keeps SSH connections open to the other NameNode hosts.
 const KEEP_LOGIN: &str = "dfs.ha.zkfc.rs.fencing.ssh.keep-login";
@@ -83,7 +83,7 @@ impl DaemonSettings {
                 .max(MIN_JOURNAL_TIMEOUT),
             connect_timeout_before_script: base.transitions.connect_timeout_before_script(conf),
             is_self_fencing_enabled: invalid.or_warning(
-                conf.boolean_or(SELF_FENCING, true),
+                conf.boolean_or(SELF_FENCING, false),
                 PartFailure::SELF_FENCING,
                 "self-fencing is off",
             ),
@@ -121,11 +121,11 @@ impl DaemonSettings {
     }
 }
 
-/// Whether the site files turn self-fencing off for the controller of this NameNode.
-pub(crate) fn is_self_fencing_disabled(namenode: &NameNodeSettings) -> bool {
+/// Whether the site files turn self-fencing on for the controller of this NameNode.
+pub(crate) fn is_self_fencing_enabled(namenode: &NameNodeSettings) -> bool {
     let mut conf = Configuration::empty(Environment::empty());
     namenode.properties.iter().for_each(|(key, value)| conf.set(key, value, "the site files"));
-    matches!(conf.boolean_or(SELF_FENCING, true), Ok(false))
+    matches!(conf.boolean_or(SELF_FENCING, false), Ok(true))
 }
 
 impl InvalidValues {
@@ -239,9 +239,12 @@ mod tests {
     #[test]
     fn self_fencing_needs_its_key_and_journalnodes() {
         let is_on = |pairs| parse(pairs).unwrap().0.self_fencing_journal().is_some();
-        assert!(is_on(&[]));
-        assert!(!is_on(&[(SELF_FENCING, "false")]));
-        assert!(!is_on(&[("dfs.namenode.shared.edits.dir", "file:///nfs")]));
+        assert!(!is_on(&[]));
+        assert!(is_on(&[(SELF_FENCING, "true")]));
+        assert!(!is_on(&[
+            (SELF_FENCING, "true"),
+            ("dfs.namenode.shared.edits.dir", "file:///nfs")
+        ]));
     }
 
     /// Returns an invalid value for a boolean key. Any other text selects the key's default.

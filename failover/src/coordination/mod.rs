@@ -64,6 +64,12 @@ pub trait LockSession: Send + Sync + 'static {
     /// half tick (1 s by default), and may crash before the next report.
     fn last_contact(&self) -> Instant;
 
+    /// Returns the send time of the last write that a quorum of servers committed for this session.
+    ///
+    /// This is stronger evidence than [`LockSession::last_contact`]. A leader that has been replaced
+    /// responds to `sync` until it notices that (ZOOKEEPER-1675), but cannot commit a write.
+    fn last_commit(&self) -> Option<Instant>;
+
     /// Returns how long the session is guaranteed to stay valid. During that time, no other session
     /// can take a lock that this session holds. Despite its released name, this method has nothing
     /// to do with the lease of self-fencing.

@@ -12,9 +12,10 @@ use tokio::time::Instant;
 use tracing::{error, info, warn};
 
 use super::lease::{Epochs, Lease, LeaseAction};
-use crate::clock::since_boot;
+use crate::clock::{self, since_boot};
 use crate::coordination::LockSession;
 use crate::engine::LocalRole;
+use crate::engine::time::validity_left;
 use crate::namenode::{NameNodeProcess, Suspension};
 use crate::types::locked;
 
@@ -34,15 +35,29 @@ pub(crate) struct ElectionState {
 }
 
 impl ElectionState {
-    /// Whether no other controller can hold the lock, and no other NameNode has been active.
-    fn holds_lock(&self) -> bool {
+    /// Whether this controller holds the lock as far as its ZooKeeper server knows, and no other
+    /// NameNode has been active.
+    pub(super) fn seems_to_hold_lock(&self) -> bool {
         matches!(self.role, LocalRole::Active | LocalRole::Reclaiming)
             && self.session.as_ref().is_some_and(|session| !session.lease_left().is_zero())
     }
 
-    /// Whether this controller holds the lock, and its NameNode is active.
+    /// Whether a committed write also proves that no other controller can hold the lock. Only this
+    /// proof renews the lease, because the server may be a leader that has been replaced.
+    pub(super) fn holds_lock(&self) -> bool {
+        let timeout = self.session.as_ref().map(|session| session.timeout()).unwrap_or_default();
+        self.seems_to_hold_lock() && !validity_left(timeout, self.commit_age()).is_zero()
+    }
+
+    /// Returns the time since the session sent its last committed write.
+    pub(super) fn commit_age(&self) -> Duration {
+        let commit = self.session.as_ref().and_then(|session| session.last_commit());
+        commit.map_or(Duration::MAX, |at| clock::elapsed(at.into()))
+    }
+
+    /// Whether this controller seems to hold the lock, and its NameNode is active.
     pub(super) fn is_active_holder(&self) -> bool {
-        self.role == LocalRole::Active && self.holds_lock()
+        self.role == LocalRole::Active && self.seems_to_hold_lock()
     }
 }
 
@@ -145,7 +160,10 @@ impl LeaseEnforcer {
         epochs: Epochs,
     ) -> bool {
         let mut state = locked(&self.state);
-        if !state.election.is_active_holder() || state.election.promoted_at != election.promoted_at
+        let current = &state.election;
+        if current.role != LocalRole::Active
+            || !current.holds_lock()
+            || current.promoted_at != election.promoted_at
         {
             return false;
         }

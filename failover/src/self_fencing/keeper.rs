@@ -56,6 +56,10 @@ const MOVE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The interval between two writes of the lease record.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(2);
 
+/// If no write has been committed for this long, a write that changes nothing takes the place of
+/// the lease record's renewal.
+const COMMIT_INTERVAL: Duration = RENEWAL_INTERVAL.saturating_add(Duration::from_millis(500));
+
 /// The lease is withdrawn after this many consecutive renewals fail to reach a majority of
 /// JournalNodes. Otherwise, if the JournalNodes rejected this controller, a ZooKeeper outage alone
 /// would suspend the NameNode.
@@ -157,7 +161,9 @@ impl LeaseKeeper {
         let run = async move {
             let _guards = (ticker, stopped.drop_guard());
             // The loops are independent: a renewal may wait for DNS or ZooKeeper for a long time.
-            let work = async { tokio::join!(self.renew_forever(), self.poll_forever()) };
+            let work = async {
+                tokio::join!(self.renew_forever(), self.commit_forever(), self.poll_forever())
+            };
             stop.run_until_cancelled(work).await;
             self.withdraw_before_exit().await;
         };
@@ -189,6 +195,22 @@ impl LeaseKeeper {
                 self.maintain(&store, &election, &mut failures).await;
             }
             let _ = timeout_at(next, changes.changed()).await;
+        }
+    }
+
+    /// Lets the lock renew the lease while the record is not being written, for example because the
+    /// JournalNodes do not respond.
+    async fn commit_forever(&self) {
+        loop {
+            sleep(TICK_INTERVAL).await;
+            let election = self.enforcer.election();
+            if self.enforcer.process().is_some()
+                && election.seems_to_hold_lock()
+                && election.commit_age() > COMMIT_INTERVAL
+                && let Some(store) = election.session.and_then(|session| session.lease_store())
+            {
+                store.confirm_session().await;
+            }
         }
     }
 
@@ -264,6 +286,10 @@ impl LeaseKeeper {
         let (journal, epochs) = self.read_epochs(store).await;
         if !is_majority(&epochs) {
             return Err(Obstacle::NoJournalQuorum);
+        }
+        // Without a recent commit, the epochs could be those of a successor.
+        if !election.holds_lock() {
+            store.confirm_session().await;
         }
         // Start enforcing the lease before publishing its record in ZooKeeper.
         if !self.enforcer.grant(election, process, journal.nodes(), epochs.clone()) {

@@ -2,13 +2,17 @@
 //! controller cannot reach the old active NameNode, for example after a power loss, it only has to
 //! wait for the lease to expire.
 //!
+//! A site must opt in. If the controller and its watchdog both die during a partition, nothing
+//! enforces the lease, and no other daemon can tell that from a power loss.
+//!
 //! # The lease
 //!
 //! An active NameNode may serve for [`lease::LEASE_TTL`] after the last time at which it was
 //! certain that no other controller had raised the epoch on the JournalNodes. Two things renew the
 //! lease:
 //!
-//! - This controller holds the lock, and ZooKeeper has confirmed its session recently.
+//! - This controller holds the lock, and ZooKeeper has recently committed a write of its session.
+//!   The response to `sync` does not count, because a leader that has been replaced still sends it.
 //! - A majority of JournalNodes reports the same epochs as while this controller held the lock. The
 //!   renewal counts from the time of the request. One report of a higher epoch ends such renewals,
 //!   because a JournalNode whose disk was reverted has forgotten its promise.

@@ -55,6 +55,10 @@ impl LockSession for MemorySession {
         self.ensemble.state().last_contact(self.id).unwrap_or(self.opened)
     }
 
+    fn last_commit(&self) -> Option<Instant> {
+        Some(self.last_contact())
+    }
+
     fn parent_exists(&self) -> Answer<'_, bool> {
         self.run_request(Request::ParentExists, |state| Ok(!state.parent_missing))
     }

@@ -12,8 +12,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
+use tracing::debug;
 
-use super::{CreateMode, Znode, Znodes};
+use super::client::ANY_VERSION;
+use super::{CreateMode, Operation, Znode, Znodes};
 use crate::clock::since_boot;
 use crate::coordination::LockError;
 use crate::coordination::ledger_api::LedgerError;
@@ -98,6 +100,15 @@ impl LeaseStore {
             written => written,
         };
         written.map_err(|error| LedgerError::znode("write", &self.path, error))
+    }
+
+    /// Makes a quorum of servers commit a transaction that changes nothing, which advances the
+    /// session's last commit. Unlike a renewal of the record, this needs only the right to read.
+    pub(crate) async fn confirm_session(&self) {
+        let check = Operation::Check { path: &self.znodes.paths().lock, version: ANY_VERSION };
+        if let Err(problem) = self.znodes.client.multi(&[check]).await {
+            debug!("ZooKeeper did not confirm the session: {problem}");
+        }
     }
 
     /// Withdraws the lease record; the caller need not hold the lock. Returns true if the lease can

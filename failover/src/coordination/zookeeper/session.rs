@@ -82,6 +82,10 @@ impl LockSession for ZooKeeperSession {
         self.client().last_contact()
     }
 
+    fn last_commit(&self) -> Option<Instant> {
+        self.client().last_commit()
+    }
+
     fn parent_exists(&self) -> BoxFuture<'_, Result<bool, LockError>> {
         Box::pin(async { Ok(self.client().exists(&self.paths().parent).await?.is_some()) })
     }

@@ -1,5 +1,6 @@
 //! Runs a keeper against a ZooKeeper model, fake JournalNodes and a real child process.
 
+mod commit_tests;
 mod poll_tests;
 mod renewal_tests;
 mod restart_tests;
@@ -134,6 +135,7 @@ fn new_keeper(conf_dir: &Path, zookeeper: &TestZooKeeper, namenode: &ChildNameNo
         ("dfs.namenode.rpc-address.ns.nn1", &namenode.address.to_string()),
         ("dfs.namenode.rpc-address.ns.nn2", "127.0.0.1:1"),
         ("dfs.ha.automatic-failover.enabled", "true"),
+        (crate::daemon_settings::SELF_FENCING, "true"),
         ("ha.zookeeper.quorum", &zookeeper.settings.quorum),
     ] {
         conf.set(key, value, "test");

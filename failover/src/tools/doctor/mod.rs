@@ -33,7 +33,7 @@ use super::Context;
 use crate::cluster::NameserviceSnapshot;
 use crate::coordination::zookeeper::ZooKeeperLock;
 use crate::daemon::listen_address;
-use crate::daemon_settings::is_self_fencing_disabled;
+use crate::daemon_settings::is_self_fencing_enabled;
 use crate::fence::Fencer;
 use crate::overview::Reader;
 use crate::rpc::Admins;
@@ -149,7 +149,7 @@ async fn examine(
 
 /// Whether self-fencing is enabled in the site files, or still in a running controller.
 fn may_write_leases(settings: &NameserviceSettings, view: &NameserviceSnapshot) -> bool {
-    !settings.good_namenodes().all(is_self_fencing_disabled)
+    settings.good_namenodes().any(is_self_fencing_enabled)
         || view.info.namenodes.iter().any(|node| node.controller.has_self_fencing() == Some(true))
 }
 

@@ -10,7 +10,7 @@ use hadoop_common::internal::cluster::{
 use super::fencing::AREA;
 use super::lease::{LeaseCheck, LeaseObstacle, LeasePrediction, standbys};
 use super::{Finding, SEE_STATUS, Verdict};
-use crate::daemon_settings::is_self_fencing_disabled;
+use crate::daemon_settings::{SELF_FENCING, is_self_fencing_enabled};
 use crate::fence::MethodKind;
 use crate::settings::NameserviceSettings;
 use crate::types::NameNodeId;
@@ -220,15 +220,20 @@ fn why_no_lease(info: &NameserviceInfo, active: &NameNodeInfo) -> Option<String>
 }
 
 /// Returns the advice for an active NameNode whose controller reports neither a lease nor a reason.
-fn lease_advice(settings: &NameserviceSettings, info: &NameserviceInfo) -> &'static str {
-    if info.namenodes.iter().any(|node| node.controller.is_hadoop())
-        || settings.good_namenodes().any(is_self_fencing_disabled)
+fn advice_without_lease(settings: &NameserviceSettings, info: &NameserviceInfo) -> String {
+    if settings.good_namenodes().all(is_self_fencing_enabled)
+        && !info.namenodes.iter().any(|node| node.controller.is_hadoop())
     {
-        "run zkfc-rs with self-fencing on all NameNode hosts"
-    } else {
-        "self-fencing is enabled in this host's site files, so check the settings and the log of \
-         the active NameNode's controller (before version 0.1.6, a failed start is only logged)"
+        return "self-fencing is enabled in this host's site files, so check the settings of the \
+                active NameNode's controller, and reload that controller"
+            .to_owned();
     }
+    format!(
+        "choose one: end the fencing methods with a power fencing script; run `zkfc-rs \
+         confirm-fenced` whenever the host is off; or run zkfc-rs with {SELF_FENCING}=true on all \
+         NameNode hosts, which risks stale reads if a controller dies during a network partition. \
+         See \"Decide on self-fencing\" in docs/swap.md"
+    )
 }
 
 fn fencing_without_power(
@@ -249,7 +254,7 @@ fn fencing_without_power(
     let methods = ShellMethods::of(settings, active);
     let remedy = format!("fix the reported problem; until then, {}", methods.without_lease());
     let controller = &active.controller;
-    let advice = lease_advice(settings, info);
+    let advice = advice_without_lease(settings, info);
     match (lease, why_no_lease(info, active)) {
         (Some(Ok(())), _) if methods.has_script => Finding::good(
             AREA,
@@ -292,7 +297,7 @@ fn fencing_without_power(
             AREA,
             subject,
             UNFENCED_TAKEOVER,
-            format!("{advice}, or end the fencing methods with a power fencing script instead"),
+            format!("remove shell(true). Then {advice}"),
         ),
         _ if methods.has_script => {
             Finding::unknown(AREA, subject, format!("a takeover requires {SUCCESSFUL_SCRIPT}"))
@@ -302,7 +307,7 @@ fn fencing_without_power(
             subject,
             "no standby would take over, because self-fencing is off and sshfence cannot reach a \
              host without power",
-            format!("{advice}, or add a power fencing script"),
+            advice,
         ),
     }
 }
@@ -396,9 +401,8 @@ mod tests {
             node.controller.implementation = Ok(Implementation::Rust);
             node.controller.self_fencing = None;
         }
-        for (value, expected) in [("true", "is only logged"), ("false", "run zkfc-rs with")] {
-            let key = "dfs.ha.zkfc.rs.self-fencing";
-            let settings = crate::tools::doctor::tests::nameservice(&[(key, value)]);
+        for (value, expected) in [("true", "reload that controller"), ("", "choose one")] {
+            let settings = crate::tools::doctor::tests::nameservice(&[(SELF_FENCING, value)]);
             let finding = fencing_without_power("", &settings, &info, &info.namenodes[0], None);
             assert!(format!("{finding:?}").contains(expected), "{finding:?}");
         }

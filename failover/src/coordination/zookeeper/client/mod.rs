@@ -45,7 +45,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hadoop_common::internal::task;
-use operation::{ANY_VERSION, code, outcome, transaction};
+use operation::{code, outcome, transaction};
 use record::{Fields, Record};
 use session::Session;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -59,6 +59,7 @@ use crate::coordination::{AclEntry, LockError, SessionEvent, SessionId};
 use crate::types::locked;
 
 pub(super) use connection::{Connection, ServerRefusal, Transport};
+pub(super) use operation::ANY_VERSION;
 pub use operation::{CreateMode, Operation, Stat};
 
 /// A session with ZooKeeper. Dropping the client closes the session in the background.
@@ -93,6 +94,7 @@ impl Client {
         let shared = Shared {
             link: watch::channel(Link::Up).0,
             contact: Arc::new(Mutex::new(opened)),
+            commit: Arc::default(),
             stop: CancellationToken::new(),
             events,
         };
@@ -120,6 +122,11 @@ impl Client {
     /// Returns the send time of the last request that the ZooKeeper leader acknowledged.
     pub fn last_contact(&self) -> std::time::Instant {
         locked(&self.shared.contact).into_std()
+    }
+
+    /// Returns the send time of the last write that a quorum of servers committed.
+    pub fn last_commit(&self) -> Option<std::time::Instant> {
+        locked(&self.shared.commit).map(Instant::into_std)
     }
 
     /// Creates a znode.

@@ -119,7 +119,7 @@ pub enum Operation<'a> {
 }
 
 /// The version number that matches any version.
-pub(super) const ANY_VERSION: i32 = -1;
+pub(in crate::coordination::zookeeper) const ANY_VERSION: i32 = -1;
 
 impl Operation<'_> {
     pub(super) fn code(&self) -> i32 {

@@ -49,6 +49,8 @@ pub(super) struct Shared {
     pub(super) link: watch::Sender<Link>,
     /// The send time of the last request that the ZooKeeper leader acknowledged.
     pub(super) contact: Arc<Mutex<Instant>>,
+    /// The send time of the last write that a quorum of servers committed.
+    pub(super) commit: Arc<Mutex<Option<Instant>>>,
     /// The signal to end the session.
     pub(super) stop: CancellationToken,
     pub(super) events: mpsc::UnboundedSender<SessionEvent>,
@@ -258,6 +260,10 @@ impl Worker {
         if is_outcome && is_answered_by_leader(request.operation) {
             let mut contact = locked(&self.shared.contact);
             *contact = (*contact).max(at);
+        }
+        // A server can reject a write without the other servers, so an error proves no commit.
+        if answer.error == 0 && is_write(request.operation) {
+            *locked(&self.shared.commit) = Some(at);
         }
         if let Some((path, watcher)) = request.watch.filter(|_| is_outcome) {
             self.watches.add(path, answer.error == 0, watcher);
