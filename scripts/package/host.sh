@@ -13,23 +13,7 @@ is_running() {
   esac
 }
 
-# Version 0.1.5 needed a timerfd with CLOCK_BOOTTIME, which Linux has since 3.15. The previously installed version is no
-# criterion, because an even older process may still be running.
-warn_about_self_fencing() {
-  case "$(uname -r)" in
-    2.* | 3.[0-9].* | 3.1[0-4].*) ;;
-    *) return 0 ;;
-  esac
-  echo "WARNING: zkfc-rs 0.1.5 could not start self-fencing on this host's kernel, which also kept it off for the other NameNode."
-  echo "If you upgrade from 0.1.5 or earlier, the next reload or restart of zkfc-rs turns self-fencing on by default. Before that:"
-  echo "1. Decide on self-fencing. With the default timeouts, a network partition of 14 s can kill the active NameNode."
-  echo "   To keep self-fencing off, set dfs.ha.zkfc.rs.self-fencing to false in hdfs-site.xml on all NameNode hosts."
-  echo "2. If you use self-fencing, set autopurge.purgeInterval in every zoo.cfg. Otherwise ZooKeeper's disks will fill up."
-  echo 'See "Decide on self-fencing" in /usr/share/doc/zkfc-rs/swap.md.'
-}
-
 installed() {
-  [ "$package" != zkfc-rs ] || warn_about_self_fencing
   if ! getent passwd hdfs >/dev/null; then
     getent group hdfs >/dev/null || groupadd --system hdfs
     useradd --system --gid hdfs --home-dir /var/lib/hadoop-hdfs --shell /usr/sbin/nologin hdfs

@@ -1,4 +1,4 @@
-//! A user's cluster with unchanged site files, a DataNode and only `sshfence`, on hosts that imitate
+//! A user's cluster with a DataNode, only `sshfence`, and self-fencing, on hosts that imitate
 //! CentOS 7. `scripts/package/test-centos-7` provides that platform and the user's releases.
 
 use std::path::Path;
@@ -25,7 +25,8 @@ fn the_users_cluster_fails_over_after_a_kill_and_a_power_loss() {
 }
 
 fn scenario(root: &Path) -> Result<()> {
-    let mut hosts = UserHosts::create_with_default_ticks(root, KeyKind::RsaPem, &Site::new())?;
+    let mut hosts =
+        UserHosts::create_with_default_ticks(root, KeyKind::RsaPem, &Site::with_self_fencing())?;
     hosts.format_and_start([Rust, Rust], JournalNodeKind::Rust, &[])?;
     hosts.start_datanode("node1")?;
     for name in NAMENODES {

@@ -47,6 +47,7 @@ mod no_harm {
     mod firewall;
     mod fixture;
     mod journal_restart;
+    mod lease;
     mod maintenance;
     mod outages;
     mod partitions;

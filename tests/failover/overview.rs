@@ -17,7 +17,6 @@ fn each_page_shows_a_failover_that_waits_for_fencing() {
     WorkDir::run("failover.overview", |root| {
         let mut cluster = HaCluster::builder(root, &rust())
             .set("dfs.ha.fencing.methods", refusing(root))
-            .set("dfs.ha.zkfc.rs.self-fencing", false)
             .set("dfs.ha.zkfc.rs.http-address", "127.0.0.1:0")
             .build()?;
         cluster.bring_up()?;

@@ -71,7 +71,7 @@ fn a_fenced_namenode_does_not_write_again() {
 }
 
 fn start_cluster(root: &Path) -> Result<UserHosts> {
-    let mut site = Site::new();
+    let mut site = Site::with_self_fencing();
     // A roll would finalize the segment that is in progress in the snapshot.
     site.set("dfs.ha.log-roll.period", -1);
     let mut hosts = UserHosts::create_with_default_ticks(root, KeyKind::EcdsaPem, &site)?;

@@ -60,11 +60,16 @@
     <name>dfs.ha.automatic-failover.enabled</name>
     <value>true</value>
   </property>
-  <!-- No container runs sshd. The script confirms that a NameNode process has exited. If the whole host is lost,
-       self-fencing or fencing by evidence applies. See docs/failover.md. -->
+  <!-- No container runs sshd. The script confirms that a NameNode process has exited. -->
   <property>
     <name>dfs.ha.fencing.methods</name>
     <value>shell(bash /etc/hadoop/conf/fence.sh)</value>
+  </property>
+  <!-- Nothing else can fence a lost host. If a controller's container dies while its host is partitioned, the old
+       NameNode can serve stale reads beside the new one. See "Self-fencing" in docs/limits.md. -->
+  <property>
+    <name>dfs.ha.zkfc.rs.self-fencing</name>
+    <value>true</value>
   </property>
   <!-- A lost host never responds to the script, so a failover from that host waits for this timeout. -->
   <property>

@@ -43,7 +43,8 @@ fn wait_until(what: &str, is_done: impl Fn() -> bool) {
 }
 
 fn assert_expired_lease_is_enforced(log: Stdio, signals: &[Signal]) {
-    let config = site(&[], &[("dfs.namenode.shared.edits.dir", "qjournal://127.0.0.1:1/ns1")]);
+    let journal = ("dfs.namenode.shared.edits.dir", "qjournal://127.0.0.1:1/ns1");
+    let config = site(&[], &[journal, ("dfs.ha.zkfc.rs.self-fencing", "true")]);
     let namenode = Running(Command::new("sleep").arg("600").spawn().unwrap());
     let (input, mut heartbeats) = io::pipe().unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_zkfc-rs"));

@@ -57,7 +57,8 @@ hdfs_settings() {
       org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider
   done
   printf '%s\n' "dfs.journalnode.edits.dir $edits_dir" "dfs.ha.fencing.methods sshfence" "dfs.replication 1" \
-    "dfs.ha.fencing.ssh.private-key-files $user_home/.ssh/id_rsa" "dfs.ha.automatic-failover.enabled true"
+    "dfs.ha.fencing.ssh.private-key-files $user_home/.ssh/id_rsa" "dfs.ha.automatic-failover.enabled true" \
+    "dfs.ha.zkfc.rs.self-fencing true"
   if $kerberos; then kerberos_hdfs_settings; fi
 }
 

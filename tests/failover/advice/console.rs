@@ -1,5 +1,5 @@
-//! A user's cluster with Hadoop's default timeouts and a DataNode, on which commands run as the
-//! manual prints them.
+//! A user's cluster with Hadoop's default timeouts, self-fencing and a DataNode, on which commands
+//! run as the manual prints them.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -41,7 +41,7 @@ pub(super) struct Console {
 impl Console {
     /// Starts only ZooKeeper and sshd.
     pub(super) fn create(root: &Path) -> Result<Self> {
-        let mut site = Site::new();
+        let mut site = Site::with_self_fencing();
         site.set("dfs.replication", 1).set("dfs.datanode.ipc.address", "0.0.0.0:9867");
         let hosts = UserHosts::create_with_spares(root, &SPARE_HOSTS, &site)?;
         Commands::write(root, &hosts)?;

@@ -36,7 +36,7 @@ fn await_failure(console: &Console, namenode: &str, part: &str, cause: &str) -> 
     println!("{}", console.shell("client", "! zkfc-rs status")?);
     let doctor = console.hosts.tool_output("client", "zkfc-rs", &["doctor", "--json"])?;
     ensure!(
-        doctor.contains(cause) && !doctor.contains("run zkfc-rs with self-fencing"),
+        doctor.contains(cause) && !doctor.contains("on all NameNode hosts, which risks"),
         "{doctor}"
     );
     let page = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 8029);

@@ -43,8 +43,7 @@ fn two_nameservices_share_a_cluster_id_and_are_judged_separately() {
 }
 
 fn check_status(cluster: &RoutedCluster) -> Result<()> {
-    // Until a standby's controller has tested fencing, the verdict depends on self-fencing. It is
-    // then unknown shortly after the start, and again after a pause.
+    // Until a standby's controller has tested fencing, the verdict is unknown.
     for host in [&cluster.hosts[1], &cluster.hosts[3]] {
         wait_until("a fencing test", WAIT_TIMEOUT, || {
             ensure_contains(&host.controller.logged()?, &["fencing test passed"]).map(Some)

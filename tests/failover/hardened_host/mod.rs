@@ -59,7 +59,7 @@ fn the_cluster_fails_over_after_a_kill_a_hang_and_a_power_loss() {
 
 fn start_cluster(root: &Path) -> Result<UserHosts> {
     // The client runs as root.
-    let mut site = Site::new();
+    let mut site = Site::with_self_fencing();
     site.set("dfs.permissions.superusergroup", "root");
     let mut hosts = UserHosts::create_with_default_ticks(root, KeyKind::RsaPem, &site)?;
     give_to_hdfs(&hosts.conf().join("tmp"))?;

@@ -24,8 +24,6 @@ const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 const SILENCE: &str = "dfs.ha.zkfc.rs.fencing.evidence.silence";
 /// With a long write timeout, the old active still tries to write its edits after the partition.
 const WRITE_TIMEOUT_KEY: &str = "dfs.qjournal.write-txns.timeout.ms";
-/// The key that lets a controller suspend its NameNode when their host is partitioned.
-const SELF_FENCING: &str = "dfs.ha.zkfc.rs.self-fencing";
 /// The controller logs this when it kills a superseded NameNode.
 const KILLED: &str = "killing the NameNode: the JournalNodes have promised";
 
@@ -35,7 +33,7 @@ const KILLED: &str = "killing the NameNode: the JournalNodes have promised";
 fn lost_host_fails_over_on_evidence_confirmation_or_return() {
     WorkDir::run("failover.lost_host", |root| {
         let mut site = impatient();
-        site.set(SILENCE, "8s").set(WRITE_TIMEOUT_KEY, 120_000).set(SELF_FENCING, false);
+        site.set(SILENCE, "8s").set(WRITE_TIMEOUT_KEY, 120_000);
         // A single DNS name resolves to all three JournalNodes, for NameNodes and controllers
         // alike.
         site.set("dfs.namenode.shared.edits.dir", format!("qjournal://{JOURNALS}:8485/nsd1907"))
@@ -68,7 +66,8 @@ fn lost_host_fails_over_on_evidence_confirmation_or_return() {
 #[test]
 fn a_partitioned_namenode_is_suspended_by_its_controller() {
     WorkDir::run("failover.self_fencing", |root| {
-        let mut hosts = UserHosts::create(root, KeyKind::EcdsaPem, &impatient())?;
+        let mut site = Site::with_self_fencing();
+        let mut hosts = UserHosts::create(root, KeyKind::EcdsaPem, site.extend(&impatient()))?;
         let patient = ["-D", "ipc.client.rpc-timeout.ms=0"];
         hosts.format_and_start([Rust, Rust], JournalNodeKind::Java, &patient)?;
         let load = Load::start(hosts.client(), "cut", NAMESERVICE, &root.join("cut.acked"))?;
@@ -285,7 +284,11 @@ fn user_recipe(root: &Path) -> Result<()> {
     hosts.await_state("nn1", "standby")?;
     reload_and_restart_journalnode(&mut hosts)?;
     if kinds[1] == Rust {
-        ensure!(hosts.restart("nn02", UserProcess::Controller)? == Restart::Replaced);
+        // A reload turns self-fencing on, which must work with this kernel's timers.
+        hosts.reconfigure(&Site::with_self_fencing())?;
+        for name in NAMENODES {
+            ensure!(hosts.restart(name, UserProcess::Controller)? == Restart::Replaced);
+        }
         wait_until("self-fencing on nn02", WAIT_TIMEOUT, || {
             Ok(hosts.has_lease("nn02")?.then_some(()))
         })?;

@@ -13,8 +13,11 @@ use crate::reverted_disk::{WAIT_TIMEOUT, partition};
 fn the_next_active_namenode_keeps_its_quorum() {
     for kind in [JournalNodeKind::Rust, JournalNodeKind::Java] {
         WorkDir::run(&format!("no_harm.journal_restart.{kind:?}"), |root| {
-            let mut hosts =
-                UserHosts::create_with_default_ticks(root, KeyKind::EcdsaPem, &Site::new())?;
+            let mut hosts = UserHosts::create_with_default_ticks(
+                root,
+                KeyKind::EcdsaPem,
+                &Site::with_self_fencing(),
+            )?;
             hosts.format_and_start([FailoverControllerKind::Rust; 2], kind, &[])?;
             JournalDir::await_in_sync(&hosts.journal_dirs()?)?;
             wait_until("a lease", WAIT_TIMEOUT, || Ok(hosts.has_lease("nn01")?.then_some(())))?;

@@ -138,7 +138,7 @@ struct Cluster(UserHosts);
 
 fn on_cluster(name: &str, scenario: impl FnOnce(&mut Cluster) -> Result<()>) {
     WorkDir::run(&format!("failover.no_harm.stops.{name}"), |root| {
-        let mut site = Site::new();
+        let mut site = Site::with_self_fencing();
         let journal = "qjournal://nn01:8485;nn02:8485;node3:8485/nsd1907";
         site.set("dfs.namenode.shared.edits.dir", journal);
         site.set("dfs.namenode.plugins", "StallPlugin");

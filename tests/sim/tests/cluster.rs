@@ -20,6 +20,13 @@ fn two_hundred_seeds_show_no_harm() {
 
 #[test]
 #[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
+fn two_hundred_seeds_show_no_harm_without_a_lease() {
+    let report = simulate(&["--no-lease", "--seeds", "200", "--max-failures", "1"]);
+    assert!(report.contains("200 seeds, 0 failed"));
+}
+
+#[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_seed_always_produces_the_same_trace() {
     let mut previous = String::new();
     for seed in (0..20).map(|seed| seed.to_string()) {

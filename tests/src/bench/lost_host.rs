@@ -36,7 +36,7 @@ pub(super) fn measure(
     selection: &Selection,
 ) -> Result<Figures> {
     let rounds = selection.rounds;
-    let mut site = Site::new();
+    let mut site = Site::with_self_fencing();
     site.set("dfs.ha.fencing.methods", METHODS);
     for (key, value) in &selection.settings {
         site.set(key, value);

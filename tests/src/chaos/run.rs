@@ -129,7 +129,7 @@ impl Run {
 /// Returns properties that shorten the timeouts of the user's site files, so that a round takes
 /// seconds instead of minutes.
 pub fn impatient() -> Site {
-    let mut site = Site::new();
+    let mut site = Site::with_self_fencing();
     site.set("ha.zookeeper.session-timeout.ms", 4000)
         .set("ha.failover-controller.graceful-fence.rpc-timeout.ms", 2000)
         .set("ha.failover-controller.cli-check.rpc-timeout.ms", 4000)

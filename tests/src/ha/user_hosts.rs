@@ -336,8 +336,12 @@ impl UserHosts {
 
     /// Returns the role of each ZooKeeper server by its host: `leader`, `follower` or `observer`.
     pub fn zookeeper_roles(&self) -> Result<Vec<(&'static str, String)>> {
-        let role = |name| Ok((name, zookeeper_role(&self.lab, name)?));
-        ZOOKEEPERS.into_iter().map(role).collect()
+        ZOOKEEPERS.into_iter().map(|name| Ok((name, self.zookeeper_role(name)?))).collect()
+    }
+
+    /// Returns the role of one ZooKeeper server. Fails as long as the server has no quorum.
+    pub fn zookeeper_role(&self, name: &str) -> Result<String> {
+        zookeeper_role(&self.lab, name)
     }
 
     /// Starts the controller of a host and does not wait.

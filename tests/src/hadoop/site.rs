@@ -33,6 +33,13 @@ impl Site {
         Self::default()
     }
 
+    /// Creates a site that has opted in to self-fencing.
+    pub fn with_self_fencing() -> Self {
+        let mut site = Self::new();
+        site.set("dfs.ha.zkfc.rs.self-fencing", true);
+        site
+    }
+
     /// Sets a property, replacing what it was.
     pub fn set(&mut self, name: impl Into<String>, value: impl ToString) -> &mut Self {
         self.properties.insert(name.into(), value.to_string());

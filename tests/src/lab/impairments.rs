@@ -47,6 +47,12 @@ impl PacketFilter {
         self.add(to, format!("INPUT {} {action}", selector(from, port)))
     }
 
+    /// Like [`Self::reject_packets`] for all ports, but also discards resets, so `to` does not learn
+    /// that its connections are gone.
+    pub fn reject_and_hide_resets(&mut self, from: &LabHost, to: &LabHost) -> Result<()> {
+        self.add(to, format!("INPUT {} -j REJECT --reject-with tcp-reset", selector(from, None)))
+    }
+
     /// Delays each packet to or from a host by a random time. A host can have only one delay.
     pub fn delay_packets(&mut self, host: &LabHost, delay_ms: Range<u64>) -> Result<()> {
         self.slow_links.push(SlowLink::of(host, delay_ms, 0)?);

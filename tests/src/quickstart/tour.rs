@@ -155,11 +155,11 @@ impl Tour {
         say("restarting the NameNode on nn01, which comes back as the standby");
         self.hosts.start_namenode("nn01")?;
         self.hosts.await_state("nn1", "standby")?;
-        // The active NameNode gets its lease only after the standby's controller has rejoined.
         say("waiting for nn1 to leave safe mode");
         wait_until("a healthy cluster", SAFE_MODE_TIMEOUT, || {
+            self.hosts.tool("client", &["status"])?;
             let status = self.hosts.tool_output("client", "zkfc-rs", &["status"])?;
-            ensure!(!status.contains("is not ready") && self.hosts.has_lease("nn02")?, "{status}");
+            ensure!(!status.contains("is not ready"), "{status}");
             Ok(Some(()))
         })?;
         for (binary, tool) in

@@ -32,6 +32,8 @@ pub struct Schedule {
     pub has_third_namenode: bool,
     /// Whether the ZooKeeper session timeout is 5 s, as in Hadoop 2.7, instead of 10 s.
     pub has_short_sessions: bool,
+    /// Whether self-fencing is off on all hosts, as it is by default.
+    pub has_no_lease: bool,
     /// Whether the restart simulation runs controllers. All other clusters always have them.
     pub has_controllers: bool,
     /// Whether `dfs.ha.tail-edits.in-progress` is on. Only the restart simulation supports this.
@@ -106,6 +108,9 @@ impl fmt::Display for Schedule {
         if self.has_short_sessions {
             f.write_str("; short sessions")?;
         }
+        if self.has_no_lease {
+            f.write_str("; no lease")?;
+        }
         if self.has_controllers {
             f.write_str("; controllers")?;
         }
@@ -145,6 +150,7 @@ impl FromStr for Schedule {
                 ("busy" | "idle", _) => schedule.is_busy = part == "busy",
                 ("three NameNodes", _) => schedule.has_third_namenode = true,
                 ("short sessions", _) => schedule.has_short_sessions = true,
+                ("no lease", _) => schedule.has_no_lease = true,
                 ("controllers", _) => schedule.has_controllers = true,
                 ("in-progress tailing", _) => schedule.tails_in_progress = true,
                 ("mixed", _) => schedule.is_mixed = true,
@@ -175,6 +181,7 @@ mod tests {
             is_busy: true,
             has_third_namenode: true,
             has_short_sessions: true,
+            has_no_lease: true,
             has_controllers: true,
             tails_in_progress: true,
             is_mixed: true,

@@ -112,7 +112,8 @@ impl MeasuredCluster {
             nameservices.iter().zip(1..).map(|(name, number)| Placement::pair(name, number));
         let places: Vec<_> = pairs.flatten().collect();
         nameservices.push(MEASURED.to_owned());
-        let site = federation_site(&nameservices, &places);
+        let mut site = Site::with_self_fencing();
+        site.extend(&federation_site(&nameservices, &places));
         let mut hosts = UserHosts::create_with_default_ticks(root, KeyKind::EcdsaPem, &site)?;
         // By default, Hadoop's daemons cache their metrics for 10 s.
         fs::write(hosts.conf().join("hadoop-metrics2.properties"), "*.period=1\n")?;

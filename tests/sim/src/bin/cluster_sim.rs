@@ -11,8 +11,8 @@ use std::time::{Duration, Instant};
 use clap::Parser;
 use simulation::Violation;
 use simulation::ha::{
-    Daemons, EXPECTED, Expected, Impact, Record, RunPlan, Verdict, archive, capture_logs, generate,
-    judge, rejudge, restarts, run, shrink,
+    Daemons, EXPECTED, EXPECTED_WITHOUT_LEASE, Expected, Impact, Record, RunPlan, Verdict, archive,
+    capture_logs, generate, judge, rejudge, restarts, run, shrink,
 };
 use test_support::schedule::Schedule;
 
@@ -53,6 +53,9 @@ struct Arguments {
     /// impact has grown. `scripts/mutants` uses this option.
     #[arg(long, value_name = "SEED:IMPACT", value_parser = parse_baseline)]
     recheck: Option<(u64, Impact)>,
+    /// Turns self-fencing off in the generated schedules, as it is by default.
+    #[arg(long, conflicts_with_all = ["restarts", "archive"])]
+    no_lease: bool,
     /// Simulates restarts of JournalNodes instead, and compares
     /// them with JournalNodes that restart as Hadoop's do.
     #[arg(long)]
@@ -86,6 +89,12 @@ struct Subject {
 
 const CONTROLLER: Subject =
     Subject { command: "cluster", generate, run, judge, expected: EXPECTED };
+const CONTROLLER_WITHOUT_LEASE: Subject = Subject {
+    command: "cluster --no-lease",
+    generate: |seed| Schedule { has_no_lease: true, ..generate(seed) },
+    expected: EXPECTED_WITHOUT_LEASE,
+    ..CONTROLLER
+};
 const RESTARTS: Subject = Subject {
     command: "restarts",
     generate: restarts::generate,
@@ -107,6 +116,7 @@ impl Arguments {
         match (self.restarts, self.archive) {
             (true, _) => RESTARTS,
             (_, true) => ARCHIVE,
+            _ if self.no_lease => CONTROLLER_WITHOUT_LEASE,
             _ => CONTROLLER,
         }
     }

@@ -24,7 +24,7 @@ mod scenarios;
 mod shrink;
 mod topology;
 
-pub use checks::{EXPECTED, Expected, Verdict, judge, rejudge};
+pub use checks::{EXPECTED, EXPECTED_WITHOUT_LEASE, Expected, Verdict, judge, rejudge};
 pub use generator::generate;
 pub use impact::Impact;
 pub use log::capture_logs;

@@ -27,7 +27,7 @@ pub(super) const USER: &str = "hdfs";
 /// The implementation of the daemons that a simulation compares.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Daemons {
-    /// `zkfc-rs` or `journalnode`, with default settings.
+    /// `zkfc-rs` or `journalnode`, with default timeouts.
     Shipped,
     /// The model of Hadoop's ZKFC, or JournalNodes that restart as Hadoop's do.
     Reference,
@@ -124,6 +124,7 @@ fn site_with_ids(schedule: &Schedule, local: Role, id_of: fn(Role) -> String) ->
     set("dfs.ha.fencing.methods", &schedule.fencing.to_string().replace(", ", "\n"));
     set("ha.zookeeper.quorum", &servers(ZOOKEEPER_PORT, ","));
     set("ha.zookeeper.session-timeout.ms", &session_timeout(schedule).as_millis().to_string());
+    set("dfs.ha.zkfc.rs.self-fencing", &(!schedule.has_no_lease).to_string());
     set("dfs.ha.tail-edits.in-progress", &schedule.tails_in_progress.to_string());
     // The fencing test and the status pages are not simulated. Neither affects a decision.
     set("dfs.ha.zkfc.rs.fencing.test-interval", "0");

@@ -67,6 +67,7 @@ pub struct Testbed {
     /// The index of the active NameNode's host when the last recovery ended.
     active: usize,
     has_short_sessions: bool,
+    has_no_lease: bool,
     supports_machine_faults: bool,
     /// The implementation with which each host's controller was last restarted.
     controller_kinds: BTreeMap<&'static str, FailoverControllerKind>,
@@ -75,12 +76,12 @@ pub struct Testbed {
 }
 
 impl Testbed {
-    /// Starts a cluster under `root`, with additional properties.
+    /// Starts a cluster under `root`, with self-fencing and additional properties.
     pub fn start(root: &Path, daemons: Daemons, more: &Site) -> Result<Self> {
-        Self::create(root, daemons, more)?.bring_up()
+        Self::create(root, daemons, Site::with_self_fencing().extend(more))?.bring_up()
     }
 
-    /// Takes over a running cluster from [`UserHosts::bring_up`], which has its own settings.
+    /// Takes over a running cluster that has self-fencing, and its own settings otherwise.
     pub fn adopt(hosts: UserHosts) -> Self {
         Self { supports_machine_faults: true, ..Self::new(hosts, Daemons::Ours) }
     }
@@ -91,6 +92,7 @@ impl Testbed {
             daemons,
             active: 0,
             has_short_sessions: false,
+            has_no_lease: false,
             supports_machine_faults: false,
             controller_kinds: BTreeMap::new(),
             faults: InjectedFaults::default(),
@@ -123,14 +125,15 @@ impl Testbed {
         Ok(self)
     }
 
-    /// Starts a cluster with the session timeout, the disks and the clocks that this schedule needs.
+    /// Starts a cluster with the settings, the disks and the clocks that this schedule needs.
     pub fn start_for(root: &Path, daemons: Daemons, schedule: &Schedule) -> Result<Self> {
-        let mut site = Site::new();
-        let has_short_sessions = schedule.has_short_sessions;
+        let Schedule { has_short_sessions, has_no_lease, .. } = *schedule;
+        let mut site = if has_no_lease { Site::new() } else { Site::with_self_fencing() };
         if has_short_sessions {
             site.set("ha.zookeeper.session-timeout.ms", 5000);
         }
-        let mut testbed = Self { has_short_sessions, ..Self::create(root, daemons, &site)? };
+        let mut testbed =
+            Self { has_short_sessions, has_no_lease, ..Self::create(root, daemons, &site)? };
         if schedule.has_machine_faults() {
             testbed.hosts.create_disks_and_clocks()?;
             testbed.supports_machine_faults = true;
@@ -141,6 +144,7 @@ impl Testbed {
     /// Whether the cluster was started in the way that this schedule needs.
     pub fn is_configured_for(&self, schedule: &Schedule) -> bool {
         self.has_short_sessions == schedule.has_short_sessions
+            && self.has_no_lease == schedule.has_no_lease
             && (self.supports_machine_faults || !schedule.has_machine_faults())
     }
 
@@ -339,8 +343,12 @@ impl Testbed {
         Ok(())
     }
 
-    /// Whether the standby's controller is in the election, and the active NameNode has its lease.
+    /// Whether the standby's controller is in the election, and the active NameNode has any lease
+    /// that it should have.
     fn are_controllers_ready(&self, active: &str) -> Result<bool> {
+        if self.daemons != Daemons::Hadoop && self.has_no_lease {
+            return self.hosts.tool("client", &["status"]).map(|()| true);
+        }
         if self.daemons != Daemons::Hadoop {
             // The lease is only offered once the other controller is in the election.
             return self.hosts.has_lease(active);

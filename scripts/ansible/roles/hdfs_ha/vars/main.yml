@@ -53,10 +53,6 @@ hdfs_ha_findings: >-
   {{ hdfs_ha_checks.results | default([]) | map(attribute='stdout') | map('from_json') | map(attribute='findings', default=[])
      | flatten }}
 
-# `zkfc-rs doctor` omits its row about autopurge if self-fencing is turned off.
-hdfs_ha_is_self_fencing_off: >-
-  {{ 'znodes' in hdfs_ha_findings | map(attribute='part') and 'autopurge' not in hdfs_ha_findings | map(attribute='what') }}
-
 # What to do if a host of the cluster is not a part of this run.
 hdfs_ha_missing_host_advice: >-
   {{ 'The playbooks must see the whole cluster, so run this one without --limit. To leave a host unchanged, set'

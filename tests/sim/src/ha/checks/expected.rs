@@ -96,6 +96,9 @@ pub const EXPECTED: Expected = Expected {
     ],
 };
 
+/// The usual counts of the cluster simulation without self-fencing.
+pub const EXPECTED_WITHOUT_LEASE: Expected = EXPECTED;
+
 impl Expected {
     /// Describes each count that is worse than chance explains for this number of seeds.
     pub fn deviations(

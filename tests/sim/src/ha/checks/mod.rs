@@ -26,7 +26,7 @@ use super::run::{RunPlan, run};
 use super::topology::Daemons;
 use crate::Violation;
 
-pub use expected::{EXPECTED, Expected};
+pub use expected::{EXPECTED, EXPECTED_WITHOUT_LEASE, Expected};
 
 /// The time within which a controller is connected again after a fault has ended.
 const RECONNECT_TIMEOUT: Duration = seconds(12);
