@@ -7,7 +7,7 @@ use std::{
 use super::{
     TcpStream, connect_from, prepare,
     race::{Race, interleave, race},
-    resolver::SYSTEM,
+    resolver::{Freshness, SYSTEM},
 };
 
 /// A server whose host name has been resolved.
@@ -27,9 +27,18 @@ impl Destination {
     /// after DNS reports that the name does not exist. A name without an address is an error of
     /// kind `NotFound`.
     pub async fn look_up(host: &str, port: u16) -> io::Result<Self> {
+        Self::resolve(host, port, Freshness::LastKnown).await
+    }
+
+    /// Like `look_up`, but waits for DNS, and fails instead of using the last known address.
+    pub async fn look_up_current(host: &str, port: u16) -> io::Result<Self> {
+        Self::resolve(host, port, Freshness::Current).await
+    }
+
+    async fn resolve(host: &str, port: u16, freshness: Freshness) -> io::Result<Self> {
         let (addresses, reached) = match host.parse::<IpAddr>() {
             Ok(address) => (vec![(address, port).into()], None),
-            Err(_) => SYSTEM.resolve(host, port).await?,
+            Err(_) => SYSTEM.resolve(host, port, freshness).await?,
         };
         let addresses = interleave(addresses);
         Ok(Self { host: host.to_owned(), addresses, reached, own: Vec::new() })

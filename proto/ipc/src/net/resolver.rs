@@ -1,10 +1,10 @@
 //! Host name resolution that tolerates an outage of DNS.
 //!
 //! The daemons use the last known address of a host while DNS is slow or down, so that an outage of
-//! DNS does not prevent a failover. However, if a name was deleted from DNS, its former address may
-//! now belong to a different host, and `sshfence` must not log in to that host. The daemons
-//! therefore keep the cached address if a lookup fails temporarily (`EAI_AGAIN`), and discard the
-//! address if the lookup reports "no such name" (`EAI_NONAME`). The same rule applies to the cached
+//! DNS does not interrupt them. However, if a name was deleted from DNS, its former address may now
+//! belong to a different host. The daemons therefore keep the cached address if a lookup fails
+//! temporarily (`EAI_AGAIN`), and discard the address if the lookup reports "no such name"
+//! (`EAI_NONAME`). The same rule applies to the cached
 //! results of reverse lookups. If glibc may report an outage as "no such name",
 //! `proto/common/src/host/dns.rs` first confirms the result with the servers in `/etc/resolv.conf`.
 //!
@@ -13,6 +13,8 @@
 //! use the old address until the negative reply has arrived. If a name that resolves to all
 //! JournalNodes is deleted, the daemons keep the cached addresses, because the number of addresses
 //! determines the size of the quorum.
+//!
+//! A fencing method must never reach the wrong host, so it uses [`Freshness::Current`].
 
 use std::{
     collections::HashMap,
@@ -41,6 +43,10 @@ const REFRESH_TIMEOUT: Duration = Duration::from_millis(250);
 /// 30 s if three DNS servers are down.
 const FIRST_LOOKUP_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// How long a successful lookup counts as current. The steps of one operation then share a slow
+/// lookup. A JVM reuses a result for 30 s.
+const CURRENT_RESULT_TTL: Duration = Duration::from_secs(1);
+
 /// The maximum number of cached names.
 const MAX_NAMES: usize = 1024;
 
@@ -58,6 +64,15 @@ pub(super) enum LookupFailure {
     NoSuchName(String),
     /// DNS did not reply, or failed. An earlier address is probably still correct.
     TryAgain(String),
+}
+
+/// Which addresses a caller accepts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Freshness {
+    /// The last known addresses are good enough while DNS is slow or down.
+    LastKnown,
+    /// The caller waits for the system resolver, and fails if the lookup fails.
+    Current,
 }
 
 /// Starts a lookup, which reports its result to the [`Resolution`] from any thread.
@@ -84,6 +99,8 @@ struct Name {
     is_slow: bool,
     /// Whether the last lookup returned no address.
     has_failed: bool,
+    /// The end of the last lookup, if that lookup has succeeded.
+    confirmed: Option<Instant>,
     used: Instant,
 }
 
@@ -148,8 +165,12 @@ impl Resolver {
         self: &Arc<Self>,
         name: &str,
         port: u16,
+        freshness: Freshness,
     ) -> io::Result<(Vec<SocketAddr>, Option<SocketAddr>)> {
-        let (mut lookup, known, is_slow) = self.join_lookup(name);
+        let (mut lookup, mut known, is_slow) = self.join_lookup(name);
+        if freshness == Freshness::Current {
+            known = self.just_confirmed(name).unwrap_or_default();
+        }
         let lookup_timeout = match known.is_empty() {
             true => FIRST_LOOKUP_TIMEOUT,
             false if is_slow => Duration::ZERO,
@@ -175,6 +196,13 @@ impl Resolver {
         }
         let first = addresses.first().copied().filter(|_| reached.is_some());
         Ok((addresses, first))
+    }
+
+    /// Returns the result of a lookup that has succeeded within the [`CURRENT_RESULT_TTL`].
+    fn just_confirmed(&self, name: &str) -> Option<Vec<SocketAddr>> {
+        let names = self.names();
+        let name = names.get(name)?;
+        (name.confirmed?.elapsed() < CURRENT_RESULT_TTL).then(|| name.known.clone())
     }
 
     pub(super) fn has_failed(&self, name: &str) -> bool {
@@ -249,6 +277,7 @@ impl Name {
             lookup: None,
             is_slow: false,
             has_failed: false,
+            confirmed: None,
             used: now,
         }
     }
@@ -258,6 +287,7 @@ impl Name {
         let took = self.lookup.take().map_or(Duration::ZERO, |lookup| lookup.begun.elapsed());
         let is_slow = matches!(found, Err(TryAgain(_))) || took > REFRESH_TIMEOUT;
         self.has_failed = found.is_err();
+        self.confirmed = found.is_ok().then(Instant::now);
         let was_slow = std::mem::replace(&mut self.is_slow, is_slow);
         match found {
             Ok(addresses) => self.known.clone_from(addresses),
@@ -279,8 +309,8 @@ impl Name {
                 info!("DNS lookup times for {name} are back to normal");
             }
             (false, Err(why)) => warn!(
-                "the DNS lookup of {name} failed ({why}), so the last known address will be used; \
-                 check the DNS servers in /etc/resolv.conf"
+                "the DNS lookup of {name} failed ({why}), so the last known address will be used, \
+                 except by fencing methods; check the DNS servers in /etc/resolv.conf"
             ),
             (false, Ok(_)) if self.is_slow => warn!(
                 "the DNS lookup of {name} took {took:.1?}; check the DNS servers in \
@@ -322,6 +352,7 @@ fn unresolved(name: &str, why: &LookupFailure) -> io::Error {
 mod tests {
     use tokio::time::sleep;
 
+    use super::Freshness::{Current, LastKnown};
     use super::*;
 
     /// A resolver whose lookups wait until the test answers them.
@@ -349,7 +380,7 @@ mod tests {
     }
 
     async fn last(resolver: &Arc<Resolver>) -> u8 {
-        let (addresses, _) = resolver.resolve("nn1", 8020).await.unwrap();
+        let (addresses, _) = resolver.resolve("nn1", 8020, LastKnown).await.unwrap();
         assert_eq!(addresses[0].port(), 8020);
         let SocketAddr::V4(address) = addresses[0] else { panic!("{addresses:?}") };
         address.ip().octets()[3]
@@ -397,6 +428,23 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    async fn a_current_address_is_awaited_and_never_replaced_by_an_old_address() {
+        let found = Arc::new(Mutex::new(Ok(1)));
+        let resolver = delayed(Duration::from_secs(5), &found);
+        let current = async || resolver.resolve("nn1", 0, Current).await.map(|found| found.0);
+        assert_eq!(last(&resolver).await, 1);
+        *found.lock().unwrap() = Ok(2);
+        sleep(CURRENT_RESULT_TTL).await;
+        let begun = Instant::now();
+        assert_eq!((current().await.unwrap(), current().await.unwrap()), (at(2), at(2)));
+        assert_eq!(begun.elapsed().as_secs(), 5, "the second caller has waited again");
+        *found.lock().unwrap() = Err(TryAgain("timed out".into()));
+        sleep(CURRENT_RESULT_TTL).await;
+        assert_eq!(current().await.unwrap_err().kind(), io::ErrorKind::NotFound);
+        assert_eq!(last(&resolver).await, 2);
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn a_deleted_name_loses_its_address_until_it_exists_again() {
         let found = Arc::new(Mutex::new(Ok(1)));
         let resolver = delayed(Duration::from_millis(5), &found);
@@ -404,7 +452,7 @@ mod tests {
         // A DNS outage after the deletion must not bring the address back.
         for failure in [NoSuchName("deleted".into()), TryAgain("timed out".into())] {
             *found.lock().unwrap() = Err(failure);
-            let error = resolver.resolve("nn1", 8020).await.unwrap_err();
+            let error = resolver.resolve("nn1", 8020, LastKnown).await.unwrap_err();
             assert_eq!(error.kind(), io::ErrorKind::NotFound);
         }
         *found.lock().unwrap() = Ok(2);
@@ -419,7 +467,7 @@ mod tests {
         *found.lock().unwrap() = Err(NoSuchName("deleted".into()));
         assert_eq!(last(&resolver).await, 1);
         sleep(Duration::from_secs(6)).await;
-        assert!(resolver.resolve("nn1", 8020).await.is_err());
+        assert!(resolver.resolve("nn1", 8020, LastKnown).await.is_err());
     }
 
     #[tokio::test(start_paused = true)]
@@ -427,13 +475,13 @@ mod tests {
         let (resolver, lookups) = scripted();
         let lost = tokio::spawn({
             let resolver = Arc::clone(&resolver);
-            async move { resolver.resolve("nn1", 1).await }
+            async move { resolver.resolve("nn1", 1, LastKnown).await }
         });
         let error = lost.await.unwrap().unwrap_err();
         assert_eq!(error.kind(), io::ErrorKind::NotFound);
         assert!(error.to_string().starts_with("cannot resolve nn1: no DNS server"), "{error}");
         lookups.recv().unwrap().give(Ok(Vec::new()));
-        let empty = tokio::join!(resolver.resolve("nn1", 1), async {
+        let empty = tokio::join!(resolver.resolve("nn1", 1, LastKnown), async {
             lookups.recv().unwrap().give(Ok(Vec::new()));
         });
         assert!(empty.0.unwrap_err().to_string().contains("the DNS lookup returned no records"));
@@ -442,7 +490,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn concurrent_lookups_of_one_name_are_coalesced() {
         let (resolver, lookups) = scripted();
-        let ask = || resolver.resolve("nn1", 1);
+        let ask = || resolver.resolve("nn1", 1, LastKnown);
         let (one, other, ()) = tokio::join!(ask(), ask(), async {
             lookups.recv().unwrap().give(Ok([at(1), at(1), at(2)].concat()));
         });
@@ -454,19 +502,19 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn the_last_working_address_comes_first() {
         let resolver = Resolver::new(Box::new(|answer| answer.give(Ok([at(1), at(2)].concat()))));
-        resolver.resolve("nn1", 1).await.unwrap();
+        resolver.resolve("nn1", 1, LastKnown).await.unwrap();
         let second = SocketAddr::from(([10, 0, 0, 2], 1));
         resolver.remember("nn1", second);
-        let (addresses, reached) = resolver.resolve("nn1", 1).await.unwrap();
+        let (addresses, reached) = resolver.resolve("nn1", 1, LastKnown).await.unwrap();
         assert_eq!((addresses[0], addresses.len(), reached), (second, 2, Some(second)));
-        assert_eq!(resolver.resolve("nn1", 7).await.unwrap().1, None);
+        assert_eq!(resolver.resolve("nn1", 7, LastKnown).await.unwrap().1, None);
     }
 
     #[tokio::test]
     async fn the_resolver_caches_a_bounded_number_of_names() {
         let resolver = Resolver::new(Box::new(|answer| answer.give(Ok(at(1)))));
         for no in 0..MAX_NAMES + 10 {
-            resolver.resolve(&format!("host{no}"), 1).await.unwrap();
+            resolver.resolve(&format!("host{no}"), 1, LastKnown).await.unwrap();
         }
         assert_eq!(resolver.names().len(), MAX_NAMES);
     }
