@@ -33,7 +33,7 @@ pub async fn ping_login(login: &mut PreparedLogin) -> bool {
 }
 
 /// Whether the target shows through an SSH login that the NameNode's port is free.
-pub async fn login_shows_free_port(login: &mut PreparedLogin, target: &FenceTarget) -> bool {
+pub async fn login_shows_free_port(login: &PreparedLogin, target: &FenceTarget) -> bool {
     login.shows_free_port(target).await
 }
 

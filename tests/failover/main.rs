@@ -25,6 +25,7 @@ mod coordination {
 /// The process `zkfc-rs` and its tools.
 mod process {
     mod busy_namenodes;
+    mod check_fence;
     mod daemon;
     mod doctor;
     pub(crate) mod health;
@@ -35,6 +36,7 @@ mod process {
 /// The active NameNode, its controller or its host is gone, or seems to be.
 mod lost_active {
     pub(crate) mod faults;
+    mod fencing_login;
     mod javas_fencing;
     mod open_login;
     mod user_hosts;

@@ -1,5 +1,6 @@
 //! The dry run finds faults in the fencing setup, and kills no process.
 
+use failover::fence::CheckDepth::Commands;
 use failover::fence::{CheckResult, CheckState, Fencer};
 use system_tests::ssh::{KeyKind, KeyPair, Sshd, Victim};
 
@@ -16,7 +17,7 @@ async fn a_correct_setup_passes_every_check_and_kills_nothing() {
     let case = Case::new();
     let sshd = case.sshd();
     let mut victim = Victim::start().unwrap();
-    let rows = sshfence(&sshd, case.options()).check(&target(victim.port())).await;
+    let rows = sshfence(&sshd, case.options()).check(&target(victim.port()), Commands).await;
     assert!(rows.iter().all(|row| row.state == CheckState::Good), "{rows:#?}");
     assert!(row(&rows, "permission").found.contains(&victim.pid().to_string()), "{rows:#?}");
     assert_eq!(row(&rows, "key").found, "ssh-ed25519");
@@ -30,7 +31,7 @@ async fn a_user_without_permission_is_found_beforehand() {
         sh -c \"$SSH_ORIGINAL_COMMAND\"";
     let sshd = Sshd::forcing(case.path(), &[&case.key], script).unwrap();
     let victim = Victim::start().unwrap();
-    let rows = sshfence(&sshd, case.options()).check(&target(victim.port())).await;
+    let rows = sshfence(&sshd, case.options()).check(&target(victim.port()), Commands).await;
     let permission = row(&rows, "permission");
     assert_eq!(permission.state, CheckState::Bad, "{rows:#?}");
     assert!(permission.remedy.as_ref().unwrap().contains("sshfence(USER)"), "{rows:#?}");
@@ -44,14 +45,16 @@ async fn check_reports_bad_keys_failed_logins_and_missing_tools() {
     let sshd = Sshd::with_only(case.path(), &[&case.key], &["ss"]).unwrap();
     let victim = Victim::start().unwrap();
 
-    let rows = sshfence(&sshd, options(&[&locked, &case.key])).check(&target(victim.port())).await;
+    let rows = sshfence(&sshd, options(&[&locked, &case.key]))
+        .check(&target(victim.port()), Commands)
+        .await;
     assert_eq!(row(&rows, "locked").state, CheckState::Bad, "{rows:#?}");
     assert_eq!(row(&rows, "login").state, CheckState::Good, "{rows:#?}");
     assert_eq!(row(&rows, "fuser").state, CheckState::Doubtful, "{rows:#?}");
     assert_eq!(row(&rows, "permission").state, CheckState::Good, "{rows:#?}");
     assert_eq!(sshd.logins().unwrap(), 1, "some hosts allow one login at a time");
 
-    let rows = sshfence(&sshd, options(&[&locked])).check(&target(victim.port())).await;
+    let rows = sshfence(&sshd, options(&[&locked])).check(&target(victim.port()), Commands).await;
     assert_eq!(row(&rows, "login").state, CheckState::Bad, "{rows:#?}");
     assert!(victim.answers());
 }
@@ -63,7 +66,7 @@ async fn a_run_directory_without_room_for_the_socket_is_found_beforehand() {
     let mut options = case.options();
     options.ssh.run_dir = case.path().join("missing");
     let fencer = sshfence(&sshd, options.clone());
-    let rows = fencer.check(&target(1)).await;
+    let rows = fencer.check(&target(1), Commands).await;
     let found = row(&rows, "run directory");
     assert_eq!(found.state, CheckState::Bad, "{rows:#?}");
     assert!(found.found.contains("dfs.ha.zkfc.rs.run-dir"), "{rows:#?}");
@@ -81,7 +84,7 @@ async fn permission_is_doubtful_if_no_process_owns_the_port() {
     let case = Case::new();
     let sshd = case.sshd();
     let port = Victim::start().unwrap().port();
-    let rows = sshfence(&sshd, case.options()).check(&target(port)).await;
+    let rows = sshfence(&sshd, case.options()).check(&target(port), Commands).await;
     assert_eq!(row(&rows, "permission").state, CheckState::Doubtful, "{rows:#?}");
 }
 
@@ -94,7 +97,7 @@ async fn shell_commands_are_read_and_not_run() {
         marker.display()
     );
     let fencer = Fencer::parse(&methods, Default::default()).unwrap();
-    let rows = fencer.check(&target(1)).await;
+    let rows = fencer.check(&target(1), Commands).await;
     let states: Vec<CheckState> = rows.iter().map(|row| row.state).collect();
     use CheckState::{Bad, Good};
     assert_eq!(states, [Good, Good, Bad, Bad, Good, Bad], "{rows:#?}");

@@ -3,6 +3,7 @@
 use std::fs;
 use std::future::pending;
 
+use failover::fence::CheckDepth::Commands;
 use failover::fence::{CheckResult, CheckState};
 use failover::internal::ping_login;
 use system_tests::ssh::{KeyKind, KeyPair, Sshd, Victim};
@@ -18,7 +19,7 @@ async fn check_and_fence(case: &Case, sshd: &Sshd) {
     let mut victim = Victim::start().unwrap();
     let fencer = sshfence(sshd, case.options());
     let target = target(victim.port());
-    let rows = fencer.check(&target).await;
+    let rows = fencer.check(&target, Commands).await;
     assert!(first_failure(&rows).is_none(), "{rows:#?}");
     let mut ready = fencer.begin_ahead(&target).await;
     assert!(ping_login(&mut ready).await);
@@ -47,7 +48,7 @@ async fn an_sshd_that_refuses_all_sessions_is_named_as_the_cause() {
     let case = Case::new();
     let sshd = Sshd::with_setting(case.path(), &[&case.key], "MaxSessions 0").unwrap();
     let victim = Victim::start().unwrap();
-    let rows = sshfence(&sshd, case.options()).check(&target(victim.port())).await;
+    let rows = sshfence(&sshd, case.options()).check(&target(victim.port()), Commands).await;
     assert!(first_failure(&rows).unwrap().found.contains("MaxSessions"), "{rows:#?}");
     assert!(!format!("{rows:?}").contains("install"), "{rows:#?}");
 }
@@ -88,7 +89,9 @@ async fn too_many_keys_are_named_as_the_cause() {
     let sshd = Sshd::with_setting(case.path(), &[&case.key], "MaxAuthTries 1").unwrap();
     let other = KeyPair::generate(case.path(), "other", KeyKind::Ed25519).unwrap();
     let victim = Victim::start().unwrap();
-    let rows = sshfence(&sshd, options(&[&other, &case.key])).check(&target(victim.port())).await;
+    let rows = sshfence(&sshd, options(&[&other, &case.key]))
+        .check(&target(victim.port()), Commands)
+        .await;
     let remedy = first_failure(&rows).unwrap().remedy.as_ref().unwrap();
     assert!(remedy.contains("MaxAuthTries"), "{rows:#?}");
 }

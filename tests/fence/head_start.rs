@@ -4,7 +4,9 @@ use std::fs;
 use std::future::pending;
 use std::time::Duration;
 
+use failover::fence::CheckDepth::{Commands, Login};
 use failover::fence::{FenceReport, FenceTarget, Fencer, PreparedLogin};
+use failover::internal::ping_login;
 use system_tests::ssh::{Sshd, Victim};
 use tokio::time::sleep;
 
@@ -199,19 +201,26 @@ async fn a_login_to_the_hosts_previous_address_is_not_used() {
     assert!(victim.is_alive().unwrap());
 }
 
+/// A client cannot detect a `ForceCommand`, which sshd also runs for a shell and for a known
+/// subsystem.
 #[tokio::test]
-async fn a_prepared_shell_fences_without_a_new_ssh_command() {
+async fn a_kept_login_a_ping_and_a_test_of_the_login_run_no_command() {
     let case = Case::new();
-    // Every new command takes long, as with slow startup files.
-    let script = "echo started; sh -c \"$SSH_ORIGINAL_COMMAND\"";
-    let sshd = Sshd::forcing(case.path(), &[&case.key], script).unwrap();
+    let record = case.path().join("record");
+    let setting = format!(
+        "Subsystem sftp internal-sftp\nForceCommand echo >>{}; sh -c \"$SSH_ORIGINAL_COMMAND\"",
+        record.display()
+    );
+    let sshd = Sshd::with_setting(case.path(), &[&case.key], &setting).unwrap();
     let mut victim = Victim::start().unwrap();
     let (fencer, target) = (sshfence(&sshd, case.options()), target(victim.port()));
-    let ready = fencer.begin_ahead(&target).await;
-    // From now on nothing can be started there.
-    fs::write(case.path().join("forced"), "#!/bin/sh\nexit 9\n").unwrap();
+    let mut ready = fencer.begin_ahead(&target).await;
+    assert!(ping_login(&mut ready).await);
+    let rows = fencer.check(&target, Login).await;
+    assert!(rows.last().unwrap().found.contains("only the SSH login was tested"), "{rows:#?}");
     proof(&fencer.fence_with(Some(ready), pending(), &target).await);
     assert_eq!(victim.killed_by().unwrap(), Some(9));
+    assert_eq!(fs::read_to_string(record).unwrap(), "\n", "only the kill may have run");
 }
 
 /// A key may have a forced command in `authorized_keys` that kills the NameNode.
@@ -223,7 +232,7 @@ async fn a_forced_command_of_the_key_runs_only_when_fencing() {
     let key = case.key.public().unwrap();
     fs::write(case.path().join("authorized_keys"), kill + &key).unwrap();
     let (fencer, target) = (sshfence(&sshd, case.options()), target(victim.port()));
-    let rows = fencer.check(&target).await;
+    let rows = fencer.check(&target, Commands).await;
     assert!(rows.iter().any(|row| row.found.contains("has a forced command")), "{rows:?}");
     let ready = fencer.begin_ahead(&target).await;
     assert!(victim.is_alive().unwrap() && victim.answers());

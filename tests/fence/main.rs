@@ -9,6 +9,7 @@ mod hardened;
 mod head_start;
 mod keys;
 mod proof;
+mod restricted;
 mod shell;
 mod slow_host;
 mod slow_shell;

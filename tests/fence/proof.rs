@@ -14,7 +14,7 @@ const AS_NOBODY: &str = "exec setpriv --reuid=65534 --regid=65534 --clear-groups
     env SSH_CONNECTION=\"$SSH_CONNECTION\" sh -c \"$SSH_ORIGINAL_COMMAND\"";
 
 /// Returns a reserved free port. If another test's victim got the port, it would be killed.
-fn free_port() -> u16 {
+pub(crate) fn free_port() -> u16 {
     static LEASE: LazyLock<PortLease> = LazyLock::new(|| PortLease::take().unwrap());
     LEASE.port()
 }
@@ -143,17 +143,17 @@ async fn fc_103_a_fuser_that_claims_success_needs_a_free_port_too() {
 async fn a_forced_command_that_ignores_the_request_is_named_in_the_remedy() {
     const ADVISED: &str = "sh -c \"$SSH_ORIGINAL_COMMAND\"";
     let case = Case::new();
+    let mut victim = Victim::start().unwrap();
     for script in ["exit 0", "exit 1", "echo denied"] {
         let directory = case.path().join(script.replace(' ', "-"));
         std::fs::create_dir(&directory).unwrap();
         let sshd = Sshd::forcing(&directory, &[&case.key], script).unwrap();
-        let report = fence(&sshd, case.options(), free_port()).await;
+        let report = fence(&sshd, case.options(), victim.port()).await;
         let why = reason(&report);
         assert!(why.contains(&format!("`{ADVISED}`")), "{script}: {report}");
         assert!(!why.contains("killed"), "{script}: {report}");
     }
     let sshd = Sshd::forcing(case.path(), &[&case.key], ADVISED).unwrap();
-    let mut victim = Victim::start().unwrap();
     proof(&fence(&sshd, case.options(), victim.port()).await);
     assert_eq!(victim.killed_by().unwrap(), Some(9));
 }

@@ -3,6 +3,7 @@
 use std::fs;
 use std::time::Duration;
 
+use failover::fence::CheckDepth::Commands;
 use failover::fence::{CheckState, FenceOptions};
 use system_tests::ssh::{Sshd, Victim};
 use tokio::task::spawn_blocking;
@@ -50,7 +51,7 @@ async fn a_check_fails_at_the_timeout_of_real_fencing() {
     let victim = Victim::start().unwrap();
     let mut options = case.options();
     options.ssh.command_deadline = Duration::from_millis(300);
-    let rows = sshfence(&sshd, options).check(&target(victim.port())).await;
+    let rows = sshfence(&sshd, options).check(&target(victim.port()), Commands).await;
     assert_eq!(rows.iter().map(|row| row.state).max(), Some(CheckState::Bad), "{rows:#?}");
 }
 

@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use failover::fence::CheckDepth::Commands;
 use failover::fence::{FenceOptions, KnownHosts};
 use system_tests::ssh::Victim;
 
@@ -27,7 +28,7 @@ async fn a_local_error_is_quoted_and_not_blamed_on_the_network() {
     for (options, expected) in [(unbalanced, "command-line"), (misspelled, "misspelled")] {
         let report = fence(&sshd, options.clone(), victim.port()).await;
         assert!(reason(&report).contains(expected), "{report}");
-        let rows = sshfence(&sshd, options).check(&target(victim.port())).await;
+        let rows = sshfence(&sshd, options).check(&target(victim.port()), Commands).await;
         assert!(!format!("{rows:?}").contains("firewall"), "{rows:#?}");
     }
 }
@@ -53,7 +54,9 @@ async fn a_forced_command_that_is_announced_late_is_not_run_by_the_check() {
     let key = case.key.public().unwrap();
     let line = format!("no-pty,command=\"kill -KILL {}\" {key}", victim.pid());
     fs::write(case.path().join("authorized_keys"), line).unwrap();
-    let rows = sshfence(&sshd, with_config(&case, SLOW_LINK)).check(&target(victim.port())).await;
+    let rows = sshfence(&sshd, with_config(&case, SLOW_LINK))
+        .check(&target(victim.port()), Commands)
+        .await;
     assert!(victim.answers(), "{rows:#?}");
     assert!(rows.iter().any(|row| row.found.contains("has a forced command")), "{rows:#?}");
 }

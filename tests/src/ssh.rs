@@ -143,6 +143,16 @@ impl Sshd {
         ))
     }
 
+    /// Returns a script for a forced command that passes exactly the two commands of Hadoop's
+    /// sshfence as an argument to `run`, and runs `reject` for every other request.
+    pub fn script_for_hadoops_commands(host: &str, port: u16, run: &str, reject: &str) -> String {
+        format!(
+            "case \"$SSH_ORIGINAL_COMMAND\" in \
+             'PATH=$PATH:/sbin:/usr/sbin fuser -v -k -n tcp {port}' | 'nc -z {host} {port}') \
+             {run} \"$SSH_ORIGINAL_COMMAND\";; *) {reject};; esac"
+        )
+    }
+
     /// Starts an sshd with an additional line in `sshd_config`.
     pub fn with_setting(dir: &Path, accepted: &[&KeyPair], setting: &str) -> Result<Self> {
         let lease = PortLease::take()?;
@@ -165,6 +175,12 @@ impl Sshd {
         self.daemon = None;
         self.daemon = Some(spawn(launcher, &self.dir)?);
         Ok(())
+    }
+
+    /// Adds a line to `sshd_config`, for the next start.
+    pub fn add_setting(&self, setting: &str) -> Result<()> {
+        let file = self.dir.join("sshd_config");
+        Ok(fs::write(&file, format!("{}{setting}\n", fs::read_to_string(&file)?))?)
     }
 
     /// Stops the listener, as `systemctl stop sshd` does. Existing logins stay open.

@@ -1,7 +1,10 @@
 use futures_util::future::join_all;
 use hadoop_common::conf::Configuration;
 
-use crate::fence::{CheckResult, CheckState, FenceTarget, Fencer, OPTIONAL_TOOL, always_succeeds};
+use crate::fence::{
+    CheckDepth, CheckResult, CheckState, FenceTarget, Fencer, OPTIONAL_TOOL, SKIPPED_COMMANDS,
+    always_succeeds,
+};
 use crate::settings::{NameNodeSettings, NameserviceSettings};
 use crate::types::NameNodeId;
 
@@ -26,9 +29,16 @@ impl TargetCheck {
         self.first_method_without(|row| row.state == CheckState::Bad)
     }
 
-    /// Returns the first method for which every check was run and has passed.
+    /// Returns the first method for which every check of the requested depth has passed.
     pub(crate) fn verified_method(&self) -> Option<&str> {
         self.first_method_without(is_unverified)
+    }
+
+    /// Returns the result which says that only the login of the verified method was tested.
+    pub(crate) fn skipped_commands(&self) -> Option<&CheckResult> {
+        let method = self.verified_method()?;
+        let mut rows = self.rows.iter().flatten();
+        rows.find(|row| row.method == method && row.subject == SKIPPED_COMMANDS)
     }
 
     /// Returns the check that could not be run, if no method is known to work or to fail.
@@ -71,16 +81,21 @@ impl TargetCheck {
 }
 
 fn is_unverified(row: &CheckResult) -> bool {
-    row.state != CheckState::Good && row.subject != OPTIONAL_TOOL
+    row.state != CheckState::Good
+        && ![OPTIONAL_TOOL, SKIPPED_COMMANDS].contains(&row.subject.as_str())
 }
 
-/// Checks the fencing methods for every NameNode of a nameservice except the local NameNode.
+/// Checks the fencing methods for every NameNode of a nameservice except the local NameNode. No
+/// command runs on their hosts.
 pub async fn check_fencing(
     conf: &Configuration,
     settings: &NameserviceSettings,
     local: Option<&NameNodeId>,
 ) -> Vec<TargetCheck> {
-    join_all(fencing_targets(settings, local).map(|peer| check_target(conf, peer))).await
+    join_all(
+        fencing_targets(settings, local).map(|peer| check_target(conf, peer, CheckDepth::Login)),
+    )
+    .await
 }
 
 /// Returns the NameNodes that this host may have to fence.
@@ -91,9 +106,13 @@ pub(crate) fn fencing_targets<'a>(
     settings.good_namenodes().filter(move |namenode| Some(&namenode.id) != local)
 }
 
-pub(crate) async fn check_target(conf: &Configuration, namenode: &NameNodeSettings) -> TargetCheck {
+pub(crate) async fn check_target(
+    conf: &Configuration,
+    namenode: &NameNodeSettings,
+    depth: CheckDepth,
+) -> TargetCheck {
     let rows = match Fencer::configured(conf, namenode) {
-        Ok(fencer) => Ok(fencer.check(&FenceTarget::configured(namenode).await).await),
+        Ok(fencer) => Ok(fencer.check(&FenceTarget::configured(namenode).await, depth).await),
         Err(error) => Err(error.to_string()),
     };
     TargetCheck { id: namenode.id.clone(), rows }

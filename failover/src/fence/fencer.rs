@@ -10,7 +10,8 @@ use super::methods::{Method, Methods, SshLogin};
 use super::shell::ShellMethod;
 use super::ssh::{ControlDir, Login, SshMethod};
 use super::{
-    CheckResult, FenceConfigError, FenceOptions, FenceReport, FenceTarget, MethodAttempt, Outcome,
+    CheckDepth, CheckResult, FenceConfigError, FenceOptions, FenceReport, FenceTarget,
+    MethodAttempt, Outcome,
 };
 use crate::settings::NameNodeSettings;
 use crate::simulation;
@@ -144,8 +145,8 @@ impl Fencer {
         }
     }
 
-    /// Like [`begin`](Self::begin), for a login that is kept until a failover. Also starts a shell
-    /// on the target, unless the key has a forced command.
+    /// Like [`begin`](Self::begin), for a login that is kept until a failover. No command
+    /// runs on the target.
     pub async fn begin_ahead(&self, target: &FenceTarget) -> PreparedLogin {
         match self.ssh_at(0) {
             Some(ssh) => PreparedLogin::new(ssh.log_in_ahead(target).await, target),
@@ -199,14 +200,14 @@ impl Fencer {
         FenceReport { fenced_by: None, attempts }
     }
 
-    /// Performs a dry run of the fencing methods, which kills no process.
-    pub async fn check(&self, target: &FenceTarget) -> Vec<CheckResult> {
+    /// Performs a dry run of the fencing methods, which sends no kill and runs no script.
+    pub async fn check(&self, target: &FenceTarget, depth: CheckDepth) -> Vec<CheckResult> {
         let mut rows = Vec::new();
         for (index, method) in self.methods.iter().enumerate() {
             let text = self.label(index);
             rows.extend(match method {
                 Method::Shell { command } => self.shell(command).check(&text, target).await,
-                Method::Ssh { login, .. } => self.ssh(login).check(&text, target).await,
+                Method::Ssh { login, .. } => self.ssh(login).check(&text, target, depth).await,
                 Method::Unusable { problem, .. } => {
                     let remedy = "correct dfs.ha.fencing.methods, and reload the controllers";
                     vec![CheckResult::bad(&text, "method", problem.to_string(), remedy)]
@@ -319,10 +320,11 @@ impl PreparedLogin {
     }
 
     /// Waits, without a timeout, for the target to show that no process listens on the NameNode's
-    /// port. Only a login from [`Fencer::begin_ahead`] with a ready shell is used, because a new
-    /// session could run a forced command that kills the NameNode.
-    pub(crate) async fn shows_free_port(&mut self, target: &FenceTarget) -> bool {
-        let Some(login) = &mut self.login else { return false };
+    /// port. Only a login from [`Fencer::begin_ahead`] is used, and only if its key has no forced
+    /// command. This runs a command, so the caller must be fencing a NameNode that seems to have
+    /// exited.
+    pub(crate) async fn shows_free_port(&self, target: &FenceTarget) -> bool {
+        let Some(login) = &self.login else { return false };
         login.shows_free_port(target).await
     }
 
@@ -389,7 +391,7 @@ mod tests {
         let command = r#"test "$target_host" = nn01 -a a,b = a,b"#;
         let fencer = Fencer::parse(&format!("shell({command})"), FenceOptions::default()).unwrap();
         assert!(fencer.warnings().is_empty(), "{:?}", fencer.warnings());
-        let rows = fencer.check(&target()).await;
+        let rows = fencer.check(&target(), CheckDepth::Login).await;
         assert_eq!(rows[0].method, "shell(test …)");
         let report = fencer.fence(&target()).await;
         assert!(report.fenced_by.is_some(), "{report}");
@@ -399,7 +401,7 @@ mod tests {
     async fn methods_that_differ_only_in_hidden_arguments_have_separate_results() {
         let fencer =
             Fencer::parse("shell(true 'a)\nshell(true b)", FenceOptions::default()).unwrap();
-        let rows = fencer.check(&target()).await;
+        let rows = fencer.check(&target(), CheckDepth::Login).await;
         assert_eq!([&rows[0].method, &rows[1].method], ["shell(true …) #1", "shell(true …) #2"]);
         assert!(!always_succeeds(&rows[1].method));
     }

@@ -33,6 +33,26 @@
 //!
 //! As in Hadoop, only the service port is checked. A NameNode that hangs after closing that port
 //! counts as fenced.
+//!
+//! # A login that allows only Hadoop's commands
+//!
+//! If the login does not run the script above, `sshfence` sends exactly the commands of Hadoop's
+//! `SshFenceByTcpPort`: `fuser`, and then `nc -z HOST PORT`. A forced command may reject a request
+//! with any exit status, so an exit status alone proves nothing.
+//!
+//! | `fuser` | `nc` | connection from this host | outcome |
+//! |---|---|---|---|
+//! | 0, and prints PIDs | not run | not tried | fenced |
+//! | 1 | 1 | refused | fenced |
+//! | 1 | 1 | accepted, or no response | not fenced (Hadoop: fenced) |
+//! | 1 | another status | not tried | not fenced (Hadoop: fenced, unless the status is 0) |
+//! | 0 without PIDs, twice | not run | not tried | not fenced (Hadoop: fenced) |
+//!
+//! # When a command may run
+//!
+//! A `ForceCommand` in `sshd_config` replaces every command, may kill the NameNode, and is invisible
+//! to a client. So no command runs on the target until fencing has begun, or an operator requests
+//! [`CheckDepth::Commands`]. A login and a ping run nothing.
 
 mod fencer;
 mod methods;
@@ -46,10 +66,12 @@ mod ssh;
 pub use fencer::{Fencer, PreparedLogin};
 pub(crate) use fencer::{MethodKind, always_succeeds};
 pub use options::{FenceConfigError, FenceOptions};
-pub use report::{CheckResult, CheckState, FenceReport, FenceTarget, MethodAttempt, Outcome};
+pub use report::{
+    CheckDepth, CheckResult, CheckState, FenceReport, FenceTarget, MethodAttempt, Outcome,
+};
 pub use shell::{CommaRule, ShellOptions};
 pub use ssh::{KnownHosts, SshOptions};
-pub(crate) use ssh::{OPTIONAL_TOOL, is_plain_host};
+pub(crate) use ssh::{OPTIONAL_TOOL, SKIPPED_COMMANDS, is_plain_host};
 
 // Deprecated aliases.
 pub use self::PreparedLogin as HeadStart;

@@ -5,7 +5,7 @@ use itertools::Itertools;
 
 use hadoop_common::conf::HostPort;
 use hadoop_common::internal::without_error_codes;
-use hadoop_ipc::net::resolve;
+use hadoop_ipc::net::Destination;
 
 use crate::settings::NameNodeSettings;
 use crate::types::ActiveNode;
@@ -69,10 +69,12 @@ pub struct FenceTarget {
 }
 
 impl FenceTarget {
-    /// Creates the target for the NameNode in a breadcrumb, and resolves its address.
+    /// Creates the target for the NameNode in a breadcrumb, and resolves its address. The last
+    /// known address is never used, because it may belong to another host by now.
     pub(crate) async fn look_up(node: ActiveNode, namenode: &NameNodeSettings) -> Self {
         let HostPort { host, port } = &namenode.service_address;
-        let address = resolve(host, *port).await.ok().and_then(|found| found.first().copied());
+        let found = Destination::look_up_current(host, *port).await;
+        let address = found.ok().and_then(|found| found.addresses().first().copied());
         Self { node, address, properties: namenode.properties.clone() }
     }
 
@@ -106,6 +108,16 @@ fn java_ip(ip: IpAddr) -> String {
             format!("[{}]", groups.join(":"))
         }
     }
+}
+
+/// How far the dry run of `sshfence` goes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CheckDepth {
+    /// Only log in, which runs nothing on the target.
+    Login,
+    /// Also run commands that kill nothing. If sshd has a `ForceCommand`, it runs that command
+    /// instead, which may kill the NameNode. Only an operator may request this.
+    Commands,
 }
 
 /// The result of one check in a fencing method's dry run.

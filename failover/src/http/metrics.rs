@@ -154,8 +154,8 @@ impl Page {
         }
         for (namenode, test) in &report.fencing {
             let labels = [("namenode", &**namenode)];
-            let help = "1 if the last fencing test found that this controller can fence the \
-                NameNode; missing if the test could check no method completely.";
+            let help = "1 if the last fencing test found no fault; it tests only the SSH login and \
+                the syntax of scripts. Missing if the test had no clear result.";
             if let Some(is_ok) = test.ok {
                 self.gauge("fencing_test_ok", help, &labels, bit(is_ok));
             }

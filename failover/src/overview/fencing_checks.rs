@@ -34,8 +34,8 @@ const REQUESTED_TEST_TIMEOUT: Duration = Duration::from_secs(4);
 /// often.
 const MIN_TEST_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The latest fencing test result for each peer NameNode. Like `zkfc-rs check-fence`, a test checks
-/// the keys, the login, the tools and the permissions. It sends no kill and runs no script.
+/// The latest fencing test result for each peer NameNode. A test checks the keys, the SSH login
+/// and the syntax of scripts. It runs no script, and no command on another host.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FencingTests(Arc<Shared>);
 
@@ -147,7 +147,8 @@ impl FencingTests {
         let id = &check.id;
         let found = test.found.unwrap_or_default();
         match test.ok {
-            Some(true) => info!("fencing test passed for {id}"),
+            Some(true) if found.is_empty() => info!("fencing test passed for {id}"),
+            Some(true) => info!("fencing test passed for {id}: {found}"),
             None => {
                 info!("fencing test incomplete: it is unknown whether {id} can be fenced: {found}");
             }
@@ -183,7 +184,8 @@ fn result(check: &TargetCheck, tested_ms: u64) -> FencingTest {
         }
     };
     if let Some(method) = check.verified_method() {
-        return FencingTest { method: Some(method.into()), ..test };
+        let found = check.skipped_commands().map(|row| row.found.as_str().into());
+        return FencingTest { method: Some(method.into()), found, ..test };
     }
     let failed = || rows.iter().find(|row| row.state == CheckState::Bad);
     let Some(obstacle) = check.open_question().or_else(failed) else {
@@ -266,6 +268,14 @@ mod tests {
     fn a_method_that_was_checked_only_in_part_has_not_passed() {
         let partial = tested(&[("sshfence", CheckState::Bad), ("shell(x)", CheckState::Doubtful)]);
         assert_eq!((partial.ok, partial.method.as_deref()), (None, Some("shell(x)")));
+    }
+
+    #[test]
+    fn a_test_of_the_login_passes_and_says_what_it_has_left_out() {
+        let mut check = checked(&[("sshfence", CheckState::Doubtful)]);
+        check.rows.as_mut().unwrap()[0].subject = crate::fence::SKIPPED_COMMANDS.to_owned();
+        let test = result(&check, 7);
+        assert_eq!((test.ok, test.found.is_some(), test.remedy), (Some(true), true, None));
     }
 
     #[test]

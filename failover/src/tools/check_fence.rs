@@ -1,7 +1,10 @@
 //! `zkfc-rs check-fence` checks whether fencing would work. It kills nothing.
 
+use std::io::{IsTerminal, stderr, stdin};
+
 use anyhow::bail;
 use clap::Args;
+use futures_util::future::join_all;
 use hadoop_common::tools::table::Cell;
 use hadoop_common::tools::terminal::{OutputStyle, Tone, line};
 use hadoop_common::tools::{ToolExit, table};
@@ -9,12 +12,13 @@ use serde_json::{Value, json};
 
 use super::Context;
 use super::context::write_output;
-use crate::cluster::TOOL_REQUEST_TIMEOUT;
-use crate::fence::{CheckResult, CheckState};
-use crate::namenode::rpc_target;
+use crate::cli::confirm;
+use crate::cluster::{TOOL_REQUEST_TIMEOUT, TargetCheck, check_target, fencing_targets};
+use crate::fence::{CheckDepth, CheckResult, CheckState, Fencer};
+use crate::namenode::{NameNode, rpc_target};
 use crate::rpc::PeerController;
-
-pub use crate::cluster::{TargetCheck, check_fencing as check};
+use crate::settings::NameNodeSettings;
+use crate::types::ServiceState;
 
 /// Check whether fencing would work against every other NameNode.
 ///
@@ -22,9 +26,10 @@ pub use crate::cluster::{TargetCheck, check_fencing as check};
 /// kill command and runs no fencing script. Run it on each controller host, as the controller's
 /// user.
 ///
-/// Warning: to test sshfence, this command logs in to the other NameNode hosts. If sshd has a
-/// `ForceCommand` for the fencing account, the login runs that command, which can kill the active
-/// NameNode. See docs/limits.md.
+/// The checks of the tools and the permissions run commands on the other host. If sshd has a
+/// `ForceCommand` for the fencing account, sshd runs that command instead, which can kill the
+/// NameNode. These checks therefore need a confirmation on a terminal, or --yes, unless the NameNode
+/// is standby or observer. Without the confirmation, only the login is tested.
 ///
 /// Exit status: 0 if no fault was found, 1 if at least one NameNode cannot be fenced, 2 if there is
 /// no NameNode to check. A `shell(/bin/true)` after a broken method does not count as fencing.
@@ -36,13 +41,26 @@ pub struct CheckFenceArgs {
     /// Print one JSON object instead of a table.
     #[arg(long)]
     json: bool,
+    /// Run the test commands even on the host of a NameNode that may be active.
+    #[arg(long)]
+    yes: bool,
 }
 
 pub(super) async fn run(context: &Context, options: &CheckFenceArgs) -> anyhow::Result<ToolExit> {
     let local = context.local();
     let mut checks = Vec::new();
     for settings in &context.nameservices {
-        checks.extend(check(&context.conf, settings, local.as_ref()).await);
+        let mut targets = Vec::new();
+        for namenode in fencing_targets(settings, local.as_ref()) {
+            targets.push((namenode, options.yes || is_confirmed(context, namenode).await));
+        }
+        let check = async |(namenode, is_confirmed)| {
+            // The role is read again, because it may have changed during a prompt.
+            let may_run = is_confirmed || risk_of_commands(context, namenode).await.is_none();
+            let depth = if may_run { CheckDepth::Commands } else { CheckDepth::Login };
+            check_target(&context.conf, namenode, depth).await
+        };
+        checks.extend(join_all(targets.into_iter().map(check)).await);
     }
     if checks.is_empty() {
         bail!("there is nothing to fence: no address is configured for a NameNode on another host");
@@ -57,6 +75,38 @@ pub(super) async fn run(context: &Context, options: &CheckFenceArgs) -> anyhow::
         false => render(&checks, OutputStyle::of_stdout()),
     };
     Ok(ToolExit::of("zkfc-rs", write_output(&text).map(|()| exit)))
+}
+
+/// Returns why a command on the NameNode's host needs a confirmation, or `None` if it needs none.
+async fn risk_of_commands(context: &Context, namenode: &NameNodeSettings) -> Option<&'static str> {
+    const UNKNOWN: Option<&str> = Some("may be active, because its role is unknown");
+    if Fencer::configured(&context.conf, namenode).ok()?.ssh_ports().is_empty() {
+        return None;
+    }
+    let Ok(calls) = context.calls() else { return UNKNOWN };
+    let client = NameNode::new(namenode.id.clone(), rpc_target(&namenode.service_address), &calls);
+    match client.get_service_status(TOOL_REQUEST_TIMEOUT).await.map(|status| status.state) {
+        Ok(ServiceState::Standby | ServiceState::Observer) => None,
+        Ok(ServiceState::Active) => Some("is active"),
+        _ => UNKNOWN,
+    }
+}
+
+/// Asks the operator if the commands need a confirmation. The input of a script is never read.
+async fn is_confirmed(context: &Context, namenode: &NameNodeSettings) -> bool {
+    if !stdin().is_terminal() {
+        return false;
+    }
+    let Some(risk) = risk_of_commands(context, namenode).await else { return false };
+    let host = &namenode.service_address.host;
+    eprintln!(
+        "{} {risk}.\nIf sshd on {host} has a ForceCommand for the fencing account, each test \
+         command runs that\ncommand instead, which can kill the NameNode. If you answer no, only \
+         the login is tested.",
+        namenode.id
+    );
+    let question = format!("Run the test commands on {host}?");
+    confirm(&question, stdin().lock(), stderr()).unwrap_or(false)
 }
 
 /// Makes the local controller repeat its fencing test, because its last result may be stale.
@@ -79,6 +129,9 @@ fn render(checks: &[TargetCheck], style: OutputStyle) -> String {
         let (verdict, tone) = match check.works() {
             true if check.open_question().is_some() => {
                 ("could not be checked completely", Tone::Warning)
+            }
+            true if check.skipped_commands().is_some() => {
+                ("only the SSH login was tested", Tone::Warning)
             }
             true if check.verified_method().is_some_and(|method| method.starts_with("shell")) => {
                 ("depends on a script that was not run", Tone::Warning)
@@ -136,14 +189,11 @@ fn check_json(check: &TargetCheck) -> Value {
     json!({
         "namenode": check.id.to_string(),
         "works": check.works(),
-        "verified": check.verified_method().is_some(),
+        "verified": check.verified_method().is_some() && check.skipped_commands().is_none(),
         "checks": rows.ok().map(|rows| rows.iter().map(row).collect::<Vec<_>>()),
         "error": rows.err(),
     })
 }
-
-// Deprecated aliases.
-pub use self::CheckFenceArgs as Options;
 
 #[cfg(test)]
 mod tests {

@@ -89,14 +89,15 @@ fn await_lease(hosts: &UserHosts, name: &str) -> Result<()> {
 
 fn ensure_tools_find_no_fault(hosts: &UserHosts) -> Result<()> {
     let tools = [
-        ("zkfc-rs", NAMENODES, ["check-fence", "doctor", "status"]),
+        ("zkfc-rs", NAMENODES, ["check-fence --yes", "doctor", "status"]),
         ("journalnode", ["node1", "node2"], ["check", "status", "ok-to-stop"]),
     ];
     for (binary, names, tools) in tools {
         for name in names {
             for tool in tools {
                 let mut command = hosts.lab.host(name)?.launcher().command(built_binary(binary)?);
-                let output = command.args([tool, "--config"]).arg(hosts.conf()).output()?;
+                let output =
+                    command.args(tool.split(' ')).arg("--config").arg(hosts.conf()).output()?;
                 let printed = String::from_utf8([output.stdout, output.stderr].concat())?;
                 println!("{name}: {binary} {tool}\n{printed}");
                 ensure!(output.status.success(), "{binary} {tool} failed on {name}");

@@ -43,7 +43,7 @@ fn a_ping_needs_a_response_and_does_not_run_the_forced_command() {
             ensure!(timeout(SILENCE_TIMEOUT, &mut ping).await.is_err(), "sshd was not contacted");
             proxy.resume();
             ensure!(timeout(EVENT_TIMEOUT, ping).await?, "the login has closed");
-            ensure!(!login_shows_free_port(&mut login, &target).await);
+            ensure!(!login_shows_free_port(&login, &target).await);
             ensure!(victim.is_alive()? && victim.answers(), "the forced command has run");
             fencer.fence_from(login, &target).await;
             ensure!(victim.killed_by()? == Some(9), "the login no longer works");
@@ -52,7 +52,7 @@ fn a_ping_needs_a_response_and_does_not_run_the_forced_command() {
     });
 }
 
-/// With one session only, the checks and the kill must share the shell that is waiting.
+/// Hardened servers allow only one session at a time.
 #[test]
 fn the_check_of_a_port_kills_nothing_and_leaves_the_login_usable() {
     WorkDir::run("failover-port-check", |root| {
@@ -64,9 +64,9 @@ fn the_check_of_a_port_kills_nothing_and_leaves_the_login_usable() {
         let fencer = Fencer::parse(&format!("sshfence(:{})", sshd.port()), options)?;
         let (used, free) = (target(victim.port()), target(1));
         block_on(async {
-            let mut login = fencer.begin_ahead(&used).await;
-            ensure!(!login_shows_free_port(&mut login, &used).await);
-            ensure!(login_shows_free_port(&mut login, &free).await);
+            let login = fencer.begin_ahead(&used).await;
+            ensure!(!login_shows_free_port(&login, &used).await);
+            ensure!(login_shows_free_port(&login, &free).await);
             ensure!(victim.is_alive()? && victim.answers());
             ensure!(fencer.fence_from(login, &used).await.fenced_by.is_some());
             ensure!(victim.killed_by()? == Some(9) && sshd.logins()? == 1);

@@ -229,7 +229,7 @@ fn a_dry_run_over_ssh_finds_what_is_missing_and_kills_no_process() {
         };
         let (good, bad) = (tool(&key)?, tool(&stranger)?);
         block_on(async {
-            let report = good.json(0, &["check-fence", "--json"]).await?;
+            let report = good.json(0, &["check-fence", "--json", "--yes"]).await?;
             ensure!(report["all_work"] == true, "{report:#}");
             ensure!(report["targets"].as_array().is_some_and(|all| all.len() == 1), "peers only");
             let text = bad.stdout(1, &["check-fence"]).await?;

@@ -133,6 +133,13 @@ impl UserHosts {
         sshd.restart_on_host(&self.lab.host(name)?.launcher())
     }
 
+    /// Restarts the sshd of a host with an additional line in `sshd_config`.
+    pub fn restart_sshd_with(&mut self, name: &str, setting: &str) -> Result<()> {
+        let sshd = self.sshds.get_mut(name).context("the host has no sshd")?;
+        sshd.add_setting(setting)?;
+        sshd.restart_on_host(&self.lab.host(name)?.launcher())
+    }
+
     /// Kills all DataNodes that still run.
     pub fn kill_datanodes(&mut self) -> Result<()> {
         self.datanodes.drain(..).try_for_each(Daemon::kill)

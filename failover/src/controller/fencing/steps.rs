@@ -155,11 +155,19 @@ impl<'a> Attempt<'a> {
     }
 
     /// Waits for the host only until Hadoop's retry is due.
+    ///
+    /// A `ForceCommand` may turn the check into a kill. So the check runs only if the NameNode has
+    /// also closed its connection, which a firewall in front of a healthy NameNode does not do.
     async fn check_port(&self) -> Progress {
-        let target = FenceTarget::look_up(self.node.clone(), &self.old.namenode).await;
-        // A cancelled check would cost `sshfence` the shell that is waiting.
+        if !self.peer.has_hung_up() || self.old.difference.is_some() {
+            return Progress::PortMayBeInUse;
+        }
+        let lookup = FenceTarget::look_up(self.node.clone(), &self.old.namenode);
+        let Ok(target) = timeout_at(self.retry_time(), lookup).await else {
+            return Progress::PortMayBeInUse;
+        };
         let has_time = Instant::now() < self.retry_time();
-        let Some(mut login) = has_time.then(|| self.peer.take_login(&target)).flatten() else {
+        let Some(login) = has_time.then(|| self.peer.take_login(&target)).flatten() else {
             return Progress::PortMayBeInUse;
         };
         let is_free = timeout_at(self.retry_time(), login.shows_free_port(&target)).await;

@@ -21,9 +21,8 @@ const MAX_RETRY_INTERVAL: Duration = Duration::from_secs(300);
 /// so earlier.
 const STABLE_LOGIN_AGE: Duration = Duration::from_secs(600);
 
-/// The age at which an open SSH login is replaced. Each login compares the local and remote clocks
-/// to prevent a delayed kill command from running. Over this period, the clocks drift apart by up
-/// to a third of a second.
+/// The age at which an open SSH login is replaced, so that it follows changes of the key and of the
+/// host's address.
 const MAX_LOGIN_AGE: Duration = Duration::from_secs(3600);
 
 /// An SSH login to the host of another NameNode that is opened ahead of a failover, because logging
@@ -78,7 +77,7 @@ impl PeerLogin {
     }
 }
 
-/// Logs in to the host of another NameNode, and prepares that host for fencing.
+/// Logs in to the host of another NameNode. No command runs on that host.
 async fn log_in(settings: &DaemonSettings, peer: &NameNodeSettings) -> PreparedLogin {
     match settings.fencer(peer) {
         Ok(fencer) => fencer.begin_ahead(&FenceTarget::configured(peer).await).await,

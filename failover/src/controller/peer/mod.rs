@@ -2,13 +2,15 @@ mod login;
 
 use std::io::ErrorKind;
 use std::pin::pin;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use hadoop_common::conf::HostPort;
+use hadoop_ipc::client::{ClientError, HowClosed};
 use hadoop_ipc::net;
 use login::PeerLogin;
-use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
 use super::outage::{Activity, MAX_POLL_GAP, Observation};
 use crate::daemon_settings::DaemonSettings;
@@ -24,8 +26,8 @@ const POLLS_PER_TIMEOUT: u32 = 10;
 /// The minimum interval between two polls, however short the response timeout is.
 const MIN_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The interval between two DNS lookups of the NameNode's host. Fencing relies on the resolved
-/// address, even while DNS does not respond.
+/// The interval between two DNS lookups of the NameNode's host. The request to step down uses the
+/// resolved address, even while DNS does not respond.
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The time within which a running host is expected to accept or refuse a connection.
@@ -47,6 +49,8 @@ pub(crate) struct Peer {
     silent_since: Mutex<Option<Instant>>,
     /// The last time at which neither the NameNode nor its controller responded to a probe.
     host_silent_at: Mutex<Option<Instant>>,
+    /// Whether the NameNode has closed the connection of the polls since its last response.
+    has_hung_up: AtomicBool,
     activity: Mutex<Activity>,
     login: PeerLogin,
     /// The watch that probes the NameNode's host. If evidence is enabled, the watch starts when the
@@ -69,6 +73,7 @@ impl Peer {
             options,
             silent_since: Mutex::default(),
             host_silent_at: Mutex::default(),
+            has_hung_up: AtomicBool::new(false),
             activity: Mutex::default(),
             login: PeerLogin::default(),
             host: Mutex::default(),
@@ -87,6 +92,12 @@ impl Peer {
     /// Returns how long the NameNode has been unresponsive.
     pub(super) fn silence(&self) -> Option<Duration> {
         locked(&self.silent_since).map(|at| at.elapsed())
+    }
+
+    /// Whether the NameNode has closed the connection of the polls since its last response, as
+    /// happens when its process exits. A firewall resets a connection or drops its packets instead.
+    pub(super) fn has_hung_up(&self) -> bool {
+        self.has_hung_up.load(Relaxed)
     }
 
     /// Returns the summary of this NameNode's polls.
@@ -270,8 +281,18 @@ impl Peer {
                 // stalled.
                 suspected = (poll_start.elapsed() < period * 2).then_some(poll_start);
             }
-            sleep_until(poll_start + period).await;
+            self.await_next_poll(&client, poll_start + period).await;
         }
+    }
+
+    /// Waits until `due`, and records it if the NameNode closes the connection in the meantime.
+    async fn await_next_poll(&self, client: &NameNode, due: Instant) {
+        if let Ok(Some(ended)) = timeout_at(due, client.disconnected()).await
+            && matches!(ended.error, ClientError::Closed(closed) if closed.how == HowClosed::HungUp)
+        {
+            self.has_hung_up.store(true, Relaxed);
+        }
+        sleep_until(due).await;
     }
 
     /// Records the result of a poll that began at `poll_start`, and sets `last_poll` to the current
@@ -284,6 +305,9 @@ impl Peer {
         last_poll: &mut Instant,
     ) {
         let now = Instant::now();
+        if answer.is_ok() {
+            self.has_hung_up.store(false, Relaxed);
+        }
         let observation = match answer {
             Ok(status) => Observation::of_state(status.state),
             Err(fault) => Observation::of_fault(fault),

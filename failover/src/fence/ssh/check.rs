@@ -9,6 +9,7 @@ use super::control_master::ControlDir;
 use super::kill::owners;
 use super::private_key::public_key;
 use super::probe::{Listening, Probe, SBIN, owners_in_last_line};
+use super::restricted;
 use crate::fence::CheckResult;
 
 /// How long a port without a visible owner gets to be closed.
@@ -16,10 +17,17 @@ const EXIT_DELAY: Duration = Duration::from_secs(2);
 
 const CHECK_AGAIN: &str = "check again while the NameNode is running";
 
+const RESTRICTED_LOGIN_REMEDY: &str = "make sure that the forced command allows the fuser and nc \
+    commands of Hadoop's sshfence, and passes on their output and exit status; only a failover can \
+    test that";
+
 /// The subject of the only doubtful result that leaves nothing unchecked.
 pub(crate) const OPTIONAL_TOOL: &str = "fuser";
 
-/// The dry run of `sshfence`. It checks everything that the method depends on, and kills nothing.
+/// The subject of the result which says that only the login was tested.
+pub(crate) const SKIPPED_COMMANDS: &str = "commands";
+
+/// The dry run of `sshfence`. It sends no command that kills a process.
 #[derive(Debug)]
 pub(super) struct Check {
     method: String,
@@ -66,11 +74,14 @@ impl Check {
     pub(super) fn forced_command(&mut self) {
         let found =
             "the key has a forced command (command=) in authorized_keys; the command was not run";
-        let remedy = "make sure that the forced command runs every request with `sh -c \
-                      \"$SSH_ORIGINAL_COMMAND\"`, or remove the command= option; otherwise \
-                      sshfence cannot confirm its result and fails. To keep the key restricted, \
-                      fence with shell(SCRIPT) instead";
-        self.doubtful("target", found, remedy);
+        self.doubtful("target", found, RESTRICTED_LOGIN_REMEDY);
+    }
+
+    pub(super) fn skip_commands(&mut self) {
+        let found = "only the SSH login was tested, not the tools or the permission to kill";
+        let remedy = "run `zkfc-rs check-fence` while that NameNode is standby. If sshd has no \
+                      ForceCommand that kills the NameNode, you can add --yes instead";
+        self.doubtful(SKIPPED_COMMANDS, found, remedy);
     }
 
     pub(super) fn unwritable_log(&mut self, run_dir: &Path) {
@@ -100,6 +111,11 @@ impl Check {
                 );
             }
             Listening::Unknown(failure) => {
+                if !failure.has_shell && may_allow_hadoops_commands(connection, probe).await {
+                    let found = "the login rejects the commands of this test, so sshfence will \
+                                 use Hadoop's fuser and nc commands; fuser was not tested";
+                    return self.doubtful("target", found, RESTRICTED_LOGIN_REMEDY);
+                }
                 self.bad("port probe", &failure.why, failure.remedy());
                 if !failure.has_shell {
                     return;
@@ -190,5 +206,14 @@ impl Check {
 
     pub(super) fn bad(&mut self, subject: &str, found: &str, remedy: &str) {
         self.rows.push(CheckResult::bad(&self.method, subject, found, remedy));
+    }
+}
+
+/// Whether the result of Hadoop's `nc` command could be the true state of the port.
+async fn may_allow_hadoops_commands(connection: &Connection, probe: &Probe) -> bool {
+    match restricted::run_nc(connection, probe).await {
+        CommandResult::Exited { status: 0, .. } => true,
+        CommandResult::Exited { status: 1, .. } => restricted::ensure_refused(probe).await.is_ok(),
+        _ => false,
     }
 }

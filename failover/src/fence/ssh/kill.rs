@@ -1,16 +1,16 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use hadoop_common::internal::counted;
 use tokio::time::{Instant, sleep};
 use tracing::info;
 
-use super::connection::{CommandResult, Connection, END};
+use super::connection::{CommandResult, Connection};
+use super::output::log_output;
 use super::probe::{
     LIST, Listening, Probe, ProbeFailure, SBIN, owners_in_last_line, owners_in_list, owners_in_ss,
 };
+use super::restricted;
 use crate::fence::Outcome;
-use crate::fence::process::{LogLevel, OutputLog};
 
 /// How long to wait for a killed process to release its port. A large process is slow to exit.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -23,30 +23,29 @@ const REMOTE_CHECKS: u32 = 40;
 /// The prefix of the lines that separate the output of several commands.
 const MARK: &str = "zkfc-rs:";
 
+/// The last line of the script's output.
+const END: &str = "zkfc-rs: end";
+
 /// Kills the process that listens on the port, and verifies that the port is free. The
 /// documentation of [`fence`](crate::fence) lists the outcomes.
 pub(super) struct Kill<'a> {
-    pub(super) connection: &'a mut Connection,
+    pub(super) connection: &'a Connection,
     pub(super) probe: &'a Probe,
     /// The login user, for error messages.
     pub(super) user: &'a str,
 }
 
 impl Kill<'_> {
-    pub(super) async fn run(mut self) -> Outcome {
+    pub(super) async fn run(self) -> Outcome {
         let port = self.probe.port;
-        // This is exactly Hadoop's command, because a forced command or a sudo rule may match on
-        // it.
-        let fuser = format!("{SBIN} fuser -v -k -n tcp {port}");
-        let (killed, seen) = match self.kill_and_check(&fuser).await {
-            Some(both) => both,
-            None => (self.connection.run(&fuser).await, None),
+        let fuser = restricted::fuser_command(port);
+        let Some((killed, seen)) = self.kill_and_check(&fuser).await else {
+            return restricted::fence(self.connection, self.probe).await;
         };
         log_output(&fuser, &killed);
         match killed {
             CommandResult::Exited { status: 0, stdout, .. } => {
-                // A forced command may print anything, including a password, and may not run
-                // `fuser` at all.
+                // A login script may print anything, including a password.
                 let done = if owners_in_list(&stdout).is_some() {
                     format!("fuser killed PID {}", stdout.trim())
                 } else if owners_in_last_line(&stdout).is_some() {
@@ -73,9 +72,9 @@ impl Kill<'_> {
 
     /// Kills the process and polls the port in a single remote command, because each command costs
     /// two round trips and some login shells start slowly. Returns `None` if the script's output
-    /// does not arrive, for example because the key has a forced command or the connection was
-    /// lost.
-    async fn kill_and_check(&mut self, fuser: &str) -> Option<(CommandResult, Option<Listening>)> {
+    /// does not arrive, for example because a forced command rejects the script, or the connection
+    /// was lost.
+    async fn kill_and_check(&self, fuser: &str) -> Option<(CommandResult, Option<Listening>)> {
         let port = self.probe.port;
         // Print all output in one write. On a slow link, TCP delays each additional write by a
         // round trip.
@@ -87,7 +86,7 @@ impl Kill<'_> {
              printf \"%s{MARK} %s\\n%s\\n{END}\\n\" \"$pids\" \"$killed $SSH_CONNECTION\" \"$list\""
         );
         let CommandResult::Exited { stdout, stderr, .. } =
-            self.connection.run_script(&script).await
+            self.connection.run_unless_cancelled(&script).await
         else {
             return None;
         };
@@ -243,27 +242,6 @@ fn is_exiting(status: &str) -> bool {
     pending.is_some_and(|mask| mask & SIGKILL_MASK != 0) && !has_exited
 }
 
-fn log_output(command: &str, result: &CommandResult) {
-    let log = OutputLog::new(command);
-    if let CommandResult::Exited { stdout, stderr, .. } = result {
-        stdout.trim_start().lines().for_each(|line| log.line(line, LogLevel::Info));
-        let (hidden, rest): (Vec<_>, Vec<_>) =
-            stderr.lines().partition(|line| is_hidden_file(line));
-        rest.iter().for_each(|line| log.line(line, LogLevel::Warn));
-        if !hidden.is_empty() {
-            let files = counted(hidden.len(), "open file");
-            let line = format!("skipped {files} of processes that this user cannot inspect");
-            log.line(&line, LogLevel::Info);
-        }
-    }
-}
-
-/// Whether a line has the form `Cannot stat file /proc/1/fd/0: Permission denied`. When not run as
-/// root, `fuser -v` prints this message for every open file of other users.
-fn is_hidden_file(line: &str) -> bool {
-    line.contains("/proc/") && line.contains("/fd/")
-}
-
 /// Returns the processes that listen on the port, and the tool that found them. Returns `None` if
 /// the processes cannot be identified reliably.
 pub(super) async fn owners(
@@ -287,21 +265,4 @@ fn no_proof(port: u16, failure: &ProbeFailure) -> String {
         failure.why,
         failure.remedy()
     )
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_files_that_fuser_may_not_see_are_counted_and_not_shown() {
-        assert!(is_hidden_file("Cannot stat file /proc/140/fd/255: Permission denied"));
-        for line in [
-            "                     USER        PID ACCESS COMMAND",
-            "8020/tcp:            hdfs       1234 F.... java",
-            "Could not kill process 1234: Operation not permitted",
-        ] {
-            assert!(!is_hidden_file(line), "{line}");
-        }
-    }
 }

@@ -4,9 +4,11 @@ mod check;
 mod connection;
 mod control_master;
 mod kill;
+mod output;
 mod place;
 mod private_key;
 mod probe;
+mod restricted;
 
 use std::pin::pin;
 use std::time::Duration;
@@ -19,11 +21,11 @@ use probe::Probe;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::methods::SshLogin;
-use super::{CheckResult, FenceTarget, Outcome};
+use super::{CheckDepth, CheckResult, FenceTarget, Outcome};
 use crate::simulation::{self, SimulatedLogin};
 
 pub use super::options::{KnownHosts, SshOptions};
-pub(crate) use check::OPTIONAL_TOOL;
+pub(crate) use check::{OPTIONAL_TOOL, SKIPPED_COMMANDS};
 pub(super) use control_master::ControlDir;
 
 /// How long an existing login may keep trying to fence a host that new logins cannot reach,
@@ -61,19 +63,13 @@ impl SshMethod<'_> {
         Login::over_ssh(self.connect(target, Remarks::Ignored).await)
     }
 
-    /// Like [`log_in`](Self::log_in), for a login that is kept open until a failover. Also starts a
-    /// shell on the target, unless the key has a forced command, which might kill the NameNode.
+    /// Like [`log_in`](Self::log_in), for a login that is kept open until a failover. Such a
+    /// login also finds out whether the key has a forced command.
     pub(super) async fn log_in_ahead(self, target: &FenceTarget) -> Login {
         if simulation::host().is_some() {
             return self.log_in(target).await;
         }
-        let mut connection = self.connect(target, Remarks::Kept).await;
-        if let Ok(connection) = &mut connection
-            && connection.has_forced_command() == Some(false)
-        {
-            connection.start_shell().await;
-        }
-        Login::over_ssh(connection)
+        Login::over_ssh(self.connect(target, Remarks::Kept).await)
     }
 
     /// Kills the owner of the port through an existing login.
@@ -81,11 +77,9 @@ impl SshMethod<'_> {
         let kill = async {
             match login.0.and_then(|channel| Ok((channel, port_of(target)?))) {
                 Err(why) => Outcome::NotFenced(why),
-                Ok((Channel::Ssh(mut connection), port)) => {
+                Ok((Channel::Ssh(connection), port)) => {
                     let probe = Probe::of(target, port);
-                    Kill { connection: &mut connection, probe: &probe, user: self.user() }
-                        .run()
-                        .await
+                    Kill { connection: &connection, probe: &probe, user: self.user() }.run().await
                 }
                 Ok((Channel::Simulated(login), port)) => {
                     login.kill(port).await.map_or_else(Outcome::NotFenced, Outcome::Fenced)
@@ -139,7 +133,12 @@ impl SshMethod<'_> {
         }
     }
 
-    pub(super) async fn check(self, method: &str, target: &FenceTarget) -> Vec<CheckResult> {
+    pub(super) async fn check(
+        self,
+        method: &str,
+        target: &FenceTarget,
+        depth: CheckDepth,
+    ) -> Vec<CheckResult> {
         let mut check = Check::new(method);
         check.keys(&self.options.key_files).await;
         if !check.run_dir(&self.options.run_dir) {
@@ -151,6 +150,7 @@ impl SshMethod<'_> {
                 check.good("login", format!("{} accepts the key", self.place(target)));
                 match connection.has_forced_command() {
                     Some(true) => check.forced_command(),
+                    _ if depth == CheckDepth::Login => check.skip_commands(),
                     None => check.unwritable_log(&self.options.run_dir),
                     Some(false) => {
                         // A test must end even if fencing has no timeout.
@@ -285,11 +285,13 @@ impl Login {
         }
     }
 
-    /// Whether the target shows that the NameNode's port is free. This changes nothing on the target.
-    pub(super) async fn shows_free_port(&mut self, target: &FenceTarget) -> bool {
-        match (&mut self.0, port_of(target)) {
+    /// Whether the target shows that the NameNode's port is free. No command runs if the key may
+    /// have a forced command.
+    pub(super) async fn shows_free_port(&self, target: &FenceTarget) -> bool {
+        match (&self.0, port_of(target)) {
             (Ok(Channel::Ssh(connection)), Ok(port)) => {
-                Probe::of(target, port).is_free_in_waiting_shell(connection).await
+                connection.has_forced_command() == Some(false)
+                    && Probe::of(target, port).is_free_by_ss(connection).await
             }
             (Ok(Channel::Simulated(login)), Ok(port)) => login.shows_free_port(port).await,
             _ => false,

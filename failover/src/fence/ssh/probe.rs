@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::timeout;
 
 use super::bare_host;
-use super::connection::{CommandResult, Connection, END};
+use super::connection::{CommandResult, Connection};
 use crate::fence::FenceTarget;
 
 /// Adds the sbin directories to the path, because some logins lack them. Hadoop does the same.
@@ -24,7 +24,7 @@ const TCP_LISTEN: &str = "0A";
 
 /// The timeout for a test connection. An attempt that is neither accepted nor refused proves
 /// nothing.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The state of the port, according to a probe that works on the target.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,14 +46,18 @@ pub(super) struct ProbeFailure {
     pub(super) has_shell: bool,
 }
 
+/// The remedy for a login that runs neither the probes nor Hadoop's commands.
+pub(super) const LOGIN_REMEDY: &str = "check that sshd lets the account run commands, that the \
+    account's shell is not nologin, and that its password has not expired. If the login has a \
+    forced command, make sure that it allows the fuser and nc commands of Hadoop's sshfence, or \
+    that it runs every request with `sh -c \"$SSH_ORIGINAL_COMMAND\"`";
+
 impl ProbeFailure {
     pub(super) fn remedy(&self) -> &'static str {
         if self.has_shell {
             "install ss on the target (iproute on RHEL, iproute2 on Debian)"
         } else {
-            "check that sshd lets the account run commands, that the account's shell is not \
-             nologin, and that its password has not expired. If the login has a forced command, \
-             make sure that it runs every request with `sh -c \"$SSH_ORIGINAL_COMMAND\"`"
+            LOGIN_REMEDY
         }
     }
 }
@@ -61,7 +65,7 @@ impl ProbeFailure {
 /// The addresses and the port to probe.
 #[derive(Clone, Debug)]
 pub(super) struct Probe {
-    /// The addresses on which the NameNode may be listening.
+    /// The addresses on which the NameNode may be listening. The first is its host name.
     pub(super) hosts: Vec<String>,
     pub(super) port: u16,
 }
@@ -73,15 +77,15 @@ impl Probe {
         Self { hosts: iter::once(host).chain(ip).collect(), port }
     }
 
-    /// Whether `ss` shows a free port in the shell that was started in advance.
-    pub(super) async fn is_free_in_waiting_shell(&self, connection: &mut Connection) -> bool {
-        let script = format!(
-            "list=$({SBIN} {LIST} 2>/dev/null) || list=; \
-             printf '%s\\n%s\\n{END}\\n' \"$SSH_CONNECTION\" \"$list\""
-        );
-        let output = connection.query_waiting_shell(&script).await.unwrap_or_default();
-        let state = output.split_once('\n').and_then(|(sshd, list)| self.judge_list(list, sshd));
-        matches!(state, Some(Listening::No(_)))
+    /// Returns the name of the NameNode's host.
+    pub(super) fn host(&self) -> &str {
+        self.hosts.first().map_or("", String::as_str)
+    }
+
+    /// Whether `ss` shows a free port. Unlike [`check_port`](Self::check_port), this tries no other
+    /// probe, so a login that rejects the command gets only one.
+    pub(super) async fn is_free_by_ss(&self, connection: &Connection) -> bool {
+        matches!(self.first_check(connection).await, Ok(Listening::No(_)))
     }
 
     /// Tries the probes in order until one of them gives a valid result.

@@ -8,19 +8,19 @@ use hadoop_ipc::net::resolve;
 use tokio::time::timeout;
 
 use super::{Finding, SEE_STATUS, Verdict};
-use crate::cluster::{check_target, fencing_targets};
-use crate::fence::{CheckResult, CheckState, always_succeeds};
+use crate::cluster::{TargetCheck, check_target, fencing_targets};
+use crate::fence::{CheckDepth, CheckResult, CheckState, SKIPPED_COMMANDS, always_succeeds};
 use crate::settings::NameserviceSettings;
 use crate::settings::keys::EVIDENCE_SILENCE;
-use crate::tools::check_fence::TargetCheck;
 use crate::types::NameNodeId;
 
 pub(super) const AREA: &str = "fencing";
 
-/// How long the other findings wait for a dry run, which a slow login shell can delay by minutes.
+/// How long the other findings wait for a dry run, which a slow login can delay by minutes.
 const DRY_RUN_TIMEOUT: Duration = Duration::from_secs(75);
 
-/// Tests the fencing of each other NameNode. A test that takes too long has no clear result.
+/// Tests the fencing of each other NameNode, without running a command on its host. A test that
+/// takes too long has no clear result.
 pub(super) async fn dry_run(
     conf: &Configuration,
     settings: &NameserviceSettings,
@@ -34,7 +34,7 @@ pub(super) async fn dry_run(
         remedy: Some("run `zkfc-rs check-fence`, which waits as long as real fencing".to_owned()),
     };
     let checks = fencing_targets(settings, local).map(|peer| async {
-        let check = timeout(DRY_RUN_TIMEOUT, check_target(conf, peer)).await;
+        let check = timeout(DRY_RUN_TIMEOUT, check_target(conf, peer, CheckDepth::Login)).await;
         check.unwrap_or_else(|_| TargetCheck { id: peer.id.clone(), rows: Ok(vec![unfinished()]) })
     });
     join_all(checks).await
@@ -120,17 +120,21 @@ fn check_fencing(check: &TargetCheck) -> Finding {
         }
     };
     // Report the first row with the worst state, because later failures follow from it.
-    let worst = rows.iter().map(|row| row.state).max();
-    match rows.iter().find(|row| Some(row.state) == worst) {
+    let mut tested = rows.iter().filter(|row| row.subject != SKIPPED_COMMANDS);
+    let worst = tested.clone().map(|row| row.state).max();
+    match tested.find(|row| Some(row.state) == worst) {
         Some(row) if !check.works() => {
             Finding::bad(AREA, &check.id, check.with_consequence(found(row)), remedy(row))
         }
         Some(row) if row.state != CheckState::Good => {
             Finding::doubtful(AREA, &check.id, found(row), remedy(row))
         }
-        _ if rows.iter().any(|row| row.method.starts_with("sshfence")) => {
-            Finding::good(AREA, &check.id, "the login, tool and permission checks passed")
-        }
+        _ if rows.iter().any(|row| row.method.starts_with("sshfence")) => Finding::good(
+            AREA,
+            &check.id,
+            "the SSH login works; no command was run, so the tools and the permission to kill are \
+             untested (see `zkfc-rs check-fence`)",
+        ),
         _ => Finding::good(
             AREA,
             &check.id,

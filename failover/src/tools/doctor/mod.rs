@@ -53,10 +53,8 @@ const SEE_STATUS: &str = "run `zkfc-rs status` to see the next steps";
 /// clocks, fencing, and the protection against accidental deletion. Run this command on each
 /// controller host, as the controller's user. It repairs nothing.
 ///
-/// Warning: to test sshfence, this command logs in to the other NameNode hosts, even if the
-/// controller's periodic test and kept login are turned off. That login is the playbooks' only
-/// proof that fencing works. If sshd has a `ForceCommand` for the fencing account, the login runs
-/// that command, which can kill the active NameNode. See docs/limits.md.
+/// To test sshfence, this command logs in to the other NameNode hosts, but runs no command there.
+/// `zkfc-rs check-fence` also tests the tools and the permission to kill.
 ///
 /// Exit status: 0 if no check is reported as BAD, 1 if at least one is, 2 if the configuration
 /// contains nothing to check.

@@ -40,13 +40,13 @@ pub struct Pause {
 pub struct FencingTest {
     /// The ID of the NameNode whose controller ran the test.
     pub by: Text,
-    /// Whether fencing would have worked; `None` if the test was inconclusive.
+    /// Whether the test has found no fault; `None` if the test was inconclusive.
     pub ok: Option<bool>,
     /// The fencing method that would work.
     pub method: Option<Text>,
     /// The time of the test; `None` if the controller's tests are turned off.
     pub tested_ms: Option<u64>,
-    /// The problem that the test found.
+    /// The problem that the test found, or what a successful test has left out.
     pub found: Option<Text>,
     /// The suggested fix for that problem.
     pub remedy: Option<Text>,

@@ -71,7 +71,7 @@ function fencingTest(test, tester, now) {
   if (test.ok === false) return result(trouble(`no, ${by} cannot fence it`), test.found, tested);
   // An older server keeps reporting the last successful test of a controller that is down.
   const isTesterDown = tester?.controller_listens === false;
-  if (test.ok && !isTesterDown) return result(`dry run passed on ${by}`, test.method, tested);
+  if (test.ok && !isTesterDown) return result(`dry run passed on ${by}`, test.method, test.found, tested);
   // A controller whose tests are turned off reports that fact instead of a result.
   if (!tested && !test.method && test.found && !isTesterDown) return result(`not tested by ${by}`, test.found);
   const reason = (!test.ok && test.found) || (isTesterDown && `the controller for ${by} is not responding`);

@@ -1,5 +1,6 @@
 //! A model of sshd and of the SSH client, as far as `sshfence` uses them. A request checks a port or
-//! kills its owner, and the response says whether the port was in use.
+//! kills its owner, and the response says whether the port was in use. Like the real client, the model
+//! opens a session, which takes a round trip, before it sends a command.
 
 use std::cell::Cell;
 use std::io;
@@ -25,8 +26,6 @@ const KEEP_ALIVE: Request = Request { port: 0, kills: false };
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(5);
 /// The time after which ssh gives up on a server that does not respond.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
-/// The remote shell ignores a command that takes longer than this to arrive.
-const DELIVERY_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Request {
@@ -57,12 +56,12 @@ async fn serve(mut stream: TcpStream) -> io::Result<()> {
     loop {
         let port = stream.read_u16().await?;
         let request = Request { port, kills: stream.read_u8().await? != 0 };
-        let sent_ms = stream.read_u64().await?;
         if request != KEEP_ALIVE {
-            if kernel::uptime() > Duration::from_millis(sent_ms) + DELIVERY_TIMEOUT {
+            // A command does not run if the connection closes while the login shell is starting.
+            let shell_start = kernel::choose(|seed| seed.millis(10, 60));
+            if timeout(shell_start, stream.read_u8()).await.is_ok() {
                 return Ok(());
             }
-            sleep(kernel::choose(|seed| seed.millis(10, 60))).await;
         }
         let owner = kernel::port_owner(port);
         if let Some(owner) = owner.filter(|_| request.kills) {
@@ -73,12 +72,14 @@ async fn serve(mut stream: TcpStream) -> io::Result<()> {
 }
 
 async fn request(stream: &mut TcpStream, request: Request) -> io::Result<bool> {
+    if request != KEEP_ALIVE {
+        timeout(RESPONSE_TIMEOUT, exchange(stream, KEEP_ALIVE)).await??;
+    }
     timeout(RESPONSE_TIMEOUT, exchange(stream, request)).await?
 }
 
 async fn exchange(stream: &mut TcpStream, request: Request) -> io::Result<bool> {
-    let sent_ms = kernel::uptime().as_millis() as u64;
-    let fields = [&request.port.to_be_bytes()[..], &[request.kills.into()], &sent_ms.to_be_bytes()];
+    let fields = [&request.port.to_be_bytes()[..], &[request.kills.into()]];
     stream.write_all(&fields.concat()).await?;
     Ok(stream.read_u8().await? != 0)
 }
