@@ -138,7 +138,7 @@ impl HttpOptions {
 
 /// Whether `/jmx` shows the text attributes that Hadoop's beans do not have.
 pub(crate) fn shows_text_attributes(conf: &Configuration) -> Result<bool, ConfError> {
-    conf.defaulting(|conf| conf.boolean_or("dfs.journalnode.jmx.text-attributes", true))
+    conf.defaulting(|conf| conf.boolean_or("dfs.journalnode.jmx.text-attributes", false))
 }
 
 fn positive(conf: &Configuration, key: &str, default: i32) -> Result<usize, ConfError> {

@@ -10,7 +10,7 @@ use super::support::ConfigDir;
 use super::support::quorum::{ALL, Quorum};
 
 const HADOOP_BEANS: &str = include_str!("../golden/jn-jmx-hadoop-beans.json");
-const NO_TEXT: (&str, &str) = ("dfs.journalnode.jmx.text-attributes", "false");
+const TEXT: (&str, &str) = ("dfs.journalnode.jmx.text-attributes", "true");
 const SHARED_FILE: &str = "hadoop-metrics2.properties";
 const DAEMON_FILE: &str = "hadoop-metrics2-journalnode.properties";
 const SINK: &str = "journalnode.sink.a.class=C\n";
@@ -43,14 +43,14 @@ fn added_non_numbers(quorum: &Quorum, query: &str, headers: &str) -> Vec<String>
 }
 
 #[test]
-fn the_released_text_attributes_are_served_by_default() {
-    let added = added_non_numbers(&written_quorum(&[]), "", "");
+fn the_text_attributes_can_be_turned_on() {
+    let added = added_non_numbers(&written_quorum(&[TEXT]), "", "");
     assert_eq!(added, ["IndexState", "LastWriter", "OutOfService", "Standing"]);
 }
 
 #[test]
-fn without_text_attributes_an_exporter_sees_only_additional_numbers() {
-    let quorum = written_quorum(&[NO_TEXT]);
+fn by_default_an_exporter_sees_only_additional_numbers() {
+    let quorum = written_quorum(&[]);
     for (query, headers) in [
         ("", ""),
         ("?qry=Hadoop:service=JournalNode,name=Journal-*", ""),
@@ -62,7 +62,7 @@ fn without_text_attributes_an_exporter_sees_only_additional_numbers() {
 
 #[test]
 fn without_text_attributes_status_is_still_complete() {
-    let quorum = written_quorum(&[NO_TEXT]);
+    let quorum = written_quorum(&[]);
     let ran = tool(["status", "-D", &quorum.uri(), "--json"]);
     assert_eq!(ran.status, 0, "{ran:?}");
     let node = ran.json()["quorums"][0]["nodes"][0].take();
