@@ -1,5 +1,5 @@
 use hadoop_common::conf::Configuration;
-use hadoop_common::conf::nameservices::shared_journal;
+use hadoop_common::conf::nameservices::{internal_nameservices, namenode_ids, shared_journal};
 use hadoop_common::internal::cluster::NameserviceInfo;
 use hadoop_common::internal::keys::HA_ZOOKEEPER_QUORUM;
 use hadoop_common::tools::names::Hosts;
@@ -30,6 +30,20 @@ pub(super) fn check_configuration(
     findings.extend(missing_fencing_methods(settings));
     findings.extend(zookeeper(settings));
     findings
+}
+
+/// Reports the nameservices that no other check examines, because they have too few NameNodes.
+pub(super) fn skipped_nameservices(conf: &Configuration) -> Vec<Finding> {
+    let names = internal_nameservices(conf).unwrap_or_default().into_iter();
+    let skipped = names.filter(|name| namenode_ids(conf, name).is_ok_and(|ids| ids.len() < 2));
+    let row = |name: String| {
+        let found = format!(
+            "not checked, because dfs.ha.namenodes.{name} lists fewer than two NameNodes, so this \
+             nameservice has no failover"
+        );
+        Finding::unknown(AREA, name, found)
+    };
+    skipped.map(row).collect()
 }
 
 /// Checks the configuration of a nameservice without controllers.
@@ -197,6 +211,16 @@ mod tests {
         bad.retain(|finding| finding.verdict == Verdict::Bad);
         assert_eq!(bad.len(), 1, "{bad:?}");
         bad.remove(0)
+    }
+
+    #[test]
+    fn a_nameservice_without_namenodes_is_reported_as_skipped() {
+        let mut conf = Configuration::empty(hadoop_common::conf::Environment::empty());
+        conf.set("dfs.nameservices", "whole,bare", "test");
+        conf.set("dfs.ha.namenodes.whole", "nn1,nn2", "test");
+        let subjects: Vec<_> =
+            skipped_nameservices(&conf).into_iter().map(|it| it.subject).collect();
+        assert_eq!(subjects, ["bare"]);
     }
 
     #[test]

@@ -43,7 +43,7 @@ struct Protections {
     hadoop_version: Option<String>,
 }
 
-/// Checks the protections against deletion. Returns no finding unless a NameNode is serving
+/// Checks the protections against deletion. The result is unknown unless a NameNode is serving
 /// clients.
 pub(super) async fn check(
     conf: &Configuration,
@@ -54,7 +54,10 @@ pub(super) async fn check(
     let active = info.active().filter(|active| active.stall().is_none());
     let addresses =
         active.and_then(|active| NameNodeAddresses::from_conf(conf, &info.name, Some(&active.id)));
-    let Some(addresses) = addresses else { return Vec::new() };
+    let Some(addresses) = addresses else {
+        let found = "not checked, because no NameNode is known to serve clients";
+        return vec![Finding::unknown(AREA, &*info.name, found)];
+    };
     let client = FileSystemClient::new(&addresses.client, identity, CALL_TIMEOUT);
     let pages = NameNodePages::new(addresses.web_servers, CALL_TIMEOUT, credentials);
     match tokio::join!(read(conf, &client), software_version(&pages)) {

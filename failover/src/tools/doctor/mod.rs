@@ -87,7 +87,9 @@ pub(super) async fn run(context: &Context, options: &DoctorArgs) -> anyhow::Resu
     };
     let start =
         if context.local().and_then(has_no_controller) == Some(true) { Vec::new() } else { start };
-    let findings = [site_files::check(&context.conf), start, foreign, examinations].concat();
+    let skipped = configuration::skipped_nameservices(&context.conf);
+    let findings =
+        [site_files::check(&context.conf), start, foreign, skipped, examinations].concat();
     Ok(finding::report("zkfc-rs", &findings, options.json))
 }
 
