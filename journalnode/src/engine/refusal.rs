@@ -269,6 +269,17 @@ pub enum Refusal {
         /// A description of the damage.
         what: String,
     },
+    /// The journal would be created in Hadoop's default directory, which the site has not chosen.
+    #[error(
+        "Cannot create a journal in {directory}, because a reboot or a cleaner of temporary files \
+         would delete its edits; set dfs.journalnode.edits.dir to a persistent directory, and \
+         restart this JournalNode",
+        directory = directory.display()
+    )]
+    TemporaryDirectory {
+        /// The edits directory.
+        directory: PathBuf,
+    },
     /// The journal was formatted while this node was preparing to rejoin the quorum.
     #[error(
         "Journal {directory} is already formatted and does not need to rejoin",
@@ -408,6 +419,7 @@ impl Refusal {
             | NoSpace { .. }
             | OutOfService { .. }
             | SegmentDamaged { .. }
+            | TemporaryDirectory { .. }
             | CacheDisabled
             | RollbackVersion { .. } => "java.io.IOException",
             CommittedBackward { .. }

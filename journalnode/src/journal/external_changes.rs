@@ -41,6 +41,9 @@ impl Journal {
     /// Formats the journal. If an operator has emptied the directory, `force` is not required, even
     /// if this process has since recreated the deleted files.
     pub(crate) async fn format(&self, by: SocketAddr, request: Format) -> Result<(), Failure> {
+        if let Some(refusal) = self.creation_refusal() {
+            return Err(refusal.into());
+        }
         let asked = std::time::Instant::now();
         let mut owner = self.turn().await;
         self.note_turn(Some(by), asked.elapsed(), asked);

@@ -23,6 +23,7 @@ impl Journal {
         if self.state().info.is_some() {
             self.generation.fetch_add(1, SeqCst);
             self.clear_rejoin_status();
+            self.drop_rejoin_permit();
         }
     }
 

@@ -5,6 +5,7 @@
 mod backup;
 mod catch_up;
 mod clean_shutdown;
+mod creation;
 mod directory_watch;
 mod edits;
 mod events;
@@ -42,7 +43,7 @@ use crate::engine::{
 };
 use crate::fetch::SegmentFetcher;
 use crate::metrics::{JournalMetrics, ScrubMetrics};
-use crate::storage::disk::Disk;
+use crate::storage::disk::{Disk, HeldLock};
 use crate::storage::{
     AppendFault, JournalFiles, JournalStorage, OpenedSegment, StorageError, StorageOptions,
 };
@@ -95,6 +96,8 @@ pub struct Journal {
     is_deleting: AtomicBool,
     /// The reason why an empty journal cannot rejoin yet.
     rejoin: std::sync::Mutex<Option<String>>,
+    /// Held from `journalnode rejoin` until the journal is formatted.
+    rejoin_permit: std::sync::Mutex<Option<Arc<dyn HeldLock>>>,
     hints: Arc<HintsCell>,
     positions: Positions,
     progress: watch::Sender<Progress>,
@@ -126,6 +129,9 @@ pub struct JournalOptions {
     pub blocking: Blocking,
     /// The time without any writer request after which a journal counts as idle.
     pub idle_after: Duration,
+    /// Hadoop's default edits directory under `/tmp`, unless the site has chosen a directory. No
+    /// journal is created there.
+    pub temporary_dir: Option<PathBuf>,
 }
 
 impl Journal {
@@ -179,6 +185,7 @@ impl Journal {
             scrub_metrics: ScrubMetrics::default(),
             is_deleting: AtomicBool::new(false),
             rejoin: std::sync::Mutex::default(),
+            rejoin_permit: std::sync::Mutex::default(),
             hints,
             positions: Positions::default(),
             progress: watch::Sender::default(),
@@ -370,6 +377,7 @@ impl Journal {
         let mut owner = self.owner.lock().await;
         // Recreate deleted files so that the next process finds them. Any failure has been logged.
         let _ = self.restore_deleted(&mut owner);
+        self.drop_rejoin_permit();
         if let Owner::Serving(storage) = std::mem::replace(&mut *owner, Owner::Closed) {
             self.options.blocking.run(|| storage.close());
         }

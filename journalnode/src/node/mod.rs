@@ -24,7 +24,7 @@ use crate::journal::{
     WriterRelation, WriterSigns,
 };
 use crate::storage::disk::Disk;
-use crate::sync::{Peers, Syncers};
+use crate::sync::{Peers, RejoinMode, Syncers};
 use crate::types::{BadJournalId, JournalId};
 
 pub use edits_directories::{DirectoryError, EditsDirectories, check_edits_directory};
@@ -121,9 +121,10 @@ impl JournalNode {
         Self { syncers: Some(syncers), ..self }
     }
 
-    /// Whether this node fetches a lost journal from its peers.
-    pub(crate) fn can_rejoin(&self) -> bool {
-        self.syncers.as_ref().is_some_and(|syncers| syncers.can_rejoin())
+    /// Returns how this node would get the journal of this name back if it were lost.
+    pub(crate) fn rejoin_mode(&self, name: &str) -> RejoinMode {
+        let Some(syncers) = &self.syncers else { return RejoinMode::Unavailable };
+        syncers.rejoin_mode(self.loaded_by_name(name).as_ref())
     }
 
     /// Adds an index, which tracks the journals' segments and provides position hints to readers.

@@ -236,7 +236,7 @@ impl RestartCoordinator {
             if !is_missing {
                 return None;
             }
-            let reason = journal.missing.check(&journal.probe, self.node.can_rejoin()).await;
+            let reason = journal.missing.check(&journal.probe, self.node.rejoin_mode(id)).await;
             Some((id.to_owned(), reason?))
         };
         join_all(self.journals.iter().map(check)).await.into_iter().flatten().collect()

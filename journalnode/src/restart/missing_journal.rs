@@ -7,9 +7,20 @@ use futures_util::stream::FuturesUnordered;
 
 use super::probe::QuorumProbe;
 use super::quorum::MemberState;
+use crate::sync::RejoinMode;
 
-const COPY_ADVICE: &str = "the automatic rejoin is turned off, so copy the journal as described \
-    under \"New or empty disk\" in docs/recovery.md";
+fn remedy(mode: RejoinMode) -> &'static str {
+    match mode {
+        RejoinMode::Allowed => "wait until this node has fetched the journal",
+        RejoinMode::OnCommand => {
+            "check that the disk is mounted. If the disk was replaced or emptied, run \
+             `journalnode rejoin`"
+        }
+        RejoinMode::Unavailable => {
+            "check that the disk is mounted, and then see \"New or empty disk\" in docs/recovery.md"
+        }
+    }
+}
 
 /// Remembers the evidence that an unformatted journal was lost rather than newly created. This
 /// keeps a wiped node from becoming ready while its peers are briefly unreachable.
@@ -20,9 +31,8 @@ impl MissingJournal {
     /// Polls the peers of a journal that is not formatted on this node, and returns the reason why
     /// this node is not ready. Returns `None` for a new cluster, in which the peers are unformatted
     /// or not started.
-    pub(super) async fn check(&self, probe: &QuorumProbe, can_rejoin: bool) -> Option<String> {
-        let remedy =
-            if can_rejoin { "wait until this node has fetched the journal" } else { COPY_ADVICE };
+    pub(super) async fn check(&self, probe: &QuorumProbe, mode: RejoinMode) -> Option<String> {
+        let remedy = remedy(mode);
         let (journal, addresses) = (probe.journal.id(), probe.addresses().await);
         let mut polls: FuturesUnordered<_> =
             addresses.iter().map(|address| probe.poll_one(address)).collect();

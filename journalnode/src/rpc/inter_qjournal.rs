@@ -26,6 +26,7 @@ use crate::http::HttpListener;
 use crate::journal::Journal;
 use crate::node::JournalNode;
 use crate::overview::report;
+use crate::sync::RejoinMode;
 use crate::types::TxId;
 use crate::{engine, wire};
 
@@ -164,6 +165,7 @@ async fn journal_report(
         // not appear to be in sync and serving.
         shutdown: node.shutdown_phase(),
     });
+    let rejoin = node.rejoin_mode(journal.id().as_str());
     let report = FullJournalReport {
         report,
         restart,
@@ -178,7 +180,8 @@ async fn journal_report(
             own,
             archiver,
             are_roll_requests_off: node.are_roll_requests_off.load(Relaxed),
-            is_rejoin_off: !node.can_rejoin(),
+            is_rejoin_off: rejoin != RejoinMode::Allowed,
+            awaits_rejoin_command: rejoin == RejoinMode::OnCommand,
         },
     };
     JsonProto { json: serde_json::to_string(&report).unwrap_or_default() }

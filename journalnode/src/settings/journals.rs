@@ -96,7 +96,7 @@ pub(super) fn sync_options(
         transfer_timeout: socket_timeout(conf, keys::EDITS_TRANSFER_TIMEOUT, TRANSFER_TIMEOUT)?,
         bandwidth,
         reserve_bytes,
-        rejoin: conf.boolean_or(keys::SYNC_FORMAT, true)?,
+        rejoin: conf.boolean_or(keys::SYNC_FORMAT, false)?,
         settle: millis(keys::SYNC_FORMAT_WAIT, elections.max(recoveries))?,
     })
 }
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn jn_140_defaults_match_hadoop_except_that_a_blank_node_rejoins() {
+    fn jn_140_defaults_match_hadoop() {
         let seconds = Duration::from_secs;
         let expected = SyncOptions {
             enabled: true,
@@ -222,7 +222,7 @@ mod tests {
             transfer_timeout: seconds(30),
             bandwidth: None,
             reserve_bytes: 7,
-            rejoin: true,
+            rejoin: false,
             settle: seconds(120),
         };
         assert_eq!(sync(&[]), expected);
@@ -231,7 +231,7 @@ mod tests {
             ("dfs.journalnode.sync.interval", "3000"),
             ("dfs.edit.log.transfer.timeout", "5000"),
             ("dfs.edit.log.transfer.bandwidthPerSec", "1000"),
-            ("dfs.journalnode.enable.sync.format", "false"),
+            ("dfs.journalnode.enable.sync.format", "true"),
             ("dfs.journalnode.sync.format.wait", "1000"),
         ]);
         let expected = SyncOptions {
@@ -240,7 +240,7 @@ mod tests {
             transfer_timeout: seconds(5),
             bandwidth: Some(1000),
             reserve_bytes: 7,
-            rejoin: false,
+            rejoin: true,
             settle: seconds(1),
         };
         assert_eq!(changed, expected);

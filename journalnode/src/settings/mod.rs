@@ -109,6 +109,9 @@ impl Settings {
         let index = index_options(conf, &edits_dir, &edits_dirs_by_nameservice);
         let index = conf.tolerate(keys::INDEX_DIR, index, "the index is disabled");
         let reserve_bytes = conf.defaulting(reserve_bytes)?;
+        let is_chosen = !conf.is_default(keys::EDITS_DIR)
+            || edits_dirs_by_nameservice.values().any(|own| *own == edits_dir);
+        let temporary_dir = (!is_chosen).then(|| edits_dir.clone());
         Ok(Self {
             edits_dir,
             edits_dirs_at_start: edits_dirs_at_start(conf)?,
@@ -124,6 +127,7 @@ impl Settings {
                 tail_period: tail_period(conf),
                 blocking: Blocking::InPlace,
                 idle_after: conf.defaulting(idle_after)?,
+                temporary_dir,
             },
             transfer_timeout: conf.defaulting(|conf| {
                 socket_timeout(conf, keys::TRANSFER_TIMEOUT, TRANSFER_TIMEOUT)

@@ -32,6 +32,7 @@ pub(crate) mod lock;
 pub(crate) mod paced_file;
 mod paxos_file;
 pub(crate) mod properties;
+pub(crate) mod rejoin_files;
 mod rewrite_unsynced;
 mod segment_writer;
 mod small_files;

@@ -17,6 +17,20 @@ use crate::fetch::{Credentials, SegmentFetcher};
 use crate::journal::{Generation, Journal};
 use crate::types::{JournalId, LayoutVersion, SegmentFile, StorageInfo, TxId};
 
+/// The name under which a rejoin that cannot start is reported.
+pub(super) const REJOIN_PART: &str = "the rejoin";
+
+/// How a node without its journal gets the journal back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum RejoinMode {
+    /// The node fetches the journal, because the configuration or an operator has allowed it.
+    Allowed,
+    /// The node waits for `journalnode rejoin`.
+    OnCommand,
+    /// The node has no syncer, no peers, or no directory in which it may create the journal.
+    Unavailable,
+}
+
 /// An unformatted node that is rejoining the quorum. The node stays unformatted until the last
 /// step, so it rejects every writer in the meantime. After a restart, the rejoin starts over.
 pub(super) struct Rejoining {
@@ -25,7 +39,9 @@ pub(super) struct Rejoining {
     pub(super) generation: Generation,
     /// The time at which the journal was found unformatted. A node can lose its directory while it
     /// is running, and a writer may still count its earlier responses toward a quorum.
-    pub(super) started: Instant,
+    started: Instant,
+    /// Whether the node rejoins without a permit from `journalnode rejoin`.
+    is_automatic: bool,
     /// The goal, and the namespace to which the goal and the fetched segments belong.
     goal: Option<(Goal, StorageInfo)>,
     fetched: BTreeSet<SegmentFile>,
@@ -35,29 +51,62 @@ pub(super) struct Rejoining {
 
 impl Rejoining {
     /// Starts a rejoin, and clears the progress that an earlier rejoin has reported.
-    pub(super) fn start(journal: &Journal, generation: Generation) -> Self {
+    pub(super) fn start(journal: &Journal, generation: Generation, is_automatic: bool) -> Self {
         journal.clear_rejoin_status();
         journal.metrics().back_filled(0, 0);
         Self {
             generation,
             started: Instant::now(),
+            is_automatic,
             goal: None,
             fetched: BTreeSet::new(),
             last_message: String::new(),
         }
     }
 
-    pub(super) fn settling(&mut self, journal: &Journal, settle: Duration) {
-        self.log_once(
-            journal,
-            format!(
+    /// Takes the next step. The peers are queried only once `settle` has passed.
+    pub(super) async fn advance(
+        &mut self,
+        peers: &Peers,
+        journal: &Arc<Journal>,
+        settle: Duration,
+    ) {
+        if let Some(refusal) = journal.creation_refusal() {
+            return journal.failed_parts.set(REJOIN_PART, refusal);
+        }
+        journal.verify_rejoin_permit();
+        journal.failed_parts.record(REJOIN_PART, journal.accept_rejoin_request().as_ref().err());
+        if !self.is_allowed(journal) {
+            self.await_permit(journal);
+        } else if self.started.elapsed() >= settle {
+            self.attempt(peers, journal).await;
+        } else {
+            let text = format!(
                 "the journal is not formatted; waiting {settle:?} before looking for a majority of \
                  peers"
-            ),
-        );
+            );
+            self.log_once(journal, text);
+        }
     }
 
-    pub(super) async fn attempt(&mut self, peers: &Peers, journal: &Arc<Journal>) {
+    pub(super) fn is_allowed(&self, journal: &Journal) -> bool {
+        self.is_automatic || journal.has_rejoin_permit()
+    }
+
+    /// Forgets the fetched segments, because the next permit may be for another disk.
+    fn await_permit(&mut self, journal: &Journal) {
+        self.fetched.clear();
+        journal.metrics().back_filled(0, 0);
+        let text = format!(
+            "the journal is not formatted. Unless the cluster is new, check that the disk of {} \
+             is mounted. If the disk was replaced or emptied, run `journalnode rejoin`",
+            journal.files().root().display()
+        );
+        journal.clear_rejoin_status();
+        self.log_change(journal, text);
+    }
+
+    async fn attempt(&mut self, peers: &Peers, journal: &Arc<Journal>) {
         let answers = peers.all.iter().enumerate().map(|(index, peer)| async move {
             let answer = request_report(index, peer, &peers.fetcher).await;
             peer.note(answer.as_ref().err());
@@ -127,6 +176,11 @@ impl Rejoining {
     }
 
     async fn rejoin(&mut self, journal: &Arc<Journal>, rejoin: &Rejoin) {
+        // The disk may have changed during the downloads.
+        journal.verify_rejoin_permit();
+        if !self.is_allowed(journal) {
+            return self.await_permit(journal);
+        }
         let rejoined = journal.change_in(self.generation, |state| engine::rejoin(state, rejoin));
         if let Err(failure) = rejoined.await {
             // An operator may have emptied edits.sync, so all segments must be fetched again.
@@ -153,6 +207,10 @@ impl Rejoining {
 
     fn log_once(&mut self, journal: &Journal, text: String) {
         journal.note_rejoin(text.clone());
+        self.log_change(journal, text);
+    }
+
+    fn log_change(&mut self, journal: &Journal, text: String) {
         if text != self.last_message {
             info!(journal = %journal.id(), "{text}");
             self.last_message = text;

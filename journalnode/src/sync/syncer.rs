@@ -1,8 +1,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::SocketAddr;
-use std::sync::atomic::AtomicU8;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicU8};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ use tracing::{error, info, warn};
 
 use super::goal::finalized;
 use super::membership::{Membership, SYNCER_PART};
-use super::rejoin::Rejoining;
+use super::rejoin::{REJOIN_PART, RejoinMode, Rejoining};
 use super::{Peer, Peers, QuorumMembers};
 use crate::engine;
 use crate::engine::{Failure, ManifestEntry, Refusal};
@@ -29,6 +29,9 @@ use crate::types::{JournalId, SegmentFile, StorageInfo, TxId};
 /// The maximum interval between two rejoin attempts of an unformatted node. No writer can use the
 /// node until it has rejoined.
 const MAX_REJOIN_INTERVAL: Duration = Duration::from_secs(10);
+
+/// The maximum interval at which an unformatted node checks whether `journalnode rejoin` is waiting.
+const REQUEST_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The timeout for stopping the syncers. Only a disk call can delay a syncer that is stopping.
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
@@ -50,17 +53,20 @@ impl Syncer<'_> {
             // The journal may have been formatted and emptied again since the previous round.
             let generation = journal.generation();
             rejoining.take_if(|rejoining| rejoining.generation != generation);
-            if !journal.status().is_formatted() && self.options.rejoin {
-                let rejoining =
-                    rejoining.get_or_insert_with(|| Rejoining::start(&journal, generation));
-                if rejoining.started.elapsed() >= self.options.settle {
-                    rejoining.attempt(self.peers, &journal).await;
-                } else {
-                    rejoining.settling(&journal, self.options.settle);
-                }
+            let mut pause = self.options.interval;
+            if !journal.status().is_formatted() {
+                let start = || Rejoining::start(&journal, generation, self.options.rejoin);
+                let rejoining = rejoining.get_or_insert_with(start);
+                rejoining.advance(self.peers, &journal, self.options.settle).await;
+                let is_allowed = rejoining.is_allowed(&journal);
+                pause =
+                    pause.min(if is_allowed { MAX_REJOIN_INTERVAL } else { REQUEST_POLL_INTERVAL });
             }
-            let formatted = journal.status().is_formatted();
-            if formatted {
+            if journal.status().is_formatted() {
+                pause = self.options.interval;
+                journal.failed_parts.clear(REJOIN_PART);
+                // A permit may have been accepted just as the journal was formatted.
+                journal.drop_rejoin_permit();
                 // Create `edits.sync` in every round, because a rejoin or a `/tmp` cleaner may have
                 // removed it.
                 if create_sync_dir(&journal) {
@@ -73,7 +79,7 @@ impl Syncer<'_> {
             }
             let wanted = journal.sync_wanted();
             drop(journal);
-            is_woken = timeout(self.pause(formatted), wanted).await.is_ok();
+            is_woken = timeout(pause, wanted).await.is_ok();
             if is_woken && let Some(journal) = members.journal.upgrade() {
                 journal.await_first_edit().await;
             }
@@ -81,11 +87,6 @@ impl Syncer<'_> {
                 return;
             }
         }
-    }
-
-    fn pause(&self, formatted: bool) -> Duration {
-        let interval = self.options.interval;
-        if formatted || !self.options.rejoin { interval } else { interval.min(MAX_REJOIN_INTERVAL) }
     }
 
     /// Runs one round with one peer (`JournalNodeSyncer.syncWithJournalAtIndex`).
@@ -207,12 +208,26 @@ struct SyncedJournal {
     journal: Weak<Journal>,
     trigger: SyncTrigger,
     peers: Mutex<Option<Arc<Peers>>>,
+    /// Whether the last attempt to start the syncer found that the journal has no peers.
+    is_alone: AtomicBool,
 }
 
 impl Syncers {
-    /// Whether the automatic rejoin of an unformatted journal is turned on.
-    pub(crate) fn can_rejoin(&self) -> bool {
-        self.options.rejoin
+    /// Returns how a journal would be fetched if it were lost. `journal` is `None` if it is not
+    /// loaded yet.
+    pub(crate) fn rejoin_mode(&self, journal: Option<&Arc<Journal>>) -> RejoinMode {
+        let is_unavailable = |journal: &Arc<Journal>| {
+            let synced = self.synced(journal);
+            let is_alone = synced.is_alone.load(Relaxed) && !synced.trigger.is_running();
+            is_alone || journal.creation_refusal().is_some()
+        };
+        if !self.options.enabled || journal.is_some_and(is_unavailable) {
+            RejoinMode::Unavailable
+        } else if self.options.rejoin || journal.is_some_and(|it| it.has_rejoin_permit()) {
+            RejoinMode::Allowed
+        } else {
+            RejoinMode::OnCommand
+        }
     }
 
     /// Creates the registry without starting any syncer. The peers are read from `conf`, and this
@@ -281,6 +296,7 @@ impl Syncers {
             journal: Arc::downgrade(journal),
             trigger: SyncTrigger::default(),
             peers: Mutex::default(),
+            is_alone: AtomicBool::new(false),
         });
         journals.insert(journal.id().clone(), Arc::clone(&synced));
         synced
@@ -316,6 +332,7 @@ impl Syncers {
             *synced.peers.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::clone(&peers));
             Syncer { peers: &peers, options: &self.options }.run(&membership).await;
         }
+        synced.is_alone.store(true, Relaxed);
     }
 
     fn peers_of(&self, membership: &Membership, members: QuorumMembers) -> Peers {
@@ -406,7 +423,8 @@ pub struct SyncOptions {
     pub bandwidth: Option<u64>,
     /// `dfs.journalnode.free-space.reserve.bytes`: downloads leave up to 4 MiB of this space free.
     pub reserve_bytes: u64,
-    /// `dfs.journalnode.enable.sync.format`: whether an unformatted node rejoins automatically.
+    /// `dfs.journalnode.enable.sync.format`: whether an unformatted node rejoins without
+    /// `journalnode rejoin`.
     pub rejoin: bool,
     /// How long an unformatted node waits before it queries its peers for their promised epochs.
     /// The wait must be long enough that no writer still counts a response that this node sent

@@ -16,6 +16,7 @@ use hadoop_common::conf::nameservices::{internal_nameservices, shared_journal};
 use hadoop_common::conf::{Configuration, Environment};
 use hadoop_common::host::files::{existing_parent, explain, ownership};
 use hadoop_common::host::ports::{JOURNALNODE, Kind, Process, overlap};
+use hadoop_common::internal::keys::SHARED_EDITS_DIR;
 use hadoop_common::internal::{RpcService, check_daemon_groups, simple_user};
 use hadoop_common::security::{CachedGroups, SystemGroups};
 use hadoop_common::tools::finding::{self, Finding, Verdict};
@@ -32,6 +33,7 @@ use crate::daemon::StartError;
 use crate::http::{HttpOptions, shows_text_attributes};
 use crate::inspect::{InspectAddress, InspectOptions};
 use crate::node::{DirectoryError, check_edits_directory};
+use crate::restart::ConfiguredJournal;
 use crate::settings::{
     DaemonSettings, EDITS_DIR, HTTP_ADDRESS, HTTP_POLICY, HTTPS_ADDRESS, INSPECT_ADDRESS,
     INSPECT_TLS_CERTIFICATE, KEYTAB, PRINCIPAL, RPC_ADDRESS, Settings, SettingsError, access,
@@ -93,6 +95,7 @@ async fn examine(conf: &Configuration) -> Vec<Finding> {
         );
         findings.extend(ports(&checked, settings));
         findings.extend(check_security(&checked, settings).await);
+        findings.extend(unconfigured_journals(&checked, settings));
         findings.extend(peers(conf));
     }
     // The site files are checked last, after all keys have been read.
@@ -125,6 +128,31 @@ fn ports(checked: &Checked, settings: &Settings) -> Vec<Finding> {
         if *key == INSPECT_ADDRESS { found.at_most(Verdict::Doubtful) } else { found }
     };
     addresses.iter().enumerate().map(row).collect()
+}
+
+/// Reports the journals that the site files do not name, for which all other checks are silent.
+fn unconfigured_journals(checked: &Checked, settings: &Settings) -> Vec<Finding> {
+    let (configured, errors) = ConfiguredJournal::readable(&checked.conf);
+    let row = |cause: String| {
+        let found = format!(
+            "{cause}, so this node has no peers and no safe restarts. It fetches no missed \
+             segments, and a rolling restart of the JournalNodes can abort the active NameNode"
+        );
+        let remedy = format!(
+            "set {SHARED_EDITS_DIR}, dfs.nameservices, dfs.ha.namenodes and \
+             dfs.namenode.rpc-address to the same values as on the NameNodes"
+        );
+        Finding::doubtful(AREA, SHARED_EDITS_DIR, found, remedy)
+    };
+    if configured.is_empty() && errors.is_empty() {
+        return vec![row("the site files name no journal".to_owned())];
+    }
+    let directories = edits_directories(checked, settings);
+    let stored = directories.iter().flat_map(|directory| journals(directory).unwrap_or_default());
+    let unnamed = stored.filter(|root| !configured.iter().any(|one| root.ends_with(one.id())));
+    let cause =
+        |root: &Path| format!("the site files do not name the journal in {}", root.display());
+    unnamed.map(|root| row(cause(&root))).collect()
 }
 
 /// Checks the hosts from which missed segments are fetched. The daemon starts without them.
@@ -294,14 +322,19 @@ fn check_directories(checked: &Checked, settings: &Settings) -> Vec<Finding> {
 }
 
 /// Returns the edits directories in use. The default directory holds the journals of all
-/// nameservices that have no directory of their own.
+/// nameservices that have no directory of their own, and of NameNodes that name no nameservice.
 fn edits_directories(checked: &Checked, settings: &Settings) -> BTreeSet<PathBuf> {
     let own = &settings.edits_dirs_by_nameservice;
     let nameservices = internal_nameservices(&checked.conf).unwrap_or_default();
-    let is_default_used =
-        nameservices.is_empty() || nameservices.iter().any(|name| !own.contains_key(name));
+    let is_default_used = nameservices.is_empty()
+        || nameservices.iter().any(|name| !own.contains_key(name))
+        || has_journal(&settings.edits_dir);
     let default = Some(&settings.edits_dir).filter(|_| is_default_used);
     own.values().chain(default.filter(|_| !checked.is_wrong(EDITS_DIR))).cloned().collect()
+}
+
+fn has_journal(directory: &Path) -> bool {
+    directory.is_dir() && journals(directory).is_ok_and(|found| !found.is_empty())
 }
 
 fn check_edits(checked: &Checked, settings: &Settings, directory: &Path) -> Finding {
@@ -317,7 +350,20 @@ fn check_edits(checked: &Checked, settings: &Settings, directory: &Path) -> Find
     };
     let owner = ownership(existing).unwrap_or_else(|error| error.to_string());
     let free = statvfs(existing).map(|found| found.f_bavail * found.f_frsize).unwrap_or(0);
-    let found = format!("{prefix}{owner}; {} MiB free", free >> 20);
+    let content = if has_journal(directory) { "" } else { "; contains no journal" };
+    let found = format!("{prefix}{owner}; {} MiB free{content}", free >> 20);
+    if settings.journals.temporary_dir.as_deref() == Some(directory) {
+        let found = format!(
+            "{found}; {EDITS_DIR} is not set. A reboot may delete the journals in this directory, \
+             and the JournalNode creates no journal there"
+        );
+        let remedy = format!(
+            "stop the JournalNode, move any journal to a persistent directory, and set \
+             {EDITS_DIR} to that directory; {}",
+            checked.conf.advice_on(EDITS_DIR)
+        );
+        return Finding::bad(DIRECTORIES, subject, found, remedy);
+    }
     if free < settings.journals.reserve_bytes {
         let remedy = "free up disk space; the free space is below \
             dfs.journalnode.free-space.reserve.bytes, and a full disk stops all writes";

@@ -1,6 +1,6 @@
 //! The command-line tools in the daemon's binary. Most are read-only. `scrub` makes a node replace
-//! damaged segments, `set-cluster-id` repairs a VERSION file, `archive --snapshot` manages HDFS
-//! snapshots, and `restore` can replace the namespace.
+//! damaged segments, `rejoin` lets a node fetch a lost journal, `set-cluster-id` repairs a VERSION
+//! file, `archive --snapshot` manages HDFS snapshots, and `restore` can replace the namespace.
 //!
 //! Where possible, a tool keeps three parts separate: the result (plain values, without I/O), the
 //! queries that produce it, and the output.
@@ -12,6 +12,7 @@ pub mod dump;
 pub mod history;
 mod inspection;
 mod ok_to_stop;
+mod rejoin;
 pub mod restore;
 pub mod scrub;
 pub mod set_cluster_id;
@@ -90,6 +91,7 @@ enum Tool {
     History(history::HistoryArgs),
     Scrub(scrub::ScrubArgs),
     Tail(tail::TailArgs),
+    Rejoin(rejoin::RejoinArgs),
     SetClusterId(set_cluster_id::SetClusterIdArgs),
     Archive(archive::ArchiveArgs),
     Restore(restore::RestoreArgs),
@@ -98,7 +100,7 @@ enum Tool {
 }
 
 /// The names of the tools on the command line.
-const NAMES: [&str; 13] = [
+const NAMES: [&str; 14] = [
     "verify",
     "check",
     "dump",
@@ -107,6 +109,7 @@ const NAMES: [&str; 13] = [
     "history",
     "scrub",
     "tail",
+    "rejoin",
     "set-cluster-id",
     "archive",
     "restore",
@@ -222,6 +225,7 @@ impl Tools {
             Tool::History(options) => history::run(&options),
             Tool::Scrub(options) => scrub::run(&options),
             Tool::Tail(options) => tail::run(&options),
+            Tool::Rejoin(options) => rejoin::run(&options),
             Tool::SetClusterId(options) => set_cluster_id::run(&options),
             Tool::Archive(options) => archive::run(&options),
             Tool::Restore(options) => restore::run(&options),

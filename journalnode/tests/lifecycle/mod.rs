@@ -3,6 +3,7 @@
 
 mod command_line;
 mod configured;
+mod default_directory;
 mod first_line;
 mod log;
 mod moving_peer;

@@ -61,6 +61,7 @@ fn a_peer_without_an_address_is_retried_and_one_that_moved_is_found() {
     let config = ConfigDir::new(&[
         ("dfs.namenode.shared.edits.dir", &peers),
         ("dfs.journalnode.sync.interval", "20"),
+        ("dfs.journalnode.enable.sync.format", "true"),
         ("dfs.journalnode.sync.format.wait", "0"),
     ]);
     config.write("hosts", "127.0.0.1 localhost\n");

@@ -51,6 +51,7 @@ impl Host {
             ("dfs.journalnode.edits.dir", image.mount_point.join("edits").to_str().unwrap()),
             ("dfs.journalnode.rpc-address", RPC_ADDRESS),
             ("dfs.journalnode.sync.interval", "100"),
+            ("dfs.journalnode.enable.sync.format", "true"),
             ("dfs.journalnode.sync.format.wait", "0"),
         ]);
         Self {

@@ -29,6 +29,7 @@ pub(crate) fn options() -> JournalOptions {
         tail_period: Duration::ZERO,
         blocking: Blocking::Inline,
         idle_after: Duration::from_secs(240),
+        temporary_dir: None,
     }
 }
 

@@ -1,10 +1,12 @@
 use std::fs;
 use std::ops::{Deref, DerefMut};
 use std::path::PathBuf;
+use std::process::Command;
 use std::sync::atomic::AtomicU8;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
+use super::support::bare_command;
 pub use super::support::served::J;
 use super::support::served::Served;
 
@@ -60,6 +62,14 @@ impl Member {
         self.served.run().await;
     }
 
+    /// Returns the tool `journalnode rejoin`, with this node's settings.
+    pub fn rejoin_command(&self) -> Command {
+        let mut command = bare_command();
+        let edits = format!("dfs.journalnode.edits.dir={}", self.edits().display());
+        command.arg("rejoin").args(self.settings.iter().chain([&edits]).flat_map(|it| ["-D", it]));
+        command
+    }
+
     /// Loses everything on disk. Must not be running.
     pub fn wipe(&self) {
         assert!(!self.is_running());
@@ -110,8 +120,13 @@ impl Quorum {
         Self::start_with(&[]).await
     }
 
-    /// Starts every node with these additional settings.
+    /// Starts every node with the automatic rejoin, and with these additional settings.
     pub async fn start_with(settings: &[&str]) -> Self {
+        Self::start_plain(&[&["dfs.journalnode.enable.sync.format=true"], settings].concat()).await
+    }
+
+    /// Starts every node with only these additional settings.
+    pub async fn start_plain(settings: &[&str]) -> Self {
         let mut nodes = [(); 3].map(|()| Member::new());
         let hosts = nodes.each_ref().map(|node| format!("{}:{PORT}", node.host));
         let mut all = vec![

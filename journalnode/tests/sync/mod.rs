@@ -6,6 +6,7 @@ use crate::support;
 mod after_rejoin;
 mod hadoop_2;
 mod member;
+mod rejoin_command;
 mod segments;
 mod stale_state;
 mod wiped_node;

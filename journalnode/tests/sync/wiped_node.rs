@@ -67,17 +67,6 @@ async fn a_wiped_node_does_not_rejoin_with_only_one_peer() {
     assert!(!b.is_formatted().await, "a and b may have agreed on more");
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn rejoining_can_be_disabled() {
-    let quorum = with_b_wiped(&["dfs.journalnode.enable.sync.format=false"]).await;
-    let [_, b, c] = &quorum.nodes;
-    c.use_epoch(2).finalize(4, 6).await.unwrap();
-    c.commit(2, 6).await;
-    assert!(!b.is_formatted().await);
-    some_rounds().await;
-    assert!(!b.is_formatted().await && !b.root().exists());
-}
-
 /// Only the minimum duration is checked: nothing but the bandwidth limit makes the node wait, and a
 /// busy machine adds to the time.
 #[tokio::test(flavor = "multi_thread")]

@@ -27,7 +27,11 @@ fn without_tmp(mut report: Value) -> Value {
 
 #[test]
 fn a_valid_configuration_passes_and_nothing_is_changed() {
-    let config = ConfigDir::new(&[]);
+    let config = ConfigDir::new(&[
+        ("dfs.namenode.shared.edits.dir", "qjournal://127.0.0.1:1;127.0.0.1:2;127.0.0.1:3/j"),
+        ("dfs.journalnode.restart.request-roll", "false"),
+        ("dfs.journalnode.restart.shutdown-wait", "0"),
+    ]);
     let ran = check(&config, &["--json"]);
     assert_eq!((ran.status, ran.err.as_str()), (0, ""), "{ran:?}");
     let report = without_tmp(ran.json());
@@ -54,6 +58,24 @@ fn the_check_passes_and_reports_a_running_daemon() {
     let journal = config.edits().join("j");
     let journal = row(&report, "directories", journal.to_str().unwrap());
     assert_eq!(journal["found"], format!("in use by {who}"));
+}
+
+#[test]
+fn a_journal_that_the_site_files_do_not_name_is_reported() {
+    let key = "dfs.namenode.shared.edits.dir";
+    let config = ConfigDir::new(&[("dfs.journalnode.restart.request-roll", "false")]);
+    let assert_reported = |options: &[&str], part, what, cause| {
+        let report = check(&config, &[&["--json"], options].concat()).json();
+        let row = row(&report, part, what);
+        let found = row["found"].as_str().unwrap();
+        assert!(row["state"] == "doubtful" && found.contains(cause), "{row:#}");
+    };
+    assert_reported(&[], "configuration", key, "name no journal");
+
+    fs::create_dir_all(config.current("other")).unwrap();
+    let named = format!("-D{key}=qjournal://127.0.0.1:1/j");
+    assert_reported(&[&named], "configuration", key, "edits/other, so this node has no peers");
+    assert_reported(&[&named], "restarts", "journal j", "NameNodes of this journal are unknown");
 }
 
 #[test]

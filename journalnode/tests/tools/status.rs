@@ -162,17 +162,33 @@ fn a_node_that_cannot_list_its_segments_is_shown_with_its_other_data() {
 fn a_repair_that_is_turned_off_is_not_promised() {
     let mut quorum = Quorum::start(&[
         ("dfs.journalnode.restart.request-roll", "false"),
-        ("dfs.journalnode.enable.sync.format", "false"),
+        ("dfs.journalnode.enable.sync", "false"),
     ]);
     quorum.format(&[0, 1]);
     quorum.start_segment(&[0, 1], 1);
     (1..=3).for_each(|txid| quorum.write(&[0, 1], 1, txid, 1));
     let ran = status(&quorum.uri(), &[]);
-    assert!(ran.out.contains("the automatic rejoin is turned off"), "{}", ran.out);
+    assert!(ran.out.contains("The node cannot fetch the journal"), "{}", ran.out);
 
     quorum.format(&[2]);
     let ran = status(&quorum.uri(), &[]);
     assert!(ran.out.contains("remedy: hdfs dfsadmin -rollEdits"), "{}", ran.out);
+}
+
+#[test]
+fn an_empty_node_gets_the_advice_to_check_its_mount_and_then_to_rejoin() {
+    let peers = ("dfs.namenode.shared.edits.dir", "qjournal://127.0.0.1:1;127.0.0.1:2/j");
+    let mut quorum = Quorum::start(&[peers]);
+    quorum.format(&[0, 1]);
+    let out = status(&quorum.uri(), &[]).out;
+    let mount = out.find("first check that the disk is mounted");
+    assert!(mount.is_some() && mount < out.find("`journalnode rejoin --journal j`"), "{out}");
+
+    let allowed = quorum.configs[2].command().arg("rejoin").output().unwrap();
+    assert!(allowed.status.success(), "{allowed:?}");
+    quorum.nodes[2].as_ref().unwrap().line_with("before looking for a majority of peers");
+    let out = status(&quorum.uri(), &[]).out;
+    assert!(out.contains("rejoining: ") && !out.contains("journalnode rejoin"), "{out}");
 }
 
 #[test]

@@ -203,6 +203,7 @@ rejoin_with_empty_volume() {
   on_node 3 find /volumes/edits-journalnode-2 -mindepth 1 -delete
   kubectl uncordon node3 >/dev/null
   await 60 "an unformatted JournalNode" status_matches journalnode '.quorums[0].nodes[2].state == "not-formatted"'
+  kubectl exec journalnode-2 -- journalnode rejoin >/dev/null
   # The rejoin takes 2 minutes. If the pod were ready during that time, a rollout would break the quorum.
   if kubectl wait --for condition=Ready pod/journalnode-2 --timeout 60s &>/dev/null; then
     fail "journalnode-2 is ready before it has rejoined the quorum"

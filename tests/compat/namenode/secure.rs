@@ -171,6 +171,7 @@ fn come_back_wiped(cluster: &mut Cluster) -> Result<()> {
     cluster.journalnodes[1].kill()?;
     fs::remove_dir_all(dir.root())?;
     cluster.journalnodes[1].start()?;
+    cluster.journalnodes[1].allow_rejoin()?;
     load.await_more(100)?;
 
     // The node must wait until the segment that it took part in is finalized.

@@ -23,6 +23,7 @@ fn a_roll_is_requested_only_when_the_namenode_can_do_it() {
         cluster.bring_up()?;
         hand_over_without_a_roll(&mut cluster).context("hand-over")?;
         wait_for_safe_mode(&mut cluster).context("safe mode")?;
+        start_before_the_disk_is_mounted(&mut cluster).context("late mount")?;
         rejoin_with_an_empty_disk(&mut cluster, WAIT_TIMEOUT).context("empty disk")?;
         spare_an_idle_namenode(&mut cluster).context("no quorum")
     });
@@ -50,6 +51,29 @@ fn wait_for_safe_mode(cluster: &mut Cluster) -> Result<()> {
     await_in_sync(&cluster.journalnodes[0], WAIT_TIMEOUT).map(drop)
 }
 
+/// The disk would later hide any edit that the node acknowledged on the mount point.
+fn start_before_the_disk_is_mounted(cluster: &mut Cluster) -> Result<()> {
+    let journal = cluster.journal_dirs()[1].clone();
+    let node = &mut cluster.journalnodes[1];
+    let disk = node.conf_dir().with_file_name("unmounted");
+    node.terminate()?;
+    fs::rename(journal.root(), &disk)?;
+    node.start()?;
+    wait_until("the node to wait for an operator, or to rejoin", WAIT_TIMEOUT, || {
+        let is_waiting = times_logged(node, "run `journalnode rejoin`")? > 0;
+        Ok((is_waiting || journal.current().join("VERSION").exists()).then_some(()))
+    })?;
+    let load = start_load(cluster, "late-mount")?;
+    conclude(cluster, &load, "late mount")?;
+    ensure!(!journal.root().exists(), "the node has written to the mount point");
+    ensure_tool(&cluster.journalnodes[0], &["status"], 1, "check that the disk is mounted")?;
+    let node = &mut cluster.journalnodes[1];
+    node.terminate()?;
+    fs::rename(&disk, journal.root())?;
+    node.start()?;
+    await_in_sync(node, WAIT_TIMEOUT).map(drop)
+}
+
 /// No client writes, so no request of a NameNode shows the node that it has lost the journal.
 fn rejoin_with_an_empty_disk(cluster: &mut Cluster, limit: Duration) -> Result<()> {
     let (before, dirs) = (rolls(cluster)?, cluster.journal_dirs());
@@ -60,6 +84,8 @@ fn rejoin_with_an_empty_disk(cluster: &mut Cluster, limit: Duration) -> Result<(
     let ready = http_body(node.http_address(), "/ready");
     ensure!(ready.is_err(), "a wiped node is ready: {}", String::from_utf8(ready?)?);
     ensure_tool(&cluster.journalnodes[0], &["ok-to-stop"], 1, "is not formatted")?;
+    ensure_tool(&cluster.journalnodes[0], &["status"], 1, "`journalnode rejoin --journal ns1`")?;
+    cluster.journalnodes[1].allow_rejoin()?;
     println!(
         "an empty node was in sync after {:.1?}",
         await_in_sync(&cluster.journalnodes[1], limit)?

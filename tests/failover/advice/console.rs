@@ -10,10 +10,10 @@ use anyhow::{Context, Result, bail, ensure};
 use serde_json::Value;
 use system_tests::ha::{JournalDisk, NAMENODES, QUORUM, Restart, UserHosts, UserProcess};
 use system_tests::hadoop::Site;
-use system_tests::process::wait_until;
+use system_tests::process::{built_binary, wait_until};
 use system_tests::quickstart::Commands;
 
-/// An empty JournalNode waits for two minutes before it rejoins.
+/// An empty JournalNode needs two minutes to rejoin.
 pub(super) const WAIT_TIMEOUT: Duration = Duration::from_secs(300);
 const SPARE_HOSTS: [&str; 4] = ["node4", "node5", "nn03", "nn04"];
 
@@ -99,11 +99,27 @@ impl Console {
                 let request =
                     self.shell(host, &format!("export PRINT_DAEMON_REQUEST=1; {command}"))?;
                 self.manage(host, request.trim())?;
+            } else if words.starts_with("journalnode rejoin") {
+                self.rejoin(host, words)?;
             } else {
                 self.shell(host, command)?;
             }
         }
         Ok(())
+    }
+
+    /// A journal's own file system is mounted only for the daemon, so the command needs its path.
+    fn rejoin(&mut self, host: &str, command: &str) -> Result<()> {
+        if !self.hosts.lab.host(host)?.var_hadoop().join(JournalDisk::IMAGE).exists() {
+            return self.shell(host, command).map(drop);
+        }
+        let (binary, conf) = (built_binary("journalnode")?, self.hosts.conf().to_owned());
+        let command = command.replacen("journalnode", &binary.to_string_lossy(), 1);
+        let pid =
+            self.hosts.pid(host, UserProcess::JournalNode)?.context("no daemon is running")?;
+        let edits = format!("-D dfs.journalnode.edits.dir={}", JournalDisk::seen_by(pid).display());
+        let script = format!("{command} --config {} {edits}", conf.display());
+        self.bash(Command::new("env"), &script).map(drop)
     }
 
     fn manage(&mut self, host: &str, request: &str) -> Result<()> {

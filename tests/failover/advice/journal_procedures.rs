@@ -26,7 +26,7 @@ fn change_nodes(console: &mut Console, old: &[&str], new: &[&str]) -> Result<()>
     console.run(&format!("nn0{active}"), RESTART)?;
     console.run_on(&kept, "systemctl reload journalnode")?;
     for host in new.iter().filter(|host| !old.contains(host)) {
-        console.run(host, "systemctl start journalnode")?;
+        console.run(host, "systemctl start journalnode && journalnode rejoin")?;
         console.repeat("client", &format!("journalnode status | grep -E '{host}:8485 +ok'"))?;
     }
     Ok(())
@@ -110,7 +110,8 @@ fn restart_all_nodes_and_replace_a_disk() {
     check_procedure("new_disk", |console| {
         console.run_on(&QUORUM, "systemctl stop journalnode && systemctl start journalnode")?;
         console.run("node3", "journalnode ok-to-stop --wait")?;
-        console.empty_disk("node3")
+        console.empty_disk("node3")?;
+        console.run("node3", "journalnode rejoin")
     });
 }
 
@@ -118,7 +119,6 @@ fn restart_all_nodes_and_replace_a_disk() {
 #[ignore = "slow: see tests/release-steps.txt"]
 fn copy_the_journal_to_a_new_disk() {
     check_procedure("manual_copy", |console| {
-        console.set("dfs.journalnode.enable.sync.format", "false")?;
         console.empty_disk("node3")?;
         console.run("node3", "systemctl stop journalnode && hdfs dfsadmin -rollEdits")?;
         console.in_edits_dir(

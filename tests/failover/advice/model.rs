@@ -23,6 +23,8 @@ const LAST_TXID: u64 = 31;
 struct JournalNode {
     is_stopped: bool,
     is_empty: bool,
+    /// Whether `journalnode rejoin` was run since the node last started.
+    may_rejoin: bool,
     is_full: bool,
     is_excluded: bool,
 }
@@ -172,6 +174,11 @@ impl Model {
             "systemctl start journalnode" => {
                 self.journalnodes[position(&QUORUM, host)?].is_stopped = false
             }
+            "journalnode rejoin" => {
+                let node = &mut self.journalnodes[position(&QUORUM, host)?];
+                ensure!(!node.is_stopped, "the command needs the running daemon");
+                node.may_rejoin = true;
+            }
             "hdfs --daemon stop namenode" => self.stop(position(&NAMENODES, host)?),
             // A NameNode exits if it cannot read all edits.
             "hdfs --daemon start namenode" if self.is_segment_missing.contains(&true) => {}
@@ -228,7 +235,10 @@ impl Model {
         match node {
             JournalNode { is_stopped: true, .. } => JournalNodeInfo { state: refused(), ..info },
             JournalNode { is_empty: true, .. } => {
-                JournalNodeInfo { state: Ok(SyncState::NotFormatted), ..info }
+                let mut info = JournalNodeInfo { state: Ok(SyncState::NotFormatted), ..info };
+                info.failed_parts.is_rejoin_off = !node.may_rejoin;
+                info.failed_parts.awaits_rejoin_command = !node.may_rejoin;
+                info
             }
             _ => JournalNodeInfo {
                 state: Ok(SyncState::InSync),
@@ -330,7 +340,9 @@ impl Cluster for Model {
         self.react();
         if self.writer().is_some() {
             let has_inner_gap = self.is_segment_missing == [false, true, false];
-            self.journalnodes.iter_mut().for_each(|node| node.is_empty &= has_inner_gap);
+            for node in self.journalnodes.iter_mut().filter(|node| node.may_rejoin) {
+                node.is_empty &= has_inner_gap;
+            }
             self.start_segment();
         }
         Ok(())

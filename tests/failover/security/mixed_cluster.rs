@@ -165,6 +165,7 @@ fn rejoin_empty(cluster: &mut HaCluster, index: usize) -> Result<()> {
     node.kill()?;
     fs::remove_dir_all(journal.root())?;
     node.start()?;
+    node.allow_rejoin()?;
     // The node waits until the segment that it may have written to is finalized.
     wait_until("the empty node to rejoin", REJOIN_TIMEOUT, || {
         roll(cluster)?;

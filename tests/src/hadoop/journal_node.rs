@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 
 use super::site::rust_command;
 use super::{Jvm, Site, http_body, java_on};
@@ -139,6 +139,14 @@ impl JournalNode {
     pub fn hand_over(&mut self) -> Result<String> {
         let daemon = self.daemon.as_mut().context("not running")?;
         daemon.be_replaced(START_TIMEOUT)
+    }
+
+    /// Runs `journalnode rejoin`, as an operator does after a disk replacement.
+    pub fn allow_rejoin(&self) -> Result<()> {
+        let mut command = self.launcher.command(built_binary("journalnode")?);
+        let output = command.arg("rejoin").arg("--config").arg(self.conf_dir()).output()?;
+        ensure!(output.status.success(), "journalnode rejoin has failed: {output:?}");
+        Ok(())
     }
 
     /// Sets the launcher of the next start.

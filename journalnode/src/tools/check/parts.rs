@@ -37,9 +37,11 @@ pub(super) async fn check(
         return findings;
     }
     let Ok((access, _)) = node_access(conf, &settings.credentials, login) else { return findings };
+    let mut is_queried = false;
     for journal in ConfiguredJournal::readable(conf).0 {
         let target = timeout(REQUEST_TIMEOUT, own_target(&journal, settings.rpc_address)).await;
         let Ok(Some(target)) = target else { continue };
+        is_queried = true;
         let client = JournalNodeClient::new(
             target,
             journal.id(),
@@ -56,6 +58,10 @@ pub(super) async fn check(
                 findings.push(Finding::unknown(AREA, &subject, found));
             }
         }
+    }
+    if !is_queried {
+        let found = "not checked, because no journal in the site files lists this node's address";
+        findings.push(Finding::unknown(AREA, "failed parts", found));
     }
     findings
 }

@@ -4,20 +4,18 @@ use hadoop_common::conf::Configuration;
 use hadoop_common::tools::finding::Finding;
 use hadoop_ipc::kerberos::Login;
 
-use crate::restart::{ConfiguredJournal, NameNodes, RollError, WriterState};
+use crate::restart::{ConfiguredJournal, NameNodes, RestartOptions, RollError, WriterState};
 use crate::settings::{DaemonSettings, REQUEST_ROLL, node_access};
 
 const AREA: &str = "restarts";
 
-/// Returns one row for each journal. No roll is requested.
+/// Returns one row for each journal, unless safe restarts are turned off. No roll is requested.
 pub(super) async fn check(
     conf: &Configuration,
     settings: &DaemonSettings,
     login: Option<&Login>,
 ) -> Vec<Finding> {
-    if !settings.restart.requests_rolls {
-        return Vec::new();
-    }
+    let RestartOptions { requests_rolls, shutdown_wait, .. } = settings.restart;
     let (journals, errors) = ConfiguredJournal::readable(conf);
     let Ok((access, user)) = node_access(conf, &settings.credentials, login) else {
         return Vec::new();
@@ -29,17 +27,17 @@ pub(super) async fn check(
     let mut findings: Vec<_> = errors.into_iter().map(unreadable).collect();
     for journal in journals {
         let subject = format!("journal {}", journal.id());
-        findings.push(if journal.namenodes.is_empty() {
+        if journal.namenodes.is_empty() && (requests_rolls || !shutdown_wait.is_zero()) {
             let found = "the NameNodes of this journal are unknown, so this JournalNode cannot \
                 coordinate safe restarts";
             let remedy = "set dfs.nameservices, dfs.ha.namenodes and dfs.namenode.rpc-address to \
                 the same values as on the NameNodes, and give each nameservice its own \
                 dfs.namenode.shared.edits.dir";
-            Finding::doubtful(AREA, subject, found, remedy)
-        } else {
+            findings.push(Finding::doubtful(AREA, subject, found, remedy));
+        } else if requests_rolls {
             let namenodes = NameNodes::new(journal.namenodes, access.to_namenodes.clone());
-            check_permission(&subject, &namenodes, &user).await
-        });
+            findings.push(check_permission(&subject, &namenodes, &user).await);
+        }
     }
     findings
 }

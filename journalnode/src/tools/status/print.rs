@@ -219,10 +219,8 @@ fn detail_remarks(details: &JournalNodeDetails) -> Vec<String> {
 
 /// Returns the problem, if any, found by comparing the node with the other nodes.
 fn fault(status: &QuorumStatus, node: &JournalNodeInfo) -> Option<String> {
-    if node.is(SyncState::NotFormatted) && node.failed_parts.is_rejoin_off && status.has_quorum() {
-        let advice = "the automatic rejoin is turned off; see \"New or empty disk\" in \
-                      docs/recovery.md";
-        return Some(advice.to_owned());
+    if node.is(SyncState::NotFormatted) && node.failed_parts.is_rejoin_off {
+        return (!status.journal.has_empty_majority()).then(|| missing_journal(status, node));
     }
     let reason = node.reason.as_ref().filter(|_| !node.is(SyncState::NotFormatted))?;
     if !node.is(SyncState::Excluded) {
@@ -247,6 +245,20 @@ fn fault(status: &QuorumStatus, node: &JournalNodeInfo) -> Option<String> {
         file_system.unwrap_or_default(),
         node.address
     ))
+}
+
+/// Returns the advice for a node that stays without its journal until an operator acts.
+fn missing_journal(status: &QuorumStatus, node: &JournalNodeInfo) -> String {
+    let remedy = if node.failed_parts.awaits_rejoin_command {
+        format!(
+            "Only if the disk was replaced or emptied, run `journalnode rejoin --journal {}` on \
+             that host, as the JournalNode's user",
+            status.quorum.uri.journal_id
+        )
+    } else {
+        "The node cannot fetch the journal; see \"New or empty disk\" in docs/recovery.md".into()
+    };
+    format!("first check that the disk is mounted. {remedy}")
 }
 
 /// Formats the time elapsed since `millis`, in the largest suitable unit.

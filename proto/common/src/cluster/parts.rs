@@ -58,8 +58,11 @@ pub struct JournalPartFailures {
     pub archiver: Vec<PartFailure>,
     /// Whether the node stays excluded until somebody else rolls the edit log.
     pub are_roll_requests_off: bool,
-    /// Whether a node without its journal stays empty until an operator copies the journal.
+    /// Whether a node without its journal stays empty until an operator acts.
     pub is_rejoin_off: bool,
+    /// Whether `journalnode rejoin` would let such a node fetch the journal. If not, an operator
+    /// must copy the journal.
+    pub awaits_rejoin_command: bool,
 }
 
 /// Keeps the current failure of each part. Clones share their state.

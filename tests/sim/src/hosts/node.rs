@@ -154,6 +154,7 @@ impl Node {
             tail_period: Duration::from_secs(1),
             blocking: Blocking::Inline,
             idle_after: Duration::from_secs(60),
+            temporary_dir: None,
         };
         JournalNode::new(directories, Arc::new(self.disk.clone()), Arc::new(fetcher), options)
     }
@@ -182,6 +183,8 @@ fn sync_options() -> SyncOptions {
         transfer_timeout: TRANSFER_TIMEOUT,
         bandwidth: None,
         reserve_bytes: RESERVE_BYTES,
+        // Every empty disk in a simulation is a replacement, for which an operator would run
+        // `journalnode rejoin` at once.
         rejoin: true,
         settle: SETTLE,
     }

@@ -103,8 +103,11 @@ fn journalnodes(situation: &Situation<'_>, active: Option<&NameNodeInfo>) -> Vec
         .iter()
         .zip(&names)
         .filter(|(node, _)| !(has_empty_majority && node.is(SyncState::NotFormatted)));
-    let mut steps: Vec<_> =
-        others.filter_map(|(node, name)| journalnode(situation, node, name)).collect();
+    let repair = |(node, name): (&JournalNodeInfo, &String)| match node.state {
+        Ok(SyncState::NotFormatted) => missing_journal::steps(situation, node, name),
+        _ => Vec::from_iter(journalnode(situation, node, name)),
+    };
+    let mut steps: Vec<_> = others.flat_map(repair).collect();
     // The recovery of a majority needs the other nodes, so they are repaired first.
     if has_empty_majority {
         steps.extend(edit_log::empty_majority(situation));
@@ -209,7 +212,6 @@ fn journalnode(situation: &Situation<'_>, node: &JournalNodeInfo, name: &str) ->
             None,
         )),
         Ok(SyncState::OutOfService) => Some(out_of_service(node, name)),
-        Ok(SyncState::NotFormatted) => Some(step(missing_journal::advice(node, name), "df -h", at)),
         _ => None,
     }
 }

@@ -2,9 +2,30 @@
 
 use crate::cluster::journal::JournalNodeInfo;
 use crate::cluster::namenode::Implementation;
+use crate::cluster::rules::Situation;
+use crate::cluster::rules::names::{host, step};
+use crate::cluster::verdict::Step;
+
+/// Returns the steps that give the node its journal back. The mounts are always checked first.
+pub(super) fn steps(situation: &Situation<'_>, node: &JournalNodeInfo, name: &str) -> Vec<Step> {
+    let at = Some(host(&node.address));
+    if !node.failed_parts.awaits_rejoin_command {
+        return vec![step(advice(node, name), "df -h", at)];
+    }
+    let check = format!(
+        "The journal is missing on {name}. First, check that its disk is mounted. If it is not, \
+         mount the disk, restart the JournalNode, and skip the next step:"
+    );
+    let rejoin = format!(
+        "Only if the disk of {name} is mounted, and was replaced or emptied, let the node fetch \
+         the journal from its peers. Run this command as the JournalNode's user:"
+    );
+    let command = format!("journalnode rejoin{}", situation.option("--journal "));
+    vec![step(check, "df -h", at), step(rejoin, command, at)]
+}
 
 /// Explains how the node gets its journal back. The text introduces a check of the mounts.
-pub(super) fn advice(node: &JournalNodeInfo, name: &str) -> String {
+fn advice(node: &JournalNodeInfo, name: &str) -> String {
     if node.implementation == Some(Implementation::Hadoop) {
         return format!(
             "The journal is missing on {name}. If the disk is mounted, copy the journal directory \
@@ -13,7 +34,7 @@ pub(super) fn advice(node: &JournalNodeInfo, name: &str) -> String {
     }
     if node.failed_parts.is_rejoin_off {
         return format!(
-            "The journal is missing on {name}, and the automatic rejoin is turned off. If the disk \
+            "The journal is missing on {name}, and the node cannot fetch it. If the disk \
              is mounted, copy the journal as described under \"New or empty disk\" in \
              docs/recovery.md. First, check that the disk is mounted:"
         );

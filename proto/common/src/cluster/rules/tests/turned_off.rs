@@ -41,3 +41,14 @@ fn an_empty_node_that_does_not_rejoin_needs_a_copy() {
         assert!(ns.verdict.to_string().contains(expected), "{}", ns.verdict);
     }
 }
+
+#[test]
+fn an_empty_node_needs_a_check_of_its_mount_and_then_the_rejoin_command() {
+    let ns = judged(|ns| {
+        let node = &mut ns.journal.nodes[2];
+        node.state = Ok(SyncState::NotFormatted);
+        node.implementation = Some(Implementation::Rust);
+        (node.failed_parts.is_rejoin_off, node.failed_parts.awaits_rejoin_command) = (true, true);
+    });
+    assert_eq!(commands(&ns.verdict), ["df -h", "journalnode rejoin"], "{}", ns.verdict);
+}

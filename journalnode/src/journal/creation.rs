@@ -1,0 +1,61 @@
+//! The conditions under which a journal may be created on this node.
+//!
+//! A node cannot tell a new disk from the mount point of a disk that is not mounted yet. If it
+//! rejoined on the mount point, the real disk would later hide the edits that it has acknowledged
+//! there. A rejoin therefore needs an operator's permit, unless the site has made it automatic.
+
+use std::sync::{Arc, MutexGuard, PoisonError};
+
+use tracing::{info, warn};
+
+use super::{Blocking, Journal};
+use crate::engine::Refusal;
+use crate::storage::StorageError;
+use crate::storage::disk::HeldLock;
+
+impl Journal {
+    /// Returns the reason why neither a format nor a rejoin may create this journal, if any.
+    pub(crate) fn creation_refusal(&self) -> Option<Refusal> {
+        let directory = self.options.temporary_dir.as_ref()?;
+        let is_temporary = self.files.root().parent() == Some(directory);
+        is_temporary.then(|| Refusal::TemporaryDirectory { directory: directory.clone() })
+    }
+
+    /// Whether this process holds a permit from `journalnode rejoin`. The disk is not accessed.
+    pub(crate) fn has_rejoin_permit(&self) -> bool {
+        self.rejoin_permit().is_some()
+    }
+
+    /// Drops a permit whose directory was unmounted, covered or deleted.
+    pub(crate) fn verify_rejoin_permit(&self) {
+        // The mutex is not held during the disk call, because a status report must not block.
+        let Some(permit) = self.rejoin_permit().clone() else { return };
+        if !self.blocking().run(|| permit.is_in_place()) {
+            warn!(journal = %self.id, "{} was unmounted, replaced or deleted, so `journalnode \
+                rejoin` no longer applies", self.files.root().display());
+            self.drop_rejoin_permit();
+        }
+    }
+
+    /// Takes the permit if `journalnode rejoin` is waiting. A simulated disk has no such command.
+    pub(crate) fn accept_rejoin_request(&self) -> Result<(), StorageError> {
+        if self.blocking() == Blocking::Inline || self.has_rejoin_permit() {
+            return Ok(());
+        }
+        if let Some(permit) = self.blocking().run(|| self.files.accept_rejoin_request())? {
+            info!(journal = %self.id, "an operator has allowed this node to rejoin the quorum");
+            *self.rejoin_permit() = Some(permit.into());
+        }
+        Ok(())
+    }
+
+    /// Gives up the permit, and removes its file.
+    pub(crate) fn drop_rejoin_permit(&self) {
+        let Some(permit) = self.rejoin_permit().take() else { return };
+        self.blocking().run(|| drop(permit));
+    }
+
+    fn rejoin_permit(&self) -> MutexGuard<'_, Option<Arc<dyn HeldLock>>> {
+        self.rejoin_permit.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
