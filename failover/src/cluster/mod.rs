@@ -18,9 +18,9 @@ use hadoop_ipc::net::resolve;
 use tokio::time::timeout;
 use view::role_of;
 
-use crate::coordination::LockError;
 use crate::coordination::ledger::{FailoverRecord, Ledger, LedgerError, ZooKeeperLedger};
 use crate::coordination::zookeeper::{Ensemble, Znodes, ZooKeeperLock, ZooKeeperSession};
+use crate::coordination::{AclEntry, LockError};
 use crate::settings::{NameserviceSettings, StartFailure};
 
 pub use fencing::{TargetCheck, check_fencing};
@@ -75,6 +75,13 @@ pub(crate) async fn read(
             .await
             .map_err(|error| LedgerError::znode("read the ACL of", path, error))?;
         acls.extend(acl.map(|acl| (path.clone(), acl)));
+    }
+    // The ACL of the containing znode matters only if the nameservice's znode is protected.
+    let is_protected =
+        acls.first().is_some_and(|(_, acl)| !acl.iter().any(AclEntry::lets_anyone_write));
+    if let Some(path) = paths.container().filter(|_| is_protected) {
+        // A client may lack the permission to read that ACL.
+        acls.extend(znodes.acl(path).await.ok().flatten().map(|acl| (path.to_owned(), acl)));
     }
     let failovers = ledger.history().await?;
     let view = ElectionView {

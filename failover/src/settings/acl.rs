@@ -55,6 +55,11 @@ pub enum BadAcl {
 }
 
 impl AclEntry {
+    /// Whether the entry lets every client change the znode, its children or its ACL.
+    pub(crate) fn lets_anyone_write(&self) -> bool {
+        self.scheme == "world" && self.permissions & !READ != 0
+    }
+
     /// Returns an entry that grants all permissions to the creator of the znode.
     pub fn creator_all() -> Self {
         Self { scheme: "auth".to_owned(), id: String::new(), permissions: ALL }

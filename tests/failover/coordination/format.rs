@@ -80,6 +80,31 @@ fn fc_010_the_acl_of_shared_ancestors_changes_only_on_demand() {
     });
 }
 
+/// The manual's procedure for an ACL, on a cluster that has run with Hadoop's default ACL.
+#[test]
+fn fc_010_format_closes_an_open_parent_znode() {
+    with_server("failover-format-open-parent", async |server| {
+        let mut controller = Zkfc::of_nn1(server.address(), &[])?;
+        controller.set("ha.zookeeper.parent-znode", "/apps/ha")?;
+        controller.stderr(0, &["-formatZK"], "").await?;
+        controller.set("ha.zookeeper.acl", ACL)?;
+        controller.set("ha.zookeeper.auth", AUTH)?;
+        controller.stderr(0, &["-formatZK", "-force"], "").await?;
+        let zookeeper = authenticated_client(server.address(), AUTH).await?;
+        ensure!(zookeeper.get_acl("/apps/ha").await?.0 == AclEntry::parse_list(ACL)?);
+        ensure!(zookeeper.get_acl("/apps").await?.0 == world(), "a shared ancestor has changed");
+
+        zookeeper.set_acl("/apps/ha", &world(), None).await?;
+        let report = controller.json(1, &["doctor", "--json"]).await?;
+        let mut rows = report["findings"].as_array().into_iter().flatten();
+        let is_reported = rows.any(|row| {
+            row["what"] == "/apps/ha" && row["found"].to_string().contains("any client")
+        });
+        ensure!(is_reported, "{report:#}");
+        Ok(())
+    });
+}
+
 #[test]
 fn fc_010_format_can_set_ancestor_acls_like_hadoop() {
     with_server("failover-format-acl-java", async |server| {

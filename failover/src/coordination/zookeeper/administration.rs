@@ -18,7 +18,8 @@ pub struct Administration {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AncestorAcls {
     /// The ACLs are left unchanged, because other applications may have znodes below these
-    /// ancestors.
+    /// ancestors. The exception is `ha.zookeeper.parent-znode`, if every client can write to that
+    /// znode although the configured ACL forbids that.
     Keep,
     /// The ACLs are replaced by the configured ACL, as Hadoop's ZKFC does.
     Set,
@@ -90,8 +91,12 @@ impl Administration {
         let is_ours = path == self.paths().parent || ancestors == AncestorAcls::Set;
         let fixed = self.retrying(|| self.fix_acl(path, is_ours)).await;
         match fixed {
-            // Without read permission the ACL cannot be compared.
-            Err(LockError::NoAuth) if !is_ours => Ok(()),
+            Err(LockError::NoAuth) if !is_ours => {
+                warn!(
+                    "{path} already exists, and its ACL cannot be read or changed by this client"
+                );
+                Ok(())
+            }
             Err(error) => Err(at(path, "set the ACL of", error)),
             Ok(()) => Ok(()),
         }
@@ -104,7 +109,11 @@ impl Administration {
             return Ok(());
         }
         let shown = redact_acl(&found);
-        if !is_ours {
+        // Whoever can write to this znode can replace the nameservice's znode while that is empty.
+        let is_open = |acl: &[AclEntry]| acl.iter().any(AclEntry::lets_anyone_write);
+        let is_exposed =
+            self.paths().container() == Some(path) && is_open(&found) && !is_open(wanted);
+        if !is_ours && !is_exposed {
             warn!(
                 "{path} already exists with ACL {shown}, which differs from ha.zookeeper.acl; \
                  leaving the ACL unchanged"

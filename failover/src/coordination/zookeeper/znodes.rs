@@ -180,6 +180,12 @@ impl ElectionPaths {
         format!("{}/zkfc-rs", self.parent)
     }
 
+    /// Returns the znode that contains the nameservice's znode, such as `/hadoop-ha`, unless that
+    /// znode is the root.
+    pub(crate) fn container(&self) -> Option<&str> {
+        self.parent.rsplit_once('/').map(|(path, _)| path).filter(|path| !path.is_empty())
+    }
+
     /// Returns the paths of the nameservice's znode and its ancestors, in top-down order.
     pub fn components(&self) -> Vec<&str> {
         let ends = self.parent.match_indices('/').map(|(at, _)| at).skip(1);

@@ -207,9 +207,6 @@ fn timeout(requested: std::time::Duration, negotiated: std::time::Duration) -> F
 
 const ZNODES: &str = "znodes";
 
-/// The permissions to write, create, delete and administer.
-const CHANGES: u8 = 2 | 4 | 8 | 16;
-
 /// Checks whether ZooKeeper is formatted, the ACLs of its znodes, the lock, and whether automatic
 /// failover is paused.
 pub(super) fn check_znodes(view: &NameserviceSnapshot) -> Vec<Finding> {
@@ -229,14 +226,13 @@ pub(super) fn check_znodes(view: &NameserviceSnapshot) -> Vec<Finding> {
 
 fn acl(path: &str, entries: &[AclEntry]) -> Finding {
     let text = redact_acl(entries);
-    let is_open = |entry: &AclEntry| entry.scheme == "world" && entry.permissions & CHANGES != 0;
-    if !entries.iter().any(is_open) {
+    if !entries.iter().any(AclEntry::lets_anyone_write) {
         return Finding::good(ZNODES, path, text);
     }
     Finding::doubtful(
         ZNODES,
         path,
-        format!("{text}: any client that can connect to ZooKeeper can acquire or delete the lock"),
+        format!("{text}: any client that can connect to ZooKeeper can tamper with the election"),
         "set ha.zookeeper.acl and ha.zookeeper.auth, stop all controllers, and run \
          `zkfc-rs -formatZK` again",
     )
