@@ -36,11 +36,11 @@ use crate::namenode::{
     CallOptions, HealthMonitor, HealthReport, HealthSettings, NameNode, ThreadDump, rpc_target,
 };
 use crate::overview::{FencingTests, Reporter, credentials};
-use crate::rpc::{Admins, PROTOCOL, Reports, ZkfcProtocol, server_options};
+use crate::rpc::{Admins, PROTOCOL, Reports, ZkfcProtocol, closed_port, server_options};
 use crate::self_fencing::{LeaseEnforcer, LeaseKeeper, RunningKeeper, watchdog};
 use crate::settings::{
     ControllerSettings, LOCAL_PAGES, STATUS_HTTP_ADDRESS, StartFailure, ZKFC_PORT,
-    ZooKeeperSettings, pages_for_others,
+    ZooKeeperSettings, pages_for_local_users, pages_for_others,
 };
 use crate::types::ServiceState;
 
@@ -382,7 +382,8 @@ async fn bind_rpc(
         None => simple_user(conf).unwrap_or_default(),
     };
     let admins = Arc::new(Admins::from_conf(conf, &own, Arc::clone(&groups))?);
-    let options = server_options(conf, authorize_protocols(conf, groups, &[PROTOCOL])?)?;
+    let rules = authorize_protocols(conf, groups, &[PROTOCOL])?;
+    let options = server_options(conf, closed_port(conf).or(rules))?;
     let auth = controller_auth(conf, secure, settings.rpc_bind.port)?;
     let options = ServerOptions { auth, shutdown_grace: DRAIN_TIMEOUT, ..options };
     let protocol = ZkfcProtocol::new(Arc::new(handle.clone()), admins);
@@ -401,7 +402,7 @@ async fn bind_rpc(
 /// Binds the port of the status pages. Hadoop's ZKFC has no such port, so a failure is not fatal.
 async fn bind_http(settings: &DaemonSettings, failed_parts: &FailedParts) -> Option<StatusServer> {
     let Some(address) = &settings.http_address else {
-        return if settings.are_pages_local { bind_local_pages() } else { None };
+        return if settings.are_pages_local { bind_local_pages(settings) } else { None };
     };
     let bound = bind_configured_pages(settings, address).await;
     bound
@@ -428,8 +429,12 @@ async fn bind_configured_pages(
 
 /// Binds the default loopback port of the status pages. Failure is not fatal, because another
 /// program, such as the controller of another nameservice, may be using the port.
-fn bind_local_pages() -> Option<StatusServer> {
+fn bind_local_pages(settings: &DaemonSettings) -> Option<StatusServer> {
     let bound = StatusServer::bind(LOCAL_PAGES);
+    let bound = bound.map(|server| match pages_for_local_users(&settings.conf) {
+        Some(pages) => server.serving_only(pages),
+        None => server,
+    });
     bound
         .inspect_err(|error| {
             warn!(

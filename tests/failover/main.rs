@@ -98,6 +98,7 @@ mod security {
     mod callers;
     mod checklist;
     mod claimed_principal;
+    mod local_pages;
     mod mixed_cluster;
     mod sasl_whitelist;
     mod service_acls;

@@ -37,7 +37,7 @@ use tokio::time::timeout;
 use tracing::{debug, info};
 
 use crate::rpc::Reports;
-use crate::settings::OPEN_PAGES;
+use crate::settings::{LOCAL_PAGES, OPEN_PAGES, STATUS_HTTP_ADDRESS};
 
 pub use status::{
     ControllerStatus, Counters, FailoverSummary, SessionStatus, StatusSource, StuckFencing,
@@ -72,6 +72,8 @@ pub struct StatusServer {
     address: SocketAddr,
     /// The pages that other hosts may read; `None` allows all pages.
     for_others: Option<Vec<String>>,
+    /// Whether callers on this host may read all pages, regardless of `for_others`.
+    trusts_local_users: bool,
     reports: Option<Arc<dyn Reports>>,
     login: Option<Login>,
 }
@@ -87,13 +89,26 @@ impl StatusServer {
     pub fn bind(address: SocketAddr) -> io::Result<Self> {
         let listener = listen(address, BACKLOG, true)?;
         let address = listener.local_addr()?;
-        Ok(Self { listener, address, for_others: None, reports: None, login: None })
+        Ok(Self {
+            listener,
+            address,
+            for_others: None,
+            trusts_local_users: true,
+            reports: None,
+            login: None,
+        })
     }
 
     /// Restricts other hosts to the given pages.
     #[must_use]
     pub fn open_to_others(self, pages: Vec<String>) -> Self {
         Self { for_others: Some(pages), ..self }
+    }
+
+    /// Restricts all callers to the given pages, including the callers on this host.
+    #[must_use]
+    pub(crate) fn serving_only(self, pages: Vec<String>) -> Self {
+        Self { trusts_local_users: false, ..self.open_to_others(pages) }
     }
 
     /// Adds the overview page, and the metrics of fencing tests.
@@ -130,9 +145,11 @@ impl StatusServer {
         let open =
             router(Source { controller, reports: self.reports.clone(), login: self.login.clone() });
         let pages = Arc::new(self.for_others.clone().unwrap_or_default());
-        let closed = open.clone().layer(from_fn_with_state(pages, refuse_others));
+        let allowed = AllowList { pages, trusts_local_users: self.trusts_local_users };
+        let closed = open.clone().layer(from_fn_with_state(allowed, refuse_others));
         let serve = |stream, slot| {
-            let is_served = self.for_others.is_none() || self.is_own(&stream);
+            let is_served =
+                self.for_others.is_none() || (self.trusts_local_users && self.is_own(&stream));
             serve_connection(stream, slot, if is_served { open.clone() } else { closed.clone() })
         };
         let acceptor = Acceptor::new("HTTP server", MAX_CONNECTIONS, Overflow::Wait);
@@ -224,9 +241,16 @@ fn router(source: Source) -> Router {
     pages.with_state(source)
 }
 
-/// Rejects requests from other hosts, unless the requested page is on the allow list.
+/// The pages that untrusted callers may read.
+#[derive(Clone)]
+struct AllowList {
+    pages: Arc<Vec<String>>,
+    trusts_local_users: bool,
+}
+
+/// Rejects a request of an untrusted caller, unless the requested page is on the allow list.
 async fn refuse_others(
-    State(pages): State<Arc<Vec<String>>>,
+    State(AllowList { pages, trusts_local_users }): State<AllowList>,
     request: Request,
     next: Next,
 ) -> Response<Body> {
@@ -239,10 +263,17 @@ async fn refuse_others(
     let advice = whitelist_entry_for(target)
         .map(|entry| format!(" To allow access from all hosts, add {entry} to {OPEN_PAGES}."))
         .unwrap_or_default();
-    let text = format!(
-        "{path} is available only from the local host, because the cluster restricts access to its \
-         web pages and this port supports neither Kerberos nor TLS.{advice}\n"
-    );
+    let reason = "the cluster restricts access to its web pages and this port supports neither \
+        Kerberos nor TLS";
+    let text = match trusts_local_users {
+        true => {
+            format!("{path} is available only from the local host, because {reason}.{advice}\n")
+        }
+        false => format!(
+            "{path} is closed, because {reason}. To open all pages to every user of this host, set \
+             {STATUS_HTTP_ADDRESS} to {LOCAL_PAGES}.\n"
+        ),
+    };
     page(StatusCode::FORBIDDEN, TEXT, text)
 }
 
@@ -329,10 +360,14 @@ mod tests {
 
     use super::*;
 
+    fn allowing(entry: &str) -> AllowList {
+        AllowList { pages: Arc::new(vec![entry.to_owned()]), trusts_local_users: true }
+    }
+
     #[tokio::test]
     async fn routes_that_are_not_open_are_forbidden_to_other_clients() {
         let pages = Router::new().route("/live", get(live)).route("/status", get(live));
-        let open = Arc::new(vec!["/live".to_owned()]);
+        let open = allowing("/live");
         let mut closed = pages.layer(from_fn_with_state(open, refuse_others));
         let mut status = async |path: &str| {
             let request = Request::get(path).body(Body::empty()).unwrap();
@@ -345,7 +380,7 @@ mod tests {
     #[tokio::test]
     async fn a_refusal_advises_only_entries_that_hadoop_accepts() {
         let response = async |entry: &str, path: &str| {
-            let guard = from_fn_with_state(Arc::new(vec![entry.to_owned()]), refuse_others);
+            let guard = from_fn_with_state(allowing(entry), refuse_others);
             let mut pages: Router = Router::new().fallback(live).layer(guard);
             let request = Request::get(path).body(Body::empty()).unwrap();
             let response = pages.call(request).await.unwrap();

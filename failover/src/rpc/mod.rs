@@ -6,9 +6,11 @@
 
 mod admins;
 mod calls;
+mod closed_port;
 mod zkfc_protocol;
 
 pub use admins::Admins;
 pub(crate) use calls::PROTOCOL;
 pub use calls::{CallFailure, ControllerCalls, PeerController, Reports, Requester};
+pub(crate) use closed_port::closed_port;
 pub use zkfc_protocol::{ZkfcProtocol, server_options};

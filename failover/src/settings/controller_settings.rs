@@ -2,7 +2,7 @@ use std::net::IpAddr;
 
 use hadoop_common::conf::nameservices::namenode_ids;
 use hadoop_common::conf::{Configuration, HostPort};
-use hadoop_common::internal::{Fallbacks, note_group_mapping};
+use hadoop_common::internal::{Fallbacks, RpcService, note_group_mapping};
 use hadoop_common::security::ADMINISTRATORS;
 use hadoop_ipc::kerberos::KerberosOptions;
 use thiserror::Error;
@@ -43,7 +43,7 @@ pub struct ControllerSettings {
     pub administrators: String,
     /// Whether the process exits if ZooKeeper stays unreachable.
     pub exit_without_zookeeper: bool,
-    /// Whether `-formatZK` sets the ACL of ancestors that it did not create.
+    /// Whether `-formatZK` sets the ACL of all ancestors, as Hadoop's ZKFC does.
     pub format_ancestor_acls: bool,
     /// The effective configuration of the local NameNode.
     pub conf: Configuration,
@@ -80,7 +80,7 @@ impl ControllerSettings {
         if let Some(kerberos) = &mut kerberos {
             kerberos.protections = port_protections(&promoted, rpc_bind.port)?;
         }
-        note_group_mapping(&promoted);
+        note_group_mapping(&promoted, RpcService::Controller);
         Ok(Self {
             local_host_name: host_name(&local.service_address.host, host),
             peers,

@@ -28,10 +28,10 @@ pub use namenodes::NameNodeSettings;
 pub use nameservice::{EvidenceSettings, NameserviceSettings};
 pub(crate) use site_files::SiteFiles;
 pub use start_failure::StartFailure;
-pub(crate) use status_pages::are_reports_restricted;
 pub use status_pages::{
     LOCAL_PAGES, OPEN_PAGES, are_pages_local, fencing_test_interval, pages_for_others,
 };
+pub(crate) use status_pages::{are_reports_restricted, pages_for_local_users};
 pub use timing::{HealthSettings, TransitionSettings};
 pub use zookeeper::{SaslLogin, TlsFiles, ZooKeeperSettings};
 pub(crate) use zookeeper::{StorePasswords, ZOOKEEPER_PORT, parse_server};

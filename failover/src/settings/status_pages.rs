@@ -3,10 +3,9 @@ use std::time::Duration;
 
 use hadoop_common::conf::{ConfError, Configuration, TimeUnit, trimmed_strings};
 use hadoop_common::internal::keys::{
-    self as shared, HTTP_AUTHENTICATION_TYPE, SECURITY_AUTHORIZATION,
-    SECURITY_INSTRUMENTATION_REQUIRES_ADMIN,
+    self as shared, SECURITY_AUTHORIZATION, SECURITY_INSTRUMENTATION_REQUIRES_ADMIN,
 };
-use hadoop_common::internal::{custom_filters, is_https_only};
+use hadoop_common::internal::{is_https_only, pages_need_credentials};
 
 use super::{keys, non_empty};
 
@@ -18,13 +17,18 @@ pub const OPEN_PAGES: &str = shared::HTTP_AUTHENTICATION_KERBEROS_ENDPOINT_WHITE
 /// either, or if its metrics are restricted to administrators, other hosts can read only the pages
 /// listed in [`OPEN_PAGES`].
 pub fn pages_for_others(conf: &Configuration) -> Result<Option<Vec<String>>, ConfError> {
-    let authentication = non_empty(conf, HTTP_AUTHENTICATION_TYPE)?;
-    let is_closed = authentication.is_some_and(|kind| !kind.eq_ignore_ascii_case("simple"))
-        || custom_filters(conf).is_some()
-        || is_https_only(conf)?
-        || are_reports_restricted(conf)?;
+    let is_closed =
+        pages_need_credentials(conf) || is_https_only(conf)? || are_reports_restricted(conf)?;
     let open = conf.trimmed(OPEN_PAGES)?.unwrap_or_default();
     Ok(is_closed.then(|| trimmed_strings(&open)))
+}
+
+/// Returns the pages that the users of this host may read at the default address, or `None` if they
+/// may read all pages. The site has not asked for that port, so the port must not admit a user whom
+/// the cluster's other pages exclude.
+pub(crate) fn pages_for_local_users(conf: &Configuration) -> Option<Vec<String>> {
+    let is_closed = pages_need_credentials(conf) || are_reports_restricted(conf).unwrap_or(true);
+    is_closed.then(|| conf.strings(OPEN_PAGES).unwrap_or_default())
 }
 
 /// Whether the cluster restricts its metrics and status reports to administrators.
@@ -55,6 +59,7 @@ pub fn fencing_test_interval(conf: &Configuration) -> Result<Option<Duration>, C
 #[cfg(test)]
 mod tests {
     use hadoop_common::conf::Environment;
+    use hadoop_common::internal::keys::HTTP_AUTHENTICATION_TYPE;
 
     use super::*;
 

@@ -147,6 +147,14 @@ pub enum StartError {
     /// The authorization rules cannot be read.
     #[error("cannot load the service-level authorization rules: {0}")]
     Authorization(#[from] SecurityError),
+    /// The node would admit callers whom a setting excludes.
+    #[error("{message}")]
+    Unenforceable {
+        /// The key of the setting.
+        key: String,
+        /// The problem and its remedy.
+        message: String,
+    },
     /// The hand-over from the previous process failed.
     #[error("cannot take over from the running process: {0}")]
     HandOver(#[from] HandOverError),
@@ -216,6 +224,7 @@ impl StartError {
                 Some(*bind_host_key)
             }
             Self::Bind { key, .. } => Some(*key),
+            Self::Unenforceable { key, .. } => Some(key.as_str()),
             Self::HandOver(_) | Self::NoEntrance => None,
         };
         key.map(str::to_owned)

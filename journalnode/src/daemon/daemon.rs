@@ -11,12 +11,14 @@ use futures_util::future::join_all;
 use hadoop_common::conf::Configuration;
 use hadoop_common::conf::nameservices::{internal_nameservices, shared_edits_dir};
 use hadoop_common::internal::cluster::FailedParts;
+use hadoop_common::internal::{Fallbacks, RpcService, check_sasl_whitelist};
 use hadoop_common::security::{CachedGroups, GroupMapping, SystemGroups};
 use hadoop_common::supervisor::{Supervisor, Watchdog};
-use hadoop_ipc::internal::authorize_protocols;
+use hadoop_ipc::internal::{authorize_protocols, journal_auth};
 use hadoop_ipc::kerberos::Service;
-use hadoop_ipc::server::{Auth, Server, ServerOptions};
+use hadoop_ipc::server::{Server, ServerOptions};
 use tokio::sync::watch;
+use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 use tracing::{error, info, warn};
 
@@ -92,8 +94,8 @@ impl Daemon {
             Ok(daemon) => daemon,
             Err(error) => return Err(standby.refuse(error.explain(&read)).await.into()),
         };
-        // The running process may still serve segments, and must not be replaced by accident.
-        if let Some(reason) = why_downloads_are_closed(&read) {
+        // The running process may still serve the NameNodes, and must not be replaced by accident.
+        if let Some(reason) = why_namenodes_are_refused(read).await {
             let reason = format!("{reason}. To replace the daemon anyway, restart it");
             return Err(standby.refuse(reason).await.into());
         }
@@ -114,6 +116,9 @@ impl Daemon {
         };
         let login = secure.as_ref().map(|secure| secure.login().clone());
         let access = access(&conf, login.as_ref())?;
+        if let Some((key, message)) = conf.unenforceable() {
+            return Err(StartError::Unenforceable { key, message });
+        }
         let credentials = introduced(&conf, &settings.credentials, login.as_ref())?;
         let (to_cluster, user) = node_access(&conf, &credentials, login.as_ref())?;
         let (node, syncers, overview) = assemble_node(&conf, &settings, directories, &to_cluster);
@@ -128,7 +133,7 @@ impl Daemon {
         let groups = CachedGroups::from_configuration(&conf, Arc::new(SystemGroups))?;
         let groups: Arc<dyn GroupMapping> = Arc::new(groups);
         let options = ServerOptions {
-            auth: secure.map_or(Auth::Simple, |secure| secure.auth()),
+            auth: journal_auth(&conf, secure.as_ref(), settings.rpc_address.port()).await?,
             authorize: authorize_protocols(&conf, Arc::clone(&groups), &SERVED_PROTOCOLS)?,
             shutdown_grace: DRAIN_TIMEOUT,
             ..settings.rpc.clone()
@@ -299,6 +304,14 @@ impl Daemon {
             started: self.site.started,
         }
     }
+}
+
+/// Returns the setting that keeps NameNodes from downloading segments or from calling this node.
+async fn why_namenodes_are_refused(conf: Configuration) -> Option<String> {
+    let check = move || {
+        why_downloads_are_closed(&conf).or_else(|| check_sasl_whitelist(&conf, RpcService::Journal))
+    };
+    spawn_blocking(check).await.unwrap_or_else(|panic| Some(panic.to_string()))
 }
 
 /// Keeps the node in sync until `cause` completes, and then until the quorum no longer needs this

@@ -8,7 +8,7 @@ use hadoop_common::conf::{ConfError, Configuration};
 use hadoop_common::internal::keys::{
     HTTP_ANONYMOUS_ALLOWED as ANONYMOUS, HTTP_FILTER_INITIALIZERS as FILTERS,
 };
-use hadoop_common::internal::{Fallbacks, NOT_ENFORCED, custom_filters, note_group_mapping};
+use hadoop_common::internal::{Fallbacks, RpcService, custom_filters, note_group_mapping};
 use hadoop_common::security::{
     AuthToLocal, HostNames, NameError, PrincipalPattern, SecurityError, SystemHostNames,
     default_realm,
@@ -28,13 +28,15 @@ const SEGMENTS: &str = "/getJournal";
 /// The subject of problems that are caused by the Kerberos library, and not by a key.
 const SPNEGO: &str = "SPNEGO";
 
+const DOWNLOADS_WITHOUT_KDC: &str = "dfs.journalnode.kdc-outage.allow-downloads";
 const NAME_RULES: &str = "hadoop.http.authentication.kerberos.name.rules";
 const SECRET_FILE: &str = "hadoop.http.authentication.signature.secret.file";
 
 /// Returns the access rules of the web server. `login` is this node's Kerberos login on a secure
 /// cluster.
 pub fn access(conf: &Configuration, login: Option<&Login>) -> Result<Access, SettingsError> {
-    note_group_mapping(conf);
+    note_group_mapping(conf, RpcService::Journal);
+    let admits_known_callers = conf.defaulting(admits_known_callers)?;
     let Some(options) = FilterOptions::from_conf(conf)? else {
         return closed_pages(conf, login, "only simple and kerberos are supported");
     };
@@ -77,11 +79,16 @@ pub fn access(conf: &Configuration, login: Option<&Login>) -> Result<Access, Set
     };
     let guarded = if keys.is_some() { guarded } else { &[] };
     let mut filter = Filter::new(options, keys).guarding(guarded);
-    if let Some(login) = login.filter(|_| !guarded.is_empty()) {
+    if let Some(login) = login.filter(|_| admits_known_callers && !guarded.is_empty()) {
         filter =
             filter.knowing(Arc::new(KnownCallers::new(Arc::new(login.clone()), users.clone())));
     }
     with_requestors(conf, login, filter)
+}
+
+/// Whether the site prefers a running standby to closed segment downloads while the KDC is down.
+pub(super) fn admits_known_callers(conf: &Configuration) -> Result<bool, ConfError> {
+    conf.boolean_or(DOWNLOADS_WITHOUT_KDC, false)
 }
 
 /// Returns the access rules for an authentication type that this daemon cannot provide. Edits are
@@ -163,18 +170,20 @@ fn check_namenode_rules(
 }
 
 /// Closes the pages if an unknown servlet filter may restrict them. The NameNodes need segment
-/// downloads, so the downloads keep their other rules.
+/// downloads, so the node does not start if other clients could download segments too.
 fn close_for_custom_filters(conf: &Configuration, login: Option<&Login>, filter: Filter) -> Filter {
     let Some(classes) = custom_filters(conf) else { return filter };
-    let problem = format!("cannot run {classes} from {FILTERS}. The web pages are closed");
-    if login.is_some() && filter.verifies_tickets() {
-        conf.note_ignored(FILTERS, problem);
+    let problem = format!("cannot run {classes} from {FILTERS}");
+    if (login.is_some() && filter.verifies_tickets()) || filter.rejects_all(SEGMENTS) {
+        conf.note_ignored(FILTERS, format!("{problem}. The web pages are closed"));
     } else {
         let message = format!(
-            "{problem}, but {NOT_ENFORCED} for segment downloads, which NameNodes need. Use \
-             Kerberos with a key for HTTP/_HOST, or remove the class on this host"
+            "{problem}, and segment downloads are not restricted to the tickets of NameNodes and \
+             JournalNodes, so {}. Use Kerberos with a key for HTTP/_HOST, or remove the class on \
+             this host",
+            RpcService::Journal.refusal()
         );
-        conf.note_broken(FILTERS, message);
+        conf.note_unenforceable(FILTERS, message);
     }
     filter.serving_only(SEGMENTS)
 }
@@ -186,10 +195,11 @@ fn note_web_name_rules(conf: &Configuration) {
     let applied = read(keys::AUTH_TO_LOCAL).unwrap_or_else(|| "DEFAULT".to_owned());
     if !rules.split_whitespace().eq(applied.split_whitespace()) {
         let message = format!(
-            "{NAME_RULES} is not supported, so {NOT_ENFORCED}. Move the rules to {}",
+            "{NAME_RULES} is not supported, so {}. Move the rules to {}",
+            RpcService::Journal.refusal(),
             keys::AUTH_TO_LOCAL
         );
-        conf.note_broken(NAME_RULES, message);
+        conf.note_unenforceable(NAME_RULES, message);
     }
 }
 
@@ -267,10 +277,10 @@ fn segment_keys(
         return Err(reason);
     }
     let Some((key, why, is_severe)) = first_problem else { return Ok(None) };
+    // Hadoop 3.4 is as open. The Ansible role recognizes this finding by its first words.
     let message = format!(
         "the web server does not verify client identities: {why}. Only NameNodes and JournalNodes \
-         may download edits, but {NOT_ENFORCED} against a client that claims their name. \
-         Provide a key for HTTP/_HOST"
+         may download edits, but any client can claim their name. Provide a key for HTTP/_HOST"
     );
     match is_severe {
         true => conf.note_broken(key, message),

@@ -78,6 +78,7 @@ mod tests {
 
     use super::*;
     use crate::http::{HttpOptions, shows_text_attributes};
+    use crate::settings::access::admits_known_callers;
     use crate::settings::keys;
 
     fn describe(pairs: Pairs<'_>) -> anyhow::Result<String> {
@@ -85,6 +86,7 @@ mod tests {
         pairs.iter().for_each(|(key, value)| conf.set(key, value, "test"));
         let settings = DaemonSettings::from_conf(&conf)?;
         let Settings { journals, sync, scrub, index, inspect, .. } = &settings.base;
+        let settings = (&settings, admits_known_callers(&conf)?);
         let web = (HttpOptions::from_conf(&conf)?, pem_identity(&conf)?, pem_authorities(&conf)?);
         let jmx = shows_text_attributes(&conf)?;
         Ok(format!("{:?}", (&settings, journals, sync, scrub, index, inspect, web, jmx)))

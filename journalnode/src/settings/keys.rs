@@ -21,7 +21,7 @@ pub const HTTPS_BIND_HOST: &str = shared::JOURNALNODE_HTTPS_BIND_HOST;
 /// Whether there is an HTTP port, an HTTPS port, or both.
 pub const HTTP_POLICY: &str = shared::HTTP_POLICY;
 pub(super) const SSL_SERVER_RESOURCE: &str = "dfs.https.server.keystore.resource";
-pub(super) const CLIENT_NEEDS_CERTIFICATE: &str = "dfs.client.https.need-auth";
+pub(super) const CLIENT_NEEDS_CERTIFICATE: &str = shared::HTTPS_NEEDS_CLIENT_CERTIFICATE;
 pub(super) const HANDLER_COUNT: &str = "dfs.journalnode.handler.count";
 pub(super) const CACHE_SIZE: &str = "dfs.journalnode.edit-cache-size.bytes";
 /// The interval at which a standby polls for edits. This is a NameNode key in the same site file.

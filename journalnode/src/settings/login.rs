@@ -106,10 +106,10 @@ mod tests {
     }
 
     #[test]
-    fn a_sasl_resolver_narrows_the_protection_unless_that_locks_out_the_namenodes() {
+    fn a_sasl_resolver_narrows_the_protection() {
         for (resolver, port, configured, offered) in [
             ("WhitelistBasedResolver", "", "authentication,privacy", "privacy"),
-            ("WhitelistBasedResolver", "", "authentication", "authentication"),
+            ("WhitelistBasedResolver", "", "authentication", "privacy"),
             ("IngressPortBasedResolver", "8485", "authentication,Integrity", "integrity"),
             ("IngressPortBasedResolver", "8020", "integrity,privacy", "integrity,privacy"),
             ("SiteResolver", "", "integrity,privacy", "privacy"),

@@ -47,8 +47,8 @@ pub use keys::{
 };
 pub use login::{credentials, introduced, user_credentials};
 pub(crate) use login::{node_access, user_access};
-pub(crate) use servers::INSPECT_NEEDS_TLS;
 pub use servers::{HttpsOptions, WebOptions, inspect_host_port, inspect_tls};
+pub(crate) use servers::{INSPECT_NEEDS_TLS, restricts_access};
 pub use ssl::server_store;
 
 /// The NameNode's default interval at which standbys poll for edits.
@@ -136,8 +136,7 @@ impl Settings {
             sync: conf.defaulting(|conf| sync_options(conf, reserve_bytes))?,
             scrub: conf.defaulting(scrub_options)?,
             index: index.unwrap_or(IndexOptions { directory: None, bandwidth: None }),
-            inspect: inspect_options(conf, kerberos.is_some())
-                .unwrap_or_else(|error| without_inspection(conf, &error)),
+            inspect: inspect_options(conf).unwrap_or_else(|error| without_inspection(conf, &error)),
             kerberos,
         })
     }

@@ -2,10 +2,12 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use hadoop_common::conf::{ConfError, Configuration, HostPort, TimeUnit};
-use hadoop_common::internal::Fallbacks;
 use hadoop_common::internal::keys::{
     IPC_CLIENT_CONNECTION_MAXIDLETIME, IPC_SERVER_LISTEN_QUEUE_SIZE, IPC_SERVER_MAX_CONNECTIONS,
+    SECURITY_AUTHORIZATION,
 };
+use hadoop_common::internal::{Fallbacks, pages_need_credentials};
+use hadoop_common::security::Authentication;
 use hadoop_ipc::server::{IdleRules, ServerOptions};
 
 use super::ssl::server_tls;
@@ -138,17 +140,22 @@ fn idle_rules(conf: &Configuration) -> Result<IdleRules, ConfError> {
 const DEFAULT_PORT: u16 = 8486;
 const DEFAULT_HOST: &str = "127.0.0.1";
 const OFF: &str = "off";
-pub(crate) const INSPECT_NEEDS_TLS: &str = "mutual TLS is required on a secure cluster; set \
-    dfs.journalnode.inspect.tls.certificate, .key and .client-ca";
+pub(crate) const INSPECT_NEEDS_TLS: &str = "mutual TLS is required on a cluster that restricts \
+    access; set dfs.journalnode.inspect.tls.certificate, .key and .client-ca";
+
+/// Whether the cluster keeps some callers out of a JournalNode's other ports. An unreadable setting
+/// counts as a restriction.
+pub(crate) fn restricts_access(conf: &Configuration) -> bool {
+    !Authentication::from_configuration(conf).is_ok_and(|method| !method.is_secure())
+        || conf.boolean_or(SECURITY_AUTHORIZATION, false).unwrap_or(true)
+        || pages_need_credentials(conf)
+}
 
 /// Returns the address and the access rules of the inspection service. Hadoop's JournalNode has no
-/// such service, so the existing site files of a secure cluster do not configure it, and
-/// `journalnode` must still start with them. On a secure cluster, the service is therefore disabled
-/// until client authentication is configured.
-pub(super) fn inspect_options(
-    conf: &Configuration,
-    secure: bool,
-) -> Result<InspectOptions, SettingsError> {
+/// such service, so existing site files do not configure it, and `journalnode` must still start
+/// with them. If the cluster restricts access, the service is therefore disabled until client
+/// authentication is configured.
+pub(super) fn inspect_options(conf: &Configuration) -> Result<InspectOptions, SettingsError> {
     let text = conf.trimmed(keys::INSPECT_ADDRESS)?;
     let asked_for = text.is_some();
     if text.is_some_and(|text| text.eq_ignore_ascii_case(OFF)) {
@@ -156,7 +163,7 @@ pub(super) fn inspect_options(
         return Ok(InspectOptions::Off { reason, asked_for: false });
     }
     let tls = inspect_tls(conf)?;
-    if secure && tls.is_none() {
+    if restricts_access(conf) && tls.is_none() {
         return Ok(InspectOptions::Off { reason: INSPECT_NEEDS_TLS.to_owned(), asked_for });
     }
     let address = resolve(&inspect_host_port(conf)?, keys::INSPECT_ADDRESS)?;
@@ -214,8 +221,8 @@ mod tests {
     ];
 
     fn options(pairs: &[(&str, &str)], secure: bool) -> Result<InspectOptions, SettingsError> {
-        let conf = conf_of(pairs);
-        inspect_options(&conf, secure)
+        let method = if secure { "kerberos" } else { "simple" };
+        inspect_options(&conf_of(&[pairs, &[("hadoop.security.authentication", method)]].concat()))
     }
 
     fn on(pairs: &[(&str, &str)], secure: bool) -> InspectAddress {

@@ -1,5 +1,5 @@
 use hadoop_common::conf::{ConfError, Configuration, ProviderProblem, trimmed_strings};
-use hadoop_common::internal::{Fallbacks, NOT_ENFORCED, is_https_only};
+use hadoop_common::internal::{Fallbacks, RpcService, is_https_only};
 use hadoop_common::tls::{SslResource, pem_authorities, pem_identity, reload_interval};
 use regex::Regex;
 
@@ -32,7 +32,7 @@ pub(super) fn server_tls(conf: &Configuration) -> Result<ServerTlsOptions, Setti
 }
 
 /// Closes the HTTPS port if it has a restriction that only Java can apply. If the NameNodes have no
-/// other port, the port stays open and the setting is recorded as severe.
+/// other port, the node does not start.
 fn close_if_unenforceable(
     conf: &Configuration,
     options: ServerTlsOptions,
@@ -56,7 +56,11 @@ fn close_if_unenforceable(
     for (key, setting) in &unsupported {
         let problem = format!("{setting} is not supported");
         match is_needed {
-            true => conf.note_broken(key, format!("{problem}, so {NOT_ENFORCED}")),
+            true => {
+                let refusal = RpcService::Journal.refusal();
+                let message = format!("{problem}, so {refusal}. Remove the setting on this host");
+                conf.note_unenforceable(key, message);
+            }
             false => {
                 conf.note_ignored(key, format!("the HTTPS port rejects all clients: {problem}"));
             }

@@ -17,7 +17,7 @@ use hadoop_common::conf::{Configuration, Environment};
 use hadoop_common::host::files::{existing_parent, explain, ownership};
 use hadoop_common::host::ports::{JOURNALNODE, Kind, Process, overlap};
 use hadoop_common::internal::keys::SHARED_EDITS_DIR;
-use hadoop_common::internal::{RpcService, check_daemon_groups, simple_user};
+use hadoop_common::internal::{RpcService, check_daemon_groups, check_sasl_whitelist, simple_user};
 use hadoop_common::security::{CachedGroups, SystemGroups};
 use hadoop_common::tools::finding::{self, Finding, Verdict};
 use hadoop_common::tools::names::Hosts;
@@ -286,6 +286,7 @@ fn check_rules(
 ) -> Result<(), StartError> {
     access(conf, login)?;
     check_daemon_groups(conf, RpcService::Journal, simple_user(conf).as_deref());
+    check_sasl_whitelist(conf, RpcService::Journal);
     introduced(conf, &settings.credentials, login)?;
     HttpOptions::from_conf(conf)?;
     shows_text_attributes(conf)?;

@@ -5,11 +5,12 @@ use std::ffi::OsString;
 use anyhow::{Context, bail};
 use clap::Args;
 use hadoop_common::conf::{Configuration, GenericOptions, HostPort};
-use hadoop_common::security::Authentication;
 
 use super::status::quorums;
 use crate::inspect::{InspectClient, InspectClientError};
-use crate::settings::{INSPECT_ADDRESS, INSPECT_NEEDS_TLS, inspect_host_port, inspect_tls};
+use crate::settings::{
+    INSPECT_ADDRESS, INSPECT_NEEDS_TLS, inspect_host_port, inspect_tls, restricts_access,
+};
 
 /// The node and the journal that a tool queries.
 #[derive(Clone, Debug, Args)]
@@ -30,10 +31,10 @@ impl NodeArguments {
     pub(super) async fn connect(&self, conf: &Configuration) -> anyhow::Result<InspectClient> {
         let node = self.host_port(conf)?;
         let tls = inspect_tls(conf)?;
-        let is_secure = Authentication::from_configuration(conf).is_ok_and(|it| it.is_secure());
+        let needs_tls = restricts_access(conf) && tls.is_none();
         match InspectClient::connect(&node, tls.as_ref()).await {
             // The node's configuration may differ from this one, so the connection is tried first.
-            Err(InspectClientError::NobodyListens { .. }) if is_secure && tls.is_none() => bail!(
+            Err(InspectClientError::NobodyListens { .. }) if needs_tls => bail!(
                 "nothing is listening on {node}. The inspection service is probably disabled, \
                  because {INSPECT_NEEDS_TLS} for the JournalNode and for this command"
             ),

@@ -41,6 +41,31 @@ fn the_node_works_with_the_service_disabled() {
 }
 
 #[test]
+fn the_service_needs_mutual_tls_if_the_other_ports_restrict_access() {
+    let vouched = Authority::new();
+    let node = vouched.vouch_for("node");
+    let https = [
+        ("dfs.http.policy", "HTTPS_ONLY"),
+        ("dfs.journalnode.https-address", "127.0.0.1:0"),
+        ("dfs.journalnode.https.tls.certificate", node.certificate.to_str().unwrap()),
+        ("dfs.journalnode.https.tls.key", node.key.to_str().unwrap()),
+        ("dfs.journalnode.https.tls.ca", node.authority.to_str().unwrap()),
+    ];
+    let with_certificates = [&https[..], &[("dfs.client.https.need-auth", "true")]].concat();
+    for (settings, is_open) in [
+        (&[("hadoop.security.authorization", "true")][..], false),
+        (&[("hadoop.http.authentication.type", "ldap")], false),
+        (&with_certificates, false),
+        (&https, true),
+    ] {
+        let config = ConfigDir::new(settings);
+        let node = Node::start(config.command());
+        assert_eq!(node.inspect.is_some(), is_open, "{settings:?}");
+        assert_eq!(node.log().contains("mutual TLS is required"), !is_open, "{}", node.log());
+    }
+}
+
+#[test]
 fn a_port_in_use_is_logged_as_an_error_and_everything_else_is_served() {
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let config = ConfigDir::new(&[(ADDRESS, &taken.local_addr().unwrap().to_string())]);

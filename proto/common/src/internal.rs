@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::conf::{ConfError, Configuration};
 use crate::overview::{OngoingFailover, Response, json_response};
-use crate::security::cached_groups::are_groups_disabled;
 use crate::tools::time::utc;
 
 pub use crate::conf::advice::fallbacks::Fallbacks;
@@ -20,7 +19,8 @@ pub use crate::poll_cache::PollCache;
 pub use crate::security::endpoint_whitelist::{is_whitelisted, whitelist_entry_for};
 pub use crate::security::group_check::{check_daemon_groups, note_group_mapping};
 pub use crate::security::restrictions::{
-    NOT_ENFORCED, PortProtection, RpcService, check_sasl_whitelist, custom_filters, port_protection,
+    PortProtection, RpcService, check_sasl_whitelist, custom_filters, pages_need_credentials,
+    port_protection,
 };
 pub use crate::security::whitelist::SaslWhitelist;
 pub use crate::storage_directories::{DirectoryError, parse_directories, storage_directories};
@@ -123,30 +123,4 @@ pub fn check_server_chain(
 /// The configuration keys that more than one module reads.
 pub mod keys {
     pub use crate::keys::*;
-}
-
-/// The result of the deprecated [`check_group_mapping`].
-#[derive(Debug, Clone, Copy)]
-pub enum GroupSource {
-    /// The static mappings and the operating system.
-    System,
-    /// Only the static mappings.
-    StaticOnly,
-}
-
-/// Calls [`note_group_mapping`], and returns the source of groups that the daemons use.
-#[deprecated(note = "use `note_group_mapping`")]
-pub fn check_group_mapping(conf: &Configuration) -> GroupSource {
-    note_group_mapping(conf);
-    if are_groups_disabled(conf) { GroupSource::StaticOnly } else { GroupSource::System }
-}
-
-/// Returns the levels of [`port_protection`], without the exceptions for whitelisted clients.
-#[deprecated(note = "use `port_protection`")]
-pub fn server_protection(
-    conf: &Configuration,
-    service: RpcService,
-    port: u16,
-) -> Result<String, ConfError> {
-    Ok(port_protection(conf, service, port)?.levels)
 }

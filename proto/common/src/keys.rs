@@ -33,6 +33,7 @@ pub const HA_ZOOKEEPER_QUORUM: &str = "ha.zookeeper.quorum";
 pub const HTTP_AUTHENTICATION_KERBEROS_ENDPOINT_WHITELIST: &str =
     "hadoop.http.authentication.kerberos.endpoint.whitelist";
 pub const HTTP_AUTHENTICATION_TYPE: &str = "hadoop.http.authentication.type";
+pub const HTTPS_NEEDS_CLIENT_CERTIFICATE: &str = "dfs.client.https.need-auth";
 pub const POLICY_FILE: &str = "hadoop.policy.file";
 pub const HTTP_ANONYMOUS_ALLOWED: &str = "hadoop.http.authentication.simple.anonymous.allowed";
 pub const HTTP_FILTER_INITIALIZERS: &str = "hadoop.http.filter.initializers";

@@ -32,6 +32,7 @@ fn every_connection_is_authenticated() {
             .secure(&kdc)?
             // Each NameNode is later configured with exactly one of these levels.
             .set(PROTECTION, "authentication,integrity,privacy")
+            .set("dfs.journalnode.kdc-outage.allow-downloads", true)
             .set("dfs.journalnode.sync.interval", "1000")
             .set("dfs.journalnode.sync.format.wait", "1000")
             .build()?;
@@ -60,6 +61,41 @@ fn every_connection_is_authenticated() {
         cluster.journalnodes[1].kill()?;
         cluster.archive().context("archive")?;
         serve_without_a_key_for_the_host(&kdc, &mut cluster).context("keys of a service")
+    });
+}
+
+/// By default, the downloads stay closed while the KDC is down, although that stops the standby.
+// JN-129
+#[test]
+fn a_kdc_outage_opens_no_download() {
+    WorkDir::run("secure.kdc-outage", |root| {
+        let mut kdc = Kdc::start(root)?;
+        let mut cluster = Cluster::builder(root).journalnodes([Rust; 3]).secure(&kdc)?.build()?;
+        cluster.bring_up()?;
+        // The standby has now called every node, and has downloaded a segment with a ticket.
+        cluster.mkdirs("/before")?;
+        cluster.await_caught_up(1)?;
+        kdc.stop()?;
+        for node in &cluster.journalnodes {
+            let path = format!("/getJournal?jid={NAMESERVICE}&segmentTxId=1&user.name=jn");
+            let response = http_body(node.http_address(), &path).map(|_| "a segment");
+            let is_refused = response.as_ref().is_err_and(|why| why.to_string().contains(" 401"));
+            ensure!(is_refused, "{} responded with {response:?}", node.name());
+        }
+        for round in 0..5 {
+            cluster.mkdirs(&format!("/during{round}"))?;
+            let t = std::time::Instant::now();
+            let caught = cluster.await_caught_up(1);
+            eprintln!(
+                "EXP {round} {:?} {caught:?} exit {:?}",
+                t.elapsed(),
+                cluster.namenodes[1].daemon()?.exited()
+            );
+            if caught.is_err() {
+                anyhow::bail!("standby")
+            }
+        }
+        Ok(())
     });
 }
 

@@ -1,4 +1,4 @@
-//! A security setting is honoured, closes the part that it protects, or fails the daemon's check.
+//! A security setting is honoured, closes the part that it protects, or keeps the node from starting.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -6,11 +6,12 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use rustix::process::Signal;
 use serde_json::Value;
 use system_tests::cluster::secure_site;
 use system_tests::hadoop::{Site, add_tickets};
 use system_tests::kerberos::Kdc;
-use system_tests::process::{Daemon, PortLease, WorkDir, built_binary};
+use system_tests::process::{Daemon, PortLease, WorkDir, built_binary, wait_until};
 
 const FILTERS: &str = "hadoop.http.filter.initializers";
 const RESOLVER: &str = "hadoop.security.saslproperties.resolver.class";
@@ -20,17 +21,61 @@ const LDAP: (&str, &str) = (MAPPING, "org.apache.hadoop.security.LdapGroupsMappi
 const AUTHORIZATION: (&str, &str) = ("hadoop.security.authorization", "true");
 const WEB_KEYTAB: &str = "dfs.web.authentication.kerberos.keytab";
 const POLICY: &str = "dfs.http.policy";
+const TIMEOUT: Duration = Duration::from_secs(30);
 const SEGMENT: &str = "/getJournal?jid=j&segmentTxId=1&user.name=nn/localhost@HADOOP.TEST";
 
-/// A running `journalnode`, with site files that also describe a controller.
+/// A `journalnode` process, with site files that also describe a controller.
 struct Host {
-    _daemon: Daemon,
+    daemon: Daemon,
+    site: Site,
     conf_dir: PathBuf,
     ports: [PortLease; 5],
 }
 
 impl Host {
     fn start(root: &Path, base: &Site, settings: &[(&str, &str)]) -> Result<Self> {
+        let mut host = Self::spawn(root, base, settings)?;
+        let log = host.daemon.log().to_owned();
+        host.daemon.await_ready("start", TIMEOUT, || {
+            Ok(fs::read_to_string(&log)?.contains("serving RPC on ").then_some(()))
+        })?;
+        Ok(host)
+    }
+
+    /// Fails unless the node refuses to start because of `key`, and its check rates `key` as bad.
+    fn refused(root: &Path, base: &Site, settings: &[(&str, &str)], key: &str) -> Result<Self> {
+        let mut host = Self::spawn(root, base, settings)?;
+        let status = wait_until("the node to start or exit", TIMEOUT, || {
+            let has_started = host.log()?.contains("serving RPC on ");
+            Ok(if has_started { Some(None) } else { host.daemon.exited()?.map(Some) })
+        })?;
+        ensure!(status.is_some_and(|status| !status.success()), "the node starts despite {key}");
+        ensure!(host.log()?.contains("the JournalNode does not start"), "{}", host.log()?);
+        ensure!(host.rejects("journalnode", key)?, "the check accepts {key}");
+        Ok(host)
+    }
+
+    /// Adds the settings, and fails unless the node refuses a reload for `reason` and keeps serving.
+    fn refuses_reload(&mut self, settings: &[(&str, &str)], reason: &str) -> Result<()> {
+        for (key, value) in settings {
+            self.site.set(*key, value);
+        }
+        self.site.write(&self.conf_dir)?;
+        self.daemon.signal(Signal::USR2)?;
+        let is_refusal = |line: &str| line.contains("hand-over") && line.contains(reason);
+        wait_until("the refusal", TIMEOUT, || {
+            Ok(self.log()?.lines().any(is_refusal).then_some(()))
+        })
+        .map_err(|error| self.daemon.explain(error))?;
+        ensure!(self.status("/live")? == 200 && self.daemon.exited()?.is_none());
+        Ok(())
+    }
+
+    fn log(&self) -> Result<String> {
+        Ok(fs::read_to_string(self.daemon.log())?)
+    }
+
+    fn spawn(root: &Path, base: &Site, settings: &[(&str, &str)]) -> Result<Self> {
         let take = PortLease::take;
         let ports = [take()?, take()?, take()?, take()?, take()?];
         let [http, https, rpc, nn1, nn2] = ports.each_ref().map(|port| port.address().port());
@@ -64,11 +109,8 @@ impl Host {
         site.write(&conf_dir)?;
         fs::write(conf_dir.join("ssl-server.xml"), site.xml())?;
         let log = conf_dir.join("log");
-        let mut daemon = Daemon::spawn("journalnode", command("journalnode", &conf_dir)?, &log)?;
-        daemon.await_ready("start", Duration::from_secs(30), || {
-            Ok(fs::read_to_string(&log)?.contains("serving RPC on ").then_some(()))
-        })?;
-        Ok(Self { _daemon: daemon, conf_dir, ports })
+        let daemon = Daemon::spawn("journalnode", command("journalnode", &conf_dir)?, &log)?;
+        Ok(Self { daemon, site, conf_dir, ports })
     }
 
     fn get(&self, path: &str, options: &[&str]) -> Result<String> {
@@ -128,19 +170,19 @@ fn only_a_custom_filter_closes_the_pages() {
         let open = Host::start(root, &Site::new(), &[(FILTERS, standard)])?;
         ensure!(open.status("/conf")? == 200 && !open.rejects("journalnode", FILTERS)?);
         let probes = ("hadoop.http.authentication.kerberos.endpoint.whitelist", "/live,/jmx");
+        let kdc = Kdc::start(root)?;
+        let secure = secure_site(&kdc)?;
         for class in ["org.example.Login", "org.apache.hadoop.http.SiteLogin"] {
-            let host = Host::start(root, &Site::new(), &[(FILTERS, class), probes])?;
+            let host = Host::start(root, &secure, &[(FILTERS, class), probes])?;
             for path in ["/conf", "/jmx", "/logLevel?user.name=hdfs", "/overview.json"] {
                 ensure!(host.status(path)? == 403, "{path} is open with {class}");
             }
-            ensure!(host.status("/live")? == 200);
-            ensure!(host.status(SEGMENT)? == open.status(SEGMENT)?);
-            ensure!(host.rejects("journalnode", FILTERS)?);
+            ensure!(host.status("/live")? == 200 && host.status(SEGMENT)? == 401);
+            ensure!(!host.rejects("journalnode", FILTERS)?);
+            Host::refused(root, &Site::new(), &[(FILTERS, class)], FILTERS)?;
         }
-        let kdc = Kdc::start(root)?;
-        let host = Host::start(root, &secure_site(&kdc)?, &[(FILTERS, "org.example.Login")])?;
-        ensure!(host.status("/conf")? == 403 && host.status(SEGMENT)? == 401);
-        ensure!(!host.rejects("journalnode", FILTERS)?);
+        let closed = [(FILTERS, "org.example.Login"), ("hadoop.http.authentication.type", "ldap")];
+        ensure!(Host::start(root, &Site::new(), &closed)?.status(SEGMENT)? == 403);
         Ok(())
     });
 }
@@ -184,7 +226,12 @@ fn a_sasl_resolver_that_clients_cannot_satisfy_fails_both_checks() {
     WorkDir::run("sasl-resolver", |root| {
         let kdc = Kdc::start(root)?;
         let site = secure_site(&kdc)?;
-        let host = Host::start(root, &site, &[WHITELIST])?;
+        let custom = Host::refused(root, &site, &[(RESOLVER, "org.example.Levels")], RESOLVER)?;
+        ensure!(custom.rejects("zkfc-rs", RESOLVER)?);
+        let missing = root.join("no-such-list").display().to_string();
+        let file = ("hadoop.security.sasl.fixedwhitelist.file", missing.as_str());
+        let mut host = Host::start(root, &site, &[file])?;
+        host.refuses_reload(&[WHITELIST], "unlisted hosts cannot write edits")?;
         ensure!(host.rejects("journalnode", RESOLVER)? && host.rejects("zkfc-rs", RESOLVER)?);
         let host = Host::start(root, &site, &[WHITELIST, ("hadoop.rpc.protection", "privacy")])?;
         ensure!(!host.rejects("journalnode", RESOLVER)?);
@@ -193,23 +240,33 @@ fn a_sasl_resolver_that_clients_cannot_satisfy_fails_both_checks() {
 }
 
 #[test]
-fn separate_name_rules_for_the_web_fail_the_check() {
+fn separate_name_rules_for_the_web_prevent_the_start() {
     WorkDir::run("web-name-rules", |root| {
         let rules = ("hadoop.http.authentication.kerberos.name.rules", "RULE:[2:$1](nn)");
         let kerberos = ("hadoop.http.authentication.type", "kerberos");
-        ensure!(
-            Host::start(root, &Site::new(), &[kerberos, rules])?.rejects("journalnode", rules.0)?
-        );
-        Ok(())
+        Host::refused(root, &Site::new(), &[kerberos, rules], rules.0).map(drop)
     });
 }
 
 #[test]
-fn blocked_groups_of_an_unsupported_mapping_fail_both_checks() {
+fn blocked_groups_of_an_unsupported_mapping_prevent_the_start_and_a_reload() {
     WorkDir::run("blocked-groups", |root| {
         let blocked = ("security.service.authorization.default.acl.blocked", "eve interns");
-        let host = Host::start(root, &Site::new(), &[AUTHORIZATION, LDAP, blocked])?;
-        ensure!(host.rejects("journalnode", MAPPING)? && host.rejects("zkfc-rs", MAPPING)?);
+        let host = Host::refused(root, &Site::new(), &[AUTHORIZATION, LDAP, blocked], MAPPING)?;
+        ensure!(host.rejects("zkfc-rs", MAPPING)?);
+        let mut host = Host::start(root, &Site::new(), &[AUTHORIZATION, LDAP])?;
+        host.refuses_reload(&[blocked], "blocked group interns")?;
+        let null = (MAPPING, "org.apache.hadoop.security.NullGroupsMapping");
+        for harmless in [
+            &[LDAP, blocked][..],
+            &[AUTHORIZATION, blocked],
+            &[AUTHORIZATION, null, blocked],
+            &[AUTHORIZATION, LDAP, (blocked.0, "eve")],
+            &[AUTHORIZATION, LDAP, ("security.zkfc.protocol.acl.blocked", blocked.1)],
+        ] {
+            let host = Host::start(root, &Site::new(), harmless)?;
+            ensure!(!host.rejects("journalnode", MAPPING)?, "{harmless:?}");
+        }
         Ok(())
     });
 }
@@ -263,6 +320,21 @@ fn a_system_group_makes_an_administrator_unless_groups_are_disabled() {
 }
 
 #[test]
+fn a_group_in_a_service_list_does_not_enable_disabled_groups() {
+    WorkDir::run("null-groups", |root| {
+        let settings = [
+            AUTHORIZATION,
+            (MAPPING, "org.apache.hadoop.security.NullGroupsMapping"),
+            ("dfs.cluster.administrators", "ann root"),
+            ("security.qjournal.service.protocol.acl", "nn root"),
+        ];
+        let host = Host::start(root, &Site::new(), &settings)?;
+        ensure!(host.status("/logLevel?user.name=root")? == 403);
+        Ok(())
+    });
+}
+
+#[test]
 fn a_claimed_principal_counts_as_its_local_user() {
     WorkDir::run("claimed-principal", |root| {
         let kdc = Kdc::start(root)?;
@@ -289,7 +361,7 @@ fn a_claimed_principal_counts_as_its_local_user() {
 }
 
 #[test]
-fn a_whitelist_passes_the_controllers_check_if_it_includes_the_namenodes() {
+fn a_whitelist_passes_both_checks_if_it_includes_the_namenodes() {
     WorkDir::run("sasl-whitelist", |root| {
         let kdc = Kdc::start(root)?;
         let file = root.join("whitelist");
@@ -303,7 +375,7 @@ fn a_whitelist_passes_the_controllers_check_if_it_includes_the_namenodes() {
             let settings = [WHITELIST, ("dfs.namenode.rpc-address.ns.nn2", &nn2)];
             let host = Host::start(root, &site, &settings)?;
             ensure!(host.rejects("zkfc-rs", RESOLVER)? == is_bad, "{list:?}");
-            ensure!(host.rejects("journalnode", RESOLVER)?, "the JournalNode ignores the list");
+            ensure!(host.rejects("journalnode", RESOLVER)? == is_bad, "{list:?}");
         }
         Ok(())
     });
@@ -323,15 +395,14 @@ fn tls_1_2_can_be_disabled() {
 }
 
 #[test]
-fn an_unsupported_https_restriction_closes_the_port_or_fails_the_check() {
+fn an_unsupported_https_restriction_closes_the_port_or_prevents_the_start() {
     WorkDir::run("https-restrictions", |root| {
         let sni = ("hadoop.http.sni.host.check.enabled", "true");
         let ciphers = ("ssl.server.exclude.cipher.list", "^(?!.*AES_256).*$");
         let factory = ("hadoop.ssl.keystores.factory.class", "org.example.Stores");
         let resource = "dfs.https.server.keystore.resource";
         for (setting, key) in [(sni, sni.0), (ciphers, resource), (factory, factory.0)] {
-            let host = Host::start(root, &https_site(), &[setting])?;
-            ensure!(host.accepts_tls("1.3")? && host.rejects("journalnode", key)?, "{key}");
+            Host::refused(root, &https_site(), &[setting], key)?;
         }
         let host = Host::start(root, &https_site(), &[sni, (POLICY, "HTTP_AND_HTTPS")])?;
         ensure!(!host.accepts_tls("1.3")? && host.status("/live")? == 200);

@@ -182,6 +182,29 @@ fn a_missing_run_directory_is_reported_at_start() {
 }
 
 #[test]
+fn a_blocked_group_of_an_unsupported_mapping_closes_the_port() {
+    with_server("failover-daemon-closed-port", async |server| {
+        for (protocol, is_closed) in [("zkfc", true), ("qjournal.service", false)] {
+            let mut lonely = LoneController::new(&server, "shell(true)")?;
+            lonely.controller.stderr(0, &["-formatZK", "-force"], "").await?;
+            lonely.controller.set("hadoop.security.authorization", true)?;
+            lonely.controller.set("hadoop.security.group.mapping", "org.example.Ldap")?;
+            lonely.controller.set(&format!("security.{protocol}.protocol.acl.blocked"), "a b")?;
+            lonely.controller.set("dfs.cluster.administrators", "ann")?;
+            let running = tokio::task::block_in_place(|| lonely.start())?;
+            let address = lonely.port.address();
+            let target = Target::new(address.ip().to_string(), address.port());
+            let peer = PeerController::new(target, &CallOptions::new(Some("ann".to_owned())));
+            let response = format!("{:?}", peer.cede_active(0, STOP_TIMEOUT).await);
+            let expected = if is_closed { "refuses all callers" } else { "Ok(" };
+            ensure!(response.contains(expected), "{protocol}: {response}");
+            running.stop(Signal::TERM)?;
+        }
+        Ok(())
+    });
+}
+
+#[test]
 fn fc_110_allowed_and_refused_callers_are_logged() {
     with_server("failover-daemon-audit", async |server| {
         let mut lonely = LoneController::formatted(&server, "shell(true)").await?;

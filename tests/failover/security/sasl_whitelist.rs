@@ -25,8 +25,8 @@ const LISTS: [(&str, &[u8]); 3] = [
 ];
 
 #[test]
-fn the_controller_reads_the_list_as_hadoop_does() {
-    let test = "security::sasl_whitelist::the_controller_reads_the_list_as_hadoop_does";
+fn both_daemons_read_the_list_as_hadoop_does() {
+    let test = "security::sasl_whitelist::both_daemons_read_the_list_as_hadoop_does";
     with_kerberos_client(test, |root| {
         let runtime = Runtime::new()?;
         let mut cluster = secured_cluster(root)?;
@@ -38,9 +38,6 @@ fn the_controller_reads_the_list_as_hadoop_does() {
                 node.start()?;
                 let probe = admitted_hosts(root, node.rpc_address(), Q_JOURNAL, "isFormatted");
                 let hosts = runtime.block_on(probe)?;
-                // `journalnode` must never lock out a NameNode, and fails its check instead.
-                let is_hadoops = node.kind() == JournalNodeKind::Java;
-                let expected = if is_hadoops { expected } else { ALL_HOSTS };
                 ensure!(hosts == expected, "{} admits {hosts:?} with {list:?}", node.kind());
                 node.kill()?;
             }

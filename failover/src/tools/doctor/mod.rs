@@ -202,10 +202,9 @@ async fn check_start(context: &Context) -> Vec<Finding> {
 /// files. The controller skips these slow lookups when it starts.
 async fn note_refused_daemons(settings: &ControllerSettings) {
     let conf = settings.conf.clone();
-    let secure_port = settings.kerberos.is_some().then_some(settings.rpc_bind.port);
     let check = move || {
         check_daemon_groups(&conf, RpcService::Controller, simple_user(&conf).as_deref());
-        secure_port.map(|port| check_sasl_whitelist(&conf, port))
+        check_sasl_whitelist(&conf, RpcService::Controller)
     };
     // An invalid value has already failed the reading of the settings.
     let _ = task::spawn_blocking(check).await;

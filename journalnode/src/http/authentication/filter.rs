@@ -106,6 +106,12 @@ impl Filter {
         self.negotiator.is_some()
     }
 
+    /// Whether no caller can access the path.
+    pub(crate) fn rejects_all(&self, path: &str) -> bool {
+        let needs_ticket = self.kind(path) == Kind::Kerberos && !self.is_whitelisted(path);
+        self.is_closed(path) || (needs_ticket && !self.verifies_tickets())
+    }
+
     /// Records why the filter has no keys.
     pub(crate) fn with_library_failure(self, reason: String) -> Self {
         Self { library_failure: Some(reason), ..self }

@@ -104,7 +104,8 @@ impl Kdc for Login {
 ///
 /// While the KDC is unavailable, no caller can obtain a ticket for the web server, and a standby
 /// NameNode exits if it cannot fetch segments. During a KDC outage only, these callers may
-/// therefore fetch segments without a ticket, from the address at which they authenticated.
+/// therefore fetch segments without a ticket, from the address at which they authenticated. So can
+/// every other program at that address, which is why a site must enable this mechanism.
 #[derive(Debug)]
 pub struct KnownCallers {
     kdc: Arc<dyn Kdc>,

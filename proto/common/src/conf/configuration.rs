@@ -299,6 +299,8 @@ pub(crate) struct UnusableSetting {
     pub(crate) message: String,
     /// Whether NameNodes need the function that is disabled.
     pub(crate) is_severe: bool,
+    /// Whether the daemon would admit callers whom the setting excludes.
+    pub(crate) is_unenforceable: bool,
 }
 
 #[cfg(test)]

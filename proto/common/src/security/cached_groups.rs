@@ -6,7 +6,6 @@ use std::{
 
 use super::expiring_cache::ExpiringCache;
 use super::groups::{GroupMapping, NoGroups};
-use super::service_authorization::service_lists;
 use crate::conf::{ConfError, Configuration, trimmed_strings};
 
 /// The maximum number of users whose groups are cached.
@@ -31,7 +30,7 @@ impl CachedGroups {
         conf: &Configuration,
         source: Arc<dyn GroupMapping>,
     ) -> Result<CachedGroups, ConfError> {
-        let source = if are_groups_disabled(conf) { Arc::new(NoGroups) } else { source };
+        let source = if mapping_class(conf) == NULL_MAPPING { Arc::new(NoGroups) } else { source };
         let seconds = |key, default| {
             let value = conf.long_or(key, default)?;
             Ok::<_, ConfError>(Duration::from_secs(u64::try_from(value).unwrap_or(0)))
@@ -67,13 +66,6 @@ pub(super) const NULL_MAPPING: &str = "NullGroupsMapping";
 pub(super) fn mapping_class(conf: &Configuration) -> String {
     let class = conf.trimmed(MAPPING).ok().flatten().unwrap_or_default();
     class.trim_start_matches("org.apache.hadoop.security.").to_owned()
-}
-
-/// Whether only the static mappings apply. If a service-level ACL names a group, the lookup must
-/// continue, because a NameNode may be admitted only through that group.
-pub(crate) fn are_groups_disabled(conf: &Configuration) -> bool {
-    mapping_class(conf) == NULL_MAPPING
-        && service_lists(conf).unwrap_or_default().iter().all(|list| list.groups().next().is_none())
 }
 
 /// Parses static mappings of the form `user1=group1,group2;user2=;`.

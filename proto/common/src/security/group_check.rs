@@ -4,41 +4,41 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::auth_to_local::AuthToLocal;
-use super::cached_groups::{
-    CachedGroups, MAPPING, NULL_MAPPING, are_groups_disabled, mapping_class,
-};
+use super::cached_groups::{CachedGroups, MAPPING, NULL_MAPPING, mapping_class};
 use super::error::{Authentication, SecurityError};
 use super::groups::{GroupMapping, SystemGroups};
 use super::hosts::SystemHostNames;
 use super::principal::{PrincipalPattern, default_realm};
-use super::restrictions::{NOT_ENFORCED, RpcService, served_namenodes};
+use super::restrictions::{RpcService, served_namenodes};
 use super::service_authorization::{AccessControlList, ServiceLists, service_lists};
 use crate::conf::nameservices::effective_key;
 use crate::conf::{Configuration, advice::fallbacks::Fallbacks};
 use crate::keys::{JOURNALNODE_KERBEROS_PRINCIPAL, NAMENODE_KERBEROS_PRINCIPAL};
 
-/// Records how the operating system's groups differ from the configured mapping, for the log and
-/// for the checks of the configuration.
-pub fn note_group_mapping(conf: &Configuration) {
+/// Records how the operating system's groups differ from the configured mapping in the ACLs of one
+/// daemon.
+pub fn note_group_mapping(conf: &Configuration, service: RpcService) {
     let class = mapping_class(conf);
-    let lists = service_lists(conf).unwrap_or_default();
-    let may_differ = |group: &String| may_differ(&class, group);
-    let mut problems = BTreeSet::new();
-    for list in &lists {
-        let blocked = list.blocked.groups.iter().filter(|group| may_differ(group));
-        problems
-            .extend(blocked.map(|group| format!("may miss members of the blocked group {group}")));
-        if class == NULL_MAPPING && !list.admitted.groups.is_empty() {
-            problems.insert(format!("may admit more users to {}", list.protocol.acl_key));
-        }
+    if class == NULL_MAPPING {
+        return;
     }
-    if !problems.is_empty() {
-        return note_problems(conf, problems);
+    let mut lists = service_lists(conf).unwrap_or_default();
+    lists.retain(|list| list.service == service);
+    let may_differ = |group: &String| may_differ(&class, group);
+    let mut blocked = lists.iter().flat_map(|list| &list.blocked.groups);
+    if let Some(group) = blocked.find(|group| may_differ(group)) {
+        let message = format!(
+            "{MAPPING} = {class} is not supported, and the operating system may not know all \
+             members of the blocked group {group}, so {}. List users instead of groups in the \
+             .blocked lists of the service-level ACLs",
+            service.refusal()
+        );
+        return conf.note_unenforceable(MAPPING, message);
     }
     let administrators = AccessControlList::of_administrators(conf);
     let administrators = administrators.map(|list| list.groups).unwrap_or_default();
     let mut named = lists.iter().flat_map(ServiceLists::groups).chain(&administrators);
-    if (!is_system_mapping(&class) || named.any(may_differ)) && !are_groups_disabled(conf) {
+    if !is_system_mapping(&class) || named.any(may_differ) {
         let message = format!(
             "{MAPPING} = {class} is not supported, so the operating system's groups are used \
              instead, including local groups. If `id` does not show the group of a user who needs \
@@ -59,11 +59,16 @@ pub fn check_daemon_groups(conf: &Configuration, service: RpcService, own_user: 
     for list in &lists {
         // An invalid setting is reported by the component that needs the setting.
         for user in refused_daemons(conf, list, service, own_user).unwrap_or_default() {
-            problems.insert(format!("do not admit the user {user} to {}", list.protocol.acl_key));
+            problems.insert(format!("{} does not admit the user {user}", list.protocol.acl_key));
         }
     }
     if !problems.is_empty() {
-        note_problems(conf, problems);
+        let message = format!(
+            "with {MAPPING} = {class}, this host does not know the daemons' groups, so {}. List \
+             users instead of groups in the service-level ACLs",
+            Vec::from_iter(problems).join(", and ")
+        );
+        conf.note_broken(MAPPING, message);
     }
 }
 
@@ -76,16 +81,6 @@ fn is_system_mapping(class: &str) -> bool {
 /// Whether the mapping may give a group other members than the operating system does.
 fn may_differ(class: &str, group: &str) -> bool {
     !is_system_mapping(class) || (class.contains("Netgroup") && group.starts_with('@'))
-}
-
-fn note_problems(conf: &Configuration, problems: BTreeSet<String>) {
-    let message = format!(
-        "{MAPPING} = {} is not supported, so {NOT_ENFORCED} as configured: the operating \
-         system's groups {}. List users instead of groups in the service-level ACLs",
-        mapping_class(conf),
-        Vec::from_iter(problems).join(", and ")
-    );
-    conf.note_broken(MAPPING, message);
 }
 
 /// Returns the users of the daemons that must call the protocol, but that its ACL does not admit.

@@ -1,13 +1,16 @@
 //! Restrictions that Hadoop implements with Java classes, which the daemons cannot run.
 
+use super::error::Authentication;
 use super::hosts::{HostNames, SystemHostNames};
 use super::whitelist::{FIXED_FILE, SaslWhitelist, preferred_address};
-use crate::conf::nameservices::{NameNodeAddress, internal_nameservices, namenode_rpc_addresses};
+use crate::conf::nameservices::{
+    NameNodeAddress, internal_nameservices, is_https_only, namenode_rpc_addresses,
+};
 use crate::conf::{ConfError, Configuration, advice::fallbacks::Fallbacks};
-use crate::keys::{HTTP_FILTER_INITIALIZERS, NAMESERVICE_ID, POLICY_FILE, RPC_PROTECTION};
-
-/// The phrase by which the Ansible role recognizes the findings that it tolerates in an upgrade.
-pub const NOT_ENFORCED: &str = "the restriction is not enforced";
+use crate::keys::{
+    HTTP_AUTHENTICATION_TYPE, HTTP_FILTER_INITIALIZERS, HTTPS_NEEDS_CLIENT_CERTIFICATE,
+    NAMESERVICE_ID, POLICY_FILE, RPC_PROTECTION,
+};
 
 /// The filters that exclude no caller whom `hadoop.http.authentication.*` admits. The package alone
 /// proves nothing, because sites and vendors add classes to Hadoop's packages.
@@ -32,14 +35,14 @@ const LEVELS: [&str; 3] = ["authentication", "integrity", PRIVACY];
 const DEFAULT_POLICY_FILE: &str = "hadoop-policy.xml";
 
 /// Returns the configuration together with the file of service-level ACLs. Records a file that the
-/// site has named but that does not exist.
+/// site has named but that does not exist. Hadoop's daemons also start without that file.
 pub(super) fn with_policy_file(conf: &Configuration) -> Result<Configuration, ConfError> {
     let file = policy_file(conf)?;
     let mut policy = conf.clone();
     if !policy.add_resource(&file)? && file != DEFAULT_POLICY_FILE {
         let message = format!(
-            "the policy file {file} does not exist, so {NOT_ENFORCED}. Create the file beside the \
-             site files, or correct {POLICY_FILE}"
+            "the policy file {file} does not exist, so its ACLs do not apply. Create the file \
+             beside the site files, or correct {POLICY_FILE}"
         );
         conf.note_broken(POLICY_FILE, message);
     }
@@ -64,13 +67,35 @@ pub fn custom_filters(conf: &Configuration) -> Option<String> {
     (!classes.is_empty()).then(|| classes.join(", "))
 }
 
+/// Whether the cluster's web pages require a login or a client certificate. An unreadable setting
+/// counts as a restriction.
+pub fn pages_need_credentials(conf: &Configuration) -> bool {
+    let is_open = |kind: String| kind.is_empty() || kind.eq_ignore_ascii_case("simple");
+    !conf.trimmed(HTTP_AUTHENTICATION_TYPE).is_ok_and(|kind| kind.is_none_or(is_open))
+        || custom_filters(conf).is_some()
+        || (is_https_only(conf).unwrap_or(true)
+            && conf.boolean_or(HTTPS_NEEDS_CLIENT_CERTIFICATE, false).unwrap_or(true))
+}
+
 /// The daemon that an RPC port belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RpcService {
-    /// A JournalNode, which must never lock out the NameNodes.
+    /// A JournalNode, whose port the NameNodes need.
     Journal,
     /// A controller, whose port the NameNodes do not need.
     Controller,
+}
+
+impl RpcService {
+    /// Describes what the daemon does about a restriction that it cannot enforce.
+    pub fn refusal(self) -> &'static str {
+        match self {
+            Self::Journal => "the JournalNode does not start",
+            Self::Controller => {
+                "the controller refuses all RPC callers, and planned failovers fail"
+            }
+        }
+    }
 }
 
 /// Returns the NameNodes whose hosts must be able to call the service.
@@ -103,11 +128,9 @@ pub fn port_protection(
     let for_all = |levels| Ok(PortProtection { levels, whitelist: None });
     let mut of_clients = client_levels(conf)?;
     let configured = of_clients.join(",");
-    let class = conf.trimmed(RESOLVER).unwrap_or_else(|_| conf.raw(RESOLVER).map(str::to_owned));
-    let class = class.unwrap_or_default();
-    let name = class.trim_start_matches("org.apache.hadoop.security.");
-    let is_by_port = name == "IngressPortBasedResolver";
-    let required = match name {
+    let class = resolver_class(conf);
+    let is_by_port = class == "IngressPortBasedResolver";
+    let required = match class.as_str() {
         "" | "SaslPropertiesResolver" => return for_all(configured),
         WHITELIST_RESOLVER => required_levels(conf, NON_WHITELIST_PROTECTION),
         _ if is_by_port => match conf.strings(INGRESS_PORTS) {
@@ -119,8 +142,7 @@ pub fn port_protection(
     of_clients.retain(|level| required.contains(&level.as_str()));
     let required = required.join(",");
     let common = of_clients.join(",");
-    // A JournalNode cannot know every address from which a NameNode connects.
-    if name == WHITELIST_RESOLVER && service == RpcService::Controller {
+    if class == WHITELIST_RESOLVER {
         let consequence = format!("every RPC client except 127.0.0.1 must use {required}");
         let whitelist = conf.tolerate(FIXED_FILE, SaslWhitelist::read(conf), &consequence);
         return Ok(PortProtection {
@@ -129,17 +151,21 @@ pub fn port_protection(
         });
     }
     if common.is_empty() {
-        let (offered, effect) = match service {
-            RpcService::Journal => (&configured, NOT_ENFORCED),
-            RpcService::Controller => (&required, "planned failovers are refused"),
+        let effect = match service {
+            RpcService::Journal => service.refusal(),
+            RpcService::Controller => "planned failovers are refused",
         };
         let message = format!(
             "{RESOLVER} = {class} may require {required} on port {port}, but {RPC_PROTECTION} is \
              {configured}, so {effect}. Add {required} to {RPC_PROTECTION} on all hosts, and \
              restart the NameNodes and controllers before you restart or reload any JournalNode"
         );
-        conf.note_broken(RESOLVER, message);
-        return for_all(offered.clone());
+        match service {
+            // The node would either lock out the NameNodes or accept too weak a level.
+            RpcService::Journal => conf.note_unenforceable(RESOLVER, message),
+            RpcService::Controller => conf.note_broken(RESOLVER, message),
+        }
+        return for_all(required);
     }
     if is_by_port {
         return for_all(required);
@@ -149,29 +175,41 @@ pub fn port_protection(
     for_all(common)
 }
 
-/// Records a whitelist that keeps the NameNode hosts from calling a controller. Blocks on DNS, so a
-/// starting daemon must not call this function.
-pub fn check_sasl_whitelist(conf: &Configuration, port: u16) -> Result<(), ConfError> {
-    let protection = port_protection(conf, RpcService::Controller, port)?;
-    let required = protection.levels;
-    let configured = client_levels(conf)?;
-    let is_offered = |level: &String| required.split(',').any(|offered| offered == level);
-    if protection.whitelist.is_none() || configured.iter().any(is_offered) {
-        return Ok(());
+/// Returns the class of the SASL properties resolver, without the package of Hadoop's own classes.
+fn resolver_class(conf: &Configuration) -> String {
+    let class = conf.trimmed(RESOLVER).unwrap_or_else(|_| conf.raw(RESOLVER).map(str::to_owned));
+    class.unwrap_or_default().trim_start_matches("org.apache.hadoop.security.").to_owned()
+}
+
+/// Records a whitelist that keeps the NameNode hosts from calling the service, and returns the
+/// recorded message. Blocks on DNS, so a starting controller must not call this function.
+pub fn check_sasl_whitelist(conf: &Configuration, service: RpcService) -> Option<String> {
+    // An invalid value is reported by the component that needs the value.
+    let is_secure = Authentication::from_configuration(conf).ok()?.is_secure();
+    let configured = client_levels(conf).ok()?;
+    if !is_secure || resolver_class(conf) != WHITELIST_RESOLVER {
+        return None;
+    }
+    let required = required_levels(conf, NON_WHITELIST_PROTECTION);
+    if configured.iter().any(|level| required.contains(&level.as_str())) {
+        return None;
     }
     let names = SystemHostNames::new();
-    let namenodes = served_namenodes(conf, RpcService::Controller);
+    let namenodes = served_namenodes(conf, service);
     let listed = SaslWhitelist::read(conf).and_then(|list| check_listed(&list, &namenodes, &names));
-    if let Err(problem) = listed {
-        let message = format!(
-            "{problem}. {WHITELIST_RESOLVER} requires {required} of unlisted hosts, but \
-             {RPC_PROTECTION} is {}, so planned failovers are refused for unlisted hosts. \
-             List the hosts of all NameNodes in the file in {FIXED_FILE}",
-            configured.join(",")
-        );
-        conf.note_broken(RESOLVER, message);
-    }
-    Ok(())
+    let problem = listed.err()?;
+    let (effect, hosts) = match service {
+        RpcService::Journal => ("unlisted hosts cannot write edits", "NameNodes and JournalNodes"),
+        RpcService::Controller => ("planned failovers are refused for unlisted hosts", "NameNodes"),
+    };
+    let message = format!(
+        "{problem}. {WHITELIST_RESOLVER} requires {} of unlisted hosts, but {RPC_PROTECTION} is {}, \
+         so {effect}. List the hosts of all {hosts} in the file in {FIXED_FILE}",
+        required.join(","),
+        configured.join(",")
+    );
+    conf.note_broken(RESOLVER, &message);
+    Some(message)
 }
 
 /// Returns the levels in `hadoop.rpc.protection`.

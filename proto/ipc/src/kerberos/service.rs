@@ -6,7 +6,7 @@ use std::{
 };
 
 use hadoop_common::conf::Configuration;
-use hadoop_common::internal::{RpcService, SaslWhitelist, port_protection};
+use hadoop_common::internal::{PortProtection, RpcService, SaslWhitelist, port_protection};
 use hadoop_common::security::{KerberosName, SecurityError, SystemHostNames};
 use tokio::{
     task::{JoinError, spawn_blocking},
@@ -72,12 +72,6 @@ impl Service {
     /// The login for outgoing calls.
     pub fn login(&self) -> &Login {
         &self.login
-    }
-
-    /// The authentication of incoming calls.
-    pub fn auth(&self) -> Auth {
-        let mechanism = Arc::clone(&self.mechanism);
-        Auth::Sasl(mechanism)
     }
 }
 
@@ -154,6 +148,29 @@ pub fn controller_auth(
     if let Some(whitelist) = protection.whitelist.clone() {
         spawn_blocking(move || whitelist.resolve(&SystemHostNames::new()));
     }
+    port_auth(conf, secure, protection)
+}
+
+/// Returns the authentication of a JournalNode's port, which follows the SASL properties resolver.
+pub async fn journal_auth(
+    conf: &Configuration,
+    secure: Option<&Service>,
+    port: u16,
+) -> Result<Auth, SecurityError> {
+    let Some(secure) = secure else { return Ok(Auth::Simple) };
+    let protection = port_protection(conf, RpcService::Journal, port)?;
+    // A NameNode may abort if it is refused, so the listed names are resolved before the port opens.
+    if let Some(whitelist) = protection.whitelist.clone() {
+        let _ = spawn_blocking(move || whitelist.resolve(&SystemHostNames::new())).await;
+    }
+    port_auth(conf, secure, protection)
+}
+
+fn port_auth(
+    conf: &Configuration,
+    secure: &Service,
+    protection: PortProtection,
+) -> Result<Auth, SecurityError> {
     Ok(Auth::Sasl(Arc::new(PortMechanism {
         kerberos: Arc::clone(&secure.mechanism),
         protections: QopMask::parse(&protection.levels)?,

@@ -1,6 +1,7 @@
-//! Settings that a daemon cannot honour, but that must not keep the daemon from starting.
+//! Settings that a daemon cannot honour.
 //!
-//! All hosts share the site files, so a refusal to start would affect all daemons at once.
+//! All hosts share the site files, so a refusal to start would affect all daemons at once. A daemon
+//! therefore refuses only if it would otherwise admit callers whom a setting excludes.
 
 use std::borrow::Cow;
 use std::fmt::Display;
@@ -16,6 +17,13 @@ pub trait Fallbacks {
 
     /// Records that a setting disables a function that NameNodes need.
     fn note_broken(&self, key: &str, message: impl Display);
+
+    /// Records a restriction that the daemon cannot enforce. A JournalNode then does not start, and
+    /// a controller refuses all RPC callers.
+    fn note_unenforceable(&self, key: &str, message: impl Display);
+
+    /// Returns the key and the message of a restriction that the daemon cannot enforce.
+    fn unenforceable(&self) -> Option<(String, String)>;
 
     /// Returns the message that [`note_broken`](Self::note_broken) has recorded for a key.
     fn broken(&self, key: &str) -> Option<String>;
@@ -38,15 +46,32 @@ pub trait Fallbacks {
     }
 }
 
+fn ignored(key: &str, message: impl Display) -> UnusableSetting {
+    UnusableSetting {
+        key: key.to_owned(),
+        message: message.to_string(),
+        is_severe: false,
+        is_unenforceable: false,
+    }
+}
+
 impl Fallbacks for Configuration {
     fn note_ignored(&self, key: &str, message: impl Display) {
-        let key = key.to_owned();
-        self.note_unusable(UnusableSetting { key, message: message.to_string(), is_severe: false });
+        self.note_unusable(ignored(key, message));
     }
 
     fn note_broken(&self, key: &str, message: impl Display) {
-        let key = key.to_owned();
-        self.note_unusable(UnusableSetting { key, message: message.to_string(), is_severe: true });
+        self.note_unusable(UnusableSetting { is_severe: true, ..ignored(key, message) });
+    }
+
+    fn note_unenforceable(&self, key: &str, message: impl Display) {
+        let setting = ignored(key, message);
+        self.note_unusable(UnusableSetting { is_severe: true, is_unenforceable: true, ..setting });
+    }
+
+    fn unenforceable(&self) -> Option<(String, String)> {
+        let found = self.unusable().into_iter().find(|setting| setting.is_unenforceable)?;
+        Some((found.key, found.message))
     }
 
     fn broken(&self, key: &str) -> Option<String> {
