@@ -9,6 +9,7 @@ use hadoop_common::internal::task;
 use tokio::time::{Instant, timeout};
 use tokio_util::task::AbortOnDropHandle;
 
+use super::divergence::DivergenceWatch;
 use super::fencing::Fencing;
 use super::handle::{Input, Inputs, Reply};
 use super::ledger_writer;
@@ -37,6 +38,7 @@ pub(super) struct Executor {
     pub(super) inputs: Inputs,
     pub(super) namenodes: Arc<NameNodes>,
     pub(super) takeover_delay: TakeoverDelay,
+    pub(super) divergence: DivergenceWatch,
     /// The data that this controller writes into the lock.
     data: Bytes,
     dump: Option<AbortOnDropHandle<()>>,
@@ -53,6 +55,7 @@ impl Executor {
             sessions: Sessions::new(lock, inputs.clone()),
             requests: PendingRequests::default(),
             calls: BTreeMap::new(),
+            divergence: DivergenceWatch::new(&namenodes.settings, &namenodes.options, &inputs),
             inputs,
             namenodes: Arc::new(namenodes),
             takeover_delay: TakeoverDelay::default(),
@@ -177,8 +180,10 @@ impl Executor {
     pub(super) fn survey(&mut self, no: CallId, purpose: SurveyPurpose) {
         let namenodes = Arc::clone(&self.namenodes);
         let session = self.sessions.current();
+        let divergence = self.divergence.before(purpose);
         self.spawn_input(no, async move {
-            let survey = namenodes.survey(purpose, session.as_deref()).await;
+            let (survey, ()) =
+                tokio::join!(namenodes.survey(purpose, session.as_deref()), divergence);
             Input::Engine(EngineInput::Surveyed(no, survey))
         });
     }

@@ -28,8 +28,9 @@ pub(super) fn log_decision(
 /// Logs a decision that is not a [`Reason`], with the fields that `log_decision` uses.
 pub(super) fn log_note(own: &NameNodeId, session: &dyn Display, note: &Note) {
     let level = match note {
-        Note::NoJournalQuorum(_) => Level::ERROR,
+        Note::NoJournalQuorum(_) | Note::Diverged => Level::ERROR,
         Note::NotSteppingDown(_)
+        | Note::KeepingLockOfFailedNameNode(_)
         | Note::SuspendedAndPossiblyStale
         | Note::ActiveButReplaced
         | Note::TakeoverRefused(_)
@@ -39,6 +40,7 @@ pub(super) fn log_note(own: &NameNodeId, session: &dyn Display, note: &Note) {
         | Note::NotReclaimingDuringPause
         | Note::UnreportedLockChange => Level::WARN,
         Note::YieldingToReadyStandby { .. }
+        | Note::DivergenceEnded
         | Note::TimeoutExcused(_)
         | Note::TakeoverPostponed(_) => Level::INFO,
     };

@@ -446,6 +446,7 @@ impl EventLoop {
             (snapshot.health_reason, snapshot.health_reported_at) = (report.why, Instant::now());
         });
         if let Some(state) = report.state {
+            self.executor.divergence.note_report(state);
             self.step(Event::Reported(state));
         }
         self.step(Event::Health(report.health));

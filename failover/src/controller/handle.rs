@@ -64,6 +64,11 @@ impl ControllerHandle {
             }
     }
 
+    /// Whether the local NameNode is known to have transactions that the journal lacks.
+    pub(crate) fn has_diverged(&self) -> bool {
+        self.latest.read().status.has_diverged
+    }
+
     /// Reports a health check timeout to the engine.
     pub(crate) fn report_timeout(&self, check: TimedOutCheck) {
         let _ = self.inputs.send(Input::CheckTimedOut(check));

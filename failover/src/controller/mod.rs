@@ -8,6 +8,7 @@
 
 mod commands;
 mod decision_log;
+mod divergence;
 mod event_loop;
 mod fencing;
 mod handle;

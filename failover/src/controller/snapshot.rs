@@ -167,6 +167,7 @@ fn initial() -> Status {
         paused: false,
         stuck: None,
         recent_activations: 0,
+        has_diverged: false,
     }
 }
 

@@ -15,7 +15,7 @@ use super::peer::{Peer, PortState};
 use crate::coordination::LockSession;
 use crate::daemon_settings::DaemonSettings;
 use crate::engine::{JournalNodeCount, Observed, Standby, Survey, SurveyPurpose};
-use crate::evidence::JournalQuorum;
+use crate::evidence::{HadoopNodes, JournalQuorum};
 use crate::namenode::{CallOptions, NameNode};
 use crate::settings::SiteFiles;
 use crate::types::{ServiceState, locked};
@@ -35,7 +35,7 @@ const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a successful quorum check stays valid, so that a fast failover needs only one check.
 const QUORUM_CHECK_TTL: Duration = Duration::from_secs(1);
 
-/// Checks whether a majority of the nameservice's JournalNodes is reachable.
+/// Checks whether a majority of the nameservice's JournalNodes is available.
 pub(super) struct QuorumCheck {
     journal: SharedJournal,
     nameservice: String,
@@ -43,6 +43,7 @@ pub(super) struct QuorumCheck {
     takeover_timeout: Duration,
     site_files: Arc<SiteFiles>,
     last_success: Mutex<Option<Instant>>,
+    hadoop_nodes: HadoopNodes,
 }
 
 impl QuorumCheck {
@@ -55,6 +56,7 @@ impl QuorumCheck {
             takeover_timeout: settings.journal_timeout,
             site_files: Arc::clone(&settings.site_files),
             last_success: Mutex::default(),
+            hadoop_nodes: HadoopNodes::default(),
         })
     }
 
@@ -110,7 +112,8 @@ impl QuorumCheck {
 
     async fn check(&self, limit: Duration) -> Result<(), String> {
         let check = |journal| {
-            JournalQuorum::new(&journal, &self.nameservice, &self.options).check_reachable(limit)
+            JournalQuorum::new(&journal, &self.nameservice, &self.options)
+                .check_available(limit, &self.hadoop_nodes)
         };
         if let Err(why) = check(self.journal.clone()).await {
             // The JournalNodes may have moved to other hosts since this process started.

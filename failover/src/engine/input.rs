@@ -24,6 +24,9 @@ pub(crate) enum EngineInput {
     PromotionNotSent(CallId, String),
     /// The result of a survey.
     Surveyed(CallId, Survey),
+    /// Whether the local NameNode is known to have transactions that the journal lacks. This input
+    /// precedes the result of the survey that has found out.
+    Diverged(bool),
     /// Another node holds the lock, and its NameNode reported being active at the time `at`.
     LockHolderActive { at: Time },
     /// The result of `FindActive` if no NameNode reported being active, but some did not respond.
@@ -82,10 +85,10 @@ pub(crate) enum SurveyPurpose {
 /// The current state of the other servers that a failover depends on.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Survey {
-    /// An error if no majority of JournalNodes is reachable. Before a stop, only a host name that
+    /// An error if no majority of JournalNodes is available. Before a stop, only a host name that
     /// does not resolve is an error, and `journal_nodes` has the responses.
     pub(crate) journal_quorum: Result<(), String>,
-    /// The JournalNodes that respond. They are counted only before a stop.
+    /// The JournalNodes that can write. They are counted only before a stop.
     pub(crate) journal_nodes: Option<JournalNodeCount>,
     /// Whether automatic failover is paused, according to ZooKeeper. The engine's own pause state
     /// is outdated if the controller has had no session.
@@ -111,7 +114,8 @@ impl Survey {
     }
 }
 
-/// The number of JournalNodes that respond and have the journal.
+/// The number of JournalNodes that can write the journal and are not shutting down. A node that
+/// cannot report this, such as Hadoop's JournalNode, counts if it responds and has the journal.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct JournalNodeCount {
     pub(crate) configured: usize,
@@ -157,7 +161,7 @@ pub(crate) enum LocalRole {
 pub(crate) enum Note {
     #[display(
         "not taking over, because the transition to active would fail: {_0}. The failover will \
-         continue when a majority of JournalNodes is reachable"
+         continue when a majority of JournalNodes is available"
     )]
     NoJournalQuorum(String),
     #[display(
@@ -168,6 +172,16 @@ pub(crate) enum Note {
     YieldingToReadyStandby { peer: NameNodeId, wait: Duration },
     #[display("keeping the NameNode active: {_0}")]
     NotSteppingDown(String),
+    #[display("the NameNode has failed, but the lock stays until the session expires: {_0}")]
+    KeepingLockOfFailedNameNode(String),
+    #[display(
+        "the NameNode has diverged: it has transactions that no JournalNode has, and may have \
+         missed a rollback. This controller will not promote it, because newer files would be \
+         lost. Follow \"Repair a diverged standby\" in docs/hdfs-upgrade.md"
+    )]
+    Diverged,
+    #[display("the NameNode no longer counts as diverged")]
+    DivergenceEnded,
     #[display("ignoring a health check that timed out, because {_0}")]
     TimeoutExcused(&'static str),
     #[display(

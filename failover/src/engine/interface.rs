@@ -298,6 +298,8 @@ pub struct Status {
     pub stuck: Option<Stuck>,
     /// The number of activations within the window of the flap guard.
     pub recent_activations: usize,
+    /// Whether this node's NameNode has transactions that the journal lacks.
+    pub has_diverged: bool,
 }
 
 /// An old active NameNode that this node has recently failed to fence, at least once.

@@ -48,6 +48,9 @@
 //! lock for a standby, and before an active NameNode steps down on request. Callers of
 //! [`Controller::step`] cannot perform surveys, so that method assumes a healthy cluster.
 //!
+//! A standby that has transactions that no JournalNode has would skip newer edits. Its controller
+//! requests no lock, and refuses a graceful failover before it asks the active NameNode to cede.
+//!
 //! A missing response is never evidence. Every action beyond those of Hadoop's ZKFC needs a
 //! response that justifies it; `docs/design/failover.md` lists these actions.
 //!

@@ -83,6 +83,12 @@ pub enum Refusal {
     /// The NameNode is an observer, which cannot become active.
     #[error("{0} is an observer and cannot become active. Transition it to standby first")]
     Observer(NameNodeId),
+    /// The NameNode has transactions that the journal lacks.
+    #[error(
+        "{0} has diverged from the journal, so a failover to it would lose data. Follow \"Repair a \
+         diverged standby\" in docs/hdfs-upgrade.md"
+    )]
+    Diverged(NameNodeId),
     /// No NameNode is active.
     #[error("no other node is active, so there is nothing to fail over from")]
     NobodyActive,

@@ -2,18 +2,22 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::StreamExt;
+use futures_util::future::try_join_all;
 use futures_util::stream::FuturesUnordered;
 use hadoop_common::conf::{HostPort, QuorumJournalUri};
+use hadoop_common::internal::TEST_DISK_METHOD;
 use hadoop_common::journal_nodes::SharedJournal;
+use hadoop_common::overview::JournalReport;
 use hadoop_ipc::net::resolve;
-use hadoop_proto::Required;
 use hadoop_proto::hdfs::{NamespaceInfoProto, VersionRequestProto, VersionResponseProto};
 use hadoop_proto::qjournal::{
-    GetJournalStateRequestProto, GetJournalStateResponseProto, JournalIdProto,
-    NewEpochRequestProto, NewEpochResponseProto,
+    GetEditLogManifestRequestProto, GetEditLogManifestResponseProto, GetJournalStateRequestProto,
+    GetJournalStateResponseProto, JournalIdProto, NewEpochRequestProto, NewEpochResponseProto,
 };
+use hadoop_proto::{JsonProto, Required};
 use tokio::time::{Instant, sleep, timeout_at};
 
+use super::node_report::{HadoopNodes, NodeReport};
 use crate::engine::JournalNodeCount;
 use crate::namenode::{BoundedClient, CallOptions, Fault, FaultKind, rpc_target};
 use crate::settings::{Host, SystemHost};
@@ -25,7 +29,7 @@ const PROTOCOL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtoco
 /// configured fencing methods still run.
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The pause before an unreachable JournalNode is called again, while the quorum is undecided.
+/// The pause before an unavailable JournalNode is called again, while the quorum is undecided.
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The substring of an error message that indicates that the JournalNode has already promised the
@@ -93,45 +97,55 @@ impl JournalQuorum {
         self.clients.iter().map(|client| client.target().to_string()).collect()
     }
 
-    /// Fails if a majority of JournalNodes is definitely unreachable. A JournalNode counts as
-    /// reachable if it denies access to this caller or its name does not resolve, because the
+    /// Fails if so many JournalNodes are definitely unavailable that no majority remains. Such a node
+    /// is unreachable, or reports that it cannot write or is shutting down. A JournalNode counts as
+    /// available if it denies access to this caller or its name does not resolve, because the
     /// NameNode may have different credentials or may still have the address.
-    pub(crate) async fn check_reachable(self, limit: Duration) -> Result<(), String> {
+    pub(crate) async fn check_available(
+        self,
+        limit: Duration,
+        hadoop_nodes: &HadoopNodes,
+    ) -> Result<(), String> {
         let this = self.moved().await.ok().flatten().unwrap_or(self);
         let call = async |index: usize, delay: Option<Duration>| {
             if let Some(delay) = delay {
                 sleep(delay).await;
             }
-            (index, this.probe(&this.clients[index], limit).await)
+            let node = &this.clients[index];
+            let obstacle = match this.report(node, limit, hadoop_nodes).await {
+                Ok(report) => report.obstacle.map(|why| format!("{}: {why}", node.target())),
+                Err(fault) => is_unreachable(&fault).then(|| fault.to_string()),
+            };
+            (index, obstacle)
         };
         let total = this.clients.len();
         let mut calls: FuturesUnordered<_> = (0..total).map(|index| call(index, None)).collect();
-        let mut reachable = 0;
+        let mut available = 0;
         let mut faults = BTreeMap::new();
-        while let Some((index, result)) = calls.next().await {
-            match result {
-                Err(fault) if is_unreachable(&fault) => {
-                    faults.insert(index, fault.to_string());
+        while let Some((index, obstacle)) = calls.next().await {
+            match obstacle {
+                Some(obstacle) => {
+                    faults.insert(index, obstacle);
                     // This node may return long before the call to a hung node times out.
                     calls.push(call(index, Some(RETRY_INTERVAL)));
                 }
-                _ => {
+                None => {
                     faults.remove(&index);
-                    reachable += 1;
+                    available += 1;
                 }
             }
-            if reachable > total / 2 {
+            if available > total / 2 {
                 break;
             } else if total - faults.len() <= total / 2 {
                 let count = faults.len();
                 let faults = faults.into_values().collect::<Vec<_>>().join("; ");
-                return Err(format!("{count} of {total} JournalNodes are unreachable ({faults})"));
+                return Err(format!("{count} of {total} JournalNodes are unavailable ({faults})"));
             }
         }
         Ok(())
     }
 
-    /// Counts the JournalNodes that respond in time and without an error, until the count allows a
+    /// Counts the JournalNodes that show in time that they can write, until the count allows a
     /// failover at a stop. A node that denies access to this caller counts too.
     pub(crate) async fn count_available(self, limit: Duration) -> JournalNodeCount {
         let deadline = Instant::now() + limit;
@@ -141,7 +155,8 @@ impl JournalQuorum {
         };
         let addresses_if_available = async |node: &BoundedClient| {
             let target = node.target();
-            match tokio::join!(this.probe(node, limit), resolve(&target.host, target.port)) {
+            match tokio::join!(this.can_write(node, limit), resolve(&target.host, target.port)) {
+                (Ok(false), _) => None,
                 (Err(fault), _) if fault.kind != FaultKind::AccessDenied => None,
                 (_, addresses) => addresses.ok(),
             }
@@ -164,17 +179,53 @@ impl JournalQuorum {
         count
     }
 
-    async fn probe(
+    /// Whether the node can write the journal. A node with a hung disk still reports its state, so
+    /// the node is asked for a test write too.
+    async fn can_write(&self, node: &BoundedClient, limit: Duration) -> Result<bool, Fault> {
+        let report = self.report(node, limit, &HadoopNodes::default()).await?;
+        if report.obstacle.is_some() || report.lacks_journal {
+            return Ok(false);
+        }
+        if report.is_from_hadoop {
+            return Ok(true);
+        }
+        match self.probe::<JsonProto>(node, limit, TEST_DISK_METHOD).await {
+            Err(fault) if !is_unknown_method(&fault) => Err(fault),
+            _ => Ok(true),
+        }
+    }
+
+    /// Returns what the node reports about itself. Hadoop's JournalNode shows only that it responds
+    /// and has the journal.
+    async fn report(
         &self,
         node: &BoundedClient,
         limit: Duration,
-    ) -> Result<GetJournalStateResponseProto, Fault> {
+        hadoop_nodes: &HadoopNodes,
+    ) -> Result<NodeReport, Fault> {
+        if !hadoop_nodes.contains(node.target()) {
+            match self.probe(node, limit, JournalReport::METHOD).await {
+                Ok(JsonProto { json }) => return Ok(NodeReport::parse(&json)),
+                Err(fault) if is_unknown_method(&fault) => hadoop_nodes.insert(node.target()),
+                Err(fault) => return Err(fault),
+            }
+        }
+        self.probe::<GetJournalStateResponseProto>(node, limit, "getJournalState").await?;
+        Ok(NodeReport { is_from_hadoop: true, ..NodeReport::default() })
+    }
+
+    async fn probe<Resp: Required>(
+        &self,
+        node: &BoundedClient,
+        limit: Duration,
+        method: &str,
+    ) -> Result<Resp, Fault> {
         let request = self.state_request();
         let call_once = async || {
             // Connecting has its own short timeout, so that a healed partition is noticed soon.
             // A late ticket counts as denied access, so a slow KDC does not block a failover.
             node.connect_with_sasl_timeouts(limit, self.options.connect_timeout).await?;
-            node.call(limit, "getJournalState", &request).await
+            node.call(limit, method, &request).await
         };
         // A node that closes the connection may have denied access or crashed. A second call shows
         // which.
@@ -182,6 +233,38 @@ impl JournalQuorum {
             Err(Fault { kind: FaultKind::Broken(_), .. }) => call_once().await,
             result => result,
         }
+    }
+
+    /// Whether every JournalNode confirms that its log ends before `txid`. The first node that has the
+    /// transaction or fails decides, so a silent node causes no delay for a healthy standby.
+    pub(crate) async fn ends_before(self, txid: u64) -> bool {
+        let Ok(Some(this)) = self.moved().await else { return false };
+        let confirm = async |node| this.node_ends_before(node, txid).await.then_some(()).ok_or(());
+        try_join_all(this.clients.iter().map(confirm)).await.is_ok()
+    }
+
+    /// A node without edits confirms nothing, because a new journal continues from any fsimage.
+    async fn node_ends_before(&self, node: &BoundedClient, txid: u64) -> bool {
+        let mut end = 0;
+        // The cheapest list comes first. Hadoop's JournalNode reads its in-progress segment in order
+        // to list it. Only the last list shows where the log ends.
+        for (since_tx_id, in_progress_ok) in [(txid, false), (txid, true), (0, true)] {
+            let request = GetEditLogManifestRequestProto {
+                jid: self.journal.clone(),
+                since_tx_id,
+                in_progress_ok: Some(in_progress_ok),
+                name_service_id: Some(self.nameservice.clone()),
+            };
+            let listed = node.call(CALL_TIMEOUT, "getEditLogManifest", &request).await;
+            let Ok(GetEditLogManifestResponseProto { manifest, .. }) = listed else { return false };
+            let logs = manifest.logs.iter();
+            let ends = logs.map(|log| log.end_tx_id.max(log.start_tx_id.saturating_sub(1)));
+            end = ends.max().unwrap_or(0);
+            if end >= txid {
+                return false;
+            }
+        }
+        end > 0
     }
 
     /// Returns the epoch that each JournalNode has promised, if the node responds in time. Calls
@@ -299,6 +382,10 @@ pub(crate) fn journal_of_lease(
     (!nodes.is_empty()).then_some(SharedJournal { written, has_group_names: false })
 }
 
+fn is_unknown_method(fault: &Fault) -> bool {
+    fault.kind == FaultKind::Remote && fault.message.contains("RpcNoSuchMethodException")
+}
+
 fn is_unreachable(fault: &Fault) -> bool {
     fault.is_silence() || fault.kind == FaultKind::Refused
 }
@@ -312,7 +399,8 @@ pub(crate) struct EpochPromise {
     pub(crate) epoch: i64,
 }
 
-const NAMENODE_PROTOCOL: &str = "org.apache.hadoop.hdfs.server.protocol.NamenodeProtocol";
+pub(crate) const NAMENODE_PROTOCOL: &str =
+    "org.apache.hadoop.hdfs.server.protocol.NamenodeProtocol";
 
 /// Reads the namespace information from a NameNode, which may be a standby. It is needed because
 /// JournalNodes reject requests for another namespace.
@@ -328,52 +416,4 @@ pub(crate) async fn namespace_info(
 }
 
 #[cfg(test)]
-mod tests {
-    use std::net::{IpAddr, SocketAddr};
-    use std::sync::Arc;
-
-    use hadoop_ipc::server::{Authorize, Server, ServerOptions};
-
-    use super::*;
-
-    struct DenyAll;
-
-    impl Authorize for DenyAll {
-        fn authorize(&self, _: Option<&str>, _: Option<&str>, _: IpAddr) -> Result<(), String> {
-            Err("User zkfc is not authorized".to_owned())
-        }
-    }
-
-    fn quorum_at(address: SocketAddr) -> JournalQuorum {
-        let written = QuorumJournalUri::parse(&format!("qjournal://{address}/ns")).unwrap();
-        let journal = SharedJournal { written, has_group_names: false };
-        JournalQuorum::new(&journal, "ns", &CallOptions::new(None))
-    }
-
-    /// A proxy behaves like this if its JournalNode is down.
-    #[tokio::test]
-    async fn a_port_that_closes_every_connection_is_not_available() {
-        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let quorum = quorum_at(listener.local_addr().unwrap());
-        tokio::spawn(async move { while listener.accept().await.is_ok() {} });
-        let expected = JournalNodeCount { configured: 1, ..JournalNodeCount::default() };
-        assert_eq!(quorum.count_available(CALL_TIMEOUT).await, expected);
-    }
-
-    #[tokio::test]
-    async fn a_journalnode_that_denies_access_counts_as_reachable() {
-        let options = ServerOptions { authorize: Some(Arc::new(DenyAll)), ..Default::default() };
-        let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
-        let server = Server::bind(any_port, options, Vec::new()).await.unwrap();
-        let address = server.local_addr();
-        let check = || quorum_at(address).check_reachable(CALL_TIMEOUT);
-        let (stop, stopped) = tokio::sync::oneshot::channel::<()>();
-        let serving = tokio::spawn(server.serve(async { stopped.await.unwrap_or_default() }));
-        assert_eq!(check().await, Ok(()));
-
-        drop(stop);
-        serving.await.unwrap();
-        let problem = check().await.unwrap_err();
-        assert!(problem.starts_with("1 of 1 JournalNodes are unreachable"), "{problem}");
-    }
-}
+mod tests;

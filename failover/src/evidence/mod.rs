@@ -6,6 +6,7 @@
 //! [`EvidencePolicy`](crate::engine::EvidencePolicy).
 
 mod journal_quorum;
+mod node_report;
 
 use std::io;
 use std::io::ErrorKind;
@@ -25,7 +26,10 @@ use tracing::info;
 
 use crate::types::locked;
 
-pub(crate) use journal_quorum::{EpochPromise, JournalQuorum, journal_of_lease, namespace_info};
+pub(crate) use journal_quorum::{
+    EpochPromise, JournalQuorum, NAMENODE_PROTOCOL, journal_of_lease, namespace_info,
+};
+pub(crate) use node_report::HadoopNodes;
 
 /// The timeout of a probe's connection attempt. It allows for the retransmissions of the SYN after
 /// one second and after three seconds.

@@ -149,6 +149,7 @@ impl Reporter {
             self.foreign_suspension()
         );
         faults.unfenced_namenodes = unfenced;
+        faults.has_diverged = self.controller.has_diverged();
         faults.failed_parts = self.enforcer.failed_parts.list();
         faults.failed_parts.extend(self.failed_parts.list());
         faults.failed_parts.extend(PartFailure::of_certificates().await);

@@ -1,6 +1,8 @@
 //! SIGTERM to the active NameNode's controller. Load hides some of these races, so also run them on
 //! an idle machine. `STOP_ROUNDS=10` repeats each race ten times.
 
+mod sick_journalnode;
+
 use std::fs;
 use std::path::PathBuf;
 use std::thread::sleep;
@@ -8,8 +10,8 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use anyhow::{Result, ensure};
 use rustix::process::Signal;
-use system_tests::ha::UserHosts;
 use system_tests::ha::UserProcess::{Controller, JournalNode, NameNode};
+use system_tests::ha::{JournalDisk, UserHosts};
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::{JournalNodeKind, Site};
 use system_tests::process::{WorkDir, wait_until};
@@ -143,6 +145,7 @@ fn on_cluster(name: &str, scenario: impl FnOnce(&mut Cluster) -> Result<()>) {
         site.set("dfs.namenode.shared.edits.dir", journal);
         site.set("dfs.namenode.plugins", "StallPlugin");
         let mut hosts = UserHosts::create_with_default_ticks(root, KeyKind::EcdsaPem, &site)?;
+        JournalDisk::of(hosts.lab.host(THIRD_HOST)?).create()?;
         for host in NAMENODE_HOSTS {
             hosts.start_journalnode(host)?;
             hosts.await_journalnode(host)?;

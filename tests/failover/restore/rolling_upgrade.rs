@@ -39,7 +39,9 @@ fn a_standby_that_missed_a_rollback_is_reported_with_the_journalnodes_of_hadoop_
     miss_a_rollback("failover.restore.missed_rollback_2_7", hadoop_2_7(), JournalNodeKind::Java);
 }
 
-fn miss_a_rollback(name: &str, settings: Site, journalnodes: JournalNodeKind) {
+fn miss_a_rollback(name: &str, mut settings: Site, journalnodes: JournalNodeKind) {
+    // The diverged standby may exit when it reads the new history, so it must not request a roll.
+    settings.set("dfs.ha.log-roll.period", 3600);
     WorkDir::run(name, |root| {
         let mut site = Accident::prepare(root, settings, Rust, journalnodes)?;
         prepare_upgrade(&site)?;
@@ -51,12 +53,12 @@ fn miss_a_rollback(name: &str, settings: Site, journalnodes: JournalNodeKind) {
         site.stop_namenodes()?;
         site.start_namenode("nn01", &["-rollingUpgrade", "rollback"], "active")?;
         site.dfs("-mkdir /kept")?;
-        site.start_namenode("nn02", &[], "standby")?;
+        site.hosts.start_namenode("nn02")?;
+        site.hosts.await_state("nn2", "standby")?;
         let status = site.expect("client", "zkfc-rs status", 1, "nn2 has diverged")?;
         ensure!(status.contains("DIVERGED"), "{status}");
         site.expect("client", "zkfc-rs failover nn2", 1, "has diverged")?;
 
-        site.hosts.end("nn02", UserProcess::Controller)?;
         site.hosts.kill("nn01", UserProcess::NameNode)?;
         let (_, status) = site.try_run("client", "zkfc-rs status")?;
         ensure!(status.contains("DIVERGED") && status.contains("stop nn2 now"), "{status}");
@@ -64,16 +66,52 @@ fn miss_a_rollback(name: &str, settings: Site, journalnodes: JournalNodeKind) {
         let commands: Vec<_> = status.lines().filter(|line| line.starts_with("     on ")).collect();
         ensure!(matches!(commands[..], [only] if only.contains("stop namenode")), "{status}");
 
-        site.stop_namenodes()?;
-        site.start_namenode("nn01", &[], "active")?;
+        site.hosts.start_controller("nn02", Rust)?;
+        await_refused_takeover(&site)?;
+        site.hosts.start_namenode("nn01")?;
+        site.hosts.await_state("nn1", "active")?;
+        outgrow_the_evidence(&mut site)?;
+
+        // The controller of nn2 keeps running during the repair.
+        site.hosts.kill("nn02", UserProcess::NameNode)?;
         site.expect("nn02", "hdfs namenode -bootstrapStandby -force", 0, "")?;
-        site.start_namenode("nn02", &[], "standby")?;
+        site.hosts.start_namenode("nn02")?;
         site.await_output("client", "zkfc-rs status", "HDFS can tolerate the loss")?;
         site.expect("client", "zkfc-rs failover nn2", 0, "nn2")?;
         let listing = site.dfs("-ls /")?;
         ensure!(listing.contains("/kept") && !listing.contains("/discarded"), "{listing}");
         Ok(())
     });
+}
+
+/// Checks that nn2 stays a standby after the journal has grown past its last transaction, and after
+/// its controller has restarted.
+fn outgrow_the_evidence(site: &mut Accident) -> Result<()> {
+    site.dfs(&format!("-mkdir -p {}", "/kept".repeat(100)))?;
+    site.hosts.end("nn02", UserProcess::Controller)?;
+    site.hosts.start_controller("nn02", Rust)?;
+    site.await_output("client", "zkfc-rs status", "DIVERGED")?;
+    site.expect("nn01", "zkfc-rs doctor", 1, "without losing data")?;
+    let (_, output) = site.try_run("client", "hdfs haadmin -failover nn1 nn2")?;
+    ensure!(output.contains("has diverged"), "{output}");
+
+    site.hosts.end("nn01", UserProcess::Controller)?;
+    await_refused_takeover(site)?;
+    ensure!(site.hosts.active() == Some("nn01"), "nn1 was demoted");
+    site.hosts.start_controller("nn01", Rust)
+}
+
+/// Waits until the lock is free, and the controller of nn2 has logged that it does not take the lock.
+fn await_refused_takeover(site: &Accident) -> Result<()> {
+    let znodes = site.hosts.look_at_znodes()?;
+    let is_promoted = || site.hosts.active() == Some("nn02");
+    wait_until("the decision about nn2", WAIT_TIMEOUT, || {
+        let log = std::fs::read_to_string(site.hosts.lab.host("nn02")?.log("zkfc"))?;
+        let has_refused = log.contains("not requesting the lock yet, because the NameNode has div");
+        Ok((is_promoted() || has_refused && znodes.lock_holder()?.is_none()).then_some(()))
+    })?;
+    ensure!(!is_promoted(), "the diverged standby was promoted");
+    Ok(())
 }
 
 #[test]

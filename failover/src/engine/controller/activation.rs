@@ -261,6 +261,10 @@ impl Controller {
                 "refusing to promote the NameNode, because an invariant is violated: {broken}"
             ));
         }
+        if self.is_diverged_standby() {
+            let why = "the NameNode has diverged from the journal".to_owned();
+            return self.promotion_failed(&activation, why);
+        }
         // A transition would undo a demotion that an operator has just begun.
         if activation.was_active && activation.was_last_active && self.is_failover_paused() {
             return self.activated(&activation);

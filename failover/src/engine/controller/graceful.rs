@@ -66,6 +66,8 @@ impl Controller {
             Some(Refusal::NotHealthy { node, health: self.namenode.health })
         } else if self.is_observer_now() {
             Some(Refusal::Observer(node))
+        } else if self.is_diverged_standby() {
+            Some(Refusal::Diverged(node))
         } else if self.is_script_running && !self.is_before_promotion() {
             let why = "an earlier fencing script is still running; try again when it has ended";
             Some(Refusal::NotActivated { node, why: why.to_owned() })

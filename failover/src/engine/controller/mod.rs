@@ -72,6 +72,8 @@ struct NameNodeState {
     /// The time at which the last step-down of an active NameNode was sent, as long as the NameNode
     /// may still execute that call.
     demotion_sent_at: Option<Time>,
+    /// Whether the NameNode has transactions that the journal lacks, and must not be promoted.
+    has_diverged: bool,
     /// Whether self-fencing has suspended the NameNode.
     is_suspended: bool,
     /// The time at which the NameNode's last suspension or promotion ended. The timeout of a health
@@ -112,6 +114,7 @@ impl Controller {
                 quit_on_bad_state: false,
                 has_stepped_down: false,
                 demotion_sent_at: None,
+                has_diverged: false,
                 is_suspended: false,
                 responsive_from: Time::default(),
             },
@@ -136,6 +139,7 @@ impl Controller {
             EngineInput::PromotionTimedOut(call, why) => self.promotion_timed_out(call, why),
             EngineInput::PromotionNotSent(call, why) => self.promotion_not_sent(call, why),
             EngineInput::Surveyed(call, survey) => self.surveyed(call, survey),
+            EngineInput::Diverged(has_diverged) => self.set_diverged(has_diverged),
             EngineInput::LockHolderActive { at } => self.lock_holder_active(at),
             EngineInput::ActiveUnknown(call) => self.active_unknown(call),
             EngineInput::EarlierSession(owner) => self.elector.earlier_session = Some(owner),
@@ -174,6 +178,7 @@ impl Controller {
             paused: self.lifecycle.paused,
             stuck: self.fencing.stuck(self.out.now, self.settings.stuck_after),
             recent_activations: self.recent_activations(),
+            has_diverged: self.namenode.has_diverged,
         }
     }
 

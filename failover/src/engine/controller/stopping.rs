@@ -263,6 +263,15 @@ impl Controller {
         }
     }
 
+    /// Discards the deferred health reports, and returns whether the last one was a failure.
+    pub(super) fn discard_deferred_failure(&mut self) -> bool {
+        let is_health = |event: &Event| matches!(event, Event::Health(_));
+        let last = self.work.deferred.iter().rfind(|event| is_health(event));
+        let has_failed = last.is_some_and(|event| *event != Event::Health(Health::Healthy));
+        self.work.deferred.retain(|event| !is_health(event));
+        has_failed
+    }
+
     fn exit(&mut self) {
         if self.namenode.demotion_sent_at.is_some() && !self.namenode.has_stepped_down {
             self.out.note(Note::DemotionPending);

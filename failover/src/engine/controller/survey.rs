@@ -10,7 +10,7 @@ use crate::engine::{
 };
 use crate::types::ServiceState;
 
-/// The interval between two surveys while no majority of JournalNodes is reachable.
+/// The interval between two surveys while no majority of JournalNodes is available.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How long a controller whose NameNode is not ready waits for a ready standby to take a free lock.
@@ -71,6 +71,23 @@ impl Controller {
         }
     }
 
+    /// Records whether the local NameNode has diverged from the journal. A graceful failover to a
+    /// diverged NameNode ends at once, so that the other controllers rejoin the election.
+    pub(super) fn set_diverged(&mut self, has_diverged: bool) {
+        if std::mem::replace(&mut self.namenode.has_diverged, has_diverged) != has_diverged {
+            self.out.note(if has_diverged { Note::Diverged } else { Note::DivergenceEnded });
+        }
+        if self.is_diverged_standby() && !self.is_promoting() {
+            self.end_failover(Err(Refusal::Diverged(self.settings.own.id.clone())));
+        }
+    }
+
+    /// Whether a promotion would lose edits. If an operator has made a diverged NameNode active, its
+    /// history is the valid one.
+    pub(super) fn is_diverged_standby(&self) -> bool {
+        self.namenode.has_diverged && self.namenode.reported != Some(ServiceState::Active)
+    }
+
     fn takeover_surveyed(&mut self, survey: Survey) {
         let obstacle = self.obstacle_to_takeover(&survey);
         let now = self.out.now;
@@ -111,6 +128,7 @@ impl Controller {
     fn obstacle_to_takeover(&self, survey: &Survey) -> Option<&'static str> {
         match (survey.is_paused, survey.is_ready) {
             (_, Observed::Unknown) => Some("the local NameNode is not responding"),
+            _ if self.is_diverged_standby() => Some("the NameNode has diverged from the journal"),
             _ if self.is_script_running => Some("a fencing script is still running"),
             _ if self.has_asked_active_to_cede() => None,
             (Observed::Known(false), _) => None,
@@ -123,6 +141,7 @@ impl Controller {
 
     fn step_down_surveyed(&mut self, survey: Survey, after: AfterRelease) {
         let shortage = survey.journal_nodes.filter(|count| !count.allows_failover_at_stop());
+        let lacks_journalnodes = survey.journal_quorum.is_err() || shortage.is_some();
         let obstacle = match (survey.journal_quorum, shortage, after) {
             (Err(why), ..) => {
                 format!("the NameNode could abort during the transition to standby: {why}")
@@ -130,7 +149,7 @@ impl Controller {
             (_, Some(count), AfterRelease::Stop) => format!(
                 "the available JournalNodes on other hosts ({} of {}) do not form a majority, so \
                  the next active NameNode could abort if this host shuts down. Run `journalnode \
-                 status` to find the missing JournalNodes",
+                 status` to find out why",
                 count.on_other_hosts, count.configured
             ),
             _ if survey.is_paused == Observed::Unknown => {
@@ -154,6 +173,12 @@ impl Controller {
             }
             _ => return self.find_successor(survey.standbys),
         };
+        // If the NameNode has exited during the survey, the whole host may be shutting down. A free
+        // lock would start the failover that the survey has just refused.
+        if lacks_journalnodes && after == AfterRelease::Stop && self.discard_deferred_failure() {
+            self.out.note(Note::KeepingLockOfFailedNameNode(obstacle));
+            return self.exit_without_failover();
+        }
         self.out.note(Note::NotSteppingDown(obstacle.clone()));
         match after {
             AfterRelease::Stop => self.exit_without_failover(),

@@ -3,6 +3,7 @@
 
 mod activation;
 mod data_loss;
+mod divergence;
 mod elector;
 mod graceful;
 mod guards;

@@ -2,7 +2,7 @@
 
 use super::leaving::cede;
 use super::*;
-use crate::engine::{Fault, Standby, Stop};
+use crate::engine::{Fault, JournalNodeCount, Standby, Stop};
 
 const SIGTERM: Event = Event::Stop(Stop::HandOver);
 
@@ -42,6 +42,25 @@ fn the_lock_is_released_if_the_namenode_has_failed_during_the_survey() {
     sim.on(SIGTERM).on(Event::Health(Health::NotResponding));
     sim.surveyed(Survey::healthy(node("nn2").id));
     sim.does(["close 0", "exit 0", "ask ns1/nn2 to take over"]);
+}
+
+#[test]
+fn the_lock_of_a_failed_namenode_stays_only_if_the_survey_lacks_journalnodes() {
+    let healthy = Survey::healthy(node("nn2").id);
+    let count = JournalNodeCount { configured: 3, on_this_host: 1, on_other_hosts: 1 };
+    let unresolved = Err("cannot resolve jn3".to_owned());
+    for (survey, keeps_lock) in [
+        (Survey { journal_nodes: Some(count), ..healthy.clone() }, true),
+        (Survey { journal_quorum: unresolved, ..healthy.clone() }, true),
+        (Survey { standbys: Vec::new(), ..healthy }, false),
+    ] {
+        let mut sim = Sim::active().with_manual_surveys();
+        sim.on(SIGTERM).on(Event::Health(Health::NotResponding)).surveyed(survey);
+        match keeps_lock {
+            true => sim.does(["detach 0", "exit 0"]).logs("the NameNode has failed"),
+            false => sim.does(["close 0", "exit 0"]),
+        };
+    }
 }
 
 #[test]

@@ -186,6 +186,9 @@ impl NameNodePoller {
         info.progress = self.progress(web).await;
         info.controller = controller.info.clone();
         info.discount_replaced_directory();
+        // The controller remembers a divergence that the journal no longer shows.
+        info.has_diverged = info.controller.host_faults.has_diverged
+            && (info.is(NameNodeState::Standby) || info.is(NameNodeState::Observer));
         PolledNameNode { info, controller, checkpoint_txid, synced_txid }
     }
 

@@ -318,8 +318,9 @@ fn combine(one: &PolledNameNode, all: &[PolledNameNode]) -> NameNodeInfo {
         if one.info.is_active() {
             progress.txns_since_checkpoint = distance(one.checkpoint_txid, progress.last_txid);
         } else {
-            (progress.lag_txns, progress.checkpoint_ms) =
-                (distance(progress.last_txid, active_txid), None);
+            progress.lag_txns =
+                distance(progress.last_txid, active_txid).filter(|_| !one.info.has_diverged);
+            progress.checkpoint_ms = None;
         }
     }
     info.fencing = all.iter().filter_map(|other| fencing_test(other, &info.id)).collect();

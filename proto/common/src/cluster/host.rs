@@ -37,6 +37,9 @@ pub struct HostFaults {
     /// The IDs of the NameNodes for which the fencing test has failed, but a later `shell(true)`
     /// would let a failover continue.
     pub unfenced_namenodes: Vec<Text>,
+    /// Whether the controller has found that its NameNode has transactions that the journal lacks.
+    /// The controller does not promote that NameNode.
+    pub has_diverged: bool,
     /// The parts of the controller that do not work. Versions before 0.1.6 report none.
     pub failed_parts: Vec<PartFailure>,
 }

@@ -2,7 +2,7 @@
 
 use std::{io, net::SocketAddr, path::Path};
 
-use procfs::net::{TcpState, tcp, tcp6};
+use procfs::net::{TcpNetEntry, TcpState, tcp, tcp6};
 use procfs::process::{FDTarget, all_processes};
 use rustix::net::{AddressFamily, SocketFlags, SocketType, bind, socket_with, sockopt};
 
@@ -126,10 +126,7 @@ impl PortOwner {
     /// Finds the owner of the socket that listens on an address, if the socket is visible to this
     /// process.
     pub fn of(address: SocketAddr) -> Option<Self> {
-        let mut sockets = [tcp(), tcp6()].into_iter().flatten().flatten();
-        let found = sockets.find(|socket| {
-            socket.state == TcpState::Listen && overlap(socket.local_address, address)
-        })?;
+        let found = listener(address)?;
         let owner = process_with(found.inode).and_then(Process::of);
         Some(owner.map_or_else(|| Self::User(user_name(found.uid)), Self::Process))
     }
@@ -150,6 +147,18 @@ impl PortOwner {
             Self::User(user) => format!("a process owned by {user}"),
         }
     }
+}
+
+/// Returns the inode of the socket that listens on an address. The inode identifies one run of a
+/// server, even if the server's process is not visible to the caller.
+pub fn listener_inode(address: SocketAddr) -> Option<u64> {
+    Some(listener(address)?.inode)
+}
+
+fn listener(address: SocketAddr) -> Option<TcpNetEntry> {
+    let mut sockets = [tcp(), tcp6()].into_iter().flatten().flatten();
+    sockets
+        .find(|socket| socket.state == TcpState::Listen && overlap(socket.local_address, address))
 }
 
 /// Whether two listen addresses conflict. A wildcard address conflicts with any address on its

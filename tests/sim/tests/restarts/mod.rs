@@ -238,3 +238,20 @@ fn nodes_restart_in_a_short_safe_mode() {
          JournalNodeDown(1, Stop) 1..2",
     );
 }
+
+/// The lock expires while node 0 still waits for the NameNode, which stops 20 s after its controller.
+#[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
+fn a_takeover_waits_for_a_node_that_delays_its_shutdown() {
+    for settings in ["busy", "idle", "busy; short sessions"] {
+        let schedule = format!(
+            "{settings}; controllers; JournalNodeDown(2, Crash) 0..100; \
+             JournalNodeDown(0, Stop) 5..60; ControllerDown(Active, Stop) 5..60; \
+             NameNodeDown(Active) 25..60; Journal(Write) 30..31"
+        );
+        for seed in (0..4).map(|seed| seed.to_string()) {
+            let trace = simulate(&["--restarts", "--seed", &seed, "--schedule", &schedule]);
+            assert!(!trace.contains("** Lost(Standby"), "{trace}");
+        }
+    }
+}

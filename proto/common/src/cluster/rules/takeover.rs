@@ -128,8 +128,8 @@ fn inconclusive_check(node: &NameNodeInfo, active: &NameNodeInfo) -> Option<Obst
     }))
 }
 
-/// A diverged standby does become active, but it skips the edits that have reused its transaction
-/// IDs.
+/// `zkfc-rs` does not promote a standby that it knows to have diverged. If Hadoop's ZKFC promotes
+/// such a standby, the standby skips the edits that have reused its transaction IDs.
 fn divergence(situation: &Situation<'_>, standby: &NameNodeInfo) -> Option<Obstacle> {
     let id = brief(&standby.id);
     let why = format!("{id} has transactions that the active NameNode and the journal lack");

@@ -22,6 +22,7 @@ use hadoop_ipc::server::{
 use hadoop_proto::Message;
 use hadoop_proto::common::{GetServiceStatusResponseProto, HaServiceStateProto};
 use hadoop_proto::hdfs::{NamespaceInfoProto, StorageInfoProto, VersionResponseProto};
+use hadoop_proto::internal::TxIdResponse;
 use journalnode::quorum::QuorumError;
 use journalnode::quorum::engine::{Operation, RecoveryContradiction};
 use journalnode::simulation::WriterHandle;
@@ -290,6 +291,10 @@ impl NameNode {
         }
         match method {
             "versionRequest" => return Ok(version().encode_to_vec().into()),
+            "getTransactionId" => {
+                let txid = self.state().last_applied.cast_unsigned();
+                return Ok(TxIdResponse { txid }.encode_to_vec().into());
+            }
             "getServiceStatus" => return Ok(self.status().await.encode_to_vec().into()),
             "monitorHealth" if conditions.is_unhealthy => {
                 return throw(

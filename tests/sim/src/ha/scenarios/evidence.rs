@@ -271,6 +271,7 @@ impl Protocol for Journal {
                 .encode_to_vec()
                 .into()),
                 "newEpoch" => self.new_epoch(&decode(call.request).unwrap()),
+                "getJournalReport" | "getEditLogManifest" => Err(CallError::NoSuchMethod),
                 other => panic!("{other} is not asked for"),
             }
         }

@@ -1,0 +1,207 @@
+use std::future::pending;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::{Arc, Mutex};
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use hadoop_common::internal::cluster::{FullJournalReport, RestartReport, ShutdownPhase};
+use hadoop_common::overview::JournalNodeState;
+use hadoop_ipc::server::{
+    Authorize, Call, CallError, Protocol, ProtocolDescriptor, Server, ServerOptions, decode_request,
+};
+use hadoop_proto::Message;
+use hadoop_proto::hdfs::RemoteEditLogProto;
+
+use super::*;
+
+struct DenyAll;
+
+impl Authorize for DenyAll {
+    fn authorize(&self, _: Option<&str>, _: Option<&str>, _: IpAddr) -> Result<(), String> {
+        Err("User zkfc is not authorized".to_owned())
+    }
+}
+
+fn quorum_at(address: SocketAddr) -> JournalQuorum {
+    let written = QuorumJournalUri::parse(&format!("qjournal://{address}/ns")).unwrap();
+    let journal = SharedJournal { written, has_group_names: false };
+    JournalQuorum::new(&journal, "ns", &CallOptions::new(None))
+}
+
+/// A proxy behaves like this if its JournalNode is down.
+#[tokio::test]
+async fn a_port_that_closes_every_connection_is_not_available() {
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let quorum = quorum_at(listener.local_addr().unwrap());
+    tokio::spawn(async move { while listener.accept().await.is_ok() {} });
+    let expected = JournalNodeCount { configured: 1, ..JournalNodeCount::default() };
+    assert_eq!(quorum.count_available(CALL_TIMEOUT).await, expected);
+}
+
+#[tokio::test]
+async fn a_journalnode_that_denies_access_counts_as_reachable() {
+    let options = ServerOptions { authorize: Some(Arc::new(DenyAll)), ..Default::default() };
+    let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
+    let server = Server::bind(any_port, options, Vec::new()).await.unwrap();
+    let address = server.local_addr();
+    let hadoop_nodes = HadoopNodes::default();
+    let check = || quorum_at(address).check_available(CALL_TIMEOUT, &hadoop_nodes);
+    let (stop, stopped) = tokio::sync::oneshot::channel::<()>();
+    let serving = tokio::spawn(server.serve(async { stopped.await.unwrap_or_default() }));
+    assert_eq!(check().await, Ok(()));
+
+    drop(stop);
+    serving.await.unwrap();
+    let problem = check().await.unwrap_err();
+    assert!(problem.starts_with("1 of 1 JournalNodes are unavailable"), "{problem}");
+}
+
+/// The condition of a fake JournalNode.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Condition {
+    Healthy,
+    Hadoop,
+    FullDisk,
+    HungDisk,
+    OutOfService,
+    NotFormatted,
+    Stopping,
+    Silent,
+}
+
+struct FakeNode {
+    condition: Condition,
+    /// The last transaction of the node's only segment, which is in progress.
+    last_txid: u64,
+    methods: Mutex<Vec<String>>,
+}
+
+static DESCRIPTOR: ProtocolDescriptor =
+    ProtocolDescriptor { name: PROTOCOL, version: 1, pb_class: PROTOCOL, method_hashes: &[] };
+
+impl FakeNode {
+    fn new(condition: Condition, last_txid: u64) -> Arc<Self> {
+        Arc::new(Self { condition, last_txid, methods: Mutex::default() })
+    }
+
+    fn report(&self) -> JsonProto {
+        let mut full = FullJournalReport::<JournalReport>::default();
+        let node = &mut full.report.node;
+        node.reserve_bytes = Some(1 << 20);
+        match self.condition {
+            Condition::FullDisk => node.free_bytes = Some(0),
+            Condition::OutOfService => node.state = Some(JournalNodeState::OutOfService),
+            Condition::NotFormatted => node.state = Some(JournalNodeState::NotFormatted),
+            Condition::Stopping => {
+                let shutdown = ShutdownPhase::Waiting;
+                full.restart = Some(RestartReport { shutdown, ..RestartReport::default() });
+            }
+            _ => {}
+        }
+        JsonProto { json: serde_json::to_string(&full).unwrap() }
+    }
+
+    fn manifest(&self, request: Bytes) -> GetEditLogManifestResponseProto {
+        let request: GetEditLogManifestRequestProto = decode_request(request).unwrap();
+        let mut response = GetEditLogManifestResponseProto::default();
+        if request.in_progress_ok() && request.since_tx_id.max(1) <= self.last_txid {
+            let end_tx_id = self.last_txid;
+            let log = RemoteEditLogProto { start_tx_id: 1, end_tx_id, is_in_progress: Some(true) };
+            response.manifest.logs.push(log);
+        }
+        response
+    }
+}
+
+impl Protocol for FakeNode {
+    fn descriptor(&self) -> &ProtocolDescriptor {
+        &DESCRIPTOR
+    }
+
+    fn call(self: Arc<Self>, call: Call) -> BoxFuture<'static, Result<Bytes, CallError>> {
+        self.methods.lock().unwrap().push(call.method.clone());
+        Box::pin(async move {
+            let response = match (self.condition, call.method.as_str()) {
+                (Condition::Silent, _) | (Condition::HungDisk, TEST_DISK_METHOD) => pending().await,
+                (_, "getJournalState") => GetJournalStateResponseProto::default().encode_to_vec(),
+                (_, "getEditLogManifest") => self.manifest(call.request).encode_to_vec(),
+                (Condition::Hadoop, _) => return Err(CallError::NoSuchMethod),
+                (_, JournalReport::METHOD) => self.report().encode_to_vec(),
+                _ => Vec::new(),
+            };
+            Ok(response.into())
+        })
+    }
+}
+
+async fn serve(nodes: &[Arc<FakeNode>]) -> SharedJournal {
+    let mut addresses = Vec::new();
+    for node in nodes {
+        let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
+        let protocols = vec![Arc::clone(node) as Arc<dyn Protocol>];
+        let server = Server::bind(any_port, ServerOptions::default(), protocols).await.unwrap();
+        addresses.push(server.local_addr().to_string());
+        tokio::spawn(server.serve(pending()));
+    }
+    let uri = format!("qjournal://{}/ns", addresses.join(";"));
+    SharedJournal { written: QuorumJournalUri::parse(&uri).unwrap(), has_group_names: false }
+}
+
+fn client(journal: &SharedJournal) -> JournalQuorum {
+    JournalQuorum::new(journal, "ns", &CallOptions::new(None))
+}
+
+#[tokio::test]
+async fn a_stop_and_a_takeover_count_only_nodes_that_a_new_writer_can_use() {
+    for (condition, counts_at_stop, counts_at_takeover) in [
+        (Condition::Healthy, true, true),
+        (Condition::Hadoop, true, true),
+        (Condition::FullDisk, false, false),
+        (Condition::OutOfService, false, false),
+        (Condition::Stopping, false, false),
+        (Condition::HungDisk, false, true),
+        (Condition::NotFormatted, false, true),
+    ] {
+        let journal = serve(&[FakeNode::new(condition, 0)]).await;
+        let limit = if counts_at_stop { CALL_TIMEOUT } else { Duration::from_secs(1) };
+        let count = client(&journal).count_available(limit).await;
+        assert_eq!(count.allows_failover_at_stop(), counts_at_stop, "{condition:?}");
+        let quorum = client(&journal).check_available(CALL_TIMEOUT, &HadoopNodes::default()).await;
+        assert_eq!(quorum.is_ok(), counts_at_takeover, "{condition:?}: {quorum:?}");
+    }
+}
+
+#[tokio::test]
+async fn hadoops_journalnode_is_not_asked_for_a_report_at_every_check() {
+    let node = FakeNode::new(Condition::Hadoop, 0);
+    let journal = serve(&[Arc::clone(&node)]).await;
+    let hadoop_nodes = HadoopNodes::default();
+    for _ in 0..2 {
+        client(&journal).check_available(CALL_TIMEOUT, &hadoop_nodes).await.unwrap();
+    }
+    let expected = [JournalReport::METHOD, "getJournalState", "getJournalState"];
+    assert_eq!(*node.methods.lock().unwrap(), expected);
+}
+
+#[tokio::test]
+async fn only_all_nodes_together_show_that_the_journal_ends_before_a_transaction() {
+    let ends_before_10 = async |last_txids: [u64; 3]| {
+        let nodes = last_txids.map(|last_txid| FakeNode::new(Condition::Hadoop, last_txid));
+        client(&serve(&nodes).await).ends_before(10).await
+    };
+    assert!(ends_before_10([9, 9, 5]).await);
+    assert!(!ends_before_10([9, 9, 10]).await);
+    assert!(!ends_before_10([9, 9, 0]).await, "a new journal continues from any fsimage");
+
+    let mut journal = serve(&[9, 9, 9].map(|txid| FakeNode::new(Condition::Healthy, txid))).await;
+    let closed = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    journal.written.journal_nodes[2].port = closed.port();
+    assert!(!client(&journal).ends_before(10).await);
+}
+
+#[tokio::test]
+async fn a_silent_node_does_not_delay_the_check_of_a_healthy_standby() {
+    let nodes = [Condition::Silent, Condition::Healthy].map(|one| FakeNode::new(one, 10));
+    let check = client(&serve(&nodes).await).ends_before(10);
+    assert_eq!(tokio::time::timeout(CALL_TIMEOUT / 2, check).await, Ok(false));
+}

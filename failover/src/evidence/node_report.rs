@@ -1,0 +1,60 @@
+//! What a JournalNode reports about its ability to serve a new writer.
+
+use std::collections::BTreeMap;
+use std::sync::Mutex;
+use std::time::Duration;
+
+use hadoop_common::internal::cluster::{FullJournalReport, ShutdownPhase};
+use hadoop_common::overview::{JournalNodeState, JournalReport};
+use hadoop_ipc::client::Target;
+use tokio::time::Instant;
+
+use crate::types::locked;
+
+/// How long a node is assumed to remain Hadoop's JournalNode.
+const HADOOP_NODE_TTL: Duration = Duration::from_secs(60);
+
+/// The part of a JournalNode's report that a failover depends on.
+#[derive(Debug, Default)]
+pub(super) struct NodeReport {
+    /// The reason why a new active NameNode could not rely on the node.
+    pub(super) obstacle: Option<String>,
+    pub(super) lacks_journal: bool,
+    pub(super) is_from_hadoop: bool,
+}
+
+impl NodeReport {
+    /// Parses the report of a `journalnode`. A report that cannot be parsed shows no obstacle.
+    pub(super) fn parse(json: &str) -> Self {
+        let full: FullJournalReport<JournalReport> = serde_json::from_str(json).unwrap_or_default();
+        let node = full.report.node;
+        let phase = full.restart.unwrap_or_default().shutdown;
+        let obstacle = if phase != ShutdownPhase::Serving {
+            // The node only delays its exit for the old writer, and for at most 20 s.
+            Some("the node is shutting down".to_owned())
+        } else if node.state == Some(JournalNodeState::OutOfService) {
+            Some("the node is out of service".to_owned())
+        } else {
+            node.full_disk()
+        };
+        let lacks_journal = node.state == Some(JournalNodeState::NotFormatted);
+        Self { obstacle, lacks_journal, is_from_hadoop: false }
+    }
+}
+
+/// The nodes that have recently turned out to be Hadoop's JournalNodes. Such a node logs every
+/// request for a report as an error, and a blocked takeover checks the nodes every second.
+#[derive(Default)]
+pub(crate) struct HadoopNodes(Mutex<BTreeMap<String, Instant>>);
+
+impl HadoopNodes {
+    pub(super) fn contains(&self, node: &Target) -> bool {
+        locked(&self.0).get(&node.to_string()).is_some_and(|at| at.elapsed() < HADOOP_NODE_TTL)
+    }
+
+    pub(super) fn insert(&self, node: &Target) {
+        let mut nodes = locked(&self.0);
+        nodes.retain(|_, at| at.elapsed() < HADOOP_NODE_TTL);
+        nodes.insert(node.to_string(), Instant::now());
+    }
+}

@@ -1,0 +1,78 @@
+//! Reboots of the active NameNode's host while the quorum needs that host's JournalNode.
+
+use anyhow::Context;
+
+use super::*;
+
+#[test]
+fn a_reboot_beside_a_full_disk_leaves_the_standby_running() {
+    on_cluster("full_disk", |cluster| {
+        let (active, standby) = cluster.recover()?;
+        JournalDisk::fill(cluster.0.pid(THIRD_HOST, JournalNode)?.context("not running")?)?;
+        cluster.shut_down(active)?;
+        ensure!(cluster.count_logged(standby, REQUESTED)? == 0, "a failover has started");
+        cluster.ensure_survival(standby)?;
+        cluster.0.await_logged(standby, "the disk is full")?;
+        cluster.boot(active, standby)
+    });
+}
+
+#[test]
+fn a_takeover_does_not_count_a_journalnode_that_delays_its_shutdown() {
+    on_cluster("slow_shutdown", |cluster| {
+        let (active, standby) = cluster.recover()?;
+        cluster.0.kill(THIRD_HOST, JournalNode)?;
+        cluster.0.signal(active, JournalNode, Signal::TERM)?;
+        cluster.0.end(active, Controller)?;
+        // The session expires while the JournalNode waits for the NameNode to stop.
+        cluster.await_exit(active, JournalNode)?;
+        cluster.0.end(active, NameNode)?;
+        cluster.ensure_survival(standby)?;
+        cluster.boot(active, standby)
+    });
+}
+
+#[test]
+fn the_lock_stays_if_the_namenode_exits_during_a_survey_beside_a_silent_node() {
+    on_cluster("exit_during_survey", |cluster| {
+        let (active, standby) = cluster.recover()?;
+        let znodes = cluster.0.look_at_znodes()?;
+        let session = znodes.lock_session()?;
+        cluster.0.signal(THIRD_HOST, JournalNode, Signal::STOP)?;
+        cluster.0.signal(active, Controller, Signal::TERM)?;
+        cluster.0.await_logged(active, "failing over to another node before stopping")?;
+        cluster.0.kill(active, NameNode)?;
+        cluster.await_exit(active, Controller)?;
+        ensure!(znodes.lock_session()? == session, "the lock was released");
+        cluster.0.end(active, JournalNode)?;
+        cluster.ensure_survival(standby)?;
+        cluster.boot(active, standby)
+    });
+}
+
+impl Cluster {
+    fn await_exit(&mut self, host: &str, process: system_tests::ha::UserProcess) -> Result<()> {
+        wait_until("a process to exit", WAIT_TIMEOUT, || {
+            Ok((!self.0.is_running(host, process)?).then_some(()))
+        })
+    }
+
+    /// Checks that the standby's controller waits for the JournalNodes, and its NameNode survives.
+    fn ensure_survival(&mut self, standby: &str) -> Result<()> {
+        let begun = Instant::now();
+        while begun.elapsed() < ABORT_PERIOD {
+            // A write makes an active NameNode notice that it has lost the quorum.
+            drop(self.write(standby));
+            ensure!(self.0.is_running(standby, NameNode)?, "no NameNode is left");
+            sleep(SECOND);
+        }
+        self.0.await_state(&id(standby), "standby")
+    }
+
+    /// Starts the JournalNode of the rebooted host, which is all that the standby is waiting for.
+    fn boot(&mut self, host: &str, standby: &str) -> Result<()> {
+        self.0.start(host, JournalNode)?;
+        self.0.await_state(&id(standby), "active")?;
+        self.write(standby)
+    }
+}
