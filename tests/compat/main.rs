@@ -10,6 +10,7 @@ mod surface;
 /// The work of a NameNode with its journals, from format to upgrade.
 mod namenode {
     mod maintenance;
+    mod observer_latency;
     mod qjm_suites;
     mod secure;
     mod tailing;

@@ -7,6 +7,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use test_support::proxy::Proxy;
 
 use crate::formatted;
 use crate::hadoop::{
@@ -273,6 +274,19 @@ impl Cluster {
     pub fn start_journalnodes(&mut self) -> Result<()> {
         self.journalnodes.iter_mut().try_for_each(JournalNode::spawn)?;
         self.journalnodes.iter_mut().try_for_each(JournalNode::await_serving)
+    }
+
+    /// Configures a JournalNode to reach its peers through proxies, and returns the proxies.
+    pub fn proxy_peers_of(&self, index: usize) -> Result<Vec<Proxy>> {
+        let node = &self.journalnodes[index];
+        let peers = self.journalnodes.iter().filter(|peer| peer.name() != node.name());
+        let proxies = peers.map(|peer| Ok(Proxy::start(peer.rpc_address())?));
+        let proxies = proxies.collect::<Result<Vec<_>>>()?;
+        let mut addresses = vec![node.rpc_address().to_string()];
+        addresses.extend(proxies.iter().map(|proxy| proxy.address().to_string()));
+        let uri = format!("qjournal://{}/{NAMESERVICE}", addresses.join(";"));
+        node.configure(self.site.clone().set("dfs.namenode.shared.edits.dir", uri))?;
+        Ok(proxies)
     }
 
     /// Starts the client.

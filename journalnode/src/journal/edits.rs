@@ -1,6 +1,6 @@
 use std::collections::VecDeque;
 use std::fmt::Debug;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use tracing::{error, warn};
@@ -11,7 +11,8 @@ use crate::editlog::{Checkpoint, Defect, Position};
 use crate::engine;
 use crate::engine::cache::CachedEdits;
 use crate::engine::{
-    Answer, EditsQuery, EditsSource, Failure, Refusal, ScanTarget, Tail, TailPeriod,
+    Answer, CommitEvidence, EditsQuery, EditsSource, Failure, LastBatch, Refusal, ScanTarget, Tail,
+    TailPeriod,
 };
 use crate::storage::StorageError;
 use crate::types::{JournalId, TxId};
@@ -23,8 +24,11 @@ impl Journal {
     /// files.
     pub async fn edits_from(&self, since: TxId, max_txns: u32) -> Result<CachedEdits, Failure> {
         let pace = TailPeriod(self.options.tail_period);
+        let withheld = self.withheld_batch();
         let answer = self
-            .read(|state, facts| engine::journaled_edits(state, facts, since, max_txns, pace))
+            .read(|state, facts| {
+                engine::journaled_edits(state, facts, since, max_txns, pace, withheld)
+            })
             .await;
         self.count_edits(&answer);
         answer.map(|(edits, _)| edits)
@@ -116,6 +120,33 @@ impl Journal {
     /// Returns how long the response to `prepareRecovery` for a segment must wait.
     pub(crate) fn recovery_delay(&self, first: TxId) -> Option<Duration> {
         engine::recovery_delay(&self.state(), first)
+    }
+}
+
+/// Tracks whether the last batch is committed.
+impl Journal {
+    /// Returns the last batch if the peers should be polled about it.
+    pub(crate) fn batch_to_confirm(&self) -> Option<LastBatch> {
+        let (batch, age) = self.last_batch()?;
+        self.commit_evidence().needs_poll(batch, age).then_some(batch)
+    }
+
+    /// Returns the last batch if readers must not get it.
+    pub(crate) fn withheld_batch(&self) -> Option<LastBatch> {
+        let (batch, age) = self.last_batch()?;
+        let period = TailPeriod(self.options.tail_period);
+        self.commit_evidence().withholds(batch, age, period).then_some(batch)
+    }
+
+    pub(crate) fn commit_evidence(&self) -> MutexGuard<'_, CommitEvidence> {
+        self.commit_evidence.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the last batch and its age. The time is read second, so that a new batch never gets
+    /// the age of the previous batch.
+    fn last_batch(&self) -> Option<(LastBatch, Duration)> {
+        let batch = LastBatch::of(&self.state())?;
+        Some((batch, self.writer_watch().last_append.elapsed()))
     }
 }
 

@@ -15,6 +15,7 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::warn;
 
+use super::commit_check::confirm_last_batches;
 use super::configured::ConfiguredJournal;
 use super::lag_check::LagCheck;
 use super::missing_journal::MissingJournal;
@@ -68,6 +69,13 @@ struct CoordinatedJournal {
     caught_up: CancellationToken,
 }
 
+impl CoordinatedJournal {
+    fn has_peers(&self) -> bool {
+        let address = &self.probe.journal.address;
+        address.has_group_names || address.written.journal_nodes.len() > 1
+    }
+}
+
 impl RestartCoordinator {
     /// Creates the coordinator without calling any server. A journal whose settings are invalid is
     /// left out with a warning.
@@ -108,16 +116,26 @@ impl RestartCoordinator {
         can_request.then(|| RollRequester::new(probe, namenodes, &self.user))
     }
 
-    /// Confirms the resumed segments, and requests a roll whenever the writer excludes this node.
+    /// Confirms the resumed segments and the last batches, and requests a roll whenever the writer
+    /// excludes this node.
     pub(crate) async fn keep_in_sync(&self) {
         let follow = async |journal: &CoordinatedJournal| {
             let mut caught_up = Some(journal.caught_up.clone().drop_guard());
             let local = self.load(&journal.probe, &mut caught_up).await;
-            self.resume(journal).await;
-            let Some(mut requester) = self.requester(journal) else { return };
-            requester.catch_up_after_start(&local).await;
-            drop(caught_up);
-            requester.follow(&local).await;
+            let rolls = async {
+                let caught_up = caught_up.take();
+                self.resume(journal).await;
+                let Some(mut requester) = self.requester(journal) else { return };
+                requester.catch_up_after_start(&local).await;
+                drop(caught_up);
+                requester.follow(&local).await;
+            };
+            let commits = async {
+                if journal.has_peers() && local.status().cache_bytes.is_some() {
+                    confirm_last_batches(&journal.probe, &local, self.node.instance).await;
+                }
+            };
+            tokio::join!(rolls, commits);
         };
         join_all(self.journals.iter().map(follow)).await;
     }
@@ -125,9 +143,7 @@ impl RestartCoordinator {
     /// Whether a journal's segment may be resumed. A journal on a single node has no peer that
     /// could confirm the segment.
     fn is_resumable(&self, journal: &CoordinatedJournal) -> bool {
-        let address = &journal.probe.journal.address;
-        self.options.resumes_segments
-            && (address.has_group_names || address.written.journal_nodes.len() > 1)
+        self.options.resumes_segments && journal.has_peers()
     }
 
     async fn resume(&self, journal: &CoordinatedJournal) {

@@ -20,6 +20,7 @@
 //! A shutdown waits for at most 20 s. The systemd unit allows 45 s, because a hung disk adds 10 s
 //! and a killed node cannot resume its segment. The shim allows 90 s or `HADOOP_STOP_TIMEOUT`.
 
+mod commit_check;
 mod configured;
 mod coordinator;
 mod lag_check;

@@ -7,6 +7,8 @@ use std::time::Duration;
 use hadoop_common::conf::HostPort;
 use hadoop_common::internal::cluster::{JournalNodeInfo, PollErrorKind, ShutdownPhase, SyncState};
 
+use crate::engine::{CommitVerdict, LastBatch};
+
 /// The part of a JournalNode's state that matters for a restart.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Member {
@@ -18,6 +20,8 @@ pub(crate) struct Member {
     pub(super) last_txid: u64,
     /// The promised epoch, if the node has the journal and has responded to this poll.
     promised_epoch: Option<u64>,
+    /// Whether the node's log ends in a segment of the writer with the promised epoch.
+    has_open_segment: bool,
     /// The time since the writer's last call, if the node reports it.
     pub(super) writer_silence: Option<Duration>,
     /// The age of the writer's latest connection, if the node reports it.
@@ -60,6 +64,7 @@ impl From<&JournalNodeInfo> for Member {
             promised_epoch: node
                 .promised_epoch
                 .filter(|_| node.state.is_ok() && !node.is(SyncState::NotFormatted)),
+            has_open_segment: node.has_open_segment(),
             writer_silence: restart.writer_silent_ms.map(duration),
             connection_age: restart.writer_connected_ms.map(duration),
             instance: restart.instance,
@@ -262,6 +267,29 @@ impl QuorumState {
         }
     }
 
+    /// Decides whether this node's last batch is committed. A peer's transaction ID counts only if
+    /// the same writer has sent that transaction, because another writer may have reused the ID.
+    pub(super) fn judge_commit(&self, instance: u32, batch: LastBatch) -> CommitVerdict {
+        let epoch = Some(batch.epoch.0.cast_unsigned());
+        let peers = || self.members.iter().filter(|member| member.instance != Some(instance));
+        let has_copy = |peer: &&Member| {
+            peer.has_open_segment
+                && peer.promised_epoch == epoch
+                && peer.last_txid >= batch.last.0.cast_unsigned()
+        };
+        // A DNS name for all nodes looks like a single node while it does not resolve.
+        let needed_peers = (self.majority() - 1).max(1);
+        if peers().filter(has_copy).count() >= needed_peers {
+            CommitVerdict::Committed
+        } else if peers().any(|peer| peer.promised_epoch > epoch) {
+            CommitVerdict::Superseded
+        } else if peers().filter(|peer| peer.promised_epoch.is_some()).count() >= needed_peers {
+            CommitVerdict::Unconfirmed
+        } else {
+            CommitVerdict::NoMajority
+        }
+    }
+
     /// Whether the node that is resuming has missed edits. A node that cannot reach its own address
     /// is not compared, and falls back on a roll.
     pub(super) fn needs_roll_to_resume(&self, instance: u32) -> bool {
@@ -317,6 +345,7 @@ pub(super) mod tests {
 
     use super::MemberState::{Excluded, InSync, Lagging, NotFormatted, Unreachable};
     use super::*;
+    use crate::types::{Epoch, TxId};
 
     pub(in crate::restart) fn quorum(states: impl IntoIterator<Item = MemberState>) -> QuorumState {
         let member = |(index, state)| Member {
@@ -325,12 +354,45 @@ pub(super) mod tests {
             shutdown: Some(ShutdownPhase::Serving),
             last_txid: 0,
             promised_epoch: None,
+            has_open_segment: false,
             writer_silence: None,
             connection_age: None,
             instance: Some(index as u32),
         };
         let members: Vec<_> = states.into_iter().enumerate().map(member).collect();
         QuorumState { size: members.len(), members }
+    }
+
+    #[test]
+    fn a_batch_is_committed_if_a_majority_has_it_from_the_same_writer() {
+        use CommitVerdict::{Committed, NoMajority, Superseded, Unconfirmed};
+
+        let node = |epoch, last_txid, has_open_segment| Member {
+            promised_epoch: epoch,
+            last_txid,
+            has_open_segment,
+            instance: None,
+            ..quorum([InSync]).members.remove(0)
+        };
+        let judge = |peers: &[&Member]| {
+            let own = Member { instance: Some(0), ..node(Some(2), 9, true) };
+            let members: Vec<_> = peers.iter().copied().cloned().chain([own]).collect();
+            let batch = LastBatch { epoch: Epoch(2), last: TxId(9) };
+            QuorumState { size: members.len(), members }.judge_commit(0, batch)
+        };
+        let copy = &node(Some(2), 9, true);
+        let silent = &node(None, 9, false);
+        let newer = &node(Some(3), 20, true);
+        assert_eq!(judge(&[copy, silent]), Committed);
+        assert_eq!(judge(&[copy, newer]), Committed);
+        assert_eq!(judge(&[newer, silent]), Superseded);
+        assert_eq!(judge(&[&node(Some(2), 8, true), silent]), Unconfirmed);
+        // These peers have an earlier writer's transaction 9.
+        assert_eq!(judge(&[&node(Some(1), 9, true), &node(Some(2), 9, false)]), Unconfirmed);
+        assert_eq!(judge(&[silent, silent]), NoMajority);
+        assert_eq!(judge(&[copy, silent, silent, silent]), NoMajority);
+        assert_eq!(judge(&[copy, copy, silent, silent]), Committed);
+        assert_eq!(judge(&[]), NoMajority);
     }
 
     #[test]

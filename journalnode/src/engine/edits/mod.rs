@@ -3,6 +3,7 @@
 //! read and how far, and the I/O layer reads them.
 
 mod from_disk;
+mod last_batch;
 
 use std::time::Duration;
 
@@ -15,16 +16,18 @@ use crate::types::TxId;
 
 pub use super::decision::EditsQuery;
 pub use from_disk::committed_edits;
+pub use last_batch::{CommitEvidence, CommitVerdict, LastBatch};
 
 /// `Journal.getJournaledEdits`. The cache holds only durable edits. Edits that are not
 /// cached are read from the files, unless the standby would catch up sooner after a cache miss
-/// ([`TailPeriod`]).
+/// ([`TailPeriod`]). While `withheld` is the last batch, only committed edits are served.
 pub fn journaled_edits(
     state: &State,
     facts: &Facts,
     since: TxId,
     max: u32,
     pace: TailPeriod,
+    withheld: Option<LastBatch>,
 ) -> Decision<(CachedEdits, EditsSource)> {
     decide(state, |_| {
         let cache = state.cache.as_ref().ok_or(Refusal::CacheDisabled)?;
@@ -38,11 +41,15 @@ pub fn journaled_edits(
         if max == 0 {
             return Err(Refusal::BadMaxTxns(max).into());
         }
+        let is_withheld = withheld.is_some() && withheld == LastBatch::of(state);
+        let max = if is_withheld { max.min(count_committed(state, since)?) } else { max };
         let miss = match cached(cache, since, max)? {
             Ok(edits) => return Ok((edits, EditsSource::Cache)),
             Err(miss) => miss,
         };
-        let Some(end) = state.served_to_standbys().filter(|end| since <= *end) else {
+        let end =
+            if is_withheld { state.committed_and_served() } else { state.served_to_standbys() };
+        let Some(end) = end.filter(|end| since <= *end) else {
             return Err(miss.into());
         };
         let rest = end.0.saturating_sub(since.0).saturating_add(1) as u64;
@@ -57,6 +64,16 @@ pub fn journaled_edits(
             _ => Err(miss.into()),
         }
     })
+}
+
+/// Returns the number of committed transactions from `since` on. If there are none, the result is a
+/// cache miss, because an empty response would make the reader discard the other nodes' edits.
+fn count_committed(state: &State, since: TxId) -> Result<u32, Refusal> {
+    let Some(end) = state.committed_and_served().filter(|end| since <= *end) else {
+        let text = format!("txn ID {since} is not known to be committed on this JournalNode.");
+        return Err(Refusal::CacheMiss { text, missed_by_txns: 0 });
+    };
+    Ok(u32::try_from(end.0.saturating_sub(since.0).saturating_add(1)).unwrap_or(u32::MAX))
 }
 
 /// Returns the cached edits, or a cache miss that says how far `since` is from the cached range. If
@@ -142,7 +159,7 @@ mod tests {
     type Answered = Decision<(CachedEdits, EditsSource)>;
 
     fn ask(state: &State, since: i64, max: u32) -> Answered {
-        journaled_edits(state, &Facts::default(), TxId(since), max, AT_ONCE)
+        journaled_edits(state, &Facts::default(), TxId(since), max, AT_ONCE, None)
     }
 
     fn log(range: std::ops::RangeInclusive<i64>) -> CachedEdits {
@@ -161,10 +178,10 @@ mod tests {
         edits: CachedEdits,
     ) -> Answered {
         let mut facts = Facts::default();
-        let decision = journaled_edits(asked, &facts, TxId(since), max, pace);
+        let decision = journaled_edits(asked, &facts, TxId(since), max, pace, None);
         let Decision::Ask(query) = decision else { panic!("asks nothing: {decision:?}") };
         facts.learn(query, Ok(Answer::Edits(edits)));
-        journaled_edits(then, &facts, TxId(since), max, pace)
+        journaled_edits(then, &facts, TxId(since), max, pace, None)
     }
 
     fn query(state: &State, since: i64, max: u32) -> EditsQuery {
@@ -319,6 +336,21 @@ mod tests {
     }
 
     #[test]
+    fn a_withheld_batch_is_served_neither_from_the_cache_nor_from_the_files() {
+        let state = three_segments().committed(11).state();
+        let withheld = LastBatch::of(&state);
+        let ask = |state: &State, since| {
+            journaled_edits(state, &Facts::default(), TxId(since), 99, AT_ONCE, withheld)
+        };
+        decided(&state, ask(&state, 11)).answers((log(11..=11), EditsSource::Cache));
+        assert!(missed(&ask(&state, 12)));
+        let Decision::Ask(Query::Edits(query)) = ask(&state, 3) else { panic!("reads no file") };
+        assert_eq!(query.up_to, TxId(11));
+        let longer = Given::written_by(1).open(10, 13).cached(10, 13).committed(12).state();
+        decided(&longer, ask(&longer, 12)).answers((log(12..=13), EditsSource::Cache));
+    }
+
+    #[test]
     fn a_new_writers_heartbeat_does_not_commit_the_old_writers_edits() {
         let mut state = three_segments().committed(10).state();
         for effect in [Effect::PromiseEpoch(Epoch(2)), Effect::SetCommittedTxId(TxId(20))] {
@@ -336,7 +368,7 @@ mod tests {
         assert!(missed(&given_by_the_files(&state, &state, 3, 9, AT_ONCE, nothing)));
         let mut facts = Facts::default();
         facts.learn(Query::Edits(query(&state, 3, 9)), Ok(Answer::Fetched));
-        let decision = journaled_edits(&state, &facts, TxId(3), 9, AT_ONCE);
+        let decision = journaled_edits(&state, &facts, TxId(3), 9, AT_ONCE, None);
         decided(&state, decision)
             .fails("IOException", "is not a valid result for the query")
             .changes_nothing();
@@ -363,8 +395,9 @@ mod tests {
     #[test]
     fn a_standby_that_would_fall_behind_must_stream() {
         let state = three_segments().state();
-        let minute =
-            |since, max| journaled_edits(&state, &Facts::default(), TxId(since), max, EVERY_MINUTE);
+        let minute = |since, max| {
+            journaled_edits(&state, &Facts::default(), TxId(since), max, EVERY_MINUTE, None)
+        };
         assert!(missed(&minute(3, 9)), "ten are left and nine are asked for");
         assert!(matches!(minute(3, 10), Decision::Ask(_)));
         let short = given_by_the_files(&state, &state, 3, 10, EVERY_MINUTE, log(3..=11));
