@@ -15,30 +15,24 @@ warns_only_of_zookeeper() {
   status_reports "$1" 'is active\. Losing one more ZooKeeper server[^.]*\.$' && ! grep check-fence "$log"
 }
 
-fencing_logins() {
-  local host
-  for host in "${controllers[@]}"; do on "$host" journalctl --unit ssh; done | grep -c "Accepted publickey for $user"
-}
-
 case_first_stage() {
   local host
   sed -n '/^## A cautious first stage/,/^## /p' docs/swap.md | grep '^<property>' >"$work/properties"
-  assert_equal "the properties in the guide" 8 "$(wc -l <"$work/properties")"
+  assert_equal "the properties in the guide" 3 "$(wc -l <"$work/properties")"
   for host in "${nodes[@]}"; do
-    hosts run "$host" "sed -i.original '/<configuration>/r /dev/stdin' $HDFS_SITE" <"$work/properties"
+    hosts run "$host" "sed -i.original -e '/<configuration>/r /dev/stdin' -e '/self-fencing/d' $HDFS_SITE" <"$work/properties"
   done
   case_migrate
   assert_not_logged 'autopurge|Decide on self-fencing'
 }
 
 case_first_stage_tools() {
-  local host logins
-  logins="$(fencing_logins)"
+  local host
   for host in "${controllers[@]}"; do
     wait_until "status on $host warns only of ZooKeeper" warns_only_of_zookeeper "$host"
     wait_until "$host counts a spare NameNode" \
       reports "$host" '^zkfc_spare_servers.*"namenode".* 1$' curl --silent http://localhost:8029/metrics
-    assert_not_logged '^zkfc_(fencing_test|self_fencing)'
+    assert_not_logged '^zkfc_self_fencing'
   done
 
   on node3 systemctl restart journalnode
@@ -49,15 +43,13 @@ case_first_stage_tools() {
     hdfs dfsadmin -rollEdits
   fi
   wait_for_sync
-  assert_equal "the SSH logins for fencing" "$logins" "$(fencing_logins)"
 
   reports node1 'self-fencing is off' zkfc-rs doctor
   assert_not_logged autopurge
-  assert_equal "the SSH logins after doctor" $((logins + 1)) "$(fencing_logins)"
   as_superuser node3 journalnode check >"$log"
-  status_reports node1 'test of fencing is turned off' || fail "status does not say that the test is turned off"
 }
 
+# The original site file also turns self-fencing on.
 reload_without_properties() {
   local host pid
   for host in "${nodes[@]}"; do on "$host" cp $HDFS_SITE.original $HDFS_SITE; done

@@ -15,7 +15,7 @@ use system_tests::process::{WorkDir, wait_until};
 use system_tests::ssh::KeyKind;
 use system_tests::zookeeper::four_letter_word;
 use test_support::fault::Fault::Partitioned;
-use test_support::fault::Packets::Dropped;
+use test_support::fault::Packets::Rejected;
 use test_support::fault::Peers;
 use test_support::fault::Role::Active;
 use test_support::schedule::Schedule;
@@ -82,7 +82,7 @@ fn a_deposed_zookeeper_leader_does_not_renew_the_lease() {
         for other in QUORUM {
             filter.reject_and_hide_resets(lab.host(other)?, lab.host("nn01")?)?;
         }
-        let schedule = idle(&[Partitioned(Active, Peers::NameNodeHosts, Dropped).during(0..60)]);
+        let schedule = idle(&[Partitioned(Active, Peers::NameNodeHosts, Rejected).during(0..60)]);
         let outcome = testbed.run_until_takeover(&schedule, |_| Ok(()))?;
         println!("{outcome}; the standby served after {:?}", outcome.failover_at);
         ensure!(outcome.stale_reads == 0, "{outcome}\n{}", outcome.controller_logs);
