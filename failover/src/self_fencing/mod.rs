@@ -47,6 +47,8 @@ mod lease;
 #[cfg(test)]
 mod model_tests;
 #[cfg(test)]
+mod released;
+#[cfg(test)]
 pub(crate) mod tests;
 pub(crate) mod watchdog;
 

@@ -255,6 +255,4 @@ fn encode(record: &LeaseRecord) -> Bytes {
 }
 
 #[cfg(test)]
-mod released;
-#[cfg(test)]
 mod tests;

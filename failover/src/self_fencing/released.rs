@@ -5,8 +5,8 @@ use std::fs;
 
 use test_support::fixtures::{assert_has_values, fixture, json_fixture, record};
 
-use super::LeaseTerms;
-use crate::self_fencing::tests::TestZooKeeper;
+use super::tests::TestZooKeeper;
+use crate::coordination::zookeeper::lease_store::LeaseTerms;
 use crate::types::{ActiveNode, NameNodeId};
 
 const FIXTURE: &str = "znodes/zkfc-rs/self-fencing";
