@@ -31,8 +31,7 @@ mod tests;
 pub use crate::editlog::Tail;
 pub use decision::{Answer, Decision, Facts, Fetch, Query, ScanTarget};
 pub use edits::{
-    CommitEvidence, CommitVerdict, EditsQuery, EditsSource, LastBatch, TailPeriod, committed_edits,
-    journaled_edits,
+    CommitVerdict, EditsQuery, EditsSource, LastBatch, TailPeriod, committed_edits, journaled_edits,
 };
 pub use effect::{Contents, Effect, Failure, Fault, Outcome, SegmentDamage, SegmentFault};
 pub use messages::{

@@ -11,7 +11,7 @@ use crate::editlog::{Checkpoint, Defect, Position};
 use crate::engine;
 use crate::engine::cache::CachedEdits;
 use crate::engine::{
-    Answer, CommitEvidence, EditsQuery, EditsSource, Failure, LastBatch, Refusal, ScanTarget, Tail,
+    Answer, CommitVerdict, EditsQuery, EditsSource, Failure, LastBatch, Refusal, ScanTarget, Tail,
     TailPeriod,
 };
 use crate::storage::StorageError;
@@ -125,28 +125,24 @@ impl Journal {
 
 /// Tracks whether the last batch is committed.
 impl Journal {
-    /// Returns the last batch if the peers should be polled about it.
-    pub(crate) fn batch_to_confirm(&self) -> Option<LastBatch> {
-        let (batch, age) = self.last_batch()?;
-        self.commit_evidence().needs_poll(batch, age).then_some(batch)
+    /// Returns the last batch, unless the peers have already decided about it.
+    pub(crate) fn undecided_batch(&self) -> Option<LastBatch> {
+        let decided = self.commit_verdict().map(|(batch, _)| batch);
+        LastBatch::of(&self.state()).filter(|batch| Some(*batch) != decided)
     }
 
-    /// Returns the last batch if readers must not get it.
-    pub(crate) fn withheld_batch(&self) -> Option<LastBatch> {
-        let (batch, age) = self.last_batch()?;
-        let period = TailPeriod(self.options.tail_period);
-        self.commit_evidence().withholds(batch, age, period).then_some(batch)
+    pub(crate) fn record_verdict(&self, batch: LastBatch, verdict: CommitVerdict) {
+        *self.commit_verdict() = Some((batch, verdict));
     }
 
-    pub(crate) fn commit_evidence(&self) -> MutexGuard<'_, CommitEvidence> {
-        self.commit_evidence.lock().unwrap_or_else(PoisonError::into_inner)
+    /// Returns the batch that readers must not get.
+    fn withheld_batch(&self) -> Option<LastBatch> {
+        let (batch, verdict) = (*self.commit_verdict())?;
+        (verdict == CommitVerdict::Superseded).then_some(batch)
     }
 
-    /// Returns the last batch and its age. The time is read second, so that a new batch never gets
-    /// the age of the previous batch.
-    fn last_batch(&self) -> Option<(LastBatch, Duration)> {
-        let batch = LastBatch::of(&self.state())?;
-        Some((batch, self.writer_watch().last_append.elapsed()))
+    fn commit_verdict(&self) -> MutexGuard<'_, Option<(LastBatch, CommitVerdict)>> {
+        self.commit_verdict.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

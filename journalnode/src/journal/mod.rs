@@ -39,8 +39,8 @@ use writer_watch::WriterWatch;
 use crate::engine;
 use crate::engine::cache::EditsCache;
 use crate::engine::{
-    Answer, CommitEvidence, Contents, Decision, Effect, Facts, Failure, Fault, Outcome, Query,
-    SegmentFault, State,
+    Answer, CommitVerdict, Contents, Decision, Effect, Facts, Failure, Fault, LastBatch, Outcome,
+    Query, SegmentFault, State,
 };
 use crate::fetch::SegmentFetcher;
 use crate::metrics::{JournalMetrics, ScrubMetrics};
@@ -84,7 +84,7 @@ pub struct Journal {
     waiting: Waiting,
     writer_watch: std::sync::Mutex<WriterWatch>,
     /// What the peers have reported about the last batch.
-    commit_evidence: std::sync::Mutex<CommitEvidence>,
+    commit_verdict: std::sync::Mutex<Option<(LastBatch, CommitVerdict)>>,
     /// Whether the writer has excluded this node.
     out_of_step: AtomicBool,
     /// The segment that the previous process left open, until it is reopened or abandoned.
@@ -178,7 +178,7 @@ impl Journal {
             owner: Mutex::new(Owner::Unread),
             waiting: Waiting::default(),
             writer_watch: std::sync::Mutex::new(WriterWatch::new(tokio::time::Instant::now())),
-            commit_evidence: std::sync::Mutex::default(),
+            commit_verdict: std::sync::Mutex::default(),
             out_of_step: AtomicBool::new(false),
             claim: watch::Sender::default(),
             catch_up: CatchUpSignals::default(),

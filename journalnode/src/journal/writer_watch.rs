@@ -55,9 +55,6 @@ pub(crate) struct WriterWatch {
     /// The time of the writer's last call, including reads.
     last_call: Option<Instant>,
     pub(super) last_edit: Option<Instant>,
-    /// The time at which the last batch became durable, or at which the journal was loaded. Unlike
-    /// `last_edit`, it is set before readers can see the batch.
-    pub(super) last_append: Instant,
     /// The address from which the writer last called, and the time of its first call from there.
     connection: Option<(SocketAddr, Instant)>,
     /// Whether the segment is from the previous process, and the writer may have noticed the
@@ -81,7 +78,6 @@ impl WriterWatch {
             client: None,
             last_call: None,
             last_edit: None,
-            last_append: started,
             connection: None,
             is_resuming: false,
             stale_until: None,
@@ -144,7 +140,6 @@ impl WriterWatch {
             self.end_resumption();
         }
         match effect {
-            Effect::Append { .. } => self.last_append = now,
             Effect::OpenSegment { .. } => {
                 (self.last_contact, self.left_whole) = (now, false);
             }

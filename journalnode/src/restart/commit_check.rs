@@ -5,40 +5,29 @@
 use std::time::Duration;
 
 use tokio::time::sleep;
-use tracing::{info, warn};
+use tracing::warn;
 
 use super::probe::QuorumProbe;
+use crate::engine::CommitVerdict;
 use crate::journal::Journal;
 
+/// A busy writer confirms each batch with the next one within this time, and so causes no poll.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-
-/// The interval during an outage of the peers or the writer. Each poll makes Hadoop's JournalNode
-/// scan its in-progress segment.
-const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Never returns.
 pub(super) async fn confirm_last_batches(probe: &QuorumProbe, journal: &Journal, instance: u32) {
-    let mut reported = None;
     loop {
-        let Some(batch) = journal.batch_to_confirm() else {
-            sleep(CHECK_INTERVAL).await;
+        let earlier = journal.undecided_batch();
+        sleep(CHECK_INTERVAL).await;
+        let Some(batch) = earlier.filter(|_| journal.undecided_batch() == earlier) else {
             continue;
         };
-        let quorum = probe.poll().await;
-        let had_reached_majority = journal.commit_evidence().has_reached_majority();
-        journal.commit_evidence().record(batch, quorum.judge_commit(instance, batch));
-        let has_reached_majority = journal.commit_evidence().has_reached_majority();
-        if has_reached_majority && !had_reached_majority {
-            info!(journal = %journal.id(), "enough JournalNodes respond to confirm the edits that \
-                this node serves to standby NameNodes");
-        }
-        let is_withheld = journal.withheld_batch() == Some(batch);
-        if is_withheld && reported.replace(batch) != Some(batch) {
+        let Some(verdict) = probe.poll().await.judge_commit(instance, batch) else { continue };
+        journal.record_verdict(batch, verdict);
+        if verdict == CommitVerdict::Superseded {
             warn!(journal = %journal.id(), "withholding the batch that ends at transaction {} from \
-                standby NameNodes, because no majority of the JournalNodes confirms it. This node \
-                may have missed a failover; run `journalnode status`", batch.last);
+                standby NameNodes, because another JournalNode has promised a higher epoch than \
+                {}", batch.last, batch.epoch);
         }
-        let is_outage = is_withheld || !has_reached_majority;
-        sleep(if is_outage { RETRY_INTERVAL } else { CHECK_INTERVAL }).await;
     }
 }

@@ -267,27 +267,26 @@ impl QuorumState {
         }
     }
 
-    /// Decides whether this node's last batch is committed. A peer's transaction ID counts only if
-    /// the same writer has sent that transaction, because another writer may have reused the ID.
-    pub(super) fn judge_commit(&self, instance: u32, batch: LastBatch) -> CommitVerdict {
+    /// Decides whether this node's last batch is committed, if the responses show that. A node's
+    /// transaction ID counts only if the same writer has sent that transaction, because another
+    /// writer may have reused the ID.
+    pub(super) fn judge_commit(&self, instance: u32, batch: LastBatch) -> Option<CommitVerdict> {
         let epoch = Some(batch.epoch.0.cast_unsigned());
-        let peers = || self.members.iter().filter(|member| member.instance != Some(instance));
-        let has_copy = |peer: &&Member| {
-            peer.has_open_segment
-                && peer.promised_epoch == epoch
-                && peer.last_txid >= batch.last.0.cast_unsigned()
+        let has_copy = |member: &&Member| {
+            member.has_open_segment
+                && member.promised_epoch == epoch
+                && member.last_txid >= batch.last.0.cast_unsigned()
         };
+        // A node that cannot reach its own address still has its own copy.
+        let is_own_missing = self.members.iter().all(|member| member.instance != Some(instance))
+            && self.members.iter().any(|member| member.promised_epoch.is_none());
+        let copies = self.members.iter().filter(has_copy).count() + usize::from(is_own_missing);
         // A DNS name for all nodes looks like a single node while it does not resolve.
-        let needed_peers = (self.majority() - 1).max(1);
-        if peers().filter(has_copy).count() >= needed_peers {
-            CommitVerdict::Committed
-        } else if peers().any(|peer| peer.promised_epoch > epoch) {
-            CommitVerdict::Superseded
-        } else if peers().filter(|peer| peer.promised_epoch.is_some()).count() >= needed_peers {
-            CommitVerdict::Unconfirmed
-        } else {
-            CommitVerdict::NoMajority
+        if copies >= self.majority().max(2) {
+            return Some(CommitVerdict::Committed);
         }
+        let is_superseded = self.members.iter().any(|member| member.promised_epoch > epoch);
+        is_superseded.then_some(CommitVerdict::Superseded)
     }
 
     /// Whether the node that is resuming has missed edits. A node that cannot reach its own address
@@ -365,7 +364,7 @@ pub(super) mod tests {
 
     #[test]
     fn a_batch_is_committed_if_a_majority_has_it_from_the_same_writer() {
-        use CommitVerdict::{Committed, NoMajority, Superseded, Unconfirmed};
+        use CommitVerdict::{Committed, Superseded};
 
         let node = |epoch, last_txid, has_open_segment| Member {
             promised_epoch: epoch,
@@ -383,16 +382,20 @@ pub(super) mod tests {
         let copy = &node(Some(2), 9, true);
         let silent = &node(None, 9, false);
         let newer = &node(Some(3), 20, true);
-        assert_eq!(judge(&[copy, silent]), Committed);
-        assert_eq!(judge(&[copy, newer]), Committed);
-        assert_eq!(judge(&[newer, silent]), Superseded);
-        assert_eq!(judge(&[&node(Some(2), 8, true), silent]), Unconfirmed);
+        assert_eq!(judge(&[copy, silent]), Some(Committed));
+        assert_eq!(judge(&[copy, newer]), Some(Committed));
+        assert_eq!(judge(&[newer, silent]), Some(Superseded));
+        assert_eq!(judge(&[&node(Some(2), 8, true), silent]), None);
         // These peers have an earlier writer's transaction 9.
-        assert_eq!(judge(&[&node(Some(1), 9, true), &node(Some(2), 9, false)]), Unconfirmed);
-        assert_eq!(judge(&[silent, silent]), NoMajority);
-        assert_eq!(judge(&[copy, silent, silent, silent]), NoMajority);
-        assert_eq!(judge(&[copy, copy, silent, silent]), Committed);
-        assert_eq!(judge(&[]), NoMajority);
+        assert_eq!(judge(&[&node(Some(1), 9, true), &node(Some(2), 9, false)]), None);
+        assert_eq!(judge(&[silent, silent]), None);
+        assert_eq!(judge(&[copy, silent, silent, silent]), None);
+        assert_eq!(judge(&[copy, copy, silent, silent]), Some(Committed));
+        assert_eq!(judge(&[]), None);
+        let without_own =
+            QuorumState { size: 3, members: [silent, copy, newer].map(Clone::clone).into() };
+        let batch = LastBatch { epoch: Epoch(2), last: TxId(9) };
+        assert_eq!(without_own.judge_commit(0, batch), Some(Committed));
     }
 
     #[test]

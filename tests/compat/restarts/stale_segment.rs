@@ -14,7 +14,7 @@ use system_tests::process::{WorkDir, wait_until};
 use test_support::proxy::Proxy;
 use tokio::runtime::Runtime;
 
-use super::fixture::{REQUEST_ROLL, WAIT_TIMEOUT, builder, ensure_all, start_load, times_logged};
+use super::fixture::{REQUEST_ROLL, WAIT_TIMEOUT, builder, ensure_all, start_load};
 
 const IN_PROGRESS_TAILING: &str = "dfs.ha.tail-edits.in-progress";
 const UNCOMMITTED: &str = "/uncommitted";
@@ -52,25 +52,6 @@ fn a_node_that_no_writer_reaches_serves_no_uncommitted_edits() {
     });
 }
 
-#[test]
-fn a_node_that_is_partitioned_from_its_peers_stops_serving_uncommitted_edits() {
-    WorkDir::run("restarts.stale_segment.partitioned", |root| {
-        let mut failover = MissedFailover::create_with(root, Tailing::Rpc, Peers::Partitioned)?;
-        wait_until("jn1 to withhold the batch", WAIT_TIMEOUT, || {
-            failover.ensure_not_served().map(Some)
-        })?;
-        failover.tail_from_stale_node()?;
-        failover.fail_back()
-    });
-}
-
-/// Whether jn1 reaches the other JournalNodes after it has lost its writer.
-#[derive(PartialEq)]
-enum Peers {
-    Reachable,
-    Partitioned,
-}
-
 /// The way in which a standby reads the in-progress segment from jn1 and jn2.
 #[derive(PartialEq)]
 enum Tailing {
@@ -95,10 +76,6 @@ struct MissedFailover {
 
 impl MissedFailover {
     fn create(root: &Path, tailing: Tailing) -> Result<Self> {
-        Self::create_with(root, tailing, Peers::Reachable)
-    }
-
-    fn create_with(root: &Path, tailing: Tailing, peers: Peers) -> Result<Self> {
         let mut cluster = builder(root)
             .set(IN_PROGRESS_TAILING, true)
             .set("dfs.ha.tail-edits.period", "200ms")
@@ -112,20 +89,12 @@ impl MissedFailover {
         }
         let nn1_links = route_through_proxies(&cluster, 0)?;
         let nn2_links = route_through_proxies(&cluster, 1)?;
-        let is_partitioned = peers == Peers::Partitioned;
-        let peer_links = if is_partitioned { cluster.proxy_peers_of(0)? } else { Vec::new() };
         cluster.bring_up()?;
         cluster.mkdirs("/committed")?;
         cluster.await_all_equal()?;
         let reused_txid = cluster.namenodes[0].last_txid()? + 1;
 
-        if is_partitioned {
-            wait_until("jn1 to reach its peers", WAIT_TIMEOUT, || {
-                let count = times_logged(&mut cluster.journalnodes[0], "enough JournalNodes")?;
-                Ok((count > 0).then_some(()))
-            })?;
-        }
-        for link in [&nn1_links[1], &nn1_links[2], &nn2_links[0]].into_iter().chain(&peer_links) {
+        for link in [&nn1_links[1], &nn1_links[2], &nn2_links[0]] {
             link.block();
         }
         // Unlike Hadoop's client, this client does not retry.

@@ -16,7 +16,7 @@ use crate::types::TxId;
 
 pub use super::decision::EditsQuery;
 pub use from_disk::committed_edits;
-pub use last_batch::{CommitEvidence, CommitVerdict, LastBatch};
+pub use last_batch::{CommitVerdict, LastBatch};
 
 /// `Journal.getJournaledEdits`. The cache holds only durable edits. Edits that are not
 /// cached are read from the files, unless the standby would catch up sooner after a cache miss
