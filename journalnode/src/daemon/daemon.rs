@@ -11,7 +11,9 @@ use futures_util::future::join_all;
 use hadoop_common::conf::Configuration;
 use hadoop_common::conf::nameservices::{internal_nameservices, shared_edits_dir};
 use hadoop_common::internal::cluster::FailedParts;
-use hadoop_common::internal::{Fallbacks, RpcService, check_sasl_whitelist};
+use hadoop_common::internal::{
+    Fallbacks, RpcService, check_daemon_groups, check_sasl_whitelist, simple_user,
+};
 use hadoop_common::security::{CachedGroups, GroupMapping, SystemGroups};
 use hadoop_common::supervisor::{Supervisor, Watchdog};
 use hadoop_ipc::internal::{authorize_protocols, journal_auth};
@@ -309,7 +311,11 @@ impl Daemon {
 /// Returns the setting that keeps NameNodes from downloading segments or from calling this node.
 async fn why_namenodes_are_refused(conf: Configuration) -> Option<String> {
     let check = move || {
-        why_downloads_are_closed(&conf).or_else(|| check_sasl_whitelist(&conf, RpcService::Journal))
+        why_downloads_are_closed(&conf)
+            .or_else(|| check_sasl_whitelist(&conf, RpcService::Journal))
+            .or_else(|| {
+                check_daemon_groups(&conf, RpcService::Journal, simple_user(&conf).as_deref())
+            })
     };
     spawn_blocking(check).await.unwrap_or_else(|panic| Some(panic.to_string()))
 }

@@ -257,6 +257,9 @@ fn blocked_groups_of_an_unsupported_mapping_prevent_the_start_and_a_reload() {
         let mut host = Host::start(root, &Site::new(), &[AUTHORIZATION, LDAP])?;
         host.refuses_reload(&[blocked], "blocked group interns")?;
         let null = (MAPPING, "org.apache.hadoop.security.NullGroupsMapping");
+        let by_group = ("security.qjournal.service.protocol.acl", "nobody root");
+        let mut host = Host::start(root, &Site::new(), &[AUTHORIZATION, by_group])?;
+        host.refuses_reload(&[null], "does not admit the user root")?;
         for harmless in [
             &[LDAP, blocked][..],
             &[AUTHORIZATION, blocked],

@@ -48,28 +48,35 @@ pub fn note_group_mapping(conf: &Configuration, service: RpcService) {
     }
 }
 
-/// Records the daemons that the operating system's groups would lock out. Without Kerberos, the site
-/// files name no users, so all daemons are assumed to run as `own_user`. Blocks on group lookups,
-/// so a starting daemon must not call this function.
-pub fn check_daemon_groups(conf: &Configuration, service: RpcService, own_user: Option<&str>) {
+/// Records the daemons that the operating system's groups would lock out, and returns the recorded
+/// message if this daemon would refuse one. Without Kerberos, the site files name no users, so all daemons are assumed to run as
+/// `own_user`. Blocks on group lookups, so only a check or a reload may call this function.
+pub fn check_daemon_groups(
+    conf: &Configuration,
+    service: RpcService,
+    own_user: Option<&str>,
+) -> Option<String> {
     let class = mapping_class(conf);
     let mut lists = service_lists(conf).unwrap_or_default();
     lists.retain(|list| list.admitted.groups.iter().any(|group| may_differ(&class, group)));
-    let mut problems = BTreeSet::new();
+    let (mut problems, mut refuses_a_daemon) = (BTreeSet::new(), false);
     for list in &lists {
         // An invalid setting is reported by the component that needs the setting.
         for user in refused_daemons(conf, list, service, own_user).unwrap_or_default() {
+            refuses_a_daemon |= list.service == service;
             problems.insert(format!("{} does not admit the user {user}", list.protocol.acl_key));
         }
     }
-    if !problems.is_empty() {
-        let message = format!(
-            "with {MAPPING} = {class}, this host does not know the daemons' groups, so {}. List \
-             users instead of groups in the service-level ACLs",
-            Vec::from_iter(problems).join(", and ")
-        );
-        conf.note_broken(MAPPING, message);
+    if problems.is_empty() {
+        return None;
     }
+    let message = format!(
+        "with {MAPPING} = {class}, this host does not know the daemons' groups, so {}. List \
+         users instead of groups in the service-level ACLs",
+        Vec::from_iter(problems).join(", and ")
+    );
+    conf.note_broken(MAPPING, &message);
+    refuses_a_daemon.then_some(message)
 }
 
 fn is_system_mapping(class: &str) -> bool {

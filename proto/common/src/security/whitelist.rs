@@ -1,12 +1,11 @@
 //! The fixed list of Hadoop's `WhitelistBasedResolver`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
 use ipnet::IpNet;
-use tracing::warn;
 
 use super::hosts::HostNames;
 use crate::conf::{Configuration, advice::fallbacks::Fallbacks};
@@ -22,7 +21,7 @@ pub struct SaslWhitelist {
     ranges: Vec<IpNet>,
     hosts: Vec<String>,
     /// The addresses of `hosts`. Clones share this field.
-    resolved: Arc<OnceLock<Vec<IpAddr>>>,
+    resolved: Arc<RwLock<BTreeMap<String, IpAddr>>>,
 }
 
 impl SaslWhitelist {
@@ -63,16 +62,25 @@ impl SaslWhitelist {
         Ok(list)
     }
 
-    /// Resolves the listed host names. Blocks on DNS.
-    pub fn resolve(&self, names: &dyn HostNames) {
-        let resolve = |host: &String| {
-            let address = preferred_address(host, names);
-            if address.is_none() {
-                warn!("cannot resolve {host} in the SASL whitelist; ignoring that host");
+    /// Looks up the listed host names that have no address yet, and returns those that still have
+    /// none. Blocks on DNS.
+    pub fn resolve(&self, names: &dyn HostNames) -> Vec<String> {
+        let mut unresolved = Vec::new();
+        for host in self.hosts.iter().filter(|host| !self.resolved().contains_key(*host)) {
+            match preferred_address(host, names) {
+                Some(address) => {
+                    let mut resolved =
+                        self.resolved.write().unwrap_or_else(PoisonError::into_inner);
+                    resolved.insert(host.clone(), address);
+                }
+                None => unresolved.push(host.clone()),
             }
-            address
-        };
-        self.resolved.get_or_init(|| self.hosts.iter().filter_map(resolve).collect());
+        }
+        unresolved
+    }
+
+    fn resolved(&self) -> RwLockReadGuard<'_, BTreeMap<String, IpAddr>> {
+        self.resolved.read().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Whether the client is listed. As in Hadoop, 127.0.0.1 always is, but no other loopback address.
@@ -81,7 +89,7 @@ impl SaslWhitelist {
         self.has_all_hosts
             || client == Ipv4Addr::LOCALHOST
             || self.ranges.iter().any(|range| range.contains(&client))
-            || self.resolved.get().is_some_and(|addresses| addresses.contains(&client))
+            || self.resolved().values().any(|address| *address == client)
     }
 }
 
@@ -101,7 +109,28 @@ mod tests {
         let list = SaslWhitelist::parse("127.2").unwrap();
         let client = IpAddr::from([127, 0, 0, 2]);
         assert!(!list.includes(client));
-        list.clone().resolve(&SystemHostNames::new());
+        assert!(list.clone().resolve(&SystemHostNames::new()).is_empty());
         assert!(list.includes(client));
+    }
+
+    #[test]
+    fn a_name_whose_lookup_has_failed_counts_after_a_later_lookup() {
+        #[derive(Debug)]
+        struct Dns(Vec<IpAddr>);
+        impl HostNames for Dns {
+            fn name_of(&self, address: IpAddr) -> String {
+                address.to_string()
+            }
+            fn addresses_of(&self, _: &str) -> Vec<IpAddr> {
+                self.0.clone()
+            }
+            fn local_name(&self) -> String {
+                "node1".to_owned()
+            }
+        }
+        let (list, client) = (SaslWhitelist::parse("nn01").unwrap(), IpAddr::from([10, 0, 0, 1]));
+        assert_eq!(list.resolve(&Dns(Vec::new())), ["nn01"]);
+        assert!(list.resolve(&Dns(vec![client])).is_empty() && list.includes(client));
+        assert!(list.resolve(&Dns(Vec::new())).is_empty() && list.includes(client));
     }
 }

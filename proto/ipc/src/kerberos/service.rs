@@ -136,6 +136,9 @@ impl MechanismFactory for KerberosMechanism {
     }
 }
 
+/// The interval between two lookups of a whitelisted name that does not resolve.
+const WHITELIST_RETRY_INTERVAL: Duration = Duration::from_secs(5);
+
 /// Returns the authentication of a controller's port, which follows the SASL properties resolver.
 pub fn controller_auth(
     conf: &Configuration,
@@ -146,7 +149,7 @@ pub fn controller_auth(
     let protection = port_protection(conf, RpcService::Controller, port)?;
     // A reloaded controller must not wait for DNS, because its ZooKeeper session would expire.
     if let Some(whitelist) = protection.whitelist.clone() {
-        spawn_blocking(move || whitelist.resolve(&SystemHostNames::new()));
+        tokio::spawn(resolve_whitelist(whitelist));
     }
     port_auth(conf, secure, protection)
 }
@@ -161,9 +164,30 @@ pub async fn journal_auth(
     let protection = port_protection(conf, RpcService::Journal, port)?;
     // A NameNode may abort if it is refused, so the listed names are resolved before the port opens.
     if let Some(whitelist) = protection.whitelist.clone() {
-        let _ = spawn_blocking(move || whitelist.resolve(&SystemHostNames::new())).await;
+        resolve_whitelist(whitelist).await;
     }
     port_auth(conf, secure, protection)
+}
+
+/// Looks up the listed names once. DNS may start after this daemon, so a background task repeats the
+/// lookups that have failed.
+async fn resolve_whitelist(whitelist: SaslWhitelist) {
+    let look_up = |whitelist: SaslWhitelist| async move {
+        spawn_blocking(move || whitelist.resolve(&SystemHostNames::new())).await.unwrap_or_default()
+    };
+    let unresolved = look_up(whitelist.clone()).await;
+    if unresolved.is_empty() {
+        return;
+    }
+    warn!(
+        "cannot resolve {} in the SASL whitelist; a host counts as unlisted until its name resolves",
+        unresolved.join(", ")
+    );
+    tokio::spawn(async move {
+        while !look_up(whitelist.clone()).await.is_empty() {
+            tokio::time::sleep(WHITELIST_RETRY_INTERVAL).await;
+        }
+    });
 }
 
 fn port_auth(

@@ -40,12 +40,13 @@ hdfs_ha_journal_paths: >-
      | map(attribute='findings', default=[]) | flatten | selectattr('part', 'eq', 'directories') | map(attribute='what')
      | select('match', '/') | map('regex_replace', '/+$', '') | unique | list }}
 
-# An upgrade makes neither a broken fencing method before shell(/bin/true) nor a missing HTTP/ key any worse. A migration stops,
-# because Hadoop's daemons may be safe with both. An invalid whitelist entry harms only Hadoop's daemons, which an upgrade does
-# not restart. Every other bad security setting stops an upgrade, because a daemon would refuse the reload.
+# An upgrade makes neither a broken fencing method before shell(/bin/true), nor a missing HTTP/ key or policy file, any worse. A
+# migration stops, because Hadoop's daemons may be safe with those. An invalid whitelist entry harms only Hadoop's daemons, which
+# an upgrade does not restart.
 hdfs_ha_tolerated_findings: >-
   {{ hdfs_ha_findings | selectattr('found', 'search',
-       'would report success without stopping the NameNode|does not verify client identities|Hadoop rejects a whitelist entry')
+       'would report success without stopping the NameNode|does not verify client identities|so its ACLs do not apply'
+       ~ '|Hadoop rejects a whitelist entry')
      | list if hdfs_ha_action == 'upgrade' else [] }}
 
 # The rows of `journalnode check` and `zkfc-rs doctor` on this host.
