@@ -48,7 +48,8 @@ async fn a_key_with_a_fixed_fuser_command_fences() {
     let (sshd, mut victim) = (case.sshd(), Victim::start().unwrap());
     let kill = format!("command=\"fuser -k -n tcp {}\" ", victim.port());
     fs::write(case.path().join("authorized_keys"), kill + &case.key.public().unwrap()).unwrap();
-    proof(&fence(&sshd, case.options(), victim.port()).await);
+    let report = fence(&sshd, case.options(), victim.port()).await;
+    assert!(proof(&report).contains("fuser killed"), "{report}");
     assert_eq!(victim.killed_by().unwrap(), Some(9));
 }
 

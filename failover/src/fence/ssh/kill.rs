@@ -39,8 +39,9 @@ impl Kill<'_> {
     pub(super) async fn run(self) -> Outcome {
         let port = self.probe.port;
         let fuser = restricted::fuser_command(port);
-        let Some((killed, seen)) = self.kill_and_check(&fuser).await else {
-            return restricted::fence(self.connection, self.probe).await;
+        let result = self.kill_and_check(&fuser).await;
+        let Some((killed, seen)) = self.parse_script_output(&result) else {
+            return restricted::fence(self.connection, self.probe, result).await;
         };
         log_output(&fuser, &killed);
         match killed {
@@ -71,10 +72,8 @@ impl Kill<'_> {
     }
 
     /// Kills the process and polls the port in a single remote command, because each command costs
-    /// two round trips and some login shells start slowly. Returns `None` if the script's output
-    /// does not arrive, for example because a forced command rejects the script, or the connection
-    /// was lost.
-    async fn kill_and_check(&self, fuser: &str) -> Option<(CommandResult, Option<Listening>)> {
+    /// two round trips and some login shells start slowly.
+    async fn kill_and_check(&self, fuser: &str) -> CommandResult {
         let port = self.probe.port;
         // Print all output in one write. On a slow link, TCP delays each additional write by a
         // round trip.
@@ -85,17 +84,25 @@ impl Kill<'_> {
              looks=$((looks + 1)); [ $looks -lt {REMOTE_CHECKS} ] || break; sleep 0.05; done; \
              printf \"%s{MARK} %s\\n%s\\n{END}\\n\" \"$pids\" \"$killed $SSH_CONNECTION\" \"$list\""
         );
-        let CommandResult::Exited { stdout, stderr, .. } =
-            self.connection.run_unless_cancelled(&script).await
-        else {
-            return None;
-        };
+        self.connection.run_unless_cancelled(&script).await
+    }
+
+    /// Returns the result of `fuser` and the state of the port. Returns `None` if the script's output
+    /// has not arrived, for example because a forced command has replaced the script, or the
+    /// connection was lost.
+    fn parse_script_output(
+        &self,
+        result: &CommandResult,
+    ) -> Option<(CommandResult, Option<Listening>)> {
+        let CommandResult::Exited { stdout, stderr, .. } = result else { return None };
         let (killed, rest) = stdout.split_once(MARK)?;
         let (result, table) = rest.split_once('\n')?;
         let (status, sshd) = result.trim().split_once(' ')?;
         let killed = match status.parse().ok()? {
             127 => CommandResult::NoSuchCommand,
-            status => CommandResult::Exited { status, stdout: killed.to_owned(), stderr },
+            status => {
+                CommandResult::Exited { status, stdout: killed.to_owned(), stderr: stderr.clone() }
+            }
         };
         let table = table.strip_suffix(&format!("{END}\n"))?;
         Some((killed, self.probe.judge_list(table, sshd)))

@@ -20,30 +20,25 @@ pub(super) async fn run_nc(connection: &Connection, probe: &Probe) -> CommandRes
     connection.run(&format!("nc -z {} {}", probe.host(), probe.port)).await
 }
 
-pub(super) async fn fence(connection: &Connection, probe: &Probe) -> Outcome {
+/// Fences after the login has responded to the script of `sshfence` with `first`, without running it.
+pub(super) async fn fence(connection: &Connection, probe: &Probe, first: CommandResult) -> Outcome {
     let port = probe.port;
     let fuser = fuser_command(port);
+    // A forced command may run `fuser` whatever the request is. A second run would not show the PID
+    // of the exiting process, whose port can stay open for seconds.
+    if let Some(outcome) = judge_kill(&first, port) {
+        log_output(&fuser, &first);
+        return outcome;
+    }
     // A forced command may hide the PIDs. A second run then shows that no process is left.
     for _ in 0..2 {
         let killed = connection.run(&fuser).await;
         log_output(&fuser, &killed);
+        if let Some(outcome) = judge_kill(&killed, port) {
+            return outcome;
+        }
         match killed {
-            CommandResult::Exited { status: 0, stderr, .. }
-                if stderr.contains("Could not kill") =>
-            {
-                return Outcome::NotFenced(format!(
-                    "fuser has found the process on port {port}, but is not allowed to kill it; \
-                     log in as root or as the user that runs the NameNode"
-                ));
-            }
-            // A forced command may print anything, including a password, so nothing is quoted.
-            CommandResult::Exited { status: 0, stdout, .. } => {
-                if owners_in_last_line(&stdout).is_some() {
-                    return Outcome::Fenced(format!(
-                        "fuser killed the process on port {port}; the login allows no further check"
-                    ));
-                }
-            }
+            CommandResult::Exited { status: 0, .. } => {}
             CommandResult::Exited { status: 1, .. } => {
                 return confirm_free(connection, probe).await;
             }
@@ -59,6 +54,22 @@ pub(super) async fn fence(connection: &Connection, probe: &Probe) -> Outcome {
         "the fencing command exited with status 0 but printed no PID, so it is unknown whether \
          port {port} is free; {LOGIN_REMEDY}"
     ))
+}
+
+/// Returns the outcome if the result shows that `fuser` has found a process. A forced command may
+/// print anything, including a password, so nothing is quoted.
+fn judge_kill(result: &CommandResult, port: u16) -> Option<Outcome> {
+    let CommandResult::Exited { status: 0, stdout, stderr } = result else { return None };
+    if stderr.contains("Could not kill") {
+        return Some(Outcome::NotFenced(format!(
+            "fuser has found the process on port {port}, but is not allowed to kill it; log in as \
+             root or as the user that runs the NameNode"
+        )));
+    }
+    owners_in_last_line(stdout)?;
+    Some(Outcome::Fenced(format!(
+        "fuser killed the process on port {port}; the login allows no further check"
+    )))
 }
 
 /// Returns the outcome if `fuser` has exited with status 1.

@@ -45,7 +45,7 @@ const FIRST_LOOKUP_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How long a successful lookup counts as current. The steps of one operation then share a slow
 /// lookup. A JVM reuses a result for 30 s.
-const CURRENT_RESULT_TTL: Duration = Duration::from_secs(1);
+const CURRENT_RESULT_TTL: Duration = Duration::from_secs(3);
 
 /// The maximum number of cached names.
 const MAX_NAMES: usize = 1024;
