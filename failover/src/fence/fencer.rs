@@ -66,18 +66,20 @@ impl Fencer {
         Methods { list, mut warnings }: Methods,
         options: FenceOptions,
     ) -> Result<Self, FenceConfigError> {
-        for (index, method) in list.iter().enumerate() {
+        let mut broken_script = None;
+        let mut has_script = false;
+        for method in &list {
             if let Some(problem) = method.problem() {
                 warnings.push(format!("the fencing method {method} will always fail: {problem}"));
-            }
-            if let Method::Shell { command } = method
+            } else if let Method::Shell { command } = method
                 && let Err(why) = options.shell.comma.command(command)
             {
-                let problem = format!("{method} will always fail: {why}");
-                if list[index..].iter().any(Method::always_succeeds) {
-                    return Err(FenceConfigError::OnlyTrueWouldRun(problem));
-                }
-                warnings.push(problem);
+                warnings.push(format!("{method} will always fail: {why}"));
+                broken_script = warnings.last().cloned();
+            } else if !method.always_succeeds() {
+                has_script |= matches!(method, Method::Shell { .. });
+            } else if let Some(problem) = broken_script.take().filter(|_| !has_script) {
+                return Err(FenceConfigError::OnlyTrueWouldRun(problem));
             }
         }
         Ok(Self { methods: list, options, warnings, scripts_outlive_parent: false })
@@ -382,6 +384,8 @@ mod tests {
             Fencer::parse(&methods, FenceOptions::default())
         };
         assert_eq!(parse("sshfence").unwrap().warnings().len(), 1);
+        parse("shell(/bin/power-off)\nshell(/bin/true)").unwrap();
+        parse("sshfence\nshell(/bin/true)").unwrap_err();
         assert!(matches!(parse("shell(/bin/true)"), Err(FenceConfigError::OnlyTrueWouldRun(_))));
     }
 

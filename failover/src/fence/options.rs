@@ -149,7 +149,7 @@ pub enum FenceConfigError {
     )]
     NoMethods,
     /// A script can never run, and `shell(true)` would report success in its place.
-    #[error("dfs.ha.fencing.methods would rely on shell(true) alone, because {0}")]
+    #[error("dfs.ha.fencing.methods would run shell(true) in place of its script, because {0}")]
     OnlyTrueWouldRun(String),
     /// A line that is not `NAME` or `NAME(ARGUMENT)`.
     #[error(
