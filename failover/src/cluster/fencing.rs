@@ -10,17 +10,17 @@ use crate::types::NameNodeId;
 
 /// The fencing checks for one NameNode, from this host.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TargetCheck {
+pub(crate) struct TargetCheck {
     /// The NameNode that would be fenced.
-    pub id: NameNodeId,
+    pub(crate) id: NameNodeId,
     /// The check results in order, or the reason why no fencing method is available.
-    pub rows: Result<Vec<CheckResult>, String>,
+    pub(crate) rows: Result<Vec<CheckResult>, String>,
 }
 
 impl TargetCheck {
     /// Whether at least one fencing method has no failed check. `shell(true)` counts only if it is
     /// the first method, because it stops no NameNode.
-    pub fn works(&self) -> bool {
+    pub(crate) fn works(&self) -> bool {
         self.working_method().is_some()
     }
 
@@ -87,7 +87,7 @@ fn is_unverified(row: &CheckResult) -> bool {
 
 /// Checks the fencing methods for every NameNode of a nameservice except the local NameNode. No
 /// command runs on their hosts.
-pub async fn check_fencing(
+pub(crate) async fn check_fencing(
     conf: &Configuration,
     settings: &NameserviceSettings,
     local: Option<&NameNodeId>,

@@ -23,8 +23,7 @@ use crate::coordination::zookeeper::{Ensemble, Znodes, ZooKeeperLock, ZooKeeperS
 use crate::coordination::{AclEntry, LockError};
 use crate::settings::{NameserviceSettings, StartFailure};
 
-pub use fencing::{TargetCheck, check_fencing};
-pub(crate) use fencing::{check_target, fencing_targets};
+pub(crate) use fencing::{TargetCheck, check_fencing, check_target, fencing_targets};
 pub(crate) use local_host::LocalHost;
 pub(crate) use name_directories::NameDirectories;
 pub use view::{ElectionView, Member, MemberFault, Members, NodeRecord, Role, Version, servers_of};

@@ -248,7 +248,7 @@ pub(super) fn is_fencing_unchecked(node: &NameNodeInfo) -> bool {
 
 /// Whether a test has found no fault in a method, but has left one of its checks out.
 pub(super) fn is_partial(test: &FencingTest) -> bool {
-    test.ok.is_none() && test.method.is_some() && test.found.is_some()
+    test.ok != Some(false) && test.method.is_some() && test.found.is_some()
 }
 
 /// Whether a controller reports, instead of a result, that its periodic test is turned off.
