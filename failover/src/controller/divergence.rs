@@ -9,6 +9,7 @@
 use std::fs::{self, File};
 use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -65,14 +66,16 @@ impl DivergenceWatch {
             inputs: inputs.clone(),
             finding: Mutex::default(),
             restored: OnceCell::new(),
+            may_have_restarted: AtomicBool::new(false),
         });
         Self { check: check.map(Arc::new), latest: None }
     }
 
     /// Starts a regular check if one is due, after a health check has found the NameNode in `state`.
     /// While there is a finding, every health check starts one, so that a repair is noticed at once.
-    pub(super) fn note_report(&mut self, state: ServiceState) {
+    pub(super) fn note_report(&mut self, state: Option<ServiceState>) {
         let Some(check) = self.check.clone() else { return };
+        let Some(state) = state else { return check.may_have_restarted.store(true, Relaxed) };
         let has_finding = locked(&check.finding).is_some();
         let (is_running, is_due) = self.latest.as_ref().map_or((false, true), |(task, begun)| {
             (!task.is_finished(), begun.elapsed() >= CHECK_INTERVAL)
@@ -97,8 +100,8 @@ impl DivergenceWatch {
 /// A NameNode process that has diverged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Finding {
-    /// The inode of the listening socket. If the NameNode runs in another network namespace, a
-    /// repair could go unnoticed, so the finding holds only as long as its evidence.
+    /// The inode of the listening socket. If the NameNode runs in another network namespace, the
+    /// finding holds only until a health check fails, because a restart would look the same.
     socket: Option<u64>,
 }
 
@@ -110,21 +113,32 @@ struct DivergenceCheck {
     finding: Mutex<Option<Finding>>,
     /// Set once the finding of the previous controller process has been looked for.
     restored: OnceCell<()>,
+    /// Whether the NameNode has failed to report its state since the last search for a divergence.
+    may_have_restarted: AtomicBool,
 }
 
 impl DivergenceCheck {
     async fn run(&self) {
         self.restored.get_or_init(|| self.restore()).await;
         let earlier = *locked(&self.finding);
-        if let Some(Finding { socket: Some(socket) }) = earlier {
-            if self.socket().await.is_none_or(|current| current == socket) {
-                if self.state().await == Some(ServiceState::Active) {
-                    self.replace(earlier, None);
-                }
-                return;
+        let is_same_process = match earlier {
+            Some(Finding { socket: Some(socket) }) => {
+                self.socket().await.is_none_or(|current| current == socket)
             }
-            // The next process may have diverged too, so the old finding holds during its check.
+            Some(Finding { socket: None }) => !self.may_have_restarted.load(Relaxed),
+            None => false,
+        };
+        if is_same_process {
+            if self.state().await == Some(ServiceState::Active) {
+                self.replace(earlier, None);
+            } else if let Some(Finding { socket: Some(socket) }) = *locked(&self.finding) {
+                // systemd may have deleted the marker (`RemoveIPC=`). An error was logged earlier.
+                let _ = File::create_new(marker(socket));
+            }
+            return;
         }
+        // The next process may have diverged too, so the old finding holds during its check.
+        self.may_have_restarted.store(false, Relaxed);
         let found = self.find().await;
         self.replace(earlier, found);
     }

@@ -445,8 +445,8 @@ impl EventLoop {
         self.latest.change(|snapshot| {
             (snapshot.health_reason, snapshot.health_reported_at) = (report.why, Instant::now());
         });
+        self.executor.divergence.note_report(report.state);
         if let Some(state) = report.state {
-            self.executor.divergence.note_report(state);
             self.step(Event::Reported(state));
         }
         self.step(Event::Health(report.health));
