@@ -21,7 +21,7 @@ use super::layout::{
     COMMITTED_TXID, LAST_PROMISED_EPOCH, LAST_WRITER_EPOCH, Layout, VERSION, with_suffix,
 };
 use super::segment_writer::{AppendFailure, ExportedSegment, SegmentWriter};
-use super::small_files::{BestEffortLong, PersistentLong};
+use super::small_files::{self, BestEffortLong, PersistentLong};
 use super::{
     finalized_segments, format, layout, paxos_file, rewrite_unsynced, upgrade, version_file,
 };
@@ -174,10 +174,18 @@ impl JournalStorage {
         }
     }
 
-    /// Writes and syncs the open segment, if there is one, without changing its edits.
+    /// Writes and syncs the open segment without changing its edits, or else a scratch file. A node
+    /// may lack an open segment just because its disk has failed.
     pub(crate) fn test_disk(&mut self) -> Result<(), StorageError> {
-        let Some(segment) = self.segment.as_mut() else { return Ok(()) };
-        segment.test_disk().map_err(|failure| self.recover_segment(failure))
+        if let Some(segment) = self.segment.as_mut() {
+            return segment.test_disk().map_err(|failure| self.recover_segment(failure));
+        }
+        if self.info.is_some() {
+            let path = self.layout.root.join("disk-test");
+            small_files::replace(&*self.disk, &path, b"test")?;
+            self.disk.remove_file(&path)?;
+        }
+        Ok(())
     }
 
     /// Returns a descriptor of the lock for another process; `None` if nothing is locked.

@@ -17,8 +17,8 @@ const READ_DELAY: Duration = Duration::from_millis(500);
 const LOCK_TIMEOUT: Duration = Duration::from_millis(1500);
 
 impl Journal {
-    /// Writes and syncs padding in the open segment. A failure has the same effect as a failed
-    /// batch.
+    /// Writes and syncs padding in the open segment, or a scratch file. A failure has the same effect
+    /// as a failed batch.
     pub(crate) async fn test_disk(&self) -> Result<(), Failure> {
         let Ok(mut owner) = timeout(LOCK_TIMEOUT, self.turn()).await else {
             let message = "an earlier disk operation has not completed".to_owned();

@@ -134,9 +134,11 @@ impl Disk for RealDisk {
 
     fn free_space_bytes(&self, path: &Path) -> Result<u64, DiskError> {
         let stat = rustix::fs::statvfs(path).map_err(|e| DiskError::new("stat", path, e))?;
-        // Root may also use the blocks that the file system reserves.
-        let blocks =
-            if rustix::process::geteuid().is_root() { stat.f_bfree } else { stat.f_bavail };
+        // Root may also use the reserved blocks, except for those that ext4 keeps for its metadata:
+        // 2 % of the file system, and at most 4096 blocks.
+        let for_root = stat.f_bfree.saturating_sub((stat.f_blocks / 50).min(4096));
+        let is_root = rustix::process::geteuid().is_root();
+        let blocks = if is_root { for_root.max(stat.f_bavail) } else { stat.f_bavail };
         Ok(blocks.saturating_mul(stat.f_frsize))
     }
 }
