@@ -42,9 +42,11 @@ pub(super) async fn jmx(
 
 /// Whether a request comes from this project's daemons or tools, which would mistake a node without
 /// `Standing` for Hadoop's JournalNode. Released versions cannot send a new parameter, so they are
-/// recognized by their exact query and by the absence of a user agent.
+/// recognized by their query and by the absence of a user agent. With Kerberos, they append their
+/// user name to that query.
 fn is_from_cluster_poller(uri: &Uri, headers: &HeaderMap) -> bool {
-    uri.query() == Some("qry=Hadoop:service=JournalNode,name=Journal*")
+    uri.query().and_then(|query| query.split("&user.name=").next())
+        == Some("qry=Hadoop:service=JournalNode,name=Journal*")
         && !headers.contains_key(USER_AGENT)
 }
 
