@@ -64,7 +64,7 @@ fn every_connection_is_authenticated() {
     });
 }
 
-/// By default, the downloads stay closed while the KDC is down, although that stops the standby.
+/// By default, the downloads stay closed while the KDC is down, although a failover then fails.
 // JN-129
 #[test]
 fn a_kdc_outage_opens_no_download() {
@@ -82,20 +82,12 @@ fn a_kdc_outage_opens_no_download() {
             let is_refused = response.as_ref().is_err_and(|why| why.to_string().contains(" 401"));
             ensure!(is_refused, "{} responded with {response:?}", node.name());
         }
-        for round in 0..5 {
-            cluster.mkdirs(&format!("/during{round}"))?;
-            let t = std::time::Instant::now();
-            let caught = cluster.await_caught_up(1);
-            eprintln!(
-                "EXP {round} {:?} {caught:?} exit {:?}",
-                t.elapsed(),
-                cluster.namenodes[1].daemon()?.exited()
-            );
-            if caught.is_err() {
-                anyhow::bail!("standby")
-            }
-        }
-        Ok(())
+        // This is the reason for `dfs.journalnode.kdc-outage.allow-downloads`.
+        cluster.mkdirs("/during")?;
+        cluster.namenodes[0].kill()?;
+        ensure!(cluster.activate(1).is_err(), "the standby has read edits without a ticket");
+        wait_until("the standby to exit", SYNC_TIMEOUT, || cluster.namenodes[1].daemon()?.exited())
+            .map(drop)
     });
 }
 

@@ -103,7 +103,7 @@ impl Kdc for Login {
 /// Callers that have recently authenticated to the RPC server and received a list of segments.
 ///
 /// While the KDC is unavailable, no caller can obtain a ticket for the web server, and a standby
-/// NameNode exits if it cannot fetch segments. During a KDC outage only, these callers may
+/// NameNode exits if it cannot fetch segments at its promotion. During a KDC outage only, these callers may
 /// therefore fetch segments without a ticket, from the address at which they authenticated. So can
 /// every other program at that address, which is why a site must enable this mechanism.
 #[derive(Debug)]
