@@ -60,7 +60,7 @@ services:
 
   # host-0 and host-1 own the NameNodes' network addresses, so an address stays reachable when its NameNode is killed.
   # To suspend a hung or partitioned NameNode (self-fencing), a controller needs the same user, the same group and the
-  # same PID namespace as its NameNode.
+  # same PID namespace as its NameNode. conf/hdfs-site.xml turns self-fencing on, and names its risk.
   host-0:
     <<: *hadoop
     entrypoint: [sleep, infinity]

@@ -55,6 +55,7 @@ pub(crate) fn documents() -> Vec<PathBuf> {
         "proto/README.md",
         "tests/README.md",
         "tests/behaviours.md",
+        "tests/fixtures/README.md",
         "tests/mutants/README.md",
         "tests/sim/README.md",
         "tests/src/bench/README.md",

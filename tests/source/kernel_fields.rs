@@ -30,7 +30,7 @@ fn every_named_field_of_proc_has_been_checked() {
     let readers: String = files
         .map(|file| fs::read_to_string(file).unwrap())
         .map(|text| text.split("#[cfg(test)]\nmod tests {").next().unwrap().to_owned())
-        .filter(|text| text.contains("\"/proc/"))
+        .filter(|text| text.contains("\"/proc/") || text.contains("cat /proc/"))
         .collect();
     let used: BTreeSet<_> = this_kernel
         .lines()

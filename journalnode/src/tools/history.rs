@@ -19,7 +19,7 @@ use super::{block_on, failed, load_conf};
 ///
 /// Queries a single `journalnode` daemon. Hadoop's JournalNode does not keep a history.
 ///
-/// On a secured cluster, this command needs mutual TLS: set dfs.journalnode.inspect.tls.* as
+/// On a secured cluster, this command needs mutual TLS: set the keys dfs.journalnode.inspect.tls.* as
 /// described in docs/security.md.
 ///
 /// Exit status: 0 on success, 2 on failure.

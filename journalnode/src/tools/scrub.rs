@@ -22,7 +22,7 @@ use crate::progress_bar::Progress;
 /// The node must be a running `journalnode` daemon. Hadoop's JournalNode does not support
 /// scrubbing.
 ///
-/// On a secured cluster, this command needs mutual TLS: set dfs.journalnode.inspect.tls.* as
+/// On a secured cluster, this command needs mutual TLS: set the keys dfs.journalnode.inspect.tls.* as
 /// described in docs/security.md.
 ///
 /// Exit status: 0 if no damage was found, 1 if a segment was damaged (even if it was repaired), 2
