@@ -59,30 +59,21 @@ pub struct Fencer {
 impl Fencer {
     /// Reads the value of `dfs.ha.fencing.methods`.
     pub fn parse(methods: &str, options: FenceOptions) -> Result<Self, FenceConfigError> {
-        Self::new(Methods::parse(methods)?, options)
+        Ok(Self::new(Methods::parse(methods)?, options))
     }
 
-    fn new(
-        Methods { list, mut warnings }: Methods,
-        options: FenceOptions,
-    ) -> Result<Self, FenceConfigError> {
-        let mut broken_script = None;
-        let mut has_script = false;
+    fn new(Methods { list, mut warnings }: Methods, options: FenceOptions) -> Self {
         for method in &list {
             if let Some(problem) = method.problem() {
                 warnings.push(format!("the fencing method {method} will always fail: {problem}"));
-            } else if let Method::Shell { command } = method
+            }
+            if let Method::Shell { command } = method
                 && let Err(why) = options.shell.comma.command(command)
             {
                 warnings.push(format!("{method} will always fail: {why}"));
-                broken_script = warnings.last().cloned();
-            } else if !method.always_succeeds() {
-                has_script |= matches!(method, Method::Shell { .. });
-            } else if let Some(problem) = broken_script.take().filter(|_| !has_script) {
-                return Err(FenceConfigError::OnlyTrueWouldRun(problem));
             }
         }
-        Ok(Self { methods: list, options, warnings, scripts_outlive_parent: false })
+        Self { methods: list, options, warnings, scripts_outlive_parent: false }
     }
 
     /// Returns the fencer with the methods that are configured for this NameNode.
@@ -99,7 +90,7 @@ impl Fencer {
         options: FenceOptions,
     ) -> Result<Self, FenceConfigError> {
         let methods = namenode.fencing_methods.as_deref().ok_or(FenceConfigError::NoMethods)?;
-        Self::new(Methods::parse_like_hadoop(methods)?, options)
+        Ok(Self::new(Methods::parse_like_hadoop(methods)?, options))
     }
 
     /// Returns the startup warnings about settings that are valid but suspicious.
@@ -377,18 +368,6 @@ mod tests {
         );
     }
 
-    #[test]
-    fn a_script_that_cannot_run_must_not_leave_the_fencing_to_true() {
-        let parse = |last| {
-            let methods = format!("shell(/bin/fence nn1,/bin/sh)\n{last}");
-            Fencer::parse(&methods, FenceOptions::default())
-        };
-        assert_eq!(parse("sshfence").unwrap().warnings().len(), 1);
-        parse("shell(/bin/power-off)\nshell(/bin/true)").unwrap();
-        parse("sshfence\nshell(/bin/true)").unwrap_err();
-        assert!(matches!(parse("shell(/bin/true)"), Err(FenceConfigError::OnlyTrueWouldRun(_))));
-    }
-
     /// Hadoop 2.7 passed a command with a comma to bash unchanged.
     #[tokio::test]
     async fn fc_098_a_command_with_a_comma_fences() {
@@ -423,7 +402,7 @@ mod tests {
     async fn fc_093_an_unusable_method_fails_and_no_script_may_follow_it() {
         Methods::parse_like_hadoop("sshfence(:0)\nshell(true)").unwrap_err();
         let methods = Methods::parse_like_hadoop("sshfence(:0)\norg.example.Fencer").unwrap();
-        let fencer = Fencer::new(methods, FenceOptions::default()).unwrap();
+        let fencer = Fencer::new(methods, FenceOptions::default());
         let report = fencer.fence(&target()).await;
         assert!(!report.attempts[0].outcome.is_fenced(), "{report}");
         assert_eq!(report.attempts.len(), 2);

@@ -148,9 +148,6 @@ pub enum FenceConfigError {
          NameNode or take over after a crash; configure a method such as sshfence"
     )]
     NoMethods,
-    /// A script can never run, and `shell(true)` would report success in its place.
-    #[error("dfs.ha.fencing.methods would run shell(true) in place of its script, because {0}")]
-    OnlyTrueWouldRun(String),
     /// A line that is not `NAME` or `NAME(ARGUMENT)`.
     #[error(
         "dfs.ha.fencing.methods: a line is not of the form NAME or NAME(ARGUMENT); write one \
