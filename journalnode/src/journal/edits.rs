@@ -125,14 +125,15 @@ impl Journal {
 
 /// Tracks whether the last batch is committed.
 impl Journal {
-    /// Returns the last batch, unless the peers have already decided about it.
-    pub(crate) fn undecided_batch(&self) -> Option<LastBatch> {
-        let decided = self.commit_verdict().map(|(batch, _)| batch);
-        LastBatch::of(&self.state()).filter(|batch| Some(*batch) != decided)
+    /// Returns the last batch, unless a majority is known to have it.
+    pub(crate) fn unconfirmed_batch(&self) -> Option<LastBatch> {
+        let known = *self.commit_verdict();
+        LastBatch::of(&self.state()).filter(|it| known != Some((*it, CommitVerdict::Committed)))
     }
 
-    pub(crate) fn record_verdict(&self, batch: LastBatch, verdict: CommitVerdict) {
-        *self.commit_verdict() = Some((batch, verdict));
+    /// Returns whether the verdict is new.
+    pub(crate) fn record_verdict(&self, batch: LastBatch, verdict: CommitVerdict) -> bool {
+        self.commit_verdict().replace((batch, verdict)) != Some((batch, verdict))
     }
 
     /// Returns the batch that readers must not get.

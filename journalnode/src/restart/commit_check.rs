@@ -15,16 +15,15 @@ use crate::journal::Journal;
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Never returns.
-pub(super) async fn confirm_last_batches(probe: &QuorumProbe, journal: &Journal, instance: u32) {
+pub(super) async fn confirm_last_batches(probe: &QuorumProbe, journal: &Journal) {
     loop {
-        let earlier = journal.undecided_batch();
+        let earlier = journal.unconfirmed_batch();
         sleep(CHECK_INTERVAL).await;
-        let Some(batch) = earlier.filter(|_| journal.undecided_batch() == earlier) else {
+        let Some(batch) = earlier.filter(|_| journal.unconfirmed_batch() == earlier) else {
             continue;
         };
-        let Some(verdict) = probe.poll().await.judge_commit(instance, batch) else { continue };
-        journal.record_verdict(batch, verdict);
-        if verdict == CommitVerdict::Superseded {
+        let Some(verdict) = probe.poll().await.judge_commit(batch) else { continue };
+        if journal.record_verdict(batch, verdict) && verdict == CommitVerdict::Superseded {
             warn!(journal = %journal.id(), "withholding the batch that ends at transaction {} from \
                 standby NameNodes, because another JournalNode has promised a higher epoch than \
                 {}", batch.last, batch.epoch);

@@ -132,7 +132,7 @@ impl RestartCoordinator {
             };
             let commits = async {
                 if journal.has_peers() && local.status().cache_bytes.is_some() {
-                    confirm_last_batches(&journal.probe, &local, self.node.instance).await;
+                    confirm_last_batches(&journal.probe, &local).await;
                 }
             };
             tokio::join!(rolls, commits);

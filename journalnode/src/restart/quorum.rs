@@ -270,19 +270,15 @@ impl QuorumState {
     /// Decides whether this node's last batch is committed, if the responses show that. A node's
     /// transaction ID counts only if the same writer has sent that transaction, because another
     /// writer may have reused the ID.
-    pub(super) fn judge_commit(&self, instance: u32, batch: LastBatch) -> Option<CommitVerdict> {
+    pub(super) fn judge_commit(&self, batch: LastBatch) -> Option<CommitVerdict> {
         let epoch = Some(batch.epoch.0.cast_unsigned());
         let has_copy = |member: &&Member| {
             member.has_open_segment
                 && member.promised_epoch == epoch
                 && member.last_txid >= batch.last.0.cast_unsigned()
         };
-        // A node that cannot reach its own address still has its own copy.
-        let is_own_missing = self.members.iter().all(|member| member.instance != Some(instance))
-            && self.members.iter().any(|member| member.promised_epoch.is_none());
-        let copies = self.members.iter().filter(has_copy).count() + usize::from(is_own_missing);
         // A DNS name for all nodes looks like a single node while it does not resolve.
-        if copies >= self.majority().max(2) {
+        if self.members.iter().filter(has_copy).count() >= self.majority().max(2) {
             return Some(CommitVerdict::Committed);
         }
         let is_superseded = self.members.iter().any(|member| member.promised_epoch > epoch);
@@ -377,7 +373,7 @@ pub(super) mod tests {
             let own = Member { instance: Some(0), ..node(Some(2), 9, true) };
             let members: Vec<_> = peers.iter().copied().cloned().chain([own]).collect();
             let batch = LastBatch { epoch: Epoch(2), last: TxId(9) };
-            QuorumState { size: members.len(), members }.judge_commit(0, batch)
+            QuorumState { size: members.len(), members }.judge_commit(batch)
         };
         let copy = &node(Some(2), 9, true);
         let silent = &node(None, 9, false);
@@ -392,10 +388,6 @@ pub(super) mod tests {
         assert_eq!(judge(&[copy, silent, silent, silent]), None);
         assert_eq!(judge(&[copy, copy, silent, silent]), Some(Committed));
         assert_eq!(judge(&[]), None);
-        let without_own =
-            QuorumState { size: 3, members: [silent, copy, newer].map(Clone::clone).into() };
-        let batch = LastBatch { epoch: Epoch(2), last: TxId(9) };
-        assert_eq!(without_own.judge_commit(0, batch), Some(Committed));
     }
 
     #[test]
