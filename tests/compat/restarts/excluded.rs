@@ -67,8 +67,11 @@ fn start_before_the_disk_is_mounted(cluster: &mut Cluster) -> Result<()> {
     conclude(cluster, &load, "late mount")?;
     ensure!(!journal.root().exists(), "the node has written to the mount point");
     ensure_tool(&cluster.journalnodes[0], &["status"], 1, "check that the disk is mounted")?;
+    cluster.journalnodes[1].terminate()?;
+    // The NameNode would otherwise use its connection to the old process for the requested roll.
+    let active = cluster.active()?.uri();
+    cluster.client()?.dfsadmin(&["-fs", &active, "-rollEdits"])?;
     let node = &mut cluster.journalnodes[1];
-    node.terminate()?;
     fs::rename(&disk, journal.root())?;
     node.start()?;
     await_in_sync(node, WAIT_TIMEOUT).map(drop)

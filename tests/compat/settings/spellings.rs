@@ -237,7 +237,11 @@ fn applies(getter: &str, key: &str, default: &str) -> bool {
     match getter {
         "mode" => is_mode,
         // Hadoop's web filter does not use the getter, and takes every invalid boolean for false.
-        "boolean" => default.parse::<bool>().is_ok() && !key.ends_with("anonymous.allowed"),
+        // An invalid value must not export secrets either.
+        "boolean" => {
+            default.parse::<bool>().is_ok()
+                && !["anonymous.allowed", "export-secrets"].iter().any(|end| key.ends_with(end))
+        }
         "size" => key.ends_with("PerSec") || key.ends_with(".bytes"),
         "duration" => key.ends_with(".period"),
         _ => is_number && !key.ends_with(".period"),
