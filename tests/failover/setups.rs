@@ -39,6 +39,7 @@ fn kerberos() {
         let timeout = ("ha.zookeeper.session-timeout.ms", 15_000);
         let builder =
             HaCluster::builder(root, &[Java, or_java(Rust)]).secure().set(timeout.0, timeout.1);
+        let builder = builder.set("dfs.ha.zkfc.rs.self-fencing", true);
         let mut cluster = builder.set("dfs.ha.zkfc.rs.http-address", "127.0.0.1:0").build()?;
         cluster.bring_up()?;
         wait_until("a complete overview", WAIT_TIMEOUT, || ensure_seen(&cluster).map(Some))?;

@@ -225,7 +225,10 @@ fn ensure_healthy(report: &Value, left_out: &[&str]) -> Result<()> {
         ensure_ok(report, name)?;
         let unchecked = &nameservice(report, name)?["unchecked"];
         // The NameNodes deny `monitorHealth`, but their controllers report the health.
-        ensure!(*unchecked == Value::from(left_out), "{name}: {unchecked}");
+        let mut others = unchecked.as_array().context("no list")?.clone();
+        let is_about_login = |text: &mut Value| text.to_string().contains("only the SSH login");
+        ensure!(others.extract_if(.., is_about_login).count() == 1, "{name}: {unchecked}");
+        ensure!(others == left_out, "{name}: {unchecked}");
     }
     ensure_contains(&report["notes"].to_string(), &["routers", ROUTER_NOTE])
 }

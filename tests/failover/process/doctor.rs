@@ -49,6 +49,9 @@ fn autopurge_is_requested_only_for_self_fencing() {
             let tool = Zkfc::tool(server.address(), &[setting])?;
             let report = tool.json(1, &["doctor", "--json"]).await?;
             ensure!(finding(&report, "zookeeper", "autopurge").is_ok() == is_on, "{report:#}");
+            if is_on {
+                expect(&report, "zookeeper", "autopurge", "unknown", "autopurge.purgeInterval")?;
+            }
         }
         Ok(())
     });
@@ -98,7 +101,6 @@ fn planted_faults_are_found_each_with_its_fix() {
         // If the repository is cloned into /tmp, ZooKeeper's data directory is there too.
         let is_in_tmp = data_dir["found"].as_str().is_some_and(|dir| dir.starts_with("/tmp/"));
         ensure!(data_dir["state"] == if is_in_tmp { "doubtful" } else { "ok" }, "{data_dir:#}");
-        expect(&report, "zookeeper", "autopurge", "unknown", "autopurge.purgeInterval")?;
         expect(&report, "znodes", "/hadoop-ha/nsd1907", "doubtful", "ha.zookeeper.acl")?;
         // No NameNode reports its version, so the settings for every version are printed.
         for (version, setting) in
