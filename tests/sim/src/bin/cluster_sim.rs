@@ -14,6 +14,7 @@ use simulation::ha::{
     Daemons, EXPECTED, EXPECTED_WITHOUT_LEASE, Expected, Impact, Record, RunPlan, Verdict, archive,
     capture_logs, generate, judge, rejudge, restarts, run, shrink,
 };
+use test_support::fencing::Fencing;
 use test_support::schedule::Schedule;
 
 const KNOWN_DIFFERENCES: &str = include_str!("../../known-differences.txt");
@@ -91,7 +92,7 @@ const CONTROLLER: Subject =
     Subject { command: "cluster", generate, run, judge, expected: EXPECTED };
 const CONTROLLER_WITHOUT_LEASE: Subject = Subject {
     command: "cluster --no-lease",
-    generate: |seed| Schedule { has_no_lease: true, ..generate(seed) },
+    generate: generate_without_lease,
     expected: EXPECTED_WITHOUT_LEASE,
     ..CONTROLLER
 };
@@ -111,6 +112,17 @@ const ARCHIVE: Subject = Subject {
     expected: Expected { exceptions: &[], exercised: &[] },
 };
 
+/// Without a lease, `shell(true)` lets two NameNodes serve, with Hadoop's ZKFC too.
+fn generate_without_lease(seed: u64) -> Schedule {
+    let schedule = generate(seed);
+    let fencing = match schedule.fencing {
+        Fencing::SshThenTrue => Fencing::Ssh,
+        Fencing::ScriptThenTrue(script) => Fencing::Script(script),
+        other => other,
+    };
+    Schedule { has_no_lease: true, fencing, ..schedule }
+}
+
 impl Arguments {
     fn subject(&self) -> Subject {
         match (self.restarts, self.archive) {
@@ -123,7 +135,8 @@ impl Arguments {
 
     /// Whether this violation is listed for the generated schedule of a seed.
     fn is_known(&self, seed: u64, violation: &Violation) -> bool {
-        let entry = format!("{} {seed} | {} |", self.subject().command, violation.property);
+        let simulation = self.subject().command.trim_end_matches(" --no-lease");
+        let entry = format!("{simulation} {seed} | {} |", violation.property);
         self.schedule.is_none() && KNOWN_DIFFERENCES.lines().any(|line| line.starts_with(&entry))
     }
 

@@ -81,7 +81,8 @@ pub(super) fn must_have_lease(run: Run<'_>, holder: Role, at: Duration) -> bool 
     // A reactivation writes a new breadcrumb, and the lease record follows a few milliseconds
     // later.
     let reactivated_at = run.record.last(Event::Controller(holder, PromotionDecided), at);
-    (holder == Role::Active || !before.is_empty())
+    !run.schedule.has_no_lease
+        && (holder == Role::Active || !before.is_empty())
         && reactivated_at.is_none_or(|time| time + SAMPLE_INTERVAL * 2 < at)
         && !has_gap
         && before.iter().all(is_serving)

@@ -147,7 +147,9 @@ impl Trigger<'_> {
             ControllerDown(role, Shutdown::Stop) | NameNodeDown(role) => (role, seconds(2)),
             NameNodeUnhealthy(role) => (role, seconds(3)),
             NameNodeFrozen(role) => (role, HANG_TIMEOUT + seconds(9)),
-            PowerLoss(role) => (role, session_timeout + seconds(9)),
+            PowerLoss(role) if !self.run.schedule.has_no_lease => {
+                (role, session_timeout + seconds(9))
+            }
             _ => return,
         };
         // A script follows Hadoop's second connection attempt, and may have to log in.

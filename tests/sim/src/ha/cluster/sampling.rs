@@ -66,8 +66,7 @@ impl Cluster<'_> {
                 && self.is_up(role)
                 && !self.is_controller_stopped(role)
                 && !self.has(Fault::HadoopController(role)),
-            supports_leases: !self.schedule.has_no_lease
-                && !self.has(Fault::Reconfigured(role, Setting::NoSelfFencing))
+            supports_leases: !self.has(Fault::Reconfigured(role, Setting::NoSelfFencing))
                 && !self.has(Fault::Reconfigured(role, Setting::NoThirdNameNode))
                 && !self.has(Fault::Renamed(role)),
             uses_evidence: self.has(Fault::Reconfigured(role, Setting::Evidence)),
