@@ -15,6 +15,9 @@ use system_tests::process::{Daemon, PortLease, WorkDir, wait_until};
 
 const ROUTER_NOTE: &str = "its servers are Routers";
 
+const ONLY_LOGIN_TESTED: &str = "Whether nn2 can fence nn1. The test has found: only the SSH login \
+                                 was tested, not the tools or the permission to kill.";
+
 #[test]
 fn two_nameservices_share_a_cluster_id_and_are_judged_separately() {
     WorkDir::run("failover.federation", |root| {
@@ -163,7 +166,7 @@ fn check_denied_health(cluster: &mut RoutedCluster) -> Result<()> {
     cluster.hosts[1].controller.terminate()?;
     let text = cluster.alice().run(1, "zkfc-rs status")?;
     ensure_contains(&text, &["says why): The health of nn2."])?;
-    ensure!(text.matches("Not checked (").count() == 1, "{text}");
+    ensure_contains(&text, &["says why): Whether nn2 can fence nn1.\n"])?;
     ensure_no_false_alarm(&text)?;
     let report = cluster.alice().json(1, "zkfc-rs status --json")?;
     ensure_contains(&nameservice(&report, "ns1")?["unchecked"].to_string(), &["health of nn2"])?;
@@ -171,7 +174,7 @@ fn check_denied_health(cluster: &mut RoutedCluster) -> Result<()> {
     let report = cluster.superuser().json(1, "zkfc-rs status --json")?;
     let download = ["Whether the host of nn2 can read from every JournalNode. Only a zkfc-rs \
                      controller on that host can test a download."];
-    for (name, expected) in [("ns1", &download[..]), ("ns2", &[])] {
+    for (name, expected) in [("ns1", download), ("ns2", [ONLY_LOGIN_TESTED])] {
         let unchecked = &nameservice(&report, name)?["unchecked"];
         ensure!(*unchecked == Value::from(expected), "the superuser was denied: {report}");
     }
@@ -226,9 +229,8 @@ fn ensure_healthy(report: &Value, left_out: &[&str]) -> Result<()> {
         let unchecked = &nameservice(report, name)?["unchecked"];
         // The NameNodes deny `monitorHealth`, but their controllers report the health.
         let mut others = unchecked.as_array().context("no list")?.clone();
-        let is_about_login = |text: &mut Value| text.to_string().contains("only the SSH login");
-        ensure!(others.extract_if(.., is_about_login).count() == 1, "{name}: {unchecked}");
-        ensure!(others == left_out, "{name}: {unchecked}");
+        let fencing = others.extract_if(.., |text| *text == ONLY_LOGIN_TESTED).count();
+        ensure!(fencing == 1 && others == left_out, "{name}: {unchecked}");
     }
     ensure_contains(&report["notes"].to_string(), &["routers", ROUTER_NOTE])
 }

@@ -117,7 +117,7 @@ fn generate_without_lease(seed: u64) -> Schedule {
     let schedule = generate(seed);
     let fencing = match schedule.fencing {
         Fencing::SshThenTrue => Fencing::Ssh,
-        Fencing::ScriptThenTrue(script) => Fencing::Script(script),
+        Fencing::ScriptThenTrue(script) => Fencing::SshThenScript(script),
         other => other,
     };
     Schedule { has_no_lease: true, fencing, ..schedule }
@@ -135,9 +135,12 @@ impl Arguments {
 
     /// Whether this violation is listed for the generated schedule of a seed.
     fn is_known(&self, seed: u64, violation: &Violation) -> bool {
-        let simulation = self.subject().command.trim_end_matches(" --no-lease");
-        let entry = format!("{simulation} {seed} | {} |", violation.property);
-        self.schedule.is_none() && KNOWN_DIFFERENCES.lines().any(|line| line.starts_with(&entry))
+        let command = self.subject().command;
+        // A difference that is known with a lease may appear without a lease too.
+        let entries = [command, command.trim_end_matches(" --no-lease")]
+            .map(|simulation| format!("{simulation} {seed} | {} |", violation.property));
+        let is_listed = |line: &str| entries.iter().any(|entry| line.starts_with(entry));
+        self.schedule.is_none() && KNOWN_DIFFERENCES.lines().any(is_listed)
     }
 
     fn schedule_of(&self, seed: u64) -> Schedule {

@@ -116,7 +116,7 @@ fn check_exit(run: Run<'_>, TimedFault(fault, span): &TimedFault, verdict: &mut 
     let is_stopping = run.schedule.faults.iter().any(|TimedFault(other, sent)| {
         *other == Fault::ControllerDown(role, Shutdown::Stop)
             && sent.start <= span.start
-            && process(sent.start) == process(span.start)
+            && process(sent.start.max(SAMPLE_INTERVAL)) == process(span.start)
     });
     let limit = if is_stopping && (is_demoting || is_taking_over) { 10 } else { 6 };
     let deadline = span.start + seconds(limit);
