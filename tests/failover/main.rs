@@ -69,7 +69,7 @@ mod restore {
     mod fixture;
     mod in_place;
     mod newer_files;
-    mod releases;
+    mod recorded;
     mod rolling_upgrade;
     mod spark;
 }

@@ -1,5 +1,5 @@
 //! Runs the same histories and the same `restore --deleted` scripts with released binaries and with
-//! this build, on one cluster. `releases/cases.txt` states the right result of each case.
+//! this build, on one cluster. `recorded/cases.txt` states the right result of each case.
 //!
 //! `RECOVERY_CASES` is a regular expression that selects cases by name. `RECOVERY_VERSIONS` selects
 //! binaries in the same way; this build is called `new`.
@@ -18,7 +18,7 @@ use system_tests::process::{Daemon, WorkDir, built_binary};
 
 use super::fixture::{Accident, URI};
 
-const FILES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/failover/restore/releases");
+const FILES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/failover/restore/recorded");
 
 /// The version and the commit of each release.
 const RELEASES: [(&str, &str); 2] = [("0.1.3", "9484e0de"), ("0.1.4", "eb81e194")];
