@@ -13,7 +13,6 @@ use std::pin::pin;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use hadoop_cluster::internal::snapshot_bug_warning;
 use hadoop_common::internal::cluster::SNAPSHOT_FAILURE;
 use hadoop_common::prometheus::Exposition;
 use hadoop_common::tools::time::{ago, now_ms};
@@ -170,7 +169,6 @@ struct SnapshotStatus {
     /// The directories of the last attempt.
     directories: Vec<String>,
     failures: SnapshotFailures,
-    is_version_checked: bool,
 }
 
 impl SnapshotStatus {
@@ -210,15 +208,6 @@ async fn take_snapshots(
     status: &RefCell<SnapshotStatus>,
 ) -> Result<()> {
     let slot_ms = policy.slot_ms(now_ms());
-    let is_version_checked = status.borrow().is_version_checked;
-    if !is_version_checked && let Ok(namespace) = cluster.namespace().await {
-        status.borrow_mut().is_version_checked = true;
-        if let Some(warning) = snapshot_bug_warning(&namespace.software_version) {
-            warn!(
-                "{warning}. Unless your distribution has those fixes, use the trash instead of --snapshot"
-            );
-        }
-    }
     let failures = policy.apply(cluster).await;
     let mut status = status.borrow_mut();
     (status.directories, status.failures) = (policy.directories.clone(), failures);

@@ -9,7 +9,13 @@ pub const SNAPSHOT_PREFIX: &str = "journalnode-";
 /// sources of `DirectoryWithSnapshotFeature`. A vendor's release may have the fixes earlier.
 pub fn snapshot_bug_warning(version: &str) -> Option<String> {
     let mut numbers = version.split(['.', '-']).map_while(|number| number.parse::<u32>().ok());
-    let bug = match (numbers.next()?, numbers.next()?, numbers.next()?) {
+    let Some(((major, minor), patch)) = numbers.next().zip(numbers.next()).zip(numbers.next())
+    else {
+        return Some(format!(
+            "it is unknown whether Hadoop {version:?} can delete snapshots safely"
+        ));
+    };
+    let bug = match (major, minor, patch) {
         (2, ..=9, _) | (3, 0, _) | (3, 1, ..=2) | (3, 2, 0) => {
             "can corrupt the fsimage (HDFS-13101)"
         }
@@ -35,6 +41,7 @@ mod tests {
             ("3.1.1.3.1.5.0-152", "13101"),
             ("3.2.1", "15012"),
             ("3.3.0", "15313"),
+            ("Unknown", "unknown whether"),
         ] {
             assert!(snapshot_bug_warning(version).unwrap().contains(issue), "{version}");
         }

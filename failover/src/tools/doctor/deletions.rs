@@ -109,7 +109,9 @@ impl Protections {
                 "correct the archiver's --snapshot options (see docs/restore.md)",
             ));
         }
-        for (root, all) in overdue {
+        let bug = self.hadoop_version.as_deref().map(snapshot_bug_warning);
+        // On any other release, the deletion of a snapshot is what damages the namespace.
+        for (root, all) in overdue.into_iter().filter(|_| bug == Some(None)) {
             if let Some(last) = all.iter().rfind(|snapshot| is_rolling(snapshot)) {
                 let text = format!(
                     "the archiver's last snapshot of {root} was taken {}",
@@ -123,10 +125,10 @@ impl Protections {
             }
         }
         if self.snapshots.iter().any(|(_, all)| !all.is_empty()) {
-            let advice = "unless your distribution has those fixes, upgrade Hadoop or use the \
-                trash instead of snapshots";
-            findings.extend(match &self.hadoop_version {
-                Some(version) => snapshot_bug_warning(version).map(|warning| warn(warning, advice)),
+            let advice = "delete no snapshot until you have upgraded Hadoop, and use the trash \
+                instead of new snapshots";
+            findings.extend(match bug {
+                Some(bug) => bug.map(|warning| warn(warning, advice)),
                 None => Some(Finding::unknown(
                     AREA,
                     nameservice,

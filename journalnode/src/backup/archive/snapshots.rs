@@ -4,7 +4,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
-use hadoop_cluster::internal::{DirectoryEntry, FileSystemClient, SNAPSHOT_PREFIX};
+use futures_util::future::join_all;
+use hadoop_cluster::internal::{
+    DirectoryEntry, FileSystemClient, SNAPSHOT_PREFIX, snapshot_bug_warning,
+};
 use hadoop_cluster::reason;
 use hadoop_common::internal::compact_utc;
 use hadoop_common::tools::time::{now_ms, parse_utc};
@@ -38,7 +41,7 @@ impl SnapshotPolicy {
 
     /// Creates the snapshots for the current interval, and deletes expired snapshots.
     pub(crate) async fn apply(&self, cluster: &Cluster) -> SnapshotFailures {
-        let hdfs = cluster.active().await;
+        let hdfs = safe_active(cluster).await;
         let (name, mut failures) = (snapshot_name(self.slot_ms(now_ms())), SnapshotFailures::new());
         for directory in &self.directories {
             // A snapshot covers the directories below its root, and HDFS forbids nesting.
@@ -88,6 +91,28 @@ impl SnapshotPolicy {
         }
         Ok(())
     }
+}
+
+/// Returns the active NameNode, unless a snapshot could damage the namespace. A standby replays the
+/// deletion of a snapshot too, and any NameNode can be downgraded between two passes.
+async fn safe_active(cluster: &Cluster) -> Result<FileSystemClient> {
+    let calls = cluster.namenodes.iter().map(async |one| (one, one.namespace().await));
+    let (responses, active) = tokio::join!(join_all(calls), cluster.active());
+    for (namenode, response) in responses {
+        let name = &namenode.name;
+        let is_active =
+            active.as_ref().is_ok_and(|it| *it.address() == namenode.configured.address);
+        match response.map(|namespace| snapshot_bug_warning(&namespace.software_version)) {
+            Ok(Some(bug)) => bail!(
+                "the release of {name} is unsafe, so no snapshot is created or deleted: {bug}. \
+                 Remove --snapshot, enable the trash, and keep the existing snapshots until Hadoop \
+                 is upgraded"
+            ),
+            Err(error) if is_active => bail!("the Hadoop release of {name} is unknown: {error}"),
+            _ => {}
+        }
+    }
+    active
 }
 
 fn ensure_not_nested(directory: &str, snapshottable: &[String]) -> Result<()> {
