@@ -65,6 +65,7 @@ mod no_harm {
 
 /// The accidents of docs/restore.md, with default settings and a running DataNode.
 mod restore {
+    mod archiver;
     mod deletions;
     mod fixture;
     mod in_place;

@@ -1,5 +1,6 @@
 //! Tests of `journalnode archive` under failures.
 
+mod failovers;
 mod released;
 mod restores;
 mod upkeep;

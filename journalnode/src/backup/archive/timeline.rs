@@ -17,6 +17,8 @@ pub(crate) struct Timeline {
     /// The namespace's folder, which contains all timelines.
     parent: Store,
     pub(crate) number: u64,
+    /// The number of the first timeline that a restore treats as the beginning of this timeline.
+    pub(crate) first_number: u64,
     pub(crate) store: Store,
     pub(crate) catalog: Catalog,
 }
@@ -38,7 +40,8 @@ impl Timeline {
     /// Reads the catalog of a timeline. The catalog is empty if the timeline does not exist yet.
     pub(crate) async fn read(parent: &Store, number: u64) -> Result<Self> {
         let store = parent.folder(&timeline_name(number));
-        Ok(Self { parent: parent.clone(), number, catalog: Catalog::read(&store).await?, store })
+        let catalog = Catalog::read(&store).await?;
+        Ok(Self { parent: parent.clone(), number, first_number: number, catalog, store })
     }
 
     /// Returns the newest timeline that is not empty.
@@ -57,10 +60,15 @@ impl Timeline {
         Ok(!Self::read(&self.parent, self.number + 1).await?.catalog.images.is_empty())
     }
 
-    /// Whether any archiver has stored another operation under the transaction ID of `op`.
-    pub(crate) async fn contradicts(&self, op: &Op) -> Result<bool> {
+    /// Whether any archiver has stored another operation under the transaction ID of one of `ops`,
+    /// which must be consecutive.
+    pub(crate) async fn contradicts(&self, ops: &[Op]) -> Result<bool> {
+        let Some((first, last)) = ops.first().zip(ops.last()) else { return Ok(false) };
         let (current, mut differs) = (Self::read(&self.parent, self.number).await?, false);
-        current.scan(op.txid..=op.txid, |archived| differs |= archived != op).await?;
+        let compare = |archived: &Op| {
+            differs |= *archived != ops[archived.txid.0.abs_diff(first.txid.0) as usize];
+        };
+        current.scan(first.txid..=last.txid, compare).await?;
         Ok(differs)
     }
 

@@ -6,10 +6,11 @@
 
 use std::collections::HashSet;
 use std::ops::RangeInclusive;
+use std::slice;
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::{Error, Result, anyhow, ensure};
 use hadoop_common::tools::time::now_ms;
 use tracing::warn;
 
@@ -128,25 +129,59 @@ impl Follower {
         }
     }
 
+    /// Fails if the journal shows neither `op` nor evidence of another history. A JournalNode hides
+    /// the in-progress segment of a fenced writer until the next writer has recovered that segment.
     async fn is_in_journal(
         &self,
         journal: &JournalSource,
         listing: &Listing,
         op: &Op,
     ) -> Result<bool> {
-        let Some(segment) = listing.segments().rfind(|segment| segment.first <= op.txid) else {
-            return Ok(listing.segments().next().is_some());
+        let segment = listing.segments().rfind(|segment| segment.first <= op.txid);
+        let found = match segment {
+            Some(segment) if segment.last.is_none() => {
+                self.read_open(journal, listing, &segment, op.txid).await?.into_iter().next()
+            }
+            Some(segment) if segment.last >= Some(op.txid) => {
+                self.read_op(journal, &segment, op.txid).await?
+            }
+            _ if listing.segments().any(|later| later.first > op.txid) => return Ok(true),
+            _ => None,
         };
-        let found = if segment.last.is_some() {
-            self.read_op(journal, &segment, op.txid).await?
-        } else {
-            let wanted =
-                Wanted { segment: segment.first, since: op.txid, is_known: true, position: None };
-            let mut open =
-                OpenSegment::read(journal, &listing.servers, &self.namespace, wanted).await?;
-            open.next_part().await.and_then(|part| part.ops.into_iter().next())
-        };
+        ensure!(found.is_some() || self.is_rolled_back(journal).await?, not_served(op.txid));
         Ok(found.as_ref() == Some(op))
+    }
+
+    /// Whether the newest segment of a journal that ends before the archive contradicts the archive.
+    async fn is_rolled_back(&self, journal: &JournalSource) -> Result<bool> {
+        let listing = journal.list(TxId(1), true).await?;
+        let Some(newest) = listing.segments().next_back() else { return Ok(false) };
+        let catalog = &self.timeline.catalog;
+        // A writer starts a segment only after a majority has finalized the previous segment.
+        let started = catalog.newest_finished().or(catalog.pieces.first());
+        let end = newest.last.map_or(newest.first, TxId::next);
+        if started.is_some_and(|piece| end < piece.first) {
+            return Ok(true);
+        }
+        let ops = match newest.last {
+            Some(last) => Vec::from_iter(self.read_op(journal, &newest, last).await?),
+            None => self.read_open(journal, &listing, &newest, newest.first).await?,
+        };
+        self.timeline.contradicts(&ops).await
+    }
+
+    /// Returns the first operations from `since` on that a majority has in an in-progress segment.
+    async fn read_open(
+        &self,
+        journal: &JournalSource,
+        listing: &Listing,
+        segment: &Segment,
+        since: TxId,
+    ) -> Result<Vec<Op>> {
+        let wanted = Wanted { segment: segment.first, since, is_known: true, position: None };
+        let mut open =
+            OpenSegment::read(journal, &listing.servers, &self.namespace, wanted).await?;
+        Ok(open.next_part().await.map(|part| part.ops).unwrap_or_default())
     }
 
     /// Whether a later restore generated this finalized segment. After a restore that undid a
@@ -223,11 +258,7 @@ impl Follower {
         self.accepts_restore = false;
         // A journal that ends before the archive does must not be mistaken for an idle journal.
         let has_end = self.position.is_some() || listing.segments().next().is_some();
-        ensure!(
-            has_end || self.last.is_none(),
-            "{DIVERGED}: the journal ends before the last archived transaction"
-        );
-        Ok(reading)
+        self.last.as_ref().filter(|_| !has_end).map_or(Ok(reading), |op| Err(not_served(op.txid)))
     }
 
     /// Fails if the newest fsimage is missing. Writes alone would not reveal an unmounted disk,
@@ -293,7 +324,8 @@ impl Follower {
     /// if it lags behind the archiver that stored it.
     async fn confirm(&self, journal: &JournalSource, replacement: Option<&Op>) -> Result<()> {
         if let Some(op) = replacement {
-            ensure!(!self.timeline.contradicts(op).await?, "{DIVERGED}: a deletion was undone");
+            let is_undone = self.timeline.contradicts(slice::from_ref(op)).await?;
+            ensure!(!is_undone, "{DIVERGED}: a deletion was undone");
         }
         journal.ensure_epoch(self.epoch).await
     }
@@ -344,11 +376,7 @@ impl Follower {
             }
             self.position = Some(position);
         }
-        ensure!(
-            known.is_none(),
-            "{DIVERGED}: the last archived operation is missing from the journal"
-        );
-        Ok(reading)
+        known.map_or(Ok(reading), |op| Err(not_served(op.txid)))
     }
 
     fn add(&mut self, piece: Piece, end: Option<Op>) {
@@ -372,4 +400,11 @@ impl Follower {
         let image = catalog.images.first().map_or(TxId(0), |image| image.txid);
         catalog.newest_finished().map_or(image, |piece| piece.last).next()
     }
+}
+
+fn not_served(txid: TxId) -> Error {
+    anyhow!(
+        "the JournalNodes do not serve the archived transaction {txid} at the moment, which is \
+         normal until a NameNode has become active"
+    )
 }

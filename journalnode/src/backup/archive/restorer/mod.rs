@@ -12,6 +12,7 @@ mod new_op;
 mod paths;
 mod plan;
 mod point_in_time;
+mod split;
 mod undo;
 mod verification;
 
@@ -80,6 +81,7 @@ impl Restorer {
             }
             // A timeline is empty while its first fsimage is being uploaded.
             timelines.retain(|timeline| timeline.catalog != Catalog::default());
+            let timelines = split::join(timelines).await?;
             if !timelines.is_empty() {
                 all.push(Self { name, owner: None, timelines, later_timelines: Vec::new() });
             }
@@ -132,8 +134,9 @@ impl Restorer {
 
     /// Restricts the restorer to one timeline.
     pub(crate) fn choose_timeline(&mut self, number: u64) -> Result<()> {
-        self.later_timelines.splice(..0, self.timelines.extract_if(.., |one| one.number > number));
-        self.timelines.retain(|timeline| timeline.number == number);
+        let later = self.timelines.extract_if(.., |one| one.first_number > number);
+        self.later_timelines.splice(..0, later);
+        self.timelines.retain(|timeline| timeline.number >= number);
         ensure!(
             !self.timelines.is_empty(),
             "namespace {} has no timeline {number}; see --list",

@@ -13,10 +13,15 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use hadoop_common::internal::task;
 use hadoop_common::tools::time::now_ms;
+use hadoop_ipc::client::{Client, ClientOptions, Identity};
 use hadoop_ipc::net::listen;
 use hadoop_ipc::server::{Call, CallError, Protocol, ProtocolDescriptor, Server, ServerOptions};
 use hadoop_proto::Message;
-use hadoop_proto::hdfs::VersionResponseProto;
+use hadoop_proto::hdfs::{NamespaceInfoProto, VersionResponseProto};
+use hadoop_proto::qjournal::{
+    GetJournalStateRequestProto, GetJournalStateResponseProto, NewEpochRequestProto,
+    NewEpochResponseProto,
+};
 use journalnode::editlog::{encode_header, encode_op};
 use journalnode::quorum::engine::{Op, OpDecoder};
 use journalnode::quorum::{QuorumOptions, QuorumReader, QuorumWriter};
@@ -27,7 +32,9 @@ use tokio::time::sleep;
 
 use crate::ha::topology::{NAMENODE_HTTP_PORT, NAMENODE_PORT, any_address};
 use crate::ha::{kernel, record};
-use crate::hosts::{journal, namespace, targets};
+use crate::hosts::{JOURNAL, journal, namespace, targets};
+
+const QJOURNAL_PROTOCOL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtocol";
 
 const ADD: u8 = 0;
 pub(super) const DELETE: u8 = 2;
@@ -79,13 +86,13 @@ pub(super) fn reader() -> QuorumReader {
 }
 
 impl NameNode {
-    pub(super) async fn run(self: Rc<Self>, directory: PathBuf) {
-        if let Err(error) = self.serve(directory).await {
+    pub(super) async fn run(self: Rc<Self>, directory: PathBuf, fences_early: bool) {
+        if let Err(error) = self.serve(directory, fences_early).await {
             record::note(format_args!("** exited: {error}"));
         }
     }
 
-    async fn serve(&self, directory: PathBuf) -> Result<()> {
+    async fn serve(&self, directory: PathBuf, fences_early: bool) -> Result<()> {
         let (_, image) = newest_image(&directory).ok_or("the directory is not formatted")?;
         self.history.replace(decode(&image).into_iter().map(|op| op.bytes).collect());
         self.replay().await?;
@@ -96,6 +103,10 @@ impl NameNode {
                 .serve(pending()),
         );
         task::spawn(serve_images(directory.clone()));
+        if fences_early {
+            raise_epoch().await;
+            sleep(kernel::choose(|seed| seed.millis(0, 8000))).await;
+        }
         // The NameNode is standby for a while.
         sleep(kernel::choose(|seed| seed.millis(0, 1500))).await;
         let mut writer =
@@ -174,6 +185,31 @@ impl NameNode {
     }
 }
 
+/// Fences the writer without recovering its segment, as a controller does.
+async fn raise_epoch() {
+    let options = ClientOptions::new(QJOURNAL_PROTOCOL, 1, Identity::Claimed(None));
+    let clients = targets().into_iter().map(|target| Client::new(target, options.clone()));
+    let (clients, mut request) = (Vec::from_iter(clients), NewEpochRequestProto::default());
+    (request.jid.identifier, request.ns_info) = (JOURNAL.to_owned(), namespace_info());
+    let query = GetJournalStateRequestProto { jid: request.jid.clone(), name_service_id: None };
+    for client in &clients {
+        let state = client.call::<_, GetJournalStateResponseProto>("getJournalState", &query).await;
+        request.epoch = request.epoch.max(state.map_or(0, |it| it.last_promised_epoch + 1));
+    }
+    for client in &clients {
+        // One JournalNode may be down.
+        let _ = client.call::<_, NewEpochResponseProto>("newEpoch", &request).await;
+    }
+}
+
+fn namespace_info() -> NamespaceInfoProto {
+    let (mut info, own) = (NamespaceInfoProto::default(), namespace().storage);
+    let storage = &mut info.storage_info;
+    storage.layout_version = own.layout_version.0.cast_unsigned();
+    (storage.namespce_id, storage.cluster_id) = (own.namespace_id.cast_unsigned(), own.cluster_id);
+    info
+}
+
 async fn serve_images(directory: PathBuf) {
     let listener = listen(any_address(NAMENODE_HTTP_PORT), 8, true).expect("the web port is free");
     while let Ok((mut stream, _)) = listener.accept().await {
@@ -200,11 +236,7 @@ impl Protocol for Versions {
     }
 
     fn call(self: Arc<Self>, _: Call) -> BoxFuture<'static, std::result::Result<Bytes, CallError>> {
-        let (mut response, own) = (VersionResponseProto::default(), namespace().storage);
-        let storage = &mut response.info.storage_info;
-        storage.layout_version = own.layout_version.0.cast_unsigned();
-        (storage.namespce_id, storage.cluster_id) =
-            (own.namespace_id.cast_unsigned(), own.cluster_id);
+        let response = VersionResponseProto { info: namespace_info() };
         Box::pin(async move { Ok(response.encode_to_vec().into()) })
     }
 }

@@ -1,5 +1,5 @@
 //! An operator who restores the cluster, is interrupted, and changes their mind, while the archivers
-//! crash and are suspended.
+//! crash and are suspended. Between the restores, the cluster fails over and restarts.
 
 use std::fs;
 use std::future::poll_fn;
@@ -42,6 +42,7 @@ struct Operator<'a> {
     is_earlier_release: bool,
     namenodes: Vec<Rc<NameNode>>,
     running: Option<ProcessId>,
+    journalnodes: Vec<(Rc<Node>, ProcessId)>,
 }
 
 fn percent(percent: u32) -> bool {
@@ -62,9 +63,11 @@ pub(super) async fn operate(schedule: &Schedule, root: &Path) {
         is_earlier_release,
         namenodes: Vec::new(),
         running: None,
+        journalnodes: Vec::new(),
     };
     operator.set_up().await;
     for _ in 0..if is_earlier_release { 1 } else { 3 } {
+        operator.fail_over_repeatedly().await;
         pause(8000).await;
         let host = kernel::choose(|seed| seed.index(2));
         let survivor = operator.restore_on(host).await;
@@ -100,10 +103,8 @@ impl Operator<'_> {
         for index in 0..NODES {
             let disk = FaultyDisk::new(0);
             disk.create_dir_all(Path::new(EDITS)).expect("a new disk has no faults");
-            let serve = Rc::new(Node::new(index, disk, false, None)).serve_with_default_timeouts();
-            kernel::start(quorum_host(index), format!("jn{}", index + 1), async {
-                serve.await.expect("the JournalNode starts")
-            });
+            let node = Rc::new(Node::new(index, disk, false, None));
+            self.journalnodes.push((Rc::clone(&node), start_journalnode(index, node)));
         }
         sleep(Duration::from_secs(1)).await;
         kernel::start(operator_host(), "format".to_owned(), async {
@@ -117,6 +118,54 @@ impl Operator<'_> {
             spawn_local(supervise_archiver(index, self.conf(0), Arc::clone(bucket)));
         }
         self.await_archived(&self.buckets[0]).await;
+    }
+
+    /// Checks that no failover and no restart makes an archiver start a timeline.
+    async fn fail_over_repeatedly(&mut self) {
+        let mut before = Vec::new();
+        for bucket in &self.buckets {
+            self.await_archived(bucket).await;
+            before.push(Timeline::read_all(bucket).into_keys().max());
+        }
+        for _ in 0..kernel::choose(|seed| seed.within(0, 3)) {
+            pause(3000).await;
+            self.fail_over().await;
+        }
+        for (bucket, before) in self.buckets.iter().zip(before) {
+            self.await_archived(bucket).await;
+            let after = Timeline::read_all(bucket).into_keys().max();
+            if after != before {
+                record::violation(
+                    "only a restore starts a timeline",
+                    format!("timeline {after:?}"),
+                );
+            }
+        }
+    }
+
+    /// Replaces the NameNode while any of the JournalNodes restart. One JournalNode may stay down
+    /// until the next NameNode is active, as if it had shared the lost host.
+    async fn fail_over(&mut self) {
+        self.stop_namenode();
+        let restarted: Vec<_> = (0..NODES).filter(|_| percent(30)).collect();
+        record::note(format_args!("** failover; restarting the JournalNodes {restarted:?}"));
+        restarted.iter().for_each(|index| kernel::kill(self.journalnodes[*index].1));
+        pause(3000).await;
+        let (late, early) = restarted.split_at(usize::from(percent(50)).min(restarted.len()));
+        self.restart_journalnodes(early).await;
+        let host = kernel::choose(|seed| seed.index(2));
+        if !self.start_namenode_with(host, percent(60)).await {
+            record::violation("a NameNode starts after a failover", format!("nn{}", host + 1));
+        }
+        self.restart_journalnodes(late).await;
+    }
+
+    async fn restart_journalnodes(&mut self, indices: &[usize]) {
+        for &index in indices {
+            let (node, process) = &mut self.journalnodes[index];
+            *process = start_journalnode(index, Rc::clone(node));
+        }
+        sleep(Duration::from_secs(1)).await;
     }
 
     /// Tries a restore until it is complete or abandoned. Returns the host whose NameNode to start.
@@ -249,13 +298,18 @@ impl Operator<'_> {
 
     /// Starts a NameNode, and returns whether it has become active.
     async fn start_namenode(&mut self, host: usize) -> bool {
+        self.start_namenode_with(host, false).await
+    }
+
+    /// With `fences_early`, the epoch rises seconds before the promotion, as with self-fencing.
+    async fn start_namenode_with(&mut self, host: usize, fences_early: bool) -> bool {
         let namenode = Rc::<NameNode>::default();
         let role = Role::ALL[host];
         record::note(format_args!("** starting {}", namenode_id(role)));
         let process = kernel::start(
             namenode_host(role),
             namenode_id(role),
-            Rc::clone(&namenode).run(self.directory(host)),
+            Rc::clone(&namenode).run(self.directory(host), fences_early),
         );
         self.namenodes.push(Rc::clone(&namenode));
         self.running = Some(process);
@@ -312,6 +366,13 @@ impl Operator<'_> {
         );
         conf
     }
+}
+
+fn start_journalnode(index: usize, node: Rc<Node>) -> ProcessId {
+    let serve = node.serve_with_default_timeouts();
+    kernel::start(quorum_host(index), format!("jn{}", index + 1), async {
+        serve.await.expect("the JournalNode starts")
+    })
 }
 
 /// Keeps an archiver running, and kills or suspends it from time to time.
