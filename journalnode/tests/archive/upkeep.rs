@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::fs::{self, File};
 use std::os::unix::fs::PermissionsExt;
+use std::process::Command;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
 
@@ -12,8 +13,8 @@ use md5::{Digest, Md5};
 use tokio::net::TcpListener;
 use tokio::runtime::Runtime;
 
-use super::site::Site;
-use super::{assert_ended, restored_ops, written};
+use super::site::{Site, await_text};
+use super::{assert_ended, finalize, restored_ops, written};
 use crate::support::quorum::ALL;
 use crate::support::{requests, run_to_the_end, unprivileged};
 
@@ -153,14 +154,13 @@ fn a_destination_that_rejects_writes_is_still_pruned() {
     assert_eq!(restored_ops(&site, &[]), requests::records(4, 2));
 }
 
-/// The S3 server of the scenarios accepts uploads without a checksum, so this one stands in for a bucket
-/// with Object Lock. It lists nothing.
-#[test]
-fn a_bucket_with_object_lock_gets_checksums() {
+type Objects = Arc<Mutex<HashMap<String, Bytes>>>;
+
+/// Starts a stand-in for a bucket with Object Lock, which rejects an upload without a checksum. It
+/// also answers a bulk deletion with 404, and lists nothing. Returns the command of an archiver.
+fn archiver_of_bucket(site: &Site, runtime: &Runtime, objects: Objects) -> Command {
     const REFUSAL: &str = "<Error><Code>InvalidRequest</Code><Message>Content-MD5 OR x-amz-checksum- \
         HTTP header is required for Put Object requests with Object Lock parameters</Message></Error>";
-    let (site, runtime) = (written(), Runtime::new().unwrap());
-    let objects = Arc::new(Mutex::new(HashMap::<String, Bytes>::new()));
     let serve = move |method: Method, uri: Uri, headers: HeaderMap, content: Bytes| async move {
         let mut objects = objects.lock().unwrap();
         let (status, body) = match method {
@@ -170,6 +170,11 @@ fn a_bucket_with_object_lock_gets_checksums() {
             Method::PUT => {
                 (StatusCode::OK, objects.insert(uri.path().into(), content).unwrap_or_default())
             }
+            Method::POST => (StatusCode::NOT_FOUND, Bytes::new()),
+            Method::DELETE => {
+                objects.remove(uri.path());
+                (StatusCode::NO_CONTENT, Bytes::new())
+            }
             _ if uri.query().is_some() => (StatusCode::OK, "<ListBucketResult/>".into()),
             _ => (StatusCode::OK, objects[uri.path()].clone()),
         };
@@ -177,10 +182,30 @@ fn a_bucket_with_object_lock_gets_checksums() {
     };
     let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
     let mut command = site.config.command();
-    command.args(["archive", "--to", "s3://locked/hdfs", "--once"]);
+    command.args(["archive", "--to", "s3://locked/hdfs"]);
     command.env("AWS_ENDPOINT_URL", format!("http://{}", listener.local_addr().unwrap()));
     command.env("AWS_ACCESS_KEY_ID", "a").env("AWS_SECRET_ACCESS_KEY", "b");
     command.env("NO_PROXY", "127.0.0.1");
     runtime.spawn(axum::serve(listener, axum::Router::new().fallback(serve)).into_future());
+    command
+}
+
+#[test]
+fn a_bucket_with_object_lock_gets_checksums() {
+    let (site, runtime) = (written(), Runtime::new().unwrap());
+    let mut command = archiver_of_bucket(&site, &runtime, Objects::default());
+    command.arg("--once");
     assert_ended(&run_to_the_end(command), 0, "archived up to transaction");
+}
+
+#[test]
+fn objects_are_deleted_from_a_server_that_lacks_bulk_deletion() {
+    let (mut site, runtime, objects) = (written(), Runtime::new().unwrap(), Objects::default());
+    let command = archiver_of_bucket(&site, &runtime, Arc::clone(&objects));
+    let _archiver = site.service_with("one", |_| command);
+    let has_part =
+        || objects.lock().unwrap().keys().any(|name| name.contains("/open/")).to_string();
+    await_text("true", has_part);
+    finalize(&mut site, 4, 5);
+    await_text("false", has_part);
 }

@@ -4,13 +4,17 @@
 use std::collections::BTreeMap;
 use std::{env, fs};
 
-use anyhow::{Result, bail, ensure};
+use anyhow::{Result, anyhow, bail, ensure};
+use configparser::ini::Ini;
 use hyper::Uri;
 use hyper::header::HeaderValue;
 use object_store::ObjectStoreScheme;
 use url::Url;
 
 type Variables = BTreeMap<String, String>;
+type Sections = BTreeMap<String, Variables>;
+
+const ENDPOINT: &str = "endpoint_url";
 
 /// The AWS credential variables. They must all come from one source, because a session token is
 /// valid only with the access key that it was issued for.
@@ -117,27 +121,42 @@ fn check_request_values(variables: &Variables) -> Result<()> {
 
 fn add_aws_files(variables: &mut Variables) -> Result<()> {
     let uses_profile = !variables.contains_key(AWS_CREDENTIALS[0]);
-    let profile = variables.get("AWS_PROFILE").map_or("default", String::as_str).to_owned();
+    let named = ["AWS_DEFAULT_PROFILE", "AWS_PROFILE"]
+        .into_iter()
+        .find_map(|name| Some((name, variables.get(name)?.clone())));
+    let profile = named.as_ref().map_or("default", |(_, profile)| profile);
     let home = variables.get("HOME").cloned().unwrap_or_default();
     for (alias, name) in
         [("AWS_DEFAULT_REGION", "AWS_REGION"), ("AWS_ENDPOINT", "AWS_ENDPOINT_URL")]
     {
         rename(variables, alias, name);
     }
-    for (variable, file) in
-        [("AWS_SHARED_CREDENTIALS_FILE", "credentials"), ("AWS_CONFIG_FILE", "config")]
-    {
-        let path =
-            variables.get(variable).cloned().unwrap_or_else(|| format!("{home}/.aws/{file}"));
+    let files = [("AWS_SHARED_CREDENTIALS_FILE", "credentials"), ("AWS_CONFIG_FILE", "config")];
+    let [credentials, config] = files.map(|(variable, file)| match variables.get(variable) {
+        Some(path) => path.strip_prefix("~/").map_or(path.clone(), |rest| format!("{home}/{rest}")),
+        None => format!("{home}/.aws/{file}"),
+    });
+    let profiles = [
+        (&credentials, read_sections(&credentials)?.remove(profile)),
+        (&config, profile_in_config(&read_sections(&config)?, profile)),
+    ];
+    if let Some((variable, _)) = named.as_ref().filter(|_| profile != "default") {
+        ensure!(
+            profiles.iter().any(|(_, settings)| settings.is_some()),
+            "{variable} is {profile}, but neither {credentials} nor {config} has that profile, or \
+             this user cannot read those files. Correct the name, or unset {variable}"
+        );
+    }
+    for (path, settings) in profiles {
         let has_credentials = variables.contains_key(AWS_CREDENTIALS[0]);
-        let settings = of_profile(&read_text(&path), &profile);
+        let settings = settings.unwrap_or_default();
         if let Some(key) = unsupported_key(&settings).filter(|_| uses_profile) {
             bail!(
                 "profile {profile} in {path} uses {key}, which is not supported. Set AWS_PROFILE \
                  to a profile with access keys, or use the IAM role of the instance or pod"
             );
         }
-        for (key, value) in settings {
+        for (key, value) in settings.into_iter().filter(|(_, value)| !value.is_empty()) {
             let name = format!("AWS_{}", key.to_ascii_uppercase().trim_start_matches("AWS_"));
             if !(has_credentials && AWS_CREDENTIALS.contains(&name.as_str())) {
                 variables.entry(name).or_insert(value);
@@ -147,8 +166,8 @@ fn add_aws_files(variables: &mut Variables) -> Result<()> {
     Ok(())
 }
 
-fn unsupported_key(settings: &[(String, String)]) -> Option<&'static str> {
-    let has = |name: &str| settings.iter().any(|(key, _)| key.eq_ignore_ascii_case(name));
+fn unsupported_key(settings: &Variables) -> Option<&'static str> {
+    let has = |name: &str| settings.contains_key(name);
     // `object_store` can assume a role if it has the web identity token of a pod.
     UNSUPPORTED_KEYS.into_iter().find(|key| has(key) && !has("web_identity_token_file"))
 }
@@ -201,21 +220,40 @@ fn rename(variables: &mut Variables, alias: &str, name: &str) {
     }
 }
 
-/// Returns the settings of a profile in an AWS `credentials` or `config` file.
-fn of_profile(text: &str, profile: &str) -> Vec<(String, String)> {
-    let mut is_in_profile = false;
-    let mut found = Vec::new();
-    for line in text.trim_start_matches('\u{feff}').split(['\r', '\n']).map(str::trim) {
-        if let Some(name) = line.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
-            is_in_profile = name.trim().trim_start_matches("profile ").trim() == profile;
-        } else if let Some((key, value)) = line.split_once('=')
-            && is_in_profile
-            && !line.starts_with(['#', ';'])
-        {
-            found.push((key.trim().to_owned(), value.trim().to_owned()));
-        }
-    }
-    found
+/// Reads an AWS `credentials` or `config` file by the rules of Python's `configparser`, which the
+/// AWS CLI uses.
+fn read_sections(path: &str) -> Result<Sections> {
+    let text = read_text(path).replace("\r\n", "\n").replace('\r', "\n");
+    parse_sections(text).map_err(|why| anyhow!("cannot read {path}: {why}. Correct that line"))
+}
+
+fn parse_sections(text: String) -> Result<Sections, String> {
+    let mut syntax = Ini::new_cs().defaults();
+    syntax.default_section = String::new();
+    (syntax.multiline, syntax.enable_inline_comments) = (true, false);
+    let sections =
+        Ini::new_from_defaults(syntax).read(text)?.into_iter().map(|(name, settings)| {
+            let settings = settings.into_iter();
+            (name, settings.filter_map(|(key, value)| Some((key.to_lowercase(), value?))).collect())
+        });
+    Ok(sections.collect())
+}
+
+/// Returns the settings of a profile, with the S3 endpoint of the profile's `services` section.
+fn profile_in_config(sections: &Sections, profile: &str) -> Option<Variables> {
+    let section = |kind: &str, name: &str| {
+        let is_meant = |title: &str| {
+            let words = title.split_once(char::is_whitespace);
+            words.is_some_and(|it| (it.0, it.1.trim().trim_matches(['"', '\''])) == (kind, name))
+        };
+        sections.iter().find(|(title, _)| is_meant(title)).map(|(_, settings)| settings)
+    };
+    let default = || sections.get("default").filter(|_| profile == "default");
+    let mut settings = section("profile", profile).or_else(default)?.clone();
+    let s3 = settings.get("services").and_then(|name| section("services", name)?.get("s3"));
+    let endpoint = s3.and_then(|s3| parse_sections(s3.clone()).ok()?.remove("")?.remove(ENDPOINT));
+    settings.extend(endpoint.map(|url| (ENDPOINT.to_owned(), url)));
+    Some(settings)
 }
 
 #[cfg(test)]
@@ -341,11 +379,50 @@ mod tests {
         assert_eq!(options[1], format!("GOOGLE_SERVICE_ACCOUNT_KEY={key}"));
     }
 
+    /// Returns the options for a profile, or the error.
+    fn of_files(credentials: &str, config: &str, profile: &str) -> String {
+        let home = tempfile::tempdir().unwrap();
+        fs::create_dir(home.path().join(".aws")).unwrap();
+        fs::write(home.path().join(".aws/credentials"), credentials).unwrap();
+        fs::write(home.path().join(".aws/config"), config).unwrap();
+        let variables = [("HOME", home.path().to_str().unwrap()), ("AWS_PROFILE", profile)];
+        let variables = variables.map(|(key, value)| (key.to_owned(), value.to_owned()));
+        match options_of(&ObjectStoreScheme::AmazonS3, variables.into()) {
+            Ok(options) => {
+                let shown = ["AWS_ACCESS_KEY_ID", "AWS_ENDPOINT_URL", "AWS_REGION"];
+                let options = options.unwrap().into_iter().filter(|it| shown.contains(&&*it.0));
+                options.map(|(_, value)| value).collect::<Vec<_>>().join(" ")
+            }
+            Err(error) => error.to_string(),
+        }
+    }
+
+    /// The expected values are those of botocore.
     #[test]
-    fn aws_cli_files_are_read() {
-        let text = "\u{feff}[default]\r\naws_access_key_id = A\r\n# c = d\r\n\r\n[profile backup]\rregion=eu-1\r\n";
-        assert_eq!(of_profile(text, "default"), [("aws_access_key_id".to_owned(), "A".to_owned())]);
-        assert_eq!(of_profile(text, "backup"), [("region".to_owned(), "eu-1".to_owned())]);
-        assert_eq!(of_profile(text, "other"), []);
+    fn profiles_are_read_as_the_aws_cli_reads_them() {
+        let keys = "[a]\naws_access_key_id = A\n[b] # backup\naws_access_key_id = B\n";
+        let services = "[profile a]\nservices = s\nendpoint_url = http://all\n\
+                        [services s]\ns3 =\n  endpoint_url = http://s3\n";
+        for (credentials, config, profile, expected) in [
+            (keys, "", "a", "A"),
+            (keys, "", "b", "B"),
+            ("[a];old\n  AWS_ACCESS_KEY_ID: A\n  region = r\n", "", "a", "A r"),
+            ("\u{feff}[default]\r\naws_access_key_id = A\r\n# region = r\r\n", "", "", "A"),
+            ("", "[profile  \"a b\"]\rregion=r\r", "a b", "r"),
+            ("", "[profile default]\nregion=r", "", "r"),
+            (keys, "[a]\nregion = r\n[profile A]\nregion = r", "a", "A"),
+            (keys, "[profile a]\ns3 =\n  region = nested\nregion = r", "a", "A r"),
+            (keys, services, "a", "A http://s3"),
+        ] {
+            assert_eq!(of_files(credentials, config, profile), expected, "{credentials}{config}");
+        }
+    }
+
+    #[test]
+    fn a_missing_profile_does_not_fall_back_to_the_role_of_the_machine() {
+        for (credentials, config) in [("[backup]\n", ""), ("[profile bakup]\n", "[bakup]\n")] {
+            assert!(of_files(credentials, config, "bakup").starts_with("AWS_PROFILE is bakup"));
+        }
+        assert!(of_files("[a\n", "", "a").contains("credentials: line 1"));
     }
 }

@@ -1,6 +1,7 @@
 mod backend;
 mod download;
 
+use std::collections::HashMap;
 use std::path::Path as LocalPath;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
@@ -37,6 +38,8 @@ pub(crate) struct Store {
     location: Arc<Location>,
     folder: Path,
     shown: String,
+    /// The names that stand for objects of other folders.
+    links: Arc<HashMap<String, Path>>,
 }
 
 /// The state shared by all folders of a store.
@@ -79,7 +82,7 @@ impl Store {
         let (folder, shown) = (backend.root.clone(), target.trim_end_matches('/').to_owned());
         let (target, backend) = (target.to_owned(), Mutex::new(backend));
         let location = Location { target, backend, downloaded_bytes: AtomicU64::new(0) };
-        Ok(Self { location: Arc::new(location), folder, shown })
+        Ok(Self { location: Arc::new(location), folder, shown, links: Arc::default() })
     }
 
     /// Opens a simulated bucket.
@@ -89,7 +92,12 @@ impl Store {
             Backend { client, root: Path::default(), directory: None, sends_checksums: false };
         let (target, backend) = ("simulated://".to_owned(), Mutex::new(backend));
         let location = Location { target, backend, downloaded_bytes: AtomicU64::new(0) };
-        Self { location: Arc::new(location), folder: Path::default(), shown: "bucket".to_owned() }
+        Self {
+            location: Arc::new(location),
+            folder: Path::default(),
+            shown: "bucket".to_owned(),
+            links: Arc::default(),
+        }
     }
 
     /// Recreates the client after a failure, so that rotated credentials are picked up. Returns
@@ -111,7 +119,12 @@ impl Store {
     /// Returns a subfolder.
     pub(crate) fn folder(&self, name: &str) -> Self {
         let (location, folder) = (Arc::clone(&self.location), self.folder.clone().join(name));
-        Self { location, folder, shown: format!("{}/{name}", self.shown) }
+        Self { location, folder, shown: format!("{}/{name}", self.shown), links: Arc::default() }
+    }
+
+    /// Lets this value read some objects of another folder, under the same names.
+    pub(super) fn link(&mut self, other: &Self, names: impl Iterator<Item = String>) {
+        Arc::make_mut(&mut self.links).extend(names.map(|name| (name.clone(), other.path(&name))));
     }
 
     /// Returns the number of compressed bytes that all downloads have received.
@@ -210,7 +223,8 @@ impl Store {
     }
 
     fn path(&self, name: &str) -> Path {
-        name.split('/').fold(self.folder.clone(), |path, part| path.join(part))
+        let own = || name.split('/').fold(self.folder.clone(), Path::join);
+        self.links.get(name).cloned().unwrap_or_else(own)
     }
 
     fn failed(&self, what: &str, name: &str, error: &object_store::Error) -> anyhow::Error {
