@@ -33,7 +33,7 @@ fn plans_are_checked_against_real_fsimages() {
         let advice = restore("--deleted /zone/a").log;
         let option = |name: &str| advice[advice.find(name).unwrap()..].split("  ").next().unwrap();
         let without = option("--without");
-        assert_ended(&restore(without), 0, "will be recovered as /zone/a.recovered-");
+        assert_ended(&restore(without), 0, "will be recovered as /zone/.a.recovered-");
         assert_ended(
             &restore(&format!("{without} --recover-into /zone")),
             0,

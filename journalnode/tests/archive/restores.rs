@@ -300,20 +300,24 @@ fn an_archiver_that_was_interrupted_in_the_segments_of_a_restore_continues_its_t
 }
 
 #[test]
-fn a_time_without_a_zone_gets_a_warning_on_a_host_in_another_zone() {
+fn a_time_without_a_zone_is_refused_on_a_host_in_another_zone() {
     let site = written();
     site.archive_up_to(5);
     let now = utc_with_ms(now_ms());
     let run = |time: &str, zone: &str| {
         let mut command = site.command(["restore", "--from"], &["--dry-run", "--to-time", time]);
         command.env("TZ", zone);
-        let ended = run_to_the_end(command);
-        assert_ended(&ended, 0, "s ago)");
-        ended.log
+        run_to_the_end(command)
     };
     let bare = now.trim_end_matches('Z');
-    assert!(run(bare, "PST8").contains(&format!("--to-time '{bare} -08:00'")));
-    assert!(!run(bare, "UTC0").contains("warning") && !run(&now, "PST8").contains("warning"));
+    assert_ended(&run(bare, "PST8"), 2, &format!("--to-time '{bare} -08:00'"));
+    assert_ended(&run(bare, "CST-8"), 2, &format!("--to-time '{bare} UTC'"));
+    let london = "GMT0BST,M3.5.0/1,M10.5.0";
+    assert_ended(&run("2026-07-01 10:00", london), 2, "which is 2026-07-01 09:00:00Z");
+    assert_ended(&run("2026-10-25 01:30", london), 2, "'2026-10-25 01:30 +01:00'");
+    for (time, zone) in [(bare, "UTC0"), (&now, "PST8"), ("0s ago", "PST8")] {
+        assert_ended(&run(time, zone), 0, "s ago)");
+    }
 }
 
 #[test]

@@ -71,13 +71,13 @@ fn undo_deletions(site: &mut Accident) -> Result<()> {
     site.expect("nn02", dry_run, 0, "Nothing was changed")?;
     let restore = dry_run.replace("--dry-run", "--in-place --yes");
     let output =
-        site.expect("nn02", &restore, 0, "/data/b will be recovered as /data/b.recovered-")?;
+        site.expect("nn02", &restore, 0, "/data/b will be recovered as /data/.b.recovered-")?;
     ensure!(output.contains("No archived transactions will be discarded"), "{output}");
     site.start_namenode("nn02", &[], "active")?;
     ensure_refused_until_joined(site, "nn01")?;
     site.join_and_finish("nn01", &[])?;
     site.ensure_content("/data/a/file", 1)?;
-    site.ensure_content("/data/b.recovered-*/file", 2)?;
+    site.ensure_content("/data/.b.recovered-*/file", 2)?;
     site.ensure_content("/data/b/new", 3)
 }
 

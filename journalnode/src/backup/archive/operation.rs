@@ -62,13 +62,14 @@ pub(crate) fn common_ancestor<'a>(paths: impl Iterator<Item = &'a str>) -> &'a s
 }
 
 /// Returns the path next to `path` at which a file or directory is recovered if `path` is in use.
+/// The name begins with a dot, so that no query reads both versions.
 pub(crate) fn recovered_path(path: &str, label: impl fmt::Display) -> String {
     /// The default of `dfs.namenode.fs-limits.max-component-length`.
     const MAX_NAME_BYTES: usize = 255;
     let (parent, name) = split_path(path);
     let suffix = format!(".recovered-{label}");
-    let end = name.floor_char_boundary(MAX_NAME_BYTES - suffix.len());
-    format!("{parent}/{}{suffix}", &name[..end])
+    let end = name.floor_char_boundary(MAX_NAME_BYTES - suffix.len() - 1);
+    format!("{parent}/.{}{suffix}", &name[..end])
 }
 
 impl fmt::Display for Change {

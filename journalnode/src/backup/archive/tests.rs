@@ -460,7 +460,7 @@ async fn undone_deletion_is_omitted_or_becomes_a_rename_if_its_path_is_reused() 
     assert!(refused.to_string().contains("does not match any deletion of a file"), "{refused}");
     restorer.restore(target, Some(TxId(37)), directory.path()).await.unwrap();
     let segment = directory.path().join(format!("current/edits_{:019}-{:019}", 37, 38));
-    let renamed = b"\0\x05/d/37\0\x12/d/37.recovered-37";
+    let renamed = b"\0\x05/d/37\0\x13/d/.37.recovered-37";
     assert!(fs::read(segment).unwrap().windows(renamed.len()).any(|window| window == renamed));
 }
 

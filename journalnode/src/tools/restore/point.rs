@@ -3,15 +3,15 @@
 use std::ops::RangeInclusive;
 
 use anyhow::{Result, bail, ensure};
+use chrono::Local;
 use clap::Args;
 use hadoop_common::internal::quote;
-use hadoop_common::tools::report;
 use hadoop_common::tools::time::now_ms;
 use itertools::Itertools;
 
 use super::console::say;
 use super::statement::describe;
-use super::time_input::GivenTime;
+use super::time_input::parse_time;
 use crate::backup::archive::{RestorePlan, RestoreRequest, Restorer, Store, Target, UndoRequest};
 use crate::backup::restore::site::Site;
 use crate::types::TxId;
@@ -20,7 +20,7 @@ use crate::types::TxId;
 #[command(next_help_heading = "Restore point (default: the newest)")]
 pub(crate) struct RestorePoint {
     /// Restore up to the last transaction at this time, such as '2026-12-24 09:11:05,123 +0800' or
-    /// '10 minutes ago'. A time without a zone is in UTC.
+    /// '10 minutes ago'. The zone is required unless this host uses UTC.
     #[arg(long, value_name = "TIME", requires = "has_point", conflicts_with = "to_txid")]
     to_time: Option<String>,
     /// Restore up to and including this transaction.
@@ -32,7 +32,7 @@ pub(crate) struct RestorePoint {
     without: Vec<RangeInclusive<TxId>>,
     /// The HDFS directory in which a deleted path appears as recovered-TXID if the original path is
     /// in use. The directory must have existed at the time of the deletion, in the same encryption
-    /// zone. By default, the path appears in its own directory as NAME.recovered-TXID.
+    /// zone. By default, the path appears in its own directory as .NAME.recovered-TXID.
     #[arg(long, value_name = "PATH", requires = "without")]
     recover_into: Option<String>,
     /// The namespace, as shown by --list; required if the nameservice has had several.
@@ -123,11 +123,7 @@ impl RestorePoint {
 
     fn request(&self) -> Result<RestoreRequest> {
         let target = match (&self.to_time, self.to_txid) {
-            (Some(text), _) => {
-                let time = GivenTime::parse(text, now_ms())?;
-                time.zone_warning(text).iter().for_each(|warning| report("journalnode", warning));
-                Target::Time(time.at_ms)
-            }
+            (Some(text), _) => Target::Time(parse_time(text, now_ms(), &Local)?),
             (None, Some(txid)) => Target::Transaction(TxId(txid)),
             (None, None) => Target::Newest,
         };

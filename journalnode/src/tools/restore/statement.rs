@@ -6,7 +6,7 @@ use hadoop_common::internal::quote;
 use hadoop_common::tools::time::{span, utc};
 
 use super::console::{say, size, time_and_age};
-use crate::backup::archive::{Loss, RestorePlan, Restorer, RollingUpgrade, split_path};
+use crate::backup::archive::{Loss, RestorePlan, Restorer, RollingUpgrade};
 
 /// The maximum number of paths in each list. A longer list would bury the rest of the
 /// summary.
@@ -72,8 +72,6 @@ pub(super) fn describe(
     if let Some(more) = plan.undone.len().checked_sub(LISTED_PATHS).filter(|more| *more > 0) {
         lines.push(format!("  {} will be undone in the same way", counted(more, "more deletion")));
     }
-    let renamed = plan.undone.iter().filter(|it| it.restored_path != it.path);
-    lines.extend(renamed.filter_map(|it| warn_of_readers(&it.restored_path)).take(1));
     if !plan.undone.is_empty() {
         lines.push("  The recovered files have data only if a snapshot has kept their blocks, or if the NameNodes were stopped in time.".to_owned());
     }
@@ -90,19 +88,6 @@ pub(super) fn describe(
         lines.extend(describe_lost_data(loss));
     }
     lines
-}
-
-/// Warns of a recovered path that is next to its successor, and that queries do not skip.
-fn warn_of_readers(path: &str) -> Option<String> {
-    let (parent, name) = split_path(path);
-    let condition = if path.contains('=') { "" } else { ", if its directory is a table" };
-    (name.contains(".recovered-") && !name.starts_with('.') && !parent.is_empty()).then(|| {
-        format!(
-            "  Warning: queries may read {} together with the newer data{condition}. Use \
-             --recover-into with a directory outside the table, or move such paths before jobs start.",
-            quote(path)
-        )
-    })
 }
 
 fn describe_lost_data(loss: &Loss) -> Vec<String> {
@@ -183,13 +168,6 @@ mod tests {
     use itertools::Itertools;
 
     use super::*;
-
-    #[test]
-    fn a_recovered_path_inside_a_table_causes_a_warning() {
-        assert!(warn_of_readers("/t/day=1.recovered-5").is_some());
-        assert!(warn_of_readers("/t/part-0.recovered-5").is_some());
-        assert!(warn_of_readers("/rescue/recovered-5").is_none());
-    }
 
     #[test]
     fn the_manual_has_the_steps_that_the_tool_prints() {

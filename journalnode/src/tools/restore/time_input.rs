@@ -1,7 +1,7 @@
 //! Parses times in the formats that operators commonly paste.
 
-use anyhow::{Context, Result};
-use chrono::{DateTime, Local, TimeZone};
+use anyhow::{Context, Result, bail};
+use chrono::{DateTime, Offset, TimeZone};
 use hadoop_common::tools::time::{parse_utc, utc};
 use regex::Regex;
 
@@ -13,37 +13,43 @@ const ZONE: &str = r"(?<zone>Z|UTC|GMT)?(?:(?<hours>[+-]\d{1,2})(?::?(?<minutes>
 
 /// A time entered by the operator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct GivenTime {
-    pub(super) at_ms: u64,
+struct GivenTime {
+    at_ms: u64,
     /// Whether the text has no zone, so that UTC was assumed.
     is_zone_assumed: bool,
 }
 
-impl GivenTime {
-    pub(super) fn parse(text: &str, now_ms: u64) -> Result<Self> {
-        relative(text.trim(), now_ms).or_else(|| absolute(text.trim(), now_ms)).with_context(|| {
-            format!(
-                "--to-time {text:?} is not a valid time. Use a format such as '2026-12-24 09:11:05 \
-                 UTC', '2026-12-24 09:11:05,123 +0800' or '10 minutes ago'"
-            )
-        })
+/// Parses the value of `--to-time`. A time without a zone is refused unless it means the same moment
+/// in UTC, which this tool prints, and in the `local` zone, which Hadoop's logs use.
+pub(super) fn parse_time(text: &str, now_ms: u64, local: &impl TimeZone) -> Result<u64> {
+    let text = text.trim();
+    let time = read(text, now_ms).with_context(|| {
+        format!(
+            "--to-time {text:?} is not a valid time. Use a format such as '2026-12-24 09:11:05 \
+             UTC', '2026-12-24 09:11:05,123 +0800' or '10 minutes ago'"
+        )
+    })?;
+    let clock = DateTime::from_timestamp_millis(time.at_ms.try_into()?).unwrap_or_default();
+    // A clock time occurs twice or never when daylight saving time ends or begins.
+    let offsets = local.offset_from_local_datetime(&clock.naive_utc()).map(|it| it.fix());
+    let offsets = [offsets.earliest(), offsets.latest()].map(|offset| {
+        offset.unwrap_or_else(|| local.offset_from_utc_datetime(&clock.naive_utc()).fix())
+    });
+    let offset = offsets.into_iter().find(|offset| offset.local_minus_utc() != 0);
+    if let Some(offset) = offset.filter(|_| time.is_zone_assumed) {
+        let zoned = format!("{text} {offset}");
+        bail!(
+            "--to-time has no time zone, and this host does not use UTC. For this host's time, \
+             which is {}, use --to-time '{zoned}'. For {}, use --to-time '{text} UTC'",
+            utc(parse_time(&zoned, now_ms, local)?),
+            utc(time.at_ms)
+        );
     }
+    Ok(time.at_ms)
+}
 
-    /// Returns a warning if the operator probably meant this host's local time.
-    pub(super) fn zone_warning(self, text: &str) -> Option<String> {
-        let utc_time = DateTime::from_timestamp_millis(self.at_ms.try_into().ok()?)?.naive_utc();
-        let local = Local.from_utc_datetime(&utc_time);
-        (self.is_zone_assumed && local.naive_local() != utc_time).then(|| {
-            format!(
-                "warning: --to-time has no time zone, so it is interpreted as {}, which is {} on \
-                 this host. For local time, use --to-time '{} {}'",
-                utc(self.at_ms),
-                local.format("%Y-%m-%d %H:%M:%S"),
-                text.trim(),
-                local.format("%:z")
-            )
-        })
-    }
+fn read(text: &str, now_ms: u64) -> Option<GivenTime> {
+    relative(text, now_ms).or_else(|| absolute(text, now_ms))
 }
 
 fn relative(text: &str, now_ms: u64) -> Option<GivenTime> {
@@ -92,11 +98,11 @@ mod tests {
             ("9m 60s ago", 0, false),
         ] {
             let expected = GivenTime { at_ms: at_ms + millis, is_zone_assumed };
-            assert_eq!(GivenTime::parse(text, now_ms).unwrap(), expected, "{text}");
+            assert_eq!(read(text.trim(), now_ms).unwrap(), expected, "{text}");
         }
-        assert_eq!(GivenTime::parse("10:11:05", now_ms).unwrap().at_ms, at_ms - 23 * 3_600_000);
+        assert_eq!(read("10:11:05", now_ms).unwrap().at_ms, at_ms - 23 * 3_600_000);
         for text in ["", "ago", "yesterday", "2026-12-24", "2026-12-24 09:11 PST", "99 years ago"] {
-            assert!(GivenTime::parse(text, now_ms).is_err(), "{text}");
+            assert!(read(text, now_ms).is_none(), "{text}");
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Decides how to undo each accidental deletion while keeping all later work.
 //!
 //! A deleted path stays in its directory, where it keeps the protection of its parents. If a later
-//! operation needs the name, the deletion becomes a rename to `NAME.recovered-TXID`. If a later
+//! operation needs the name, the deletion becomes a rename to `.NAME.recovered-TXID`. If a later
 //! operation deletes an ancestor, that deletion becomes such a rename too. The resulting edit log is
 //! then replayed on a model of the namespace, because a NameNode cannot start from a log that
 //! contains an invalid operation.
@@ -293,20 +293,20 @@ mod tests {
     fn undeleted_path_stays_with_its_parent_unless_another_directory_is_given() {
         for (text, by_default, into_root) in [
             ("!rm /d/a; mkdir /d/a2; rm /d/b; mv /d/a2 /d/e", "/d/a", "/d/a"),
-            ("!rm /d/a; !rm /d/b; mkdir /d/b", "/d/a /d/b.recovered-2", "/d/a /recovered-2"),
-            ("!rm /d/a; rm /d", "/d.recovered-2/a /d.recovered-2", "/recovered-1"),
+            ("!rm /d/a; !rm /d/b; mkdir /d/b", "/d/a /d/.b.recovered-2", "/d/a /recovered-2"),
+            ("!rm /d/a; rm /d", "/.d.recovered-2/a /.d.recovered-2", "/recovered-1"),
             ("!rm /d/a; mv /d /e", "/e/a", "/recovered-1"),
-            ("!rm /d/a; mv /d /x; mkdir /x/d/a", "/x/d/a.recovered-1", "/recovered-1"),
-            ("!rm /d/a; mv /x /d/a", "/d/a.recovered-1", "/recovered-1"),
-            ("!rm /d/a; mv /x/a /d", "/d/a.recovered-1", "/recovered-1"),
+            ("!rm /d/a; mv /d /x; mkdir /x/d/a", "/x/d/.a.recovered-1", "/recovered-1"),
+            ("!rm /d/a; mv /x /d/a", "/d/.a.recovered-1", "/recovered-1"),
+            ("!rm /d/a; mv /x/a /d", "/d/.a.recovered-1", "/recovered-1"),
             ("!rm /d/a; !rm /d", "/d/a /d", "/d/a /d"),
             (
                 "!rm /d/a; !rm /d; mkdir /d",
-                "/d.recovered-2/a /d.recovered-2",
+                "/.d.recovered-2/a /.d.recovered-2",
                 "/recovered-2/a /recovered-2",
             ),
-            ("!rm /d; mkdir /d; !rm /d", "/d.recovered-1 /d", "/recovered-1 /d"),
-            ("zone /d; !rm /d; mkdir /d", "/d.recovered-2", "/recovered-2"),
+            ("!rm /d; mkdir /d; !rm /d", "/.d.recovered-1 /d", "/recovered-1 /d"),
+            ("zone /d; !rm /d; mkdir /d", "/.d.recovered-2", "/recovered-2"),
         ] {
             assert_eq!(
                 [plan(text, None), plan(text, Some("/"))],
@@ -328,7 +328,7 @@ mod tests {
             ("allow /x; allow /d/a; !rm /d/a; mv /d /x/d", None, "would nest"),
             ("reencrypt /d; !rm /d/a; mkdir /d/a", None, "re-encrypted"),
             ("!rm /x/a; replace /d /x", None, "it removes /x"),
-            ("!rm /d; mkdir /d; mkdir /d.recovered-1", None, "would already exist"),
+            ("!rm /d; mkdir /d; mkdir /.d.recovered-1", None, "would already exist"),
         ] {
             let refusal = plan(text, directory);
             assert!(refusal.contains(reason), "{text}: {refusal}");

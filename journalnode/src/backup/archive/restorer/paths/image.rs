@@ -8,7 +8,8 @@ use std::collections::HashMap;
 use std::io::{self, Cursor, Write};
 
 use anyhow::{Context, Result, bail, ensure};
-use flate2::write::{MultiGzDecoder, ZlibDecoder};
+use flate2::write::MultiGzDecoder;
+use flate2::{Decompress, FlushDecompress, Status};
 use hadoop_proto::internal::ZoneInfo;
 use prost::Message;
 
@@ -16,6 +17,8 @@ use super::map::PathMap;
 use crate::backup::archive::catalog::Image;
 use crate::backup::archive::restorer::fsimage::{FileSummary, MAX_MESSAGE_BYTES};
 use crate::backup::archive::store::Store;
+
+const DECODED_CHUNK_BYTES: usize = 64 << 10;
 
 const ROOT_ID: u64 = 16385;
 const SECTIONS: [&str; 4] = ["INODE", "INODE_DIR", "INODE_REFERENCE", "SNAPSHOT"];
@@ -139,10 +142,35 @@ async fn read_summary(store: &Store, image: &Image) -> Result<FileSummary> {
 fn decoder<'a>(codec: &str, out: impl Write + 'a) -> Result<Box<dyn Write + 'a>> {
     Ok(match codec.trim_start_matches("org.apache.hadoop.io.compress.") {
         "" => Box::new(out),
-        "DefaultCodec" | "DeflateCodec" => Box::new(ZlibDecoder::new(out)),
+        "DefaultCodec" | "DeflateCodec" => Box::new(MultiZlibDecoder(Decompress::new(true), out)),
         "GzipCodec" => Box::new(MultiGzDecoder::new(out)),
         other => bail!("the fsimage is compressed with {other}, which this tool cannot read"),
     })
+}
+
+/// Decodes consecutive zlib streams. A parallel fsimage has one stream for each part of a section.
+struct MultiZlibDecoder<W>(Decompress, W);
+
+impl<W: Write> Write for MultiZlibDecoder<W> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let Self(stream, out) = self;
+        let (mut rest, mut buffer) = (bytes, Vec::with_capacity(DECODED_CHUNK_BYTES));
+        while !rest.is_empty() || buffer.len() == buffer.capacity() {
+            buffer.clear();
+            let before = stream.total_in();
+            let status = stream.decompress_vec(rest, &mut buffer, FlushDecompress::None)?;
+            rest = &rest[(stream.total_in() - before) as usize..];
+            out.write_all(&buffer)?;
+            if status == Status::StreamEnd {
+                stream.reset(true);
+            }
+        }
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.1.flush()
+    }
 }
 
 /// Splits a stream into length-delimited messages, and visits each message with its position.
@@ -241,5 +269,31 @@ impl TreeBuilder {
             tree.0.insert(path, inode);
         }
         Ok(tree)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use flate2::Compression;
+    use flate2::write::ZlibEncoder;
+
+    use super::*;
+
+    #[test]
+    fn all_zlib_streams_of_a_section_are_decoded() {
+        let parts = [vec![1; 3 * DECODED_CHUNK_BYTES], Vec::new(), b"end".to_vec()];
+        let streams = parts.iter().flat_map(|part| {
+            let mut encoder = ZlibEncoder::new(Vec::new(), Compression::default());
+            encoder.write_all(part).unwrap();
+            encoder.finish().unwrap()
+        });
+        let section: Vec<_> = streams.collect();
+        for chunk_bytes in [1, 7, section.len()] {
+            let mut decoded = Vec::new();
+            let mut decoder = decoder("DefaultCodec", &mut decoded).unwrap();
+            section.chunks(chunk_bytes).for_each(|chunk| decoder.write_all(chunk).unwrap());
+            drop(decoder);
+            assert!(decoded == parts.concat(), "{chunk_bytes}");
+        }
     }
 }
