@@ -60,13 +60,16 @@ impl NameDirectories {
         let lacks_inodes = |path: &Path| {
             is_out_of_inodes(path) && !(is_namenode_down && path.join("in_use.lock").exists())
         };
+        let in_use = all.iter().map(|path| path.join("current"));
+        let in_use = in_use.filter(|path| !matches!(path.try_exists(), Ok(false)));
+        let directories = in_use.map(|path| path.display().to_string().into()).collect();
         let read_only: Vec<_> =
             all.into_iter().filter(|path| self.is_read_only(path) || lacks_inodes(path)).collect();
         let newest = self.images.iter().filter_map(|path| read_namespace(&path.join("current")));
         let (namespace, storage_info) = newest.max_by_key(|(stored, _)| stored.image_txid).unzip();
         let faults = HostFaults {
             lacks_namespace: is_visible && versions.iter().all(|exists| *exists == Some(false)),
-            namespace,
+            namespace: namespace.map(|stored| StoredNamespace { directories, ..stored }),
             read_only_directory: read_only.first().map(|path| path.display().to_string().into()),
             lacks_writable_directory: !read_only.is_empty()
                 && self.edits.iter().all(|path| read_only.contains(path)),
@@ -126,6 +129,7 @@ fn read_namespace(current: &Path) -> Option<(StoredNamespace, Option<String>)> {
         layout_version: value("layoutVersion").and_then(|number| number.parse().ok()),
         image_txid: image_txid.max(),
         seen_txid: seen_txid.and_then(|text| text.trim().parse().ok()),
+        directories: Vec::new(),
     };
     let fields = ["layoutVersion", "namespaceID", "cTime", "clusterID"].into_iter().map(value);
     Some((stored, fields.collect::<Option<Vec<_>>>().map(|fields| fields.join(":"))))

@@ -154,6 +154,20 @@ fn recover_a_majority_from_a_namenode() {
     });
 }
 
+/// Only nn2 has the latest writes, and the operator looks at nn1 first.
+#[test]
+#[ignore = "slow: see tests/release-steps.txt"]
+fn undo_a_format_from_a_third_host() {
+    check_procedure("third_host_format", |console| {
+        console.fail_over("nn1", "nn2")?;
+        console.write("nn02")?;
+        console.run_on(&NAMENODES, "systemctl stop zkfc-rs && hdfs --daemon stop namenode")?;
+        console.run("nn03", "hdfs namenode -D dfs.ha.namenode.id=nn1 -format -force")?;
+        console.repeat("nn01", "zkfc-rs bootstrap 2>&1 | grep 'with another namespace'")?;
+        console.recover_majority()
+    });
+}
+
 #[test]
 #[ignore = "slow: see tests/release-steps.txt"]
 fn fill_a_gap() {

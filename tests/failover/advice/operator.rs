@@ -87,7 +87,7 @@ fn understand(Step { text, command, host }: &Step) -> Result<Option<Action>> {
         _ if has("move the journal's directory elsewhere") => {
             return Ok(Some(Action::RemoveJournal { host }));
         }
-        _ if has("Recover from the loss of a majority") => {
+        _ if has("Recover from the loss of a majority") || has("No NameNode fits the journal") => {
             return Ok(Some(Action::RecoverMajority));
         }
         // The NameNodes of these tests are known to need every segment.

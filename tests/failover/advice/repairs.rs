@@ -9,13 +9,22 @@ const MANUAL: &str = include_str!("../../../docs/recovery.md");
 const NAME_DIR: &str = "/var/hadoop/dfs/name";
 
 impl Console {
-    /// Follows "Recover from the loss of a majority".
+    /// Follows "Recover from the loss of a majority" or "Repair a NameNode with another namespace".
+    /// The namespace of the DataNode has the operator's files.
     pub(super) fn recover_majority(&mut self) -> Result<()> {
         self.stop_everything()?;
         for host in QUORUM {
             self.in_edits_dir(host, &format!("mkdir -p $COPIES/{host}/current; [ ! -d nsd1907 ] || cp -a nsd1907/. $COPIES/{host}"))?;
         }
         self.run_on(&NAMENODES, &format!("rsync -a {NAME_DIR}/ $COPIES/$(hostname)"))?;
+        let block_pool = self.shell(self.datanode, "ls /var/hadoop/dfs/*/current | grep ^BP-")?;
+        let own = format!("grep -lx blockpoolID={} $COPIES/nn*/current/VERSION", block_pool.trim());
+        let id = self.shell("nn01", &format!("grep -h namespaceID $({own}) | uniq"))?;
+        let foreign = format!("grep -Lx {} $COPIES/n*/current/VERSION", id.trim());
+        self.shell(
+            "nn01",
+            &format!("for file in $({foreign} || true); do rm $(dirname $file)/[ef]*_*; done"),
+        )?;
         let ((journal_txid, survivor), (namenode_txid, newest)) =
             (self.newest_copy(&QUORUM)?, self.newest_copy(&NAMENODES)?);
         if journal_txid >= namenode_txid {

@@ -41,8 +41,8 @@ pub(super) async fn check(survey: &Survey<'_>, credentials: Credentials) -> Resu
             "Follow \"Repair a NameNode with another namespace\" in docs/recovery.md"
         }
         StartObstacle::Outdated { .. } => {
-            "If another NameNode is active, run `hdfs namenode -bootstrapStandby -force`. \
-             Otherwise, follow \"Fill a gap in the journal\" in docs/recovery.md"
+            "If another NameNode is active, follow \"Replace a NameNode's namespace\" in \
+             docs/recovery.md. Otherwise, follow \"Fill a gap in the journal\" in docs/recovery.md"
         }
     };
     bail!("{id} cannot start, because {obstacle}. {remedy}")

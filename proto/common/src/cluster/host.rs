@@ -56,6 +56,8 @@ pub struct StoredNamespace {
     pub image_txid: Option<u64>,
     /// The first transaction of the last segment that the NameNode has written.
     pub seen_txid: Option<u64>,
+    /// The directories `current` for fsimages and edits. Versions before 0.2.0 report none.
+    pub directories: Vec<Text>,
 }
 
 /// The result of reading from one JournalNode on a NameNode's host.

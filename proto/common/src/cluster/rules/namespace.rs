@@ -7,6 +7,7 @@ use crate::cluster::host::{AccessResult, StartObstacle};
 use crate::cluster::journal::JournalNodeInfo;
 use crate::cluster::namenode::NameNodeInfo;
 use crate::cluster::text::Text;
+use crate::tools::shell::quote;
 
 const WAIT_FOR_ACTIVE: &str = "Once another NameNode is active, check the status again:";
 
@@ -52,7 +53,11 @@ pub(super) fn foreign(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<
         return is_refused(node).then(|| without_copy(why, "Repair the journal first."));
     }
     if situation.ns.namenodes.iter().all(is_refused) {
-        return Some(without_copy(why, "Repair the journal first."));
+        return Some(without_copy(
+            why,
+            "No NameNode fits the journal. If all JournalNodes have the right disk mounted, follow \
+             \"Repair a NameNode with another namespace\" in docs/recovery.md.",
+        ));
     }
     if has_more_history(situation, node) {
         return Some(without_copy(
@@ -91,15 +96,23 @@ fn without_copy(why: String, remedy: &str) -> HostFault {
     HostFault { step: advice(format!("{why}. {remedy}")), why, replaces_start: true }
 }
 
+/// `-bootstrapStandby -force` erases the NameNode's directories, so the command first renames them.
 fn copy(situation: &Situation<'_>, node: &NameNodeInfo, why: String) -> HostFault {
+    let stored = node.controller.host_faults.namespace.iter();
+    let renames: String = stored
+        .flat_map(|stored| &stored.directories)
+        .map(|path| format!("mv {0} {0}.saved-$(date +%s) && ", quote(path)))
+        .collect();
     let step = match situation.ns.active() {
+        Some(_) if renames.is_empty() => {
+            advice(format!("{why}. Follow \"Replace a NameNode's namespace\" in docs/recovery.md."))
+        }
         Some(active) => step(
             format!(
-                "{why}. Replace its namespace with that of {}. The command erases \
-                 dfs.namenode.name.dir on that host, so keep a copy of the directory:",
+                "{why}. Save its namespace, and replace it with that of {}:",
                 brief(&active.id)
             ),
-            while_stopped(situation, node, "hdfs namenode -bootstrapStandby -force"),
+            while_stopped(situation, node, &(renames + "hdfs namenode -bootstrapStandby -force")),
             Some(host(&node.address)),
         ),
         None => step(format!("{why}. {WAIT_FOR_ACTIVE}"), "zkfc-rs status", None),

@@ -9,7 +9,8 @@ use crate::cluster::{
 };
 use crate::keys::{AUTOMATIC_FAILOVER, SHARED_EDITS_DIR};
 
-const COPY: &str = "hdfs namenode -bootstrapStandby -force && hdfs --daemon start namenode";
+const COPY: &str = "mv '/a b/current' '/a b/current'.saved-$(date +%s) && hdfs namenode \
+                    -bootstrapStandby -force && hdfs --daemon start namenode";
 
 fn progress(ns: &mut NameserviceInfo, index: usize) -> &mut NameNodeProgress {
     ns.namenodes[index].progress.as_mut().unwrap()
@@ -35,6 +36,7 @@ fn stop(ns: &mut NameserviceInfo, index: usize, image_txid: u64) {
     node.controller.host_faults.namespace = Some(StoredNamespace {
         layout_version: Some(-66),
         image_txid: Some(image_txid),
+        directories: vec!["/a b/current".into()],
         ..StoredNamespace::default()
     });
 }
@@ -232,7 +234,8 @@ fn the_block_pools_show_another_namespace_without_a_controllers_report() {
         progress(ns, 0).block_pool_id = Some("BP-1".into());
         progress(ns, 1).block_pool_id = Some("BP-2".into());
     });
-    assert_eq!(commands(&ns.verdict), [format!("hdfs --daemon stop namenode && {COPY}")]);
+    assert!(commands(&ns.verdict).is_empty(), "a command cannot save unknown directories");
+    assert!(ns.verdict.steps[0].text.contains("Replace a NameNode's namespace"));
 }
 
 #[test]
