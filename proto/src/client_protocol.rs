@@ -44,7 +44,7 @@ pub struct SafeModeRequest {
     pub action: i32,
 }
 
-/// The response of `delete` and `setSafeMode`.
+/// The response of `delete`, `isFileClosed` and `setSafeMode`.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct BoolResponse {
     #[prost(bool, tag = "1")]

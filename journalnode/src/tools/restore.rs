@@ -14,19 +14,17 @@ use std::ffi::{OsStr, OsString};
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, bail};
-use clap::builder::PossibleValue;
-use clap::{ArgGroup, Args, ValueEnum};
+use anyhow::{Context, Result, bail, ensure};
+use clap::{ArgGroup, Args};
 use hadoop_common::internal::parse_directories;
 use hadoop_common::tools::ToolExit;
 
 use self::console::Consent;
-use self::deleted::Recovery;
+use self::deleted::{NewerFiles, Recovery};
 use self::in_place::{InPlaceRestore, Parameters};
 use self::point::RestorePoint;
 use super::{block_on, failed, load_conf};
 use crate::backup::archive::{Store, ensure_free};
-use crate::backup::restore::deleted::newer_files::NewerFiles;
 use crate::backup::restore::local_namenode::{LocalNameNode, non_empty};
 use crate::backup::restore::site::Site;
 use crate::types::TxId;
@@ -76,14 +74,15 @@ pub struct RestoreArgs {
     /// Recover the deleted files from the trash or from snapshots, without overwriting anything.
     #[arg(long, requires = "deleted")]
     apply: bool,
-    /// If newer files have taken the place of the lost files, move the newer files aside (replace),
-    /// or add the lost files to them (keep). By default, --apply prints a command for each choice.
+    /// Decide on the files that are newer than the lost files: keep them all, or replace the groups
+    /// that you name with --move-aside or confirm on a terminal. Without a decision, --apply changes
+    /// nothing.
     #[arg(long, value_name = "CHOICE", requires = "apply")]
     newer: Option<NewerFiles>,
-    /// After a recovery, move these groups of newer files aside. --deleted prints each group as
+    /// Move these groups of newer files aside, and keep the others. --deleted prints each group as
     /// FIRST-LAST, which are modification times in milliseconds. Nothing is deleted.
     #[arg(long, value_name = "GROUPS", requires = "apply", value_delimiter = ',')]
-    #[arg(value_parser = parse_times, conflicts_with = "newer")]
+    #[arg(value_parser = parse_times)]
     move_aside: Vec<RangeInclusive<u64>>,
     /// Replace the journal and the directories of this host's NameNode. The old data is kept.
     #[arg(long, group = "task")]
@@ -124,23 +123,10 @@ pub struct RestoreArgs {
     generic: Vec<String>,
 }
 
-impl ValueEnum for NewerFiles {
-    fn value_variants<'a>() -> &'a [Self] {
-        &[Self::Replace, Self::Keep]
-    }
-
-    fn to_possible_value(&self) -> Option<PossibleValue> {
-        Some(PossibleValue::new(match self {
-            Self::Replace => "replace",
-            Self::Keep => "keep",
-        }))
-    }
-}
-
 /// Parses one value of `--move-aside`.
 fn parse_times(text: &str) -> Result<RangeInclusive<u64>> {
-    let ends = text.split_once('-');
-    let range = ends.and_then(|(first, last)| Some(first.parse().ok()?..=last.parse().ok()?));
+    let (first, last) = text.split_once('-').unwrap_or((text, text));
+    let range = first.parse().ok().zip(last.parse().ok()).map(|(first, last)| first..=last);
     let range = range.filter(|range| !range.is_empty());
     range.context("expected FIRST-LAST, as in the list of newer files that --deleted prints")
 }
@@ -185,6 +171,10 @@ impl RestoreArgs {
     }
 
     fn recovery<'a>(&'a self, site: &'a Site) -> Result<Recovery<'a>> {
+        ensure!(
+            self.newer != Some(NewerFiles::Keep) || self.move_aside.is_empty(),
+            "--newer keep keeps all newer files, so it cannot be combined with --move-aside"
+        );
         Ok(Recovery {
             site,
             store: self.store()?,

@@ -145,6 +145,13 @@ impl FileSystemClient {
         }
     }
 
+    /// Whether no client has a file open for writing.
+    pub async fn is_closed(&self, path: &str) -> Result<bool, ClientError> {
+        let request = PathRequest { path: path.to_owned() };
+        let BoolResponse { result } = self.call("isFileClosed", &request).await?;
+        Ok(result)
+    }
+
     /// Returns the last transaction that the NameNode has written. The caller must be a superuser.
     pub async fn last_txid(&self) -> Result<u64, ClientError> {
         let TxIdResponse { txid } = self.call("getCurrentEditLogTxid", &EmptyProto {}).await?;

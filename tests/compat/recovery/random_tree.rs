@@ -215,21 +215,28 @@ impl Scenario {
             let later_work = self.run_job(&later)?;
             self.await_archiver()?;
             let apply = self.prepare_recovery(&wanted)?;
-            self.cluster.expect("client", &apply, 0, "Recovered")?;
-            let text = if job.is_some() { ".recovered-" } else { "already been recovered" };
-            ensure!(!self.cluster.expect("client", &apply, 0, text)?.contains("Copying"));
             if job.is_some() {
+                self.cluster.expect("client", &apply, 1, "Nothing was changed")?;
+            }
+            let keep = format!("{apply} --newer keep || [ $? = 1 ]");
+            let is_hidden = !self.cluster.expect("client", &keep, 0, "")?.contains("are in place");
+            ensure!(job.is_some() || !is_hidden, "the old files are not in place");
+            self.await_archiver()?;
+            let text = if is_hidden { ".recovered-" } else { "already been recovered" };
+            ensure!(!self.cluster.expect("client", &keep, 0, text)?.contains("Copying"));
+            let is_expected = |path: &str| is_within(path, &wanted) || is_within(&wanted, path);
+            let expected = select(&all, |path| is_within(path, &deleted) && is_expected(path));
+            if is_hidden {
                 // The copies must be protected without the help of the private directory.
                 let parent = glob(deleted.rsplit_once('/').context("no parent")?.0);
                 self.cluster.dfs(&format!("-setfacl -b {parent}/.recovered-*"))?;
                 self.cluster.dfs(&format!("-chmod 755 {parent}/.recovered-*"))?;
+                self.compare(&expected, &deleted, job.as_ref())?;
+            } else {
+                let found =
+                    select(&self.describe(&deleted)?, |path| !path.ends_with("/of-the-job"));
+                ensure_equal(&expected, &found)?;
             }
-            let is_expected = |path: &str| is_within(path, &wanted) || is_within(&wanted, path);
-            self.compare(
-                &select(&all, |path| is_within(path, &deleted) && is_expected(path)),
-                &deleted,
-                job.as_ref(),
-            )?;
             ensure_equal(&later_work, &self.describe(&later)?)?;
         }
         Ok(())
@@ -274,7 +281,7 @@ impl Scenario {
         self.await_archiver()?;
         let search = format!("{RESTORE} --journal ns2 --deleted");
         let question = format!("{search} '/work/*'");
-        let question = self.cluster.expect("client", &question, 0, "Choose one command")?;
+        let question = self.cluster.expect("client", &question, 1, "Choose one command")?;
         let apply = format!("{} --yes", command_with(&question, "--apply")?);
         self.cluster.expect("client", &apply, 0, "Recovered 1 path")?;
         self.cluster.dfs("-ls /done")?;
@@ -307,12 +314,9 @@ impl Scenario {
         };
         let losses =
             run(&format!("{RESTORE} --journal ns2 --deleted {root}"), "all can come back")?;
-        let output = run(&format!("{} --yes", command_with(&losses, "--apply")?), "Recovered")?;
-        if let Some((_, rest)) = output.split_once("KEEP") {
-            let keep = rest.lines().find(|line| line.starts_with("  ")).context("no command")?;
-            let keep = keep.replace("--apply", "--apply --yes");
-            self.cluster.expect("client", &format!("export LC_ALL=C.UTF-8; {keep}"), 0, "")?;
-        }
+        let keep =
+            format!("LC_ALL=C.UTF-8 {} --newer keep --yes", command_with(&losses, "--apply")?);
+        self.cluster.expect("client", &keep, 0, "Recovered")?;
         ensure_equal(&expected, &self.describe(root)?)
     }
 
@@ -331,9 +335,9 @@ impl Scenario {
             self.await_archiver()?;
             let apply = format!(
                 "{RESTORE} --journal ns2 --deleted '{root}{pattern}' --only {accident} --apply \
-                 --yes"
+                 --newer keep --yes"
             );
-            self.cluster.expect("client", &apply, status.parse()?, "Recovered")?;
+            self.cluster.expect("client", &apply, status.parse()?, "Copying")?;
             let found = client.call(&["replay-describe", URI, &root])?;
             let entries = |text: &str| {
                 text.split_whitespace()
@@ -369,7 +373,10 @@ impl Scenario {
         client.call(&["replay", URI, "/clicks", loads])?;
         expected.extend(self.describe("/clicks")?);
         self.await_archiver()?;
-        let apply = format!("{RESTORE} --journal ns2 --deleted '/clicks/*' --apply --yes");
+        let search = format!("{RESTORE} --journal ns2 --deleted '/clicks/*'");
+        let losses = self.cluster.expect("client", &search, 1, "Choose one command")?;
+        let (_, deletion) = losses.split_once("was deleted").context("no deletion")?;
+        let apply = format!("{} --newer keep --yes", command_with(deletion, "--apply")?);
         let jvms = self.cluster.root.join("jvms.log");
         fs::remove_file(&jvms)?;
         self.cluster.expect("client", &apply, 0, "Recovered 20 paths")?;
@@ -502,12 +509,12 @@ impl Scenario {
             "a staging directory is left"
         );
         ensure_equal(job.unwrap_or(expected), &select(&found, |path| is_within(path, deleted)))?;
-        let label = Regex::new(r"/?\.recovered-\w+")?;
-        let beside = select(&found, |path| {
-            label.is_match(path) && is_within(&label.replace(path, ""), deleted)
-        });
+        // `--deleted` uses `/.recovered-LABEL/NAME`, and `--without` uses `/.NAME.recovered-TXID`.
+        let label = Regex::new(r"/\.recovered-\w+|(/)\.([^/]+)\.recovered-\d+")?;
+        let beside = found.iter().filter(|(path, _)| label.is_match(path));
         let beside =
-            beside.into_iter().map(|(path, facts)| (label.replace(&path, "").into_owned(), facts));
+            beside.map(|(path, facts)| (label.replace(path, "$1$2").into_owned(), facts.clone()));
+        let beside = beside.filter(|(path, _)| is_within(path, deleted));
         ensure_equal(job.map_or(&Tree::new(), |_| expected), &beside.collect())
     }
 

@@ -10,6 +10,8 @@ use super::fixture::{Accident, URI, WAIT_TIMEOUT};
 
 const DELETED: &str = "journalnode restore --from $PLACE --deleted";
 
+const SCREEN_LINES: usize = 24;
+
 /// A name with characters that are special to the shell, to Hadoop's globs and to a terminal.
 const ODD_NAME: &str = "it's[1]$HOME\u{1b}c";
 
@@ -33,7 +35,8 @@ fn deleted_data_comes_back_from_snapshots_and_the_trash_while_hdfs_runs() {
         from_a_snapshot(&site).context("snapshot")?;
         from_the_trash(&site).context("trash")?;
         next_to_later_work(&site).context("later work")?;
-        site.expect("client", &format!("{DELETED} /unprotected"), 0, "THE DATA IS PROBABLY GONE")?;
+        reopened_file(&site).context("reopened file")?;
+        site.expect("client", &format!("{DELETED} /unprotected"), 0, "; nothing can come back")?;
         archiver.kill()?;
         report_a_stopped_backup(&mut site).context("no archiver")?;
         expire_snapshots(&site).context("retention")?;
@@ -50,7 +53,7 @@ fn from_a_snapshot(site: &Accident) -> Result<()> {
     site.await_replica_deleted(3)?;
     await_archived(site)?;
     let advice = follow(site, "'/data/*'", "A snapshot contains")?;
-    ensure!(!advice.contains(['\u{1b}']) && !advice.contains("GONE"), "{advice}");
+    ensure!(!advice.contains(['\u{1b}']) && !advice.contains("CANNOT"), "{advice}");
     site.ensure_content("/data/a/file", 1)?;
     site.ensure_content("/data/b/file", 2)?;
     site.ensure_content("/data/.replaced-*/b/new", 4)?;
@@ -69,6 +72,9 @@ fn from_the_trash(site: &Accident) -> Result<()> {
     await_archived(site)?;
     let advice = follow(site, "/home/anna/file", "is in the trash")?;
     ensure!(!advice.contains("--dry-run"), "{advice}");
+    await_archived(site)?;
+    let again = site.expect("client", &format!("{DELETED} /home/anna/file"), 0, "all came back")?;
+    ensure!(!again.contains("--apply"), "{again}");
     site.ensure_content("/home/anna/file", 5)
 }
 
@@ -78,25 +84,36 @@ fn next_to_later_work(site: &Accident) -> Result<()> {
     site.put("/inbox/new", 7)?;
     await_archived(site)?;
     let apply = format!("{DELETED} '/inbox/*' --apply --yes");
-    site.expect("client", &apply, 1, "REPLACE 1 newer file")?;
-    ensure!(!site.dfs("-ls /inbox")?.contains("drwx------"), "other users cannot run `du`");
-    await_archived(site)?;
-    site.expect("client", &format!("{apply} --newer keep"), 0, "into place")?;
+    let before = site.dfs("-ls -R /inbox /user")?;
+    for options in ["", "--newer replace", "--move-aside 1-2"] {
+        site.expect("client", &format!("{apply} {options}"), 1, "Nothing was changed")?;
+    }
+    ensure!(site.dfs("-ls -R /inbox /user")? == before, "a file was moved without a choice");
+    site.expect("client", &format!("{apply} --newer keep"), 0, "are in place")?;
     ensure!(!site.dfs("-ls /inbox")?.contains("/."), "a hidden directory is left");
     site.ensure_content("/inbox/old", 6)?;
     site.ensure_content("/inbox/new", 7)
 }
 
-/// Runs the commands that `--deleted` prints.
+/// The snapshot and the edit log have only the length from before the append.
+fn reopened_file(site: &Accident) -> Result<()> {
+    let steps = "create /log 1; snapshot /.snapshot/s; reopen /log 2; rm /log";
+    site.hosts.client().call(&["replay", URI, "/appended", steps])?;
+    await_archived(site)?;
+    site.expect("client", &format!("{DELETED} /appended --apply --yes"), 1, "were open").map(drop)
+}
+
+/// Runs the commands that `--deleted` prints, and replaces all newer files.
 fn follow(site: &Accident, path: &str, text: &str) -> Result<String> {
     let advice = site.expect("client", &format!("{DELETED} {path}"), 0, text)?;
-    let command = advice.lines().find(|line| line.ends_with("--apply")).context("no command")?;
-    site.expect("client", command, 2, "add --yes")?;
-    let output = site.expect("client", &format!("{command} --yes"), 0, "Recovered")?;
-    if let Some(swap) = output.lines().find(|line| line.starts_with("  hdfs ")) {
-        site.expect("client", swap, 0, "")?;
-        site.expect("client", swap, 1, "No such file")?;
+    ensure!(advice.lines().count() <= SCREEN_LINES, "{advice}");
+    let mut command = advice.lines().last().context("no command")?.to_owned();
+    if advice.contains("newer file") {
+        let question = site.expect("client", &command, 1, "Nothing was changed")?;
+        question.lines().last().context("no command")?.clone_into(&mut command);
     }
+    site.expect("client", &command, 2, "add --yes")?;
+    site.expect("client", &format!("{command} --yes"), 0, "Recovered")?;
     Ok(advice)
 }
 

@@ -17,7 +17,7 @@ const ODD_PATHS: [&str; 4] =
     ["'/csv/t/*[1]{a,b}?'", "'/csv/t/a b.csv'", r#"'/csv/t/it'\''s "$x"'"#, "'/csv/t/größe-表'"];
 
 #[test]
-fn newer_files_are_named_and_can_be_moved_aside_after_the_recovery() {
+fn nothing_is_recovered_next_to_newer_files_without_a_choice() {
     WorkDir::run("failover.restore.newer_files", |root| {
         let site = Accident::prepare(root, Site::new(), Rust, JournalNodeKind::Rust)?;
         site.expect("client", "journalnode archive --to $PLACE --once", 0, "archived")?;
@@ -25,6 +25,8 @@ fn newer_files_are_named_and_can_be_moved_aside_after_the_recovery() {
             spared_readme(&site).context("spared README"),
             reload_in_three_jobs(&site).context("three jobs"),
             rebuilt_partition(&site).context("rebuilt partition"),
+            on_a_terminal(&site).context("terminal"),
+            reload_during_the_copy(&site).context("reload during the copy"),
             expiry_between_steps(&site).context("expiry between steps"),
             expiry_during_the_copy(&site).context("expiry during the copy"),
         ];
@@ -72,40 +74,67 @@ fn spared_readme(site: &Accident) -> Result<()> {
         site.hosts.client().call(&["create", URI, &format!("/csv/t/part-{number}")])?;
     }
     let count = 1 + ODD_PATHS.len() + MANY_FILES;
-    let warning = format!("WARNING: {count} newer files stay");
     let search = format!("{DELETED} /csv/t");
-    let dry_run = run(site, &search, 0, &warning)?;
-    let early = format!("{} --yes", printed_command(&dry_run)?);
-    run(site, &early, 1, "No file was moved aside")?;
-    run(site, &format!("{search} --apply"), 2, &warning)?;
-    let output = run(site, &format!("{search} --apply --yes --newer replace"), 0, &warning)?;
-    ensure!(output.matches("    stays: ").count() == count, "a file is not named");
+    let answer = run(site, &search, 0, &format!("together with {count} newer files"))?;
+    ensure!(answer.lines().count() <= 12, "{answer}");
+    let output = run(
+        site,
+        &format!("{search} --apply --yes --newer replace --all"),
+        1,
+        "Nothing was changed",
+    )?;
     ensure!(ODD_PATHS.iter().all(|path| output.contains(path)), "a name is garbled");
+    run(site, &format!("{search} --apply --yes --newer keep"), 0, "are in place")?;
     replay(site, "/csv", "create /t/later.csv l; unsnapshot /.snapshot/s")?;
     let command = printed_command(&output)?;
     run(site, command, 2, "add --yes")?;
     run(site, &format!("LC_ALL=C {command} --yes"), 0, &format!("Moved {count} newer files"))?;
-    run(site, &format!("{command} --yes"), 0, "No file was moved aside")?;
+    run(site, &format!("{command} --yes"), 0, "all came back")?;
     ensure_files(site, "/csv", "1.csv 2.csv README later.csv", count)
 }
 
-fn reload_in_three_jobs(site: &Accident) -> Result<()> {
-    let loss = replay(site, "/jobs", "create /t/old o; snapshot /.snapshot/s; !rm /t")?;
+/// Deletes a table, and lets three jobs fill it. Returns the command that recovers the table.
+fn reload(site: &Accident, root: &str) -> Result<String> {
+    let loss = replay(site, root, "create /t/old o; snapshot /.snapshot/s; !rm /t")?;
     for job in ["x", "y", "z"] {
         let steps = format!("create /t/_temporary/f w; mv /t/_temporary/f /t/{job}");
-        replay(site, "/jobs", &format!("{steps}; rm /t/_temporary"))?;
+        replay(site, root, &format!("{steps}; rm /t/_temporary"))?;
     }
-    let apply = format!("{DELETED} /jobs/t --only {loss} --apply --yes");
-    let output = run(site, &apply, 0, "WARNING: 2 newer files stay")?;
-    let replace = output.lines().find(|line| line.starts_with("  hdfs ")).context("no swap")?;
-    run(site, replace, 0, "")?;
-    ensure_files(site, "/jobs", "old y z", 1)?;
-    let group = output.split(", group ").nth(3).and_then(|rest| rest.split(':').next());
-    let one_group = format!("{apply} --move-aside {}", group.context("no third group")?);
-    run(site, &one_group, 0, "WARNING: 1 newer file stays")?;
-    ensure_files(site, "/jobs", "old y", 2)?;
-    run(site, &format!("{} --yes", printed_command(&output)?), 0, "Moved 1 newer file")?;
+    Ok(format!("{DELETED} {root}/t --only {loss} --apply"))
+}
+
+fn reload_in_three_jobs(site: &Accident) -> Result<()> {
+    let output = run(site, &reload(site, "/jobs")?, 1, "together with 3 newer files")?;
+    let command = printed_command(&output)?;
+    let (two_groups, _) = command.rsplit_once(',').context("only one group")?;
+    run(site, &format!("{two_groups} --yes"), 0, "Newer files to keep: 1.")?;
+    ensure_files(site, "/jobs", "old z", 2)?;
+    run(site, &format!("{command} --yes"), 0, "Moved 1 newer file")?;
     ensure_files(site, "/jobs", "old", 3)
+}
+
+fn on_a_terminal(site: &Accident) -> Result<()> {
+    let terminal = format!("script -qec \"{}\" /dev/null", reload(site, "/asked")?);
+    run(site, &format!(r"printf 'replace all\nno\n' | {terminal}"), 2, "cancelled")?;
+    ensure_files(site, "/asked", "x y z", 0)?;
+    run(site, &format!(r"printf 'y\nkeep\nreplace all\nyes\n' | {terminal}"), 0, "Moved 2 newer")?;
+    ensure_files(site, "/asked", "old z", 2)
+}
+
+/// Returns a command that recovers `root` and runs `hdfs dfs ACTION` after the copy.
+fn with_action_after_copy(site: &Accident, root: &str, action: &str) -> Result<String> {
+    let wrapper = site.root.join("interfering-hdfs");
+    let script = "#!/bin/bash -e\nhdfs \"$@\"\nif [[ $* = *' -cp '* ]]; then hdfs dfs ACTION; fi\n";
+    fs::write(&wrapper, script.replace("ACTION", action))?;
+    Ok(format!("chmod +x {0}; {DELETED} {root}/t --apply --yes --hdfs {0}", wrapper.display()))
+}
+
+fn reload_during_the_copy(site: &Accident) -> Result<()> {
+    replay(site, "/race", "create /t/old o; snapshot /.snapshot/s; rm /t/old")?;
+    let line = with_action_after_copy(site, "/race", "-touchz /race/t/reloaded")?;
+    run(site, &line, 1, "newer files or jobs have appeared")?;
+    ensure!(!site.hosts.client().exists(URI, "/race/t/old")?, "the old file is visible");
+    Ok(())
 }
 
 fn rebuilt_partition(site: &Accident) -> Result<()> {
@@ -115,37 +144,33 @@ fn rebuilt_partition(site: &Accident) -> Result<()> {
     }
     replay(site, "/days", "rm /t/d=99; create /t/d=99/rebuilt r")?;
     let apply = format!("{DELETED} /days/t --only {loss} --apply --newer replace");
-    let output = run(site, &apply, 2, "moves aside: /days/t/d=99/rebuilt")?;
-    ensure!(output.matches("    moves aside: ").count() == 100, "a file is not named");
-    let output = run(site, &format!("{apply} --yes"), 0, "into place")?;
-    ensure!(!output.contains("WARNING") && !output.contains("which --all shows"), "{output}");
+    let output = run(site, &apply, 1, "together with 100 newer files")?;
+    run(site, &format!("{} --yes", printed_command(&output)?), 0, "are in place")?;
     ensure_files(site, "/days", "old", 100)
 }
 
+/// The name of the old file is in use, so that file waits in a hidden directory.
 fn expiry_between_steps(site: &Accident) -> Result<()> {
-    let steps = "create /t/d=1/old o; snapshot /.snapshot/s; !rm /t; create /t/d=1/wrong w";
+    let steps = "create /t/d=1/old o; snapshot /.snapshot/s; !rm /t; create /t/d=1/old w";
     let loss = replay(site, "/expiry", steps)?;
     let apply = format!("{DELETED} /expiry/t --only {loss} --apply --yes");
-    run(site, &apply, 0, "NOT IN PLACE YET")?;
+    run(site, &format!("{apply} --newer keep"), 1, "NOT IN PLACE")?;
     replay(site, "/expiry", "unsnapshot /.snapshot/s")?;
     site.expect("client", &apply, 1, "may be in /expiry/.recovered-")?;
     run(site, &format!("{DELETED} /expiry/t"), 0, "all can come back")?;
-    run(site, &format!("{apply} --newer replace"), 0, "Moved the old files into place")?;
+    let output = run(site, &apply, 1, "Nothing was changed")?;
+    run(site, &format!("{} --yes", printed_command(&output)?), 0, "are in place")?;
     run(site, &apply, 0, "already been recovered")?;
+    ensure!(site.dfs("-cat /expiry/t/d=1/old")? == "o,", "the old file is not in place");
     ensure_files(site, "/expiry", "old", 1)
 }
 
 fn expiry_during_the_copy(site: &Accident) -> Result<()> {
     replay(site, "/late", "create /t/old o; snapshot /.snapshot/s; rm /t/old")?;
-    let wrapper = site.root.join("expiring-hdfs");
-    let script = "#!/bin/bash -e\nhdfs \"$@\"\n\
-                  if [[ $* = *' -cp '* ]]; then hdfs dfs -deleteSnapshot /late s; fi\n";
-    fs::write(&wrapper, script)?;
+    let line = with_action_after_copy(site, "/late", "-deleteSnapshot /late s")?;
     let apply = format!("{DELETED} /late/t --apply --yes");
-    let line = format!("chmod +x {0}; {apply} --hdfs {0}", wrapper.display());
     run(site, &line, 2, "/late/.snapshot/s was deleted during the recovery")?;
-    let output = run(site, &apply, 1, "may be in /late/t/.journalnode-recovery-")?;
-    ensure!(!output.contains("GONE"), "{output}");
+    run(site, &apply, 1, "may be in /late/t/.journalnode-recovery-")?;
     ensure!(site.dfs("-cat /late/t/.journalnode-recovery-*/old")? == "o,", "the copy differs");
     Ok(())
 }

@@ -1,13 +1,10 @@
-//! Runs the same histories and the same `restore --deleted` scripts with released binaries and with
-//! this build, on one cluster. `recorded/cases.txt` states the right result of each case.
-//!
-//! `RECOVERY_CASES` is a regular expression that selects cases by name. `RECOVERY_VERSIONS` selects
-//! binaries in the same way; this build is called `new`.
+//! Replays the accidents of `recorded/cases.txt` on one cluster, and follows the advice of
+//! `restore --deleted`. `RECOVERY_CASES` is a regular expression that selects cases by name.
 
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 use std::time::UNIX_EPOCH;
 use std::{env, fs};
 
@@ -20,57 +17,26 @@ use super::fixture::{Accident, URI};
 
 const FILES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/failover/restore/recorded");
 
-/// The version and the commit of each release.
-const RELEASES: [(&str, &str); 2] = [("0.1.3", "9484e0de"), ("0.1.4", "eb81e194")];
-const THIS_BUILD: &str = "new";
-
 /// The pause between two cases. It keeps earlier cases out of most searches, which saves time.
 const CASE_INTERVAL_SECONDS: i64 = 3 * 86_400;
 
 #[test]
 #[ignore = "slow: see tests/release-steps.txt"]
-fn scripts_give_every_right_result_that_a_release_gave() {
-    WorkDir::run("failover.restore.releases", |root| {
+fn each_accident_ends_with_the_right_files() {
+    WorkDir::run("failover.restore.recorded", |root| {
         let text = fs::read_to_string(format!("{FILES}/cases.txt"))?;
         let mut cases = parse_cases(&text)?;
-        let selected = selection("RECOVERY_CASES")?;
+        let selected = Regex::new(&env::var("RECOVERY_CASES").unwrap_or_default())?;
         cases.retain(|case| selected.is_match(case.name));
-        let binaries = selected_binaries()?;
-        ensure!(!cases.is_empty() && !binaries.is_empty(), "nothing is selected");
+        ensure!(!cases.is_empty(), "nothing is selected");
         let mut cluster = Cluster::start(root)?;
         let mut failures = Vec::new();
         for case in &cases {
-            failures.extend(cluster.run(case, &binaries).context(case.name.to_owned())?);
+            failures.extend(cluster.run(case).context(case.name.to_owned())?);
         }
         ensure!(failures.is_empty(), "{}", failures.join("\n"));
         Ok(())
     });
-}
-
-fn selection(variable: &str) -> Result<Regex> {
-    Ok(Regex::new(&env::var(variable).unwrap_or_default())?)
-}
-
-struct Binary {
-    version: &'static str,
-    path: PathBuf,
-}
-
-fn selected_binaries() -> Result<Vec<Binary>> {
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/lib/release");
-    let selected = selection("RECOVERY_VERSIONS")?;
-    let mut binaries = Vec::new();
-    for (version, commit) in RELEASES.into_iter().filter(|it| selected.is_match(it.0)) {
-        let output =
-            Command::new(script).args(["packages", commit]).stderr(Stdio::inherit()).output()?;
-        ensure!(output.status.success(), "cannot build release {version}: {}", output.status);
-        let packages = PathBuf::from(String::from_utf8(output.stdout)?.trim());
-        binaries.push(Binary { version, path: packages.join("root/usr/bin/journalnode") });
-    }
-    if selected.is_match(THIS_BUILD) {
-        binaries.push(Binary { version: THIS_BUILD, path: built_binary("journalnode")? });
-    }
-    Ok(binaries)
 }
 
 /// A case of `cases.txt`, which explains the fields.
@@ -80,8 +46,6 @@ struct Case<'a> {
     history: Vec<&'a str>,
     script: Vec<&'a str>,
     right_outcomes: Vec<Outcome>,
-    right_releases: Vec<&'a str>,
-    cautious_outcome: Option<Outcome>,
 }
 
 #[derive(Debug, PartialEq)]
@@ -110,15 +74,13 @@ fn parse_cases(text: &str) -> Result<Vec<Case<'_>>> {
             }
             ("run", Some(case)) => case.script.push(rest),
             ("expect" | "or", Some(case)) => case.right_outcomes.push(parse_outcome(rest)?),
-            ("cautious", Some(case)) => case.cautious_outcome = Some(parse_outcome(rest)?),
-            ("right-in", Some(case)) => case.right_releases.extend(rest.split(' ')),
             _ => bail!("cases.txt has an invalid line: {line}"),
         }
     }
     Ok(cases)
 }
 
-/// One case with one binary.
+/// The run of one case.
 struct Trial {
     /// The HDFS directory of the history.
     root: String,
@@ -157,44 +119,33 @@ impl Cluster {
         Ok(Self { _daemons: [shell, archiver], site, shell_port, clock_offset_seconds: 0 })
     }
 
-    /// Runs a case with all binaries, and returns the failures.
-    fn run(&mut self, case: &Case, binaries: &[Binary]) -> Result<Vec<String>> {
+    /// Runs a case, and returns the failure, if any.
+    fn run(&mut self, case: &Case) -> Result<Option<String>> {
         self.advance_clocks(CASE_INTERVAL_SECONDS)?;
-        let trials = binaries.iter().map(|binary| self.prepare(case, binary));
-        let mut trials = trials.collect::<Result<Vec<_>>>()?;
-        // The scripts run concurrently, because they spend much time waiting for the archiver.
-        let scripts = trials.iter_mut().map(|trial| trial.script.spawn());
-        let scripts = scripts.collect::<Result<Vec<_>, _>>()?;
-        let outputs: Vec<_> = scripts.into_iter().map(Child::wait_with_output).collect();
-        let mut failures = Vec::new();
-        for ((Binary { version, .. }, trial), output) in binaries.iter().zip(trials).zip(outputs) {
-            let output = output?;
-            let status = output.status.code().context("the script was killed")?;
-            let outcome = Outcome { status, files: self.list_files(&trial.root)? };
-            let is_right = case.right_outcomes.contains(&outcome);
-            let verdict = if is_right { "right" } else { "wrong" };
-            let summary = format!("{} with {version} is {verdict}: {outcome:?}", case.name);
-            println!("== {summary}\n{}", String::from_utf8_lossy(&output.stdout));
-            let is_expected = match *version {
-                THIS_BUILD => is_right || case.cautious_outcome == Some(outcome),
-                _ => is_right == case.right_releases.contains(version),
-            };
-            if !is_expected {
-                failures.push(summary);
-            }
-        }
-        Ok(failures)
+        let mut trial = self.prepare(case)?;
+        let output = trial.script.output()?;
+        let status = output.status.code().context("the script was killed")?;
+        let outcome = Outcome { status, files: self.list_files(&trial.root)? };
+        let is_right = case.right_outcomes.contains(&outcome);
+        let summary =
+            format!("{} is {}: {outcome:?}", case.name, if is_right { "right" } else { "wrong" });
+        println!("== {summary}\n{}", String::from_utf8_lossy(&output.stdout));
+        Ok((!is_right).then_some(summary))
     }
 
     /// Replays the history of a case in a new directory.
-    fn prepare(&mut self, case: &Case, binary: &Binary) -> Result<Trial> {
-        let root = format!("/{}-{}", case.name, binary.version);
+    fn prepare(&mut self, case: &Case) -> Result<Trial> {
+        let root = format!("/{}", case.name);
         let work = self.site.root.join(format!("cases{root}"));
         fs::create_dir_all(&work)?;
         let line = format!("exec 2>&1; . \"$FILES/operator.sh\"\n{}", case.script.join("\n"));
         let mut script = self.site.command("client", &line)?;
-        script.env("FILES", FILES).env("BINARY", &binary.path).env("SHELL_PORT", &self.shell_port);
-        script.env("R", &root).env("TMPDIR", &work).stdout(Stdio::piped());
+        script.env("FILES", FILES).env("SHELL_PORT", &self.shell_port);
+        let wrong = case.right_outcomes[0].files.iter().filter_map(|it| it.strip_prefix("aside:"));
+        script
+            .env("BINARY", built_binary("journalnode")?)
+            .env("WRONG", Vec::from_iter(wrong).join(" "));
+        script.env("R", &root).env("TMPDIR", &work);
         let mut trial = Trial { root, work, marked: Vec::new(), script };
         case.history.iter().try_for_each(|step| self.perform(&mut trial, step))?;
         trial.script.env("MARKED", trial.marked.join(","));
@@ -253,8 +204,7 @@ impl Cluster {
 
     /// Returns the files that have content, and any work directories that are left without a need.
     fn list_files(&self, root: &str) -> Result<BTreeSet<String>> {
-        // Queries ignore `TABLE.recovered-N`, but they read `TABLE/PARTITION.recovered-N`.
-        let aside = Regex::new(r"/\.(recovered|replaced|journalnode)-|^/[^/]*\.recovered-")?;
+        let aside = Regex::new(r"/\.(recovered|replaced|journalnode)-")?;
         let mut files = BTreeSet::new();
         let mut work_directories = Vec::new();
         let listing = self.site.hosts.client().call(&["replay-describe", URI, root])?;

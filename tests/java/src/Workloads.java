@@ -8,6 +8,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 
+import org.apache.hadoop.fs.FSDataOutputStream;
 import org.apache.hadoop.fs.FileStatus;
 import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.Options;
@@ -54,6 +55,12 @@ final class Workloads {
       case "replace": fs.rename(path, new Path(root + words[2]), Options.Rename.OVERWRITE); break;
       case "chmod": fs.setPermission(path, new FsPermission(words[2])); break;
       case "append": write(fs.append(path), words[2] + ","); break;
+      case "reopen":
+        // The file stays open.
+        FSDataOutputStream open = fs.append(path);
+        open.writeBytes(words[2] + ",");
+        open.hsync();
+        break;
       case "create":
         write(fs.create(path), words[2] + ",");
         fs.setPermission(path, new FsPermission("755"));

@@ -17,6 +17,8 @@ use crate::backup::restore::deleted::hdfs::for_all;
 use crate::backup::restore::shared_journal::UploadProgress;
 use crate::progress_bar::Progress;
 
+const CANCELLED: &str = "cancelled by the user";
+
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 
 #[cfg(feature = "testing")]
@@ -71,13 +73,23 @@ impl Consent {
             "cannot ask for confirmation because standard input is not a terminal; add --yes to \
          proceed without confirmation"
         );
-        print!("{question} Type yes to continue: ");
-        io::stdout().flush()?;
-        let mut answer = String::new();
-        io::stdin().read_line(&mut answer)?;
-        ensure!(answer.trim().eq_ignore_ascii_case("yes"), "cancelled by the user");
+        ensure!(ask(&format!("{question} Type yes to continue:"))? == "yes", CANCELLED);
         Ok(())
     }
+
+    /// Whether the operator is present, and has not asked to skip the questions.
+    pub(super) fn is_interactive(self) -> bool {
+        !self.has_agreed && io::stdin().is_terminal()
+    }
+}
+
+/// Returns the operator's answer in lower case.
+pub(super) fn ask(question: &str) -> Result<String> {
+    print!("{question} ");
+    io::stdout().flush()?;
+    let mut answer = String::new();
+    ensure!(io::stdin().read_line(&mut answer)? > 0, CANCELLED);
+    Ok(answer.trim().to_lowercase())
 }
 
 /// Runs `work`, and shows a progress bar on a terminal. `bytes` is the approximate size of the

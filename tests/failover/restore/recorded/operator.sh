@@ -1,46 +1,47 @@
-# shellcheck shell=bash
-# The functions for the `run` lines of cases.txt. A script exits at its first failing command.
-set -o pipefail -o noglob
-PATH="$FILES:$PATH"
-output="$TMPDIR/output"
+# Prints the last command in the output that matches $1.
+printed() { grep -E "^  journalnode .*$1" "$output" | tail -n 1; }
 
-journalnode() {
-  echo "\$ journalnode $*"
-  timeout 120 "$BINARY" "$@" 2>&1 | tee "$output"
+list_files() { hdfs dfs -ls -R "$R" | tr -s ' '; }
+
+# Runs a recovery. While it exits with status 1 and has changed nothing, follows its advice.
+settle() {
+  local line="$1" before next
+  for _ in 1 2 3 4; do
+    before="$(list_files)"
+    if eval "$line"; then return; elif [ $? != 1 ]; then return 2; fi
+    [ "$before" = "$(list_files)" ] || return 1
+    if grep -q 'Update the archive' "$output"; then
+      eval "$(printed --once)"
+    elif grep -q 'Choose one command' "$output"; then
+      next="$(printed --only)"
+      line="${next% --only *} --only $MARKED --apply --yes"
+    else
+      next="$(printed '--newer keep')"
+      [ -n "$next" ] || return 1
+      line="$(decide "$next") --yes"
+    fi
+  done
+  return 1
 }
 
-deleted() { journalnode restore --from "$PLACE" --deleted "$@"; }
-apply() { deleted "$@" --apply --yes; }
+# Prints the command that replaces the newer files with a content in $WRONG. $1 would keep all files.
+decide() {
+  local time path groups=""
+  while read -r time path; do
+    if [[ " $WRONG " = *" $(hdfs dfs -cat "$path" | tr -d ,) "* ]]; then groups+=",$time"; fi
+  done < <(eval "${1% --apply *} --all" | grep -E '^    [0-9]+ ')
+  if [ -z "$groups" ]; then echo "$1"; else echo "${1% keep} replace --move-aside ${groups#,}"; fi
+}
 
-# Lists the losses. Status 1 only means that the operator has to choose.
-search() { deleted "$@" || [ $? = 1 ]; }
+recover() { settle "apply ${*@Q}"; }
 
-# Prints the transaction before the first marked step, or the time of the step `note-time`.
-moment() { echo $((${MARKED%%,*} - 1)); }
-noted_time() { date --utc --date "@$NOTED_SECONDS" +%FT%TZ; }
-
-# Prints the first line of the last output that matches $2 and follows a line that matches $1.
-line_after() { awk -v text="$1" -v line="$2" 'seen && $0 ~ line { print; exit } $0 ~ text { seen = 1 }' "$output"; }
-
-# Runs the command that was printed for the loss whose description matches $1.
+# Recovers the loss whose description matches $1.
 choose() {
   local line
-  line="$(line_after "$1" '^  journalnode restore .*--apply')"
+  line="$(awk -v text="$1" 'seen && /^  journalnode restore .*--apply/ { print; exit } $0 ~ text { seen = 1 }' "$output")"
   [ -n "$line" ] || { echo "No command follows '$1'."; exit 100; }
-  eval "$line --yes"
+  settle "$line --yes"
 }
-
-run_after() {
-  local line
-  line="$(line_after "$1" '^  (hdfs|journalnode) ')"
-  eval "${line/ --apply/ --apply --yes}"
-}
-
-# Runs the first command that puts the old files into place, if the tool has printed such a command.
-finish() { run_after 'NOT IN PLACE'; }
-
-# Like `finish`, but prefers a command that keeps the newer files.
-keep() { if grep -q KEEP "$output"; then run_after KEEP; else finish; fi; }
 
 says() { grep -q "$1" "$output" || { echo "The output must say '$1'."; exit 101; }; }
 never_says() { if grep -q "$1" "$output"; then echo "The output must not say '$1'."; exit 101; fi; }

@@ -100,9 +100,9 @@ class Accident:
     paths: str = "TABLE"
     has_snapshot: bool = True
     has_neighbour: bool = False
-    # Whether the accident leaves wrong files. If so, the operator chooses REPLACE, and otherwise KEEP.
+    # Whether the accident leaves wrong files. If so, the operator replaces them.
     overwrites: bool = False
-    # Whether the new files arrive before the old files go. The tool must then warn of a compaction.
+    # Whether the new files arrive before the old files go.
     writes_first: bool = False
     # Whether jobs can still write to the table after the accident.
     allows_loads: bool = True

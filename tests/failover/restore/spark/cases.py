@@ -44,6 +44,8 @@ class Case:
     # The transactions of the accident. An operator recognizes them by their time.
     txids: range = range(0)
     accident_time: float = 0
+    # The files that the accident has written in place of the lost files.
+    wrong_files: set[str] = field(default_factory=set)
     later_rows: list[int] = field(default_factory=list)
     later_files: dict[str, int] = field(default_factory=dict)
     # The files that the later work has deleted or renamed on purpose.
@@ -80,8 +82,11 @@ class Case:
         if self.accident.has_snapshot:
             snapshot()
         first_txid = last_txid() + 1
+        before = list_files(self.table)
         self.accident.cause(self.table)
         self.txids = range(first_txid, last_txid() + 1)
+        if self.accident.overwrites or self.restores_moment:
+            self.wrong_files = {path for path, _ in list_files(self.table).items() - before.items()}
         self.accident_time = time.monotonic()
 
     def do_later_work(self) -> None:

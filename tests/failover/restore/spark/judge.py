@@ -15,18 +15,16 @@ from cases import Case, ids, read
 from session import hadoop, hdfs, list_files, spark
 
 SCREEN_LINES = 24
-COMPACTION = "may be a compaction"
-HIDDEN = "NOT IN PLACE YET"
+UNDECIDED = "Nothing was changed"
 
 
 def run(line: str, may_ask: bool = False) -> str:
     """Runs a command. With `may_ask`, status 1 is accepted if the command leaves a choice to the operator."""
     result = subprocess.run(["bash", "-c", line], check=False, capture_output=True, text=True)
     print(f"$ {line}\n{result.stdout}{result.stderr}", end="")
-    asks = may_ask and re.search(f"Choose|{COMPACTION}|{HIDDEN}", result.stdout)
-    assert result.returncode == 1 or COMPACTION not in result.stdout
+    asks = may_ask and re.search(f"Choose|{UNDECIDED}", result.stdout)
     assert result.returncode == 0 or (result.returncode == 1 and asks), f"the status is {result.returncode}"
-    assert not re.search("GONE|CANNOT BE|--dry-run", result.stdout)
+    assert not re.search("CANNOT BE|--dry-run|hdfs dfs ", result.stdout)
     return result.stdout
 
 
@@ -67,8 +65,7 @@ def choose_command(case: Case) -> str:
     listing = f"journalnode restore --from $PLACE --deleted {paths}"
     if case.restores_moment:
         return f"{listing} --to-txid {case.txids.start - 1} --apply"
-    advice = run(listing, may_ask=case.has_later_work or case.accident.writes_first)
-    assert (COMPACTION in advice) == case.accident.writes_first
+    advice = run(listing, may_ask=True)
     assert len(advice.splitlines()) <= SCREEN_LINES
     commands = []
     for row in re.finditer(r"^  (journalnode restore .* --(only|to-txid) (\d+).*--apply)", advice, re.MULTILINE):
@@ -83,14 +80,14 @@ def recover_files(case: Case) -> None:
     damaged = case.read_tables()
     assert all(rows != OLD + case.later_rows for rows in damaged) or case.accident.writes_first
     run("journalnode archive --to $PLACE --once")
-    _, *tables = run(f"{choose_command(case)} --yes", may_ask=not case.restores_moment).split(HIDDEN)
-    if tables and len(case.accident.tables) == 1:
-        assert case.read_tables() == damaged, "Spark sees the hidden files"
-    replaces = case.accident.overwrites or case.restores_moment
-    for advice in tables:
-        if choices := re.findall("^  ((?:hdfs|journalnode) .*)", advice, re.MULTILINE):
-            choice = choices[0 if replaces else -1]
-            run(choice if choice.startswith("hdfs") else f"{choice} --yes")
+    command = choose_command(case)
+    if UNDECIDED not in run(f"{command} --yes", may_ask=True):
+        return
+    assert case.read_tables() == damaged, "Spark sees old files before the choice"
+    newer = re.findall(r"^    (\d+) (.*)", run(command.replace("--apply", "--all")), re.MULTILINE)
+    wrong = [time for time, path in newer if path.strip("'") in case.wrong_files]
+    choice = f"replace --move-aside {','.join(wrong)}" if wrong else "keep"
+    run(f"{command} --newer {choice} --yes")
 
 
 def register_iceberg_table(case: Case, recovered: set[str]) -> None:

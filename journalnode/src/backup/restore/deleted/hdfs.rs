@@ -107,6 +107,10 @@ impl Files for RunningHdfs {
         Ok(self.zone_key(directory).await?.is_some())
     }
 
+    async fn are_closed(&self, files: &[&str]) -> Result<Vec<bool>> {
+        for_all(files, async |path| Ok(self.client.is_closed(path).await?)).await
+    }
+
     /// Lists all snapshots. A user other than a superuser sees only the snapshots of their own
     /// directories and of the directories above the removed paths.
     async fn snapshots(&self, removed: &[&str]) -> Result<Vec<Snapshot>> {

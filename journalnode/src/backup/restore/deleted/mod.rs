@@ -3,7 +3,6 @@
 mod access;
 pub(crate) mod copy_jobs;
 pub(crate) mod hdfs;
-pub(crate) mod newer_files;
 pub(crate) mod planner;
 pub(crate) mod work_paths;
 

@@ -14,12 +14,14 @@ use crate::backup::restore::deleted::hdfs::RunningHdfs;
 use crate::backup::restore::deleted::planner::{Action, Files, Listings, Step};
 use crate::tools::restore::console::{Stage, for_all_shown, say};
 
-/// Returns the number of steps with problems.
+/// Returns the number of steps with problems. A copy can take hours, so it gets its name only if
+/// `may_publish` still agrees afterwards.
 pub(super) async fn run(
     files: &Listings<'_, RunningHdfs>,
     shell: Option<&FsShell<'_>>,
     steps: &[Step],
     is_forced: bool,
+    may_publish: &impl AsyncFn() -> Result<bool>,
 ) -> Result<usize> {
     let hdfs = files.hdfs()?;
     let mut pending = Vec::from_iter(steps);
@@ -43,7 +45,7 @@ pub(super) async fn run(
         for group in group_by_zone(hdfs, copies).await? {
             let shell = shell.context("a copy needs `hdfs dfs`")?;
             say(format_args!("Copying {}", counted(group.len(), "path")));
-            failures += Staging::new(files, shell, &group)?.run(is_forced).await?;
+            failures += Staging::new(files, shell, &group)?.run(is_forced, may_publish).await?;
         }
     }
     Ok(failures)

@@ -1,120 +1,159 @@
-//! Prints the newer files that `--deleted` finds next to the old files. No list is shortened,
-//! because only the operator can tell a wrong reload from good later work.
+//! Shows the newer files, and gets the operator's decision on them.
 
+use anyhow::Result;
+use clap::ValueEnum;
 use hadoop_common::internal::{counted, quote};
 use itertools::Itertools;
 
-use super::report::describe_files;
-use crate::backup::restore::deleted::planner::{NewerGroup, REPLACED_PREFIX};
-use crate::tools::restore::console::say;
+use super::report::{describe_files, print_list};
+use crate::backup::archive::common_ancestor;
+use crate::backup::restore::deleted::hdfs::or_root;
+use crate::backup::restore::deleted::planner::{GroupName, Newer, NewerFile, Obstacle, Placement};
+use crate::tools::restore::console::{ask, say};
 
-/// With more groups, adjacent groups share a range, so that the command can still be pasted.
+/// Without `--all`, at most this many groups are shown, and a question names this many files.
+const SHOWN_GROUPS: usize = 5;
+const SHOWN_FILES: usize = 3;
+
+/// With more groups, the printed command has a single range, so that it can still be pasted.
 const MAX_PRINTED_RANGES: usize = 100;
 
-/// What the operator has to know about the newer files. `command` is the command line of the
-/// recovery, without `--apply`.
-#[derive(Clone, Copy)]
-pub(super) enum NewerNotice<'a> {
-    /// Unless `is_decided`, the groups show the effect of `--newer replace`.
-    Planned {
-        groups: &'a [NewerGroup<'a>],
-        is_decided: bool,
-    },
-    /// The recovery has nothing more to print.
-    Finished {
-        groups: &'a [NewerGroup<'a>],
-        command: &'a str,
-    },
-    MovedAside {
-        files: usize,
-        label: &'a str,
-    },
-    NotInPlace {
-        command: &'a str,
-    },
-    /// A range of `--move-aside` selects no file.
-    NoMatch {
-        first_ms: u64,
-        last_ms: u64,
-    },
-    /// Newer files are about to move, although some old files still wait in a hidden directory.
-    OldFilesHidden,
-    /// The archive lacks the edits that show where the old files are now.
-    NotArchived,
+/// The value of `--newer`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum NewerFiles {
+    Replace,
+    Keep,
 }
 
-pub(super) fn print_notice(notice: NewerNotice<'_>) {
-    match notice {
-        NewerNotice::Planned { groups, is_decided } => print_groups(groups, is_decided),
-        NewerNotice::Finished { groups, command } => print_command(groups, command),
-        NewerNotice::MovedAside { files: 0, .. } => say("No file was moved aside."),
-        NewerNotice::MovedAside { files, label } => say(format_args!(
-            "Moved {} aside. The only copy of each file is now in the subdirectory \
-             {REPLACED_PREFIX}{label} of its directory.",
-            counted(files, "newer file")
-        )),
-        NewerNotice::NotInPlace { command } => {
-            say("Some old files are NOT IN PLACE YET. To continue the recovery, run:");
-            say(format_args!("  {command} --apply"));
+/// The operator's decision on the newer files.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Choice {
+    /// All newer files stay, including those that arrive during the recovery.
+    KeepAll,
+    /// These groups move aside, and the other files of the plan stay.
+    Replace(Vec<GroupName>),
+}
+
+impl Choice {
+    pub(super) fn groups(&self) -> &[GroupName] {
+        match self {
+            Self::KeepAll => &[],
+            Self::Replace(groups) => groups,
         }
-        NewerNotice::NoMatch { first_ms, last_ms } => say(format_args!(
-            "WARNING: --move-aside {first_ms}-{last_ms} matches no newer file. Unless an earlier \
-             run has already moved those files, check the numbers of the group."
-        )),
-        NewerNotice::OldFilesHidden => say(
-            "WARNING: some old files are not in place yet. Until you finish the recovery, queries \
-             will find neither those files nor the files that move aside.",
-        ),
-        NewerNotice::NotArchived => {
-            say(
-                "No file was moved aside, because the archive may lack the edits of the recovery. \
-             Update the archive, and run this command again as an HDFS superuser.",
-            );
+    }
+
+    /// Formats the choice as command-line text, preceded by a space.
+    pub(super) fn as_options(&self) -> String {
+        match self.groups() {
+            [] => " --newer keep".to_owned(),
+            groups => {
+                format!(" --newer replace --move-aside {}", groups.iter().map(name).join(","))
+            }
         }
     }
 }
 
-fn print_groups(groups: &[NewerGroup<'_>], is_decided: bool) {
-    if !groups.is_empty() {
-        say("The directories that get old files back have these newer files:");
+pub(super) fn name(group: &GroupName) -> String {
+    format!("{}-{}", group.start(), group.end())
+}
+
+fn describe_group(group: &GroupName, files: &[NewerFile]) -> String {
+    let summary = describe_files(&files.iter().map(|file| &file.status).collect_vec(), "file");
+    let place = match files {
+        [only] => quote(&only.path),
+        _ => format!("in {}", quote(or_root(common_ancestor(files.iter().map(|it| &*it.path))))),
+    };
+    let when = if files[0].is_after_loss { "after" } else { "before" };
+    format!("group {}, {when} the loss: {} {place}", name(group), summary.unwrap_or_default())
+}
+
+/// Prints why the old files cannot simply return. Of many groups, those around the loss are shown.
+pub(super) fn print(Placement { newer, obstacles, .. }: &Placement, is_exhaustive: bool) {
+    let mut groups = newer.groups();
+    let total = groups.len();
+    if total > 0 {
+        let files = counted(newer.files.len(), "newer file");
+        say(format_args!("Queries would read the old files together with {files}:"));
     }
-    for NewerGroup { files, written_ms, stays } in groups {
-        let statuses = files.iter().map(|file| &file.status).collect_vec();
-        let summary = describe_files(&statuses, "file").unwrap_or_default();
-        say(format_args!("  {summary}, group {}-{}:", written_ms.start(), written_ms.end()));
-        let fate = match (stays, is_decided) {
-            (true, _) => "stays",
-            (false, true) => "moves aside",
-            (false, false) => "moves aside if you choose to replace",
+    if !is_exhaustive {
+        let after_loss = groups.iter().position(|(_, files)| files[0].is_after_loss);
+        let end = (after_loss.unwrap_or(total) + SHOWN_GROUPS - 1).min(total);
+        groups = groups.drain(end.saturating_sub(SHOWN_GROUPS)..).take(SHOWN_GROUPS).collect();
+    }
+    for (group, files) in &groups {
+        say(format_args!("  {}", describe_group(group, files)));
+        for file in files.iter().filter(|_| is_exhaustive) {
+            say(format_args!("    {} {}", file.status.modification_time, quote(&file.path)));
+        }
+    }
+    if total > groups.len() {
+        say(format_args!(
+            "  and {}, which --all shows",
+            counted(total - groups.len(), "more group")
+        ));
+    }
+    let reasons = obstacles.iter().filter_map(|obstacle| match obstacle {
+        Obstacle::Job(path) => {
+            Some(format!("A job is writing to {}, or has failed there.", quote(or_root(path))))
+        }
+        Obstacle::NameInUse(_) if total > 0 => None,
+        Obstacle::NameInUse(path) => Some(format!("{} has been created again.", quote(path))),
+        Obstacle::OtherParent(path) => {
+            Some(format!("{} may have other permissions now.", quote(path)))
+        }
+    });
+    let limit = if is_exhaustive { usize::MAX } else { 1 };
+    print_list("Stop the jobs that may be replacing the lost files:", limit, reasons);
+}
+
+/// Prints the commands between which the operator chooses. `command` lacks `--apply`.
+pub(super) fn print_commands(newer: &Newer, command: &str, is_exhaustive: bool) {
+    let mut groups = newer.groups().into_iter().map(|(group, _)| group).collect_vec();
+    say(match groups.len() {
+        0 => "Nothing was changed. Once no job is overwriting these directories, run:",
+        _ => "Nothing was changed. If all newer files are good, keep them:",
+    });
+    say(format_args!("  {command} --apply{}", Choice::KeepAll.as_options()));
+    if groups.len() > SHOWN_GROUPS && !is_exhaustive {
+        say("If any are wrong, or contain the old rows, list all groups:");
+        say(format_args!("  {command} --apply --newer replace --all"));
+    } else if let Some((first, last)) = groups.first().zip(groups.last()) {
+        if groups.len() > MAX_PRINTED_RANGES {
+            groups = vec![*first.start()..=*last.end()];
+        }
+        say(
+            "If they are wrong, or contain the old rows, move them aside. Leave out the good groups:",
+        );
+        say(format_args!("  {command} --apply{}", Choice::Replace(groups).as_options()));
+    }
+}
+
+/// Asks about each group on the terminal, the newest first.
+pub(super) fn ask_choice(newer: &Newer) -> Result<Choice> {
+    let mut groups = newer.groups();
+    let mut replaced = Vec::new();
+    while let Some((group, files)) = groups.pop() {
+        print_list(
+            &describe_group(&group, files),
+            SHOWN_FILES,
+            files.iter().map(|it| quote(&it.path)),
+        );
+        let rest = match groups.len() {
+            0 => String::new(),
+            count => format!(" (add \"all\" to include {})", counted(count, "older group")),
         };
-        files.iter().for_each(|file| say(format_args!("    {fate}: {}", quote(&file.path))));
+        let question =
+            format!("Type keep if these files are good, or replace to move them aside{rest}:");
+        let answer = loop {
+            let answer = ask(&question)?;
+            if ["keep", "replace"].contains(&answer.trim_end_matches(" all")) {
+                break answer;
+            }
+        };
+        let undecided = if answer.ends_with(" all") { 0 } else { groups.len() };
+        let older = groups.drain(undecided..);
+        let decided = older.map(|(group, _)| group).chain([group]);
+        replaced.extend(decided.filter(|_| answer.starts_with("replace")));
     }
-    if let Some(staying) = describe_staying(groups) {
-        say(format_args!("WARNING: {staying} next to the old files, so queries may read both."));
-    }
-}
-
-fn print_command(groups: &[NewerGroup<'_>], command: &str) {
-    let Some(staying) = describe_staying(groups) else { return };
-    // A wider range could include the files of a job that commits after this listing.
-    let must_merge = groups.len() > MAX_PRINTED_RANGES;
-    let runs = groups.chunk_by(|one, next| must_merge && one.stays == next.stays);
-    let ranges = runs
-        .filter(|run| run[0].stays)
-        .map(|run| format!("{}-{}", run[0].written_ms.start(), run[run.len() - 1].written_ms.end()))
-        .join(",");
-    say(format_args!("WARNING: {staying} in place; see the list above."));
-    say("If those files are good later work, or belong to Delta Lake or Iceberg, leave them.");
-    say("If they are wrong, run this command after the recovery. It deletes nothing:");
-    // Scripts run the commands that are indented by two spaces, but this command is optional.
-    say(format_args!("    {command} --apply --move-aside {ranges}"));
-    say("To move only some groups, pass their numbers instead, separated by commas.");
-}
-
-fn describe_staying(groups: &[NewerGroup<'_>]) -> Option<String> {
-    match groups.iter().filter(|group| group.stays).map(|group| group.files.len()).sum::<usize>() {
-        0 => None,
-        1 => Some("1 newer file stays".to_owned()),
-        count => Some(format!("{count} newer files stay")),
-    }
+    Ok(Choice::Replace(replaced))
 }

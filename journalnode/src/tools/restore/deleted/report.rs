@@ -1,6 +1,5 @@
 //! Prints the losses, what a recovery does, and what a recovery cannot bring back.
 
-use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use hadoop_common::internal::{counted, quote};
@@ -11,7 +10,7 @@ use itertools::Itertools;
 use crate::backup::archive::{Change, common_ancestor};
 use crate::backup::restore::deleted::hdfs::or_root;
 use crate::backup::restore::deleted::planner::{
-    Action, Amount, Inventory, Loss, Obstacle, Plan, Removal, Step, Swap,
+    Action, Amount, Inventory, Loss, Plan, Removal, Step,
 };
 use crate::tools::restore::console::{say, size, time_and_age};
 use crate::tools::restore::point::format_ranges;
@@ -67,7 +66,8 @@ fn describe(amount: Amount, is_checked: bool) -> String {
         0 => String::new(),
         count => format!(" ({} only in part)", counted(count, "file")),
     };
-    format!("{lost}; {recoverable} can come back{partial}{doubt}")
+    let state = if amount.has_returned() { "came back" } else { "can come back" };
+    format!("{lost}; {recoverable} {state}{partial}{doubt}")
 }
 
 fn describe_operation(Removal { txid, change, .. }: &Removal) -> String {
@@ -83,14 +83,20 @@ pub(super) fn print_loss(loss: &Loss, limit: usize, is_checked: bool) {
     print_list(&format!("{at}: {} lost {amount}", quote(or_root(place))), limit, operations);
 }
 
+/// Prints the totals of a selection, whose losses have not been listed.
+pub(super) fn print_totals(inventory: &Inventory, is_checked: bool) {
+    let place = common_ancestor(inventory.removed().map(|(path, _)| path.as_str()));
+    let amount = describe(inventory.verdict(), is_checked);
+    say(format_args!("{} lost {amount}", quote(or_root(place))));
+}
+
 /// Prints a plan, with at most `limit` lines in each list.
 pub(super) fn print_plan(Plan { inventory, placement, renames, .. }: &Plan, limit: usize) {
     let paths = |heading, paths: &mut dyn Iterator<Item = &String>| {
         print_list(heading, limit, paths.map(|path| quote(path)));
     };
-    let heading = format!("The recovery covers {}:", describe(inventory.verdict(), true));
     let steps = placement.steps.iter().filter(|step| inventory.items.0.contains_key(&step.path));
-    print_list(&heading, limit, steps.map(describe_step));
+    print_list("The recovery uses these sources:", limit, steps.map(describe_step));
     print_departures(inventory, &placement.steps);
     let moved = inventory.moved_parents();
     print_list(
@@ -104,23 +110,16 @@ pub(super) fn print_plan(Plan { inventory, placement, renames, .. }: &Plan, limi
             .map(|(old, new)| format!("The rest of {} is now at {}.", quote(old), quote(new))),
     );
     paths("These paths have already been recovered:", &mut placement.recovered.iter());
-    print_list(
-        "The files go to a hidden directory first, so that no query mixes old and new data. Stop \
-         the jobs that write there, because another overwrite would delete that directory:",
-        limit,
-        placement.swaps.iter().map(describe_obstacle),
-    );
     let sources = inventory.removed().filter_map(|(_, item)| item.source.as_ref());
-    let snapshots: BTreeSet<_> =
-        sources.filter_map(|one| Some((one.snapshot.as_ref()?, one.is_unchecked))).collect();
-    let snapshots = snapshots.into_iter().map(|(snapshot, is_unchecked)| {
-        let doubt = if is_unchecked { ". Not checked: the changes after that time" } else { "" };
-        format!("{} of {}{doubt}", quote(&snapshot.path()), utc(snapshot.created_ms))
-    });
-    print_list("If a file was open during these snapshots, it may be truncated:", limit, snapshots);
+    let unchecked = sources.filter(|it| it.is_unchecked).filter_map(|it| it.snapshot.as_ref());
+    print_list(
+        "Not checked: the changes after these snapshots, which are older than the archive:",
+        limit,
+        unchecked.unique().map(|it| format!("{} of {}", quote(&it.path()), utc(it.created_ms))),
+    );
     paths(
-        "These files grew after the snapshot. Their beginning comes back, but the rest CANNOT BE \
-         RECOVERED:",
+        "These files were open, or grew after the snapshot. Their beginning comes back, but the \
+         rest CANNOT BE RECOVERED:",
         &mut inventory.paths_with(|source| source.is_incomplete),
     );
     paths(
@@ -180,17 +179,6 @@ pub(crate) fn describe_files(files: &[&FileStatus], noun: &str) -> Option<String
     ))
 }
 
-fn describe_obstacle(Swap { table, obstacle, .. }: &Swap) -> String {
-    let table = quote(or_root(table));
-    match obstacle {
-        Obstacle::EarlierRun => format!("An earlier run has begun that way in {table}."),
-        Obstacle::Job => format!("A job is writing to {table}, or has failed there."),
-        Obstacle::NewerFiles => format!("{table} has newer files."),
-        Obstacle::NameInUse => format!("The old names in {table} are in use again."),
-        Obstacle::OtherParent(path) => format!("{} may have other permissions now.", quote(path)),
-    }
-}
-
 fn describe_step(step: &Step) -> String {
     let [path, from, to] = [&step.path, &step.from, &step.to].map(|path| quote(path));
     match step.action {
@@ -207,9 +195,8 @@ fn describe_step(step: &Step) -> String {
     }
 }
 
-/// Names the paths for which no source was found. `is_certain` means that the search saw every
-/// later operation and every snapshot.
-pub(super) fn print_missing(inventory: &Inventory, limit: usize, is_certain: bool) {
+/// Names the paths for which no source was found.
+pub(super) fn print_missing(inventory: &Inventory, limit: usize) {
     let has_entries = |path: &str| inventory.items.within(path).nth(1).is_some();
     let lines = |may_have_copy: bool| {
         inventory.losses().filter(move |(_, item)| item.may_have_copy == may_have_copy).map(
@@ -237,13 +224,6 @@ pub(super) fn print_missing(inventory: &Inventory, limit: usize, is_certain: boo
         limit,
         lines(true),
     );
-    if is_certain
-        && inventory
-            .losses()
-            .any(|(path, it)| it.amount.has_data() && it.remains.is_none() && !has_entries(path))
-    {
-        say("THE DATA IS PROBABLY GONE.");
-    }
 }
 
 /// Prints the last resort. `restore` is the command line without the restore point.

@@ -67,7 +67,11 @@ impl<'a> Staging<'a> {
 
     /// Performs the steps, and returns the number of steps with problems. An incomplete copy stays
     /// in the staging directory unless `is_forced`.
-    pub(super) async fn run(&self, is_forced: bool) -> Result<usize> {
+    pub(super) async fn run(
+        &self,
+        is_forced: bool,
+        may_publish: &impl AsyncFn() -> Result<bool>,
+    ) -> Result<usize> {
         for_all(&self.directories, async |one| self.hdfs.create_work_directory(one).await).await?;
         let staged = self.remove_leftovers().await?;
         self.create_directories(&staged).await?;
@@ -86,6 +90,9 @@ impl<'a> Staging<'a> {
         let ready: Vec<_> = self.items.iter().filter(is_ready).collect();
         self.compare_contents(&ready, &staged).await?;
         self.copy_attributes(&ready, &staged, &mut problems).await?;
+        if !may_publish().await? {
+            return Ok(self.steps.len());
+        }
         for item in ready.iter().filter(|item| item.entry.path.is_empty()) {
             if (is_forced || !problems.contains_key(&item.step))
                 && let Err(error) =

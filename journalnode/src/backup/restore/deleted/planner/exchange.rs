@@ -1,68 +1,101 @@
-//! Plans the renames that put the old files of a table into place, from their hidden directories.
+//! Plans the renames that move the chosen newer files aside, and then put the old files into place.
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::{BTreeSet, HashSet};
 
 use anyhow::Result;
 use hadoop_proto::internal::FileStatus;
+use itertools::Itertools;
 
+use super::Plan;
 use super::files::{Files, Listings};
-use super::names::{
-    DELTA_LOG, RECOVERED_PREFIX, REPLACED_PREFIX, is_log_entry, is_marker, is_scratch,
-};
-use super::steps::Tree;
+use super::names::{DELTA_LOG, REPLACED_PREFIX, is_log_entry, is_marker, is_scratch};
+use super::placement::{Obstacle, waiting_directory};
+use super::steps::{Action, Step, Tree};
 use crate::backup::archive::{PathMap, lineage, split_path};
-
-/// Paths by the directory into which they move.
-pub(crate) type Moves = BTreeMap<String, BTreeSet<String>>;
 
 #[derive(Debug, Default)]
 pub(crate) struct Exchange {
-    /// The empty hidden directories that this exchange does not need.
-    pub(crate) unused: Vec<String>,
-    /// The newer entries that are moved aside.
-    pub(crate) outgoing: Moves,
+    /// The steps that move newer entries aside.
+    outgoing: Vec<Step>,
     /// The later work in a recreated directory that protects its files differently. That work moves
     /// into the old directory, which then replaces the recreated directory.
-    pub(crate) carried: Moves,
-    /// The recreated directories that are moved aside afterwards.
-    pub(crate) emptied: Moves,
-    pub(crate) incoming: Moves,
-    /// The hidden directories that have nothing of value in the end.
-    pub(crate) finished: Vec<String>,
-    /// The old entries that stay in the hidden directories.
+    carried: Vec<Step>,
+    /// The steps that move those recreated directories aside afterwards.
+    emptied: Vec<Step>,
+    incoming: Vec<Step>,
+    /// The hidden directories in which the old entries wait.
+    pub(crate) hidden: Vec<String>,
+    /// The old entries that stay in the hidden directories, because their names are in use.
     pub(crate) withheld: Vec<String>,
-    /// The files that are moved aside, without markers and uncommitted output.
-    pub(crate) displaced: BTreeMap<String, FileStatus>,
+    /// The old entries that cannot join the files that stay. If there are any, nothing may move.
+    pub(crate) impossible: Vec<String>,
 }
 
 impl Exchange {
-    /// Returns the renames in an order in which no query reads both versions.
-    pub(crate) fn moves(&self) -> impl Iterator<Item = (&String, &BTreeSet<String>)> {
-        [&self.outgoing, &self.carried, &self.emptied, &self.incoming].into_iter().flatten()
+    /// Returns the steps in an order in which no query reads both versions. A phase may begin only
+    /// after the previous phase has succeeded.
+    pub(crate) fn phases(&self) -> [&[Step]; 4] {
+        [&self.outgoing, &self.carried, &self.emptied, &self.incoming]
     }
 
-    pub(super) fn replaced_directories(&self) -> impl Iterator<Item = &String> {
-        self.outgoing.keys().chain(self.emptied.keys())
+    /// Returns the recreated directories that get their old owners and permissions.
+    pub(crate) fn reverted_directories(&self) -> impl Iterator<Item = &String> {
+        self.emptied.iter().filter(|step| step.action == Action::Move).map(|step| &step.from)
+    }
+
+    /// Whether the exchange stays right if further files arrive and are kept.
+    pub(crate) fn only_adds(&self) -> bool {
+        self.outgoing.is_empty() && self.emptied.is_empty()
+    }
+
+    /// Plans the exchange that follows the steps of `plan`. All newer files stay, except `replaced`.
+    pub(crate) async fn plan(
+        files: &Listings<'_, impl Files>,
+        plan: &Plan,
+        replaced: &BTreeSet<&str>,
+    ) -> Result<Self> {
+        let (placement, label) = (&plan.placement, &plan.label);
+        let moves = placement.steps.iter().filter(|step| step.action == Action::Move);
+        let vacated = moves.map(|step| step.from.as_str()).collect();
+        let tree = &Tree::new(files, &plan.inventory);
+        let planner = ExchangePlanner { files, tree, label, vacated, replaced };
+        let mut draft = Draft::default();
+        for path in replaced {
+            planner.evict(path, &mut draft).await?;
+        }
+        for top in &placement.waiting {
+            let waiting = format!("{}/{}", waiting_directory(top, label), split_path(top).1);
+            draft.is_impossible = placement.obstacles.contains(&Obstacle::OtherParent(top.clone()));
+            planner.put_back(top, &waiting, &mut draft).await?;
+            draft.exchange.impossible.extend(draft.is_impossible.then_some(waiting));
+        }
+        let Draft { mut exchange, aside, .. } = draft;
+        let mut created = HashSet::new();
+        for (path, is_emptied) in aside.0.iter().sorted_by_key(|(_, is_emptied)| **is_emptied) {
+            let steps = if *is_emptied { &mut exchange.emptied } else { &mut exchange.outgoing };
+            let (parent, name) = split_path(path);
+            let hidden = format!("{parent}/{REPLACED_PREFIX}{label}");
+            if created.insert(parent) && files.find(&hidden).await?.is_none() {
+                steps.push(Step::new(Action::CreateHidden, &hidden, parent, &hidden));
+            }
+            let taken = files.list(&hidden).await?;
+            let numbered = (1..=taken.len()).map(|number| format!("{name}.{number}"));
+            let free =
+                [name.to_owned()].into_iter().chain(numbered).find(|it| !taken.contains_key(it));
+            steps.push(rename(path, &format!("{hidden}/{}", free.unwrap_or_default())));
+        }
+        let hidden = placement.waiting.iter().map(|top| waiting_directory(top, label));
+        Ok(Self { hidden: hidden.unique().collect(), ..exchange })
     }
 }
 
-/// Which of the present files give way.
-#[derive(Clone, Copy)]
-pub(super) enum Yielding<'a> {
-    Nothing,
-    /// These files, and the files that have the names of old entries.
-    Files(&'a BTreeSet<String>),
-    /// These entries, and the entries that have the names of old entries, with all that they contain.
-    Trees(&'a BTreeSet<String>),
-}
-
-pub(super) struct ExchangePlanner<'a, F> {
-    pub(super) files: &'a Listings<'a, F>,
-    pub(super) tree: &'a Tree<'a, F>,
-    pub(super) label: &'a str,
+struct ExchangePlanner<'a, F> {
+    files: &'a Listings<'a, F>,
+    tree: &'a Tree<'a, F>,
+    label: &'a str,
     /// The paths that the steps of the recovery move away before the exchange.
-    pub(super) vacated: &'a HashSet<&'a str>,
-    pub(super) yielding: Yielding<'a>,
+    vacated: HashSet<&'a str>,
+    replaced: &'a BTreeSet<&'a str>,
 }
 
 #[derive(Default)]
@@ -75,51 +108,11 @@ struct Draft {
     is_impossible: bool,
 }
 
-fn add(moves: &mut Moves, path: &str, directory: &str) {
-    moves.entry(directory.to_owned()).or_default().insert(path.to_owned());
+fn rename(from: &str, to: &str) -> Step {
+    Step::new(Action::Move, from, from, to)
 }
 
 impl<F: Files> ExchangePlanner<'_, F> {
-    /// Returns `None` if the old entries `tops` cannot return in this way.
-    pub(super) async fn plan(&self, tops: &[&str]) -> Result<Option<Exchange>> {
-        let mut draft = Draft::default();
-        if let Yielding::Files(paths) | Yielding::Trees(paths) = self.yielding {
-            for path in paths {
-                self.evict(path, &mut draft).await?;
-            }
-        }
-        let mut waiting = Moves::new();
-        for top in tops {
-            let (parent, name) = split_path(top);
-            let hidden = format!("{parent}/{RECOVERED_PREFIX}{}", self.label);
-            self.put_back(top, &format!("{hidden}/{name}"), &mut draft).await?;
-            add(&mut waiting, name, &hidden);
-        }
-        let Draft { mut exchange, aside, is_impossible, .. } = draft;
-        let in_use: HashSet<_> = exchange.withheld.iter().flat_map(|path| lineage(path)).collect();
-        for (hidden, names) in waiting {
-            if self.files.list(&hidden).await?.keys().all(|name| names.contains(name))
-                && !in_use.contains(&*hidden)
-            {
-                exchange.finished.push(hidden);
-            }
-        }
-        for (path, is_emptied) in &aside.0 {
-            let moves = if *is_emptied { &mut exchange.emptied } else { &mut exchange.outgoing };
-            add(moves, path, &format!("{}/{REPLACED_PREFIX}{}", split_path(path).0, self.label));
-        }
-        let carried: HashSet<_> = exchange.carried.values().flatten().collect();
-        let mut pending = Vec::from_iter(aside.0.into_keys());
-        while let Some(path) = pending.pop() {
-            match self.content(&path).await?.filter(|_| !carried.contains(&path)) {
-                Some(status) if status.is_directory() => pending.extend(self.entries(&path).await?),
-                Some(status) => _ = exchange.displaced.insert(path, status),
-                None => {}
-            }
-        }
-        Ok((!is_impossible).then_some(exchange))
-    }
-
     async fn present(&self, path: &str) -> Result<Option<FileStatus>> {
         Ok(self
             .files
@@ -149,19 +142,11 @@ impl<F: Files> ExchangePlanner<'_, F> {
     async fn must_stay(&self, path: &str) -> Result<bool> {
         // A job that is still appending needs its scratch directory.
         if is_scratch(split_path(path).1) && !self.tree.wanted.contains_key(path) {
-            return Ok(!matches!(self.yielding, Yielding::Trees(_)));
+            return Ok(true);
         }
         let Some(status) = self.content(path).await? else { return Ok(false) };
-        let is_wanted = self.tree.wanted.contains_key(path);
-        let is_shared = status.is_directory() && self.tree.is_directory(path);
-        match self.yielding {
-            Yielding::Trees(_) => return Ok(false),
-            Yielding::Files(_) if is_wanted && !is_shared => {
-                return Ok(self.tree.is_back(path, &status));
-            }
-            Yielding::Files(paths) if paths.contains(path) => return Ok(false),
-            _ if !status.is_directory() => return Ok(true),
-            _ => {}
+        if !status.is_directory() {
+            return Ok(!self.replaced.contains(path));
         }
         let entries = self.entries(path).await?;
         for entry in &entries {
@@ -169,6 +154,9 @@ impl<F: Files> ExchangePlanner<'_, F> {
                 return Ok(true);
             }
         }
+        // The operator cannot name an empty directory, so it gives way to an old file.
+        let is_old_file = |it| self.tree.wanted.contains_key(it) && !self.tree.is_directory(it);
+        let is_wanted = self.tree.wanted.contains_key(path) || lineage(path).any(is_old_file);
         Ok(entries.is_empty() && !is_wanted)
     }
 
@@ -177,7 +165,7 @@ impl<F: Files> ExchangePlanner<'_, F> {
         if draft.aside.above(path).next().is_some() || self.present(path).await?.is_none() {
             return Ok(());
         }
-        while let (Yielding::Files(_), (parent, _)) = (self.yielding, split_path(path))
+        while let (parent, _) = split_path(path)
             && !parent.is_empty()
             && !self.tree.wanted.contains_key(parent)
             && draft.checked.insert(parent.to_owned())
@@ -191,14 +179,14 @@ impl<F: Files> ExchangePlanner<'_, F> {
 
     /// Plans the return of the old entry `path`, which waits at `hidden`.
     async fn put_back(&self, path: &str, hidden: &str, draft: &mut Draft) -> Result<()> {
-        let (parent, name) = split_path(path);
+        let name = split_path(path).1;
         if let Some(status) = self.present(path).await? {
-            let is_keeping = matches!(self.yielding, Yielding::Nothing);
+            let is_keeping = self.replaced.is_empty();
             let is_shared = status.is_directory() && self.tree.is_directory(path);
             let must_stay = self.must_stay(path).await?;
             // Two logs of Delta Lake cannot be merged, even if their versions do not overlap.
             draft.is_impossible |=
-                is_keeping && must_stay && name == DELTA_LOG && !self.has_returned(path).await?;
+                must_stay && name == DELTA_LOG && !self.has_returned(path).await?;
             if self.tree.is_back(path, &status) {
                 return Ok(());
             } else if is_shared
@@ -208,7 +196,7 @@ impl<F: Files> ExchangePlanner<'_, F> {
                 return self.merge(path, hidden, draft).await;
             } else if is_shared && must_stay {
                 self.carry(path, hidden, draft).await?;
-            } else if !is_shared && (is_keeping || must_stay) {
+            } else if must_stay {
                 draft.is_impossible |= is_log_entry(path);
                 draft.exchange.withheld.push(hidden.to_owned());
                 return Ok(());
@@ -217,7 +205,7 @@ impl<F: Files> ExchangePlanner<'_, F> {
             }
             draft.aside.0.insert(path.to_owned(), must_stay);
         }
-        add(&mut draft.exchange.incoming, hidden, parent);
+        draft.exchange.incoming.push(rename(hidden, path));
         Ok(())
     }
 
@@ -253,7 +241,7 @@ impl<F: Files> ExchangePlanner<'_, F> {
             if !self.must_stay(&entry).await? {
                 draft.aside.delete(&entry);
             } else if !self.tree.wanted.contains_key(&*entry) {
-                add(&mut draft.exchange.carried, &entry, hidden);
+                draft.exchange.carried.push(rename(&entry, &format!("{hidden}/{name}")));
             } else if status.is_directory() && self.tree.is_directory(&entry) && name != DELTA_LOG {
                 Box::pin(self.carry(&entry, &format!("{hidden}/{name}"), draft)).await?;
             } else {

@@ -1,7 +1,7 @@
 //! What the planner reads from the running HDFS.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::rc::Rc;
 
 use anyhow::{Context, Result, bail};
@@ -21,7 +21,7 @@ pub(crate) struct Source {
     pub(crate) snapshot: Option<Snapshot>,
     /// The changes of the owner, the mode and the ACL between the snapshot and the moment.
     pub(crate) later_access: Vec<AccessChange>,
-    /// Whether the file has grown between the snapshot and the moment.
+    /// Whether the file has grown between the snapshot and the moment, or was still open.
     pub(crate) is_incomplete: bool,
     /// Whether the file was written, or its access was changed, between the moment and the
     /// source.
@@ -57,6 +57,8 @@ pub(crate) trait Files {
     async fn protects_like(&self, path: &str, model: &Source) -> Result<bool>;
     async fn snapshots(&self, removed: &[&str]) -> Result<Vec<Snapshot>>;
     async fn is_zone_root(&self, directory: &str) -> Result<bool>;
+    /// Returns whether each file is closed. A file that was deleted while it was open stays open.
+    async fn are_closed(&self, files: &[&str]) -> Result<Vec<bool>>;
 }
 
 /// The entries of a directory by name.
@@ -69,11 +71,13 @@ pub(crate) struct Listings<'a, F> {
     files: Option<&'a F>,
     listed: RefCell<HashMap<String, Listing>>,
     lookups: RefCell<HashMap<String, usize>>,
+    closed_files: RefCell<HashSet<String>>,
 }
 
 impl<'a, F: Files> Listings<'a, F> {
     pub(crate) fn new(files: Option<&'a F>) -> Self {
-        Self { files, listed: RefCell::default(), lookups: RefCell::default() }
+        let (listed, lookups, closed_files) = Default::default();
+        Self { files, listed, lookups, closed_files }
     }
 
     pub(crate) fn hdfs(&self) -> Result<&'a F> {
@@ -83,6 +87,22 @@ impl<'a, F: Files> Listings<'a, F> {
     pub(super) async fn snapshots(&self, removed: &[&str]) -> Result<Vec<Snapshot>> {
         let Some(files) = self.files else { return Ok(Vec::new()) };
         files.snapshots(removed).await
+    }
+
+    pub(super) async fn open_files<'p>(
+        &self,
+        paths: impl Iterator<Item = &'p str>,
+    ) -> Result<HashSet<String>> {
+        let paths: Vec<_> = paths.filter(|it| !self.closed_files.borrow().contains(*it)).collect();
+        let mut open = HashSet::new();
+        let Some(files) = self.files else { return Ok(open) };
+        for (path, is_closed) in paths.iter().zip(files.are_closed(&paths).await?) {
+            match is_closed {
+                true => self.closed_files.borrow_mut().insert((*path).to_owned()),
+                false => open.insert((*path).to_owned()),
+            };
+        }
+        Ok(open)
     }
 
     pub(crate) async fn list(&self, directory: &str) -> Result<Listing> {

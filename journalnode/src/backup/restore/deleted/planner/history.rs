@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use super::names::{final_path, is_hidden, is_scratch, staged_digest};
+use super::names::{final_path, staged_digest};
 use crate::backup::archive::{AccessChange, Change, Edit, Effect, PathMap, split_path};
 use crate::types::TxId;
 
@@ -65,11 +65,6 @@ impl Inode {
 
     pub(super) fn length_at(&self, txid: TxId) -> Option<u64> {
         value_at(&self.writes, txid).copied()
-    }
-
-    /// Whether no edit has written the file, or has named an entry of the directory.
-    pub(super) fn is_untouched(&self) -> bool {
-        self.writes.is_empty() && self.truncations.is_empty() && self.entries.is_empty()
     }
 }
 
@@ -183,17 +178,6 @@ impl History {
         let ancestors = std::iter::successors(Some(id), parent).take(self.inodes.len());
         let moves = ancestors.map(|id| (self.inode(id).placed_at(txid), id));
         moves.min_by_key(|(at, _)| std::cmp::Reverse(*at)).unwrap_or((BEGINNING, id))
-    }
-
-    /// Whether a directory or a visible entry of it was removed between two transactions.
-    pub(super) fn has_removal(&self, directory: &str, after: TxId, before: TxId) -> bool {
-        let entries = |path| self.known(path, before).map(|id| &self.inode(id).entries);
-        let (parent, name) = split_path(directory);
-        let inside = entries(directory).into_iter().flatten();
-        let visible = inside.filter(|(name, _)| !is_hidden(name) && !is_scratch(name));
-        let own = entries(parent).and_then(|all| all.get(name));
-        let mut changes = visible.map(|(_, timeline)| timeline).chain(own).flatten();
-        changes.any(|(at, entry)| entry.is_none() && after < *at && *at < before)
     }
 
     /// Returns the time of a transaction, or 0 if the transaction precedes the window.

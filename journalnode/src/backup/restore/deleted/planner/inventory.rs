@@ -1,5 +1,7 @@
 //! The removed files and directories, each with the source from which it can come back.
 
+use hadoop_proto::internal::FileStatus;
+
 use super::files::Source;
 use super::losses::Amount;
 use super::names::is_auxiliary;
@@ -29,6 +31,19 @@ pub(crate) struct Item {
     pub(super) complete_since: Option<TxId>,
 }
 
+impl Item {
+    /// Whether `found` is this file, or its copy.
+    pub(super) fn is_same_file(&self, found: &FileStatus) -> bool {
+        let Some(Source { status, .. }) = &self.source else { return false };
+        // A copy has the modification time of its source, to the millisecond. The listed length
+        // of a source that was open for writing is too small.
+        let is_copy = found.length >= status.length
+            && (found.modification_time == status.modification_time
+                || self.appended_copy == Some(found.inode_id));
+        is_copy && !found.is_directory() && !status.is_directory()
+    }
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Inventory {
     pub(crate) items: PathMap<Item>,
@@ -36,8 +51,6 @@ pub(crate) struct Inventory {
     pub(crate) operations: Vec<Removal>,
     /// The position in `operations` for each removed path.
     pub(super) positions: PathMap<usize>,
-    /// Whether the operator has selected the operations, so that other removals stay in effect.
-    pub(crate) is_selective: bool,
     /// The uncommitted output of jobs, which does not come back.
     pub(crate) scratch: Vec<String>,
     /// The new files that may have overwritten older files, for which there is no evidence.
@@ -46,8 +59,6 @@ pub(crate) struct Inventory {
     pub(crate) unlisted: Vec<String>,
     /// The paths that a rename of Hadoop 2 may have taken to either of two places.
     pub(crate) unclear_moves: Vec<String>,
-    /// The moment before the arrival of files that may be a compaction of the removed files.
-    pub(crate) before_compaction: Option<TxId>,
 }
 
 impl Inventory {

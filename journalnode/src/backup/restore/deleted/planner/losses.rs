@@ -7,7 +7,9 @@ use std::ops::RangeInclusive;
 
 use super::history::{History, Origin};
 use super::names::{is_hidden, table_of};
+use super::pattern::Pattern;
 use super::removal::{Removal, RemovalKind};
+use super::window::LOOKBACK_MS;
 use crate::backup::archive::{Change, is_within, split_path};
 use crate::types::TxId;
 
@@ -28,6 +30,8 @@ pub(crate) struct Amount {
     /// The number of paths whose content is unknown. The other numbers do not include these paths.
     pub(crate) unknown_paths: usize,
     pub(crate) recoverable_files: usize,
+    /// The number of recoverable files that are at their old paths already.
+    pub(crate) returned_files: usize,
     /// The number of files of which only the beginning can come back.
     pub(crate) partial_files: usize,
     /// The bytes that can come back, including the beginnings of the partial files.
@@ -43,6 +47,12 @@ impl Amount {
         self.missing_paths + self.unchecked_paths == 0
     }
 
+    /// Whether there is data that can come back, and all of that data is in place.
+    pub(crate) fn has_returned(self) -> bool {
+        self.returned_files > 0
+            && self.returned_files == self.recoverable_files + self.partial_files
+    }
+
     pub(crate) fn has_data(self) -> bool {
         self.files + self.unknown_paths > 0
     }
@@ -55,8 +65,6 @@ pub(crate) struct Loss {
     pub(crate) amount: Amount,
     /// The value of `--only` that selects the operations, and no other removal.
     pub(crate) txids: Vec<RangeInclusive<TxId>>,
-    /// The removed paths that had data and that the operator has named.
-    pub(super) direct_paths: Vec<String>,
     /// The transaction after which all of the data was in place.
     pub(super) complete_since: TxId,
 }
@@ -66,12 +74,17 @@ impl Loss {
         &self.operations[0]
     }
 
+    /// Whether all lost data is back in place.
+    pub(crate) fn is_undone(&self) -> bool {
+        self.amount.has_returned() && self.amount.is_complete()
+    }
+
     pub(crate) fn has_lost_data(&self) -> bool {
         self.amount.has_data() && self.first().kind != RemovalKind::Renamed
     }
 
     /// Returns the pause between the end of this loss and the start of the next loss.
-    pub(super) fn gap_ms(&self, next: &Self) -> u64 {
+    fn gap_ms(&self, next: &Self) -> u64 {
         let times = self.operations.last().and_then(|last| last.at_ms).zip(next.first().at_ms);
         times.map_or(0, |(last_ms, next_ms)| next_ms.saturating_sub(last_ms))
     }
@@ -90,6 +103,16 @@ impl Loss {
             && !is_separate_compaction(last, next.first(), history)
             && !is_separate_compaction(next.first(), last, history)
     }
+}
+
+/// Returns the latest loss, unless it may be routine work or another loss may be the accident.
+pub(super) fn only_candidate<'a>(rows: &'a [Loss], pattern: &Pattern) -> Option<&'a Loss> {
+    let (latest, older) = rows.split_last()?;
+    // Jobs move their input out of a directory on purpose.
+    let is_routine = matches!(latest.first().kind, RemovalKind::MovedAway | RemovalKind::Renamed)
+        && !(older.is_empty() && latest.operations.iter().any(|one| one.is_direct(pattern)));
+    let since_ms = latest.first().at_ms.map(|at_ms| at_ms.saturating_sub(LOOKBACK_MS));
+    (!is_routine && older.iter().all(|row| row.first().at_ms < since_ms)).then_some(latest)
 }
 
 /// Whether `deleted` bypassed the trash right after a newer file arrived in its directory, whereas
@@ -128,7 +151,6 @@ pub(super) fn group(single: Vec<Loss>, all: &[Removal], history: &History) -> Ve
                 let adjacent =
                     row.txids.pop_if(|range| previous.is_none_or(|it| it.txid <= *range.end()));
                 row.txids.push(adjacent.map_or(txid, |range| *range.start())..=txid);
-                row.direct_paths.extend(next.direct_paths);
                 row.operations.extend(next.operations);
                 row.amount = row.amount + next.amount;
             }

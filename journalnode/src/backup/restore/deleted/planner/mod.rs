@@ -5,17 +5,15 @@
 //! 2. [`window`] collects the edits that concern their paths, and [`history`] replays those edits.
 //!    The history knows where each file was at any transaction, and therefore in any snapshot.
 //! 3. [`survey`] lists what was removed, and finds a source for each entry.
-//! 4. [`losses`] presents the result, so that the operator can choose. [`choice`] has the default.
-//! 5. [`placement`] chooses targets that mix nothing, and [`steps`] fills them.
-//! 6. If [`successors`] finds files that took the place of the lost files, [`exchange`] plans the
-//!    renames between which the operator chooses. [`newer`] lists the files that this choice concerns.
+//! 4. [`losses`] presents the result, so that the operator can choose.
+//! 5. [`newer`] lists the files that could mix with the old files.
+//! 6. [`placement`] chooses targets that mix nothing, and [`steps`] fills them.
+//! 7. Once the operator has decided on the newer files, [`exchange`] makes the old files visible.
 //!
 //! The window begins at the last snapshot. If a file has no source, the planner reads up to 48
 //! hours of earlier edits, because the file may have come from another snapshot's directory. If a
 //! source is a snapshot that is even older, the planner reads back to that snapshot.
 
-mod arrival;
-mod choice;
 mod copies;
 mod exchange;
 mod files;
@@ -30,7 +28,6 @@ mod placement;
 mod removal;
 mod renames;
 mod steps;
-mod successors;
 mod survey;
 #[cfg(test)]
 mod tests;
@@ -41,7 +38,6 @@ use std::ops::RangeInclusive;
 
 use anyhow::{Error, Result};
 
-use self::choice::DefaultChoice;
 pub(crate) use self::exchange::Exchange;
 pub(crate) use self::files::{Files, Listings, Snapshot, Source};
 pub(crate) use self::freshness::has_unarchived_changes;
@@ -49,11 +45,11 @@ use self::history::History;
 pub(crate) use self::inventory::Inventory;
 pub(crate) use self::losses::{Amount, Loss};
 use self::names::RECOVERED_PREFIX;
-pub(crate) use self::names::{REPLACED_PREFIX, STAGING_PREFIX, digest};
-use self::newer::NewerFile;
-pub(crate) use self::newer::{NewerGroup, group_newer, steps_aside};
+pub(crate) use self::names::{REPLACED_PREFIX, STAGING_PREFIX, digest, is_marker};
+use self::newer::NewerSearch;
+pub(crate) use self::newer::{GroupName, Newer, NewerFile};
 pub(crate) use self::pattern::Pattern;
-pub(crate) use self::placement::{Obstacle, Placement, Swap};
+pub(crate) use self::placement::{Obstacle, Placement};
 use self::removal::Search;
 pub(crate) use self::removal::{Edits, Removal, RemovalKind};
 pub(crate) use self::steps::{Action, Entry, Step};
@@ -82,7 +78,8 @@ pub(crate) fn select(loss: &Loss) -> Selection {
 pub(crate) struct Losses {
     /// The oldest first. If no data was lost, these are the latest other removals.
     pub(crate) rows: Vec<Loss>,
-    pub(crate) default: Option<DefaultChoice>,
+    /// What `--apply` recovers if the operator has selected nothing.
+    pub(crate) default: Option<Selection>,
     /// The time at which the search has stopped, if older edits remain.
     pub(crate) since_ms: Option<u64>,
     /// The missing and the damaged segments.
@@ -93,12 +90,26 @@ pub(crate) struct Losses {
 pub(crate) struct Plan {
     pub(crate) inventory: Inventory,
     pub(crate) placement: Placement,
-    /// The newer files next to the old files, in the order of writing.
-    pub(crate) newer: Vec<NewerFile>,
     /// The renames that the recovery does not undo, because they have lost no data.
     pub(crate) renames: Vec<Removal>,
     /// The missing and the damaged segments.
     pub(crate) gaps: Vec<Option<Error>>,
+    pub(crate) label: String,
+    history: History,
+}
+
+impl Plan {
+    /// Whether files or jobs have appeared that the operator has not seen. `files` must be fresh.
+    pub(crate) async fn is_outdated(
+        &self,
+        files: &Listings<'_, impl Files>,
+        pattern: &Pattern,
+    ) -> Result<bool> {
+        let Self { inventory, placement, label, history, .. } = self;
+        let mut newer = NewerSearch { files, pattern, history, inventory, label }.run().await?;
+        newer.omit_sources(&placement.steps);
+        Ok(newer.exceeds(&placement.newer))
+    }
 }
 
 pub(crate) struct Planner<'a, E, F> {
@@ -120,14 +131,14 @@ impl<'a, E: Edits, F: Files> Planner<'a, E, F> {
         let mut span_ms = if is_exhaustive { u64::MAX } else { 2 * LOOKBACK_MS };
         loop {
             let mut horizon_ms = None;
-            let select = |edit: &Edit| {
+            let recent = |edit: &Edit| {
                 let mut removals = Removal::of(edit, self.pattern, false);
                 removals.retain(|it| !is_by_exchange(it));
                 let latest_ms = removals.first().and_then(|removal| removal.at_ms);
                 horizon_ms = horizon_ms.or(latest_ms.map(|at_ms| at_ms.saturating_sub(span_ms)));
                 (edit.at_ms.is_none() || edit.at_ms >= horizon_ms).then_some(removals)
             };
-            let search = Search::run(self.edits, self.pattern, select).await?;
+            let search = Search::run(self.edits, self.pattern, recent).await?;
             let removals = &search.removals;
             let moment = removals.first().map_or(TxId(0), |first| first.moment);
             let measure = async |surveyor: &mut Surveyor<'_, F>| surveyor.rows(removals).await;
@@ -151,7 +162,7 @@ impl<'a, E: Edits, F: Files> Planner<'a, E, F> {
                 Some(_) => rows.partition_point(|row| row.first().at_ms < since_ms),
                 None => rows.len().saturating_sub(1),
             };
-            let default = choice::choose(&rows[recent..], self.pattern);
+            let default = losses::only_candidate(&rows[recent..], self.pattern).map(select);
             let older = if is_exhaustive { 0 } else { recent };
             let since_ms = since_ms.filter(|_| search.has_stopped || older > 0);
             return Ok(Losses {
@@ -198,9 +209,11 @@ impl<'a, E: Edits, F: Files> Planner<'a, E, F> {
         let (mut surveyor, mut inventory) = self.survey(&removals, moment, take).await?;
         copies::add_remains(self.files, &surveyor.history, &mut inventory).await;
         renames.retain(|one| surveyor.history.find(&one.path, moment).is_some());
-        let placement = placement::place(&mut surveyor, &inventory, moment, label).await?;
-        let newer = newer::list(&surveyor, &inventory, &placement, moment).await?;
-        Ok(Plan { inventory, placement, newer, renames, gaps })
+        let Surveyor { files, pattern, history, .. } = surveyor;
+        let search =
+            NewerSearch { files, pattern, history: &history, inventory: &inventory, label };
+        let placement = placement::place(&search).await?;
+        Ok(Plan { inventory, placement, renames, gaps, label: label.to_owned(), history })
     }
 
     /// Runs `work` on the history of the removed paths, and repeats it if earlier edits may help.

@@ -8,10 +8,10 @@ use crate::backup::archive::{lineage, split_path};
 /// The name prefix of the directories in which `--apply` prepares its copies.
 pub(crate) const STAGING_PREFIX: &str = ".journalnode-recovery-";
 
-/// The name prefix of the directories in which recovered files wait for the operator.
+/// The name prefix of the directories in which recovered files wait until they can become visible.
 pub(crate) const RECOVERED_PREFIX: &str = ".recovered-";
 
-/// The name prefix of the directories into which the operator moves the newer files.
+/// The name prefix of the directories into which newer files are moved aside.
 pub(crate) const REPLACED_PREFIX: &str = ".replaced-";
 
 /// `hdfs dfs -put` and `-cp` append this to the name of a file until the file is complete.
@@ -21,7 +21,7 @@ pub(super) const DELTA_LOG: &str = "_delta_log";
 pub(super) const ICEBERG_SUFFIX: &str = ".metadata.json";
 
 /// The scratch directory of Hadoop's `FileOutputCommitter`.
-pub(super) const COMMITTER_SCRATCH: &str = "_temporary";
+const COMMITTER_SCRATCH: &str = "_temporary";
 
 /// This directory is permanent, and has a subdirectory for each job.
 const IMPALA_SCRATCH: &str = "_impala_insert_staging";
@@ -68,7 +68,7 @@ pub(super) fn job_directory(file: &str) -> Option<&str> {
 }
 
 /// Whether an entry is an empty hidden file, such as `_SUCCESS`.
-pub(super) fn is_marker(name: &str, status: &FileStatus) -> bool {
+pub(crate) fn is_marker(name: &str, status: &FileStatus) -> bool {
     is_hidden(name) && !status.is_directory() && status.length == 0
 }
 

@@ -13,7 +13,7 @@ use crate::backup::archive::{lineage, split_path};
 /// The mode of a directory whose old attributes are unknown.
 const PRIVATE: u32 = 0o700;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Step {
     /// The path before the loss.
     pub(crate) path: String,
@@ -44,7 +44,7 @@ pub(crate) enum Action {
 }
 
 /// A file or a directory that is copied.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Entry {
     /// The path relative to the step's path. It starts with a slash, or is empty.
     pub(crate) path: String,
@@ -118,15 +118,10 @@ impl<'a, F: Files> Tree<'a, F> {
 
     /// Whether `found` is the lost file `path`, its copy, or an equivalent marker.
     pub(super) fn is_back(&self, path: &str, found: &FileStatus) -> bool {
-        let source = self.inventory.items.0.get(path).and_then(|item| item.source.as_ref());
-        let Some(Source { status, .. }) = source else { return false };
-        // A copy has the modification time of its source, to the millisecond. The listed length
-        // of a source that was open for writing is too small.
-        let is_copy = found.length >= status.length
-            && (found.modification_time == status.modification_time
-                || self.item(path).appended_copy == Some(found.inode_id));
-        is_copy && !found.is_directory() && !status.is_directory()
-            || [status, found].iter().all(|it| is_marker(split_path(path).1, it))
+        let Some(item) = self.inventory.items.0.get(path) else { return false };
+        let is_marker = |status| is_marker(split_path(path).1, status);
+        item.is_same_file(found)
+            || is_marker(found) && item.source.as_ref().is_some_and(|it| is_marker(&it.status))
     }
 
     /// Whether the entry at `to` is a directory that protects its files as `path` did.
@@ -161,6 +156,7 @@ impl<'a, F: Files> Tree<'a, F> {
             let listing = self.files.list(to).await?;
             // A job may have made an empty directory, and be about to write there.
             let is_of_job = listing.is_empty()
+                && to == path
                 && !self.item(path).is_parent
                 && source.is_some_and(|it| {
                     it.location != to && it.status.modification_time != found.modification_time

@@ -149,7 +149,9 @@ impl<'a, F: Files> Surveyor<'a, F> {
             }
             self.visited = HashSet::new();
             self.add_removal(removal, false).await?;
-            let inventory = take(&mut self.inventory);
+            let mut inventory = take(&mut self.inventory);
+            // Only the presence of data matters here, and an open file can seem empty.
+            self.mark_open_files(&mut inventory, |source| source.status.length == 0).await?;
             let amount = inventory.verdict();
             let since = inventory.removed().filter_map(|(_, item)| item.complete_since).max();
             if amount.has_data() || since.is_some() {
@@ -159,12 +161,10 @@ impl<'a, F: Files> Surveyor<'a, F> {
                     complete_since =
                         complete_since.max(self.history.inode(id).placed_at(removal.moment));
                 }
-                let is_direct = amount.has_data() && removal.is_direct(self.pattern);
                 losses.push(Loss {
                     operations: vec![self.classify(removal)],
                     amount,
                     txids: vec![*txid..=*txid],
-                    direct_paths: Vec::from_iter(is_direct.then(|| path.clone())),
                     complete_since,
                 });
             }
@@ -212,8 +212,8 @@ impl<'a, F: Files> Surveyor<'a, F> {
             self.add_parents(top).await?;
         }
         let mut inventory = take(&mut self.inventory);
-        inventory.before_compaction =
-            moment.and_then(|moment| self.find_compaction(&inventory, moment));
+        self.mark_open_files(&mut inventory, |_| true).await?;
+        self.count_returned(&mut inventory).await?;
         // Unless the recovery is meant to undo moves, a job may have moved the files on purpose.
         let is_move =
             |top: &Removal| matches!(top.kind, RemovalKind::MovedAway | RemovalKind::Renamed);
@@ -232,7 +232,7 @@ impl<'a, F: Files> Surveyor<'a, F> {
         for (position, top) in tops.iter().enumerate() {
             inventory.positions.0.entry(top.path.clone()).or_insert(position);
         }
-        Ok(Inventory { operations: tops, is_selective: moment.is_none(), ..inventory })
+        Ok(Inventory { operations: tops, ..inventory })
     }
 
     /// Returns a removal for each removed inode that was in place at `moment`, parents first.
@@ -254,26 +254,35 @@ impl<'a, F: Files> Surveyor<'a, F> {
         tops.0.into_values().collect()
     }
 
-    /// Looks for a directory that had gained a few files after all of the files that it has lost.
-    fn find_compaction(&mut self, inventory: &Inventory, moment: TxId) -> Option<TxId> {
-        let files = inventory.removed().filter(|(_, item)| item.amount.files > 0);
-        let lost = files.map(|(path, item)| (split_path(path).0, item.complete_since));
-        let moments = lost.into_group_map().into_iter().filter_map(|(directory, lost)| {
-            let id = self.history.find(directory, moment)?;
-            let children = self.history.children(id, moment).filter(|(name, _)| {
-                !is_hidden(name) && self.pattern.covers(&format!("{directory}/{name}"))
-            });
-            let last = (*lost.iter().max()?)?;
-            let inodes = children.map(|(_, child)| self.history.inode(child));
-            let files = inodes.filter(|inode| inode.origin != Origin::NewDirectory);
-            let newer = files.map(|it| it.placed_at(moment)).filter(|at| *at > last).collect_vec();
-            newer.iter().min().filter(|_| newer.len() <= lost.len()).map(|first| first.previous())
+    /// Marks the files that were open for writing when they were removed. Neither a snapshot nor the
+    /// edit log shows how much had been written to their last block.
+    async fn mark_open_files(
+        &self,
+        inventory: &mut Inventory,
+        is_checked: fn(&Source) -> bool,
+    ) -> Result<()> {
+        let items = inventory.items.0.values_mut().filter_map(|Item { source, amount, .. }| {
+            let source = source.as_mut().filter(|it| it.snapshot.is_some() && is_checked(it))?;
+            (!source.status.is_directory() && !source.is_incomplete).then_some((source, amount))
         });
-        let complete_since = inventory.removed().filter_map(|(_, item)| item.complete_since).max();
-        moments
-            .filter(|it| Some(*it) >= complete_since)
-            .min()
-            .filter(|_| inventory.amount("").files > 1)
+        let items = items.collect_vec();
+        let open = self.files.open_files(items.iter().map(|(it, _)| it.location.as_str())).await?;
+        for (source, amount) in items.into_iter().filter(|(it, _)| open.contains(&it.location)) {
+            source.is_incomplete = true;
+            amount.unknown_paths = usize::from(amount.files == 0);
+            (amount.recoverable_files, amount.partial_files) = (0, amount.files);
+        }
+        Ok(())
+    }
+
+    async fn count_returned(&self, inventory: &mut Inventory) -> Result<()> {
+        for (path, item) in &mut inventory.items.0 {
+            if item.amount.recoverable_files + item.amount.partial_files > 0 {
+                let found = self.files.find(path).await?;
+                item.amount.returned_files = found.is_some_and(|it| item.is_same_file(&it)).into();
+            }
+        }
+        Ok(())
     }
 
     /// `is_selected` means that the operator has chosen this operation, whether or not it lost data.

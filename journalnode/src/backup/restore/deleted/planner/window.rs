@@ -1,11 +1,12 @@
 //! Collects the edits that concern the removed paths, under all names that those paths have had.
 
+use std::collections::HashSet;
 use std::ops::ControlFlow;
 
 use anyhow::Result;
 
 use super::files::Snapshot;
-use super::names::{final_path, staged_digest};
+use super::names::{final_path, staged_digest, table_of};
 use super::pattern::{Pattern, Relation};
 use super::removal::{Edits, Removal};
 use crate::backup::archive::{Change, Edit, Effect, Found, PathMap, is_within, split_path};
@@ -49,6 +50,11 @@ impl Window {
         let Some(first) = removals.first() else { return Ok(window) };
         let mut interest = Interest::default();
         removals.iter().for_each(|removal| interest.add(removal.path.clone(), true));
+        // A file that is moved into a table keeps its modification time, so only its edit shows it.
+        let tables: HashSet<_> = removals.iter().map(|removal| table_of(&removal.path)).collect();
+        let is_watched = |path: &str| {
+            pattern.relation(path) != Relation::Outside || tables.contains(table_of(path))
+        };
         // The snapshots whose creation the window may still have to reach.
         let mut awaited: Vec<_> =
             snapshots.iter().filter(|it| interest.concerns(&it.root)).collect();
@@ -82,7 +88,7 @@ impl Window {
             {
                 awaited.retain(|one| *one != seen && (edit.txid > moment || one.root != seen.root));
             }
-            if interest.follow_backward(&edit, pattern) {
+            if interest.follow_backward(&edit, is_watched) {
                 window.edits.push(edit);
             }
             ControlFlow::Continue(())
@@ -134,9 +140,8 @@ impl Interest {
     }
 
     /// Returns whether the edit matters.
-    fn follow_backward(&mut self, edit: &Edit, pattern: &Pattern) -> bool {
-        let concerns =
-            |path: &str| pattern.relation(path) != Relation::Outside || self.concerns(path);
+    fn follow_backward(&mut self, edit: &Edit, is_watched: impl Fn(&str) -> bool) -> bool {
+        let concerns = |path: &str| is_watched(path) || self.concerns(path);
         let matters = match &edit.effect {
             Effect::SnapshotCreated(_)
             | Effect::SnapshotRenamed(..)

@@ -285,11 +285,12 @@ pub(super) fn generate(seed: u64, is_replayed: bool) -> Option<(Namespace, Accid
     Some((generator.hdfs, accident))
 }
 
-/// Recovers from an accident, and returns the outcomes that it has exercised.
+/// Recovers from an accident and keeps all newer files. Returns the outcomes that it has exercised.
 async fn check(seed: u64, hdfs: &mut Namespace, accident: &Accident) -> Vec<&'static str> {
     let context = format!("seed {seed}, {} at {:?}", accident.pattern, accident.txids);
     let selection = Selection::Only(accident.txids.iter().map(|txid| *txid..=*txid).collect());
     let plan = plan_for(hdfs, &accident.pattern, &selection).await;
+    let exchange = hdfs.exchange(&plan, |_| false).await;
     let unrecovered = hdfs.clone();
     plan.placement.steps.iter().for_each(|step| hdfs.perform(step));
     let recovery = Recovery {
@@ -312,7 +313,9 @@ async fn check(seed: u64, hdfs: &mut Namespace, accident: &Accident) -> Vec<&'st
     assert!(is_unclear || missing[0] == missing[1], "{context}: a second run misses {missing:?}");
     outcomes.extend(is_unclear.then_some("unclear"));
     outcomes.extend((missing[0] > 0).then_some("missing"));
-    outcomes.extend(plan.placement.swaps.first().map(|_| "diverted"));
+    outcomes.extend(plan.placement.waiting.first().map(|_| "diverted"));
+    hdfs.finish(&exchange);
+    outcomes.extend(exchange.impossible.iter().chain(&exchange.withheld).map(|_| "hidden"));
     outcomes
 }
 
@@ -428,9 +431,7 @@ impl Recovery<'_> {
             |path: &String, inode: &Inode| before.get(path).is_some_and(|old| old.id == inode.id);
         for (path, inode) in &tree.0 {
             assert!(
-                was_there(path, inode)
-                    || allowed.contains(path)
-                    || ["/.recovered-0", "/.replaced-0"].iter().any(|name| path.ends_with(name)),
+                was_there(path, inode) || allowed.contains(path) || path.ends_with("/.recovered-0"),
                 "{context}: {path} has appeared"
             );
         }
@@ -483,7 +484,7 @@ async fn the_histories_for_real_hadoop_are_up_to_date() {
         let mut outcomes: BTreeSet<_> =
             check(seed, &mut hdfs, &accident).await.into_iter().collect();
         outcomes.remove("empty");
-        let status = u8::from(outcomes.contains("missing"));
+        let status = u8::from(outcomes.contains("missing") || outcomes.contains("hidden"));
         if outcomes.contains("copied") && seen.insert(outcomes) {
             let tree = hdfs.describe();
             text += &format!("{} {status}\n{script}\n{tree}\n", accident.pattern);

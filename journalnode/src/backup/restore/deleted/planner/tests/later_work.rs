@@ -7,10 +7,10 @@ use rand::seq::IteratorRandom;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-use super::super::{Action, Obstacle};
+use super::super::Action;
 use super::histories::{Accident, SEEDS, generate_isolated};
 use super::namespace::{Inode, Namespace};
-use super::{losses, plan_for, select};
+use super::{losses, newer, plan_for, select};
 use crate::backup::archive::{is_within, split_path};
 
 /// Loads files and partitions next to the loss, and updates and tidies the files that have survived.
@@ -66,7 +66,7 @@ async fn check(mut hdfs: Namespace, accident: &Accident, paths: &str, seed: u64)
     };
     let plan = plan_for(&hdfs, paths, &select(row)).await;
     assert_eq!(row.amount, plan.inventory.verdict(), "the verdict differs from the plan");
-    let swaps = &plan.placement.swaps;
+    let exchange = hdfs.exchange(&plan, |path| wrong.contains(&hdfs.tree.0[path].id)).await;
     // The tool does not add files to a directory that may protect them less than the lost directory.
     let has_unknown_directory = plan
         .placement
@@ -74,14 +74,14 @@ async fn check(mut hdfs: Namespace, accident: &Accident, paths: &str, seed: u64)
         .iter()
         .any(|step| step.action == Action::CreateParent && hdfs.exists(&step.path));
     if has_unknown_directory && wrong.is_empty()
-        || swaps.iter().any(|it| matches!(it.obstacle, Obstacle::OtherParent(_)))
+        || !exchange.impossible.is_empty()
         || !plan.inventory.unclear_moves.is_empty()
     {
         return "manual";
     }
     let unrecovered = hdfs.clone();
     plan.placement.steps.iter().for_each(|step| hdfs.perform(step));
-    hdfs.swap(&plan, wrong.is_empty());
+    hdfs.finish(&exchange);
     for (path, old) in &expected {
         assert_eq!(hdfs.tree.0.get(*path).map(|it| &it.content), Some(&old.content), "{path}");
     }
@@ -90,7 +90,7 @@ async fn check(mut hdfs: Namespace, accident: &Accident, paths: &str, seed: u64)
         let is_recovered = before.0.iter().any(|(path, old)| {
             old.id == inode.id && row.operations.iter().any(|one| is_within(path, &one.path))
         });
-        let is_named = plan.newer.iter().any(|file| file.path == *path);
+        let is_named = newer(&plan).contains(path);
         assert!(is_in_place || is_recovered || is_named, "{path} was moved aside unnamed");
         if wrong.contains(&inode.id) {
             assert!(!is_in_place || expected.is_empty(), "{path} is mixed with the old files");
@@ -99,12 +99,9 @@ async fn check(mut hdfs: Namespace, accident: &Accident, paths: &str, seed: u64)
         }
     }
     let again = plan_for(&hdfs, paths, &select(row)).await;
-    let staying = plan.newer.iter().map(|file| &file.path);
-    let staying = staying.filter(|path| hdfs.tree.0.get(*path) == unrecovered.tree.0.get(*path));
-    assert_eq!(staying.collect_vec(), again.newer.iter().map(|file| &file.path).collect_vec());
     let again = again.placement;
-    assert!(again.steps.is_empty() && again.swaps.is_empty(), "a second run has work: {again:?}");
-    match (swaps.is_empty(), wrong.is_empty()) {
+    assert!(!again.has_work(), "a second run has work: {again:?}");
+    match (!plan.placement.needs_choice(), wrong.is_empty()) {
         (true, _) => "direct",
         (false, true) => "kept",
         (false, false) => "replaced",

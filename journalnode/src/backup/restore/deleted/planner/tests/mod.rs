@@ -10,7 +10,6 @@ use itertools::Itertools;
 
 use self::namespace::Namespace;
 use super::{Listings, Loss, Pattern, Plan, Planner, Selection, select};
-use crate::backup::archive::split_path;
 use crate::backup::restore::deleted::copy_jobs::divide;
 
 fn parse(paths: &str) -> Pattern {
@@ -29,8 +28,8 @@ async fn plan_for(hdfs: &Namespace, paths: &str, selection: &Selection) -> Plan 
     planner.plan(selection, "0").await.unwrap()
 }
 
-/// Returns the files that a recovery adds, the paths that it names as missing, and the paths that
-/// the operator has to move out. Each added file must have the content that it had at `mark`.
+/// Returns the files that a recovery adds, the paths that it names as missing, and the newer
+/// files. Each added file must have the content that it had at `mark`.
 async fn recover(is_hadoop_2: bool, script: &str, paths: &str) -> String {
     let (before, after) = script.split_once("; mark; ").unwrap();
     let mut hdfs = Namespace::new(is_hadoop_2);
@@ -49,14 +48,11 @@ async fn recover(is_hadoop_2: bool, script: &str, paths: &str) -> String {
         path.replace(".recovered-0", "~")
     });
     let lost = plan.inventory.losses().map(|(path, _)| format!("lost:{path}"));
-    added.chain(lost).chain(outgoing(&plan)).join(" ")
+    added.chain(lost).chain(newer(&plan).map(|path| format!("new:{path}"))).join(" ")
 }
 
-fn outgoing(plan: &Plan) -> impl Iterator<Item = String> {
-    let exchanges = plan.placement.swaps.iter().flat_map(|swap| &swap.replace);
-    exchanges.flat_map(|it| &it.outgoing).map(|(to, paths)| {
-        format!("out:{}/{}", split_path(to).0, paths.iter().map(|it| split_path(it).1).join(","))
-    })
+fn newer(plan: &Plan) -> impl Iterator<Item = &String> {
+    plan.placement.newer.files.iter().map(|file| &file.path).sorted()
 }
 
 #[tokio::test]
@@ -66,30 +62,31 @@ async fn the_accidents_of_jobs_are_undone_without_a_mixture() {
     let append = "create /w/n/_temporary/f; mv /w/n/_temporary/f /w/n/f; rm /w/n/_temporary; \
                   touch /w/n/_SUCCESS";
     for (accident, paths, expected) in [
-        ("rm /w/u/c; create /w/u/x", &["/w/u", "/w/u/*", "/w"][..], "/w/u/~/c out:/w/u/x"),
+        ("rm /w/u/c; create /w/u/x", &["/w/u", "/w/u/*", "/w"][..], "/w/u/~/c new:/w/u/x"),
         (
             "create /w/t/d=1/x; rm /w/t/d=1/a; rm /w/t/d=2/b",
             &["/w/t", "/w/*"],
-            "/w/t/d=1/~/a /w/t/d=2/~/b out:/w/t/d=1/x",
+            "/w/t/d=1/~/a /w/t/d=2/~/b new:/w/t/d=1/x",
         ),
         (
             "create /w/t/.spark-staging-1/d=1/x; create /w/t/.spark-staging-1/d=3/y; \
              mv /w/t/.spark-staging-1/d=3 /w/t/d=3; rm /w/t/d=1; \
              mv /w/t/.spark-staging-1/d=1 /w/t/d=1; rm /w/t/.spark-staging-1",
             &["/w/t"],
-            "/w/t/~/d=1/a out:/w/t/d=1,d=3",
+            "/w/t/~/d=1/a new:/w/t/d=1/x new:/w/t/d=2/b new:/w/t/d=3/y",
         ),
-        ("rm /w/u/c; mv /w/n/e /w/u/e", &["/w"], "/w/u/~/c out:/w/u/e"),
-        ("rm /w/t/d=1; create /w/t/d=1/x", &["/w/t", "/w/t/d=1"], "/w/t/~/d=1/a out:/w/t/d=1"),
-        ("rm /w/t/d=1; create /w/t/d=3/x", &["/w/t", "/w"], "/w/t/d=1/a"),
+        ("rm /w/u/c; mv /w/n/e /w/u/e", &["/w"], "/w/u/~/c new:/w/u/e"),
+        ("rm /w/t/d=2; create /w/t/d=2/x", &["/w/t", "/w/t/d=2"], "/w/t/~/d=2/b new:/w/t/d=2/x"),
+        ("rm /w/t/d=2; create /w/t/d=3/x", &["/w/t", "/w"], "/w/t/~/d=2/b new:/w/t/d=3/x"),
+        ("rm /w/t/d=1", &["/w/t"], "/w/t/~/d=1/a new:/w/t/d=2/b"),
         ("rm /w/t/d=1; create /w/t/d=3/x", &["/w/t/d=1"], "/w/t/d=1/a"),
-        ("rm /w/t/d=1; create /w/t/d=2/x", &["/w/t"], "/w/t/d=1/a"),
-        ("rm /w/t/d=1; create /w/t/_temporary/d=1/x", &["/w/t", "/w/t/d=1"], "/w/t/~/d=1/a"),
+        ("rm /w/t/d=2; create /w/t/d=1/x", &["/w/t"], "/w/t/d=2/b"),
+        ("rm /w/t/d=2; create /w/t/_temporary/d=2/x", &["/w/t", "/w/t/d=2"], "/w/t/~/d=2/b"),
         ("rm /w/u; mkdir /w/u; night; rm /w/u", &["/w/u", "/w"], "/w/u/c"),
-        ("rm /w/u; mkdir /w/u; snapshot /w; rm /w/u; mkdir /w/u", &["/w/u"], "/w/~/u/c out:/w/u"),
+        ("rm /w/u; mkdir /w/u; snapshot /w; rm /w/u; mkdir /w/u", &["/w/u"], "/w/~/u/c"),
         ("create /w/u/_temporary/x; rm /w/u", &["/w/u", "/w/u/*"], "/w/u/c"),
         ("create /w/u/_log/x; rm /w/u", &["/w/u"], "/w/u/c lost:/w/u/_log/x"),
-        ("rm /w/u; create /w/u/x; create /w/new/y", &["/w"], "/w/~/u/c out:/w/u"),
+        ("rm /w/u; create /w/u/x; create /w/new/y", &["/w"], "/w/~/u/c new:/w/u/x"),
         ("trash /w/u/c; trash /w/u", &["/w/u"], "/w/u/c"),
         ("rm /w/t/d=1; rm /w/t/d=2", &["/w/*", "/w/t/d=1 /w/t/d=2"], "/w/t/d=1/a /w/t/d=2/b"),
         ("rm /w/t/_SUCCESS", &["/w/t"], "/w/t/_SUCCESS"),
@@ -106,17 +103,17 @@ async fn the_accidents_of_jobs_are_undone_without_a_mixture() {
 async fn reported_accidents_are_undone() {
     for (script, pattern, expected) in [
         (
-            "create /c/1/h/f; create /c/2/h/f; create /c/2/i; snapshot /c; mark; rm /c/1/h; rm \
+            "create /c/2/i; create /c/1/h/f; create /c/2/h/f; snapshot /c; mark; rm /c/1/h; rm \
              /c/2/h",
             "/c/*",
             "/c/1/h/f /c/2/h/f",
         ),
-        ("snapshot /; create /t/a; create /t/b; night; mark; trash /t/a", "/t", "/t/a"),
+        ("snapshot /; create /t/a; create /t/b; night; mark; trash /t/a", "/t", "/t/~/a new:/t/b"),
         ("create /l/a[1]; create /l/a1; mark; trash /l", "/l/a[1]", "/l/a[1]"),
         (
             "create /t/a; create /t/_new/b; mark; trash /t/a; mv /t/_new/b /t/b",
             "/t",
-            "/t/~/a out:/t/b",
+            "/t/~/a new:/t/b",
         ),
         ("create /l/11-1; create /l/12-1; snapshot /l; mark; rm /l/12-1", "/l/12-*", "/l/12-1"),
         (
@@ -127,14 +124,14 @@ async fn reported_accidents_are_undone() {
         (
             "put /d/f; snapshot /d; put /d/f; snapshot /d; night; mark; create /d/f",
             "/d/f",
-            "/d/~/f out:/d/f",
+            "/d/~/f new:/d/f",
         ),
         ("put /d/f; snapshot /d; pause; put /d/f; night; mark; create /d/f", "/d/f", "lost:/d/f"),
         (
             "create /w/t/0; create /w/t/2; mark; create /w/t/.hive-staging_1/0; trash /w/t/0; \
              trash /w/t/2; mv /w/t/.hive-staging_1/0 /w/t/0; rm /w/t/.hive-staging_1",
             "/w/t/*",
-            "/w/t/~/0 /w/t/~/2 out:/w/t/0",
+            "/w/t/~/0 /w/t/~/2 new:/w/t/0",
         ),
         (
             "create /d/s/s/f; create /d/s/g; archive; mark; mv /d/s /d/old",
@@ -152,7 +149,7 @@ async fn reported_accidents_are_undone() {
         (
             "create /d/a; create /d/b; snapshot /d; archive; mark; create /d/a; create /d/b",
             "/d/*",
-            "/d/~/a /d/~/b out:/d/a,b",
+            "/d/~/a /d/~/b new:/d/a new:/d/b",
         ),
         ("create /d/a; create /d/b; snapshot /d; mark; create /d/a; rm /d/b", "/d/*", "2 losses"),
         ("create /d/a; mark; trash /d/a; snapshot /d; create /d/a; trash /d/a", "/d/*", "2 losses"),
@@ -198,9 +195,9 @@ async fn later_work_on_other_partitions_and_tables_stays() {
     let txid = hdfs.txid;
     hdfs.run("create /w/t/d=1/x; rm /w/t/d=2; create /w/t/d=2/y; mv /w/in/f /w/u; rm /w/in");
     let plan = plan_for(&hdfs, "/w", &Selection::Only(vec![txid..=txid])).await;
-    assert_eq!(outgoing(&plan).collect_vec(), ["out:/w/t/d=1"]);
+    assert_eq!(newer(&plan).collect_vec(), ["/w/t/d=1/x", "/w/t/d=2/y"]);
     let plan = plan_for(&hdfs, "/w", &Selection::Moment(txid)).await;
-    plan.placement.steps.iter().for_each(|step| hdfs.perform(step));
+    hdfs.recover(&plan, |_| false).await;
     assert!(hdfs.exists("/w/u/f") && hdfs.exists("/w/in/f"));
 }
 

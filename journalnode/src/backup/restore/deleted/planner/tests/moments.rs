@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use itertools::Itertools;
 
-use super::super::{Obstacle, Pattern, Plan, Selection};
+use super::super::{Pattern, Plan, Selection};
 use super::histories::{Accident, SEEDS, generate};
 use super::namespace::{Inode, Namespace, Tree};
 use super::{losses, parse, plan_for};
@@ -65,20 +65,21 @@ async fn check(mut hdfs: Namespace, accident: &Accident) -> &'static str {
         assert!(rows.iter().flat_map(|row| &row.operations).any(|one| one.txid >= txids[0]));
     }
     let unrecovered = hdfs.tree.clone();
+    // The operator keeps only the files that were in place at the moment.
+    let is_later = |path: &str| before.0.get(path).is_none_or(|it| it.id != unrecovered.0[path].id);
+    let is_in_the_way = |path: &str| plan.inventory.items.0.contains_key(path);
+    let exchange = hdfs.exchange(&plan, |path| is_later(path) || is_in_the_way(path)).await;
     plan.placement.steps.iter().for_each(|step| hdfs.perform(step));
-    let mut obstacles = plan.placement.swaps.iter().map(|swap| &swap.obstacle);
     assert_no_mixture(before, &unrecovered, &hdfs.tree, &pattern);
-    if obstacles.any(|it| matches!(it, Obstacle::OtherParent(_)))
-        || !plan.inventory.unclear_moves.is_empty()
-    {
+    if !exchange.impossible.is_empty() || !plan.inventory.unclear_moves.is_empty() {
         return "manual";
     }
-    hdfs.swap(&plan, false);
+    hdfs.finish(&exchange);
     assert_no_mixture(before, &unrecovered, &hdfs.tree, &pattern);
     assert_back_or_named(before, &hdfs, &pattern, &plan);
     let again = plan_for(&hdfs, paths, &selection).await.placement;
-    assert!(again.steps.is_empty() && again.swaps.is_empty(), "a second run has work: {again:?}");
-    if plan.placement.swaps.is_empty() { "direct" } else { "swapped" }
+    assert!(!again.has_work(), "a second run has work: {again:?}");
+    if plan.placement.waiting.is_empty() { "direct" } else { "swapped" }
 }
 
 #[tokio::test]

@@ -7,7 +7,7 @@ use anyhow::Result;
 use hadoop_proto::internal::{FileStatus, Permission};
 use itertools::Itertools;
 
-use super::super::{Action, Edits, Files, Plan, Snapshot, Source, Step};
+use super::super::{Action, Edits, Exchange, Files, Listings, Plan, Snapshot, Source, Step};
 use crate::backup::archive::{
     AccessChange, Change, Edit, Effect, Found, PathMap, is_within, lineage, split_path,
 };
@@ -287,23 +287,36 @@ impl Namespace {
         entries.join(" ")
     }
 
-    /// Does what the printed commands do.
-    pub(super) fn swap(&mut self, plan: &Plan, keeps_newer: bool) {
-        for swap in &plan.placement.swaps {
-            let keep = swap.keep.as_ref().filter(|_| keeps_newer);
-            let Some(exchange) = keep.or(swap.replace.as_ref()) else { continue };
-            for path in &exchange.unused {
-                assert!(self.children(path).is_empty(), "{path} is not empty");
-                self.delete(path);
-            }
-            for (directory, paths) in exchange.moves() {
-                assert!(self.is_directory(directory), "{directory} is missing");
-                paths.iter().for_each(|path| self.rename(path, directory));
-            }
-            exchange.finished.iter().for_each(|path| self.delete(path));
+    /// Plans the exchange that moves the newer files aside for which `is_wrong` holds.
+    pub(super) async fn exchange(&self, plan: &Plan, is_wrong: impl Fn(&str) -> bool) -> Exchange {
+        let newer = plan.placement.newer.files.iter().map(|file| file.path.as_str());
+        let replaced = newer.filter(|path| is_wrong(path)).collect();
+        Exchange::plan(&Listings::new(Some(self)), plan, &replaced).await.unwrap()
+    }
+
+    /// Does what `--apply` does after the operator's choice.
+    pub(super) async fn recover(
+        &mut self,
+        plan: &Plan,
+        is_wrong: impl Fn(&str) -> bool,
+    ) -> Exchange {
+        let exchange = self.exchange(plan, is_wrong).await;
+        plan.placement.steps.iter().for_each(|step| self.perform(step));
+        self.finish(&exchange);
+        exchange
+    }
+
+    pub(super) fn finish(&mut self, exchange: &Exchange) {
+        if !exchange.impossible.is_empty() {
+            return;
         }
-        let mut hidden = self.tree.0.keys().filter(|path| path.ends_with("/.replaced-0"));
-        assert_eq!(hidden.find(|path| self.children(path).is_empty()), None);
+        exchange.phases().into_iter().flatten().for_each(|step| self.perform(step));
+        for hidden in exchange.hidden.iter().filter(|_| exchange.withheld.is_empty()) {
+            if self.tree.within(hidden).all(|(_, it)| it.content.as_ref().is_none_or(Vec::is_empty))
+            {
+                self.delete(hidden);
+            }
+        }
     }
 
     /// Does what `--apply` does for a step.
@@ -382,6 +395,10 @@ impl Files for Namespace {
 
     async fn snapshots(&self, _: &[&str]) -> Result<Vec<Snapshot>> {
         Ok(self.snapshots.keys().cloned().collect())
+    }
+
+    async fn are_closed(&self, files: &[&str]) -> Result<Vec<bool>> {
+        Ok(files.iter().map(|path| !path.ends_with(".open")).collect())
     }
 
     async fn is_zone_root(&self, directory: &str) -> Result<bool> {

@@ -1,4 +1,4 @@
-//! Checks the list of newer files and `--move-aside` while snapshots expire between the steps.
+//! Checks the list of newer files and the operator's choice, while snapshots expire between the steps.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,10 +7,9 @@ use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-use super::super::{Action, Listings, Selection, group_newer, steps_aside};
+use super::super::{Action, Listings, Selection};
 use super::namespace::Namespace;
-use super::{losses, plan_for, select};
-use crate::backup::restore::deleted::newer_files::NewerFiles;
+use super::{losses, newer, parse, plan_for, select};
 
 const SEEDS: u64 = 1500;
 const NAMES: [&str; 6] = ["x.csv", "a b.csv", "it's \"x\"", "[1]*?{a,b}\\", "größe.csv", "_index"];
@@ -92,42 +91,46 @@ fn generate(random: &mut ChaCha8Rng) -> Case {
 /// Moves the newer files aside that were written until `last_ms`, and returns their number.
 async fn move_aside(case: &mut Case, last_ms: u64) -> usize {
     let plan = plan_for(&case.hdfs, case.paths, &case.selection).await;
-    assert!(plan.placement.steps.is_empty() && plan.placement.swaps.is_empty());
-    let groups = group_newer(&plan.newer, |file| file.status.modification_time <= last_ms);
-    let steps = steps_aside(&Listings::new(Some(&case.hdfs)), &groups, "0").await.unwrap();
-    steps.iter().for_each(|step| case.hdfs.perform(step));
-    steps.iter().filter(|step| step.action == Action::Move).count()
+    assert!(!plan.placement.has_work());
+    let replaced = plan.placement.newer.select(&[0..=last_ms]);
+    case.hdfs.recover(&plan, |path| replaced.contains(path)).await;
+    replaced.len()
 }
 
-/// Returns the number of newer files that stay after the recovery.
-async fn check(mut case: Case, choice: NewerFiles, expiry_step: u32) -> usize {
+/// Replaces the groups whose bit is set in `choice`, and later the others. Returns the number of
+/// newer files that stay after the recovery.
+async fn check(mut case: Case, choice: u32, expiry_step: u32) -> usize {
     let Case { hdfs, old, paths, selection } = &mut case;
-    let mut newer = visible(hdfs);
-    newer.retain(|path, _| !old.contains_key(path));
+    let before = visible(hdfs);
     let plan = plan_for(hdfs, paths, selection).await;
-    let groups = choice.fates(&plan);
-    let named = groups.iter().flat_map(|it| it.files.iter().map(|file| (&file.path, it.stays)));
-    let named = named.sorted().collect_vec();
+    let expected = before.keys().filter(|path| !old.contains_key(*path)).collect_vec();
+    assert_eq!(newer(&plan).collect_vec(), expected);
+    assert!(expected.is_empty() || plan.placement.needs_choice());
+    let groups = plan.placement.newer.groups().into_iter().map(|(group, _)| group).collect_vec();
+    let chosen = groups.iter().enumerate().filter(|(bit, _)| choice >> bit & 1 == 1);
+    let chosen = chosen.map(|(_, group)| group.clone()).collect_vec();
+    let replaced = plan.placement.newer.select(&chosen);
     let is_copied = plan.placement.steps.iter().all(|step| step.action != Action::Move);
     plan.placement.steps.iter().for_each(|step| hdfs.perform(step));
+    assert!(expected.is_empty() || visible(hdfs) == before, "old files are visible too early");
     if expiry_step == 0 {
         expire(hdfs);
     }
     let rest = plan_for(hdfs, paths, selection).await;
     assert_eq!(rest.inventory.losses().map(|it| it.0).collect_vec(), [""; 0]);
-    rest.placement.steps.iter().for_each(|step| hdfs.perform(step));
-    hdfs.swap(&rest, choice == NewerFiles::Keep);
-    assert_eq!(named, newer.keys().map(|path| (path, hdfs.exists(path))).collect_vec());
+    hdfs.recover(&rest, |path| replaced.contains(path)).await;
+    assert!(expected.iter().all(|path| hdfs.exists(path) != replaced.contains(path.as_str())));
     if expiry_step == 1 {
         expire(hdfs);
     }
     let rest = plan_for(hdfs, paths, selection).await;
     assert!(!is_copied || rest.inventory.count_missing() == 0, "{:?}", rest.inventory);
-    let last_ms = groups.iter().rfind(|it| it.stays).map_or(0, |it| *it.written_ms.end());
+    assert!(groups.iter().all(|group| rest.placement.newer.has_group(group)), "a repetition fails");
+    let last_ms = groups.last().map_or(0, |group| *group.end());
     hdfs.put("/w/t/later.csv");
     old.extend(visible(hdfs).remove_entry("/w/t/later.csv"));
     let all: BTreeSet<_> = contents(hdfs).into_values().collect();
-    let staying = named.iter().filter(|(_, stays)| *stays).count();
+    let staying = expected.len() - replaced.len();
     assert_eq!(move_aside(&mut case, last_ms).await, staying);
     assert_eq!(move_aside(&mut case, last_ms).await, 0);
     assert_eq!(visible(&case.hdfs), case.old);
@@ -136,13 +139,13 @@ async fn check(mut case: Case, choice: NewerFiles, expiry_step: u32) -> usize {
 }
 
 #[tokio::test]
-async fn every_newer_file_is_named_with_its_fate_and_can_be_moved_aside() {
+async fn every_newer_file_is_named_and_only_the_chosen_groups_move_aside() {
     let first = std::env::var("RECOVERY_SEED").map_or(0, |seed| seed.parse().unwrap());
     let mut mixtures = 0;
     for seed in first..first + SEEDS {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         let case = generate(&mut random);
-        let choice = *[NewerFiles::Replace, NewerFiles::Keep].choose(&mut random).unwrap();
+        let choice = *[0, u32::MAX, random.random()].choose(&mut random).unwrap();
         let expiry_step = random.random_range(0..3);
         if seed == first {
             case.hdfs.edits.iter().for_each(|edit| println!("{} {:?}", edit.txid, edit.effect));
@@ -155,7 +158,7 @@ async fn every_newer_file_is_named_with_its_fate_and_can_be_moved_aside() {
 
 async fn scripted(script: &str) -> Case {
     let mut hdfs = Namespace::new(false);
-    hdfs.run("create /w/t/a; create /w/t/b; create /w/in/f; archive; snapshot /w; pause");
+    hdfs.run("create /w/in/f; create /w/t/a; create /w/t/b; archive; snapshot /w; pause");
     let old = visible(&hdfs);
     hdfs.run(script);
     let selection = select(&losses(&hdfs, "/w/t").await[0]);
@@ -166,16 +169,41 @@ async fn scripted(script: &str) -> Case {
 async fn files_that_were_written_before_the_loss_can_be_newer() {
     for script in [
         "put /w/t/x; append /w/t/x; rm /w/t/a; rm /w/t/b",
-        "rm /w/t/a; mv /w/in/f /w/t/f",
-        "rm /w/t/a; mv /w/in /w/t/in",
+        "put /w/t/x; night; snapshot /w; night; mkdir /x; night; rm /w/t/a; rm /w/t/b",
+        "rm /w/t/b; mv /w/in/f /w/t/f",
+        "rm /w/t/b; mv /w/in /w/t/in",
     ] {
-        assert_eq!(check(scripted(script).await, NewerFiles::Keep, 1).await, 1, "{script}");
+        assert_eq!(check(scripted(script).await, 0, 1).await, 1, "{script}");
+    }
+}
+
+#[tokio::test]
+async fn an_old_file_that_was_moved_in_is_newer_even_outside_the_named_paths() {
+    let Case { hdfs, selection, .. } = scripted("rm /w/t/b; mv /w/in/f /w/t/f").await;
+    assert_eq!(newer(&plan_for(&hdfs, "/w/t/b", &selection).await).collect_vec(), ["/w/t/f"]);
+}
+
+#[tokio::test]
+async fn a_plan_is_outdated_by_new_files_and_jobs_but_not_by_its_own_steps() {
+    for (accident, (later, expected)) in
+        ["rm /w/t/b", "trash /w/t", "rm /w/t/b; put /w/t/x"].into_iter().cartesian_product([
+            ("put /w/in/g", false),
+            ("put /w/t/y", true),
+            ("create /w/t/_temporary/y", true),
+        ])
+    {
+        let Case { mut hdfs, paths, selection, .. } = scripted(accident).await;
+        let plan = plan_for(&hdfs, paths, &selection).await;
+        plan.placement.steps.iter().for_each(|step| hdfs.perform(step));
+        hdfs.run(later);
+        let found = plan.is_outdated(&Listings::new(Some(&hdfs)), &parse(paths)).await;
+        assert_eq!(found.unwrap(), expected, "{accident}; {later}");
     }
 }
 
 #[tokio::test]
 async fn a_name_can_be_moved_aside_twice() {
-    let mut case = scripted("trash /w/t/a").await;
+    let mut case = scripted("trash /w/t/b").await;
     case.hdfs.perform(&plan_for(&case.hdfs, "/w/t", &case.selection).await.placement.steps[0]);
     for _ in 0..2 {
         case.hdfs.put("/w/t/x");

@@ -3,7 +3,7 @@
 use itertools::Itertools;
 
 use super::namespace::Namespace;
-use super::{Plan, losses, outgoing, plan_for, select};
+use super::{Loss, Plan, losses, newer, plan_for, select};
 
 fn table_after(script: &str) -> Namespace {
     let mut hdfs = Namespace::new(false);
@@ -22,27 +22,27 @@ async fn a_copy_stays_recovered_after_an_append_but_not_after_an_overwrite() {
         [("wait", true), ("truncate /d/t/p=1/a", false), ("put /d/t/p=1/a", false)]
     {
         let mut hdfs = table_after("rm /d/t/p=1");
-        plan_row(&hdfs, 0).await.placement.steps.iter().for_each(|step| hdfs.perform(step));
+        hdfs.recover(&plan_row(&hdfs, 0).await, |_| false).await;
         hdfs.run(&format!("{later}; append /d/t/p=1/a"));
         let placement = plan_row(&hdfs, 0).await.placement;
         assert_eq!(placement.recovered == ["/d/t/p=1"], is_recovered, "{later}");
-        assert_eq!(placement.swaps.is_empty(), is_recovered, "{later}");
+        assert_eq!(placement.waiting.is_empty(), is_recovered, "{later}");
     }
 }
 
 #[tokio::test]
 async fn an_appended_copy_counts_only_for_its_own_version() {
     let mut hdfs = table_after("rm /d/t/p=1/a; create /d/t/p=1/a; snapshot /d; rm /d/t/p=1/a");
-    plan_row(&hdfs, 1).await.placement.steps.iter().for_each(|step| hdfs.perform(step));
+    hdfs.recover(&plan_row(&hdfs, 1).await, |_| false).await;
     hdfs.run("append /d/t/p=1/a");
     assert!(plan_row(&hdfs, 0).await.placement.recovered.is_empty());
     assert_eq!(plan_row(&hdfs, 1).await.placement.recovered, ["/d/t/p=1/a"]);
 }
 
 #[tokio::test]
-async fn after_a_rotation_only_the_file_with_the_lost_name_moves_aside() {
-    let hdfs = table_after("rm /d/t/p=1/a; mv /d/t/p=1/b /d/t/p=1/a; create /d/t/p=1/b");
-    assert_eq!(outgoing(&plan_row(&hdfs, 0).await).collect_vec(), ["out:/d/t/p=1/a"]);
+async fn a_file_with_a_lost_name_is_listed_whatever_its_age() {
+    let hdfs = table_after("rm /d/t/p=1/b; mv /d/t/p=1/a /d/t/p=1/b");
+    assert_eq!(newer(&plan_row(&hdfs, 0).await).collect_vec(), ["/d/t/p=1/b", "/d/t/p=2/c"]);
 }
 
 #[tokio::test]
@@ -71,4 +71,26 @@ async fn a_partly_recoverable_file_is_counted_with_its_bytes() {
         (amount.recoverable_files, amount.partial_files, amount.recoverable_bytes),
         (1, 1, 2)
     );
+}
+
+#[tokio::test]
+async fn a_file_that_was_open_at_its_deletion_is_incomplete_even_if_it_seems_empty() {
+    for verb in ["create", "touch"] {
+        let hdfs = table_after(&format!("{verb} /d/t/f.open; night; snapshot /d; rm /d/t/f.open"));
+        let rows = losses(&hdfs, "/d/t").await;
+        assert!(rows[0].has_lost_data() && rows[0].amount.missing_paths == 1, "{rows:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_row_says_whether_its_files_are_back() {
+    for verb in ["rm", "trash"] {
+        let mut hdfs = table_after(&format!("{verb} /d/t/p=1; create /d/t/p=1/x"));
+        let plan = plan_row(&hdfs, 0).await;
+        let exchange = hdfs.exchange(&plan, |path| path.ends_with('x')).await;
+        plan.placement.steps.iter().for_each(|step| hdfs.perform(step));
+        assert!(!losses(&hdfs, "/d/t").await[0].is_undone());
+        hdfs.finish(&exchange);
+        assert_eq!(losses(&hdfs, "/d/t").await.iter().map(Loss::is_undone).collect_vec(), [true]);
+    }
 }

@@ -1,8 +1,8 @@
-//! Accidents with later work, and the results on which the scripts for earlier releases depend.
+//! Accidents with later work, and what `--apply` does if the operator has chosen nothing.
 
 use itertools::Itertools;
 
-use super::super::{Listings, Planner, Selection, has_unarchived_changes};
+use super::super::{Listings, Planner, has_unarchived_changes};
 use super::namespace::Namespace;
 use super::{losses, parse, plan_for, select};
 
@@ -32,7 +32,7 @@ fn visible_files(hdfs: &Namespace) -> String {
 }
 
 #[tokio::test]
-async fn only_the_successors_of_the_first_loss_give_way() {
+async fn an_exchange_can_be_interrupted_after_any_step() {
     for (setup, script, expected) in [
         (
             PARTITIONS,
@@ -64,17 +64,16 @@ async fn only_the_successors_of_the_first_loss_give_way() {
             let mut hdfs = run(setup, script);
             let selection = select(&losses(&hdfs, paths).await[0]);
             let plan = plan_for(&hdfs, paths, &selection).await;
+            // The files that the expected result lacks are wrong, and so is a new log.
+            let is_wrong = |path: &str| !expected.split(' ').contains(&&path["/w/t/".len()..]);
+            let exchange = hdfs.exchange(&plan, is_wrong).await;
             plan.placement.steps.iter().for_each(|step| hdfs.perform(step));
-            let exchanges = plan.placement.swaps.iter().flat_map(|swap| &swap.replace);
-            let moves = exchanges.flat_map(|it| it.moves());
-            let moves =
-                moves.flat_map(|(to, paths)| paths.iter().map(move |it| (it, to))).collect_vec();
-            for done in 0..=moves.len() {
+            let steps = exchange.phases().concat();
+            for done in 0..=steps.len() {
                 let mut interrupted = hdfs.clone();
-                moves[..done].iter().for_each(|(from, to)| interrupted.rename(from, to));
+                steps[..done].iter().for_each(|step| interrupted.perform(step));
                 let rest = plan_for(&interrupted, paths, &selection).await;
-                rest.placement.steps.iter().for_each(|step| interrupted.perform(step));
-                interrupted.swap(&rest, false);
+                interrupted.recover(&rest, is_wrong).await;
                 assert_eq!(visible_files(&interrupted), expected, "{script}: {paths}, {done}");
             }
         }
@@ -85,8 +84,7 @@ async fn only_the_successors_of_the_first_loss_give_way() {
 async fn a_running_job_keeps_its_scratch_directory() {
     let mut hdfs = run(FILES, "rm T; pause; create T/_temporary/x");
     let plan = plan_for(&hdfs, "/w/t", &select(&losses(&hdfs, "/w/t").await[0])).await;
-    plan.placement.steps.iter().for_each(|step| hdfs.perform(step));
-    hdfs.swap(&plan, true);
+    hdfs.recover(&plan, |_| false).await;
     assert!(hdfs.exists("/w/t/_temporary/x") && hdfs.exists("/w/t/a"));
 }
 
@@ -97,39 +95,50 @@ async fn apply_default(mut hdfs: Namespace, paths: &str, is_exhaustive: bool) ->
     let Some(default) = planner.losses(is_exhaustive).await.unwrap().default else {
         return "no default".to_owned();
     };
-    let plan = plan_for(&hdfs, paths, &Selection::Only(default.txids)).await;
+    let plan = plan_for(&hdfs, paths, &default).await;
+    if plan.placement.needs_choice() {
+        return "choice".to_owned();
+    }
     plan.placement.steps.iter().for_each(|step| hdfs.perform(step));
-    let is_ambiguous = plan.placement.swaps.iter().any(|swap| swap.is_ambiguous);
-    let is_clean = plan.inventory.verdict().is_complete() && !is_ambiguous;
+    let is_clean = plan.inventory.verdict().is_complete();
     format!("{}: {}", u8::from(!is_clean), visible_files(&hdfs))
 }
 
 #[tokio::test]
-async fn a_script_without_a_selection_gets_the_released_result() {
+async fn without_a_choice_only_an_unambiguous_loss_is_recovered() {
     let days = ["night"; 10].join("; ");
     let pointer = "create T/_delta_log/_last_checkpoint";
     for (setup, script, paths, expected) in [
-        (PARTITIONS, "rm T/d=1; rm T/d=2; load T/d=3/x", "/w/t/*", "0: d=1/a d=2/b d=3/x"),
+        (PARTITIONS, "rm T/d=1; rm T/d=2; load T/d=3/x", "/w/t/*", "choice"),
         (PARTITIONS, "rm T/d=1; create T/_temporary/0/x", "/w/t/d=1", "0: d=1/a d=2/b"),
-        (PARTITIONS, "rm T/d=1; create T/_temporary/0/d=3/x", "/w/t/*", "0: d=1/a d=2/b"),
-        (PARTITIONS, "rm T/d=1; create T/_temporary/0/d=1/x", "/w/t/*", "1: d=2/b"),
-        (PARTITIONS, "rm T/d=1; wait; rm T/d=2", "/w/t/*", "0: d=1/a d=2/b"),
+        (PARTITIONS, "rm T/d=2; create T/_temporary/0/d=3/x", "/w/t/*", "0: d=1/a d=2/b"),
+        (PARTITIONS, "rm T/d=2; create T/_temporary/0/d=2/x", "/w/t/*", "choice"),
+        (PARTITIONS, "create T/_temporary/0/d=2/x; rm T/d=2", "/w/t/*", "choice"),
+        (PARTITIONS, "rm T/d=1; wait; rm T/d=2", "/w/t/*", "no default"),
         (PARTITIONS, "rm T/d=1; wait; rm T/d=2; rm T", "/w/t", "no default"),
-        (PARTITIONS, "rm T/d=1; rm T/d=2; load T/d=3/x", "/w/t", "0: d=3/x"),
+        (PARTITIONS, "load T/all=1/x; rm T/d=1; rm T/d=2", "/w/t", "choice"),
+        (PARTITIONS, "load T/d=1/x; load T/d=2/y; rm T/d=1/a; rm T/d=2/y", "/w/t", "choice"),
         (FILES, "mv T/a /w/a", "/w/t", "no default"),
-        (FILES, "mv T/a /w/a", "/w/t/a", "0: a b c"),
-        (FILES, "rm T/a; mv T/b /w/b", "/w/t/*", "0: a c"),
-        (FILES, "rm T/a; pause; mv T/b /w/b", "/w/t/*", "no default"),
-        (FILES, "rm T/a; pause; pause; rm T", "/w/t", "0: b c"),
-        (FILES, "rm T/a; wait; rm T", "/w/t/*", "0: b c"),
-        (FILES, "rm T/a; rm T/b", "/w/t/*", "0: a b c"),
-        (FILES, "trash T/a; pause; put T/ab", "/w/t/a*", "0: a ab b c"),
-        (FILES, "trash T/a; put T/ab", "/w/t/a*", "1: ab b c"),
+        (FILES, "mv T/c /w/c", "/w/t/c", "0: a b c"),
+        (FILES, "rm T/a; mv T/b /w/b", "/w/t/*", "no default"),
+        (FILES, "rm T/a; pause; rm T/b", "/w/t/*", "no default"),
+        (FILES, "rm T/b; rm T/c", "/w/t/*", "0: a b c"),
+        (FILES, "rm T/a; rm T/b", "/w/t/*", "choice"),
+        (FILES, "trash T/c; night; put T/x", "/w/t/c", "choice"),
+        (FILES, "rm T/c; mkdir T/_impala_insert_staging", "/w/t", "0: a b c"),
+        (FILES, "rm T/c; create T/x._COPYING_", "/w/t", "choice"),
         (FILES, "rm T/a; night; mv T/b /w/b", "/w/t/*", "no default"),
-        (FILES, "put T/x; append T/x; rm T/a; rm T/b; rm T/c", "/w/t", "0: x"),
-        (FILES, "rm T/a; night; rm T/b", "/w/t", "0: b c"),
-        (FILES, "rm T/a; rm T/b; rm T/c; load T/x", "/w/t/*", "1: x"),
-        (FILES, "trash T/a; truncate T/b; snapshot /w; rm T", "/w/t", "0: a b c"),
+        (FILES, "put T/x; rm T/c", "/w/t", "choice"),
+        (FILES, "rm T/a; night; rm T/c", "/w/t", "0: b c"),
+        (FILES, "trash T/a; truncate T/b; snapshot /w; rm T", "/w/t", "no default"),
+        (DELTA, "rm T/d=1/a; create T/d=1/x; create T/_delta_log/1", "/w/t", "0: d=1/a d=1/x"),
+        (DELTA, "rm T; create T/d=1/x; create T/_delta_log/0", "/w/t", "choice"),
+        (
+            ICEBERG,
+            "rm T/data/a; create T/data/x",
+            "/w/t",
+            "0: data/a data/x metadata/1.metadata.json",
+        ),
         (FILES, &format!("put T/x; {days}; rm T"), "/w/t", "1: a b c"),
         (FILES, &format!("{days}; create /x; {days}; rm T"), "/w/t", "0: a b c"),
         (FILES, "archive; rm T", "/w/t", "1: a b c"),
