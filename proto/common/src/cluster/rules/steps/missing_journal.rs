@@ -34,8 +34,8 @@ fn advice(node: &JournalNodeInfo, name: &str) -> String {
     }
     if node.failed_parts.is_rejoin_off {
         return format!(
-            "The journal is missing on {name}, and the node cannot fetch it. If the disk \
-             is mounted, copy the journal as described under \"New or empty disk\" in \
+            "The journal is missing on {name}, and its settings keep the node from fetching it. \
+             Correct them, or copy the journal, as described under \"New or empty disk\" in \
              docs/recovery.md. First, check that the disk is mounted:"
         );
     }
