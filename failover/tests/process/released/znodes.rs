@@ -93,7 +93,10 @@ async fn fails_over_with_a_confirmation_and_a_failure_report() {
 
     let _controller = cluster.spawn(1, &[]);
     let earlier = released("zkfc-rs/history");
-    until("the failover is recorded", || data(&cluster, "zkfc-rs/history") != earlier).await;
+    // An attempt that fails at once is recorded before the confirmation is read.
+    let done = |history: &str| history.matches("\"outcome\":\"done\"").count();
+    let is_recorded = || done(&data(&cluster, "zkfc-rs/history")) > done(&earlier);
+    until("the failover is recorded", is_recorded).await;
     let history = data(&cluster, "zkfc-rs/history");
     let added = history.strip_prefix(&earlier).expect("the earlier records are unchanged");
     let failure = json_fixture("znodes/zkfc-rs/failed");
