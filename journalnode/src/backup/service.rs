@@ -20,7 +20,7 @@ use itertools::Itertools;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tracing::{info, warn};
 
-use super::archive::{Archiver, Cluster, Progress, SnapshotFailures, SnapshotPolicy};
+use super::archive::{Archiver, Cluster, Progress, Releases, SnapshotFailures, SnapshotPolicy};
 
 /// The interval between passes. If the whole cluster is lost, edits acknowledged since the last
 /// pass are lost too.
@@ -169,6 +169,7 @@ struct SnapshotStatus {
     /// The directories of the last attempt.
     directories: Vec<String>,
     failures: SnapshotFailures,
+    releases: Releases,
 }
 
 impl SnapshotStatus {
@@ -208,8 +209,10 @@ async fn take_snapshots(
     status: &RefCell<SnapshotStatus>,
 ) -> Result<()> {
     let slot_ms = policy.slot_ms(now_ms());
-    let failures = policy.apply(cluster).await;
+    let mut releases = status.borrow().releases.clone();
+    let failures = policy.apply(cluster, &mut releases).await;
     let mut status = status.borrow_mut();
+    status.releases = releases;
     (status.directories, status.failures) = (policy.directories.clone(), failures);
     if let Some(failure) = status.failure() {
         bail!(failure);

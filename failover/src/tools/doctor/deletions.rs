@@ -110,7 +110,7 @@ impl Protections {
             ));
         }
         let bug = self.hadoop_version.as_deref().map(snapshot_bug_warning);
-        // On any other release, the deletion of a snapshot is what damages the namespace.
+        // On any other release, the archiver takes no snapshots.
         for (root, all) in overdue.into_iter().filter(|_| bug == Some(None)) {
             if let Some(last) = all.iter().rfind(|snapshot| is_rolling(snapshot)) {
                 let text = format!(
@@ -120,7 +120,7 @@ impl Protections {
                 findings.push(warn(
                     text,
                     "run `journalnode archive` with --snapshot for that \
-                    directory, or delete its snapshots",
+                    directory, or see \"Keep snapshots\" in docs/restore.md",
                 ));
             }
         }

@@ -48,5 +48,5 @@ pub(crate) use restorer::{
     CURRENT, Edit, EditReader, Effect, Found, Hold, Loss, NameDirectory, PathMap, RestorePlan,
     RestoreRequest, Restorer, RollingUpgrade, Target, UNFINISHED, UndoRequest, ensure_free,
 };
-pub(crate) use snapshots::{SnapshotFailures, SnapshotPolicy};
+pub(crate) use snapshots::{Releases, SnapshotFailures, SnapshotPolicy};
 pub(crate) use store::Store;

@@ -24,6 +24,9 @@ const LISTED_DIRECTORIES: usize = 10;
 /// The reason for each directory that has no current snapshot.
 pub(crate) type SnapshotFailures = BTreeMap<String, String>;
 
+/// The release that each NameNode has last reported.
+pub(crate) type Releases = BTreeMap<String, String>;
+
 /// The snapshots that the operator has requested.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct SnapshotPolicy {
@@ -40,8 +43,12 @@ impl SnapshotPolicy {
     }
 
     /// Creates the snapshots for the current interval, and deletes expired snapshots.
-    pub(crate) async fn apply(&self, cluster: &Cluster) -> SnapshotFailures {
-        let hdfs = safe_active(cluster).await;
+    pub(crate) async fn apply(
+        &self,
+        cluster: &Cluster,
+        releases: &mut Releases,
+    ) -> SnapshotFailures {
+        let hdfs = safe_active(cluster, releases).await;
         let (name, mut failures) = (snapshot_name(self.slot_ms(now_ms())), SnapshotFailures::new());
         for directory in &self.directories {
             // A snapshot covers the directories below its root, and HDFS forbids nesting.
@@ -95,24 +102,33 @@ impl SnapshotPolicy {
 
 /// Returns the active NameNode, unless a snapshot could damage the namespace. A standby replays the
 /// deletion of a snapshot too, and any NameNode can be downgraded between two passes.
-async fn safe_active(cluster: &Cluster) -> Result<FileSystemClient> {
+async fn safe_active(cluster: &Cluster, releases: &mut Releases) -> Result<FileSystemClient> {
     let calls = cluster.namenodes.iter().map(async |one| (one, one.namespace().await));
     let (responses, active) = tokio::join!(join_all(calls), cluster.active());
+    let mut unknown = None;
     for (namenode, response) in responses {
         let name = &namenode.name;
         let is_active =
             active.as_ref().is_ok_and(|it| *it.address() == namenode.configured.address);
-        match response.map(|namespace| snapshot_bug_warning(&namespace.software_version)) {
-            Ok(Some(bug)) => bail!(
+        match response {
+            Ok(namespace) => drop(releases.insert(name.clone(), namespace.software_version)),
+            Err(error) if is_active => {
+                unknown = Some(anyhow!("the Hadoop release of {name} is unknown: {error}"));
+            }
+            // A standby that restarts will replay the deletions, probably with the same release.
+            Err(_) => {}
+        }
+    }
+    for (name, release) in releases {
+        if let Some(bug) = snapshot_bug_warning(release) {
+            bail!(
                 "the release of {name} is unsafe, so no snapshot is created or deleted: {bug}. \
                  Remove --snapshot, enable the trash, and keep the existing snapshots until Hadoop \
                  is upgraded"
-            ),
-            Err(error) if is_active => bail!("the Hadoop release of {name} is unknown: {error}"),
-            _ => {}
+            );
         }
     }
-    active
+    unknown.map_or(active, Err)
 }
 
 fn ensure_not_nested(directory: &str, snapshottable: &[String]) -> Result<()> {

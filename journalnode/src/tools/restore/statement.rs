@@ -74,6 +74,10 @@ pub(super) fn describe(
     }
     if !plan.undone.is_empty() {
         lines.push("  The recovered files have data only if a snapshot has kept their blocks, or if the NameNodes were stopped in time.".to_owned());
+        lines.push(
+            "  All later files stay, even if a job has written them to replace the deleted files."
+                .to_owned(),
+        );
     }
     lines.extend(
         plan.unchecked

@@ -42,9 +42,14 @@ async fn continues(earlier: &Timeline, later: &Timeline) -> Result<bool> {
     // A restore before version 0.1.2 starts no generation.
     let (next, mut is_restored) = (end.next()..=end.next().next(), false);
     later.scan(next.clone(), |op| is_restored |= reveals_restore(op, &next)).await?;
-    let overlap = image.txid.next()..=end;
-    let own = digest(earlier, overlap.clone()).await?;
-    Ok(!is_restored && own.is_some() && own == digest(later, overlap).await?)
+    // After a rollback, the overlap can span days, and its last operation usually differs.
+    for overlap in [end..=end, image.txid.next()..=end] {
+        let own = digest(earlier, overlap.clone()).await?;
+        if is_restored || own.is_none() || own != digest(later, overlap).await? {
+            return Ok(false);
+        }
+    }
+    Ok(true)
 }
 
 /// Returns `None` if any of the operations is missing or damaged.

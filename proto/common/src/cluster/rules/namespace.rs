@@ -103,8 +103,10 @@ fn copy(situation: &Situation<'_>, node: &NameNodeInfo, why: String) -> HostFaul
         .flat_map(|stored| &stored.directories)
         .map(|path| format!("mv {0} {0}.saved-$(date +%s) && ", quote(path)))
         .collect();
+    let command = format!("{renames}hdfs namenode -bootstrapStandby -force");
+    let command = while_stopped(situation, node, &command);
     let step = match situation.ns.active() {
-        Some(_) if renames.is_empty() => {
+        Some(_) if renames.is_empty() || command.chars().count() > Text::MAX_CHARS => {
             advice(format!("{why}. Follow \"Replace a NameNode's namespace\" in docs/recovery.md."))
         }
         Some(active) => step(
@@ -112,7 +114,7 @@ fn copy(situation: &Situation<'_>, node: &NameNodeInfo, why: String) -> HostFaul
                 "{why}. Save its namespace, and replace it with that of {}:",
                 brief(&active.id)
             ),
-            while_stopped(situation, node, &(renames + "hdfs namenode -bootstrapStandby -force")),
+            command,
             Some(host(&node.address)),
         ),
         None => step(format!("{why}. {WAIT_FOR_ACTIVE}"), "zkfc-rs status", None),
