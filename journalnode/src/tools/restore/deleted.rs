@@ -110,6 +110,10 @@ impl Recovery<'_> {
     ) -> Result<ToolExit> {
         let files = &Listings::new(connection.map(|connection| &connection.hdfs));
         let timelines = restorer.edit_readers().collect_vec();
+        let is_stale = async || {
+            connection.is_some_and(|it| !it.is_archived)
+                && has_unarchived_changes(&timelines[0], files, pattern).await.unwrap_or(true)
+        };
         for (position, edits) in timelines.iter().enumerate() {
             let planner = Planner { edits, files, pattern };
             let timeline = (restorer.end().0 > 1).then(|| edits.timeline());
@@ -118,7 +122,11 @@ impl Recovery<'_> {
                 None => match self.list(&planner, timeline, &timelines[position + 1..]).await? {
                     Losses { default: Some(selection), .. } => selection,
                     Losses { rows, .. } if rows.is_empty() => continue,
-                    Losses { rows, .. } if rows.iter().all(Loss::is_undone) => {
+                    Losses { rows, gaps, .. }
+                        if rows.iter().all(Loss::is_undone)
+                            && gaps.is_empty()
+                            && !is_stale().await =>
+                    {
                         return Ok(ToolExit::Clean);
                     }
                     _ => return Ok(ToolExit::Found),
@@ -138,8 +146,7 @@ impl Recovery<'_> {
             }
             self.print_plan(plan, edits.timeline(), connection.is_some());
             let Some(connection) = connection else { return Ok(ToolExit::Clean) };
-            let is_stale = !connection.is_archived
-                && has_unarchived_changes(&timelines[0], files, pattern).await.unwrap_or(true);
+            let is_stale = is_stale().await;
             let command = &self.command(timeline, &selection);
             let is_selected = given.is_some();
             let task = Task {
@@ -149,6 +156,8 @@ impl Recovery<'_> {
                 pattern,
                 plan,
                 command,
+                search_command: &|paths| self.search_command(timeline, paths),
+                selection: &option(&selection),
                 is_stale,
                 is_selected,
             };
@@ -248,7 +257,7 @@ impl Recovery<'_> {
         say(match total {
             1 => "Nothing was deleted. Run this command only if the move was an accident.",
             _ => {
-                "Choose one command. If one accident caused several losses, join their numbers with commas."
+                "Choose one command: the first, if data was overwritten again. To join losses, use commas."
             }
         });
     }
@@ -282,11 +291,15 @@ impl Recovery<'_> {
 
     /// Returns the command line that shows the plan for a selection.
     fn command(&self, timeline: Option<u64>, selection: &Selection) -> String {
+        format!("{} {}", self.search_command(timeline, &self.quoted_paths()), option(selection))
+    }
+
+    fn search_command(&self, timeline: Option<u64>, quoted_paths: &str) -> String {
         let program = Some(self.hdfs_program.to_string_lossy()).filter(|program| program != "hdfs");
         let program =
             program.map_or_else(String::new, |program| format!(" --hdfs {}", quote(&program)));
         let restore = self.restore_command(timeline);
-        format!("{restore}{program} --deleted {} {}", self.quoted_paths(), option(selection))
+        format!("{restore}{program} --deleted {quoted_paths}")
     }
 }
 

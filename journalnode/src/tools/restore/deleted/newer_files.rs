@@ -151,9 +151,8 @@ pub(super) fn ask_choice(newer: &Newer) -> Result<Choice> {
             }
         };
         let undecided = if answer.ends_with(" all") { 0 } else { groups.len() };
-        let older = groups.drain(undecided..);
-        let decided = older.map(|(group, _)| group).chain([group]);
-        replaced.extend(decided.filter(|_| answer.starts_with("replace")));
+        let oldest = groups.drain(undecided..).next().map_or(*group.start(), |(it, _)| *it.start());
+        replaced.extend(answer.starts_with("replace").then(|| oldest..=*group.end()));
     }
     Ok(Choice::Replace(replaced))
 }

@@ -25,6 +25,10 @@ pub(super) struct Task<'a> {
     pub(super) plan: &'a Plan,
     /// The command line of this recovery, without `--apply`.
     pub(super) command: &'a str,
+    /// Returns the command line that lists the losses of some paths.
+    pub(super) search_command: &'a dyn Fn(&str) -> String,
+    /// The option that selects this loss.
+    pub(super) selection: &'a str,
     /// Whether the paths may have changed after the end of the archive.
     pub(super) is_stale: bool,
     /// Whether the operator has selected transactions or a moment.
@@ -35,6 +39,18 @@ impl Task<'_> {
     pub(super) async fn run(&self) -> Result<ToolExit> {
         let (Recovery { newer, move_aside, is_exhaustive, .. }, placement) =
             (self.recovery, &self.plan.placement);
+        if let Some((path, loss)) =
+            self.plan.inventory.second_version().filter(|_| placement.has_work())
+        {
+            say(format_args!(
+                "These losses cannot come back together: {} arrived after transaction {}, and may \
+                 have replaced its data. Recover one loss at a time. To list them, run:",
+                quote(path),
+                loss.txid
+            ));
+            say(format_args!("  {} --all", (self.search_command)(&self.recovery.quoted_paths())));
+            return Ok(ToolExit::Found);
+        }
         let wants_replacement = *newer == Some(NewerFiles::Replace) || !move_aside.is_empty();
         let needs_choice =
             placement.needs_choice() || wants_replacement && !placement.newer.files.is_empty();
@@ -42,7 +58,7 @@ impl Task<'_> {
             Some(NewerFiles::Keep) => Some(Choice::KeepAll),
             _ => (!move_aside.is_empty()).then(|| Choice::Replace(move_aside.to_vec())),
         };
-        if needs_choice && given.is_none() || *is_exhaustive {
+        if needs_choice && given != Some(Choice::KeepAll) || *is_exhaustive {
             newer_files::print(placement, *is_exhaustive);
         }
         let has_room = self.check_room().await?;
@@ -58,6 +74,12 @@ impl Task<'_> {
         }
         ensure!(has_room, "there is not enough room for the files; nothing was changed");
         let choice = match given {
+            None if let Some(parent) = placement.other_parent() => {
+                say("Nothing was changed. Recover that whole directory, with its old permissions:");
+                let search = (self.search_command)(&quote(parent));
+                say(format_args!("  {search} {} --apply", self.selection));
+                return Ok(ToolExit::Found);
+            }
             None if needs_choice && !consent.is_interactive() => {
                 newer_files::print_commands(&placement.newer, self.command, *is_exhaustive);
                 return Ok(ToolExit::Found);
@@ -86,17 +108,19 @@ impl Task<'_> {
             || !groups.is_empty() && inventory.count_missing() > 0;
         if self.is_stale && is_doubtful {
             say("Nothing was changed, because these paths may have changed after the end of the");
-            say("archive. Update the archive and try again, or pass --only and --newer keep.");
+            say("archive. Update the archive and try again, or pass --only and --newer.");
             return true;
         }
         let unknown = groups.iter().find(|group| !placement.newer.has_group(group));
-        if let Some(name) = unknown.map(newer_files::name) {
-            say(format_args!(
-                "Nothing was changed, because group {name} has no newer file. To list the groups, run:"
-            ));
-            say(format_args!("  {} --all", self.command));
-        }
-        unknown.is_some()
+        let unknown = unknown.map(|group| (group, "has no newer file"));
+        let grown = || placement.newer.find_grown(groups).map(|group| (group, "has further files"));
+        let Some((group, why)) = unknown.or_else(grown) else { return false };
+        say(format_args!(
+            "Nothing was changed, because group {} {why}. To list the groups, run:",
+            newer_files::name(group)
+        ));
+        say(format_args!("  {} --all", self.command));
+        true
     }
 
     /// Returns whether all old files that have a source are in place.
@@ -140,6 +164,10 @@ impl Task<'_> {
         let is_direct = placement.waiting.is_empty();
         let result = async {
             let may_publish = async || Ok(!is_direct || is_current().await?);
+            // A job may have delivered files while the question was open.
+            if consent.is_interactive() && !may_publish().await? {
+                return Ok(0);
+            }
             let steps = &placement.steps;
             let failures =
                 apply::run(self.files, shell.as_ref(), steps, consent.is_forced, &may_publish)
@@ -183,7 +211,12 @@ impl Task<'_> {
             ));
         }
         exchange::print_rest(&exchange, limit);
-        let is_done = failures == 0 && is_possible && exchange.withheld.is_empty();
+        let is_visible = is_possible && exchange.withheld.is_empty();
+        if !is_visible && placement.newer.files.len() > replaced.len() {
+            say("To decide on the newer files again, run:");
+            say(format_args!("  {} --apply --newer replace", self.command));
+        }
+        let is_done = failures == 0 && is_visible;
         if is_done && placement.has_work() {
             let steps = placement.steps.iter();
             let filled = steps.filter(|step| matches!(step.action, Action::Move | Action::Copy));

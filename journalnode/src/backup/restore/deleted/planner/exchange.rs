@@ -13,6 +13,9 @@ use super::placement::{Obstacle, waiting_directory};
 use super::steps::{Action, Step, Tree};
 use crate::backup::archive::{PathMap, lineage, split_path};
 
+/// The bits of a mode that let users other than the owner list or enter a directory.
+const READ_BY_OTHERS: u32 = 0o055;
+
 #[derive(Debug, Default)]
 pub(crate) struct Exchange {
     /// The steps that move newer entries aside.
@@ -230,10 +233,16 @@ impl<F: Files> ExchangePlanner<'_, F> {
     }
 
     async fn carry(&self, path: &str, hidden: &str, draft: &mut Draft) -> Result<()> {
-        // No file can change its encryption zone, and a directory without a source is private.
+        // No file can change its encryption zone, and a directory without a source is private. Later
+        // work must not become readable for more users either.
         let hdfs = self.files.hdfs()?;
         draft.is_impossible |= match &self.tree.item(path).source {
-            Some(old) => hdfs.is_zone_root(&old.location).await? || hdfs.is_zone_root(path).await?,
+            Some(old) => {
+                let present = self.files.find(path).await?.map_or(0, |status| status.mode());
+                old.status.mode() & !present & READ_BY_OTHERS != 0
+                    || hdfs.is_zone_root(&old.location).await?
+                    || hdfs.is_zone_root(path).await?
+            }
             None => true,
         };
         for (name, status) in self.files.list(path).await?.iter() {

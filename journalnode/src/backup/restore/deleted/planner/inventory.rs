@@ -1,12 +1,14 @@
 //! The removed files and directories, each with the source from which it can come back.
 
+use std::collections::HashMap;
+
 use hadoop_proto::internal::FileStatus;
 
 use super::files::Source;
 use super::losses::Amount;
-use super::names::is_auxiliary;
+use super::names::{is_auxiliary, table_of};
 use super::removal::Removal;
-use crate::backup::archive::{Change, PathMap, is_within};
+use crate::backup::archive::{Change, PathMap, is_within, lineage};
 use crate::types::TxId;
 
 #[derive(Clone, Debug, Default)]
@@ -104,6 +106,23 @@ impl Inventory {
     /// Returns the operation that has removed `path` or its nearest ancestor.
     pub(super) fn removal_of(&self, path: &str) -> Option<&Removal> {
         self.positions.above(path).next().map(|(_, position)| &self.operations[*position])
+    }
+
+    /// Returns a file that arrived after another loss in its table, and that loss. The file may have
+    /// replaced the data of that loss, so the two must not return together.
+    pub(crate) fn second_version(&self) -> Option<(&str, &Removal)> {
+        let (mut by_table, mut by_path) = (HashMap::new(), HashMap::new());
+        for loss in self.operations.iter().filter(|it| self.amount(&it.path).has_data()) {
+            by_table.entry(table_of(&loss.path)).or_insert(loss);
+            by_path.entry(loss.path.as_str()).or_insert(loss);
+        }
+        let mut files =
+            self.removed().filter(|(_, it)| it.source.is_some() && it.amount.has_data());
+        files.find_map(|(path, _)| {
+            let arrived = self.items.above(path).filter_map(|(_, it)| it.complete_since).max()?;
+            let losses = lineage(path).flat_map(|it| [by_path.get(it), by_table.get(it)]);
+            Some((path.as_str(), *losses.flatten().find(|loss| loss.txid < arrived)?))
+        })
     }
 
     /// Returns the entries that cannot be recovered. A directory stands for all that it contained,

@@ -15,8 +15,8 @@ use super::files::{Files, Listings};
 use super::history::{BEGINNING, History, InodeId, NOW, ROOT};
 use super::inventory::Inventory;
 use super::names::{
-    DELTA_LOG, ICEBERG_SUFFIX, REPLACED_PREFIX, is_auxiliary, is_marker, is_part_of_table,
-    is_pointer, is_scratch, job_directory, table_at, table_of,
+    DELTA_LOG, ICEBERG_SUFFIX, REPLACED_PREFIX, is_auxiliary, is_hidden, is_marker,
+    is_part_of_table, is_pointer, is_scratch, job_directory, table_at, table_of,
 };
 use super::pattern::Pattern;
 use super::steps::{Action, Step, Tree};
@@ -45,7 +45,7 @@ pub(crate) struct Newer {
     /// The directories in which a job that has not committed yet may be replacing the lost files.
     pub(super) busy_directories: BTreeSet<String>,
     /// The modification times of the files that an earlier run has moved aside.
-    displaced_ms: Vec<u64>,
+    displaced_ms: BTreeSet<u64>,
 }
 
 impl Newer {
@@ -62,22 +62,38 @@ impl Newer {
 
     /// Returns the paths of the files in these groups.
     pub(crate) fn select(&self, groups: &[GroupName]) -> BTreeSet<&str> {
-        let files = self.files.iter();
-        let files = files
-            .filter(|it| groups.iter().any(|group| group.contains(&it.status.modification_time)));
+        let files = groups.iter().flat_map(|group| self.files_of(group));
         files.map(|file| file.path.as_str()).collect()
+    }
+
+    fn files_of(&self, group: &GroupName) -> &[NewerFile] {
+        let start = self.files.partition_point(|it| it.status.modification_time < *group.start());
+        let rest = &self.files[start..];
+        &rest[..rest.partition_point(|it| it.status.modification_time <= *group.end())]
+    }
+
+    /// Returns a chosen group that a job has continued since it was listed. The number of a single
+    /// file is no group, and may stand for a part of one.
+    pub(crate) fn find_grown<'a>(&self, chosen: &'a [GroupName]) -> Option<&'a GroupName> {
+        let (selected, groups) = (self.select(chosen), self.groups());
+        chosen.iter().filter(|it| it.start() < it.end()).find(|it| {
+            let position = groups.partition_point(|(group, _)| group.end() <= it.end());
+            groups.get(position).is_some_and(|(group, files)| {
+                group.start() <= it.end() && !selected.contains(&*files[files.len() - 1].path)
+            })
+        })
     }
 
     /// Whether a group has any file, in place or already moved aside.
     pub(crate) fn has_group(&self, group: &GroupName) -> bool {
-        let in_place_ms = self.files.iter().map(|file| &file.status.modification_time);
-        in_place_ms.chain(&self.displaced_ms).any(|at_ms| group.contains(at_ms))
+        !self.files_of(group).is_empty() || self.displaced_ms.range(group.clone()).next().is_some()
     }
 
     /// Whether a file or a job has appeared since `earlier` was listed.
     pub(super) fn exceeds(&self, earlier: &Self) -> bool {
-        let known: HashSet<_> = earlier.files.iter().map(|file| &file.path).collect();
-        self.files.iter().any(|file| !known.contains(&file.path))
+        let files = earlier.files.iter();
+        let known: HashSet<_> = files.map(|file| (&file.path, file.status.inode_id)).collect();
+        self.files.iter().any(|file| !known.contains(&(&file.path, file.status.inode_id)))
             || !self.busy_directories.is_subset(&earlier.busy_directories)
     }
 
@@ -161,7 +177,10 @@ impl<F: Files> NewerSearch<'_, F> {
                     }
                 } else if !baselines.contains_key(&*path) && pattern.concerns(&path) {
                     let is_new = has_arrived || status.inode_id > baseline.inode_id;
-                    let is_read = baseline.is_direct || is_part_of_table(&path);
+                    let is_read = baseline.is_direct
+                        || pattern.covers(&directory) && self.has_come_after_loss(&path)
+                        || is_part_of_table(&path)
+                        || is_part_of_table(&directory);
                     pending.extend(
                         (is_lost || is_added || is_new && is_read).then_some((path, baseline)),
                     );
@@ -183,7 +202,9 @@ impl<F: Files> NewerSearch<'_, F> {
     /// Returns the directories that get old entries back, and their ancestors up to the table.
     fn baselines(&self) -> BTreeMap<&str, Baseline> {
         let mut baselines = BTreeMap::<_, Baseline>::new();
-        for (path, item) in self.inventory.removed() {
+        // A job writes its side files last, even after the output that replaces the other files.
+        let is_side_file = |path: &str| is_hidden(split_path(path).1);
+        for (path, item) in self.inventory.removed().sorted_by_key(|(path, _)| is_side_file(path)) {
             let Some((source, removal)) = item.source.as_ref().zip(self.inventory.removal_of(path))
             else {
                 continue;
@@ -200,7 +221,10 @@ impl<F: Files> NewerSearch<'_, F> {
             for directory in lineage(parent).filter(|it| it.len() >= top) {
                 let newest = baselines.entry(directory).or_insert(Baseline::NO_DATA);
                 let is_direct = directory == parent;
-                if !item.amount.has_data() || newest.is_direct && !is_direct {
+                if !item.amount.has_data()
+                    || newest.is_direct && !is_direct
+                    || newest.arrived != NOW && is_side_file(path)
+                {
                     continue;
                 } else if newest.arrived == NOW || is_direct && !newest.is_direct {
                     *newest = Baseline { is_direct, ..own };
@@ -219,6 +243,14 @@ impl<F: Files> NewerSearch<'_, F> {
         (self.history.last_move(id, NOW).0, id)
     }
 
+    /// A directory next to a lost directory is usually another table. If it is as recent as this, it
+    /// may be the reload of a table that has a directory for each batch.
+    fn has_come_after_loss(&self, directory: &str) -> bool {
+        let placed =
+            self.history.known(directory, NOW).map(|id| self.history.inode(id).placed_at(NOW));
+        self.inventory.operations.first().is_some_and(|first| placed > Some(first.moment))
+    }
+
     fn describe(&self, path: String, status: FileStatus) -> NewerFile {
         let (arrived, id) = self.arrival(&path);
         let origin = self.history.path_below(ROOT, id, arrived.previous());
@@ -235,9 +267,10 @@ impl<F: Files> NewerSearch<'_, F> {
         let mut pending = Vec::from_iter(self.files.find(&top).await?.map(|_| top));
         while let Some(directory) = pending.pop() {
             for (name, status) in self.files.list(&directory).await?.iter() {
-                match status.is_directory() {
-                    true => pending.push(format!("{directory}/{name}")),
-                    false => newer.displaced_ms.push(status.modification_time),
+                if status.is_directory() {
+                    pending.push(format!("{directory}/{name}"));
+                } else {
+                    newer.displaced_ms.insert(status.modification_time);
                 }
             }
         }

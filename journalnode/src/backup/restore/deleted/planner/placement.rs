@@ -40,6 +40,14 @@ impl Placement {
         !self.waiting.is_empty() && !(self.newer.files.is_empty() && self.obstacles.is_empty())
     }
 
+    /// Returns a directory that only a recovery of its whole path can repair.
+    pub(crate) fn other_parent(&self) -> Option<&str> {
+        self.obstacles.iter().find_map(|obstacle| match obstacle {
+            Obstacle::OtherParent(path) => Some(path.as_str()),
+            _ => None,
+        })
+    }
+
     pub(crate) fn has_work(&self) -> bool {
         !self.steps.is_empty() || !self.waiting.is_empty()
     }

@@ -86,11 +86,12 @@ async fn the_accidents_of_jobs_are_undone_without_a_mixture() {
         ("rm /w/u; mkdir /w/u; snapshot /w; rm /w/u; mkdir /w/u", &["/w/u"], "/w/~/u/c"),
         ("create /w/u/_temporary/x; rm /w/u", &["/w/u", "/w/u/*"], "/w/u/c"),
         ("create /w/u/_log/x; rm /w/u", &["/w/u"], "/w/u/c lost:/w/u/_log/x"),
-        ("rm /w/u; create /w/u/x; create /w/new/y", &["/w"], "/w/~/u/c new:/w/u/x"),
+        ("rm /w/u; create /w/u/x; create /w/new/y", &["/w"], "/w/~/u/c new:/w/new/y new:/w/u/x"),
         ("trash /w/u/c; trash /w/u", &["/w/u"], "/w/u/c"),
         ("rm /w/t/d=1; rm /w/t/d=2", &["/w/*", "/w/t/d=1 /w/t/d=2"], "/w/t/d=1/a /w/t/d=2/b"),
         ("rm /w/t/_SUCCESS", &["/w/t"], "/w/t/_SUCCESS"),
         ("mv /w/u /w/v", &["/w/u", "/w/*"], "/w/u/c"),
+        ("rm /w/t/d=2; create /w/t/batch/x", &["/w/t"], "/w/t/~/d=2/b new:/w/t/batch/x"),
     ] {
         for (paths, is_hadoop_2) in paths.iter().cartesian_product([false, true]) {
             let script = format!("{setup}; mark; {accident}; {append}");
@@ -102,6 +103,11 @@ async fn the_accidents_of_jobs_are_undone_without_a_mixture() {
 #[tokio::test]
 async fn reported_accidents_are_undone() {
     for (script, pattern, expected) in [
+        (
+            "create /t/a; create /t/c; create /t/_log; snapshot /t; mark; rm /t/a; rm /t/_log",
+            "/t",
+            "/t/~/_log /t/~/a new:/t/c",
+        ),
         (
             "create /c/2/i; create /c/1/h/f; create /c/2/h/f; snapshot /c; mark; rm /c/1/h; rm \
              /c/2/h",

@@ -162,3 +162,42 @@ async fn a_lagging_archive_matters_only_if_the_paths_have_changed() {
         assert_eq!(found.unwrap(), expected, "{later}");
     }
 }
+
+#[tokio::test]
+async fn joined_losses_never_bring_two_versions_back() {
+    for (script, is_refused) in [
+        ("trash T/a; put T/x; pause; trash T/x; put T/y", true),
+        ("trash T; put T/x; pause; trash T/x", true),
+        ("trash T/a; put T/x; pause; trash T", true),
+        ("trash T/a; pause; trash T/b", false),
+    ] {
+        let hdfs = run(FILES, script);
+        let ranges = losses(&hdfs, "/w/t").await.into_iter().flat_map(|row| row.txids).collect();
+        let plan = plan_for(&hdfs, "/w/t", &super::Selection::Only(ranges)).await;
+        assert_eq!(plan.inventory.second_version().is_some(), is_refused, "{script}");
+    }
+}
+
+#[tokio::test]
+async fn files_that_the_operator_has_not_seen_stop_a_replacement() {
+    for (later, has_grown) in
+        [("put T/z", true), ("rm T/y; put T/y", true), ("night; put T/z", false)]
+    {
+        let mut hdfs = run(FILES, "rm T/a; put T/x; put T/y");
+        let selection = select(&losses(&hdfs, "/w/t").await[0]);
+        let listed = plan_for(&hdfs, "/w/t", &selection).await;
+        let chosen = [listed.placement.newer.groups().pop().unwrap().0];
+        assert_eq!(listed.placement.newer.find_grown(&chosen), None);
+        hdfs.run(&later.replace('T', "/w/t").replace("put", "create"));
+        let plan = plan_for(&hdfs, "/w/t", &selection).await;
+        assert_eq!(plan.placement.newer.find_grown(&chosen).is_some(), has_grown, "{later}");
+        assert!(plan.placement.newer.exceeds(&listed.placement.newer), "{later}");
+    }
+}
+
+#[tokio::test]
+async fn later_work_does_not_move_into_a_more_open_directory() {
+    let hdfs = run(FILES, "rm T; put T/x; chmod 700 T");
+    let plan = plan_for(&hdfs, "/w/t", &select(&losses(&hdfs, "/w/t").await[0])).await;
+    assert!(!hdfs.exchange(&plan, |_| false).await.impossible.is_empty());
+}
