@@ -257,7 +257,7 @@ impl Recovery<'_> {
         say(match total {
             1 => "Nothing was deleted. Run this command only if the move was an accident.",
             _ => {
-                "Choose one command: the first, if data was overwritten again. To join losses, use commas."
+                "Choose one command. After several overwrites, choose the first since your accident."
             }
         });
     }

@@ -1,3 +1,24 @@
+# shellcheck shell=bash
+# The functions for the `run` lines of cases.txt. A script exits at its first failing command.
+set -o pipefail -o noglob
+PATH="$FILES:$PATH"
+output="$TMPDIR/output"
+
+journalnode() {
+  echo "\$ journalnode $*"
+  timeout 120 "$BINARY" "$@" 2>&1 | tee "$output"
+}
+
+deleted() { journalnode restore --from "$PLACE" --deleted "$@"; }
+apply() { deleted "$@" --apply --yes; }
+
+# Lists the losses. Status 1 only means that the operator has to choose.
+search() { deleted "$@" || [ $? = 1 ]; }
+
+# Prints the transaction before the first marked step, or the time of the step `note-time`.
+moment() { echo $((${MARKED%%,*} - 1)); }
+noted_time() { date --utc --date "@$NOTED_SECONDS" +%FT%TZ; }
+
 # Prints the last command in the output that matches $1.
 printed() { grep -E "^  journalnode .*$1" "$output" | tail -n 1; }
 

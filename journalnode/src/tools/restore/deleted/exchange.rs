@@ -25,8 +25,8 @@ pub(super) fn print_effects(exchange: &Exchange, limit: usize) {
 pub(super) fn print_rest(exchange: &Exchange, limit: usize) {
     print_list(
         "No old file is visible yet. These paths cannot join the newer files, because the two differ \
-         in their table logs, permissions or encryption zones. Replace the newer files, or move \
-         these paths elsewhere. To recover the rest, name only the other paths:",
+         in their table logs, permissions or encryption zones. Replace the newer files, give their \
+         directory the owner and permissions of the old one, or move these paths elsewhere. To recover the rest, name only the other paths:",
         limit,
         exchange.impossible.iter().map(|it| quote(it)),
     );

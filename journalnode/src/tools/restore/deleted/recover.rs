@@ -76,7 +76,8 @@ impl Task<'_> {
         let choice = match given {
             None if let Some(parent) = placement.other_parent() => {
                 say("Nothing was changed. Recover that whole directory, with its old permissions:");
-                let search = (self.search_command)(&quote(parent));
+                let paths = format!("{} {}", quote(parent), self.recovery.quoted_paths());
+                let search = (self.search_command)(&paths);
                 say(format_args!("  {search} {} --apply", self.selection));
                 return Ok(ToolExit::Found);
             }
@@ -108,7 +109,7 @@ impl Task<'_> {
             || !groups.is_empty() && inventory.count_missing() > 0;
         if self.is_stale && is_doubtful {
             say("Nothing was changed, because these paths may have changed after the end of the");
-            say("archive. Update the archive and try again, or pass --only and --newer.");
+            say("archive. Update the archive, and try again.");
             return true;
         }
         let unknown = groups.iter().find(|group| !placement.newer.has_group(group));
@@ -203,16 +204,22 @@ impl Task<'_> {
             ));
             return Ok(false);
         }
-        if is_possible && !replaced.is_empty() {
+        Ok(self.report_result(&exchange, replaced.len(), failures))
+    }
+
+    /// Returns whether all old files that have a source are in place.
+    fn report_result(&self, exchange: &Exchange, replaced: usize, failures: usize) -> bool {
+        let (placement, is_possible) = (&self.plan.placement, exchange.impossible.is_empty());
+        if is_possible && replaced > 0 {
             say(format_args!(
                 "Moved {} aside. The only copies are in the hidden directories {REPLACED_PREFIX}{}.",
-                counted(replaced.len(), "newer file"),
+                counted(replaced, "newer file"),
                 self.plan.label
             ));
         }
-        exchange::print_rest(&exchange, limit);
+        exchange::print_rest(exchange, self.recovery.shown_lines());
         let is_visible = is_possible && exchange.withheld.is_empty();
-        if !is_visible && placement.newer.files.len() > replaced.len() {
+        if !is_visible && placement.newer.files.len() > replaced {
             say("To decide on the newer files again, run:");
             say(format_args!("  {} --apply --newer replace", self.command));
         }
@@ -223,7 +230,7 @@ impl Task<'_> {
             let paths = counted(filled.count().max(placement.waiting.len()), "path");
             say(format_args!("Recovered {paths}. The old files are in place."));
         }
-        Ok(is_done)
+        is_done
     }
 
     /// Returns `None` if nothing has to be copied.

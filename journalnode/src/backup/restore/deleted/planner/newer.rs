@@ -76,12 +76,14 @@ impl Newer {
     /// file is no group, and may stand for a part of one.
     pub(crate) fn find_grown<'a>(&self, chosen: &'a [GroupName]) -> Option<&'a GroupName> {
         let (selected, groups) = (self.select(chosen), self.groups());
-        chosen.iter().filter(|it| it.start() < it.end()).find(|it| {
-            let position = groups.partition_point(|(group, _)| group.end() <= it.end());
-            groups.get(position).is_some_and(|(group, files)| {
-                group.start() <= it.end() && !selected.contains(&*files[files.len() - 1].path)
-            })
-        })
+        chosen.iter().filter(|it| it.start() < it.end() && !self.files_of(it).is_empty()).find(
+            |it| {
+                let position = groups.partition_point(|(group, _)| group.end() <= it.end());
+                groups.get(position).is_some_and(|(group, files)| {
+                    group.start() <= it.end() && !selected.contains(&*files[files.len() - 1].path)
+                })
+            },
+        )
     }
 
     /// Whether a group has any file, in place or already moved aside.
@@ -178,7 +180,7 @@ impl<F: Files> NewerSearch<'_, F> {
                 } else if !baselines.contains_key(&*path) && pattern.concerns(&path) {
                     let is_new = has_arrived || status.inode_id > baseline.inode_id;
                     let is_read = baseline.is_direct
-                        || pattern.covers(&directory) && self.has_come_after_loss(&path)
+                        || pattern.covers(&path) && self.has_come_after_loss(&path, status)
                         || is_part_of_table(&path)
                         || is_part_of_table(&directory);
                     pending.extend(
@@ -221,10 +223,10 @@ impl<F: Files> NewerSearch<'_, F> {
             for directory in lineage(parent).filter(|it| it.len() >= top) {
                 let newest = baselines.entry(directory).or_insert(Baseline::NO_DATA);
                 let is_direct = directory == parent;
-                if !item.amount.has_data()
-                    || newest.is_direct && !is_direct
-                    || newest.arrived != NOW && is_side_file(path)
-                {
+                if !item.amount.has_data() || newest.is_direct && !is_direct {
+                    continue;
+                } else if newest.arrived != NOW && is_side_file(path) {
+                    newest.is_direct |= is_direct;
                     continue;
                 } else if newest.arrived == NOW || is_direct && !newest.is_direct {
                     *newest = Baseline { is_direct, ..own };
@@ -245,10 +247,13 @@ impl<F: Files> NewerSearch<'_, F> {
 
     /// A directory next to a lost directory is usually another table. If it is as recent as this, it
     /// may be the reload of a table that has a directory for each batch.
-    fn has_come_after_loss(&self, directory: &str) -> bool {
-        let placed =
-            self.history.known(directory, NOW).map(|id| self.history.inode(id).placed_at(NOW));
-        self.inventory.operations.first().is_some_and(|first| placed > Some(first.moment))
+    fn has_come_after_loss(&self, directory: &str, status: &FileStatus) -> bool {
+        let Some(first) = self.inventory.operations.first() else { return false };
+        match self.history.known(directory, NOW) {
+            Some(id) => self.history.inode(id).placed_at(NOW) > first.moment,
+            // The directory may be newer than the edits that were read.
+            None => first.at_ms.is_some_and(|at_ms| status.modification_time >= at_ms),
+        }
     }
 
     fn describe(&self, path: String, status: FileStatus) -> NewerFile {

@@ -37,7 +37,8 @@ pub(crate) enum Obstacle {
 impl Placement {
     /// Whether nothing may become visible until the operator has made a choice.
     pub(crate) fn needs_choice(&self) -> bool {
-        !self.waiting.is_empty() && !(self.newer.files.is_empty() && self.obstacles.is_empty())
+        let is_clear = self.newer.files.is_empty() && self.obstacles.is_empty();
+        !is_clear && !self.waiting.is_empty()
     }
 
     /// Returns a directory that only a recovery of its whole path can repair.

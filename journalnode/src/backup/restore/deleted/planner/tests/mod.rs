@@ -91,7 +91,7 @@ async fn the_accidents_of_jobs_are_undone_without_a_mixture() {
         ("rm /w/t/d=1; rm /w/t/d=2", &["/w/*", "/w/t/d=1 /w/t/d=2"], "/w/t/d=1/a /w/t/d=2/b"),
         ("rm /w/t/_SUCCESS", &["/w/t"], "/w/t/_SUCCESS"),
         ("mv /w/u /w/v", &["/w/u", "/w/*"], "/w/u/c"),
-        ("rm /w/t/d=2; create /w/t/batch/x", &["/w/t"], "/w/t/~/d=2/b new:/w/t/batch/x"),
+        ("rm /w/t/d=2; create /w/t/batch/x", &["/w/t", "/w/t/*"], "/w/t/~/d=2/b new:/w/t/batch/x"),
     ] {
         for (paths, is_hadoop_2) in paths.iter().cartesian_product([false, true]) {
             let script = format!("{setup}; mark; {accident}; {append}");
