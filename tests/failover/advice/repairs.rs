@@ -23,7 +23,7 @@ impl Console {
         let foreign = format!("grep -Lx {} $COPIES/n*/current/VERSION", id.trim());
         self.shell(
             "nn01",
-            &format!("for file in $({foreign} || true); do rm $(dirname $file)/[ef]*_*; done"),
+            &format!("for file in $({foreign} || true); do rm -f $(dirname $file)/[ef]*_*; done"),
         )?;
         let ((journal_txid, survivor), (namenode_txid, newest)) =
             (self.newest_copy(&QUORUM)?, self.newest_copy(&NAMENODES)?);

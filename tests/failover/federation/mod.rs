@@ -166,7 +166,7 @@ fn check_denied_health(cluster: &mut RoutedCluster) -> Result<()> {
     cluster.hosts[1].controller.terminate()?;
     let text = cluster.alice().run(1, "zkfc-rs status")?;
     ensure_contains(&text, &["says why): The health of nn2."])?;
-    ensure_contains(&text, &["says why): Whether nn2 can fence nn1.\n"])?;
+    ensure_contains(&text, &["says why): Whether nn2 can fence nn1. Nameservice routers"])?;
     ensure_no_false_alarm(&text)?;
     let report = cluster.alice().json(1, "zkfc-rs status --json")?;
     ensure_contains(&nameservice(&report, "ns1")?["unchecked"].to_string(), &["health of nn2"])?;

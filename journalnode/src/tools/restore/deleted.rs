@@ -257,7 +257,7 @@ impl Recovery<'_> {
         say(match total {
             1 => "Nothing was deleted. Run this command only if the move was an accident.",
             _ => {
-                "Choose one command. After several overwrites, choose the first since your accident."
+                "Choose one command. If the accident has several losses, join their numbers with commas.\nIf a path was overwritten again, leave out its later losses."
             }
         });
     }

@@ -39,16 +39,7 @@ impl Task<'_> {
     pub(super) async fn run(&self) -> Result<ToolExit> {
         let (Recovery { newer, move_aside, is_exhaustive, .. }, placement) =
             (self.recovery, &self.plan.placement);
-        if let Some((path, loss)) =
-            self.plan.inventory.second_version().filter(|_| placement.has_work())
-        {
-            say(format_args!(
-                "These losses cannot come back together: {} arrived after transaction {}, and may \
-                 have replaced its data. Recover one loss at a time. To list them, run:",
-                quote(path),
-                loss.txid
-            ));
-            say(format_args!("  {} --all", (self.search_command)(&self.recovery.quoted_paths())));
+        if *newer != Some(NewerFiles::Keep) && placement.has_work() && self.joins_versions() {
             return Ok(ToolExit::Found);
         }
         let wants_replacement = *newer == Some(NewerFiles::Replace) || !move_aside.is_empty();
@@ -92,6 +83,21 @@ impl Task<'_> {
         Ok(if self.report_gaps() && is_done { ToolExit::Clean } else { ToolExit::Found })
     }
 
+    /// Prints the choices, and returns true, if the selected losses may have two versions of a table.
+    fn joins_versions(&self) -> bool {
+        let Some((path, loss)) = self.plan.inventory.second_version() else { return false };
+        say(format_args!(
+            "Nothing was changed, because {} may have replaced the data that transaction {} removed.",
+            quote(path),
+            loss.txid
+        ));
+        say("If so, recover one loss at a time. To list the losses, run:");
+        say(format_args!("  {} --all", (self.search_command)(&self.recovery.quoted_paths())));
+        say("If all lost files and all present files belong together, run:");
+        say(format_args!("  {} --apply{}", self.command, Choice::KeepAll.as_options()));
+        true
+    }
+
     async fn check_room(&self) -> Result<bool> {
         let (Connection { cluster, hdfs, .. }, steps) =
             (self.connection, &self.plan.placement.steps);
@@ -114,7 +120,13 @@ impl Task<'_> {
         }
         let unknown = groups.iter().find(|group| !placement.newer.has_group(group));
         let unknown = unknown.map(|group| (group, "has no newer file"));
-        let grown = || placement.newer.find_grown(groups).map(|group| (group, "has further files"));
+        let grown = || {
+            placement
+                .newer
+                .find_grown(groups)
+                .filter(|_| placement.has_work())
+                .map(|group| (group, "has further files"))
+        };
         let Some((group, why)) = unknown.or_else(grown) else { return false };
         say(format_args!(
             "Nothing was changed, because group {} {why}. To list the groups, run:",
@@ -212,9 +224,10 @@ impl Task<'_> {
         let (placement, is_possible) = (&self.plan.placement, exchange.impossible.is_empty());
         if is_possible && replaced > 0 {
             say(format_args!(
-                "Moved {} aside. The only copies are in the hidden directories {REPLACED_PREFIX}{}.",
+                "Moved {} aside. The only copies are in the hidden directories {REPLACED_PREFIX}{}, such as {}.",
                 counted(replaced, "newer file"),
-                self.plan.label
+                self.plan.label,
+                quote(exchange.first_replaced().unwrap_or_default())
             ));
         }
         exchange::print_rest(exchange, self.recovery.shown_lines());

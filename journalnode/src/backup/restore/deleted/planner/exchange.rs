@@ -46,6 +46,12 @@ impl Exchange {
         self.emptied.iter().filter(|step| step.action == Action::Move).map(|step| &step.from)
     }
 
+    /// Returns a directory that receives replaced files.
+    pub(crate) fn first_replaced(&self) -> Option<&str> {
+        let mut steps = self.outgoing.iter().chain(&self.emptied);
+        steps.find(|step| step.action == Action::Move).map(|step| split_path(&step.to).0)
+    }
+
     /// Whether the exchange stays right if further files arrive and are kept.
     pub(crate) fn only_adds(&self) -> bool {
         self.outgoing.is_empty() && self.emptied.is_empty()

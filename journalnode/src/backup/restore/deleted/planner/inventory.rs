@@ -3,12 +3,13 @@
 use std::collections::HashMap;
 
 use hadoop_proto::internal::FileStatus;
+use itertools::Itertools;
 
 use super::files::Source;
-use super::losses::Amount;
+use super::losses::{Amount, ROW_GAP_MS};
 use super::names::{is_auxiliary, table_of};
 use super::removal::Removal;
-use crate::backup::archive::{Change, PathMap, is_within, lineage};
+use crate::backup::archive::{Change, PathMap, is_within, lineage, split_path};
 use crate::types::TxId;
 
 #[derive(Clone, Debug, Default)]
@@ -108,20 +109,48 @@ impl Inventory {
         self.positions.above(path).next().map(|(_, position)| &self.operations[*position])
     }
 
-    /// Returns a file that arrived after another loss in its table, and that loss. The file may have
-    /// replaced the data of that loss, so the two must not return together.
+    /// Returns a file that may have replaced the data of an earlier loss, and that loss.
     pub(crate) fn second_version(&self) -> Option<(&str, &Removal)> {
+        self.find_reloaded().or_else(|| self.find_compacted())
+    }
+
+    fn recoverable_files(&self) -> impl Iterator<Item = (&str, &Source)> {
+        let files = self.removed().filter(|(_, item)| item.amount.has_data());
+        files.filter_map(|(path, item)| Some((path.as_str(), item.source.as_ref()?)))
+    }
+
+    /// Finds a file that arrived after another loss in its table.
+    fn find_reloaded(&self) -> Option<(&str, &Removal)> {
         let (mut by_table, mut by_path) = (HashMap::new(), HashMap::new());
         for loss in self.operations.iter().filter(|it| self.amount(&it.path).has_data()) {
             by_table.entry(table_of(&loss.path)).or_insert(loss);
             by_path.entry(loss.path.as_str()).or_insert(loss);
         }
-        let mut files =
-            self.removed().filter(|(_, it)| it.source.is_some() && it.amount.has_data());
-        files.find_map(|(path, _)| {
+        self.recoverable_files().find_map(|(path, _)| {
             let arrived = self.items.above(path).filter_map(|(_, it)| it.complete_since).max()?;
             let losses = lineage(path).flat_map(|it| [by_path.get(it), by_table.get(it)]);
-            Some((path.as_str(), *losses.flatten().find(|loss| loss.txid < arrived)?))
+            Some((path, *losses.flatten().find(|loss| loss.txid < arrived)?))
+        })
+    }
+
+    /// Finds a file that is newer than all files that its directory had lost before a pause.
+    fn find_compacted(&self) -> Option<(&str, &Removal)> {
+        let is_pause = |one: &Removal, next: &Removal| {
+            let times = one.at_ms.zip(next.at_ms).filter(|_| one.moment < next.moment);
+            times.is_some_and(|(one_ms, next_ms)| next_ms > one_ms + ROW_GAP_MS)
+        };
+        let bursts = self.operations.chunk_by(|one, next| !is_pause(one, next));
+        let starts = bursts.map(|burst| burst[0].txid).collect_vec();
+        let files = self.recoverable_files().filter_map(|(path, source)| {
+            let loss = self.removal_of(path)?;
+            let burst = starts.partition_point(|start| *start <= loss.txid);
+            Some(((split_path(path).0, burst), source.status.modification_time, path, loss))
+        });
+        let newest =
+            files.into_grouping_map_by(|(key, ..)| *key).max_by_key(|_, (_, at_ms, ..)| *at_ms);
+        let mut pairs = newest.into_values().sorted_by_key(|(key, ..)| *key).tuple_windows();
+        pairs.find_map(|((earlier, earlier_ms, _, loss), (later, later_ms, path, _))| {
+            (later.0 == earlier.0 && later_ms > earlier_ms).then_some((path, loss))
         })
     }
 

@@ -14,7 +14,7 @@ use crate::backup::archive::{Change, is_within, split_path};
 use crate::types::TxId;
 
 /// A longer pause between two removals starts a new row.
-const ROW_GAP_MS: u64 = 10_000;
+pub(super) const ROW_GAP_MS: u64 = 10_000;
 
 /// The number of earlier rows that a removal may join. Jobs that run at once interleave their rows.
 const OPEN_ROWS: usize = 16;

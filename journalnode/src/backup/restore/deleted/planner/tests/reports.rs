@@ -169,7 +169,9 @@ async fn joined_losses_never_bring_two_versions_back() {
         ("trash T/a; put T/x; pause; trash T/x; put T/y", true),
         ("trash T; put T/x; pause; trash T/x", true),
         ("trash T/a; put T/x; pause; trash T", true),
-        ("trash T/a; pause; trash T/b", false),
+        ("put T/x; trash T/a; trash T/b; trash T/c; pause; trash T", true),
+        ("trash T/b; pause; trash T/a", false),
+        ("trash T/a; trash T/b", false),
     ] {
         let hdfs = run(FILES, script);
         let ranges = losses(&hdfs, "/w/t").await.into_iter().flat_map(|row| row.txids).collect();
