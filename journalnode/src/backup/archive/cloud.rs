@@ -397,7 +397,7 @@ mod tests {
         }
     }
 
-    /// The expected values are those of botocore.
+    /// The expected values are those of botocore, except that botocore rejects a byte order mark.
     #[test]
     fn profiles_are_read_as_the_aws_cli_reads_them() {
         let keys = "[a]\naws_access_key_id = A\n[b] # backup\naws_access_key_id = B\n";

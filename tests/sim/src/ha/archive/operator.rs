@@ -149,7 +149,10 @@ impl Operator<'_> {
         self.stop_namenode();
         let restarted: Vec<_> = (0..NODES).filter(|_| percent(30)).collect();
         record::note(format_args!("** failover; restarting the JournalNodes {restarted:?}"));
-        restarted.iter().for_each(|index| kernel::kill(self.journalnodes[*index].1));
+        for (node, process) in restarted.iter().map(|index| &self.journalnodes[*index]) {
+            kernel::kill(*process);
+            node.forget_process();
+        }
         pause(3000).await;
         let (late, early) = restarted.split_at(usize::from(percent(50)).min(restarted.len()));
         self.restart_journalnodes(early).await;
