@@ -184,6 +184,7 @@ impl RestoreArgs {
             is_exhaustive: self.all,
             only: &self.only,
             apply: self.apply.then(|| self.consent()),
+            is_forced: self.force,
             newer: self.newer,
             move_aside: &self.move_aside,
         })

@@ -25,6 +25,7 @@ fn nothing_is_recovered_next_to_newer_files_without_a_choice() {
             spared_readme(&site).context("spared README"),
             reload_in_three_jobs(&site).context("three jobs"),
             rebuilt_partition(&site).context("rebuilt partition"),
+            joined_versions(&site).context("joined versions"),
             on_a_terminal(&site).context("terminal"),
             reload_during_the_copy(&site).context("reload during the copy"),
             expiry_between_steps(&site).context("expiry between steps"),
@@ -111,6 +112,19 @@ fn reload_in_three_jobs(site: &Accident) -> Result<()> {
     ensure_files(site, "/jobs", "old z", 2)?;
     run(site, &format!("{command} --yes"), 0, "Moved 1 newer file")?;
     ensure_files(site, "/jobs", "old", 3)
+}
+
+/// The second loss is the reload that followed the first loss.
+fn joined_versions(site: &Accident) -> Result<()> {
+    let steps = "create /t/a a; snapshot /.snapshot/s; !rm /t/a; create /t/x x; \
+                 snapshot /.snapshot/r; !rm /t/x; create /t/y y";
+    let losses = replay(site, "/joined", steps)?;
+    let line = format!("{DELETED} /joined/t --only {losses} --apply --yes");
+    run(site, &format!("{line} --newer keep"), 1, "may have replaced the data")?;
+    let output = run(site, &format!("{line} --force"), 1, "together with 1 newer file")?;
+    ensure_files(site, "/joined", "y", 0)?;
+    run(site, &format!("{} --yes", printed_command(&output)?), 0, "are in place")?;
+    ensure_files(site, "/joined", "a x", 1)
 }
 
 fn on_a_terminal(site: &Accident) -> Result<()> {

@@ -57,6 +57,7 @@ pub(crate) struct Recovery<'a> {
     pub(crate) only: &'a [RangeInclusive<TxId>],
     /// `None` without `--apply`.
     pub(crate) apply: Option<Consent>,
+    pub(crate) is_forced: bool,
     pub(crate) newer: Option<NewerFiles>,
     pub(crate) move_aside: &'a [GroupName],
 }
@@ -147,7 +148,8 @@ impl Recovery<'_> {
             self.print_plan(plan, edits.timeline(), connection.is_some());
             let Some(connection) = connection else { return Ok(ToolExit::Clean) };
             let is_stale = is_stale().await;
-            let command = &self.command(timeline, &selection);
+            let force = if self.is_forced { " --force" } else { "" };
+            let command = &(self.command(timeline, &selection) + force);
             let is_selected = given.is_some();
             let task = Task {
                 recovery: self,

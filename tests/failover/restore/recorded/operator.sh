@@ -33,6 +33,8 @@ settle() {
     [ "$before" = "$(list_files)" ] || return 1
     if grep -q 'Update the archive' "$output"; then
       eval "$(printed --once)"
+    elif grep -q 'belong together' "$output"; then
+      line="$(printed --force) --yes"
     elif grep -q 'Choose one command' "$output"; then
       next="$(printed --only)"
       line="${next% --only *} --only $MARKED --apply --yes"

@@ -178,8 +178,8 @@ impl<'a> UndoPlanner<'a> {
             ensure!(
                 self.undone.get(from).is_some_and(|deletion| range.contains(&deletion.txid)),
                 "--without {named} does not match any deletion of a file or directory up to the \
-                 restore point; use --deleted PATH to find the transaction that deleted a path. Only \
-                 --deleted recovers a file that was overwritten or moved to the trash"
+                 restore point; use --deleted PATH to find the transaction that deleted a path. \
+                 --without cannot undo an overwrite or a move to the trash"
             );
         }
         Ok(self.undone)

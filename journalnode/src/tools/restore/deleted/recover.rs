@@ -39,7 +39,7 @@ impl Task<'_> {
     pub(super) async fn run(&self) -> Result<ToolExit> {
         let (Recovery { newer, move_aside, is_exhaustive, .. }, placement) =
             (self.recovery, &self.plan.placement);
-        if *newer != Some(NewerFiles::Keep) && placement.has_work() && self.joins_versions() {
+        if placement.has_work() && !self.recovery.is_forced && self.joins_versions() {
             return Ok(ToolExit::Found);
         }
         let wants_replacement = *newer == Some(NewerFiles::Replace) || !move_aside.is_empty();
@@ -93,8 +93,8 @@ impl Task<'_> {
         ));
         say("If so, recover one loss at a time. To list the losses, run:");
         say(format_args!("  {} --all", (self.search_command)(&self.recovery.quoted_paths())));
-        say("If all lost files and all present files belong together, run:");
-        say(format_args!("  {} --apply{}", self.command, Choice::KeepAll.as_options()));
+        say("If the files of these losses belong together, run:");
+        say(format_args!("  {} --force --apply", self.command));
         true
     }
 
@@ -115,7 +115,10 @@ impl Task<'_> {
             || !groups.is_empty() && inventory.count_missing() > 0;
         if self.is_stale && is_doubtful {
             say("Nothing was changed, because these paths may have changed after the end of the");
-            say("archive. Update the archive, and try again.");
+            say(
+                "archive. Update the archive, and try again. To go on without seeing those changes,",
+            );
+            say("pass --only, and --newer keep or --move-aside.");
             return true;
         }
         let unknown = groups.iter().find(|group| !placement.newer.has_group(group));
