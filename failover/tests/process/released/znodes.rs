@@ -94,7 +94,7 @@ async fn fails_over_with_a_confirmation_and_a_failure_report() {
     let _controller = cluster.spawn(1, &[]);
     let earlier = released("zkfc-rs/history");
     // An attempt that fails at once is recorded before the confirmation is read.
-    let done = |history: &str| history.matches("\"outcome\":\"done\"").count();
+    let done = |history: &str| history.matches("\"outcome\":\"activated\"").count();
     let is_recorded = || done(&data(&cluster, "zkfc-rs/history")) > done(&earlier);
     until("the failover is recorded", is_recorded).await;
     let history = data(&cluster, "zkfc-rs/history");
