@@ -30,7 +30,7 @@ fn no_snapshot_is_created_or_deleted_on_hadoop_2_7() {
         let _archiver = site.start_archiver(options)?;
         site.await_output("nn01", "zkfc-rs status", "no snapshot is created or deleted")?;
         let doctor = site.await_output("nn01", "zkfc-rs doctor", "delete no snapshot")?;
-        ensure!(!doctor.contains("delete its snapshots"), "{doctor}");
+        ensure!(!doctor.contains("with --snapshot for that"), "{doctor}");
         replay(&site, "rm /a")?;
         site.await_output("client", &format!("{RESTORE} --deleted /data"), "/data/a was deleted")?;
         ensure!(site.dfs("-ls /data/.snapshot")? == before, "the snapshots have changed");
