@@ -92,7 +92,9 @@ fn timelines_that_a_failover_has_split_are_restored_as_one() {
         let options = [timeline, &["--without", "2"]].concat();
         let dry_run = site.restore(&[&options[..], &["--dry-run"]].concat());
         assert_ended(&dry_run, 0, "No archived transactions will be discarded");
-        assert!(site.restored(&options).concat().windows(2).any(|it| it == b"/a"));
+        let ops = restored_ops(&site, &options);
+        assert!(ops.ends_with(&requests::records(3, 9)), "later work is missing");
+        assert!(!ops.windows(4).any(|it| it == b"\0\x02/a"), "the deletion remains");
         let to_txid = [timeline, &["--to-txid", "2"]].concat();
         assert_eq!(restored_ops(&site, &to_txid), ops_with_deletion(1..=2, 2));
     }

@@ -1,6 +1,6 @@
 //! The archiver repairs, prunes and uploads without an operator.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::fs::{self, File};
 use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
@@ -156,8 +156,31 @@ fn a_destination_that_rejects_writes_is_still_pruned() {
 
 type Objects = Arc<Mutex<HashMap<String, Bytes>>>;
 
+/// Answers a `ListObjectsV2` request with a single page.
+fn list(objects: &HashMap<String, Bytes>, query: &str) -> String {
+    let prefix = query.split('&').find_map(|pair| pair.strip_prefix("prefix="));
+    let prefix = prefix.unwrap_or_default().replace("%2F", "/");
+    let entries = objects.iter().filter_map(|(path, content)| {
+        let name = path.strip_prefix("/locked/")?.strip_prefix(&prefix)?;
+        Some(match name.split_once('/').filter(|_| query.contains("delimiter=")) {
+            Some((folder, _)) => {
+                format!("<CommonPrefixes><Prefix>{prefix}{folder}/</Prefix></CommonPrefixes>")
+            }
+            None => format!(
+                "<Contents><Key>{prefix}{name}</Key><Size>{}</Size>\
+                 <LastModified>2026-12-24T09:11:05Z</LastModified></Contents>",
+                content.len()
+            ),
+        })
+    });
+    format!(
+        "<ListBucketResult>{}</ListBucketResult>",
+        String::from_iter(BTreeSet::from_iter(entries))
+    )
+}
+
 /// Starts a stand-in for a bucket with Object Lock, which rejects an upload without a checksum. It
-/// also answers a bulk deletion with 404, and lists nothing. Returns the command of an archiver.
+/// also answers a bulk deletion with 404. Returns the command of an archiver.
 fn archiver_of_bucket(site: &Site, runtime: &Runtime, objects: Objects) -> Command {
     const REFUSAL: &str = "<Error><Code>InvalidRequest</Code><Message>Content-MD5 OR x-amz-checksum- \
         HTTP header is required for Put Object requests with Object Lock parameters</Message></Error>";
@@ -175,7 +198,7 @@ fn archiver_of_bucket(site: &Site, runtime: &Runtime, objects: Objects) -> Comma
                 objects.remove(uri.path());
                 (StatusCode::NO_CONTENT, Bytes::new())
             }
-            _ if uri.query().is_some() => (StatusCode::OK, "<ListBucketResult/>".into()),
+            _ if let Some(query) = uri.query() => (StatusCode::OK, list(&objects, query).into()),
             _ => (StatusCode::OK, objects[uri.path()].clone()),
         };
         (status, [("etag", "1"), ("last-modified", "Thu, 24 Dec 2026 09:11:05 GMT")], body)
