@@ -100,7 +100,7 @@ fn journalnodes_restart_while_the_lease_is_claimed() {
         Partitioned(Active, NameNodeHosts, Dropped) 0..52; \
         Partitioned(Active, JournalNodes, Dropped) 6.801..53; \
         JournalNodesDown(Killed) 6.55..8.173";
-    let trace = simulate(&["--seed", "19048", "--schedule", schedule]);
+    let trace = simulate(&["--seed", "19049", "--schedule", schedule]);
     assert!(trace.contains("(attempt 1): the transition to active would fail"), "{trace}");
 }
 
