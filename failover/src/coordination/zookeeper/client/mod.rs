@@ -45,7 +45,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hadoop_common::internal::task;
-use operation::{code, outcome, transaction};
+use operation::{code, is_write, outcome, transaction};
 use record::{Fields, Record};
 use session::Session;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -158,7 +158,8 @@ impl Client {
     /// Executes the operations atomically.
     pub async fn multi(&self, operations: &[Operation<'_>]) -> Result<(), LockError> {
         let record = transaction(operations, &self.root);
-        let mut answer = self.request(code::MULTI, record, None).await?;
+        let changes_data = operations.iter().any(|one| is_write(one.code()));
+        let mut answer = self.send(code::MULTI, changes_data, record, None).await?;
         read(outcome(&mut answer))?
     }
 
@@ -273,6 +274,16 @@ impl Client {
         record: Record,
         watch: Option<(String, Watcher)>,
     ) -> Result<Fields, LockError> {
+        self.send(operation, is_write(operation), record, watch).await
+    }
+
+    async fn send(
+        &self,
+        operation: i32,
+        changes_data: bool,
+        record: Record,
+        watch: Option<(String, Watcher)>,
+    ) -> Result<Fields, LockError> {
         let mut link = self.shared.link.subscribe();
         let answered = async {
             let settled = link.wait_for(|link| !matches!(link, Link::Down)).await;
@@ -281,7 +292,7 @@ impl Client {
             }
             let (answer, answered) = oneshot::channel();
             // A send error can be ignored, because waiting for the response then fails too.
-            let _ = self.requests.send(Request { operation, record, answer, watch });
+            let _ = self.requests.send(Request { operation, changes_data, record, answer, watch });
             answered.await.unwrap_or(Err(LockError::ConnectionLoss))
         };
         match timeout(self.timeout, answered).await {

@@ -28,6 +28,8 @@ const SLOW_ENSEMBLE_TTL: Duration = Duration::from_secs(600);
 /// A request on its way to the server.
 pub(super) struct Request {
     pub(super) operation: i32,
+    /// False for a read, and for a transaction that only checks.
+    pub(super) changes_data: bool,
     pub(super) record: Record,
     pub(super) answer: oneshot::Sender<Result<Fields, LockError>>,
     /// If the request sets a watch: the znode's path, and where to report a change.
@@ -191,11 +193,11 @@ impl Worker {
 
     /// Returns how long the server may be silent. One slow server must be left early, because it
     /// would delay every renewal of the lease record. A move cannot help if the whole ensemble is
-    /// slow, and would lose the response to a write.
+    /// slow, and would lose the response to a change.
     fn silence_timeout(&self, sent: &VecDeque<Sent>) -> Duration {
         let can_move_help = self.session.has_other_servers()
             && self.timed_out_at.is_none_or(|at| at.elapsed() > SLOW_ENSEMBLE_TTL)
-            && !sent.iter().any(|sent| is_write(sent.request.operation));
+            && !sent.iter().any(|sent| sent.request.changes_data);
         match can_move_help {
             true => short_timeout(self.session.timeout),
             false => read_timeout(self.session.timeout),
