@@ -7,7 +7,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use anyhow::{Context, Result, ensure};
 use rustix::process::Signal;
 use system_tests::compare::{Daemons, Testbed};
-use system_tests::ha::{QUORUM, UserHosts, UserProcess};
+use system_tests::ha::{NAMENODES, QUORUM, UserHosts, UserProcess};
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::{JournalNodeKind, Site};
 use system_tests::lab::PacketFilter;
@@ -32,6 +32,10 @@ fn by_default_no_standby_trusts_a_lease() {
             .map_err(anyhow::Error::msg)?;
         let mut testbed = Testbed::start_for(root, Daemons::Ours, &schedule)?;
         let doctor = testbed.hosts.tool_output("client", "zkfc-rs", &["doctor", "--json"])?;
+        // ZooKeeper logs the end of a session as a transaction.
+        wait_until("the end of the tools' sessions", WAIT_TIMEOUT, || {
+            Ok((count_sessions(&testbed.hosts)? == NAMENODES.len()).then_some(()))
+        })?;
         let mut has_watchdog = false;
         let mut last_transactions = BTreeSet::new();
         let outcome = testbed.run_observed(&schedule, |testbed, time| {
@@ -52,9 +56,22 @@ fn by_default_no_standby_trusts_a_lease() {
     });
 }
 
-fn read_last_transaction(hosts: &UserHosts) -> Result<String> {
+fn query_zookeeper(hosts: &UserHosts, host: &str, word: &str) -> Result<String> {
     let address = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 2181);
-    let state = hosts.lab.host("node1")?.inside(|| four_letter_word(address, "srvr"))?;
+    hosts.lab.host(host)?.inside(|| four_letter_word(address, word))
+}
+
+/// Only the leader lists the sessions, each on an indented line before the ephemeral znodes.
+fn count_sessions(hosts: &UserHosts) -> Result<usize> {
+    let count = |host| {
+        let dump = query_zookeeper(hosts, host, "dump")?;
+        Ok(dump.lines().filter(|line| line.starts_with("\t0x")).count())
+    };
+    QUORUM.into_iter().map(count).sum()
+}
+
+fn read_last_transaction(hosts: &UserHosts) -> Result<String> {
+    let state = query_zookeeper(hosts, "node1", "srvr")?;
     Ok(state.lines().find(|line| line.starts_with("Zxid")).context("no zxid")?.to_owned())
 }
 
