@@ -20,7 +20,7 @@ use hadoop_common::internal::parse_directories;
 use hadoop_common::tools::ToolExit;
 
 use self::console::Consent;
-use self::deleted::{NewerFiles, Recovery};
+use self::deleted::{ListedGroup, NewerFiles, Recovery};
 use self::in_place::{InPlaceRestore, Parameters};
 use self::point::RestorePoint;
 use super::{block_on, failed, load_conf};
@@ -79,11 +79,10 @@ pub struct RestoreArgs {
     /// nothing.
     #[arg(long, value_name = "CHOICE", requires = "apply")]
     newer: Option<NewerFiles>,
-    /// Move these groups of newer files aside, and keep the others. --deleted prints each group as
-    /// FIRST-LAST, which are modification times in milliseconds. Nothing is deleted.
+    /// Move these groups of newer files aside, and keep the others. Copy their names from the list
+    /// that --deleted prints. Nothing is deleted.
     #[arg(long, value_name = "GROUPS", requires = "apply", value_delimiter = ',')]
-    #[arg(value_parser = parse_times)]
-    move_aside: Vec<RangeInclusive<u64>>,
+    move_aside: Vec<ListedGroup>,
     /// Replace the journal and the directories of this host's NameNode. The old data is kept.
     #[arg(long, group = "task")]
     in_place: bool,
@@ -121,14 +120,6 @@ pub struct RestoreArgs {
     /// Hadoop's generic options: --config DIR, -conf FILE, -D KEY=VALUE.
     #[arg(last = true, hide = true)]
     generic: Vec<String>,
-}
-
-/// Parses one value of `--move-aside`.
-fn parse_times(text: &str) -> Result<RangeInclusive<u64>> {
-    let (first, last) = text.split_once('-').unwrap_or((text, text));
-    let range = first.parse().ok().zip(last.parse().ok()).map(|(first, last)| first..=last);
-    let range = range.filter(|range| !range.is_empty());
-    range.context("expected FIRST-LAST, as in the list of newer files that --deleted prints")
 }
 
 /// Runs the requested action and prints to standard output.

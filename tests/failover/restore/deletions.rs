@@ -85,7 +85,7 @@ fn next_to_later_work(site: &Accident) -> Result<()> {
     await_archived(site)?;
     let apply = format!("{DELETED} '/inbox/*' --apply --yes");
     let before = site.dfs("-ls -R /inbox /user")?;
-    for options in ["", "--newer replace", "--move-aside 1-2"] {
+    for options in ["", "--newer replace", "--move-aside 1-2@0"] {
         site.expect("client", &format!("{apply} {options}"), 1, "Nothing was changed")?;
     }
     ensure!(site.dfs("-ls -R /inbox /user")? == before, "a file was moved without a choice");

@@ -106,7 +106,14 @@ fn reload(site: &Accident, root: &str) -> Result<String> {
 
 fn reload_in_three_jobs(site: &Accident) -> Result<()> {
     let output = run(site, &reload(site, "/jobs")?, 1, "together with 3 newer files")?;
+    replay(
+        site,
+        "/jobs",
+        "create /t/_temporary/f w; mv /t/_temporary/f /t/unseen; rm /t/_temporary",
+    )?;
     let command = printed_command(&output)?;
+    run(site, &format!("{command} --yes"), 1, "have changed since they were listed")?;
+    replay(site, "/jobs", "rm /t/unseen")?;
     let (two_groups, _) = command.rsplit_once(',').context("only one group")?;
     run(site, &format!("{two_groups} --yes"), 0, "Newer files to keep: 1.")?;
     ensure_files(site, "/jobs", "old z", 2)?;

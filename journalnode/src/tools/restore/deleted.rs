@@ -23,15 +23,15 @@ use hadoop_common::tools::time::utc;
 use itertools::Itertools;
 use tokio::time::{Instant, sleep};
 
-pub(crate) use self::newer_files::NewerFiles;
+pub(crate) use self::newer_files::{ListedGroup, NewerFiles};
 use self::recover::Task;
 use super::console::{Consent, say};
 use super::point::{RestorePoint, format_ranges};
 use crate::backup::archive::{Cluster, EditReader, Restorer, Store};
 use crate::backup::restore::deleted::hdfs::{RunningHdfs, describe};
 use crate::backup::restore::deleted::planner::{
-    GroupName, Listings, Loss, Losses, Pattern, Plan, Planner, Selection, digest,
-    has_unarchived_changes, select,
+    Listings, Loss, Losses, Pattern, Plan, Planner, Selection, digest, has_unarchived_changes,
+    select,
 };
 use crate::backup::restore::site::Site;
 use crate::types::TxId;
@@ -59,7 +59,7 @@ pub(crate) struct Recovery<'a> {
     pub(crate) apply: Option<Consent>,
     pub(crate) is_forced: bool,
     pub(crate) newer: Option<NewerFiles>,
-    pub(crate) move_aside: &'a [GroupName],
+    pub(crate) move_aside: &'a [ListedGroup],
 }
 
 /// The nameservice that serves the archived namespace.

@@ -52,7 +52,7 @@ decide() {
   local time path groups=""
   while read -r time path; do
     if [[ " $WRONG " = *" $(hdfs dfs -cat "$path" | tr -d ,) "* ]]; then groups+=",$time"; fi
-  done < <(eval "${1% --apply *} --all" | grep -E '^    [0-9]+ ')
+  done < <(eval "${1% --apply *} --all" | grep -E '^    [0-9]+@')
   if [ -z "$groups" ]; then echo "$1"; else echo "${1% keep} replace --move-aside ${groups#,}"; fi
 }
 

@@ -84,7 +84,7 @@ def recover_files(case: Case) -> None:
     if UNDECIDED not in run(f"{command} --yes", may_ask=True):
         return
     assert case.read_tables() == damaged, "Spark sees old files before the choice"
-    newer = re.findall(r"^    (\d+) (.*)", run(command.replace("--apply", "--all")), re.MULTILINE)
+    newer = re.findall(r"^    (\d+@\w+) (.*)", run(command.replace("--apply", "--all")), re.MULTILINE)
     wrong = [time for time, path in newer if path.strip("'") in case.wrong_files]
     choice = f"replace --move-aside {','.join(wrong)}" if wrong else "keep"
     run(f"{command} --newer {choice} --yes")

@@ -1,6 +1,8 @@
 //! Shows the newer files, and gets the operator's decision on them.
 
-use anyhow::Result;
+use std::str::FromStr;
+
+use anyhow::{Context, Error, Result};
 use clap::ValueEnum;
 use hadoop_common::internal::{counted, quote};
 use itertools::Itertools;
@@ -25,6 +27,28 @@ pub(crate) enum NewerFiles {
     Keep,
 }
 
+/// One value of `--move-aside`.
+#[derive(Clone, Debug)]
+pub(crate) struct ListedGroup {
+    pub(super) group: GroupName,
+    /// The [`Newer::list_id`] of the list on which the operator has decided.
+    pub(super) list_id: String,
+}
+
+impl FromStr for ListedGroup {
+    type Err = Error;
+
+    fn from_str(text: &str) -> Result<Self> {
+        let parse = || {
+            let (times, list_id) = text.split_once('@')?;
+            let (first, last) = times.split_once('-').unwrap_or((times, times));
+            let group = first.parse().ok()?..=last.parse().ok()?;
+            (!group.is_empty()).then(|| Self { group, list_id: list_id.to_owned() })
+        };
+        parse().context("copy a whole name from the list of newer files that --deleted prints")
+    }
+}
+
 /// The operator's decision on the newer files.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Choice {
@@ -43,37 +67,39 @@ impl Choice {
     }
 
     /// Formats the choice as command-line text, preceded by a space.
-    pub(super) fn as_options(&self) -> String {
+    pub(super) fn as_options(&self, newer: &Newer) -> String {
         match self.groups() {
             [] => " --newer keep".to_owned(),
             groups => {
-                format!(" --newer replace --move-aside {}", groups.iter().map(name).join(","))
+                let list_id = newer.list_id();
+                let mut names = groups.iter().map(|group| name(group, &list_id));
+                format!(" --newer replace --move-aside {}", names.join(","))
             }
         }
     }
 }
 
-pub(super) fn name(group: &GroupName) -> String {
-    format!("{}-{}", group.start(), group.end())
+pub(super) fn name(group: &GroupName, list_id: &str) -> String {
+    format!("{}-{}@{list_id}", group.start(), group.end())
 }
 
-fn describe_group(group: &GroupName, files: &[NewerFile]) -> String {
+fn describe_group(name: &str, files: &[NewerFile]) -> String {
     let summary = describe_files(&files.iter().map(|file| &file.status).collect_vec(), "file");
     let place = match files {
         [only] => quote(&only.path),
         _ => format!("in {}", quote(or_root(common_ancestor(files.iter().map(|it| &*it.path))))),
     };
     let when = if files[0].is_after_loss { "after" } else { "before" };
-    format!("group {}, {when} the loss: {} {place}", name(group), summary.unwrap_or_default())
+    format!("group {name}, {when} the loss: {} {place}", summary.unwrap_or_default())
 }
 
 /// Prints why the old files cannot simply return. Of many groups, those around the loss are shown.
 pub(super) fn print(Placement { newer, obstacles, .. }: &Placement, is_exhaustive: bool) {
     let mut groups = newer.groups();
-    let total = groups.len();
+    let (total, list_id) = (groups.len(), newer.list_id());
     if total > 0 {
         let files = counted(newer.files.len(), "newer file");
-        say(format_args!("Queries would read the old files together with {files}:"));
+        say(format_args!("Queries may read the old files together with {files}:"));
     }
     if !is_exhaustive {
         let after_loss = groups.iter().position(|(_, files)| files[0].is_after_loss);
@@ -81,9 +107,13 @@ pub(super) fn print(Placement { newer, obstacles, .. }: &Placement, is_exhaustiv
         groups = groups.drain(end.saturating_sub(SHOWN_GROUPS)..).take(SHOWN_GROUPS).collect();
     }
     for (group, files) in &groups {
-        say(format_args!("  {}", describe_group(group, files)));
+        say(format_args!("  {}", describe_group(&name(group, &list_id), files)));
         for file in files.iter().filter(|_| is_exhaustive) {
-            say(format_args!("    {} {}", file.status.modification_time, quote(&file.path)));
+            say(format_args!(
+                "    {}@{list_id} {}",
+                file.status.modification_time,
+                quote(&file.path)
+            ));
         }
     }
     if total > groups.len() {
@@ -113,7 +143,7 @@ pub(super) fn print_commands(newer: &Newer, command: &str, is_exhaustive: bool) 
         0 => "Nothing was changed. Once no job is overwriting these directories, run:",
         _ => "Nothing was changed. If all newer files are good, keep them:",
     });
-    say(format_args!("  {command} --apply{}", Choice::KeepAll.as_options()));
+    say(format_args!("  {command} --apply{}", Choice::KeepAll.as_options(newer)));
     if groups.len() > SHOWN_GROUPS && !is_exhaustive {
         say("If any are wrong, or contain the old rows, list all groups:");
         say(format_args!("  {command} --apply --newer replace --all"));
@@ -124,17 +154,17 @@ pub(super) fn print_commands(newer: &Newer, command: &str, is_exhaustive: bool) 
         say(
             "If they are wrong, or contain the old rows, move them aside. Leave out the good groups:",
         );
-        say(format_args!("  {command} --apply{}", Choice::Replace(groups).as_options()));
+        say(format_args!("  {command} --apply{}", Choice::Replace(groups).as_options(newer)));
     }
 }
 
 /// Asks about each group on the terminal, the newest first.
 pub(super) fn ask_choice(newer: &Newer) -> Result<Choice> {
     let mut groups = newer.groups();
-    let mut replaced = Vec::new();
+    let (mut replaced, list_id) = (Vec::new(), newer.list_id());
     while let Some((group, files)) = groups.pop() {
         print_list(
-            &describe_group(&group, files),
+            &describe_group(&name(&group, &list_id), files),
             SHOWN_FILES,
             files.iter().map(|it| quote(&it.path)),
         );

@@ -47,7 +47,8 @@ impl Task<'_> {
             placement.needs_choice() || wants_replacement && !placement.newer.files.is_empty();
         let given = match newer {
             Some(NewerFiles::Keep) => Some(Choice::KeepAll),
-            _ => (!move_aside.is_empty()).then(|| Choice::Replace(move_aside.to_vec())),
+            _ => (!move_aside.is_empty())
+                .then(|| Choice::Replace(move_aside.iter().map(|it| it.group.clone()).collect())),
         };
         if needs_choice && given != Some(Choice::KeepAll) || *is_exhaustive {
             newer_files::print(placement, *is_exhaustive);
@@ -85,7 +86,9 @@ impl Task<'_> {
 
     /// Prints the choices, and returns true, if the selected losses may have two versions of a table.
     fn joins_versions(&self) -> bool {
-        let Some((path, loss)) = self.plan.inventory.second_version() else { return false };
+        let Some((path, loss)) = self.plan.inventory.second_version(self.pattern) else {
+            return false;
+        };
         say(format_args!(
             "Nothing was changed, because {} may have replaced the data that transaction {} removed.",
             quote(path),
@@ -121,20 +124,17 @@ impl Task<'_> {
             say("pass --only, and --newer keep or --move-aside.");
             return true;
         }
-        let unknown = groups.iter().find(|group| !placement.newer.has_group(group));
-        let unknown = unknown.map(|group| (group, "has no newer file"));
-        let grown = || {
-            placement
-                .newer
-                .find_grown(groups)
-                .filter(|_| placement.has_work())
-                .map(|group| (group, "has further files"))
+        let (newer, named) = (&placement.newer, self.recovery.move_aside);
+        // Once the old files are back, a later file cannot have been overlooked in the decision.
+        let list_id = (placement.has_work() && !newer.files.is_empty()).then(|| newer.list_id());
+        let why = if let Some(it) = named.iter().find(|it| !newer.has_group(&it.group)) {
+            format!("group {} has no newer file", newer_files::name(&it.group, &it.list_id))
+        } else if list_id.is_some_and(|current| named.iter().any(|it| it.list_id != current)) {
+            "the newer files have changed since they were listed".to_owned()
+        } else {
+            return false;
         };
-        let Some((group, why)) = unknown.or_else(grown) else { return false };
-        say(format_args!(
-            "Nothing was changed, because group {} {why}. To list the groups, run:",
-            newer_files::name(group)
-        ));
+        say(format_args!("Nothing was changed, because {why}. To list the groups, run:"));
         say(format_args!("  {} --all", self.command));
         true
     }
@@ -166,7 +166,7 @@ impl Task<'_> {
         let command = format!(
             "{} --apply{}",
             self.command,
-            choice.map(Choice::as_options).unwrap_or_default()
+            choice.map(|it| it.as_options(&placement.newer)).unwrap_or_default()
         );
         say(format_args!("To continue after an interruption, run `{command}`."));
         let is_outdated = Cell::new(false);

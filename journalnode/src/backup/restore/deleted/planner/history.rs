@@ -46,6 +46,8 @@ pub(super) struct Inode {
     entries: BTreeMap<String, Timeline<Option<InodeId>>>,
     /// The transactions that extended or closed the file, with the length after a close.
     pub(super) writes: Timeline<Option<u64>>,
+    /// Those of `writes` that opened the file for appending.
+    reopenings: Vec<TxId>,
     pub(super) truncations: Vec<TxId>,
     pub(super) access: Timeline<AccessChange>,
 }
@@ -61,6 +63,12 @@ impl Inode {
         let timeline = self.entries.get(name)?;
         let later = &timeline[timeline.partition_point(|(at, _)| *at < txid)..];
         later.iter().find_map(|(at, entry)| entry.map(|_| *at))
+    }
+
+    /// Whether the edits show that the file was open for writing after `txid`.
+    pub(super) fn is_open_at(&self, txid: TxId) -> bool {
+        let last = self.writes.iter().rfind(|(at, _)| *at <= txid);
+        last.map_or(self.origin == Origin::NewFile, |(at, _)| self.reopenings.contains(at))
     }
 
     pub(super) fn length_at(&self, txid: TxId) -> Option<u64> {
@@ -193,7 +201,11 @@ impl History {
                 let (parent, name) = self.parent_of(path, txid);
                 self.create(parent, name, txid, Origin::NewDirectory);
             }
-            Effect::Written(path, size) => self.existing_mut(path, txid).writes.push((txid, *size)),
+            Effect::Written(path, size) => {
+                let inode = self.existing_mut(path, txid);
+                inode.writes.push((txid, *size));
+                inode.reopenings.extend(size.is_none().then_some(txid));
+            }
             Effect::AccessSet(path, change) => {
                 self.existing_mut(path, txid).access.push((txid, change.clone()));
             }

@@ -7,7 +7,8 @@ use itertools::Itertools;
 
 use super::files::Source;
 use super::losses::{Amount, ROW_GAP_MS};
-use super::names::{is_auxiliary, table_of};
+use super::names::{is_auxiliary, is_hidden, table_of};
+use super::pattern::Pattern;
 use super::removal::Removal;
 use crate::backup::archive::{Change, PathMap, is_within, lineage, split_path};
 use crate::types::TxId;
@@ -110,8 +111,8 @@ impl Inventory {
     }
 
     /// Returns a file that may have replaced the data of an earlier loss, and that loss.
-    pub(crate) fn second_version(&self) -> Option<(&str, &Removal)> {
-        self.find_reloaded().or_else(|| self.find_compacted())
+    pub(crate) fn second_version(&self, pattern: &Pattern) -> Option<(&str, &Removal)> {
+        self.find_reloaded().or_else(|| self.find_compacted(pattern))
     }
 
     fn recoverable_files(&self) -> impl Iterator<Item = (&str, &Source)> {
@@ -133,8 +134,9 @@ impl Inventory {
         })
     }
 
-    /// Finds a file that is newer than all files that its directory had lost before a pause.
-    fn find_compacted(&self) -> Option<(&str, &Removal)> {
+    /// Finds a file that is newer than all files that the same named directory had lost before a
+    /// pause.
+    fn find_compacted(&self, pattern: &Pattern) -> Option<(&str, &Removal)> {
         let is_pause = |one: &Removal, next: &Removal| {
             let times = one.at_ms.zip(next.at_ms).filter(|_| one.moment < next.moment);
             times.is_some_and(|(one_ms, next_ms)| next_ms > one_ms + ROW_GAP_MS)
@@ -142,9 +144,12 @@ impl Inventory {
         let bursts = self.operations.chunk_by(|one, next| !is_pause(one, next));
         let starts = bursts.map(|burst| burst[0].txid).collect_vec();
         let files = self.recoverable_files().filter_map(|(path, source)| {
-            let loss = self.removal_of(path)?;
+            // A job writes its side files last, even after the output that replaces the other files.
+            let (parent, name) = split_path(path);
+            let loss = self.removal_of(path).filter(|_| !is_hidden(name))?;
+            let top = lineage(parent).find(|it| pattern.covers(it)).unwrap_or(parent);
             let burst = starts.partition_point(|start| *start <= loss.txid);
-            Some(((split_path(path).0, burst), source.status.modification_time, path, loss))
+            Some(((top, burst), source.status.modification_time, path, loss))
         });
         let newest =
             files.into_grouping_map_by(|(key, ..)| *key).max_by_key(|_, (_, at_ms, ..)| *at_ms);

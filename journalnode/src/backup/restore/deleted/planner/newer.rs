@@ -15,7 +15,7 @@ use super::files::{Files, Listings};
 use super::history::{BEGINNING, History, InodeId, NOW, ROOT};
 use super::inventory::Inventory;
 use super::names::{
-    DELTA_LOG, ICEBERG_SUFFIX, REPLACED_PREFIX, is_auxiliary, is_hidden, is_marker,
+    DELTA_LOG, ICEBERG_SUFFIX, REPLACED_PREFIX, digest, is_auxiliary, is_hidden, is_marker,
     is_part_of_table, is_pointer, is_scratch, job_directory, table_at, table_of,
 };
 use super::pattern::Pattern;
@@ -25,6 +25,8 @@ use crate::types::TxId;
 
 /// A longer pause between two files starts a new group, unless one job has written both files.
 const GROUP_GAP_MS: u64 = 10_000;
+
+const LIST_ID_LENGTH: usize = 6;
 
 /// A group of newer files is named by the modification times of its first and last file.
 pub(crate) type GroupName = RangeInclusive<u64>;
@@ -46,6 +48,8 @@ pub(crate) struct Newer {
     pub(super) busy_directories: BTreeSet<String>,
     /// The modification times of the files that an earlier run has moved aside.
     displaced_ms: BTreeSet<u64>,
+    /// The HDFS inode IDs of those files, without the markers.
+    displaced_ids: Vec<u64>,
 }
 
 impl Newer {
@@ -72,18 +76,11 @@ impl Newer {
         &rest[..rest.partition_point(|it| it.status.modification_time <= *group.end())]
     }
 
-    /// Returns a chosen group that a job has continued since it was listed. The number of a single
-    /// file is no group, and may stand for a part of one.
-    pub(crate) fn find_grown<'a>(&self, chosen: &'a [GroupName]) -> Option<&'a GroupName> {
-        let (selected, groups) = (self.select(chosen), self.groups());
-        chosen.iter().filter(|it| it.start() < it.end() && !self.files_of(it).is_empty()).find(
-            |it| {
-                let position = groups.partition_point(|(group, _)| group.end() <= it.end());
-                groups.get(position).is_some_and(|(group, files)| {
-                    group.start() <= it.end() && !selected.contains(&*files[files.len() - 1].path)
-                })
-            },
-        )
+    /// Returns a short name for the set of newer files. The name changes if a file arrives or is
+    /// deleted, but not if a file moves aside.
+    pub(crate) fn list_id(&self) -> String {
+        let present = self.files.iter().map(|file| &file.status.inode_id);
+        digest(&present.chain(&self.displaced_ids).sorted().join(","))[..LIST_ID_LENGTH].to_owned()
     }
 
     /// Whether a group has any file, in place or already moved aside.
@@ -179,8 +176,9 @@ impl<F: Files> NewerSearch<'_, F> {
                     }
                 } else if !baselines.contains_key(&*path) && pattern.concerns(&path) {
                     let is_new = has_arrived || status.inode_id > baseline.inode_id;
+                    // A table may have a directory for each batch, so any named directory counts.
                     let is_read = baseline.is_direct
-                        || pattern.covers(&path) && self.has_come_after_loss(&path, status)
+                        || pattern.covers(&path)
                         || is_part_of_table(&path)
                         || is_part_of_table(&directory);
                     pending.extend(
@@ -245,17 +243,6 @@ impl<F: Files> NewerSearch<'_, F> {
         (self.history.last_move(id, NOW).0, id)
     }
 
-    /// A directory next to a lost directory is usually another table. If it is as recent as this, it
-    /// may be the reload of a table that has a directory for each batch.
-    fn has_come_after_loss(&self, directory: &str, status: &FileStatus) -> bool {
-        let Some(first) = self.inventory.operations.first() else { return false };
-        match self.history.known(directory, NOW) {
-            Some(id) => self.history.inode(id).placed_at(NOW) > first.moment,
-            // The directory may be newer than the edits that were read.
-            None => first.at_ms.is_some_and(|at_ms| status.modification_time >= at_ms),
-        }
-    }
-
     fn describe(&self, path: String, status: FileStatus) -> NewerFile {
         let (arrived, id) = self.arrival(&path);
         let origin = self.history.path_below(ROOT, id, arrived.previous());
@@ -276,6 +263,9 @@ impl<F: Files> NewerSearch<'_, F> {
                     pending.push(format!("{directory}/{name}"));
                 } else {
                     newer.displaced_ms.insert(status.modification_time);
+                    newer
+                        .displaced_ids
+                        .extend((!is_marker(name, status)).then_some(status.inode_id));
                 }
             }
         }

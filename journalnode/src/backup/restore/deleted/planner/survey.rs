@@ -376,6 +376,9 @@ impl<'a, F: Files> Surveyor<'a, F> {
         let is_unknown = source.is_none() && inode.origin == Origin::Old;
         self.needs_earlier_edits |=
             is_unknown || source.is_none() && is_uncertain && self.pattern.is_exactly(path);
+        // Once a snapshot has expired, only the edits show whether a copied file was open.
+        self.needs_earlier_edits |= inode.origin == Origin::Old
+            && source.as_ref().is_some_and(|it| it.copied_names.is_some());
         let item = if is_above && !is_unknown {
             Item { is_parent: true, source, ..Item::default() }
         } else {
@@ -517,11 +520,10 @@ impl<'a, F: Files> Surveyor<'a, F> {
             }
             let access = inode.access.iter().filter(|(txid, _)| !is_later && is_between(txid));
             let writes = || inode.writes.iter().map(|(txid, _)| txid);
-            let is_open = inode.origin == Origin::NewFile && !writes().any(|txid| *txid <= before);
             return Ok(Some(Source {
                 snapshot: view.snapshot.clone(),
                 later_access: access.map(|(_, change)| change.clone()).collect(),
-                is_incomplete: !is_later && (is_open || writes().any(is_between)),
+                is_incomplete: !is_later && (inode.is_open_at(before) || writes().any(is_between)),
                 has_later_changes: is_later
                     && writes().chain(inode.access.iter().map(|(txid, _)| txid)).any(is_between),
                 is_unchecked,

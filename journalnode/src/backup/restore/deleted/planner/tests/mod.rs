@@ -57,8 +57,8 @@ fn newer(plan: &Plan) -> impl Iterator<Item = &String> {
 
 #[tokio::test]
 async fn the_accidents_of_jobs_are_undone_without_a_mixture() {
-    let setup = "create /w/t/d=1/a; create /w/t/d=2/b; touch /w/t/_SUCCESS; create /w/u/c; \
-                 create /w/n/e; touch /w/n/_SUCCESS; snapshot /w";
+    let setup = "create /w/n/e; touch /w/n/_SUCCESS; create /w/t/d=1/a; create /w/t/d=2/b; \
+                 touch /w/t/_SUCCESS; create /w/u/c; snapshot /w";
     let append = "create /w/n/_temporary/f; mv /w/n/_temporary/f /w/n/f; rm /w/n/_temporary; \
                   touch /w/n/_SUCCESS";
     for (accident, paths, expected) in [
@@ -87,6 +87,7 @@ async fn the_accidents_of_jobs_are_undone_without_a_mixture() {
         ("create /w/u/_temporary/x; rm /w/u", &["/w/u", "/w/u/*"], "/w/u/c"),
         ("create /w/u/_log/x; rm /w/u", &["/w/u"], "/w/u/c lost:/w/u/_log/x"),
         ("rm /w/u; create /w/u/x; create /w/new/y", &["/w"], "/w/~/u/c new:/w/new/y new:/w/u/x"),
+        ("create /w/merged/y; rm /w/u", &["/w"], "/w/~/u/c new:/w/merged/y"),
         ("trash /w/u/c; trash /w/u", &["/w/u"], "/w/u/c"),
         ("rm /w/t/d=1; rm /w/t/d=2", &["/w/*", "/w/t/d=1 /w/t/d=2"], "/w/t/d=1/a /w/t/d=2/b"),
         ("rm /w/t/_SUCCESS", &["/w/t"], "/w/t/_SUCCESS"),

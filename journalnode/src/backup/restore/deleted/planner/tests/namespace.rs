@@ -61,6 +61,7 @@ impl Namespace {
                 ["touch", path] => self.touch(path),
                 ["put", path] => self.put(path),
                 ["append", path] => self.append(path),
+                ["reopen", path] => self.log(Effect::Written(path.to_owned(), None)),
                 ["truncate", path] => self.truncate(path),
                 ["chmod", mode, path] => self.chmod(path, u32::from_str_radix(mode, 8).unwrap()),
                 ["rm", path] => self.delete(path),

@@ -42,11 +42,12 @@ fn generate(random: &mut ChaCha8Rng) -> Case {
     let is_flat = random.random();
     let directories = if is_flat { ["/w/t"; 3] } else { ["/w/t/d=1", "/w/t/d=2", "/w/t/d=3"] };
     let files = [0, 1].map(|number| format!("{}/{number}.csv", directories[number]));
+    hdfs.run("create /w/other/f");
     if random.random() {
         hdfs.put("/w/t/README");
     }
     files.iter().for_each(|file| hdfs.put(file));
-    hdfs.run("touch /w/t/_SUCCESS; create /w/other/f");
+    hdfs.run("touch /w/t/_SUCCESS");
     hdfs.run(["archive", "night", "wait"].choose(random).unwrap());
     hdfs.run("snapshot /w");
     hdfs.run(["night; mkdir /x; night", "pause"].choose(random).unwrap());
@@ -117,6 +118,7 @@ async fn check(mut case: Case, choice: u32, expiry_step: u32) -> usize {
         expire(hdfs);
     }
     let rest = plan_for(hdfs, paths, selection).await;
+    assert_eq!(rest.placement.newer.list_id(), plan.placement.newer.list_id());
     assert_eq!(rest.inventory.losses().map(|it| it.0).collect_vec(), [""; 0]);
     hdfs.recover(&rest, |path| replaced.contains(path)).await;
     assert!(expected.iter().all(|path| hdfs.exists(path) != replaced.contains(path.as_str())));
@@ -126,6 +128,7 @@ async fn check(mut case: Case, choice: u32, expiry_step: u32) -> usize {
     let rest = plan_for(hdfs, paths, selection).await;
     assert!(!is_copied || rest.inventory.count_missing() == 0, "{:?}", rest.inventory);
     assert!(groups.iter().all(|group| rest.placement.newer.has_group(group)), "a repetition fails");
+    assert_eq!(rest.placement.newer.list_id(), plan.placement.newer.list_id());
     let last_ms = groups.last().map_or(0, |group| *group.end());
     hdfs.put("/w/t/later.csv");
     old.extend(visible(hdfs).remove_entry("/w/t/later.csv"));

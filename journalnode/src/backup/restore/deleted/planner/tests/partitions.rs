@@ -83,6 +83,15 @@ async fn a_file_that_was_open_at_its_deletion_is_incomplete_even_if_it_seems_emp
 }
 
 #[tokio::test]
+async fn a_file_that_was_reopened_stays_incomplete_after_its_snapshot_has_expired() {
+    let mut hdfs = table_after("create /d/t/f; reopen /d/t/f; night; snapshot /d; rm /d/t/f");
+    plan_row(&hdfs, 0).await.placement.steps.iter().for_each(|step| hdfs.perform(step));
+    hdfs.snapshots.clone().keys().for_each(|snapshot| hdfs.delete_snapshot(snapshot));
+    let rows = losses(&hdfs, "/d/t").await;
+    assert!(hdfs.exists("/d/t/f") && rows[0].amount.missing_paths == 1, "{rows:?}");
+}
+
+#[tokio::test]
 async fn a_row_says_whether_its_files_are_back() {
     for verb in ["rm", "trash"] {
         let mut hdfs = table_after(&format!("{verb} /d/t/p=1; create /d/t/p=1/x"));

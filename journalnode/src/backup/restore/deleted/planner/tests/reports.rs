@@ -170,29 +170,27 @@ async fn joined_losses_never_bring_two_versions_back() {
         ("trash T; put T/x; pause; trash T/x", true),
         ("trash T/a; put T/x; pause; trash T", true),
         ("put T/x; trash T/a; trash T/b; trash T/c; pause; trash T", true),
+        ("put T/merged/x; trash T/a; trash T/b; trash T/c; pause; trash T/merged", true),
+        ("put T/x; put T/.a.crc; trash T/a; trash T/.a.crc; pause; trash T/x", true),
         ("trash T/b; pause; trash T/a", false),
         ("trash T/a; trash T/b", false),
     ] {
         let hdfs = run(FILES, script);
         let ranges = losses(&hdfs, "/w/t").await.into_iter().flat_map(|row| row.txids).collect();
         let plan = plan_for(&hdfs, "/w/t", &super::Selection::Only(ranges)).await;
-        assert_eq!(plan.inventory.second_version().is_some(), is_refused, "{script}");
+        assert_eq!(plan.inventory.second_version(&parse("/w/t")).is_some(), is_refused, "{script}");
     }
 }
 
 #[tokio::test]
 async fn files_that_the_operator_has_not_seen_stop_a_replacement() {
-    for (later, has_grown) in
-        [("put T/z", true), ("rm T/y; put T/y", true), ("night; put T/z", false)]
-    {
-        let mut hdfs = run(FILES, "rm T/a; put T/x; put T/y");
+    for later in ["put T/z", "rm T/y; put T/y", "night; put T/z", "mv /w/f T/z"] {
+        let mut hdfs = run(FILES, "put /w/f; rm T/a; put T/x; put T/y");
         let selection = select(&losses(&hdfs, "/w/t").await[0]);
         let listed = plan_for(&hdfs, "/w/t", &selection).await;
-        let chosen = [listed.placement.newer.groups().pop().unwrap().0];
-        assert_eq!(listed.placement.newer.find_grown(&chosen), None);
         hdfs.run(&later.replace('T', "/w/t").replace("put", "create"));
         let plan = plan_for(&hdfs, "/w/t", &selection).await;
-        assert_eq!(plan.placement.newer.find_grown(&chosen).is_some(), has_grown, "{later}");
+        assert_ne!(plan.placement.newer.list_id(), listed.placement.newer.list_id(), "{later}");
         assert!(plan.placement.newer.exceeds(&listed.placement.newer), "{later}");
     }
 }
