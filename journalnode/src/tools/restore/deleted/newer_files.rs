@@ -68,9 +68,11 @@ impl Choice {
 
     /// Formats the choice as command-line text, preceded by a space.
     pub(super) fn as_options(&self, newer: &Newer) -> String {
-        match self.groups() {
-            [] => " --newer keep".to_owned(),
-            groups => {
+        match self {
+            Self::KeepAll => " --newer keep".to_owned(),
+            // No option keeps only the listed files, so the tool has to ask again.
+            Self::Replace(groups) if groups.is_empty() => String::new(),
+            Self::Replace(groups) => {
                 let list_id = newer.list_id();
                 let mut names = groups.iter().map(|group| name(group, &list_id));
                 format!(" --newer replace --move-aside {}", names.join(","))
@@ -137,12 +139,18 @@ pub(super) fn print(Placement { newer, obstacles, .. }: &Placement, is_exhaustiv
 }
 
 /// Prints the commands between which the operator chooses. `command` lacks `--apply`.
-pub(super) fn print_commands(newer: &Newer, command: &str, is_exhaustive: bool) {
+pub(super) fn print_commands(
+    Placement { newer, obstacles, .. }: &Placement,
+    command: &str,
+    is_exhaustive: bool,
+) {
     let mut groups = newer.groups().into_iter().map(|(group, _)| group).collect_vec();
-    say(match groups.len() {
-        0 => "Nothing was changed. Once no job is overwriting these directories, run:",
-        _ => "Nothing was changed. If all newer files are good, keep them:",
-    });
+    if obstacles.iter().any(|obstacle| matches!(obstacle, Obstacle::Job(_))) {
+        say("Nothing was changed. If a job is still running, let it end and repeat this command.");
+        say("If the job has failed, or its output and all newer files are good, run:");
+    } else {
+        say("Nothing was changed. If all newer files are good, keep them:");
+    }
     say(format_args!("  {command} --apply{}", Choice::KeepAll.as_options(newer)));
     if groups.len() > SHOWN_GROUPS && !is_exhaustive {
         say("If any are wrong, or contain the old rows, list all groups:");

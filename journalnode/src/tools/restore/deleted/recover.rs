@@ -74,7 +74,7 @@ impl Task<'_> {
                 return Ok(ToolExit::Found);
             }
             None if needs_choice && !consent.is_interactive() => {
-                newer_files::print_commands(&placement.newer, self.command, *is_exhaustive);
+                newer_files::print_commands(placement, self.command, *is_exhaustive);
                 return Ok(ToolExit::Found);
             }
             None if needs_choice => Some(newer_files::ask_choice(&placement.newer)?),
@@ -169,6 +169,9 @@ impl Task<'_> {
             choice.map(|it| it.as_options(&placement.newer)).unwrap_or_default()
         );
         say(format_args!("To continue after an interruption, run `{command}`."));
+        // Where --force confirms that losses belong together, it must not also hide a failed copy.
+        let is_joined = self.plan.inventory.second_version(self.pattern).is_some();
+        let accepts_failures = consent.is_forced && !is_joined;
         let is_outdated = Cell::new(false);
         let is_current = async || {
             if choice != Some(&Choice::KeepAll) || !exchange.only_adds() {
@@ -186,8 +189,7 @@ impl Task<'_> {
             }
             let steps = &placement.steps;
             let failures =
-                apply::run(self.files, shell.as_ref(), steps, consent.is_forced, &may_publish)
-                    .await;
+                apply::run(self.files, shell.as_ref(), steps, accepts_failures, &may_publish).await;
             if !matches!(failures, Ok(0)) {
                 report_expired_snapshots(&self.connection.hdfs, steps).await;
             }
@@ -195,10 +197,10 @@ impl Task<'_> {
             let has_exchange = !is_direct || !replaced.is_empty();
             if has_exchange
                 && is_possible
-                && (failures == 0 || consent.is_forced)
+                && (failures == 0 || accepts_failures)
                 && is_current().await?
             {
-                exchange::run(self.files, &exchange, consent.is_forced).await?;
+                exchange::run(self.files, &exchange, accepts_failures).await?;
             }
             anyhow::Ok(failures)
         };
@@ -211,11 +213,12 @@ impl Task<'_> {
             );
             say(format_args!("  {} --apply", self.command));
             return Ok(false);
-        } else if failures > 0 && !consent.is_forced {
+        } else if failures > 0 && !accepts_failures {
             say(format_args!(
                 "Not recovered: {}. Fix the problems above, and run the command above. To accept \
-                 incomplete copies, add --force.",
-                counted(failures, "path")
+                 incomplete copies, {}add --force.",
+                counted(failures, "path"),
+                if is_joined { "recover one loss at a time, and " } else { "" }
             ));
             return Ok(false);
         }

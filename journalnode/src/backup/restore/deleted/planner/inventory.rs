@@ -112,7 +112,9 @@ impl Inventory {
 
     /// Returns a file that may have replaced the data of an earlier loss, and that loss.
     pub(crate) fn second_version(&self, pattern: &Pattern) -> Option<(&str, &Removal)> {
-        self.find_reloaded().or_else(|| self.find_compacted(pattern))
+        self.find_reloaded().or_else(|| self.find_compacted(|directory| directory)).or_else(|| {
+            self.find_compacted(|it| lineage(it).find(|top| pattern.covers(top)).unwrap_or(it))
+        })
     }
 
     fn recoverable_files(&self) -> impl Iterator<Item = (&str, &Source)> {
@@ -134,9 +136,9 @@ impl Inventory {
         })
     }
 
-    /// Finds a file that is newer than all files that the same named directory had lost before a
-    /// pause.
-    fn find_compacted(&self, pattern: &Pattern) -> Option<(&str, &Removal)> {
+    /// Finds a file that is newer than all files that were lost before a pause. Only the files of
+    /// directories with the same `scope` are compared.
+    fn find_compacted(&self, scope: impl Fn(&str) -> &str) -> Option<(&str, &Removal)> {
         let is_pause = |one: &Removal, next: &Removal| {
             let times = one.at_ms.zip(next.at_ms).filter(|_| one.moment < next.moment);
             times.is_some_and(|(one_ms, next_ms)| next_ms > one_ms + ROW_GAP_MS)
@@ -147,9 +149,8 @@ impl Inventory {
             // A job writes its side files last, even after the output that replaces the other files.
             let (parent, name) = split_path(path);
             let loss = self.removal_of(path).filter(|_| !is_hidden(name))?;
-            let top = lineage(parent).find(|it| pattern.covers(it)).unwrap_or(parent);
             let burst = starts.partition_point(|start| *start <= loss.txid);
-            Some(((top, burst), source.status.modification_time, path, loss))
+            Some(((scope(parent), burst), source.status.modification_time, path, loss))
         });
         let newest =
             files.into_grouping_map_by(|(key, ..)| *key).max_by_key(|_, (_, at_ms, ..)| *at_ms);

@@ -48,8 +48,8 @@ pub(crate) struct Newer {
     pub(super) busy_directories: BTreeSet<String>,
     /// The modification times of the files that an earlier run has moved aside.
     displaced_ms: BTreeSet<u64>,
-    /// The HDFS inode IDs of those files, without the markers.
-    displaced_ids: Vec<u64>,
+    /// The versions of those files, without the markers.
+    displaced_versions: Vec<String>,
 }
 
 impl Newer {
@@ -76,11 +76,12 @@ impl Newer {
         &rest[..rest.partition_point(|it| it.status.modification_time <= *group.end())]
     }
 
-    /// Returns a short name for the set of newer files. The name changes if a file arrives or is
-    /// deleted, but not if a file moves aside.
+    /// Returns a short name for the set of newer files. The name changes if a file arrives, is closed
+    /// or is deleted, but not if a file moves aside.
     pub(crate) fn list_id(&self) -> String {
-        let present = self.files.iter().map(|file| &file.status.inode_id);
-        digest(&present.chain(&self.displaced_ids).sorted().join(","))[..LIST_ID_LENGTH].to_owned()
+        let present = self.files.iter().map(|file| version(&file.status));
+        digest(&present.chain(self.displaced_versions.clone()).sorted().join(","))[..LIST_ID_LENGTH]
+            .to_owned()
     }
 
     /// Whether a group has any file, in place or already moved aside.
@@ -91,8 +92,8 @@ impl Newer {
     /// Whether a file or a job has appeared since `earlier` was listed.
     pub(super) fn exceeds(&self, earlier: &Self) -> bool {
         let files = earlier.files.iter();
-        let known: HashSet<_> = files.map(|file| (&file.path, file.status.inode_id)).collect();
-        self.files.iter().any(|file| !known.contains(&(&file.path, file.status.inode_id)))
+        let known: HashSet<_> = files.map(|file| (&file.path, version(&file.status))).collect();
+        self.files.iter().any(|file| !known.contains(&(&file.path, version(&file.status))))
             || !self.busy_directories.is_subset(&earlier.busy_directories)
     }
 
@@ -102,6 +103,10 @@ impl Newer {
         let sources: HashSet<_> = moves.map(|step| step.from.as_str()).collect();
         self.files.retain(|file| !lineage(&file.path).any(|it| sources.contains(it)));
     }
+}
+
+fn version(file: &FileStatus) -> String {
+    format!("{} {}", file.inode_id, file.modification_time)
 }
 
 /// The newest lost file of a directory.
@@ -264,8 +269,8 @@ impl<F: Files> NewerSearch<'_, F> {
                 } else {
                     newer.displaced_ms.insert(status.modification_time);
                     newer
-                        .displaced_ids
-                        .extend((!is_marker(name, status)).then_some(status.inode_id));
+                        .displaced_versions
+                        .extend((!is_marker(name, status)).then(|| version(status)));
                 }
             }
         }

@@ -172,6 +172,7 @@ async fn joined_losses_never_bring_two_versions_back() {
         ("put T/x; trash T/a; trash T/b; trash T/c; pause; trash T", true),
         ("put T/merged/x; trash T/a; trash T/b; trash T/c; pause; trash T/merged", true),
         ("put T/x; put T/.a.crc; trash T/a; trash T/.a.crc; pause; trash T/x", true),
+        ("put T/d/e; put T/d/x; put T/z; trash T/d/e; trash T/z; pause; trash T/d/x", true),
         ("trash T/b; pause; trash T/a", false),
         ("trash T/a; trash T/b", false),
     ] {
@@ -184,7 +185,7 @@ async fn joined_losses_never_bring_two_versions_back() {
 
 #[tokio::test]
 async fn files_that_the_operator_has_not_seen_stop_a_replacement() {
-    for later in ["put T/z", "rm T/y; put T/y", "night; put T/z", "mv /w/f T/z"] {
+    for later in ["put T/z", "rm T/y; put T/y", "night; put T/z", "mv /w/f T/z", "append T/y"] {
         let mut hdfs = run(FILES, "put /w/f; rm T/a; put T/x; put T/y");
         let selection = select(&losses(&hdfs, "/w/t").await[0]);
         let listed = plan_for(&hdfs, "/w/t", &selection).await;
