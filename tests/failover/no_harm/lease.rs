@@ -7,7 +7,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use anyhow::{Context, Result, ensure};
 use rustix::process::Signal;
 use system_tests::compare::{Daemons, Testbed};
-use system_tests::ha::{NAMENODES, QUORUM, UserHosts, UserProcess};
+use system_tests::ha::{QUORUM, UserHosts, UserProcess};
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::{JournalNodeKind, Site};
 use system_tests::lab::PacketFilter;
@@ -34,7 +34,7 @@ fn by_default_no_standby_trusts_a_lease() {
         let doctor = testbed.hosts.tool_output("client", "zkfc-rs", &["doctor", "--json"])?;
         // ZooKeeper logs the end of a session as a transaction.
         wait_until("the end of the tools' sessions", WAIT_TIMEOUT, || {
-            Ok((count_sessions(&testbed.hosts)? == NAMENODES.len()).then_some(()))
+            Ok((!has_abandoned_session(&testbed.hosts)?).then_some(()))
         })?;
         let mut has_watchdog = false;
         let mut last_transactions = BTreeSet::new();
@@ -61,13 +61,17 @@ fn query_zookeeper(hosts: &UserHosts, host: &str, word: &str) -> Result<String> 
     hosts.lab.host(host)?.inside(|| four_letter_word(address, word))
 }
 
-/// Only the leader lists the sessions, each on an indented line before the ephemeral znodes.
-fn count_sessions(hosts: &UserHosts) -> Result<usize> {
-    let count = |host| {
-        let dump = query_zookeeper(hosts, host, "dump")?;
-        Ok(dump.lines().filter(|line| line.starts_with("\t0x")).count())
+/// Whether a session has lost its client, and will therefore expire.
+fn has_abandoned_session(hosts: &UserHosts) -> Result<bool> {
+    let collect = |word| {
+        let servers = QUORUM.into_iter().chain(["nn01"]);
+        servers.map(|host| query_zookeeper(hosts, host, word)).collect::<Result<String>>()
     };
-    QUORUM.into_iter().map(count).sum()
+    // Only the leader lists the sessions, each on an indented line.
+    let (dump, connections) = (collect("dump")?, collect("cons")?);
+    let sessions: Vec<_> = dump.lines().filter_map(|line| line.strip_prefix("\t0x")).collect();
+    ensure!(!sessions.is_empty(), "{dump}");
+    Ok(sessions.iter().any(|id| !connections.contains(&format!("sid=0x{id}"))))
 }
 
 fn read_last_transaction(hosts: &UserHosts) -> Result<String> {
