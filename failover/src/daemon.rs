@@ -387,12 +387,8 @@ async fn bind_rpc(
     let auth = controller_auth(conf, secure, settings.rpc_bind.port)?;
     let options = ServerOptions { auth, shutdown_grace: DRAIN_TIMEOUT, ..options };
     let protocol = ZkfcProtocol::new(Arc::new(handle.clone()), admins);
-    let reporter = Arc::clone(reports);
-    let protocol = protocol.reporting(Arc::clone(reports) as Arc<dyn Reports>);
-    let protocol: Arc<dyn Protocol> = Arc::new(protocol.with_report_additions(move |wants_test| {
-        let reporter = Arc::clone(&reporter);
-        Box::pin(async move { reporter.additions(wants_test).await })
-    }));
+    let protocol: Arc<dyn Protocol> =
+        Arc::new(protocol.reporting(Arc::clone(reports) as Arc<dyn Reports>));
     let address = resolve(&settings.rpc_bind, ZKFC_PORT).await?;
     let bound = Server::bind(address, options, vec![protocol]).await;
     let bound = bound.inspect(disable_call_threads);

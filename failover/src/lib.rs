@@ -14,8 +14,6 @@
 pub mod cli;
 mod clock;
 mod cluster;
-#[cfg_attr(all(clippy, not(test)), deprecated = "only for users of the public API")]
-mod compat;
 pub mod controller;
 pub mod coordination;
 pub mod daemon;
@@ -35,7 +33,3 @@ pub mod settings;
 mod simulation;
 pub mod tools;
 pub mod types;
-
-// Deprecated aliases.
-pub use self::coordination as lock;
-pub use self::coordination::ledger;

@@ -57,8 +57,6 @@
 //! HTTP/2 flow control blocks the call.
 
 pub(crate) mod backup;
-#[cfg_attr(all(clippy, not(test)), deprecated = "only for users of the public API")]
-mod compat;
 pub mod daemon;
 pub mod editlog;
 pub mod engine;

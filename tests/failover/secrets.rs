@@ -10,7 +10,8 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use hadoop_cluster::internal::is_access_denied;
-use hadoop_common::overview::{ControllerReport, Overview};
+use hadoop_common::internal::cluster::ControllerReport;
+use hadoop_common::overview::Overview;
 use hadoop_ipc::client::{Client, ClientOptions, Identity, Target};
 use hadoop_proto::JsonProto;
 use regex::Regex;

@@ -29,7 +29,3 @@ pub use namenodes::NameNodes;
 pub(crate) use namenodes::Peers;
 pub use recorder::Timeline;
 pub(crate) use sessions::keep_lock_of_silent_namenode;
-
-// Deprecated aliases.
-pub use self::ControllerExit as Ended;
-pub use self::EventLoopParts as Parts;

@@ -1,7 +1,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use hadoop_common::overview::{self, OngoingFailover};
+use hadoop_common::internal::cluster::{self, OngoingFailover};
 
 use crate::coordination::ledger::{FailoverRecord, Outcome, Phases};
 use crate::engine::{BY_CONFIRMATION, Reason, Time};
@@ -75,11 +75,11 @@ impl Recorder {
             why: running.why.as_str().into(),
             cause: None,
             began_ms: unix_time_ms.saturating_sub(millis(running.begun, now)),
-            phases: overview::Phases {
+            phases: cluster::Phases {
                 lock_ms: Some(millis(running.begun, running.locked)),
                 fence_ms: part(Some(running.locked), running.fenced),
                 breadcrumb_ms: part(running.fenced, running.written),
-                ..overview::Phases::default()
+                ..cluster::Phases::default()
             },
             attempts: None,
             reason: None,

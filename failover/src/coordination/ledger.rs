@@ -9,7 +9,3 @@ pub use super::ledger_api::{
     Confirmation, Ledger, LedgerError, NameNodeFailure, OperatorRequests, Pause,
 };
 pub use super::zookeeper::ledger::ZooKeeperLedger;
-
-// Deprecated aliases.
-pub use self::OperatorRequests as Standing;
-pub use self::Pause as Paused;

@@ -100,6 +100,7 @@ pub(crate) struct Survey {
     pub(crate) standbys: Vec<Standby>,
 }
 
+#[cfg(test)]
 impl Survey {
     /// Returns the result for a cluster in which every server responds and `standby` is ready.
     pub(crate) fn healthy(standby: NameNodeId) -> Self {

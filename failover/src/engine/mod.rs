@@ -94,11 +94,3 @@ pub(crate) use reason::BY_CONFIRMATION;
 pub use reason::{LeaveReason, Reason};
 pub use settings::{EvidencePolicy, FlapGuard, Settings};
 pub use time::Time;
-
-// Deprecated aliases.
-pub use self::CallId as CallNo;
-pub use self::LeaveReason as Leaving;
-pub use self::LockError as LockFault;
-pub use self::RequestId as RequestNo;
-pub use self::SessionId as OwnerId;
-pub use self::SessionSeq as SessionNo;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use hadoop_common::internal::cluster::{FullJournalReport, ShutdownPhase};
+use hadoop_common::internal::cluster::ShutdownPhase;
 use hadoop_common::overview::{JournalNodeState, JournalReport};
 use hadoop_ipc::client::Target;
 use tokio::time::Instant;
@@ -26,9 +26,9 @@ pub(super) struct NodeReport {
 impl NodeReport {
     /// Parses the report of a `journalnode`. A report that cannot be parsed shows no obstacle.
     pub(super) fn parse(json: &str) -> Self {
-        let full: FullJournalReport<JournalReport> = serde_json::from_str(json).unwrap_or_default();
-        let node = full.report.node;
-        let phase = full.restart.unwrap_or_default().shutdown;
+        let report: JournalReport = serde_json::from_str(json).unwrap_or_default();
+        let node = report.node;
+        let phase = report.restart.unwrap_or_default().shutdown;
         let obstacle = if phase != ShutdownPhase::Serving {
             // The node only delays its exit for the old writer, and for at most 20 s.
             Some("the node is shutting down".to_owned())

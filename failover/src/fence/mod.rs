@@ -72,6 +72,3 @@ pub use report::{
 pub use shell::{CommaRule, ShellOptions};
 pub use ssh::{KnownHosts, SshOptions};
 pub(crate) use ssh::{OPTIONAL_TOOL, SKIPPED_COMMANDS, is_plain_host};
-
-// Deprecated aliases.
-pub use self::PreparedLogin as HeadStart;

@@ -31,7 +31,7 @@ pub(super) fn render(
                 ticket is renewed well before it expires.";
     page.gauge("ticket_end_timestamp_seconds", help, &[], ticket_end);
     if let Some(reports) = reports {
-        page.fencing_tests(&reports.report());
+        page.fencing_tests(&reports.last_report());
         page.overview(reports.last_poll().as_deref());
     }
     if let Some(status) = status {
@@ -252,7 +252,7 @@ impl Page {
                         blocks writes. The role is `active`, `standby` or `observer`.";
             self.gauge("namenode_safe_mode", help, &labels, bit(safe_mode.is_some()));
         }
-        // The released `Overview` has no service check, but still gets the series.
+        // An active NameNode that this poller does not probe still gets the series.
         let lacks_check = node.is_active() && node.service_check == Err(PollError::not_polled());
         if node.service_check.is_ok() || node.stall().is_some() || lacks_check {
             let help = "How long the active NameNode has been stalled; 0 while it is serving \
@@ -325,13 +325,12 @@ fn bit(value: bool) -> f64 {
 }
 
 #[cfg(test)]
-#[allow(deprecated, reason = "the tests assess overviews through the public API")]
 mod tests {
     use std::sync::Arc;
 
     use futures_util::future::BoxFuture;
-    use hadoop_common::internal::cluster::{PollErrorKind, SafeMode};
-    use hadoop_common::overview::{Archive, FencingTest, Overview, Response};
+    use hadoop_common::internal::cluster::{Archive, FencingTest, PollErrorKind, SafeMode};
+    use hadoop_common::overview::{Overview, Response};
     use test_support::manual::metrics::{check_section, families, table};
 
     use super::*;
@@ -373,7 +372,7 @@ mod tests {
     struct Shown;
 
     impl Reports for Shown {
-        fn report(&self) -> ControllerReport {
+        fn last_report(&self) -> ControllerReport {
             let test = FencingTest { ok: Some(false), tested_ms: Some(0), ..Default::default() };
             ControllerReport {
                 fencing: [("nn1".into(), test)].into(),
@@ -386,7 +385,7 @@ mod tests {
             unreachable!("metrics never wait for it")
         }
 
-        fn last_overview(&self) -> Option<Arc<Overview>> {
+        fn last_poll(&self) -> Option<Arc<ClusterInfo>> {
             let state =
                 include_str!("../../../proto/common/src/overview/testdata/fencing-would-fail.json");
             let mut overview: Overview = serde_json::from_str(state).unwrap();
@@ -402,11 +401,7 @@ mod tests {
                 ..Archive::default()
             };
             overview.nameservices[0].journal.archive = Some(archive);
-            Some(Arc::new(overview.judge()))
-        }
-
-        fn last_poll(&self) -> Option<Arc<ClusterInfo>> {
-            let mut cluster = ClusterInfo::from(&*self.last_overview()?);
+            let mut cluster = ClusterInfo::from(&overview.judge());
             let active = &mut cluster.nameservices[0].namenodes[0];
             active.safe_mode = Ok(Some(SafeMode::from_explanation("It was turned on manually.")));
             active.service_check = Ok(ServiceCheck::Waiting { for_ms: 7000 });
@@ -456,7 +451,7 @@ mod tests {
     struct Judged(Arc<Overview>);
 
     impl Reports for Judged {
-        fn report(&self) -> ControllerReport {
+        fn last_report(&self) -> ControllerReport {
             ControllerReport::default()
         }
 
@@ -464,8 +459,8 @@ mod tests {
             unreachable!("metrics never wait for it")
         }
 
-        fn last_overview(&self) -> Option<Arc<Overview>> {
-            Some(Arc::clone(&self.0))
+        fn last_poll(&self) -> Option<Arc<ClusterInfo>> {
+            Some(Arc::new(ClusterInfo::from(&*self.0)))
         }
     }
 

@@ -314,7 +314,7 @@ fn taking_over(election: &ElectionView, info: &NameserviceInfo) -> Option<Ongoin
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::overview::NameNodeState;
+    use hadoop_common::internal::cluster::NameNodeState;
 
     use super::*;
     use crate::cluster::tests::healthy;

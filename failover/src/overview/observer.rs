@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use hadoop_common::internal::PollCache;
 use hadoop_common::internal::cluster::{
-    ClusterInfo, Failover, NameserviceInfo, Outcome, Phases, Text,
+    ClusterInfo, ControllerReport, Failover, NameserviceInfo, Outcome, Phases, Text,
 };
-use hadoop_common::internal::{PollCache, overview_data};
-use hadoop_common::overview::{ControllerReport, Overview, Response};
+use hadoop_common::overview::{Overview, Response};
 use tokio::time::sleep;
 
 use super::collector::Collector;
@@ -116,16 +116,12 @@ impl Observations {
 }
 
 impl Reports for Observer {
-    fn report(&self) -> ControllerReport {
+    fn last_report(&self) -> ControllerReport {
         ControllerReport::default()
     }
 
     fn overview(&self) -> BoxFuture<'_, Response> {
-        self.read().map(|cluster| overview_data(&cluster)).boxed()
-    }
-
-    fn last_overview(&self) -> Option<Arc<Overview>> {
-        self.last_poll().map(|cluster| Arc::new(Overview::from(&*cluster)))
+        self.read().map(|cluster| Response::data(&Overview::from(&*cluster))).boxed()
     }
 
     fn last_poll(&self) -> Option<Arc<ClusterInfo>> {
@@ -135,7 +131,7 @@ impl Reports for Observer {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::overview::NameNodeState::{Active, Standby};
+    use hadoop_common::internal::cluster::NameNodeState::{Active, Standby};
 
     use super::*;
     use crate::cluster::tests::healthy;

@@ -8,11 +8,11 @@ use futures_util::future::BoxFuture;
 use hadoop_cluster::internal::{NameNodeAddresses, Reader, ServiceProbe};
 use hadoop_cluster::web::Credentials;
 use hadoop_common::conf::HostPort;
+use hadoop_common::internal::PollCache;
 use hadoop_common::internal::cluster::{
-    self, ClusterInfo, FailedParts, FullControllerReport, PartFailure,
+    self, ClusterInfo, ControllerReport, FailedParts, OngoingFailover, PartFailure,
 };
-use hadoop_common::internal::{PollCache, overview_data};
-use hadoop_common::overview::{ControllerReport, OngoingFailover, Overview, Response};
+use hadoop_common::overview::{Overview, Response};
 use hadoop_common::tools::time::now_ms;
 use tokio::time::timeout;
 
@@ -121,8 +121,7 @@ impl Reporter {
         }
     }
 
-    /// Returns the parts of the report that the public [`ControllerReport`] has no fields for.
-    pub(crate) async fn additions(&self, wants_test: bool) -> FullControllerReport {
+    async fn check_and_report(&self, wants_test: bool) -> ControllerReport {
         let status = self.controller.status();
         let service_check = async {
             match (&self.probe, status.reported_state) {
@@ -134,7 +133,6 @@ impl Reporter {
                 _ => None,
             }
         };
-        // `tested_report` runs concurrently, and both parts must describe the same fencing test.
         let unfenced = async {
             if wants_test {
                 self.renew_fencing_test().await;
@@ -153,7 +151,7 @@ impl Reporter {
         faults.failed_parts = self.enforcer.failed_parts.list();
         faults.failed_parts.extend(self.failed_parts.list());
         faults.failed_parts.extend(PartFailure::of_certificates().await);
-        FullControllerReport {
+        ControllerReport {
             host_faults: faults,
             changed_keys: changed_keys.into_iter().flatten().map(Into::into).collect(),
             suspension: self.enforcer.suspension().or(foreign_suspension),
@@ -165,13 +163,13 @@ impl Reporter {
             service_check,
             synced_txid: service_check.and(self.probe.as_ref()).and_then(ServiceProbe::synced_txid),
             no_active_for_ms: self.controller.no_active_for().map(|time| time.as_millis() as u64),
-            ..FullControllerReport::default()
+            ..self.last_report()
         }
     }
 }
 
 impl Reports for Reporter {
-    fn report(&self) -> ControllerReport {
+    fn last_report(&self) -> ControllerReport {
         let at_ms = now_ms();
         let failover = self.controller.ongoing_failover();
         let mut fencing = self.fencing.latest();
@@ -189,21 +187,18 @@ impl Reports for Reporter {
             fencing,
             self_fencing: guarded.as_ref().map(Result::is_ok),
             self_fencing_error: guarded.and_then(Result::err).map(Into::into),
+            ..ControllerReport::default()
         }
     }
 
-    fn tested_report(&self) -> BoxFuture<'_, ControllerReport> {
-        async move {
-            self.renew_fencing_test().await;
-            self.report()
-        }
-        .boxed()
+    fn report(&self, wants_test: bool) -> BoxFuture<'_, ControllerReport> {
+        self.check_and_report(wants_test).boxed()
     }
 
     fn overview(&self) -> BoxFuture<'_, Response> {
         let poll = self.collector.poll().map(|snapshot| snapshot.cluster);
         let latest = self.federation.as_ref().unwrap_or(&self.exported);
-        latest.read(poll).map(|cluster| overview_data(&cluster)).boxed()
+        latest.read(poll).map(|cluster| Response::data(&Overview::from(&*cluster))).boxed()
     }
 
     fn exportable_nameservices(&self) -> &[String] {
@@ -217,10 +212,6 @@ impl Reports for Reporter {
 
     fn poll_for_metrics(&self) -> BoxFuture<'_, ()> {
         self.exported.read(self.collector.poll_exported()).map(drop).boxed()
-    }
-
-    fn last_overview(&self) -> Option<Arc<Overview>> {
-        self.last_poll().map(|cluster| Arc::new(Overview::from(&*cluster)))
     }
 
     fn last_poll(&self) -> Option<Arc<ClusterInfo>> {

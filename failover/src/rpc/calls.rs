@@ -3,8 +3,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use hadoop_common::internal::cluster::ClusterInfo;
-use hadoop_common::overview::{ControllerReport, Overview, Response};
+use hadoop_common::internal::cluster::{ClusterInfo, ControllerReport};
+use hadoop_common::overview::Response;
 use hadoop_ipc::call::{RpcException, class_name};
 use hadoop_ipc::client::{HowClosed, Target};
 use hadoop_proto::JsonProto;
@@ -148,43 +148,33 @@ impl PeerController {
 /// A controller's read-only reports: its own status, which other daemons fetch for their overview
 /// pages, and the complete overview for operators.
 pub trait Reports: Send + Sync + 'static {
-    /// Returns this controller's local status. Must not block.
-    fn report(&self) -> ControllerReport;
+    /// Returns what the controller knows without a call to any server. Must not block.
+    fn last_report(&self) -> ControllerReport;
 
-    /// Like `report`, but first repeats the fencing test and waits briefly for the result.
-    fn tested_report(&self) -> BoxFuture<'_, ControllerReport> {
-        Box::pin(async { self.report() })
+    /// Checks the controller's host and NameNode, and returns the whole report. With `wants_test`,
+    /// also repeats the fencing test and waits briefly for the result.
+    fn report(&self, _wants_test: bool) -> BoxFuture<'_, ControllerReport> {
+        Box::pin(async { self.last_report() })
     }
 
     /// Returns the data of the overview page.
     fn overview(&self) -> BoxFuture<'_, Response>;
 
-    /// Returns the last overview, for metrics; `None` until an overview has been collected. Must
-    /// not block.
-    fn last_overview(&self) -> Option<Arc<Overview>>;
+    /// Returns the last poll of the cluster, for metrics. Must not block.
+    fn last_poll(&self) -> Option<Arc<ClusterInfo>>;
 
-    /// Records a request for `/metrics`. Not part of the supported API.
-    #[doc(hidden)]
-    fn record_scrape(&self) {}
-
-    /// Returns the nameservices whose metrics other controllers may leave to this process. The list
-    /// is empty unless this process is scraped regularly. Not part of the supported API.
-    #[doc(hidden)]
-    fn exportable_nameservices(&self) -> &[String] {
-        &[]
-    }
-
-    /// Updates the result of `last_poll`. Not part of the supported API.
-    #[doc(hidden)]
+    /// Updates the result of `last_poll`.
     fn poll_for_metrics(&self) -> BoxFuture<'_, ()> {
         Box::pin(async { drop(self.overview().await) })
     }
 
-    /// Returns the last overview as the private cluster model, which has more detail. Not part of
-    /// the supported API.
-    #[doc(hidden)]
-    fn last_poll(&self) -> Option<Arc<ClusterInfo>> {
-        self.last_overview().map(|overview| Arc::new(ClusterInfo::from(&*overview)))
+    /// Records a request for `/metrics`.
+    fn record_scrape(&self) {}
+
+    /// Returns the nameservices whose metrics other controllers may leave to this process. The list
+    /// is empty unless this process is scraped regularly.
+    fn exportable_nameservices(&self) -> &[String] {
+        &[]
     }
 }
 

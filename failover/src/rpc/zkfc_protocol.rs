@@ -6,10 +6,10 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use hadoop_cluster::internal::ControllerPoller;
 use hadoop_common::conf::{ConfError, Configuration};
-use hadoop_common::internal::cluster::FullControllerReport;
+use hadoop_common::internal::cluster::ControllerReport;
 use hadoop_common::internal::keys::{IPC_SERVER_LISTEN_QUEUE_SIZE, IPC_SERVER_MAX_CONNECTIONS};
 use hadoop_common::internal::task;
-use hadoop_common::overview::{ControllerReport, Overview};
+use hadoop_common::overview::Overview;
 use hadoop_ipc::internal::connection_closed;
 use hadoop_ipc::server::{
     Authorize, Call, CallError, Caller, Protocol, ProtocolDescriptor, RpcException, ServerOptions,
@@ -45,7 +45,6 @@ pub struct ZkfcProtocol {
     admins: Arc<Admins>,
     graceful_failovers: Semaphore,
     reports: Option<Arc<dyn Reports>>,
-    additions: Box<dyn Fn(bool) -> BoxFuture<'static, FullControllerReport> + Send + Sync>,
 }
 
 impl Protocol for ZkfcProtocol {
@@ -81,13 +80,7 @@ impl ZkfcProtocol {
     /// Creates the RPC service for a controller.
     pub fn new(controller: Arc<dyn ControllerCalls>, admins: Arc<Admins>) -> Self {
         let graceful_failovers = Semaphore::new(MAX_GRACEFUL_FAILOVERS);
-        Self {
-            controller,
-            admins,
-            graceful_failovers,
-            reports: None,
-            additions: Box::new(|_| async { FullControllerReport::default() }.boxed()),
-        }
+        Self { controller, admins, graceful_failovers, reports: None }
     }
 
     /// Adds the RPC methods that other daemons call to read the overview. Hadoop's ZKFC does not
@@ -98,15 +91,6 @@ impl ZkfcProtocol {
         Self { reports: Some(reports), ..self }
     }
 
-    /// Extends the controller's report with the fields that [`Reports`] cannot provide. The
-    /// argument of `additions` is whether the caller has requested new tests.
-    pub(crate) fn with_report_additions(
-        self,
-        additions: impl Fn(bool) -> BoxFuture<'static, FullControllerReport> + Send + Sync + 'static,
-    ) -> Self {
-        Self { additions: Box::new(additions), ..self }
-    }
-
     async fn shown(&self, method: &str, request: &[u8]) -> Result<Bytes, CallError> {
         let reports = self.reports.as_ref().ok_or(CallError::NoSuchMethod)?;
         let request = JsonProto::decode(request).unwrap_or_default().json;
@@ -115,12 +99,7 @@ impl ZkfcProtocol {
                 serde_json::to_string(reports.exportable_nameservices()).unwrap_or_default()
             }
             ControllerReport::METHOD => {
-                let wants_test = request == ControllerReport::TEST_FENCING;
-                let report = async {
-                    if wants_test { reports.tested_report().await } else { reports.report() }
-                };
-                let (report, additions) = tokio::join!(report, (self.additions)(wants_test));
-                let report = FullControllerReport { report, ..additions };
+                let report = reports.report(request == ControllerReport::TEST_FENCING).await;
                 // Serialization cannot fail, because a report contains only strings and numbers.
                 serde_json::to_string(&report).unwrap_or_default()
             }

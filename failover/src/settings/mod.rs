@@ -36,9 +36,6 @@ pub use timing::{HealthSettings, TransitionSettings};
 pub use zookeeper::{SaslLogin, TlsFiles, ZooKeeperSettings};
 pub(crate) use zookeeper::{StorePasswords, ZOOKEEPER_PORT, parse_server};
 
-// Deprecated aliases.
-pub use self::UnknownNode as StrangeNode;
-
 /// Returns the trimmed value of a key. An empty value counts as not set.
 pub(crate) fn non_empty(conf: &Configuration, key: &str) -> Result<Option<String>, ConfError> {
     Ok(conf.trimmed(key)?.filter(|value| !value.is_empty()))

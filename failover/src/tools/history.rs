@@ -139,9 +139,6 @@ fn time(ms: Option<u64>) -> String {
     }))
 }
 
-// Deprecated aliases.
-pub use self::HistoryArgs as Options;
-
 #[cfg(test)]
 mod tests {
     use super::*;

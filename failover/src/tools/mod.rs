@@ -7,8 +7,6 @@
 
 mod bootstrap;
 pub mod check_fence;
-#[cfg_attr(all(clippy, not(test)), deprecated = "only for users of the public API")]
-mod compat;
 mod context;
 pub mod doctor;
 mod failover;
@@ -33,11 +31,6 @@ pub mod cluster {
     pub use crate::cluster::{
         ElectionView, Member, MemberFault, Members, NodeRecord, Role, Version, servers_of,
     };
-
-    // Deprecated aliases.
-    pub use self::NodeRecord as Named;
-    #[allow(deprecated, reason = "the released path")]
-    pub use super::compat::{NameNodeView, NameserviceView, read_view, read_view as look};
 }
 
 /// The command line of a tool, without Hadoop's generic options.
@@ -226,9 +219,6 @@ fn run(tool: Tool, generic: Vec<String>) -> anyhow::Result<ToolExit> {
         }
     })
 }
-
-// Deprecated aliases.
-pub use self::operator as wishes;
 
 #[cfg(test)]
 mod tests {

@@ -78,6 +78,3 @@ async fn bind(listen: &str) -> io::Result<StatusServer> {
     let mut found = lookup_host((address.host.as_str(), address.port)).await?;
     StatusServer::bind(found.next().ok_or(io::ErrorKind::NotFound)?)
 }
-
-// Deprecated aliases.
-pub use self::ObserveArgs as Options;

@@ -1,9 +1,6 @@
 //! `zkfc-rs pause`, `resume` and `confirm-fenced`. Each command stores or deletes an operator's
 //! request in ZooKeeper, where the controllers watch for it, so no controller needs an open port.
 
-#[cfg_attr(all(clippy, not(test)), deprecated = "only for users of the public API")]
-mod compat;
-
 use std::io::{stderr, stdin};
 
 use anyhow::bail;
@@ -22,9 +19,6 @@ use crate::cluster::TOOL_REQUEST_TIMEOUT;
 use crate::coordination::ledger::{Confirmation, Pause};
 use crate::namenode::{NameNode, ServiceStatus};
 use crate::types::{NameNodeId, ServiceState};
-
-#[allow(deprecated, reason = "the released path")]
-pub use compat::check_target;
 
 /// Pause automatic failover until `resume` is run.
 ///
@@ -265,16 +259,19 @@ mod tests {
     #[test]
     fn a_confirmation_cannot_contradict_a_namenode() {
         let (nn1, nn2) = (NameNodeId::new("nsd1907", "nn1"), NameNodeId::new("nsd1907", "nn2"));
-        assert_eq!(check_target(&healthy().into(), &nn1), Err(Refusal::Active(nn1.clone())));
-        let down = nn1_down().into();
-        assert_eq!(check_target(&down, &nn1).map(|found| found.version), Ok(3));
-        let other = check_target(&down, &nn2).unwrap_err();
+        let (active, down) = (healthy().election, nn1_down().election);
+        assert_eq!(breadcrumb_to_confirm(&active, &nn1, true), Err(Refusal::Active(nn1.clone())));
+        assert_eq!(breadcrumb_to_confirm(&down, &nn1, false).map(|found| found.version), Ok(3));
+        let other = breadcrumb_to_confirm(&down, &nn2, false).unwrap_err();
         assert_eq!(other, Refusal::AnotherOne("nsd1907/nn1 at nn01:8020".to_owned()));
         let mut alive = nn1_down();
         alive.election.as_mut().unwrap().lock = healthy().election.unwrap().lock;
-        assert_eq!(check_target(&alive.into(), &nn1), Err(Refusal::HoldsLock(nn1.clone())));
+        assert_eq!(
+            breadcrumb_to_confirm(&alive.election, &nn1, false),
+            Err(Refusal::HoldsLock(nn1.clone()))
+        );
         let mut clean = nn1_down();
         clean.election.as_mut().unwrap().breadcrumb = None;
-        assert_eq!(check_target(&clean.into(), &nn1), Err(Refusal::NoBreadcrumb));
+        assert_eq!(breadcrumb_to_confirm(&clean.election, &nn1, false), Err(Refusal::NoBreadcrumb));
     }
 }

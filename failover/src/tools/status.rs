@@ -379,9 +379,6 @@ fn member(member: &Member) -> Value {
     })
 }
 
-// Deprecated aliases.
-pub use self::StatusArgs as Options;
-
 #[cfg(test)]
 mod tests {
     use hadoop_common::internal::cluster::{PollErrorKind, Verdict};

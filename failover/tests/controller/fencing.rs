@@ -1,6 +1,6 @@
 use std::path::Path;
 
-use failover::ledger::Outcome;
+use failover::coordination::ledger::Outcome;
 use failover::types::{ActiveNode, NameNodeId};
 
 use crate::{GRACEFUL_TIMEOUT, LONG_SESSION_TIMEOUT, World};

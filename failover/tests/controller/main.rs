@@ -16,10 +16,10 @@ use failover::controller::{
     ControllerExit, ControllerHandle, EventLoop, EventLoopParts, NameNodes,
 };
 use failover::coordination::LockService;
+use failover::coordination::ledger::FailoverRecord;
 use failover::coordination::memory::MemoryEnsemble;
 use failover::engine;
 use failover::http::{ControllerStatus, StatusSource};
-use failover::ledger::FailoverRecord;
 use failover::namenode::{CallOptions, HealthMonitor, HealthSettings, NameNode};
 use failover::rpc::{Admins, ZkfcProtocol, server_options};
 use failover::settings::ControllerSettings;

@@ -1,5 +1,3 @@
-#![allow(deprecated, reason = "these tests serve an overview through the public API")]
-
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,7 +7,9 @@ use failover::namenode::{ThreadDump, ThreadDumpError};
 use failover::rpc::Reports;
 use failover::types::{Health, NameNodeId, ServiceState};
 use futures_util::future::BoxFuture;
-use hadoop_common::overview::{ControllerReport, Overview, Response, SharedOverview};
+use hadoop_common::internal::PollCache;
+use hadoop_common::internal::cluster::{ClusterInfo, ControllerReport};
+use hadoop_common::overview::{Overview, Response};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::Instant;
@@ -65,27 +65,28 @@ impl StatusSource for Paused {
 /// A cluster without an active NameNode. Its state is unknown until it is polled.
 #[derive(Default)]
 struct Outage {
-    shared: SharedOverview,
+    shared: PollCache<Overview>,
     is_silent: bool,
 }
 
 impl Reports for Outage {
-    fn report(&self) -> ControllerReport {
+    fn last_report(&self) -> ControllerReport {
         ControllerReport::default()
     }
 
     fn overview(&self) -> BoxFuture<'_, Response> {
-        Box::pin(self.shared.read(async {
+        let poll = async {
             if self.is_silent {
                 std::future::pending::<()>().await;
             }
             let state = "../proto/common/src/overview/testdata/killed-under-a-pause.json";
-            serde_json::from_slice(&std::fs::read(state).unwrap()).unwrap()
-        }))
+            serde_json::from_slice::<Overview>(&std::fs::read(state).unwrap()).unwrap().judge()
+        };
+        Box::pin(async { Response::data(&*self.shared.read(poll).await) })
     }
 
-    fn last_overview(&self) -> Option<Arc<Overview>> {
-        self.shared.last_read().map(|(overview, _)| overview)
+    fn last_poll(&self) -> Option<Arc<ClusterInfo>> {
+        self.shared.latest().map(|(overview, _)| Arc::new(ClusterInfo::from(&*overview)))
     }
 }
 

@@ -12,7 +12,8 @@ use failover::rpc::{
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use hadoop_common::conf::{Configuration, Environment};
-use hadoop_common::overview::{ControllerReport, Overview, Response};
+use hadoop_common::internal::cluster::ControllerReport;
+use hadoop_common::overview::Response;
 use hadoop_common::security::NoGroups;
 use hadoop_ipc::client::{Client, ClientError, ClientOptions};
 use hadoop_ipc::server::Server;
@@ -38,20 +39,20 @@ struct Controller {
 }
 
 impl Reports for Controller {
-    fn report(&self) -> ControllerReport {
+    fn last_report(&self) -> ControllerReport {
         ControllerReport::default()
     }
 
-    fn tested_report(&self) -> BoxFuture<'_, ControllerReport> {
-        self.tests.fetch_add(1, Relaxed);
-        async { self.report() }.boxed()
+    fn report(&self, wants_test: bool) -> BoxFuture<'_, ControllerReport> {
+        self.tests.fetch_add(wants_test.into(), Relaxed);
+        async { self.last_report() }.boxed()
     }
 
     fn overview(&self) -> BoxFuture<'_, Response> {
         unreachable!()
     }
 
-    fn last_overview(&self) -> Option<Arc<Overview>> {
+    fn last_poll(&self) -> Option<Arc<hadoop_common::internal::cluster::ClusterInfo>> {
         unreachable!()
     }
 }

@@ -11,6 +11,3 @@ pub use bind::{StartError, raise_descriptor_limit};
 pub use daemon::Daemon;
 pub use end::{Exit, HandOverRequests, stop_signal};
 pub use handover::{HandOverError, Predecessor, Program};
-
-// Deprecated aliases.
-pub use self::HandOverRequests as Requests;

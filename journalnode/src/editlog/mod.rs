@@ -21,7 +21,3 @@ pub use records::{Damage, HeaderFault, Record, Records};
 pub use scan::{Checkpoint, Scan, ScanError, Tail, scan, scan_from};
 pub(crate) use survey::{Defect, Survey, survey};
 pub use verify::{Extent, SegmentError, verify};
-
-// Deprecated aliases.
-pub use self::EditsError as EditsFlaw;
-pub use self::SegmentError as SegmentFlaw;

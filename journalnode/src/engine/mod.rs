@@ -21,10 +21,6 @@ mod segment_files;
 mod segments;
 mod state;
 
-// Deprecated aliases.
-pub use self::ResumeState as Memory;
-pub use self::TailPeriod as Pace;
-
 #[cfg(test)]
 mod tests;
 

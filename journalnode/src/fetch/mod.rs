@@ -8,6 +8,3 @@ pub use hadoop_cluster::web::{ClientLogin, Credentials, KerberosLogin};
 pub(crate) use hadoop_cluster::web::{HttpClient, root_cause};
 pub(crate) use segment_fetcher::content_length;
 pub use segment_fetcher::{FetchError, SegmentFetcher};
-
-// Deprecated aliases.
-pub use hadoop_cluster::web::{ClientLogin as Introduction, KerberosLogin as Ticket};

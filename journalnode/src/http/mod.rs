@@ -24,6 +24,3 @@ pub use requestors::Requestors;
 pub use server::{HttpListener, HttpServer};
 pub(crate) use site::shows_text_attributes;
 pub use site::{Access, HttpOptions, Site};
-
-// Deprecated aliases.
-pub use self::HttpListener as Entrance;

@@ -10,8 +10,7 @@ use axum::http::header::{HOST, LOCATION};
 use axum::http::uri::Scheme;
 use axum::http::{HeaderMap, Response, StatusCode, Uri};
 use axum::response::IntoResponse;
-use hadoop_common::internal::cluster::ClusterInfo;
-use hadoop_common::{internal, overview};
+use hadoop_common::overview;
 
 use super::page::{TEXT, page};
 use super::site::Shared;
@@ -47,7 +46,7 @@ pub(super) async fn overview_page() -> Response<Body> {
 pub(super) async fn overview_data(State(shared): State<Arc<Shared>>) -> Response<Body> {
     match &shared.overview {
         Some(overview) => shown(overview.read().await),
-        None => shown(internal::overview_data(&ClusterInfo::default())),
+        None => shown(overview::Response::data(&overview::Overview::default())),
     }
 }
 

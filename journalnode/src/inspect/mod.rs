@@ -19,8 +19,3 @@ pub use context::InspectContext;
 pub use options::{InspectAddress, InspectError, InspectOptions, TlsFiles};
 pub use server::InspectServer;
 pub use tail::TransactionDescriber;
-
-// Deprecated aliases.
-pub use self::InspectContext as Inspected;
-pub use self::InspectState as Reachable;
-pub use self::TransactionDescriber as Describer;

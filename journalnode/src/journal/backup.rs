@@ -5,8 +5,7 @@ use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use hadoop_common::internal::cluster::{FullArchiveReport, PartFailure};
-use hadoop_common::overview::Archive;
+use hadoop_common::internal::cluster::{ArchiverStatus, PartFailure};
 use tokio::time::Instant;
 use tracing::{debug, warn};
 
@@ -27,7 +26,7 @@ pub(super) struct BackupReports(Mutex<Reports>);
 
 #[derive(Debug, Default)]
 struct Reports {
-    newest: Option<FullArchiveReport<Archive>>,
+    newest: Option<ArchiverStatus>,
     /// The timestamp of the report that was last written to disk.
     stored_ms: Option<u64>,
     was_file_read: bool,
@@ -55,18 +54,18 @@ impl Journal {
     }
 
     /// Records the report of an archiver.
-    pub(crate) async fn record_backup(&self, status: FullArchiveReport<Archive>) {
+    pub(crate) async fn record_backup(&self, status: ArchiverStatus) {
         {
             let mut reports = self.backup.lock();
             reports.newest = Some(status.clone());
             reports.start_failure = None;
             if reports
                 .stored_ms
-                .is_some_and(|at_ms| status.report.at_ms.abs_diff(at_ms) < STORE_INTERVAL_MS)
+                .is_some_and(|at_ms| status.archive.at_ms.abs_diff(at_ms) < STORE_INTERVAL_MS)
             {
                 return;
             }
-            reports.stored_ms = Some(status.report.at_ms);
+            reports.stored_ms = Some(status.archive.at_ms);
         }
         let content = serde_json::to_vec_pretty(&status).unwrap_or_default();
         let files = self.files.clone();
@@ -77,7 +76,7 @@ impl Journal {
     }
 
     /// Returns the last report of an archiver.
-    pub(crate) fn backup(&self) -> Option<FullArchiveReport<Archive>> {
+    pub(crate) fn backup(&self) -> Option<ArchiverStatus> {
         if !self.backup.lock().was_file_read {
             let content = self.files.backup_report().ok().flatten();
             let stored = content.and_then(|content| serde_json::from_slice(&content).ok());

@@ -553,10 +553,3 @@ impl Journal {
         read.map_err(|error| fault(&error))
     }
 }
-
-// Deprecated aliases.
-pub use self::ExportError as PassError;
-pub use self::ExportedJournal as PassedJournal;
-pub use self::FrozenJournal as Still;
-pub use self::WriterRelation as Standing;
-pub use self::WriterSigns as Signs;

@@ -14,11 +14,11 @@ use hadoop_cluster::internal::{ClusterAccess, NameservicePoller, Reader, judge_c
 use hadoop_cluster::journal::Caller;
 use hadoop_common::conf::Configuration;
 use hadoop_common::conf::nameservices::internal_nameservices;
+use hadoop_common::internal::PollCache;
 use hadoop_common::internal::cluster::{
-    ClusterInfo, EnsembleInfo, JournalInfo, NameserviceInfo, PollError, PollErrorKind,
+    ClusterInfo, EnsembleInfo, Hours, JournalInfo, NameserviceInfo, PollError, PollErrorKind,
 };
-use hadoop_common::internal::{PollCache, overview_data, relayed_overview_data};
-use hadoop_common::overview::{Hours, JournalNode, JournalNodeState, JournalReport, Response};
+use hadoop_common::overview::{JournalNode, JournalNodeState, JournalReport, Overview, Response};
 use hadoop_common::tools::time::now_ms;
 use hadoop_ipc::client::Identity;
 use tokio::sync::Semaphore;
@@ -94,8 +94,8 @@ impl OverviewRelay {
 
     async fn collect(&self) -> Response {
         match self.of_controller().await {
-            Some(json) => relayed_overview_data(json),
-            None => overview_data(&self.of_this_node().await),
+            Some(json) => Response::relayed_data(json),
+            None => Response::data(&Overview::from(&self.of_this_node().await)),
         }
     }
 
@@ -175,7 +175,8 @@ pub(crate) fn report(journal: &Journal) -> JournalReport {
             ..JournalNode::default()
         },
         hours: metrics.hours(),
-        archive: journal.backup().map(|status| status.report),
+        archive: journal.backup().map(|status| status.archive),
+        ..JournalReport::default()
     }
 }
 

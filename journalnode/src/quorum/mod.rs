@@ -23,6 +23,3 @@ pub use node_client::{NamespaceInfo, NodeManifest};
 pub use options::{QuorumOptions, Timeouts};
 pub use reader::{CommittedEdits, QuorumReader, ReadError, SegmentReadError};
 pub use writer::QuorumWriter;
-
-// Deprecated aliases.
-pub use self::QuorumLost as Lost;

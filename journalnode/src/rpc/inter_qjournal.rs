@@ -6,9 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use hadoop_common::internal::cluster::{
-    FullJournalReport, JournalPartFailures, PartFailure, RestartReport,
-};
+use hadoop_common::internal::cluster::{JournalPartFailures, PartFailure, RestartReport};
 use hadoop_common::internal::task::spawn_blocking;
 use hadoop_common::internal::{DELAY_READS_METHOD, TEST_DISK_METHOD};
 use hadoop_common::overview::JournalReport;
@@ -166,8 +164,7 @@ async fn journal_report(
         shutdown: node.shutdown_phase(),
     });
     let rejoin = node.rejoin_mode(journal.id().as_str());
-    let report = FullJournalReport {
-        report,
+    let report = JournalReport {
         restart,
         namespace_id: status.info.map(|info| info.namespace_id.into()),
         last_finalized,
@@ -183,6 +180,7 @@ async fn journal_report(
             is_rejoin_off: rejoin != RejoinMode::Allowed,
             awaits_rejoin_command: rejoin == RejoinMode::OnCommand,
         },
+        ..report
     };
     JsonProto { json: serde_json::to_string(&report).unwrap_or_default() }
 }

@@ -4,9 +4,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use hadoop_common::internal::cluster::{ArchiverStartReport, FullArchiveReport};
+use hadoop_common::internal::cluster::{ArchiveReport, ArchiverStartReport, ArchiverStatus};
 use hadoop_common::internal::{KEEP_JOURNAL_METHOD, KeepJournalRequest};
-use hadoop_common::overview::ArchiveReport;
 use hadoop_ipc::call::{RpcException, class_name};
 use hadoop_ipc::server::{Call, CallError, Protocol, ProtocolDescriptor, decode_request};
 use hadoop_proto::JsonProto;
@@ -16,12 +15,12 @@ use url::Url;
 
 use super::inter_qjournal::{call_extension, manifest};
 use super::{HttpAddress, encode, exception, find, read};
-use crate::engine::{Decision, Facts, State};
+use crate::engine::{self, Decision, Facts, State};
 use crate::http::KnownCallers;
 use crate::journal::Journal;
 use crate::node::JournalNode;
 use crate::types::LayoutVersion;
-use crate::{engine, wire};
+use crate::wire;
 
 /// `QJournalProtocol`: the requests of a NameNode's QuorumJournalManager to a JournalNode.
 #[derive(Debug)]
@@ -318,22 +317,16 @@ impl QJournalProtocol {
             journal.record_archiver_start_failure(&report.start_failure);
             return Ok(JsonProto::default());
         }
-        let FullArchiveReport::<ArchiveReport> { report, snapshot_failure, failed_parts } =
+        let ArchiveReport { journal, nameservice, archive, snapshot_failure, failed_parts } =
             serde_json::from_str(&request.json).map_err(|error| {
                 RpcException::new(
                     class_name::ILLEGAL_ARGUMENT,
                     format!("invalid backup report: {error}"),
                 )
             })?;
-        let journal = JournalIdProto { identifier: report.journal };
-        let journal = self.find(&journal, report.nameservice.as_deref()).await?;
-        journal
-            .record_backup(FullArchiveReport {
-                report: report.archive,
-                snapshot_failure,
-                failed_parts,
-            })
-            .await;
+        let journal =
+            self.find(&JournalIdProto { identifier: journal }, nameservice.as_deref()).await?;
+        journal.record_backup(ArchiverStatus { archive, snapshot_failure, failed_parts }).await;
         Ok(JsonProto::default())
     }
 

@@ -48,6 +48,3 @@ pub use journal_files::{DownloadFile, EditsRead, JournalFiles, OpenedSegment};
 pub use journal_storage::JournalStorage;
 pub use segment_writer::ExportedSegment;
 pub(crate) use segment_writer::PREALLOCATION_BYTES;
-
-// Deprecated aliases.
-pub use self::ExportedSegment as PassedSegment;

@@ -19,8 +19,3 @@ pub(crate) use peer::{Peer, Peers, is_self};
 pub(crate) use rejoin::RejoinMode;
 pub use rejoin::namespace_of_node;
 pub use syncer::{SyncOptions, SyncTrigger, Syncers, missing};
-
-// Deprecated aliases.
-pub use self::PeerReport as Testimony;
-pub use self::QuorumMembers as Member;
-pub use self::RejoinBlocked as NotYet;

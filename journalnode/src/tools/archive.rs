@@ -249,9 +249,6 @@ pub(super) fn chosen(quorums: Vec<Quorum>, journal: Option<&str>) -> Result<Quor
     }
 }
 
-// Deprecated aliases.
-pub use self::ArchiveArgs as Options;
-
 #[cfg(test)]
 mod tests {
     use hadoop_common::conf::QuorumJournalUri;

@@ -21,8 +21,8 @@ use hadoop_common::internal::{RpcService, check_daemon_groups, check_sasl_whitel
 use hadoop_common::security::{CachedGroups, SystemGroups};
 use hadoop_common::tools::finding::{self, Finding, Verdict};
 use hadoop_common::tools::names::Hosts;
-use hadoop_common::tools::site_files::{AREA, remedy};
-use hadoop_common::tools::{ToolExit, listening, site_files};
+use hadoop_common::tools::site_files::{self, AREA, remedy};
+use hadoop_common::tools::{ToolExit, listening};
 use hadoop_ipc::kerberos::{Login, Service};
 use hadoop_ipc::server::ServiceLevel;
 use rustix::fs::{Access, statvfs};
@@ -407,6 +407,3 @@ fn check_journal(journal: &Path) -> Finding {
         }
     }
 }
-
-// Deprecated aliases.
-pub use self::CheckArgs as Options;

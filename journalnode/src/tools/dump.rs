@@ -227,9 +227,6 @@ impl fmt::Display for Summary {
     }
 }
 
-// Deprecated aliases.
-pub use self::DumpArgs as Options;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -114,9 +114,6 @@ fn json(event: &HistoryEvent) -> Value {
     })
 }
 
-// Deprecated aliases.
-pub use self::HistoryArgs as Options;
-
 #[cfg(test)]
 mod tests {
     use super::*;

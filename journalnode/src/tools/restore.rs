@@ -249,6 +249,3 @@ pub(crate) async fn simulate(
     InPlaceRestore { parameters, ..options.in_place(&site, &local, store) }.run().await?;
     Ok(ToolExit::Clean)
 }
-
-// Deprecated aliases.
-pub use self::RestoreArgs as Options;

@@ -169,9 +169,6 @@ fn exit(summary: &ScrubSummary) -> ToolExit {
     }
 }
 
-// Deprecated aliases.
-pub use self::ScrubArgs as Options;
-
 #[cfg(test)]
 mod tests {
     use super::*;

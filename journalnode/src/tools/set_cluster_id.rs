@@ -42,6 +42,3 @@ pub(super) fn run(options: &SetClusterIdArgs) -> ToolExit {
         Err(error) => ToolExit::failed("journalnode", error),
     }
 }
-
-// Deprecated aliases.
-pub use self::SetClusterIdArgs as Options;

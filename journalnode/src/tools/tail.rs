@@ -288,9 +288,6 @@ fn explain(error: impl Into<anyhow::Error>) -> anyhow::Error {
     )
 }
 
-// Deprecated aliases.
-pub use self::TailArgs as Options;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -3,10 +3,7 @@
 
 use std::time::Duration;
 
-use hadoop_common::internal::cluster::{
-    Archive, FullArchiveReport, FullJournalReport, PartFailure, WithSnapshotFailure,
-};
-use hadoop_common::overview::JournalReport;
+use hadoop_common::internal::cluster::{ArchiverStatus, PartFailure};
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
 use hadoop_proto::internal::EmptyProto;
 
@@ -49,19 +46,18 @@ pub async fn keep_journal(
 /// Reports the state of a backup and of its snapshots to a `journalnode`.
 pub async fn send_archive_report(
     node: &JournalNodeClient,
-    status: &FullArchiveReport<Archive>,
+    status: &ArchiverStatus,
 ) -> Result<(), ClientError> {
     // The age of the archive is unknown until the first pass succeeds.
-    if status.report.at_ms == 0 {
-        return node.report_archiver_start(status.report.error.clone().unwrap_or_default()).await;
+    if status.archive.at_ms == 0 {
+        return node.report_archiver_start(status.archive.error.clone().unwrap_or_default()).await;
     }
-    node.report_archive_with(status.clone()).await
+    node.report_archive(status.clone()).await
 }
 
 /// Returns the parts of a `journalnode` that do not work.
 pub async fn failed_parts(node: &JournalNodeClient) -> Result<Vec<PartFailure>, ClientError> {
-    let json = node.report_json().await?.unwrap_or_default();
-    let report: FullJournalReport<JournalReport> = serde_json::from_str(&json).unwrap_or_default();
+    let report = node.report().await?.unwrap_or_default();
     Ok(report.failed_parts.own)
 }
 
@@ -78,15 +74,4 @@ pub async fn software_version(pages: &NameNodePages) -> Option<String> {
 /// Returns the last transaction that a NameNode has written or applied.
 pub fn last_txid(figures: &NameNodeFigures) -> Option<u64> {
     figures.last_txid
-}
-
-/// Calls [`send_archive_report`] without any failed parts.
-#[deprecated(note = "use `send_archive_report`")]
-pub async fn report_archive(
-    node: &JournalNodeClient,
-    status: &WithSnapshotFailure<Archive>,
-) -> Result<(), ClientError> {
-    let WithSnapshotFailure { report, snapshot_failure } = status.clone();
-    let status = FullArchiveReport { report, snapshot_failure, failed_parts: Vec::new() };
-    send_archive_report(node, &status).await
 }

@@ -2,8 +2,6 @@
 //! servers. They work with Hadoop's daemons and with this project's daemons. The public clients are
 //! read-only.
 
-#[cfg_attr(all(clippy, not(test)), deprecated = "only for users of the public API")]
-mod compat;
 mod file_system;
 #[doc(hidden)]
 pub mod internal;
@@ -17,8 +15,6 @@ pub mod web;
 
 /// Read-only clients for the JournalNodes of a journal.
 pub mod journal {
-    #[allow(deprecated, reason = "the released path")]
-    pub use crate::compat::JournalReader;
     pub use crate::journal_client::{Caller, JournalBeans, JournalNodeClient};
 }
 

@@ -7,8 +7,6 @@
 //! `FOLDER/NAME.json` is at `/NAME/overview`. Its clock continues for half a minute and then starts
 //! again, so that a failover under way stays one.
 
-#![allow(deprecated, reason = "the example shows the public API, which the daemons must not use")]
-
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::net::Ipv4Addr;
@@ -82,6 +80,6 @@ async fn data(
 ) -> impl IntoResponse {
     let mut overview = states.by_name.get(&name).cloned().ok_or(StatusCode::NOT_FOUND)?;
     overview.at_ms += (states.started.elapsed().as_millis() % LOOP_MS) as u64;
-    let data = Response::data(overview);
+    let data = Response::data(&overview.judge());
     Ok::<_, StatusCode>((data.headers, data.body))
 }

@@ -4,7 +4,6 @@
 use serde::{Deserialize, Serialize};
 
 use crate::conf::{ConfError, Configuration};
-use crate::overview::{OngoingFailover, Response, json_response};
 use crate::tools::time::utc;
 
 pub use crate::conf::advice::fallbacks::Fallbacks;
@@ -13,7 +12,6 @@ pub use crate::conf::redaction::{redact_command, redact_old_report, secret_keys}
 pub use crate::host::dns::is_name_absent;
 pub use crate::host::inodes::is_out_of_inodes;
 pub use crate::logging::without_error_codes;
-pub use crate::overview::full_overview::overview_data;
 pub use crate::plural::counted;
 pub use crate::poll_cache::PollCache;
 pub use crate::security::endpoint_whitelist::{is_whitelisted, whitelist_entry_for};
@@ -31,17 +29,6 @@ pub use crate::tools::shell::quote;
 /// The cluster model.
 pub mod cluster {
     pub use crate::cluster::*;
-
-    /// The predecessor of [`FullArchiveReport`], which only older callers use.
-    #[derive(Clone, Debug, Default, serde::Serialize, serde::Deserialize)]
-    pub struct WithSnapshotFailure<R> {
-        /// The fields that every release sends.
-        #[serde(flatten)]
-        pub report: R,
-        /// The directories that the archiver cannot snapshot, with the reasons.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        pub snapshot_failure: Option<Text>,
-    }
 }
 
 /// Signals, the log and resource limits of a daemon's process.
@@ -93,16 +80,6 @@ pub fn is_https_only(conf: &Configuration) -> Result<bool, ConfError> {
 /// Formats milliseconds since 1970 for use in a name, as `20261224T091500Z`.
 pub fn compact_utc(at_ms: u64) -> String {
     utc(at_ms).replace(['-', ':'], "").replace(' ', "T")
-}
-
-/// Returns the time at which `transitionToActive` was sent, or `None` if it has not been sent yet.
-pub fn transition_began_ms(failover: &OngoingFailover) -> Option<u64> {
-    failover.transition_began_ms()
-}
-
-/// Returns the response to `/overview.json` with JSON that a controller has produced.
-pub fn relayed_overview_data(json: String) -> Response {
-    json_response(json)
 }
 
 /// Checks a server's chain and host name as an HTTPS client does. The fuzz target calls this

@@ -3,8 +3,6 @@
 
 mod cluster;
 pub mod command_line;
-#[cfg_attr(all(clippy, not(test)), deprecated = "only for users of the public API")]
-mod compat;
 pub mod conf;
 mod daemon;
 pub mod host;

@@ -6,8 +6,6 @@
 pub mod call;
 pub mod class_name;
 pub mod client;
-#[cfg_attr(all(clippy, not(test)), deprecated = "only for users of the public API")]
-mod compat;
 mod exception;
 pub mod frame;
 #[doc(hidden)]
@@ -16,6 +14,3 @@ pub mod kerberos;
 pub mod net;
 pub mod sasl;
 pub mod server;
-
-// Deprecated aliases.
-pub use hadoop_common::{conf, keystore, logging, prometheus, security, supervisor, tools};

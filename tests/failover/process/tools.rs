@@ -1,17 +1,17 @@
 //! `zkfc-rs status`, `history`, `pause`, `resume` and `confirm-fenced` beside a real ensemble.
 
 use anyhow::{Context, Result, ensure};
+use failover::coordination::ledger::{FailoverRecord, Outcome};
 use failover::coordination::{LockService, LockSession};
-use failover::ledger::{FailoverRecord, Outcome};
 use serde_json::Value;
 use system_tests::process::WorkDir;
 use system_tests::zookeeper::ZooKeeperEnsemble;
+use test_support::namenode::FakeNameNode;
 use tokio::net::TcpListener;
 
 use crate::coordination::ledger::failover;
 use crate::fixture::{ACL, AUTH, PARENT, block_on, client, formatted, node, protected};
 use crate::zkfc::Zkfc;
-use test_support::namenode::FakeNameNode;
 
 fn roles(status: &Value) -> Vec<String> {
     let servers = status["nameservices"][0]["zookeeper"]["servers"].as_array();

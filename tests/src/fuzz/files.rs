@@ -1,6 +1,6 @@
 use std::time::UNIX_EPOCH;
 
-use failover::ledger::History;
+use failover::coordination::ledger::History;
 use failover::types::ActiveNode;
 use journalnode::editlog::{
     Checkpoint, HEADER_BYTES, Record, Records, Scan, ScanError, scan, scan_from, verify,

@@ -1,7 +1,7 @@
 use std::fmt;
 
 use anyhow::{Context, Result, ensure};
-use failover::ledger::FailoverRecord;
+use failover::coordination::ledger::FailoverRecord;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
@@ -90,7 +90,7 @@ impl fmt::Display for Timeline {
 
 #[cfg(test)]
 mod tests {
-    use failover::ledger::{Outcome, Phases};
+    use failover::coordination::ledger::{Outcome, Phases};
     use failover::types::NameNodeId;
 
     use super::*;

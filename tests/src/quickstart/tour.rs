@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, ensure};
-use failover::ledger::FailoverRecord;
+use failover::coordination::ledger::FailoverRecord;
 use failover::settings::STATUS_HTTP_ADDRESS;
 
 use super::{Commands, Front, Timeline};

@@ -137,24 +137,6 @@ fn a_controller_that_stops_during_a_promotion_leaves_its_lock() {
 }
 
 #[test]
-fn the_released_step_method_answers_surveys_with_a_healthy_result() {
-    let mut without_peers = Sim::with(Settings::new(node("nn1"), Vec::new()));
-    without_peers.joins();
-    without_peers.activates();
-    let lock_deleted = Event::Session(SessionSeq::FIRST, SessionEvent::LockDeleted);
-    for (mut sim, event, did) in [
-        (Sim::standby(), lock_deleted, &["create"][..]),
-        (without_peers, Event::Stop(Stop::HandOver), &["Stop in 4000 ms", "to standby"]),
-    ] {
-        sim.did.clear();
-        for command in sim.controller.step(sim.now, event).commands {
-            sim.note(command);
-        }
-        assert_eq!(sim.did, did);
-    }
-}
-
-#[test]
 fn a_takeover_needs_a_responding_namenode_and_proof_that_there_is_no_pause() {
     for (found, why) in [
         (Survey { is_ready: Observed::Unknown, ..healthy() }, "NameNode is not responding"),

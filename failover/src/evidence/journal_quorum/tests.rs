@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use hadoop_common::internal::cluster::{FullJournalReport, RestartReport, ShutdownPhase};
+use hadoop_common::internal::cluster::{RestartReport, ShutdownPhase};
 use hadoop_common::overview::JournalNodeState;
 use hadoop_ipc::server::{
     Authorize, Call, CallError, Protocol, ProtocolDescriptor, Server, ServerOptions, decode_request,
@@ -85,8 +85,8 @@ impl FakeNode {
     }
 
     fn report(&self) -> JsonProto {
-        let mut full = FullJournalReport::<JournalReport>::default();
-        let node = &mut full.report.node;
+        let mut report = JournalReport::default();
+        let node = &mut report.node;
         node.reserve_bytes = Some(1 << 20);
         match self.condition {
             Condition::FullDisk => node.free_bytes = Some(0),
@@ -94,11 +94,11 @@ impl FakeNode {
             Condition::NotFormatted => node.state = Some(JournalNodeState::NotFormatted),
             Condition::Stopping => {
                 let shutdown = ShutdownPhase::Waiting;
-                full.restart = Some(RestartReport { shutdown, ..RestartReport::default() });
+                report.restart = Some(RestartReport { shutdown, ..RestartReport::default() });
             }
             _ => {}
         }
-        JsonProto { json: serde_json::to_string(&full).unwrap() }
+        JsonProto { json: serde_json::to_string(&report).unwrap() }
     }
 
     fn manifest(&self, request: Bytes) -> GetEditLogManifestResponseProto {

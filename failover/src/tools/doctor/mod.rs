@@ -267,9 +267,6 @@ fn remedy(context: &Context, failure: &StartFailure) -> String {
     failure.key().map(|key| site_files::remedy(&context.conf, &key)).unwrap_or_default()
 }
 
-// Deprecated aliases.
-pub use self::DoctorArgs as Options;
-
 #[cfg(test)]
 mod tests {
     use hadoop_common::conf::{Configuration, Environment};

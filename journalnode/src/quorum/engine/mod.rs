@@ -27,7 +27,3 @@ pub use op_decoder::{BadOp, Op, OpDecoder, agreed_prefix};
 pub use recover::{Choice, choose, newest_segment, next_epoch};
 pub use tally::{NodeFailure, NodeIndex, Tally, Verdict, Vote};
 pub use writer::{Writer, WriterStatus};
-
-// Deprecated aliases.
-pub use self::QuorumLost as Lost;
-pub use self::RecoveryContradiction as RecoveryFault;

@@ -1,7 +1,5 @@
 //! `journalnode status`: shows all JournalNodes of a cluster, including Hadoop's JournalNodes.
 
-#[cfg_attr(all(clippy, not(test)), deprecated = "only for users of the public API")]
-mod compat;
 mod print;
 
 use std::io;
@@ -23,9 +21,6 @@ use crate::settings::user_access;
 
 pub(crate) use crate::settings::quorums::missing_journals;
 pub use crate::settings::quorums::{Quorum, quorums};
-
-#[allow(deprecated, reason = "the released path")]
-pub use compat::{Answer, IndexView, JmxFigures, NodeState, NodeView, QuorumView};
 
 const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
 
@@ -151,9 +146,6 @@ fn seconds(text: &str) -> anyhow::Result<u64> {
     let seconds = text.parse().ok().filter(|seconds| *seconds > 0);
     seconds.ok_or_else(|| anyhow::anyhow!("--watch expects a number of seconds, not {text:?}"))
 }
-
-// Deprecated aliases.
-pub use self::StatusArgs as Options;
 
 #[cfg(test)]
 mod tests {

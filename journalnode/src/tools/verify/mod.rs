@@ -196,6 +196,3 @@ fn finding_json(finding: &Finding) -> Value {
         "to_do": finding.problem.advice(),
     })
 }
-
-// Deprecated aliases.
-pub use self::VerifyArgs as Options;

@@ -2,10 +2,10 @@ use std::time::Duration;
 
 use hadoop_common::conf::HostPort;
 use hadoop_common::internal::cluster::{
-    ArchiverStartReport, FullArchiveReport, PollError, PollErrorKind, Polled, Text,
+    ArchiveReport, ArchiverStartReport, ArchiverStatus, PollError, PollErrorKind, Polled, Text,
 };
 use hadoop_common::internal::{KEEP_JOURNAL_METHOD, KeepJournalRequest};
-use hadoop_common::overview::{Archive, ArchiveReport, JournalReport};
+use hadoop_common::overview::JournalReport;
 use hadoop_ipc::call::class_name::{AUTHORIZATION, RPC_NO_SUCH_PROTOCOL};
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
 use hadoop_proto::hdfs::StorageInfoProto;
@@ -112,11 +112,8 @@ impl JournalNodeClient {
 
     /// Returns the report of a `journalnode`; `None` for Hadoop's JournalNode.
     pub async fn report(&self) -> Result<Option<JournalReport>, ClientError> {
-        Ok(self.report_json().await?.map(|json| serde_json::from_str(&json).unwrap_or_default()))
-    }
-
-    pub(crate) async fn report_json(&self) -> Result<Option<String>, ClientError> {
-        self.call_extension(JournalReport::METHOD).await
+        let json = self.call_extension(JournalReport::METHOD).await?;
+        Ok(json.map(|json| serde_json::from_str(&json).unwrap_or_default()))
     }
 
     /// Calls a method that only `journalnode` has; `None` if the node does not know the method.
@@ -135,22 +132,15 @@ impl JournalNodeClient {
 
     /// Reports the state of a backup to a `journalnode`. Hadoop's JournalNode does not have this
     /// method.
-    pub async fn report_archive(&self, archive: &Archive) -> Result<(), ClientError> {
-        let status = FullArchiveReport { report: archive.clone(), ..Default::default() };
-        self.report_archive_with(status).await
-    }
-
-    pub(crate) async fn report_archive_with(
-        &self,
-        status: FullArchiveReport<Archive>,
-    ) -> Result<(), ClientError> {
-        let FullArchiveReport { report: archive, snapshot_failure, failed_parts } = status;
+    pub(crate) async fn report_archive(&self, status: ArchiverStatus) -> Result<(), ClientError> {
+        let ArchiverStatus { archive, snapshot_failure, failed_parts } = status;
         let report = ArchiveReport {
             journal: self.journal.identifier.clone(),
             nameservice: self.nameservice.clone(),
             archive,
+            snapshot_failure,
+            failed_parts,
         };
-        let report = FullArchiveReport { report, snapshot_failure, failed_parts };
         let request = JsonProto { json: serde_json::to_string(&report).unwrap_or_default() };
         self.writers.call::<_, JsonProto>(ArchiveReport::METHOD, &request).await.map(drop)
     }

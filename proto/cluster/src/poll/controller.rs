@@ -5,16 +5,14 @@ use std::time::Duration;
 
 use hadoop_common::conf::HostPort;
 use hadoop_common::internal::cluster::{
-    ControllerInfo, ControllerReport, FullControllerReport, Health, Implementation, PollError,
-    PollErrorKind, Polled, SelfFencing, Sources, record_poll,
+    ControllerInfo, ControllerReport, Health, Implementation, PollError, PollErrorKind, Polled,
+    SelfFencing, Sources, record_poll,
 };
-use hadoop_common::internal::redact_old_report;
 use hadoop_common::overview::Overview;
 use hadoop_common::tools::time::now_ms;
 use hadoop_ipc::client::{Client, ClientError, Identity};
 use hadoop_ipc::net::connect_within;
 use hadoop_proto::JsonProto;
-use serde_json::Value;
 
 use super::denial::DenialCache;
 use super::{HadoopDaemonCache, Reader, locked, rpc_client};
@@ -43,23 +41,20 @@ pub struct ControllerPoller {
 pub(super) struct PolledController {
     pub(super) info: ControllerInfo,
     /// The report that the controller sent in this poll.
-    pub(super) report: Option<FullControllerReport>,
+    pub(super) report: Option<ControllerReport>,
     /// The last report of a controller that no longer responds.
     pub(super) outdated_report: Option<ControllerReport>,
 }
 
 impl ControllerPoller {
     /// The request for the nameservices whose metrics a controller can export, beginning with its
-    /// own. The controller calls no other server for the reply. Versions before 0.1.5 reply with
-    /// their usual report.
+    /// own. The controller calls no other server for the reply.
     pub const EXPORTS_REQUEST: &str = "exports";
 
-    /// Like `EXPORTS_REQUEST`, but unknown to version 0.1.5, which lists its nameservices even if
-    /// nobody scrapes it.
+    /// A second name for `EXPORTS_REQUEST`. Release 0.1.6 sends both names.
     const SCRAPED_EXPORTS_REQUEST: &str = "scraped-exports";
 
-    /// Whether a request is for the list of nameservices. Both requests get the same reply, so that
-    /// version 0.1.5 also keeps exporting the nameservice of a controller that is not scraped.
+    /// Whether a request is for the list of nameservices.
     pub fn is_exports_request(request: &str) -> bool {
         [Self::EXPORTS_REQUEST, Self::SCRAPED_EXPORTS_REQUEST].contains(&request)
     }
@@ -97,15 +92,12 @@ impl ControllerPoller {
     }
 
     /// Returns the JSON of the controller's overview; `None` if it is Hadoop's ZKFC or does not
-    /// respond. An overview that quotes a fencing command is discarded, because any of its
-    /// sentences may repeat a part of the command.
+    /// respond.
     pub async fn overview(&self) -> Option<String> {
         let json = self
             .call(&self.client(self.address.port), Overview::METHOD, "", OVERVIEW_TIMEOUT)
             .await;
-        json.ok()?
-            .filter(|json| serde_json::from_str::<Overview>(json).is_ok())
-            .filter(|json| serde_json::from_str(json).is_ok_and(|json| !quotes_command(&json)))
+        json.ok()?.filter(|json| serde_json::from_str::<Overview>(json).is_ok())
     }
 
     /// Polls the controller. `port_in_lock` replaces the configured port.
@@ -129,7 +121,7 @@ impl ControllerPoller {
         let implementation = self.implementation(&result);
         let report = result.ok().flatten();
         let mut last_report = locked(&self.last_report);
-        if let Some(FullControllerReport { report, .. }) = &report {
+        if let Some(report) = &report {
             sources.note_clock(&address.to_string(), report.at_ms, sent_ms);
             *last_report = Some(report.clone());
         } else if listens.is_ok() {
@@ -162,10 +154,7 @@ impl ControllerPoller {
 
     /// Returns the controller's implementation. For a controller that is down, returns the last
     /// known implementation, which determines the advice on how to start it.
-    fn implementation(
-        &self,
-        report: &Polled<Option<FullControllerReport>>,
-    ) -> Polled<Implementation> {
+    fn implementation(&self, report: &Polled<Option<ControllerReport>>) -> Polled<Implementation> {
         let mut last = locked(&self.last_implementation);
         match report {
             Ok(Some(_)) => Ok(*last.insert(Implementation::Rust)),
@@ -175,7 +164,7 @@ impl ControllerPoller {
     }
 
     /// Returns the controller's report; `None` if it is Hadoop's ZKFC.
-    async fn report(&self, address: &HostPort) -> Polled<Option<FullControllerReport>> {
+    async fn report(&self, address: &HostPort) -> Polled<Option<ControllerReport>> {
         if address.port == 0 {
             let why = "the controller's port is unknown because dfs.ha.zkfc.port is 0 and the \
                  controller does not hold the election lock";
@@ -186,7 +175,7 @@ impl ControllerPoller {
         let client = self.client(address.port);
         let json =
             self.call(&client, ControllerReport::METHOD, request, self.reader.timeout()).await?;
-        Ok(json.map(|json| redact(serde_json::from_str(&json).unwrap_or_default())))
+        Ok(json.map(|json| serde_json::from_str(&json).unwrap_or_default()))
     }
 
     /// Calls a method that only `zkfc-rs` has.
@@ -231,34 +220,5 @@ impl ControllerPoller {
             self.hadoop.forget();
             PollError::new(kind_of_connect(&error), format!("cannot connect: {error}"))
         })
-    }
-}
-
-/// Removes the fencing commands and their output, which controllers up to version 0.1.4 report.
-fn redact(mut full: FullControllerReport) -> FullControllerReport {
-    let ControllerReport { failover, fencing, .. } = &mut full.report;
-    for test in fencing.values_mut() {
-        if let Some(method) = test.method.as_deref().and_then(redact_old_report) {
-            test.method = Some(method.into());
-            let hidden = "run `zkfc-rs check-fence` on the controller's host for details";
-            test.found = test.found.as_ref().map(|_| hidden.into());
-            test.remedy = None;
-        }
-    }
-    let findings = fencing.values_mut().filter_map(|test| test.found.as_mut());
-    for text in findings.chain(failover.as_mut().and_then(|failover| failover.reason.as_mut())) {
-        if let Some(redacted) = redact_old_report(text) {
-            *text = redacted.into();
-        }
-    }
-    full
-}
-
-fn quotes_command(json: &Value) -> bool {
-    match json {
-        Value::String(text) => redact_old_report(text).is_some(),
-        Value::Array(items) => items.iter().any(quotes_command),
-        Value::Object(fields) => fields.values().any(quotes_command),
-        _ => false,
     }
 }

@@ -6,10 +6,9 @@ use std::time::{Duration, Instant};
 
 use hadoop_common::conf::HostPort;
 use hadoop_common::internal::cluster::{
-    FinalizedSegment, FullJournalReport, Implementation, JournalNodeInfo, JournalPartFailures,
-    PollError, PollErrorKind, Polled, Sources, SyncState, record_poll,
+    FinalizedSegment, Implementation, JournalNodeInfo, JournalPartFailures, PollError,
+    PollErrorKind, Polled, Sources, SyncState, record_poll,
 };
-use hadoop_common::overview::JournalReport;
 use hadoop_common::tools::time::now_ms;
 use hadoop_ipc::client::ClientError;
 use hadoop_proto::qjournal::GetEditLogManifestResponseProto;
@@ -174,32 +173,16 @@ impl JournalNodePoller {
             return Ok(None);
         }
         let sent_ms = now_ms();
-        let Some(json) = self.client.report_json().await.map_err(|error| advised(&error))? else {
+        let Some(report) = self.client.report().await.map_err(|error| advised(&error))? else {
             self.hadoop.remember(self.client.target(), self.timeout).await;
             return Ok(None);
         };
-        let full: FullJournalReport<JournalReport> =
-            serde_json::from_str(&json).unwrap_or_default();
-        let FullJournalReport { report, restart, .. } = full;
-        let accepts_edits = restart.map(|restart| restart.accepts_edits);
         if report.at_ms > 0 {
             sources.note_clock(&self.address.to_string(), report.at_ms, sent_ms);
         }
         let web_address = report.node.web_address.as_deref();
         let web_address = web_address.map(|own| self.client.web_address(Some(own), 0).into());
-        let released = JournalNodeInfo::from(report);
-        Ok(Some(JournalNodeInfo {
-            accepts_edits,
-            restart,
-            namespace_id: full.namespace_id,
-            last_finalized: full.last_finalized,
-            damaged_segments: full.damaged_segments,
-            failed_parts: full.failed_parts,
-            damaged_first_txids: full.damaged_first_txids.unwrap_or_default(),
-            snapshot_failure: full.snapshot_failure.or(released.snapshot_failure),
-            web_address,
-            ..released
-        }))
+        Ok(Some(JournalNodeInfo { web_address, ..JournalNodeInfo::from(report) }))
     }
 
     /// Polls the node using only the calls that Hadoop's JournalNode supports. One failed call does

@@ -8,14 +8,13 @@ use hadoop_common::conf::nameservices::{
 };
 use hadoop_common::conf::{Configuration, HostPort};
 use hadoop_common::internal::cluster::{
-    Condition, FullControllerReport, Health, LateRole, MIN_TOLERANCE_MS, NameNodeFacts,
-    NameNodeInfo, NameNodeProgress, NameNodeState, PollError, PollErrorKind, Polled, Readiness,
+    Condition, ControllerReport, Health, LateRole, MIN_TOLERANCE_MS, NameNodeFacts, NameNodeInfo,
+    NameNodeProgress, NameNodeState, OngoingFailover, PollError, PollErrorKind, Polled, Readiness,
     SafeMode, ServiceCheck, Sources, Stall, record_poll,
 };
 use hadoop_common::internal::keys::{
     HA_ZKFC_PORT, NAMENODE_LIFELINE_RPC_ADDRESS, NAMENODE_RPC_ADDRESS, NAMENODE_SERVICERPC_ADDRESS,
 };
-use hadoop_common::internal::transition_began_ms;
 use hadoop_ipc::call::class_name::HEALTH_CHECK_FAILED;
 use hadoop_ipc::client::{Client, ClientError};
 use hadoop_proto::common::{
@@ -193,7 +192,7 @@ impl NameNodePoller {
     }
 
     /// Finds out whether a NameNode that has not responded in time is merely slow.
-    fn add_late_role(&self, info: &mut NameNodeInfo, report: Option<&FullControllerReport>) {
+    fn add_late_role(&self, info: &mut NameNodeInfo, report: Option<&ControllerReport>) {
         // A slow NameNode does not refuse connections, whatever a controller reports.
         let may_be_slow =
             |error: &&PollError| error.is_fault() && error.kind != PollErrorKind::Refused;
@@ -340,7 +339,7 @@ impl NameNodePoller {
     async fn check_service(
         &self,
         info: &mut NameNodeInfo,
-        report: Option<&FullControllerReport>,
+        report: Option<&ControllerReport>,
     ) -> Option<u64> {
         if !info.is_active() && !info.is_presumed_active() {
             // Do not reset the probe of an unresponsive NameNode, because the pending call may
@@ -351,7 +350,7 @@ impl NameNodePoller {
             return None;
         }
         let (check, synced_txid) = match report {
-            Some(FullControllerReport { service_check: Some(check), synced_txid, .. }) => {
+            Some(ControllerReport { service_check: Some(check), synced_txid, .. }) => {
                 (Ok(*check), *synced_txid)
             }
             _ => (self.probe.check().await, self.probe.synced_txid()),
@@ -425,12 +424,13 @@ fn status(response: GetServiceStatusResponseProto) -> Status {
 }
 
 /// Replaces a timeout error with its cause, if the NameNode's controller has reported the cause.
-fn explain_silence(info: &mut NameNodeInfo, report: Option<&FullControllerReport>) {
-    let Some(FullControllerReport { report, suspension, .. }) = report else { return };
-    let transition = report.failover.as_ref().and_then(transition_began_ms).map(|began_ms| {
-        Condition::BecomingActive { seconds: report.at_ms.saturating_sub(began_ms) / 1000 }
-    });
-    if let Some(condition) = suspension.clone().map(Condition::Suspended).or(transition) {
+fn explain_silence(info: &mut NameNodeInfo, report: Option<&ControllerReport>) {
+    let Some(report) = report else { return };
+    let transition =
+        report.failover.as_ref().and_then(OngoingFailover::transition_began_ms).map(|began_ms| {
+            Condition::BecomingActive { seconds: report.at_ms.saturating_sub(began_ms) / 1000 }
+        });
+    if let Some(condition) = report.suspension.clone().map(Condition::Suspended).or(transition) {
         info.explain_silence(condition);
     }
 }

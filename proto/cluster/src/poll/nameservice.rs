@@ -120,7 +120,7 @@ impl NameservicePoller {
             is_declared_internal: self.is_declared_internal,
             tailing: self.tailing,
             namenodes: polled.iter().map(|one| combine(one, &polled)).collect(),
-            failover: reports.find_map(|report| report.report.failover.clone()),
+            failover: reports.find_map(|report| report.failover.clone()),
             journal: JournalInfo {
                 is_other_journal: configuration_error.is_some() && self.journal.is_ok(),
                 configuration_error,
@@ -332,7 +332,7 @@ fn combine(one: &PolledNameNode, all: &[PolledNameNode]) -> NameNodeInfo {
 fn fencing_test(tester: &PolledNameNode, target: &Text) -> Option<FencingTest> {
     let by = tester.info.id.clone();
     if let Some(report) = &tester.controller.report {
-        return Some(FencingTest { by, ..report.report.fencing.get(target)?.clone() });
+        return Some(FencingTest { by, ..report.fencing.get(target)?.clone() });
     }
     let tested_ms = tester.controller.outdated_report.as_ref()?.fencing.get(target)?.tested_ms;
     let found = Some("the controller that runs the test is not responding".into());

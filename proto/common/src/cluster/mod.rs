@@ -30,7 +30,7 @@ pub use election::{
 };
 pub use host::{AccessResult, HostFaults, JournalAccess, StartObstacle, StoredNamespace};
 pub use hours::{Hours, JournalNodeHours};
-pub use journal::restart::{FullJournalReport, RestartReport, ShutdownPhase};
+pub use journal::restart::{RestartReport, ShutdownPhase};
 pub use journal::{
     Archive, ExpectedTxids, IndexProgress, JournalInfo, JournalNodeDetails, JournalNodeInfo,
     LogEnd, SNAPSHOT_FAILURE, Standing, SyncState, full_disk, set_aside_foreign_nodes,
@@ -44,9 +44,7 @@ pub use nameservice::{ClusterInfo, ForeignKind, ForeignNameservice, NameserviceI
 pub use parts::{FailedParts, JournalPartFailures, PartFailure};
 pub(crate) use poll_error::is_restricted;
 pub use poll_error::{PollError, PollErrorKind, Polled};
-pub use reports::{
-    ArchiveReport, ArchiverStartReport, ControllerReport, FullArchiveReport, FullControllerReport,
-};
+pub use reports::{ArchiveReport, ArchiverStartReport, ArchiverStatus, ControllerReport};
 pub use sources::{SilentSource, Sources, record_poll};
 pub use suspension::Suspension;
 pub use tailing::{FinalizedSegment, MIN_TOLERANCE_MS, TailingDelay, TailingPolicy};

@@ -12,8 +12,9 @@ use super::parts::PartFailure;
 use super::suspension::Suspension;
 use super::text::Text;
 
-/// The information that only a controller can provide.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+/// The information that only a controller can provide. A new field needs a default, because the
+/// controllers of the previous release do not send it.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct ControllerReport {
     /// The time of the report.
     pub at_ms: u64,
@@ -27,25 +28,6 @@ pub struct ControllerReport {
     /// The reason why self-fencing is off.
     #[serde(default)]
     pub self_fencing_error: Option<Text>,
-}
-
-impl ControllerReport {
-    /// The method of `ZKFCProtocol` that returns the report. Hadoop's ZKFC does not have it.
-    pub const METHOD: &'static str = "getControllerReport";
-
-    /// Asks the controller to test fencing and its own host anew before it reports. Earlier
-    /// releases ignore this request.
-    pub const TEST_FENCING: &'static str = "test-fencing";
-}
-
-/// The wire format of a controller's report. Adding fields to the public [`ControllerReport`] would
-/// be a breaking change, so newer fields are declared in this type. Earlier releases neither send
-/// nor read the newer fields.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct FullControllerReport {
-    /// The fields that every release sends.
-    #[serde(flatten)]
-    pub report: ControllerReport,
     /// Set while the controller's NameNode is suspended.
     #[serde(default)]
     pub suspension: Option<Suspension>,
@@ -69,8 +51,16 @@ pub struct FullControllerReport {
     pub host_faults: HostFaults,
 }
 
+impl ControllerReport {
+    /// The method of `ZKFCProtocol` that returns the report. Hadoop's ZKFC does not have it.
+    pub const METHOD: &'static str = "getControllerReport";
+
+    /// Asks the controller to test fencing and its own host anew before it reports.
+    pub const TEST_FENCING: &'static str = "test-fencing";
+}
+
 /// The report that an archiver sends to every `journalnode`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct ArchiveReport {
     /// The journal that the archiver copies.
     pub journal: String,
@@ -78,6 +68,12 @@ pub struct ArchiveReport {
     pub nameservice: Option<String>,
     /// The archiver's progress.
     pub archive: Archive,
+    /// The directories that the archiver cannot snapshot, with the reasons.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub snapshot_failure: Option<Text>,
+    /// The other parts of the archiver that do not work.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub failed_parts: Vec<PartFailure>,
 }
 
 impl ArchiveReport {
@@ -87,7 +83,7 @@ impl ArchiveReport {
 }
 
 /// What an archiver sends instead of an [`ArchiveReport`] until its first pass succeeds, because it
-/// does not know the age of the backup yet. Versions before 0.1.6 reject this report.
+/// does not know the age of the backup yet.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ArchiverStartReport {
     /// The journal that the archiver copies.
@@ -98,12 +94,12 @@ pub struct ArchiverStartReport {
     pub start_failure: Text,
 }
 
-/// The wire and file format of a report on an archive: the released report, and newer fields.
+/// The state of an archiver. This is also the format of `backup-report.json`.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct FullArchiveReport<R> {
-    /// The fields that every release sends.
+pub struct ArchiverStatus {
+    /// The archiver's progress.
     #[serde(flatten)]
-    pub report: R,
+    pub archive: Archive,
     /// The directories that the archiver cannot snapshot, with the reasons.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub snapshot_failure: Option<Text>,
@@ -123,8 +119,8 @@ mod tests {
         let failing = r#"{"at_ms":7,"last_txid":9,"place":"/backup","error":"disk full",
             "snapshot_failure":"cannot snapshot /data"}"#;
         for (json, failure) in [(healthy, None), (failing, Some("cannot snapshot /data"))] {
-            let saved: FullArchiveReport<Archive> = serde_json::from_str(json).unwrap();
-            assert_eq!((saved.report.at_ms, saved.report.last_txid), (7, Some(9)));
+            let saved: ArchiverStatus = serde_json::from_str(json).unwrap();
+            assert_eq!((saved.archive.at_ms, saved.archive.last_txid), (7, Some(9)));
             assert_eq!(saved.snapshot_failure, failure.map(Text::from));
             assert!(saved.failed_parts.is_empty());
             let original: serde_json::Value = serde_json::from_str(json).unwrap();
@@ -134,14 +130,14 @@ mod tests {
 
     #[test]
     fn controller_reports_of_older_and_newer_releases_are_parsed() {
-        let parse = |json| serde_json::from_str::<FullControllerReport>(json).unwrap();
+        let parse = |json| serde_json::from_str::<ControllerReport>(json).unwrap();
         let older = parse(r#"{"at_ms": 7, "failover": null, "fencing": {}}"#);
-        assert_eq!((older.report.at_ms, older.synced_txid), (7, None));
+        assert_eq!((older.at_ms, older.synced_txid), (7, None));
         let newer = parse(
             r#"{"at_ms": 7, "fencing": {}, "synced_txid": 9, "unknown": [1],
                 "host_faults": {"lacks_namespace": true, "unknown": true}}"#,
         );
-        assert_eq!((newer.report.at_ms, newer.synced_txid), (7, Some(9)));
+        assert_eq!((newer.at_ms, newer.synced_txid), (7, Some(9)));
         assert!(newer.host_faults.lacks_namespace);
     }
 }

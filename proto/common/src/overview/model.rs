@@ -1,5 +1,5 @@
-//! The stable format of `/overview.json`. New information is added to the cluster model rather than
-//! to these types, and appears in the JSON under additional keys.
+//! The format of `/overview.json`. Scripts read it, so keys are only added. A new field needs a
+//! default, because a JournalNode discards a controller's overview that it cannot parse.
 
 use std::collections::BTreeMap;
 
@@ -29,6 +29,9 @@ pub struct Overview {
     /// that reported their time.
     #[serde(default)]
     pub clocks_ahead_ms: BTreeMap<Text, i64>,
+    /// A description of each configured nameservice that does not belong to this cluster.
+    #[serde(default)]
+    pub notes: Vec<String>,
 }
 
 /// The ZooKeeper ensemble.
@@ -64,7 +67,7 @@ pub struct ZooKeeperServer {
 pub struct Nameservice {
     /// The nameservice's name.
     pub nameservice: Text,
-    /// The health assessment. Collectors leave it empty, and [`Overview::judge`] fills it in.
+    /// The health assessment.
     #[serde(default)]
     pub verdict: Option<Verdict>,
     /// An old active NameNode that must be fenced before a takeover, as `nameservice/namenode`.
@@ -84,6 +87,9 @@ pub struct Nameservice {
     pub failovers: Vec<Failover>,
     /// The samples from the last few hours.
     pub hours: Option<Hours>,
+    /// The skipped checks, with the users who can run them.
+    #[serde(default)]
+    pub unchecked: Vec<Text>,
 }
 
 /// One NameNode and its controller.
@@ -134,6 +140,13 @@ pub struct NameNode {
     /// The reason why self-fencing is off.
     #[serde(default)]
     pub self_fencing_error: Option<Text>,
+    /// Whether the NameNode is in safe mode.
+    pub safe_mode: Option<bool>,
+    /// How long the active NameNode has not served any client.
+    pub stalled_ms: Option<u64>,
+    /// Whether the NameNode's state is unknown because the polling user may not read it.
+    #[serde(default)]
+    pub access_denied: bool,
 }
 
 /// The JournalNodes of a nameservice.
@@ -188,6 +201,9 @@ pub struct JournalNode {
     /// The URL of the node's web server: `http://host:port` or `https://host:port`.
     #[serde(default)]
     pub web_address: Option<Text>,
+    /// Whether the node's state is unknown because the polling user may not read it.
+    #[serde(default)]
+    pub access_denied: bool,
 }
 
 impl JournalNode {

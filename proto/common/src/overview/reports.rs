@@ -3,15 +3,16 @@
 use serde::{Deserialize, Serialize};
 
 use super::model::{JournalNode, Overview};
-use crate::cluster::{Archive, Hours};
+use crate::cluster::{Archive, FinalizedSegment, Hours, JournalPartFailures, RestartReport, Text};
 
 impl Overview {
     /// The method of `ZKFCProtocol` that returns the overview collected by a controller.
     pub const METHOD: &'static str = "getOverview";
 }
 
-/// The state of a journal, as reported by one JournalNode.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+/// The state of a journal, as reported by one JournalNode. A new field must be optional, because
+/// the nodes of the previous release do not send it.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct JournalReport {
     /// The time of the report.
     #[serde(default)]
@@ -26,6 +27,21 @@ pub struct JournalReport {
     /// The latest report from an archiver.
     #[serde(default)]
     pub archive: Option<Archive>,
+    /// The restart section, which the node's own overview page does not need.
+    pub restart: Option<RestartReport>,
+    /// The ID of the namespace for which the journal is formatted.
+    pub namespace_id: Option<i64>,
+    /// The node's newest finalized segment.
+    pub last_finalized: Option<FinalizedSegment>,
+    /// The number of finalized segments that are damaged.
+    pub damaged_segments: Option<u64>,
+    /// The first transaction of each damaged segment. The manifest still lists these segments.
+    pub damaged_first_txids: Option<Vec<u64>>,
+    /// The directories that the archiver cannot snapshot, with the reasons.
+    pub snapshot_failure: Option<Text>,
+    /// The parts of the node and of the archiver that do not work.
+    #[serde(default)]
+    pub failed_parts: JournalPartFailures,
 }
 
 impl JournalReport {
@@ -41,10 +57,11 @@ impl JournalReport {
 
 #[cfg(test)]
 mod tests {
-    use crate::cluster::{FullJournalReport, RestartReport, ShutdownPhase};
-    use crate::overview::{
-        Hours, Journal, JournalNode, JournalNodeHours, JournalNodeState, JournalReport,
+    use crate::cluster::{
+        ExpectedTxids, Hours, JournalInfo, JournalNodeHours, JournalNodeInfo, RestartReport,
+        ShutdownPhase,
     };
+    use crate::overview::{Journal, JournalNode, JournalNodeState, JournalReport};
 
     fn report(last_txid: u64, standing: &str) -> JournalReport {
         JournalReport {
@@ -60,9 +77,16 @@ mod tests {
         }
     }
 
+    fn committed(reports: &[JournalReport]) -> Option<u64> {
+        let nodes: Vec<_> = reports.iter().cloned().map(JournalNodeInfo::from).collect();
+        ExpectedTxids::of(&nodes).reported()
+    }
+
     fn compare(reports: Vec<JournalReport>) -> (Journal, Option<Hours>) {
-        let committed = JournalReport::committed(&reports);
-        Journal::of_reports(reports, committed)
+        let committed = committed(&reports);
+        let nodes = reports.into_iter().map(JournalNodeInfo::from).collect();
+        let journal = JournalInfo::compare(nodes, committed, false, crate::tools::time::now_ms());
+        (Journal::from(&journal), journal.hours)
     }
 
     fn states(reports: Vec<JournalReport>) -> Vec<Option<JournalNodeState>> {
@@ -71,16 +95,16 @@ mod tests {
 
     #[test]
     fn journal_reports_of_older_and_newer_releases_are_parsed() {
-        let parse = |json| serde_json::from_str::<FullJournalReport<JournalReport>>(json).unwrap();
+        let parse = |json| serde_json::from_str::<JournalReport>(json).unwrap();
         let older = parse(r#"{"committed_txid": 7, "node": {"address": "jn1:8485"}}"#);
-        assert_eq!((older.report.committed_txid, older.restart), (Some(7), None));
+        assert_eq!((older.committed_txid, older.restart), (Some(7), None));
         let newer = parse(
             r#"{"committed_txid": 7, "node": {"address": "jn1:8485", "unknown": 1}, "unknown": {},
                 "restart": {"accepts_edits": true, "shutdown": "waiting", "unknown": 1}}"#,
         );
         let shutdown = ShutdownPhase::Waiting;
         let restart = RestartReport { accepts_edits: true, shutdown, ..RestartReport::default() };
-        assert_eq!((newer.report.committed_txid, newer.restart), (Some(7), Some(restart)));
+        assert_eq!((newer.committed_txid, newer.restart), (Some(7), Some(restart)));
     }
 
     #[test]
@@ -131,7 +155,7 @@ mod tests {
     fn what_a_majority_has_is_committed() {
         let committed = |txids: &[u64]| {
             let javas = |txid| JournalReport { committed_txid: None, ..report(txid, "") };
-            JournalReport::committed(&txids.iter().copied().map(javas).collect::<Vec<_>>())
+            committed(&txids.iter().copied().map(javas).collect::<Vec<_>>())
         };
         assert_eq!(committed(&[7, 9, 8]), Some(8));
         assert_eq!(committed(&[7, 9, 8, 10]), Some(8));

@@ -4,6 +4,8 @@ use std::sync::LazyLock;
 use base64::{Engine, prelude::BASE64_STANDARD};
 use ring::digest::{SHA256, digest};
 
+use super::model::Overview;
+
 const HTML: &str = include_str!("assets/overview.html");
 const STYLE: &str = include_str!("assets/overview.css");
 
@@ -56,11 +58,17 @@ impl Response {
         let (body, policy) = &*PAGE;
         Self { headers: headers("text/html; charset=utf-8", policy), body: body.as_str().into() }
     }
-}
 
-/// Returns the response that carries the page's JSON data.
-pub(crate) fn json_response(json: String) -> Response {
-    Response { headers: headers("application/json", "default-src 'none'"), body: json.into() }
+    /// The page's data.
+    pub fn data(overview: &Overview) -> Self {
+        // Serialization cannot fail, because an overview contains only strings and numbers.
+        Self::relayed_data(serde_json::to_string(overview).unwrap_or_default())
+    }
+
+    /// The page's data, as JSON that another daemon has produced.
+    pub fn relayed_data(json: String) -> Self {
+        Self { headers: headers("application/json", "default-src 'none'"), body: json.into() }
+    }
 }
 
 fn headers(content_type: &'static str, policy: &'static str) -> [(&'static str, &'static str); 5] {
@@ -78,7 +86,7 @@ mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
     use super::*;
-    use crate::overview::{Overview, SharedOverview};
+    use crate::poll_cache::PollCache;
 
     #[test]
     fn the_policy_allows_the_style_and_the_script_of_the_page_and_no_other() {
@@ -108,10 +116,9 @@ mod tests {
 
     #[test]
     fn data_includes_the_verdict_and_is_never_cached() {
-        let data = Response::data(Overview {
-            nameservices: vec![Default::default()],
-            ..Default::default()
-        });
+        let data = Response::data(
+            &Overview { nameservices: vec![Default::default()], ..Default::default() }.judge(),
+        );
         let read: Overview = serde_json::from_str(&data.body).unwrap();
         assert!(read.nameservices[0].verdict.is_some());
         assert!(data.headers.contains(&("Content-Type", "application/json")));
@@ -120,15 +127,9 @@ mod tests {
         }
     }
 
-    #[test]
-    fn an_empty_cluster_has_the_same_data_as_an_empty_overview() {
-        let cluster = crate::cluster::ClusterInfo::default();
-        assert_eq!(crate::internal::overview_data(&cluster), Response::data(Overview::default()));
-    }
-
     #[tokio::test]
     async fn readers_share_one_collection() {
-        let (shared, collected) = (SharedOverview::default(), AtomicUsize::new(0));
+        let (shared, collected) = (PollCache::default(), AtomicUsize::new(0));
         let read = || {
             shared.read(async {
                 tokio::task::yield_now().await;
@@ -136,9 +137,9 @@ mod tests {
                 Overview { at_ms: 7, ..Overview::default() }
             })
         };
-        assert!(shared.last_read().is_none());
+        assert!(shared.latest().is_none());
         let (one, other) = tokio::join!(read(), read());
         assert_eq!((one == other, collected.load(Relaxed)), (true, 1));
-        assert_eq!(shared.last_read().unwrap().0.at_ms, 7);
+        assert_eq!(shared.latest().unwrap().0.at_ms, 7);
     }
 }

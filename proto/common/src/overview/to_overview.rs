@@ -1,9 +1,9 @@
-//! Converts the cluster model to the public overview types, which define the format of
-//! `/overview.json`.
+//! Converts the cluster model to the types that define the format of `/overview.json`.
 
 use crate::cluster::{
     ClusterInfo, EnsembleInfo, Health, Implementation, JournalInfo, JournalNodeInfo, NameNodeInfo,
     NameserviceInfo, PollErrorKind, Polled, Readiness, SyncState, Text, ZooKeeperServerInfo,
+    is_restricted,
 };
 use crate::overview::{
     Journal, JournalNode, JournalNodeState, NameNode, Nameservice, Overview, ZooKeeper,
@@ -29,6 +29,7 @@ impl From<&ClusterInfo> for Overview {
             zookeeper: zookeeper(&cluster.zookeeper),
             nameservices: cluster.nameservices.iter().map(nameservice).collect(),
             clocks_ahead_ms: cluster.clocks_ahead_ms.clone(),
+            notes: cluster.foreign.iter().map(ToString::to_string).collect(),
         }
     }
 }
@@ -62,6 +63,7 @@ fn nameservice(ns: &NameserviceInfo) -> Nameservice {
         journal: Journal::from(&ns.journal),
         failovers: ns.failovers.clone(),
         hours: ns.journal.hours.clone(),
+        unchecked: ns.unchecked.clone(),
     }
 }
 
@@ -103,6 +105,9 @@ fn namenode(node: &NameNodeInfo) -> NameNode {
         fencing: node.fencing.clone(),
         self_fencing: controller.has_self_fencing(),
         self_fencing_error: controller.self_fencing_error().cloned(),
+        safe_mode: node.safe_mode.as_ref().ok().map(Option::is_some),
+        stalled_ms: node.stall().map(|stall| stall.duration_ms),
+        access_denied: is_restricted(&node.role),
     }
 }
 
@@ -146,6 +151,7 @@ impl From<&JournalNodeInfo> for JournalNode {
             as_of_ms: node.as_of_ms,
             promised_epoch: node.promised_epoch,
             web_address: node.web_address.clone(),
+            access_denied: is_restricted(&node.state),
         }
     }
 }

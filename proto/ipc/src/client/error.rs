@@ -1,11 +1,17 @@
-use std::{io, sync::Arc, time::Duration};
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
 
-use hadoop_common::overview::without_code;
-use hadoop_proto::{DecodeError, common::rpc_response_header_proto::RpcErrorCodeProto};
+use hadoop_common::internal::cluster::without_code;
+use hadoop_proto::DecodeError;
+use hadoop_proto::common::rpc_response_header_proto::RpcErrorCodeProto;
 use thiserror::Error;
 
 use super::Target;
-use crate::{call::RpcException, frame::FrameError, kerberos::KerberosError, sasl::SaslError};
+use crate::call::RpcException;
+use crate::frame::FrameError;
+use crate::kerberos::KerberosError;
+use crate::sasl::SaslError;
 
 /// An exception thrown by the server.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]

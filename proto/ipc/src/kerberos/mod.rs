@@ -67,10 +67,6 @@ pub enum Mech {
     Spnego,
 }
 
-// Deprecated aliases.
-pub use self::StartedContext as Initiated;
-pub use hadoop_common::security::KerberosCause as Trouble;
-
 /// The maximum time that an unresponsive KDC may delay a request for metrics.
 const METRICS_KDC_TIMEOUT: Duration = Duration::from_secs(2);
 

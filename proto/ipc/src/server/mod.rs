@@ -28,11 +28,3 @@ pub use listener::Server;
 pub use metrics::{MetricsSnapshot, RpcMetrics};
 pub use options::{IdleRules, ServerOptions};
 pub use router::{Call, Caller, Protocol, ProtocolDescriptor, Router};
-
-// Deprecated aliases.
-pub use self::CallerState as CarriedCaller;
-pub use self::ConnectionState as Carried;
-pub use self::ExportedConnection as PassedConnection;
-pub use self::HandOverControl as Passage;
-#[doc(hidden)]
-pub use self::session::connection_closed;

@@ -19,18 +19,6 @@ pub fn limit_malloc_arenas() {
     let _ = unsafe { libc::mallopt(libc::M_ARENA_MAX, 1) };
 }
 
-#[allow(deprecated, reason = "the old path of a deprecated name")]
-pub use compat::share_heaps;
-
-/// Deprecated names from earlier releases.
-mod compat {
-    /// The former name of [`limit_malloc_arenas`](crate::limit_malloc_arenas).
-    #[deprecated(note = "renamed to `limit_malloc_arenas`")]
-    pub fn share_heaps() {
-        crate::limit_malloc_arenas();
-    }
-}
-
 #[cfg(all(test, target_os = "linux", target_env = "gnu"))]
 mod tests {
     use std::hint::black_box;

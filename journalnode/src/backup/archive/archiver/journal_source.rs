@@ -4,12 +4,10 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use futures_util::StreamExt;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
-use hadoop_cluster::internal::HadoopDaemonCache;
-use hadoop_cluster::internal::send_archive_report;
+use hadoop_cluster::internal::{HadoopDaemonCache, send_archive_report};
 use hadoop_cluster::journal::JournalNodeClient;
 use hadoop_cluster::{is_unknown_method, reason};
-use hadoop_common::internal::cluster::FullArchiveReport;
-use hadoop_common::overview::Archive;
+use hadoop_common::internal::cluster::ArchiverStatus;
 use hadoop_ipc::client::ClientError;
 use hyper::body::Incoming;
 use hyper::{Response, StatusCode};
@@ -121,7 +119,7 @@ impl JournalSource {
     }
 
     /// Reports the state of the archive to the JournalNodes, which show it on the overview page.
-    pub(crate) async fn announce(&self, status: &FullArchiveReport<Archive>) {
+    pub(crate) async fn announce(&self, status: &ArchiverStatus) {
         let reports = self.nodes.iter().zip(&self.hadoop).map(async |(node, hadoop)| {
             if !hadoop.is_hadoop()
                 && let Ok(Err(error)) =

@@ -10,9 +10,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
-use hadoop_common::internal::cluster::{FailedParts, FullArchiveReport, Text};
+use hadoop_common::internal::cluster::{Archive, ArchiverStatus, FailedParts, Text};
 use hadoop_common::internal::{task, without_error_codes};
-use hadoop_common::overview::Archive;
 use hadoop_common::tools::time::now_ms;
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
@@ -141,8 +140,8 @@ impl Archiver {
         let is_due = self.announced.is_none_or(|at| at.elapsed() >= ANNOUNCEMENT_INTERVAL);
         if has_changed || is_due {
             self.announced = Some(Instant::now());
-            let status = FullArchiveReport {
-                report: self.shown.clone(),
+            let status = ArchiverStatus {
+                archive: self.shown.clone(),
                 snapshot_failure,
                 failed_parts: self.failed_parts.list(),
             };

@@ -2,10 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::parts::JournalPartFailures;
-use crate::cluster::tailing::FinalizedSegment;
-use crate::cluster::text::Text;
-
 /// The shutdown phase of a JournalNode, as reported to its peers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -19,7 +15,7 @@ pub enum ShutdownPhase {
     Leaving,
 }
 
-/// The restart section of a report. Earlier releases send only the first two fields.
+/// The restart section of a report.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RestartReport {
@@ -36,27 +32,4 @@ pub struct RestartReport {
     pub writer_connected_ms: Option<u32>,
     /// A random number by which a process recognizes its own report, even behind NAT.
     pub instance: Option<u32>,
-}
-
-/// The wire format of a JournalNode's report: the released report, and the restart section.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct FullJournalReport<R> {
-    /// The fields that every release sends.
-    #[serde(flatten)]
-    pub report: R,
-    /// The restart section; `None` if the node's release does not coordinate restarts.
-    pub restart: Option<RestartReport>,
-    /// The ID of the namespace for which the journal is formatted.
-    pub namespace_id: Option<i64>,
-    /// The node's newest finalized segment.
-    pub last_finalized: Option<FinalizedSegment>,
-    /// The number of finalized segments that are damaged.
-    pub damaged_segments: Option<u64>,
-    /// The first transaction of each damaged segment. The manifest still lists these segments.
-    pub damaged_first_txids: Option<Vec<u64>>,
-    /// The directories that the archiver cannot snapshot, with the reasons.
-    pub snapshot_failure: Option<Text>,
-    /// The parts of the node and of the archiver that do not work.
-    #[serde(default)]
-    pub failed_parts: JournalPartFailures,
 }

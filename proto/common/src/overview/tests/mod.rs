@@ -9,7 +9,17 @@ use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
 use serde_json::{Value, json};
 
-use super::{Level, NameNodeState, Overview, Text};
+use super::Overview;
+use crate::cluster::{Level, NameNodeState, Text};
+
+impl Overview {
+    fn to_text(&self) -> String {
+        let judged = self.nameservices.iter().filter_map(|nameservice| {
+            Some(format!("{}: {}", nameservice.nameservice, nameservice.verdict.as_ref()?))
+        });
+        judged.collect()
+    }
+}
 
 /// Parses a cluster state and assesses its health.
 fn state(json: &str) -> Overview {
@@ -134,7 +144,7 @@ fn the_json_of_each_state_matches_its_golden_file() {
     let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src/overview");
     for file in std::fs::read_dir(folder.join("testdata")).unwrap().map(Result::unwrap) {
         let state = without_hours(&std::fs::read_to_string(file.path()).unwrap());
-        let body = super::Response::data(serde_json::from_value(state.clone()).unwrap()).body;
+        let body = super::Response::data(&self::state(&state.to_string())).body;
         let data: Value = serde_json::from_str(&body).unwrap();
         let keys = |json: &str| json.matches("\":").count();
         assert_eq!(keys(&body), keys(&data.to_string()), "a key appears twice");

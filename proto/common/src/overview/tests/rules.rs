@@ -1,10 +1,8 @@
 //! Tests each assessment rule by making a single change to a sample cluster.
 
 use super::state;
-use crate::overview::{
-    Election, JournalNode, JournalNodeState, Level, NameNode, NameNodeState, Overview, Pause,
-    Verdict,
-};
+use crate::cluster::{Election, Level, NameNodeState, Pause, Verdict};
+use crate::overview::{JournalNode, JournalNodeState, NameNode, Overview};
 
 const ALL_WELL: &str = include_str!("../testdata/all-well.json");
 const NO_ACTIVE: &str = include_str!("../testdata/no-active.json");
@@ -36,7 +34,7 @@ fn silence(namenode: &mut NameNode) {
 
 /// Returns the level, the headline with the sentence, and each command with its host.
 fn outline(verdict: &Verdict) -> (Option<Level>, String, Vec<String>) {
-    let command = |step: &crate::overview::Step| {
+    let command = |step: &crate::cluster::Step| {
         let host = step.host.as_deref().unwrap_or("any");
         Some(format!("{host}: {}", step.command.as_deref()?))
     };

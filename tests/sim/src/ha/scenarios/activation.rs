@@ -1,6 +1,6 @@
 //! Tests of becoming active.
 
-use failover::ledger::{FailoverRecord, Outcome};
+use failover::coordination::ledger::{FailoverRecord, Outcome};
 use failover::types::ActiveNode;
 
 use super::*;

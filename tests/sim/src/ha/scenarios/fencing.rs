@@ -1,6 +1,6 @@
 //! Tests of fencing an old active NameNode.
 
-use failover::ledger::Outcome;
+use failover::coordination::ledger::Outcome;
 use failover::types::{ActiveNode, NameNodeId};
 use test_support::fault::Peers;
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use failover::coordination::LockSession;
-use failover::ledger::{Confirmation, Pause};
+use failover::coordination::ledger::{Confirmation, Pause};
 use failover::types::{ActiveNode, Health, NameNodeId};
 
 use super::*;

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use failover::controller::ControllerHandle;
 use failover::coordination::LockService;
+use failover::coordination::ledger::FailoverRecord;
 use failover::coordination::zookeeper::ZooKeeperLock;
 use failover::daemon::{Daemon, Exit};
 use failover::http::{ControllerStatus, StatusSource};
-use failover::ledger::FailoverRecord;
 use failover::settings::ControllerSettings;
 use failover::types::ActiveNode;
 use tokio::sync::{mpsc, oneshot};

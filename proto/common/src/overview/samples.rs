@@ -1,15 +1,24 @@
-//! Converts the public overview types to the cluster model.
+//! Reads the sample states in `testdata/`, which have the format of `/overview.json`.
 
+use super::from_report::{error, implementation, journalnode, snapshot_failure};
+use super::model::{NameNode, Nameservice, Overview, ZooKeeper, ZooKeeperServer};
 use crate::cluster::{
-    Archive, ClusterInfo, ControllerInfo, EnsembleInfo, Health, Implementation, JournalInfo,
-    JournalNodeInfo, NameNodeInfo, NameNodeProgress, NameserviceInfo, PollError, PollErrorKind,
-    Polled, Readiness, SNAPSHOT_FAILURE, SelfFencing, Standing, SyncState, Text, ZooKeeperRole,
+    ClusterInfo, ControllerInfo, EnsembleInfo, Health, JournalInfo, NameNodeInfo, NameNodeProgress,
+    NameserviceInfo, PollError, PollErrorKind, Readiness, SelfFencing, Text, ZooKeeperRole,
     ZooKeeperServerInfo,
 };
-use crate::overview::{
-    JournalNode, JournalNodeState, JournalReport, NameNode, Nameservice, Overview, ZooKeeper,
-    ZooKeeperServer,
-};
+
+impl Overview {
+    /// Assesses the health of each nameservice of a sample state, replacing any earlier assessment.
+    #[must_use]
+    pub fn judge(mut self) -> Self {
+        let cluster = ClusterInfo::from(&self).judge_all();
+        for (own, judged) in self.nameservices.iter_mut().zip(cluster.nameservices) {
+            (own.verdict, own.unchecked) = (Some(judged.verdict), judged.unchecked);
+        }
+        self
+    }
+}
 
 impl From<&Overview> for ClusterInfo {
     fn from(overview: &Overview) -> Self {
@@ -71,15 +80,6 @@ fn nameservice(ns: &Nameservice) -> NameserviceInfo {
     }
 }
 
-/// Recognizes a snapshot failure in a report that has no field for it.
-fn snapshot_failure(archive: Option<&Archive>) -> Option<Text> {
-    archive?.error.clone().filter(|error| error.starts_with(SNAPSHOT_FAILURE))
-}
-
-fn error(kind: PollErrorKind, message: Option<&Text>) -> PollError {
-    PollError { kind, message: message.cloned().unwrap_or_default() }
-}
-
 fn namenode(node: &NameNode) -> NameNodeInfo {
     let reason = |why: &Option<Text>| why.clone().unwrap_or_default();
     let role = node.state.ok_or_else(|| match (&node.state_error, node.is_stopped) {
@@ -133,57 +133,5 @@ fn controller(node: &NameNode) -> ControllerInfo {
         },
         implementation: node.controller_java.map(implementation).ok_or_else(PollError::not_polled),
         self_fencing: SelfFencing::from_report(node.self_fencing, node.self_fencing_error.clone()),
-    }
-}
-
-fn implementation(is_java: bool) -> Implementation {
-    if is_java { Implementation::Hadoop } else { Implementation::Rust }
-}
-
-impl From<JournalReport> for JournalNodeInfo {
-    fn from(report: JournalReport) -> Self {
-        let JournalReport { committed_txid, node, hours, archive, .. } = report;
-        // Whether the node is excluded is determined later, by comparing it with the other nodes.
-        let state = reported_state(&node);
-        let snapshot_failure = snapshot_failure(archive.as_ref());
-        Self { state, committed_txid, hours, archive, snapshot_failure, ..journalnode(node) }
-    }
-}
-
-fn reported_state(node: &JournalNode) -> Polled<SyncState> {
-    match node.state.ok_or_else(PollError::not_polled)? {
-        JournalNodeState::Ok => Ok(SyncState::InSync),
-        JournalNodeState::Behind => Ok(SyncState::Lagging),
-        JournalNodeState::OutOfStep => Ok(SyncState::Excluded),
-        JournalNodeState::OutOfService => Ok(SyncState::OutOfService),
-        JournalNodeState::NotFormatted => Ok(SyncState::NotFormatted),
-        JournalNodeState::Unreachable => Err(error(PollErrorKind::Silent, node.reason.as_ref())),
-    }
-}
-
-fn journalnode(node: JournalNode) -> JournalNodeInfo {
-    let standing = node.standing.as_deref().and_then(Standing::from_name);
-    let state = reported_state(&node).map(|state| match (state, standing) {
-        (SyncState::InSync | SyncState::Lagging, Some(Standing::Excluded))
-        | (SyncState::Lagging, Some(Standing::AwaitingWriter)) => SyncState::Excluded,
-        _ => state,
-    });
-    JournalNodeInfo {
-        address: node.address,
-        state,
-        reason: node.reason,
-        standing,
-        implementation: node.java.map(implementation),
-        last_txid: node.last_txid,
-        lag_txns: node.lag_txns,
-        sync_p50_micros: node.sync_p50_micros,
-        sync_p99_micros: node.sync_p99_micros,
-        free_bytes: node.free_bytes,
-        reserve_bytes: node.reserve_bytes,
-        last_write_ms: node.last_write_ms,
-        as_of_ms: node.as_of_ms,
-        promised_epoch: node.promised_epoch,
-        web_address: node.web_address,
-        ..JournalNodeInfo::default()
     }
 }
