@@ -7,16 +7,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
+use hadoop_common::cluster::FailedParts;
 use hadoop_common::conf::HostPort;
+use hadoop_common::daemon::StopSignal;
 use hadoop_common::host::ports::{self, ZKFC};
-use hadoop_common::internal::cluster::FailedParts;
-use hadoop_common::internal::daemon::StopSignal;
-use hadoop_common::internal::{simple_user, task};
-use hadoop_common::security::{CachedGroups, GroupMapping, SystemGroups};
+use hadoop_common::security::{CachedGroups, GroupMapping, SystemGroups, simple_user};
 use hadoop_common::supervisor::{Supervisor, Watchdog};
-use hadoop_ipc::internal::{authorize_protocols, controller_auth, disable_call_threads};
-use hadoop_ipc::kerberos::Service;
-use hadoop_ipc::server::{Protocol, Server, ServerOptions};
+use hadoop_common::task;
+use hadoop_ipc::kerberos::{Service, controller_auth};
+use hadoop_ipc::server::{
+    Protocol, Server, ServerOptions, authorize_protocols, disable_call_threads,
+};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
@@ -29,8 +30,7 @@ use crate::controller::{
 };
 use crate::coordination::{LockService, LockSession};
 use crate::daemon_settings::{DaemonSettings, HTTP_PART};
-use crate::engine;
-use crate::engine::{EvidencePolicy, Stop};
+use crate::engine::{self, EvidencePolicy, Stop};
 use crate::http::StatusServer;
 use crate::namenode::{
     CallOptions, HealthMonitor, HealthReport, HealthSettings, NameNode, ThreadDump, rpc_target,

@@ -6,9 +6,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hadoop_common::cluster::{FailedParts, PartFailure};
 use hadoop_common::conf::nameservices::shared_journal;
 use hadoop_common::conf::{ConfError, Configuration, Environment, QuorumJournalUri};
-use hadoop_common::internal::cluster::{FailedParts, PartFailure};
 
 use crate::fence::{FenceConfigError, FenceOptions, Fencer};
 use crate::settings::{

@@ -22,14 +22,12 @@ pub mod engine;
 mod evidence;
 pub mod fence;
 pub mod http;
-#[doc(hidden)]
-pub mod internal;
 pub mod logging;
 pub mod namenode;
 mod overview;
 pub mod rpc;
 mod self_fencing;
 pub mod settings;
-mod simulation;
+pub mod simulation;
 pub mod tools;
 pub mod types;

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use hadoop_common::internal::daemon::LogOutput;
+use hadoop_common::daemon::LogOutput;
 use hadoop_common::logging::{LogFormat, OneLine};
 use hadoop_common::tools::terminal::has_colours;
 use tracing_subscriber::filter::{LevelFilter, Targets};

@@ -2,13 +2,13 @@
 
 use std::process::ExitCode;
 
-use failover::cli::{Action, Arguments, USAGE};
-use failover::internal::{is_watchdog, run, run_watchdog};
+use failover::cli::watchdog_process::{is_watchdog, run_watchdog};
+use failover::cli::{Action, Arguments, USAGE, run};
 use failover::logging::install;
 use failover::settings::StartFailure;
 use failover::tools::Tools;
 use hadoop_common::conf::{Environment, GenericOptions};
-use hadoop_common::internal::daemon::{
+use hadoop_common::daemon::{
     BackgroundLog, raise_descriptor_limit, survive_hang_up, survive_stray_signals,
 };
 use hadoop_common::logging::LogFormat;

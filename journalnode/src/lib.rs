@@ -75,7 +75,6 @@ pub mod rpc;
 pub mod scrub;
 pub mod settings;
 #[cfg(feature = "testing")]
-#[doc(hidden)]
 pub mod simulation;
 pub mod slow_disk;
 pub mod storage;
@@ -89,7 +88,6 @@ mod progress_bar;
 mod throttle;
 
 #[cfg(feature = "testing")]
-#[doc(hidden)]
 pub use backup::archive::check_archive_input;
 
 /// The Hadoop release whose protocols, file formats and web pages this crate implements.

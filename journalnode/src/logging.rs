@@ -5,7 +5,7 @@ use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use hadoop_common::internal::daemon::LogOutput;
+use hadoop_common::daemon::LogOutput;
 use hadoop_common::logging::{LogFormat, OneLine};
 use hadoop_common::tools::terminal::has_colours;
 use thiserror::Error;

@@ -484,3 +484,11 @@ without_required_fields!(
     EventsResponse,
     TxIdResponse
 );
+
+/// A request without fields, or a response whose fields are ignored.
+#[derive(Clone, Copy, PartialEq, Eq, Message)]
+pub struct EmptyProto {}
+
+impl Required for EmptyProto {
+    const SCHEMA: &'static Schema = &Schema { name: "EmptyProto", required: &[], nested: &[] };
+}

@@ -4,7 +4,7 @@
 //! protocol. They keep Hadoop's `required` labels. prost does not enforce those labels, so
 //! [`decode`] checks them first, as Hadoop does. [`inspect`] is specific to this project.
 
-mod client_protocol;
+pub mod client_protocol;
 mod required;
 
 pub use bytes::Bytes;
@@ -37,23 +37,6 @@ pub mod inspect {
     #[allow(missing_docs, unreachable_pub, clippy::all, clippy::too_many_lines)]
     pub mod v1 {
         include!(concat!(env!("OUT_DIR"), "/journalnode.inspect.v1.rs"));
-    }
-}
-
-/// Items that other crates in this workspace need beyond the public API. They are unsupported, and
-/// may change in any release.
-#[doc(hidden)]
-pub mod internal {
-    use super::{Message, Required, Schema};
-
-    pub use crate::client_protocol::*;
-
-    /// A request without fields, or a response whose fields are ignored.
-    #[derive(Clone, Copy, PartialEq, Eq, Message)]
-    pub struct EmptyProto {}
-
-    impl Required for EmptyProto {
-        const SCHEMA: &'static Schema = &Schema { name: "EmptyProto", required: &[], nested: &[] };
     }
 }
 

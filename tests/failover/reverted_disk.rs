@@ -6,7 +6,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use hadoop_cluster::internal::FileSystemClient;
+use hadoop_cluster::file_system::FileSystemClient;
 use hadoop_common::conf::HostPort;
 use hadoop_ipc::client::{ClientError, Identity};
 use system_tests::ha::{JournalDisk, UserHosts, UserProcess};

@@ -9,8 +9,8 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use hadoop_cluster::internal::is_access_denied;
-use hadoop_common::internal::cluster::ControllerReport;
+use hadoop_cluster::poll_error::is_access_denied;
+use hadoop_common::cluster::ControllerReport;
 use hadoop_common::overview::Overview;
 use hadoop_ipc::client::{Client, ClientOptions, Identity, Target};
 use hadoop_proto::JsonProto;

@@ -5,7 +5,6 @@ use std::future::pending;
 
 use failover::fence::CheckDepth::Commands;
 use failover::fence::{CheckResult, CheckState};
-use failover::internal::ping_login;
 use system_tests::ssh::{KeyKind, KeyPair, Sshd, Victim};
 
 use crate::fixture::{Case, fence, options, proof, reason, sshfence, target};
@@ -22,7 +21,7 @@ async fn check_and_fence(case: &Case, sshd: &Sshd) {
     let rows = fencer.check(&target, Commands).await;
     assert!(first_failure(&rows).is_none(), "{rows:#?}");
     let mut ready = fencer.begin_ahead(&target).await;
-    assert!(ping_login(&mut ready).await);
+    assert!(ready.ping().await);
     // A new login would fail from now on.
     fs::write(case.path().join("authorized_keys"), "").unwrap();
     proof(&fencer.fence_with(Some(ready), fencer.begin(&target), &target).await);

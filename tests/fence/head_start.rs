@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use failover::fence::CheckDepth::{Commands, Login};
 use failover::fence::{FenceReport, FenceTarget, Fencer, PreparedLogin};
-use failover::internal::ping_login;
 use system_tests::ssh::{Sshd, Victim};
 use tokio::time::sleep;
 
@@ -215,7 +214,7 @@ async fn a_kept_login_a_ping_and_a_test_of_the_login_run_no_command() {
     let mut victim = Victim::start().unwrap();
     let (fencer, target) = (sshfence(&sshd, case.options()), target(victim.port()));
     let mut ready = fencer.begin_ahead(&target).await;
-    assert!(ping_login(&mut ready).await);
+    assert!(ready.ping().await);
     let rows = fencer.check(&target, Login).await;
     assert!(rows.last().unwrap().found.contains("only the SSH login was tested"), "{rows:#?}");
     proof(&fencer.fence_with(Some(ready), pending(), &target).await);

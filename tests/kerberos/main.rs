@@ -16,13 +16,14 @@ use failover::namenode::{CallOptions, FaultKind, NameNode};
 use failover::types::NameNodeId;
 use hadoop_common::conf::{Configuration, Environment};
 use hadoop_common::security::HostNames;
-use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, SecureClient, Target};
-use hadoop_ipc::internal::{connect_with_sasl_timeouts, disable_call_threads};
+use hadoop_ipc::client::{
+    Client, ClientError, ClientOptions, Identity, SecureClient, Target, connect_with_sasl_timeouts,
+};
 use hadoop_ipc::kerberos::{
     Acceptor, KerberosCause, KerberosError, KerberosMechanism, Login, Mech,
 };
 use hadoop_ipc::sasl::QopMask;
-use hadoop_ipc::server::{Auth, Server, ServerOptions};
+use hadoop_ipc::server::{Auth, Server, ServerOptions, disable_call_threads};
 
 use crate::libraries::inner;
 

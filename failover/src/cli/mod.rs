@@ -1,6 +1,7 @@
 //! Parses the controller's command line and runs the requested action.
 
 mod arguments;
+pub mod watchdog_process;
 
 use std::io::{self, stderr, stdin};
 use std::pin::pin;
@@ -21,15 +22,11 @@ pub(crate) use arguments::{FORMAT, JAVA_ARGUMENTS, format_command};
 
 /// Runs the requested action and returns the exit status. The checks run in the same order as in
 /// Hadoop's ZKFC, because the first failure decides the status.
-pub async fn run(conf: &Configuration, arguments: &Arguments) -> Result<u8, StartFailure> {
-    run_with(conf, arguments, None).await
-}
-
-/// Like [`run`], but also starts a lease watchdog if the generic options of this process are given.
-pub(crate) async fn run_with(
+/// `generic_options` are the options from which `conf` was read. The lease watchdog gets them too.
+pub async fn run(
     conf: &Configuration,
     arguments: &Arguments,
-    generic_options: Option<&[String]>,
+    generic_options: &[String],
 ) -> Result<u8, StartFailure> {
     let settings = ControllerSettings::from_conf(conf)?;
     settings.warning().iter().for_each(|warning| warn!("{warning}"));
@@ -37,7 +34,7 @@ pub(crate) async fn run_with(
     let lock = ZooKeeperLock::of_controller(&settings)?;
     match arguments.action() {
         Ok(Action::Serve) => {
-            serve(conf, settings, secure, lock, generic_options, stop_signal).await
+            serve(conf, settings, secure, lock, Some(generic_options), stop_signal).await
         }
         Ok(Action::Format(request)) => {
             let administration = reach(&settings, &lock).await?;
@@ -53,8 +50,19 @@ pub(crate) async fn run_with(
     }
 }
 
-/// Runs this process as a lease watchdog.
-pub(crate) async fn watch_lease(conf: &Configuration) -> anyhow::Result<()> {
+/// Runs a controller in a simulation. `stop_signal` installs the signal handlers.
+#[cfg(feature = "simulation")]
+pub async fn run_simulated<S: Future<Output = crate::daemon::Exit>>(
+    conf: &Configuration,
+    stop_signal: impl FnOnce() -> S,
+) -> Result<u8, StartFailure> {
+    let settings = ControllerSettings::from_conf(conf)?;
+    let lock = ZooKeeperLock::new(&settings.zookeeper)?;
+    serve(conf, settings, None, lock, Some(&[]), || Ok(stop_signal())).await
+}
+
+/// Watches the lease of the controller that has this configuration.
+pub async fn watch_lease(conf: &Configuration) -> anyhow::Result<()> {
     let settings = ControllerSettings::from_conf(conf)?;
     let secure = log_in(&settings).await?;
     let lock = Arc::new(ZooKeeperLock::of_controller(&settings)?);

@@ -6,13 +6,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use hadoop_cluster::internal::test_access;
-use hadoop_cluster::journal::{Caller, JournalNodeClient};
+use hadoop_cluster::journal_client::{Caller, JournalNodeClient, test_access};
 use hadoop_cluster::web::{Credentials, HttpClient};
+use hadoop_common::cluster::{AccessResult, HostFaults, JournalAccess, Text};
 use hadoop_common::conf::HostPort;
-use hadoop_common::internal::cluster::{AccessResult, HostFaults, JournalAccess, Text};
-use hadoop_common::internal::task;
 use hadoop_common::journal_nodes::SharedJournal;
+use hadoop_common::task;
 use hadoop_ipc::client::Identity;
 use hadoop_ipc::net::{has_lookup_failed, resolve};
 use tokio::sync::Mutex;

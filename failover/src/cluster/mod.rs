@@ -11,9 +11,9 @@ mod view;
 use std::io::ErrorKind::{BrokenPipe, ConnectionReset};
 use std::time::Duration;
 
+use hadoop_common::cluster::{PollError, PollErrorKind, Polled};
 use hadoop_common::conf::HostPort;
-use hadoop_common::internal::cluster::{PollError, PollErrorKind, Polled};
-use hadoop_common::internal::without_error_codes;
+use hadoop_common::logging::without_error_codes;
 use hadoop_ipc::net::resolve;
 use tokio::time::timeout;
 use view::role_of;

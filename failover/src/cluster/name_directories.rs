@@ -5,10 +5,11 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use hadoop_common::cluster::{HostFaults, StoredNamespace};
 use hadoop_common::conf::Configuration;
-use hadoop_common::internal::cluster::{HostFaults, StoredNamespace};
-use hadoop_common::internal::keys::{NAMENODE_EDITS_DIR, NAMENODE_NAME_DIR};
-use hadoop_common::internal::{is_out_of_inodes, storage_directories};
+use hadoop_common::host::inodes::is_out_of_inodes;
+use hadoop_common::keys::{NAMENODE_EDITS_DIR, NAMENODE_NAME_DIR};
+use hadoop_common::storage_directories::storage_directories;
 use rustix::fs::{Access, access, major, minor};
 use rustix::io::Errno;
 use rustix::process::geteuid;

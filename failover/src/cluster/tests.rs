@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use hadoop_common::conf::HostPort;
-use hadoop_common::internal::cluster::{
+use hadoop_common::cluster::{
     Health, NameNodeInfo, NameNodeProgress, NameNodeState, NameserviceInfo, Readiness, SafeMode,
 };
+use hadoop_common::conf::HostPort;
 
 use super::*;
 use crate::coordination::zookeeper::ElectionPaths;

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
+use hadoop_common::cluster::NameserviceInfo;
 use hadoop_common::conf::HostPort;
-use hadoop_common::internal::cluster::NameserviceInfo;
 
 use crate::coordination::ledger::{Confirmation, FailoverRecord, Pause};
 use crate::coordination::zookeeper::{ElectionPaths, Znode};

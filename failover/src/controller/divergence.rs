@@ -9,14 +9,15 @@
 use std::fs::{self, File};
 use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use hadoop_common::host::ports::listener_inode;
-use hadoop_common::internal::task;
 use hadoop_common::journal_nodes::SharedJournal;
-use hadoop_proto::internal::{EmptyProto, TxIdResponse};
+use hadoop_common::task;
+use hadoop_proto::client_protocol::{EmptyProto, TxIdResponse};
 use rustix::process::geteuid;
 use tokio::sync::OnceCell;
 use tokio::time::{Instant, timeout};

@@ -3,8 +3,8 @@ mod operator_requests;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hadoop_common::internal::counted;
-use hadoop_common::internal::task;
+use hadoop_common::plural::counted;
+use hadoop_common::task;
 use hadoop_common::tools::time::now_ms;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until, timeout};

@@ -2,7 +2,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use hadoop_common::internal::task;
+use hadoop_common::task;
 use hadoop_ipc::call::class_name;
 use hadoop_ipc::client::Target;
 use tokio_util::task::AbortOnDropHandle;

@@ -1,7 +1,7 @@
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use hadoop_common::internal::cluster::{OngoingFailover, Phases};
+use hadoop_common::cluster::{OngoingFailover, Phases};
 use hadoop_common::tools::time::now_ms;
 use tokio::time::Instant;
 

@@ -133,7 +133,6 @@ pub trait LockSession: Send + Sync + 'static {
 
     /// Returns the self-fencing znodes, if this is a ZooKeeper session. This method is not part of
     /// the supported API; only the daemon uses it.
-    #[doc(hidden)]
     fn lease_store(&self) -> Option<zookeeper::lease_store::LeaseStore> {
         None
     }

@@ -8,16 +8,15 @@
 mod journal_quorum;
 mod node_report;
 
-use std::io;
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use hadoop_common::conf::HostPort;
-use hadoop_common::internal::task;
-use hadoop_common::internal::without_error_codes;
+use hadoop_common::logging::without_error_codes;
+use hadoop_common::task;
 use hadoop_ipc::net::{TcpStream, resolve};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};

@@ -2,7 +2,7 @@ use std::future::{self, Pending};
 use std::net::IpAddr;
 
 use hadoop_common::conf::Configuration;
-use hadoop_common::internal::without_error_codes;
+use hadoop_common::logging::without_error_codes;
 use tokio::time::Instant;
 use tracing::{info, warn};
 
@@ -306,7 +306,7 @@ impl PreparedLogin {
 
     /// Waits, without a timeout, for a response from the target. Returns false if the connection is
     /// closed. No command runs on the target.
-    pub(crate) async fn ping(&mut self) -> bool {
+    pub async fn ping(&mut self) -> bool {
         let Some(login) = &mut self.login else { return false };
         login.ping().await;
         login.is_open()
@@ -316,7 +316,7 @@ impl PreparedLogin {
     /// port. Only a login from [`Fencer::begin_ahead`] is used, and only if its key has no forced
     /// command. This runs a command, so the caller must be fencing a NameNode that seems to have
     /// exited.
-    pub(crate) async fn shows_free_port(&self, target: &FenceTarget) -> bool {
+    pub async fn shows_free_port(&self, target: &FenceTarget) -> bool {
         let Some(login) = &self.login else { return false };
         login.shows_free_port(target).await
     }

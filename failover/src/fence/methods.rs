@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use hadoop_common::internal::redact_command;
+use hadoop_common::conf::redact_command;
 
 use super::FenceConfigError;
 

@@ -1,8 +1,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use hadoop_common::conf::{ConfError, Configuration, TimeUnit};
-use hadoop_common::internal::Fallbacks;
+use hadoop_common::conf::{ConfError, Configuration, Fallbacks, TimeUnit};
 use thiserror::Error;
 
 use super::shell::{CommaRule, ShellOptions};

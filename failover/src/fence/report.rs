@@ -1,11 +1,10 @@
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use itertools::Itertools;
-
 use hadoop_common::conf::HostPort;
-use hadoop_common::internal::without_error_codes;
+use hadoop_common::logging::without_error_codes;
 use hadoop_ipc::net::Destination;
+use itertools::Itertools;
 
 use crate::settings::NameNodeSettings;
 use crate::types::ActiveNode;

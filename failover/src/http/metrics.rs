@@ -1,4 +1,4 @@
-use hadoop_common::internal::cluster::{
+use hadoop_common::cluster::{
     ClusterInfo, Condition, ControllerReport, Margins, NameNodeInfo, NameNodeState,
     NameserviceInfo, PollError, ServiceCheck,
 };
@@ -329,7 +329,7 @@ mod tests {
     use std::sync::Arc;
 
     use futures_util::future::BoxFuture;
-    use hadoop_common::internal::cluster::{Archive, FencingTest, PollErrorKind, SafeMode};
+    use hadoop_common::cluster::{Archive, FencingTest, PollErrorKind, SafeMode};
     use hadoop_common::overview::{Overview, Response};
     use test_support::manual::metrics::{check_section, families, table};
 

@@ -1,4 +1,4 @@
-use hadoop_common::internal::cluster::ClusterInfo;
+use hadoop_common::cluster::ClusterInfo;
 use serde::Serialize;
 
 use super::ControllerStatus;
@@ -198,7 +198,7 @@ pub(super) mod tests {
         let mut overview: hadoop_common::overview::Overview = serde_json::from_str(state).unwrap();
         let ns = &mut overview.nameservices[0];
         ns.nameservice = "ns1".into();
-        ns.namenodes[0].state = Some(hadoop_common::internal::cluster::NameNodeState::Standby);
+        ns.namenodes[0].state = Some(hadoop_common::cluster::NameNodeState::Standby);
         let overview = ClusterInfo::from(&overview).judge();
         let paused = ControllerStatus { paused: true, ..standby() };
         let readiness = Readiness::of_controller(&paused, Some(&overview));

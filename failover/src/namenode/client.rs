@@ -1,14 +1,12 @@
 use std::io;
 use std::time::Duration;
 
-use hadoop_common::conf::{ConfError, Configuration, HostPort};
-use hadoop_common::internal::Fallbacks;
-use hadoop_common::internal::keys::{
-    IPC_CLIENT_CONNECTION_MAXIDLETIME, JOURNALNODE_KERBEROS_PRINCIPAL,
-};
+use hadoop_common::conf::{ConfError, Configuration, Fallbacks, HostPort};
+use hadoop_common::keys::{IPC_CLIENT_CONNECTION_MAXIDLETIME, JOURNALNODE_KERBEROS_PRINCIPAL};
 use hadoop_common::security::SecurityError;
-use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
-use hadoop_ipc::internal::{connect_with_sasl_timeouts, look_up};
+use hadoop_ipc::client::{
+    Client, ClientError, ClientOptions, Identity, Target, connect_with_sasl_timeouts, look_up,
+};
 use hadoop_ipc::kerberos::Login;
 use hadoop_proto::{Message, Required};
 use tokio::time::{Instant, sleep};

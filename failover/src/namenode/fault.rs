@@ -1,9 +1,8 @@
 use std::io::ErrorKind;
 
-use hadoop_common::internal::without_error_codes;
+use hadoop_common::logging::without_error_codes;
 use hadoop_ipc::call::class_name;
-use hadoop_ipc::client::{ClientError, HowClosed, RemoteException, Target};
-use hadoop_ipc::internal::SaslTimedOut;
+use hadoop_ipc::client::{ClientError, HowClosed, RemoteException, SaslTimedOut, Target};
 use thiserror::Error;
 
 /// A failed call to a NameNode or to another controller.

@@ -3,8 +3,8 @@ use std::{fs, io};
 
 use hadoop_common::conf::HostPort;
 use hadoop_common::host::ports::{Daemon, Kind, PortOwner};
-use hadoop_common::internal::task;
-use hadoop_common::internal::without_error_codes;
+use hadoop_common::logging::without_error_codes;
+use hadoop_common::task;
 use rustix::param::clock_ticks_per_second;
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use serde::{Deserialize, Serialize};

@@ -1,9 +1,8 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use hadoop_cluster::internal::HA_PROTOCOL;
-use hadoop_ipc::client::{Disconnected, Target};
-use hadoop_ipc::internal::with_sasl_in_call_timeout;
+use hadoop_cluster::poll::HA_PROTOCOL;
+use hadoop_ipc::client::{Disconnected, Target, with_sasl_in_call_timeout};
 use hadoop_proto::common::{
     GetServiceStatusRequestProto, GetServiceStatusResponseProto, HaRequestSource,
     HaStateChangeRequestInfoProto, MonitorHealthRequestProto, MonitorHealthResponseProto,

@@ -8,20 +8,19 @@ use std::time::{Duration, Instant};
 use futures_util::future::join_all;
 use futures_util::stream::FuturesOrdered;
 use futures_util::{FutureExt, StreamExt};
-use hadoop_cluster::internal::{
+use hadoop_cluster::journal_client::Caller;
+use hadoop_cluster::poll::{
     ClusterAccess, ControllerPoller, NameservicePoller, Reader, confirmation_time, judge_cluster,
 };
-use hadoop_cluster::journal::Caller;
 use hadoop_cluster::web::Credentials;
-use hadoop_common::conf::{Configuration, HostPort};
-use hadoop_common::internal::cluster::{
+use hadoop_common::cluster::{
     ClusterInfo, Condition, EnsembleInfo, NameNodeInfo, NameserviceInfo, OngoingFailover, Phases,
     PollError, PollErrorKind, Polled, Suspension, Text, record_poll,
 };
-use hadoop_common::internal::keys::NAMESERVICE_ID;
+use hadoop_common::conf::{Configuration, HostPort};
+use hadoop_common::keys::NAMESERVICE_ID;
 use hadoop_common::tools::time::now_ms;
-use hadoop_ipc::internal::is_local_address;
-use hadoop_ipc::net::resolve;
+use hadoop_ipc::net::{is_local_address, resolve};
 use tokio::time::sleep;
 
 use super::election::{self, KeptSession, SessionPool};
@@ -314,7 +313,7 @@ fn taking_over(election: &ElectionView, info: &NameserviceInfo) -> Option<Ongoin
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::internal::cluster::NameNodeState;
+    use hadoop_common::cluster::NameNodeState;
 
     use super::*;
     use crate::cluster::tests::healthy;

@@ -2,8 +2,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
-use hadoop_cluster::internal::DenialCache;
-use hadoop_common::internal::cluster::{
+use hadoop_cluster::poll::DenialCache;
+use hadoop_common::cluster::{
     Election, EnsembleInfo, Failover, Lock, Outcome, Pause, Phases, PollError, PollErrorKind,
     Polled, ZooKeeperRole, ZooKeeperServerInfo,
 };

@@ -2,8 +2,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use hadoop_common::internal::cluster::{FailedParts, FencingTest, Text};
-use hadoop_common::internal::without_error_codes;
+use hadoop_common::cluster::{FailedParts, FencingTest, Text};
+use hadoop_common::logging::without_error_codes;
 use hadoop_common::tools::time::now_ms;
 use rand::Rng;
 use tokio::sync::{Notify, watch};

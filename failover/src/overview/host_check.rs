@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hadoop_cluster::web::Credentials;
-use hadoop_common::internal::cluster::{AccessResult, HostFaults, Text};
-use hadoop_common::internal::task;
+use hadoop_common::cluster::{AccessResult, HostFaults, Text};
 use hadoop_common::journal_nodes::SharedJournal;
+use hadoop_common::task;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 

@@ -17,7 +17,7 @@ use hadoop_ipc::kerberos::Login;
 
 pub(crate) use collector::{ClusterSnapshot, Collector};
 pub(crate) use fencing_checks::FencingTests;
-pub(crate) use hadoop_cluster::internal::Reader;
+pub(crate) use hadoop_cluster::poll::Reader;
 pub(crate) use observer::Observer;
 pub(crate) use reporter::Reporter;
 

@@ -5,14 +5,14 @@ use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use hadoop_cluster::internal::{NameNodeAddresses, Reader, ServiceProbe};
+use hadoop_cluster::poll::{NameNodeAddresses, Reader, ServiceProbe};
 use hadoop_cluster::web::Credentials;
-use hadoop_common::conf::HostPort;
-use hadoop_common::internal::PollCache;
-use hadoop_common::internal::cluster::{
+use hadoop_common::cluster::{
     self, ClusterInfo, ControllerReport, FailedParts, OngoingFailover, PartFailure,
 };
+use hadoop_common::conf::HostPort;
 use hadoop_common::overview::{Overview, Response};
+use hadoop_common::poll_cache::PollCache;
 use hadoop_common::tools::time::now_ms;
 use tokio::time::timeout;
 

@@ -1,7 +1,7 @@
 use std::sync::Arc;
 
-use hadoop_common::conf::Configuration;
-use hadoop_common::internal::{Fallbacks, keys};
+use hadoop_common::conf::{Configuration, Fallbacks};
+use hadoop_common::keys;
 use hadoop_common::security::{
     ADMINISTRATORS, AccessControlList, AuthToLocal, Authentication, GroupMapping, NameError,
     SecurityError, default_realm,

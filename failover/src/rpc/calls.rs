@@ -3,7 +3,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use hadoop_common::internal::cluster::{ClusterInfo, ControllerReport};
+use hadoop_common::cluster::{ClusterInfo, ControllerReport};
 use hadoop_common::overview::Response;
 use hadoop_ipc::call::{RpcException, class_name};
 use hadoop_ipc::client::{HowClosed, Target};

@@ -4,16 +4,15 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use hadoop_cluster::internal::ControllerPoller;
+use hadoop_cluster::poll::ControllerPoller;
+use hadoop_common::cluster::ControllerReport;
 use hadoop_common::conf::{ConfError, Configuration};
-use hadoop_common::internal::cluster::ControllerReport;
-use hadoop_common::internal::keys::{IPC_SERVER_LISTEN_QUEUE_SIZE, IPC_SERVER_MAX_CONNECTIONS};
-use hadoop_common::internal::task;
+use hadoop_common::keys::{IPC_SERVER_LISTEN_QUEUE_SIZE, IPC_SERVER_MAX_CONNECTIONS};
 use hadoop_common::overview::Overview;
-use hadoop_ipc::internal::connection_closed;
+use hadoop_common::task;
 use hadoop_ipc::server::{
     Authorize, Call, CallError, Caller, Protocol, ProtocolDescriptor, RpcException, ServerOptions,
-    decode_request,
+    connection_closed, decode_request,
 };
 use hadoop_proto::common::{
     CedeActiveRequestProto, CedeActiveResponseProto, GracefulFailoverRequestProto,

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use hadoop_common::internal::cluster::{FailedParts, PartFailure};
+use hadoop_common::cluster::{FailedParts, PartFailure};
 use hadoop_common::tools::time::now_ms;
 use rustix::process::Signal;
 use serde::{Deserialize, Serialize};

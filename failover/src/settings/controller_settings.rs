@@ -1,9 +1,8 @@
 use std::net::IpAddr;
 
 use hadoop_common::conf::nameservices::namenode_ids;
-use hadoop_common::conf::{Configuration, HostPort};
-use hadoop_common::internal::{Fallbacks, RpcService, note_group_mapping};
-use hadoop_common::security::ADMINISTRATORS;
+use hadoop_common::conf::{Configuration, Fallbacks, HostPort};
+use hadoop_common::security::{ADMINISTRATORS, RpcService, note_group_mapping};
 use hadoop_ipc::kerberos::KerberosOptions;
 use thiserror::Error;
 

@@ -7,7 +7,7 @@ use hadoop_common::conf::nameservices::{
     suffixed_key,
 };
 use hadoop_common::security::{HostNames, SystemHostNames};
-use hadoop_ipc::internal::is_local_address;
+use hadoop_ipc::net::is_local_address;
 
 use super::{StartFailure, keys, non_empty};
 use crate::simulation;

@@ -3,8 +3,9 @@
 use std::path::PathBuf;
 
 use hadoop_common::conf::Configuration;
-use hadoop_common::internal::{RpcService, port_protection};
-use hadoop_common::security::{Authentication, PrincipalPattern, SecurityError, SystemHostNames};
+use hadoop_common::security::{
+    Authentication, PrincipalPattern, RpcService, SecurityError, SystemHostNames, port_protection,
+};
 use hadoop_ipc::kerberos::KerberosOptions;
 use hadoop_ipc::sasl::QopMask;
 

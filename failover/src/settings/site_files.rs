@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use hadoop_common::conf::nameservices::shared_journal;
 use hadoop_common::conf::{Configuration, GenericOptions, QuorumJournalUri};
-use hadoop_common::internal::keys::{
+use hadoop_common::keys::{
     HA_NAMENODES, NAMENODE_RPC_ADDRESS, NAMENODE_SERVICERPC_ADDRESS, NAMESERVICES, SHARED_EDITS_DIR,
 };
-use hadoop_common::internal::task;
+use hadoop_common::task;
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 

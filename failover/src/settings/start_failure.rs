@@ -2,8 +2,7 @@ use std::path::PathBuf;
 
 use hadoop_common::conf::ConfError;
 use hadoop_common::security::SecurityError;
-use hadoop_ipc::internal::is_library_failure;
-use hadoop_ipc::kerberos::KerberosError;
+use hadoop_ipc::kerberos::{KerberosError, is_library_failure};
 use thiserror::Error;
 
 use super::keys;

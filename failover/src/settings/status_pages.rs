@@ -1,11 +1,12 @@
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
+use hadoop_common::conf::nameservices::is_https_only;
 use hadoop_common::conf::{ConfError, Configuration, TimeUnit, trimmed_strings};
-use hadoop_common::internal::keys::{
+use hadoop_common::keys::{
     self as shared, SECURITY_AUTHORIZATION, SECURITY_INSTRUMENTATION_REQUIRES_ADMIN,
 };
-use hadoop_common::internal::{is_https_only, pages_need_credentials};
+use hadoop_common::security::pages_need_credentials;
 
 use super::{keys, non_empty};
 
@@ -59,7 +60,7 @@ pub fn fencing_test_interval(conf: &Configuration) -> Result<Option<Duration>, C
 #[cfg(test)]
 mod tests {
     use hadoop_common::conf::Environment;
-    use hadoop_common::internal::keys::HTTP_AUTHENTICATION_TYPE;
+    use hadoop_common::keys::HTTP_AUTHENTICATION_TYPE;
 
     use super::*;
 

@@ -1,7 +1,6 @@
 use std::time::Duration;
 
-use hadoop_common::conf::{ConfError, Configuration};
-use hadoop_common::internal::Fallbacks;
+use hadoop_common::conf::{ConfError, Configuration, Fallbacks};
 
 use super::keys;
 

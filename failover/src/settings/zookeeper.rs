@@ -3,9 +3,8 @@ use std::sync::LazyLock;
 use std::time::Duration;
 use std::{fmt, fs};
 
-use hadoop_common::conf::{ConfError, Configuration, Environment, HostPort};
+use hadoop_common::conf::{ConfError, Configuration, Environment, Fallbacks, HostPort};
 use hadoop_common::host::files;
-use hadoop_common::internal::Fallbacks;
 use hadoop_common::keystore::Passwords;
 
 use super::acl::{AclEntry, AuthEntry, DIGEST};

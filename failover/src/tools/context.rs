@@ -3,12 +3,12 @@ use std::sync::Arc;
 
 use anyhow::bail;
 use hadoop_cluster::web::Credentials;
+use hadoop_common::cluster::NameserviceInfo;
 use hadoop_common::conf::nameservices::internal_nameservices;
 use hadoop_common::conf::{Configuration, Environment, GenericOptions};
-use hadoop_common::internal::cluster::NameserviceInfo;
-use hadoop_common::internal::keys::NAMESERVICES;
-use hadoop_common::internal::{simple_user, without_error_codes};
-use hadoop_common::security::Authentication;
+use hadoop_common::keys::NAMESERVICES;
+use hadoop_common::logging::without_error_codes;
+use hadoop_common::security::{Authentication, simple_user};
 use hadoop_ipc::kerberos::{KerberosError, Login};
 
 use crate::cluster::{Members, NameserviceSnapshot, TOOL_REQUEST_TIMEOUT, open};

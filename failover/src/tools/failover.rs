@@ -4,9 +4,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
 use clap::Args;
-use hadoop_cluster::internal::{last_txid, roll_edits};
+use hadoop_cluster::file_system::roll_edits;
 use hadoop_cluster::namenode::NameNodePages;
-use hadoop_common::internal::cluster::{NameNodeState, NameserviceInfo, Readiness, SyncState};
+use hadoop_common::cluster::{NameNodeState, NameserviceInfo, Readiness, SyncState};
 use hadoop_common::tools::ToolExit;
 use hadoop_common::tools::terminal::line;
 use hadoop_ipc::client::ClientError;
@@ -260,7 +260,7 @@ async fn warm_up(
 
 async fn txids_of([active, target]: &[NameNodePages; 2]) -> Result<(u64, u64), String> {
     let (active, target) = tokio::try_join!(active.figures(), target.figures())?;
-    let txids = last_txid(&active).zip(last_txid(&target));
+    let txids = active.last_txid.zip(target.last_txid);
     txids.ok_or_else(|| "one of the NameNodes did not report its last transaction ID".to_owned())
 }
 
@@ -271,7 +271,7 @@ fn progress(text: impl std::fmt::Display) {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::internal::cluster::{JournalNodeInfo, PollError, PollErrorKind};
+    use hadoop_common::cluster::{JournalNodeInfo, PollError, PollErrorKind};
 
     use super::*;
     use crate::cluster::tests::{healthy, nn1_down};

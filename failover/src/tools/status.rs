@@ -1,18 +1,17 @@
 //! `zkfc-rs status`: shows the state of every nameservice, under `zkfc-rs` or Hadoop's ZKFC.
 
-use std::io;
-use std::io::Write;
+use std::io::{self, Write};
 use std::time::Duration;
 
 use clap::Args;
-use hadoop_common::internal::cluster::{
+use hadoop_common::cluster::{
     Archive, Condition, Health, Level, NameNodeInfo, NameserviceInfo, PollError, Polled, Readiness,
 };
-use hadoop_common::internal::without_error_codes;
-use hadoop_common::tools::table::{Cell, shown};
+use hadoop_common::logging::without_error_codes;
+use hadoop_common::tools::ToolExit;
+use hadoop_common::tools::table::{self, Cell, shown};
 use hadoop_common::tools::terminal::{OutputStyle, Tone, can_erase, line};
-use hadoop_common::tools::time::{ago, utc};
-use hadoop_common::tools::{ToolExit, table, time};
+use hadoop_common::tools::time::{self, ago, utc};
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
@@ -381,7 +380,7 @@ fn member(member: &Member) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::internal::cluster::{PollErrorKind, Verdict};
+    use hadoop_common::cluster::{PollErrorKind, Verdict};
 
     use super::*;
     use crate::tools::cluster::tests::{healthy, nn1_down};

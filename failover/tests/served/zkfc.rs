@@ -11,8 +11,8 @@ use failover::rpc::{
 };
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use hadoop_common::cluster::ControllerReport;
 use hadoop_common::conf::{Configuration, Environment};
-use hadoop_common::internal::cluster::ControllerReport;
 use hadoop_common::overview::Response;
 use hadoop_common::security::NoGroups;
 use hadoop_ipc::client::{Client, ClientError, ClientOptions};
@@ -52,7 +52,7 @@ impl Reports for Controller {
         unreachable!()
     }
 
-    fn last_poll(&self) -> Option<Arc<hadoop_common::internal::cluster::ClusterInfo>> {
+    fn last_poll(&self) -> Option<Arc<hadoop_common::cluster::ClusterInfo>> {
         unreachable!()
     }
 }

@@ -13,7 +13,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use hadoop_common::internal::cluster::SNAPSHOT_FAILURE;
+use hadoop_common::cluster::SNAPSHOT_FAILURE;
 use hadoop_common::prometheus::Exposition;
 use hadoop_common::tools::time::{ago, now_ms};
 use itertools::Itertools;

@@ -7,8 +7,7 @@ use hadoop_common::conf::{ConfError, Configuration};
 use hadoop_common::host::ports::{self, JOURNALNODE};
 use hadoop_common::keystore::KeyStoreError;
 use hadoop_common::security::SecurityError;
-use hadoop_ipc::internal::is_library_failure;
-use hadoop_ipc::kerberos::KerberosError;
+use hadoop_ipc::kerberos::{KerberosError, is_library_failure};
 use hadoop_ipc::server::{Protocol, Server, ServerOptions};
 use thiserror::Error;
 use tracing::{error, info, warn};
@@ -125,7 +124,7 @@ pub(super) async fn bind_inspect(
 /// Raises the open file limit to the hard limit, as the JVM does. Clients quickly exhaust the usual
 /// soft limit of 1024.
 pub fn raise_descriptor_limit() {
-    hadoop_common::internal::daemon::raise_descriptor_limit();
+    hadoop_common::daemon::raise_descriptor_limit();
 }
 
 /// An error that prevents the daemon from starting. No journal was modified, but a missing edits

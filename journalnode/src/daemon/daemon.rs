@@ -8,17 +8,16 @@ use std::time::{Duration, SystemTime};
 
 use axum::http::uri::Scheme;
 use futures_util::future::join_all;
-use hadoop_common::conf::Configuration;
+use hadoop_common::cluster::FailedParts;
 use hadoop_common::conf::nameservices::{internal_nameservices, shared_edits_dir};
-use hadoop_common::internal::cluster::FailedParts;
-use hadoop_common::internal::{
-    Fallbacks, RpcService, check_daemon_groups, check_sasl_whitelist, simple_user,
+use hadoop_common::conf::{Configuration, Fallbacks};
+use hadoop_common::security::{
+    CachedGroups, GroupMapping, RpcService, SystemGroups, check_daemon_groups,
+    check_sasl_whitelist, simple_user,
 };
-use hadoop_common::security::{CachedGroups, GroupMapping, SystemGroups};
 use hadoop_common::supervisor::{Supervisor, Watchdog};
-use hadoop_ipc::internal::{authorize_protocols, journal_auth};
-use hadoop_ipc::kerberos::Service;
-use hadoop_ipc::server::{Server, ServerOptions};
+use hadoop_ipc::kerberos::{Service, journal_auth};
+use hadoop_ipc::server::{Server, ServerOptions, authorize_protocols};
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
@@ -26,8 +25,8 @@ use tracing::{error, info, warn};
 
 use super::bind::{bind_inspect, bind_rpc, bind_web};
 use super::end::{HandOverTrigger, ShutdownCause, SoleOwner, second_signal, unless_hung, until};
-use super::handover::{HandOverState, Predecessor, Program, Sockets};
-use super::{Exit, HandOverRequests, StartError, handover};
+use super::handover::{self, HandOverState, Predecessor, Program, Sockets};
+use super::{Exit, HandOverRequests, StartError};
 use crate::fetch::{Credentials, SegmentFetcher};
 use crate::http::{Filter, HttpServer, Site};
 use crate::index::{Follower, Index};

@@ -2,7 +2,7 @@ use std::io;
 use std::pin::Pin;
 use std::time::Duration;
 
-use hadoop_common::internal::daemon::StopSignal;
+use hadoop_common::daemon::StopSignal;
 use hadoop_common::supervisor::Supervisor;
 use rustix::process::Signal as ProcessSignal;
 use tokio::signal::unix::{Signal, SignalKind, signal};

@@ -7,8 +7,7 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::http::header::ACCEPT;
 use axum::http::{HeaderMap, Response, StatusCode, Uri};
-use hadoop_common::conf::{Configuration, Property, trimmed_strings};
-use hadoop_common::internal::secret_keys;
+use hadoop_common::conf::{Configuration, Property, secret_keys, trimmed_strings};
 use regex::{Regex, RegexBuilder};
 use serde_json::{Value, json};
 

@@ -10,13 +10,14 @@ use axum::http::{HeaderValue, Method, Response, StatusCode, Uri};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::routing::get;
 use hadoop_common::conf::Configuration;
-use hadoop_common::internal::is_whitelisted;
-use hadoop_common::internal::keys::{
+use hadoop_common::keys::{
     HTTP_AUTHENTICATION_KERBEROS_ENDPOINT_WHITELIST, SECURITY_AUTHORIZATION,
     SECURITY_INSTRUMENTATION_REQUIRES_ADMIN,
 };
 use hadoop_common::overview;
-use hadoop_common::security::{AccessControlList, AuthToLocal, GroupMapping, default_realm};
+use hadoop_common::security::{
+    AccessControlList, AuthToLocal, GroupMapping, default_realm, is_whitelisted,
+};
 use tokio::task::spawn_blocking;
 
 use super::activity::Activity;

@@ -9,7 +9,7 @@ use axum::http::uri::Scheme;
 use axum::{Extension, Router};
 use futures_util::future::join_all;
 use hadoop_common::host::acceptor::{Acceptor, Overflow, Slot};
-use hadoop_common::internal::counted;
+use hadoop_common::plural::counted;
 use hadoop_ipc::kerberos::Login;
 use hadoop_ipc::net::{Passed, TcpListener, TcpStream, listen};
 use hyper::server::conn::http1;

@@ -4,8 +4,7 @@ use std::time::{Duration, SystemTime};
 
 use axum::http::header::X_FRAME_OPTIONS;
 use axum::http::{HeaderName, HeaderValue};
-use hadoop_common::conf::{ConfError, Configuration};
-use hadoop_common::internal::Fallbacks;
+use hadoop_common::conf::{ConfError, Configuration, Fallbacks};
 use hadoop_common::security::GroupMapping;
 use hadoop_ipc::kerberos::Login;
 use hadoop_ipc::server::RpcMetrics;

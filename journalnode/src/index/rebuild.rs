@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use hadoop_common::internal::counted;
+use hadoop_common::plural::counted;
 use hadoop_common::tools::time::{remaining, span};
 use tracing::info;
 

@@ -1,9 +1,8 @@
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use hadoop_common::internal::without_error_codes;
-use hadoop_proto::inspect::v1;
-use hadoop_proto::inspect::v1::{StatusResponse, WatchRequest};
+use hadoop_common::logging::without_error_codes;
+use hadoop_proto::inspect::v1::{self, StatusResponse, WatchRequest};
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 use tonic::Status;

@@ -60,7 +60,6 @@ impl SegmentClaim {
 impl Journal {
     /// Like [`close`](Self::close), but lets the next process continue the in-progress segment.
     /// `max_idle` is the time for which the writer keeps an unused connection open.
-    #[doc(hidden)]
     pub async fn close_resumably(&self, max_idle: Duration) {
         // A call that has outlasted the RPC server may still reach the disk. The writer gets no
         // response and excludes this node, although the node has every edit.
@@ -121,7 +120,6 @@ impl Journal {
     }
 
     /// Reopens the previous process's segment. The caller must have ruled out a higher epoch.
-    #[doc(hidden)]
     pub async fn confirm_claim(&self) {
         let mut owner = self.turn().await;
         let Owner::Serving(storage) = &mut *owner else { return };

@@ -2,7 +2,7 @@
 
 use std::time::SystemTime;
 
-use hadoop_common::internal::counted;
+use hadoop_common::plural::counted;
 
 use crate::types::{Epoch, JournalId, TxId};
 

@@ -30,17 +30,16 @@ use catch_up::CatchUpSignals;
 use clean_shutdown::SegmentClaim;
 use directory_watch::DirectoryWatch;
 use edits::Positions;
-use hadoop_common::internal::cluster::FailedParts;
+use hadoop_common::cluster::FailedParts;
 use tokio::sync::{Mutex, MutexGuard, watch};
 use tracing::error;
 use waiting::Waiting;
 use writer_watch::WriterWatch;
 
-use crate::engine;
 use crate::engine::cache::EditsCache;
 use crate::engine::{
-    Answer, CommitVerdict, Contents, Decision, Effect, Facts, Failure, Fault, LastBatch, Outcome,
-    Query, SegmentFault, State,
+    self, Answer, CommitVerdict, Contents, Decision, Effect, Facts, Failure, Fault, LastBatch,
+    Outcome, Query, SegmentFault, State,
 };
 use crate::fetch::SegmentFetcher;
 use crate::metrics::{JournalMetrics, ScrubMetrics};

@@ -2,7 +2,7 @@ use std::path::PathBuf;
 use std::sync::PoisonError;
 use std::time::{Duration, Instant, SystemTime};
 
-use hadoop_common::internal::cluster::FinalizedSegment;
+use hadoop_common::cluster::FinalizedSegment;
 use hadoop_common::overview;
 use tokio::sync::watch;
 

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use hadoop_common::internal::cluster::{Hours, JournalNodeHours};
+use hadoop_common::cluster::{Hours, JournalNodeHours};
 use hadoop_common::tools::time::now_ms;
 
 use super::{LatencyHistogram, LatencyQuantiles, LatencyWindow};

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 use hadoop_common::host::files::{self, existing_parent};
-use hadoop_common::internal::without_error_codes;
+use hadoop_common::logging::without_error_codes;
 use rustix::fs::{Access, access};
 use rustix::io::Errno;
 use thiserror::Error;

@@ -10,15 +10,15 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use futures_util::future::{join_all, select_ok};
-use hadoop_cluster::internal::{ClusterAccess, NameservicePoller, Reader, judge_cluster};
-use hadoop_cluster::journal::Caller;
-use hadoop_common::conf::Configuration;
-use hadoop_common::conf::nameservices::internal_nameservices;
-use hadoop_common::internal::PollCache;
-use hadoop_common::internal::cluster::{
+use hadoop_cluster::journal_client::Caller;
+use hadoop_cluster::poll::{ClusterAccess, NameservicePoller, Reader, judge_cluster};
+use hadoop_common::cluster::{
     ClusterInfo, EnsembleInfo, Hours, JournalInfo, NameserviceInfo, PollError, PollErrorKind,
 };
+use hadoop_common::conf::Configuration;
+use hadoop_common::conf::nameservices::internal_nameservices;
 use hadoop_common::overview::{JournalNode, JournalNodeState, JournalReport, Overview, Response};
+use hadoop_common::poll_cache::PollCache;
 use hadoop_common::tools::time::now_ms;
 use hadoop_ipc::client::Identity;
 use tokio::sync::Semaphore;

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use hadoop_common::conf::{ConfError, Configuration, TimeUnit};
-use hadoop_common::internal::keys::{
+use hadoop_common::keys::{
     IPC_CLIENT_CONNECT_RETRY_INTERVAL, IPC_CLIENT_CONNECT_TIMEOUT, IPC_CLIENT_RPC_TIMEOUT_MS,
 };
 use hadoop_ipc::client::{ClientOptions, Identity};

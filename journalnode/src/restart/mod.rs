@@ -41,7 +41,7 @@ mod writer_reach;
 
 pub(crate) use configured::ConfiguredJournal;
 pub(crate) use coordinator::{RestartCoordinator, RestartOptions};
-pub(crate) use hadoop_cluster::internal::ClusterAccess;
+pub(crate) use hadoop_cluster::poll::ClusterAccess;
 pub(crate) use namenodes::{NameNodes, RollError};
 pub(crate) use probe::QuorumProbe;
 pub(crate) use quorum::WriterState;

@@ -12,19 +12,20 @@ use std::io::ErrorKind;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use hadoop_cluster::internal::{
-    CLIENT_PROTOCOL, FileSystemClient, HA_PROTOCOL, is_access_denied, is_busy, is_not_active,
-    retry_while_busy, roll_edits,
-};
+use hadoop_cluster::file_system::{CLIENT_PROTOCOL, FileSystemClient, roll_edits};
+use hadoop_cluster::poll::HA_PROTOCOL;
+use hadoop_cluster::poll_error::is_access_denied;
 use hadoop_cluster::reason;
+use hadoop_cluster::refusal::{is_busy, is_not_active, retry_while_busy};
 use hadoop_common::conf::HostPort;
-use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
-use hadoop_ipc::internal::with_sasl_in_call_timeout;
+use hadoop_ipc::client::{
+    Client, ClientError, ClientOptions, Identity, Target, with_sasl_in_call_timeout,
+};
 use hadoop_proto::Message;
+use hadoop_proto::client_protocol::{EmptyProto, TxIdRequest};
 use hadoop_proto::common::{
     GetServiceStatusRequestProto, GetServiceStatusResponseProto, HaServiceStateProto,
 };
-use hadoop_proto::internal::{EmptyProto, TxIdRequest};
 
 use super::configured::RpcAddresses;
 use super::quorum::WriterState;

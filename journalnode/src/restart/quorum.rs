@@ -4,8 +4,8 @@
 
 use std::time::Duration;
 
+use hadoop_common::cluster::{JournalNodeInfo, PollErrorKind, ShutdownPhase, SyncState};
 use hadoop_common::conf::HostPort;
-use hadoop_common::internal::cluster::{JournalNodeInfo, PollErrorKind, ShutdownPhase, SyncState};
 
 use crate::engine::{CommitVerdict, LastBatch};
 
@@ -336,7 +336,7 @@ impl QuorumState {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use hadoop_common::internal::cluster::{PollError, Standing};
+    use hadoop_common::cluster::{PollError, Standing};
 
     use super::MemberState::{Excluded, InSync, Lagging, NotFormatted, Unreachable};
     use super::*;

@@ -6,10 +6,11 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use hadoop_common::internal::cluster::{JournalPartFailures, PartFailure, RestartReport};
-use hadoop_common::internal::task::spawn_blocking;
-use hadoop_common::internal::{DELAY_READS_METHOD, TEST_DISK_METHOD};
+use hadoop_common::cluster::{
+    DELAY_READS_METHOD, JournalPartFailures, PartFailure, RestartReport, TEST_DISK_METHOD,
+};
 use hadoop_common::overview::JournalReport;
+use hadoop_common::task::spawn_blocking;
 use hadoop_ipc::server::{Call, CallError, Protocol, ProtocolDescriptor, decode_request};
 use hadoop_proto::JsonProto;
 use hadoop_proto::hdfs::{RemoteEditLogManifestProto, RemoteEditLogProto, StorageInfoProto};

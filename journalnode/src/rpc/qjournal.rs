@@ -4,8 +4,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use hadoop_common::internal::cluster::{ArchiveReport, ArchiverStartReport, ArchiverStatus};
-use hadoop_common::internal::{KEEP_JOURNAL_METHOD, KeepJournalRequest};
+use hadoop_common::cluster::{
+    ArchiveReport, ArchiverStartReport, ArchiverStatus, KEEP_JOURNAL_METHOD, KeepJournalRequest,
+};
 use hadoop_ipc::call::{RpcException, class_name};
 use hadoop_ipc::server::{Call, CallError, Protocol, ProtocolDescriptor, decode_request};
 use hadoop_proto::JsonProto;

@@ -4,17 +4,15 @@ use std::sync::Arc;
 use hadoop_common::conf::nameservices::{
     effective_key, internal_nameservices, namenode_rpc_addresses, shared_journal,
 };
-use hadoop_common::conf::{ConfError, Configuration};
-use hadoop_common::internal::keys::{
+use hadoop_common::conf::{ConfError, Configuration, Fallbacks};
+use hadoop_common::keys::{
     HTTP_ANONYMOUS_ALLOWED as ANONYMOUS, HTTP_FILTER_INITIALIZERS as FILTERS,
 };
-use hadoop_common::internal::{Fallbacks, RpcService, custom_filters, note_group_mapping};
 use hadoop_common::security::{
-    AuthToLocal, HostNames, NameError, PrincipalPattern, SecurityError, SystemHostNames,
-    default_realm,
+    AuthToLocal, HostNames, NameError, PrincipalPattern, RpcService, SecurityError,
+    SystemHostNames, custom_filters, default_realm, note_group_mapping,
 };
-use hadoop_ipc::internal::is_library_failure;
-use hadoop_ipc::kerberos::{KerberosError, Login};
+use hadoop_ipc::kerberos::{KerberosError, Login, is_library_failure};
 
 use super::{SettingsError, keys};
 use crate::http::{

@@ -7,8 +7,7 @@ use std::os::unix::process::parent_id;
 use std::time::Duration;
 use std::{fs, process};
 
-use hadoop_common::conf::{ConfError, Configuration, Environment, TimeUnit};
-use hadoop_common::internal::Fallbacks;
+use hadoop_common::conf::{ConfError, Configuration, Environment, Fallbacks, TimeUnit};
 
 use super::{Settings, SettingsError};
 use crate::restart::RestartOptions;

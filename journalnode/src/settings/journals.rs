@@ -4,8 +4,7 @@ use std::path::{Component, Path, PathBuf};
 use std::time::Duration;
 
 use hadoop_common::conf::nameservices::check_journal_addresses;
-use hadoop_common::conf::{ConfError, Configuration, TimeUnit};
-use hadoop_common::internal::Fallbacks;
+use hadoop_common::conf::{ConfError, Configuration, Fallbacks, TimeUnit};
 
 use super::{SettingsError, bandwidth, keys, socket_timeout};
 use crate::index::IndexOptions;

@@ -1,9 +1,11 @@
 use std::path::PathBuf;
 
-use hadoop_cluster::journal::Caller;
+use hadoop_cluster::journal_client::Caller;
 use hadoop_common::conf::Configuration;
-use hadoop_common::internal::{RpcService, port_protection, simple_user};
-use hadoop_common::security::{Authentication, HostNames, PrincipalPattern, SecurityError};
+use hadoop_common::security::{
+    Authentication, HostNames, PrincipalPattern, RpcService, SecurityError, port_protection,
+    simple_user,
+};
 use hadoop_ipc::client::Identity;
 use hadoop_ipc::kerberos::{KerberosOptions, Login};
 use hadoop_ipc::sasl::QopMask;

@@ -18,8 +18,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use hadoop_common::conf::nameservices::{internal_nameservices, suffixed_key};
-use hadoop_common::conf::{ConfError, Configuration, TimeUnit};
-use hadoop_common::internal::Fallbacks;
+use hadoop_common::conf::{ConfError, Configuration, Fallbacks, TimeUnit};
 use hadoop_common::security::{NameError, SecurityError, SystemHostNames};
 use hadoop_ipc::kerberos::KerberosOptions;
 use hadoop_ipc::server::ServerOptions;

@@ -1,13 +1,12 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use hadoop_common::conf::{ConfError, Configuration, HostPort, TimeUnit};
-use hadoop_common::internal::keys::{
+use hadoop_common::conf::{ConfError, Configuration, Fallbacks, HostPort, TimeUnit};
+use hadoop_common::keys::{
     IPC_CLIENT_CONNECTION_MAXIDLETIME, IPC_SERVER_LISTEN_QUEUE_SIZE, IPC_SERVER_MAX_CONNECTIONS,
     SECURITY_AUTHORIZATION,
 };
-use hadoop_common::internal::{Fallbacks, pages_need_credentials};
-use hadoop_common::security::Authentication;
+use hadoop_common::security::{Authentication, pages_need_credentials};
 use hadoop_ipc::server::{IdleRules, ServerOptions};
 
 use super::ssl::server_tls;

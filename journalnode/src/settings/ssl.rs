@@ -1,5 +1,6 @@
-use hadoop_common::conf::{ConfError, Configuration, ProviderProblem, trimmed_strings};
-use hadoop_common::internal::{Fallbacks, RpcService, is_https_only};
+use hadoop_common::conf::nameservices::is_https_only;
+use hadoop_common::conf::{ConfError, Configuration, Fallbacks, ProviderProblem, trimmed_strings};
+use hadoop_common::security::RpcService;
 use hadoop_common::tls::{SslResource, pem_authorities, pem_identity, reload_interval};
 use regex::Regex;
 

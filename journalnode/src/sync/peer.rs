@@ -2,13 +2,12 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use hadoop_cluster::journal::{Caller, JournalNodeClient};
+use hadoop_cluster::journal_client::{Caller, JournalNodeClient};
 use hadoop_common::conf::Configuration;
 use hadoop_common::conf::nameservices::{SharedEditsError, shared_journal};
 use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_ipc::client::{ClientError, Identity, Target};
-use hadoop_ipc::internal::is_local_address;
-use hadoop_ipc::net::resolve;
+use hadoop_ipc::net::{is_local_address, resolve};
 use tracing::{info, warn};
 
 use crate::engine::Manifest;

@@ -3,7 +3,7 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use hadoop_common::internal::counted;
+use hadoop_common::plural::counted;
 use hadoop_ipc::client::{ClientError, Identity, Target};
 use regex::Regex;
 use tokio::time::Instant;
@@ -11,8 +11,7 @@ use tracing::{info, warn};
 
 use super::goal::is_same_namespace;
 use super::{Agreement, Goal, Peer, PeerReport, Peers, RejoinBlocked, agreed};
-use crate::engine;
-use crate::engine::Rejoin;
+use crate::engine::{self, Rejoin};
 use crate::fetch::{Credentials, SegmentFetcher};
 use crate::journal::{Generation, Journal};
 use crate::types::{JournalId, LayoutVersion, SegmentFile, StorageInfo, TxId};

@@ -3,8 +3,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hadoop_common::internal::crypto_provider;
-use hadoop_common::tls::{CallerVerifier, Renewed, first_end};
+use hadoop_common::tls::{CallerVerifier, Renewed, crypto_provider, first_end};
 use regex::Regex;
 use rustls::ServerConfig;
 use rustls::crypto::CryptoProvider;

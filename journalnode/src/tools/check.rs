@@ -16,9 +16,10 @@ use hadoop_common::conf::nameservices::{internal_nameservices, shared_journal};
 use hadoop_common::conf::{Configuration, Environment};
 use hadoop_common::host::files::{existing_parent, explain, ownership};
 use hadoop_common::host::ports::{JOURNALNODE, Kind, Process, overlap};
-use hadoop_common::internal::keys::SHARED_EDITS_DIR;
-use hadoop_common::internal::{RpcService, check_daemon_groups, check_sasl_whitelist, simple_user};
-use hadoop_common::security::{CachedGroups, SystemGroups};
+use hadoop_common::keys::SHARED_EDITS_DIR;
+use hadoop_common::security::{
+    CachedGroups, RpcService, SystemGroups, check_daemon_groups, check_sasl_whitelist, simple_user,
+};
 use hadoop_common::tools::finding::{self, Finding, Verdict};
 use hadoop_common::tools::names::Hosts;
 use hadoop_common::tools::site_files::{self, AREA, remedy};

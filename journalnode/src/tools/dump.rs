@@ -1,11 +1,11 @@
 //! `journalnode dump`: lists the operations in one edits file.
 
-use std::io::{BufWriter, Write};
+use std::fmt;
+use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
-use std::{fmt, io};
 
 use clap::Args;
-use hadoop_common::internal::counted;
+use hadoop_common::plural::counted;
 use hadoop_common::tools::terminal::line;
 use hadoop_common::tools::{ToolExit, report};
 use rustix::fs::{FileType, fstat};

@@ -10,8 +10,7 @@ use futures_util::future::join_all;
 use hadoop_common::conf::{Configuration, HostPort};
 use hadoop_common::tools::ToolExit;
 use hadoop_common::tools::terminal::line;
-use hadoop_ipc::internal::is_local_address;
-use hadoop_ipc::net::resolve;
+use hadoop_ipc::net::{is_local_address, resolve};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 

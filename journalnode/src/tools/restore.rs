@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::{ArgGroup, Args};
-use hadoop_common::internal::parse_directories;
+use hadoop_common::storage_directories::parse_directories;
 use hadoop_common::tools::ToolExit;
 
 use self::console::Consent;

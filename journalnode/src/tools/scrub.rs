@@ -1,10 +1,9 @@
 //! `journalnode scrub`: makes a running JournalNode check its finalized segments immediately.
 
-use std::io;
-use std::io::Write;
+use std::io::{self, Write};
 
 use clap::Args;
-use hadoop_common::internal::counted;
+use hadoop_common::plural::counted;
 use hadoop_common::tools::ToolExit;
 use hadoop_common::tools::terminal::{OutputStyle, Tone, printable};
 use hadoop_proto::inspect::v1::scrub_finding::Verdict;

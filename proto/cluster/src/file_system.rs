@@ -9,13 +9,13 @@ use std::time::Duration;
 use hadoop_common::conf::HostPort;
 use hadoop_ipc::call::class_name::SERVICE_FAILED;
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
-use hadoop_proto::common::{GetServiceStatusResponseProto, HaServiceStateProto};
-use hadoop_proto::internal::{
+use hadoop_proto::client_protocol::{
     BoolResponse, CreateRequest, DeleteRequest, EmptyProto, EventsResponse, FileInfoResponse,
     FileStatus, ListingRequest, ListingResponse, MkdirsRequest, PathRequest, Permission,
     RenameRequest, SafeModeRequest, ServerDefaultsResponse, SnapshotRequest,
     SnapshottableListingResponse, TxIdRequest, TxIdResponse,
 };
+use hadoop_proto::common::{GetServiceStatusResponseProto, HaServiceStateProto};
 use hadoop_proto::{Message, Required};
 
 use crate::is_unknown_method;
@@ -317,4 +317,17 @@ impl FileSystemClient {
         let response: BoolResponse = self.call("setSafeMode", &SafeModeRequest { action }).await?;
         Ok(response.result)
     }
+}
+
+/// The timeout for a roll, which waits for the namespace lock and for the JournalNodes.
+const ROLL_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Makes an active NameNode start a new segment, as `hdfs dfsadmin -rollEdits` does. The caller
+/// must be a superuser. A NameNode that cannot reach a majority of JournalNodes aborts during a
+/// roll.
+pub async fn roll_edits(namenode: Target, identity: Identity) -> Result<(), ClientError> {
+    let client = Client::new(namenode, ClientOptions::new(CLIENT_PROTOCOL, 1, identity));
+    let EmptyProto {} =
+        retry_while_busy(|| client.call_within(ROLL_TIMEOUT, "rollEdits", &EmptyProto {})).await?;
+    Ok(())
 }

@@ -2,25 +2,18 @@
 //! servers. They work with Hadoop's daemons and with this project's daemons. The public clients are
 //! read-only.
 
-mod file_system;
-#[doc(hidden)]
-pub mod internal;
-mod journal_client;
+pub mod file_system;
+pub mod journal_client;
 pub mod namenode;
-mod poll;
-mod poll_error;
-mod refusal;
-mod snapshots;
+pub mod poll;
+pub mod poll_error;
+pub mod refusal;
+pub mod snapshots;
 pub mod web;
-
-/// Read-only clients for the JournalNodes of a journal.
-pub mod journal {
-    pub use crate::journal_client::{Caller, JournalBeans, JournalNodeClient};
-}
 
 use std::time::Duration;
 
-use hadoop_common::internal::without_error_codes;
+use hadoop_common::logging::without_error_codes;
 use hadoop_ipc::call::class_name::RPC_NO_SUCH_METHOD;
 use hadoop_ipc::client::ClientError;
 

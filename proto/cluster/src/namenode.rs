@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::time::Duration;
 
-use hadoop_common::internal::cluster::{NameNodeState, PollError, Polled, Text};
+use hadoop_common::cluster::{NameNodeState, PollError, Polled, Text};
 use serde_json::Value;
 
 use crate::poll_error::of_page;
@@ -36,7 +36,8 @@ pub struct NameNodePages {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct NameNodeFigures {
     pub(crate) since_ms: Option<u64>,
-    pub(crate) last_txid: Option<u64>,
+    /// The last transaction that the NameNode has written or applied.
+    pub last_txid: Option<u64>,
     pub(crate) checkpoint_txid: Option<u64>,
     pub(crate) checkpoint_ms: Option<u64>,
 }
@@ -130,7 +131,8 @@ impl NameNodePages {
         Some(NameNodeIdentity { cluster_id: cluster_id.map(Into::into), major_version })
     }
 
-    pub(crate) async fn software_version(&self) -> Option<String> {
+    /// Returns the NameNode's release of Hadoop, if its web server responds.
+    pub async fn software_version(&self) -> Option<String> {
         self.text(VERSION).await.ok()?
     }
 
@@ -153,7 +155,8 @@ impl NameNodePages {
         })
     }
 
-    pub(crate) async fn safe_mode_text(&self) -> Result<String, String> {
+    /// Returns the NameNode's safe mode message.
+    pub async fn safe_mode_text(&self) -> Result<String, String> {
         self.text(SAFE_MODE).await.map(Option::unwrap_or_default).map_err(|error| error.to_string())
     }
 

@@ -2,7 +2,7 @@
 
 use std::io::{self, ErrorKind};
 
-use hadoop_common::internal::cluster::{PollError, PollErrorKind};
+use hadoop_common::cluster::{PollError, PollErrorKind};
 use hadoop_ipc::call::class_name::{ACCESS_CONTROL, AUTHORIZATION, RPC_NO_SUCH_PROTOCOL};
 use hadoop_ipc::client::{ClientError, HowClosed};
 

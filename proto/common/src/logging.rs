@@ -52,7 +52,6 @@ impl<W> OneLine<W> {
 }
 
 /// Removes every ` (os error N)`, which adds nothing to the system's description of an error.
-#[doc(hidden)]
 pub fn without_error_codes(text: &str) -> String {
     let mut parts = text.split(" (os error ");
     let first = parts.next().unwrap_or_default().to_owned();
@@ -91,6 +90,11 @@ impl<W: Write> Write for OneLine<W> {
     fn flush(&mut self) -> io::Result<()> {
         self.to.flush()
     }
+}
+
+/// Returns the text of a system error up to its ` (os error N)`.
+pub fn without_code(error: &str) -> &str {
+    error.split(" (os error ").next().unwrap_or(error)
 }
 
 #[cfg(test)]

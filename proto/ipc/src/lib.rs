@@ -8,8 +8,6 @@ pub mod class_name;
 pub mod client;
 mod exception;
 pub mod frame;
-#[doc(hidden)]
-pub mod internal;
 pub mod kerberos;
 pub mod net;
 pub mod sasl;

@@ -6,7 +6,7 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
-use hadoop_cluster::internal::FileSystemClient;
+use hadoop_cluster::file_system::FileSystemClient;
 use hadoop_common::conf::HostPort;
 use hadoop_ipc::client::Identity;
 use system_tests::cluster::Cluster;

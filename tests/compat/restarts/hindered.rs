@@ -4,7 +4,7 @@ use std::fs;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use hadoop_cluster::internal::FileSystemClient;
+use hadoop_cluster::file_system::FileSystemClient;
 use hadoop_common::conf::HostPort;
 use hadoop_ipc::client::Identity;
 use system_tests::cluster::{Cluster, ClusterBuilder};

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use hadoop_cluster::internal::FileSystemClient;
-use hadoop_cluster::journal::{Caller, JournalNodeClient};
+use hadoop_cluster::file_system::FileSystemClient;
+use hadoop_cluster::journal_client::{Caller, JournalNodeClient};
 use hadoop_common::conf::HostPort;
 use hadoop_ipc::client::{ClientError, Identity, Target};
 use system_tests::bench::JournalWriter;

@@ -2,7 +2,7 @@
 //! the cluster is a model. `broken_hadoop` runs samples of the same sequences on real daemons.
 
 use anyhow::{Context, Result, bail, ensure};
-use hadoop_common::internal::cluster::{
+use hadoop_common::cluster::{
     ClusterInfo, Election, Implementation, JournalInfo, JournalNodeDetails, JournalNodeInfo, Lock,
     NameNodeInfo, NameNodeState, Pause, PollError, PollErrorKind, Polled, Readiness, SafeMode,
     SelfFencing, SyncState, Verdict,

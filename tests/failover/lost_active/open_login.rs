@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use failover::fence::{FenceOptions, FenceTarget, Fencer};
-use failover::internal::{login_shows_free_port, ping_login};
 use failover::types::{ActiveNode, NameNodeId};
 use system_tests::process::WorkDir;
 use system_tests::ssh::{KeyKind, KeyPair, Sshd, Victim};
@@ -39,11 +38,11 @@ fn a_ping_needs_a_response_and_does_not_run_the_forced_command() {
             let fencer = Fencer::parse(&method, options)?;
             let mut login = fencer.begin_ahead(&target).await;
             proxy.pause();
-            let mut ping = Box::pin(ping_login(&mut login));
+            let mut ping = Box::pin(login.ping());
             ensure!(timeout(SILENCE_TIMEOUT, &mut ping).await.is_err(), "sshd was not contacted");
             proxy.resume();
             ensure!(timeout(EVENT_TIMEOUT, ping).await?, "the login has closed");
-            ensure!(!login_shows_free_port(&login, &target).await);
+            ensure!(!login.shows_free_port(&target).await);
             ensure!(victim.is_alive()? && victim.answers(), "the forced command has run");
             fencer.fence_from(login, &target).await;
             ensure!(victim.killed_by()? == Some(9), "the login no longer works");
@@ -65,8 +64,8 @@ fn the_check_of_a_port_kills_nothing_and_leaves_the_login_usable() {
         let (used, free) = (target(victim.port()), target(1));
         block_on(async {
             let login = fencer.begin_ahead(&used).await;
-            ensure!(!login_shows_free_port(&login, &used).await);
-            ensure!(login_shows_free_port(&login, &free).await);
+            ensure!(!login.shows_free_port(&used).await);
+            ensure!(login.shows_free_port(&free).await);
             ensure!(victim.is_alive()? && victim.answers());
             ensure!(fencer.fence_from(login, &used).await.fenced_by.is_some());
             ensure!(victim.killed_by()? == Some(9) && sshd.logins()? == 1);

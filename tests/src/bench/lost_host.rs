@@ -4,7 +4,7 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use failover::internal::recommended_client_settings;
+use failover::tools::doctor::clients::recommended_settings;
 use hadoop_ipc::client::Target;
 
 use super::rounds::{ClientSettings, SETTLE};
@@ -85,7 +85,7 @@ fn client_site(client: ClientSettings, cluster: &Site) -> Result<Site> {
     let mut site = Site::new();
     if client == ClientSettings::Recommended {
         let version = cluster.release()?.hadoop.to_string();
-        for (key, value) in recommended_client_settings(&version).context(version)? {
+        for (key, value) in recommended_settings(&version).context(version)? {
             eprintln!("client: {key}={value}");
             site.set(key, value);
         }

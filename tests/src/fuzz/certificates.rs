@@ -6,9 +6,10 @@ use std::path::PathBuf;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use hadoop_common::internal::check_server_chain;
 use hadoop_common::keystore::{KeyStore, Passwords};
-use hadoop_common::tls::{CallerVerifier, IdentitySource, Names, Trust, TrustSource, explain};
+use hadoop_common::tls::{
+    CallerVerifier, IdentitySource, Names, Trust, TrustSource, check_server_chain, explain,
+};
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, SHA1_OUTPUT_LEN, digest};
 use ring::signature::Ed25519KeyPair;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};

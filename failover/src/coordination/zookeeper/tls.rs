@@ -4,8 +4,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hadoop_common::internal::task;
 use hadoop_common::security::{HostNames, SystemHostNames};
+use hadoop_common::task;
 use hadoop_common::tls::{
     HostCheck, IdentitySource, Names, Renewed, TrustSource, Wildcard, client_config,
     explain as certificate,

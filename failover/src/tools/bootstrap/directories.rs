@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use hadoop_common::conf::Configuration;
-use hadoop_common::internal::keys::{NAMENODE_EDITS_DIR, NAMENODE_NAME_DIR};
-use hadoop_common::internal::storage_directories;
+use hadoop_common::keys::{NAMENODE_EDITS_DIR, NAMENODE_NAME_DIR};
+use hadoop_common::storage_directories::storage_directories;
 use md5::{Digest, Md5};
 use rustix::io::{FdFlags, fcntl_setfd};
 

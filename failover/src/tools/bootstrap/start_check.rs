@@ -1,10 +1,10 @@
 //! Checks whether a NameNode that has a namespace can start with it.
 
 use anyhow::{Result, bail};
-use hadoop_cluster::internal::{ClusterAccess, JournalPoller, Reader};
-use hadoop_cluster::journal::Caller;
+use hadoop_cluster::journal_client::Caller;
+use hadoop_cluster::poll::{ClusterAccess, JournalPoller, Reader};
 use hadoop_cluster::web::Credentials;
-use hadoop_common::internal::cluster::{AccessResult, Sources, StartObstacle};
+use hadoop_common::cluster::{AccessResult, Sources, StartObstacle};
 
 use super::survey::Survey;
 use crate::cluster::{LocalHost, NameDirectories};

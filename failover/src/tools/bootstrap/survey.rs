@@ -3,7 +3,7 @@
 
 use anyhow::{Context, Result};
 use futures_util::future::join_all;
-use hadoop_cluster::journal::{Caller, JournalNodeClient};
+use hadoop_cluster::journal_client::{Caller, JournalNodeClient};
 use hadoop_cluster::reason;
 use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_ipc::client::ClientError;

@@ -9,7 +9,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use hadoop_cluster::web::{Credentials, HttpClient};
 use hadoop_common::conf::{ConfError, Configuration, TimeUnit};
-use hadoop_common::internal::keys::{IPC_CLIENT_CONNECT_TIMEOUT, IPC_CLIENT_RPC_TIMEOUT_MS};
+use hadoop_common::keys::{IPC_CLIENT_CONNECT_TIMEOUT, IPC_CLIENT_RPC_TIMEOUT_MS};
 use serde_json::Value;
 use tokio::time::timeout;
 
@@ -95,7 +95,7 @@ impl ClientGeneration {
 
 /// Returns the settings that `doctor` recommends for clients of a Hadoop version, or `None` if the
 /// version cannot be parsed.
-pub(crate) fn recommended_settings(version: &str) -> Option<Vec<(&'static str, String)>> {
+pub fn recommended_settings(version: &str) -> Option<Vec<(&'static str, String)>> {
     Some(ClientGeneration::of_version(version)?.recommended_settings(RECOMMENDED_CALL_TIMEOUT_MS))
 }
 

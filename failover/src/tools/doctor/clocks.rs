@@ -2,7 +2,7 @@ use std::time::UNIX_EPOCH;
 
 use futures_util::future::join_all;
 use hadoop_cluster::web::{Credentials, HttpClient};
-use hadoop_common::internal::cluster::JournalInfo;
+use hadoop_common::cluster::JournalInfo;
 use hadoop_common::tools::time;
 use tokio::time::timeout;
 

@@ -1,7 +1,7 @@
+use hadoop_common::cluster::NameserviceInfo;
 use hadoop_common::conf::Configuration;
 use hadoop_common::conf::nameservices::{internal_nameservices, namenode_ids, shared_journal};
-use hadoop_common::internal::cluster::NameserviceInfo;
-use hadoop_common::internal::keys::HA_ZOOKEEPER_QUORUM;
+use hadoop_common::keys::HA_ZOOKEEPER_QUORUM;
 use hadoop_common::tools::names::Hosts;
 use tokio::task::spawn_blocking;
 

@@ -2,15 +2,14 @@
 
 use std::time::Duration;
 
-use hadoop_cluster::internal::{
-    DirectoryEntry, FileSystemClient, NameNodeAddresses, SNAPSHOT_PREFIX, snapshot_bug_warning,
-    software_version,
-};
+use hadoop_cluster::file_system::{DirectoryEntry, FileSystemClient};
 use hadoop_cluster::namenode::NameNodePages;
+use hadoop_cluster::poll::NameNodeAddresses;
 use hadoop_cluster::reason;
+use hadoop_cluster::snapshots::{SNAPSHOT_PREFIX, snapshot_bug_warning};
 use hadoop_cluster::web::Credentials;
+use hadoop_common::cluster::NameserviceInfo;
 use hadoop_common::conf::Configuration;
-use hadoop_common::internal::cluster::NameserviceInfo;
 use hadoop_common::tools::time::{ago, now_ms};
 use hadoop_ipc::client::{ClientError, Identity};
 
@@ -60,7 +59,7 @@ pub(super) async fn check(
     };
     let client = FileSystemClient::new(&addresses.client, identity, CALL_TIMEOUT);
     let pages = NameNodePages::new(addresses.web_servers, CALL_TIMEOUT, credentials);
-    match tokio::join!(read(conf, &client), software_version(&pages)) {
+    match tokio::join!(read(conf, &client), pages.software_version()) {
         (Ok(protections), hadoop_version) => {
             let archiver_failure = info.journal.snapshot_failure.as_deref().map(str::to_owned);
             Protections { archiver_failure, hadoop_version, ..protections }

@@ -1,10 +1,9 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use hadoop_common::cluster::{FencingTest, NameserviceInfo};
 use hadoop_common::conf::Configuration;
-use hadoop_common::internal::cluster::{FencingTest, NameserviceInfo};
-use hadoop_ipc::internal::is_local_address;
-use hadoop_ipc::net::resolve;
+use hadoop_ipc::net::{is_local_address, resolve};
 use tokio::time::timeout;
 
 use super::{Finding, SEE_STATUS, Verdict};

@@ -1,9 +1,9 @@
-use hadoop_common::conf::nameservices::{SharedEditsError, shared_journal};
-use hadoop_common::conf::{Configuration, QuorumJournalUriError};
-use hadoop_common::internal::cluster::{
+use hadoop_common::cluster::{
     JournalInfo, JournalNodeInfo, NameserviceInfo, PollError, PollErrorKind, SyncState,
 };
-use hadoop_common::internal::keys::SHARED_EDITS_DIR;
+use hadoop_common::conf::nameservices::{SharedEditsError, shared_journal};
+use hadoop_common::conf::{Configuration, QuorumJournalUriError};
+use hadoop_common::keys::SHARED_EDITS_DIR;
 
 use super::{Finding, SEE_STATUS};
 

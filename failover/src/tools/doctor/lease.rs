@@ -8,11 +8,9 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use hadoop_common::cluster::{AccessResult, NameNodeInfo, NameNodeState, NameserviceInfo};
 use hadoop_common::conf::HostPort;
 use hadoop_common::conf::nameservices::shared_journal;
-use hadoop_common::internal::cluster::{
-    AccessResult, NameNodeInfo, NameNodeState, NameserviceInfo,
-};
 use hadoop_common::journal_nodes::SharedJournal;
 use hadoop_common::tools::time::now_ms;
 use hadoop_ipc::net::resolve;
@@ -265,8 +263,8 @@ fn list(obstacles: &[LeaseObstacle]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::internal::cluster::AccessResult::{NoRpc, OtherNamespace, Unknown, Works};
-    use hadoop_common::internal::cluster::JournalAccess;
+    use hadoop_common::cluster::AccessResult::{NoRpc, OtherNamespace, Unknown, Works};
+    use hadoop_common::cluster::JournalAccess;
 
     use super::*;
     use crate::tools::doctor::tests::healthy_cluster;

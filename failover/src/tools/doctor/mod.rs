@@ -3,7 +3,7 @@
 
 #[cfg(feature = "tls")]
 mod certificates;
-pub(crate) mod clients;
+pub mod clients;
 mod clocks;
 mod configuration;
 mod deletions;
@@ -19,13 +19,13 @@ use std::sync::Arc;
 
 use clap::Args;
 use futures_util::future::join_all;
+use hadoop_common::cluster::EnsembleInfo;
 use hadoop_common::conf::HostPort;
 use hadoop_common::host::ports::{Kind, PortOwner, ZKFC};
-use hadoop_common::internal::cluster::EnsembleInfo;
-use hadoop_common::internal::{
-    RpcService, check_daemon_groups, check_sasl_whitelist, simple_user, task,
+use hadoop_common::security::{
+    NoGroups, RpcService, check_daemon_groups, check_sasl_whitelist, simple_user,
 };
-use hadoop_common::security::NoGroups;
+use hadoop_common::task;
 use hadoop_common::tools::{ToolExit, finding, listening, site_files};
 use hadoop_ipc::kerberos::{KerberosError, KerberosOptions, Service};
 
@@ -269,8 +269,8 @@ fn remedy(context: &Context, failure: &StartFailure) -> String {
 
 #[cfg(test)]
 mod tests {
+    use hadoop_common::cluster::ClusterInfo;
     use hadoop_common::conf::{Configuration, Environment};
-    use hadoop_common::internal::cluster::ClusterInfo;
     use hadoop_common::overview::Overview;
 
     use super::NameserviceSettings;

@@ -1,4 +1,4 @@
-use hadoop_common::internal::cluster::{
+use hadoop_common::cluster::{
     AccessResult, Condition, NameNodeState, NameserviceInfo, PartFailure,
 };
 

@@ -4,8 +4,8 @@ mod outage_tests;
 use std::path::Path;
 
 use futures_util::future::join_all;
+use hadoop_common::cluster::{NameserviceInfo, PollErrorKind, Step};
 use hadoop_common::conf::HostPort;
-use hadoop_common::internal::cluster::{NameserviceInfo, PollErrorKind, Step};
 
 use super::Finding;
 use crate::cluster::{

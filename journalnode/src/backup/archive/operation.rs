@@ -1,6 +1,6 @@
 use std::fmt;
 
-use hadoop_proto::internal::{AclEntry, XAttr, ZoneInfo};
+use hadoop_proto::client_protocol::{AclEntry, XAttr, ZoneInfo};
 use prost::Message;
 
 use crate::quorum::engine::Op;

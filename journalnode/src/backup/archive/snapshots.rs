@@ -5,12 +5,10 @@ use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
 use futures_util::future::join_all;
-use hadoop_cluster::internal::{
-    DirectoryEntry, FileSystemClient, SNAPSHOT_PREFIX, snapshot_bug_warning,
-};
+use hadoop_cluster::file_system::{DirectoryEntry, FileSystemClient};
 use hadoop_cluster::reason;
-use hadoop_common::internal::compact_utc;
-use hadoop_common::tools::time::{now_ms, parse_utc};
+use hadoop_cluster::snapshots::{SNAPSHOT_PREFIX, snapshot_bug_warning};
+use hadoop_common::tools::time::{compact_utc, now_ms, parse_utc};
 use hadoop_ipc::client::ClientError;
 use itertools::Itertools;
 use tracing::info;

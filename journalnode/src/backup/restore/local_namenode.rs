@@ -6,10 +6,9 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail, ensure};
 use hadoop_common::conf::Configuration;
 use hadoop_common::conf::nameservices::effective_key;
-use hadoop_common::internal::keys::{HA_NAMENODE_ID, NAMENODE_EDITS_DIR, NAMENODE_NAME_DIR};
-use hadoop_common::internal::storage_directories;
-use hadoop_ipc::internal::is_local_address;
-use hadoop_ipc::net::resolve;
+use hadoop_common::keys::{HA_NAMENODE_ID, NAMENODE_EDITS_DIR, NAMENODE_NAME_DIR};
+use hadoop_common::storage_directories::storage_directories;
+use hadoop_ipc::net::{is_local_address, resolve};
 use itertools::Itertools;
 
 use crate::backup::archive::{CURRENT, Cluster, ClusterNameNode};

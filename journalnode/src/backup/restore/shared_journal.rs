@@ -7,8 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use futures_util::future::{join_all, try_join_all};
-use hadoop_cluster::internal::keep_journal;
-use hadoop_cluster::journal::JournalNodeClient;
+use hadoop_cluster::journal_client::JournalNodeClient;
 use hadoop_cluster::reason;
 use hadoop_common::conf::Configuration;
 use hadoop_ipc::client::{ClientError, Target};
@@ -107,7 +106,7 @@ impl SharedJournal {
     ) -> Result<()> {
         for node in self.formatted_nodes().await? {
             let copy =
-                keep_journal(node, restore_ms).await.map_err(|error| failure(node, &error))?;
+                node.keep_journal(restore_ms).await.map_err(|error| failure(node, &error))?;
             on_response(node.target(), copy.as_deref());
         }
         Ok(())

@@ -3,7 +3,7 @@
 use anyhow::{Result, anyhow, bail, ensure};
 use futures_util::future::join_all;
 use hadoop_common::conf::Configuration;
-use hadoop_common::internal::quote;
+use hadoop_common::tools::shell::quote;
 use itertools::Itertools;
 
 use crate::backup::archive::{Cluster, JournalSource, Owner, Restorer, Store};

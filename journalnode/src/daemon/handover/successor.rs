@@ -4,7 +4,7 @@ use std::process::Child;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use hadoop_common::internal::counted;
+use hadoop_common::plural::counted;
 use hadoop_ipc::server::{CarriedProtection, ExportedConnection, HaltError};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::task::spawn_blocking;

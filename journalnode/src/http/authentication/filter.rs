@@ -8,15 +8,14 @@ use axum::http::uri::Scheme;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Response, StatusCode};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use hadoop_common::internal::is_whitelisted;
-use hadoop_common::security::AuthToLocal;
-use hadoop_ipc::internal::check_replay_cache;
+use hadoop_common::security::{AuthToLocal, is_whitelisted};
+use hadoop_ipc::kerberos::check_replay_cache;
 use tokio::task::spawn_blocking;
 use tracing::{debug, warn};
 
-use super::cookie::{AuthToken, KERBEROS, SIMPLE, Signer, millis_in};
+use super::cookie::{self, AuthToken, KERBEROS, SIMPLE, Signer, millis_in};
 use super::options::{FilterOptions, Kind, OWN_PATHS};
-use super::{Caller, KnownCallers, Negotiator, cookie};
+use super::{Caller, KnownCallers, Negotiator};
 use crate::http::page::{Query, error_page};
 
 const NEGOTIATE: &str = "Negotiate";

@@ -3,11 +3,10 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use hadoop_cluster::internal::failed_parts;
-use hadoop_cluster::journal::JournalNodeClient;
+use hadoop_cluster::journal_client::JournalNodeClient;
+use hadoop_common::cluster::PartFailure;
 use hadoop_common::conf::Configuration;
 use hadoop_common::host::ports::{JOURNALNODE, Kind, PortOwner};
-use hadoop_common::internal::cluster::PartFailure;
 use hadoop_common::tools::finding::Finding;
 use hadoop_ipc::client::Target;
 use hadoop_ipc::kerberos::Login;
@@ -51,7 +50,7 @@ pub(super) async fn check(
         );
         let subject = format!("journal {}", journal.id());
         let row = |failure| Finding::doubtful(AREA, &subject, failure, PartFailure::REMEDY);
-        match failed_parts(&client).await {
+        match client.report().await.map(|report| report.unwrap_or_default().failed_parts.own) {
             Ok(failures) => findings.extend(failures.into_iter().map(row)),
             Err(error) => {
                 let found = format!("cannot read the report of the running daemon: {error}");

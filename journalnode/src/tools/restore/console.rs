@@ -7,7 +7,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use hadoop_common::internal::counted;
+use hadoop_common::plural::counted;
 use hadoop_common::tools::terminal::line;
 use hadoop_common::tools::time::{ago, now_ms, utc};
 use tokio::time::timeout;

@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
-use hadoop_cluster::internal::{FileSystemClient, last_txid, roll_edits, safe_mode_text};
+use hadoop_cluster::file_system::{FileSystemClient, roll_edits};
 use hadoop_cluster::namenode::NameNodePages;
 use hadoop_cluster::reason;
-use hadoop_common::internal::{counted, quote};
+use hadoop_common::plural::counted;
+use hadoop_common::tools::shell::quote;
 use hadoop_ipc::client::ClientError;
 use regex::Regex;
 
@@ -136,7 +137,7 @@ async fn check_blocks(
     uri: &str,
 ) -> Option<String> {
     let fsck = format!("hdfs fsck {}/ -includeSnapshots", quote(uri));
-    let text = safe_mode_text(&active.pages).await.unwrap_or_else(|error| error);
+    let text = active.pages.safe_mode_text().await.unwrap_or_else(|error| error);
     let Some((missing, total)) = block_counts(&text, hold_blocks) else {
         return Some(format!(
             "Cannot count the missing blocks ({text}). Check for missing blocks with `{fsck}`."
@@ -155,7 +156,7 @@ async fn check_blocks(
     // A standby that left safe mode without knowing the block locations could not take over.
     for standby in running.iter().filter(|one| !one.is_active) {
         let name = &standby.namenode.name;
-        match safe_mode_text(&standby.pages).await.map(|text| block_counts(&text, hold_blocks)) {
+        match standby.pages.safe_mode_text().await.map(|text| block_counts(&text, hold_blocks)) {
             Ok(Some((1.., _))) => {
                 return Some(format!("{name} is still waiting for block reports."));
             }
@@ -175,7 +176,7 @@ fn block_counts(safe_mode_text: &str, hold_blocks: u64) -> Option<(u64, u64)> {
 
 impl RunningNameNode<'_> {
     async fn last_txid(&self) -> Result<u64, String> {
-        let txid = last_txid(&self.pages.figures().await?);
+        let txid = self.pages.figures().await?.last_txid;
         txid.ok_or_else(|| format!("{} did not report a transaction ID", self.namenode.name))
     }
 

@@ -13,8 +13,8 @@ use std::io::ErrorKind;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
-use hadoop_common::internal::quote;
 use hadoop_common::tools::report;
+use hadoop_common::tools::shell::quote;
 use hadoop_common::tools::time::now_ms;
 use hadoop_ipc::client::Target;
 use hadoop_ipc::net::connect_within;

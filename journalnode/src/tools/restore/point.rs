@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use anyhow::{Result, bail, ensure};
 use chrono::Local;
 use clap::Args;
-use hadoop_common::internal::quote;
+use hadoop_common::tools::shell::quote;
 use hadoop_common::tools::time::now_ms;
 use itertools::Itertools;
 

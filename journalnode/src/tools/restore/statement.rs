@@ -1,8 +1,8 @@
 //! Prints the contents of an archive, the changes that a restore discards, and the operator's next
 //! steps.
 
-use hadoop_common::internal::counted;
-use hadoop_common::internal::quote;
+use hadoop_common::plural::counted;
+use hadoop_common::tools::shell::quote;
 use hadoop_common::tools::time::{span, utc};
 
 use super::console::{say, size, time_and_age};

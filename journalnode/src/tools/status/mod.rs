@@ -2,14 +2,13 @@
 
 mod print;
 
-use std::io;
-use std::io::Write;
+use std::io::{self, Write};
 use std::time::Duration;
 
 use clap::Args;
 use futures_util::future::join_all;
-use hadoop_cluster::internal::{JournalPoller, Reader};
-use hadoop_common::internal::cluster::Sources;
+use hadoop_cluster::poll::{JournalPoller, Reader};
+use hadoop_common::cluster::Sources;
 use hadoop_common::tools::terminal::{OutputStyle, can_erase};
 use hadoop_common::tools::{ToolExit, report};
 use print::{QuorumStatus, exit};

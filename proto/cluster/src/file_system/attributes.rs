@@ -1,7 +1,7 @@
 //! The calls that read and change the attributes of a file or directory.
 
 use hadoop_ipc::client::ClientError;
-use hadoop_proto::internal::{
+use hadoop_proto::client_protocol::{
     AclEntry, AclStatusResponse, ContentSummary, ContentSummaryResponse, EmptyProto, FileStatus,
     FsStatsResponse, ModifyAclRequest, PathRequest, Permission, QuotaUsage, QuotaUsageResponse,
     SetOwnerRequest, SetPermissionRequest, SetPolicyRequest, SetQuotaRequest, SetTimesRequest,

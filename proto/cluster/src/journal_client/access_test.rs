@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use hadoop_common::cluster::{AccessResult, JournalAccess, PollErrorKind};
 use hadoop_common::conf::HostPort;
-use hadoop_common::internal::cluster::{AccessResult, JournalAccess, PollErrorKind};
-use hadoop_common::internal::without_error_codes;
+use hadoop_common::logging::without_error_codes;
 use hadoop_ipc::net::connect_within;
 use http_body_util::{BodyExt, Limited};
 use hyper::StatusCode;

@@ -1,4 +1,4 @@
-use hadoop_common::internal::cluster::{
+use hadoop_common::cluster::{
     Implementation, IndexProgress, JournalNodeDetails, JournalNodeInfo, Standing, SyncState,
 };
 use serde_json::Value;

@@ -1,10 +1,10 @@
 use std::time::Duration;
 
-use hadoop_common::conf::HostPort;
-use hadoop_common::internal::cluster::{
-    ArchiveReport, ArchiverStartReport, ArchiverStatus, PollError, PollErrorKind, Polled, Text,
+use hadoop_common::cluster::{
+    ArchiveReport, ArchiverStartReport, ArchiverStatus, KEEP_JOURNAL_METHOD, KeepJournalRequest,
+    PollError, PollErrorKind, Polled, Text,
 };
-use hadoop_common::internal::{KEEP_JOURNAL_METHOD, KeepJournalRequest};
+use hadoop_common::conf::HostPort;
 use hadoop_common::overview::JournalReport;
 use hadoop_ipc::call::class_name::{AUTHORIZATION, RPC_NO_SUCH_PROTOCOL};
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
@@ -132,7 +132,11 @@ impl JournalNodeClient {
 
     /// Reports the state of a backup to a `journalnode`. Hadoop's JournalNode does not have this
     /// method.
-    pub(crate) async fn report_archive(&self, status: ArchiverStatus) -> Result<(), ClientError> {
+    pub async fn report_archive(&self, status: ArchiverStatus) -> Result<(), ClientError> {
+        // The age of the archive is unknown until the first pass succeeds.
+        if status.archive.at_ms == 0 {
+            return self.report_archiver_start(status.archive.error.unwrap_or_default()).await;
+        }
         let ArchiverStatus { archive, snapshot_failure, failed_parts } = status;
         let report = ArchiveReport {
             journal: self.journal.identifier.clone(),
@@ -145,10 +149,7 @@ impl JournalNodeClient {
         self.writers.call::<_, JsonProto>(ArchiveReport::METHOD, &request).await.map(drop)
     }
 
-    pub(crate) async fn report_archiver_start(
-        &self,
-        start_failure: Text,
-    ) -> Result<(), ClientError> {
+    async fn report_archiver_start(&self, start_failure: Text) -> Result<(), ClientError> {
         let report = ArchiverStartReport {
             journal: self.journal.identifier.clone(),
             nameservice: self.nameservice.clone(),
@@ -158,10 +159,9 @@ impl JournalNodeClient {
         self.writers.call::<_, JsonProto>(ArchiveReport::METHOD, &request).await.map(drop)
     }
 
-    pub(crate) async fn keep_journal(
-        &self,
-        restore_ms: u64,
-    ) -> Result<Option<String>, ClientError> {
+    /// Makes the node save a copy of its journal, and returns the directory of the copy; `None` for
+    /// Hadoop's JournalNode.
+    pub async fn keep_journal(&self, restore_ms: u64) -> Result<Option<String>, ClientError> {
         let journal = self.journal.identifier.clone();
         let nameservice = self.nameservice.clone();
         let request = KeepJournalRequest { journal, nameservice, restore_ms };

@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-use hadoop_common::internal::cluster::{
-    ClusterInfo, Health, NameNodeInfo, NameNodeState, NameserviceInfo,
-};
+use hadoop_common::cluster::{ClusterInfo, Health, NameNodeInfo, NameNodeState, NameserviceInfo};
 
 /// The longest wait, which covers a stall and a controller's check of its host.
 const MAX_CONFIRMATION: Duration = Duration::from_secs(20);

@@ -3,11 +3,11 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use hadoop_common::conf::HostPort;
-use hadoop_common::internal::cluster::{
+use hadoop_common::cluster::{
     ControllerInfo, ControllerReport, Health, Implementation, PollError, PollErrorKind, Polled,
     SelfFencing, Sources, record_poll,
 };
+use hadoop_common::conf::HostPort;
 use hadoop_common::overview::Overview;
 use hadoop_common::tools::time::now_ms;
 use hadoop_ipc::client::{Client, ClientError, Identity};

@@ -3,7 +3,7 @@
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use hadoop_common::internal::cluster::{PollError, PollErrorKind, Polled};
+use hadoop_common::cluster::{PollError, PollErrorKind, Polled};
 
 use super::locked;
 

@@ -1,8 +1,8 @@
 //! Reads what the NameNodes of a nameservice must agree on.
 
+use hadoop_common::cluster::{Fact, NameNodeFacts};
 use hadoop_common::conf::{HostPort, QuorumJournalUri};
-use hadoop_common::internal::cluster::{Fact, NameNodeFacts};
-use hadoop_common::internal::keys::{
+use hadoop_common::keys::{
     AUTOMATIC_FAILOVER, NAMENODE_RPC_BIND_HOST, RPC_PROTECTION, SECURITY_AUTHENTICATION,
     SHARED_EDITS_DIR,
 };

@@ -4,14 +4,14 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use hadoop_common::conf::{Configuration, HostPort};
-use hadoop_common::internal::cluster::{
+use hadoop_common::cluster::{
     ExpectedTxids, JournalAccess, JournalInfo, JournalNodeInfo, LogEnd, PollError, PollErrorKind,
     Sources, set_aside_foreign_nodes,
 };
-use hadoop_common::internal::is_https_only;
-use hadoop_common::internal::keys::{JOURNALNODE_HTTP_ADDRESS, JOURNALNODE_HTTPS_ADDRESS};
+use hadoop_common::conf::nameservices::is_https_only;
+use hadoop_common::conf::{Configuration, HostPort};
 use hadoop_common::journal_nodes::SharedJournal;
+use hadoop_common::keys::{JOURNALNODE_HTTP_ADDRESS, JOURNALNODE_HTTPS_ADDRESS};
 use hadoop_common::tools::time::now_ms;
 use hadoop_ipc::client::{ClientError, Identity, Target};
 use hadoop_ipc::net::resolve;

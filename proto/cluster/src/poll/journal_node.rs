@@ -4,11 +4,11 @@
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use hadoop_common::conf::HostPort;
-use hadoop_common::internal::cluster::{
+use hadoop_common::cluster::{
     FinalizedSegment, Implementation, JournalNodeInfo, JournalPartFailures, PollError,
     PollErrorKind, Polled, Sources, SyncState, record_poll,
 };
+use hadoop_common::conf::HostPort;
 use hadoop_common::tools::time::now_ms;
 use hadoop_ipc::client::ClientError;
 use hadoop_proto::qjournal::GetEditLogManifestResponseProto;

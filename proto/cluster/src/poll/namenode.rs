@@ -3,16 +3,16 @@
 use std::sync::Mutex;
 use std::time::Duration;
 
-use hadoop_common::conf::nameservices::{
-    NAMENODE_RPC_PORT, NameNodeAddress, effective_key, namenode_web_servers, suffixed_key,
-};
-use hadoop_common::conf::{Configuration, HostPort};
-use hadoop_common::internal::cluster::{
+use hadoop_common::cluster::{
     Condition, ControllerReport, Health, LateRole, MIN_TOLERANCE_MS, NameNodeFacts, NameNodeInfo,
     NameNodeProgress, NameNodeState, OngoingFailover, PollError, PollErrorKind, Polled, Readiness,
     SafeMode, ServiceCheck, Sources, Stall, record_poll,
 };
-use hadoop_common::internal::keys::{
+use hadoop_common::conf::nameservices::{
+    NAMENODE_RPC_PORT, NameNodeAddress, effective_key, namenode_web_servers, suffixed_key,
+};
+use hadoop_common::conf::{Configuration, HostPort};
+use hadoop_common::keys::{
     HA_ZKFC_PORT, NAMENODE_LIFELINE_RPC_ADDRESS, NAMENODE_RPC_ADDRESS, NAMENODE_SERVICERPC_ADDRESS,
 };
 use hadoop_ipc::call::class_name::HEALTH_CHECK_FAILED;

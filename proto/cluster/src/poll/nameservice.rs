@@ -4,15 +4,14 @@
 use std::sync::Mutex;
 
 use futures_util::future::join_all;
-use hadoop_common::conf::Configuration;
-use hadoop_common::conf::nameservices::namenode_ids;
-use hadoop_common::internal::cluster::{
+use hadoop_common::cluster::{
     ClusterInfo, EnsembleInfo, Fact, FencingTest, JournalInfo, NameNodeInfo, NameNodeState,
     NameserviceInfo, PollError, ServiceCheck, Sources, Stall, TailingPolicy, Text,
 };
-use hadoop_common::internal::keys::{INTERNAL_NAMESERVICES, SHARED_EDITS_DIR};
-use hadoop_common::internal::own_journal;
+use hadoop_common::conf::nameservices::namenode_ids;
+use hadoop_common::conf::{Configuration, own_journal};
 use hadoop_common::journal_nodes::SharedJournal;
+use hadoop_common::keys::{INTERNAL_NAMESERVICES, SHARED_EDITS_DIR};
 use hadoop_common::tools::time::now_ms;
 
 use super::namenode::{NameNodeAddresses, NameNodePoller, PolledNameNode};

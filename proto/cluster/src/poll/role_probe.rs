@@ -4,8 +4,8 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
+use hadoop_common::cluster::LateRole;
 use hadoop_common::conf::HostPort;
-use hadoop_common::internal::cluster::LateRole;
 use hadoop_ipc::client::Identity;
 use tokio::task::JoinHandle;
 use tokio::time::sleep;

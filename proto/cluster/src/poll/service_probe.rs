@@ -8,8 +8,8 @@
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
+use hadoop_common::cluster::{Polled, ServiceCheck, Stall};
 use hadoop_common::conf::HostPort;
-use hadoop_common::internal::cluster::{Polled, ServiceCheck, Stall};
 use hadoop_ipc::client::{ClientError, Identity};
 use tokio::sync::watch;
 use tokio::time::timeout;

@@ -1,8 +1,8 @@
 //! Reads the settings that decide how often a healthy standby loads edits.
 
+use hadoop_common::cluster::TailingPolicy;
 use hadoop_common::conf::{Configuration, TimeUnit};
-use hadoop_common::internal::cluster::TailingPolicy;
-use hadoop_common::internal::keys::{HA_LOG_ROLL_PERIOD, HA_TAIL_EDITS_PERIOD};
+use hadoop_common::keys::{HA_LOG_ROLL_PERIOD, HA_TAIL_EDITS_PERIOD};
 
 const TAIL_BACKOFF_MAX: &str = "dfs.ha.tail-edits.period.backoff-max";
 const CHECKPOINT_PERIOD: &str = "dfs.namenode.checkpoint.period";

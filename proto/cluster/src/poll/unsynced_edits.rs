@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
+use hadoop_common::cluster::{Stall, StallSign};
 use hadoop_common::conf::{Configuration, TimeUnit};
-use hadoop_common::internal::cluster::{Stall, StallSign};
-use hadoop_common::internal::keys::{HA_LOG_ROLL_PERIOD, SECURITY_AUTHENTICATION};
+use hadoop_common::keys::{HA_LOG_ROLL_PERIOD, SECURITY_AUTHENTICATION};
 
 /// The stall threshold. It exceeds the ten seconds for which Hadoop's JournalNode caches its
 /// metrics.

@@ -1,8 +1,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use hadoop_common::conf::{ConfError, Configuration};
-use hadoop_common::internal::Fallbacks;
+use hadoop_common::conf::{ConfError, Configuration, Fallbacks};
 use hadoop_common::security::{
     AuthToLocal, HostNames, SecurityError, SystemHostNames, default_realm,
 };

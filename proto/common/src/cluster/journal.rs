@@ -1,5 +1,6 @@
 //! The JournalNodes of one journal, and how their states are compared.
 
+pub(super) mod methods;
 pub(super) mod restart;
 
 use std::ops::RangeInclusive;

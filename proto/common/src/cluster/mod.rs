@@ -30,6 +30,9 @@ pub use election::{
 };
 pub use host::{AccessResult, HostFaults, JournalAccess, StartObstacle, StoredNamespace};
 pub use hours::{Hours, JournalNodeHours};
+pub use journal::methods::{
+    DELAY_READS_METHOD, KEEP_JOURNAL_METHOD, KeepJournalRequest, TEST_DISK_METHOD,
+};
 pub use journal::restart::{RestartReport, ShutdownPhase};
 pub use journal::{
     Archive, ExpectedTxids, IndexProgress, JournalInfo, JournalNodeDetails, JournalNodeInfo,
@@ -48,6 +51,6 @@ pub use reports::{ArchiveReport, ArchiverStartReport, ArchiverStatus, Controller
 pub use sources::{SilentSource, Sources, record_poll};
 pub use suspension::Suspension;
 pub use tailing::{FinalizedSegment, MIN_TOLERANCE_MS, TailingDelay, TailingPolicy};
-pub use text::{Text, without_code};
+pub use text::Text;
 pub use verdict::{Level, Margin, Margins, Step, Verdict};
 pub use zookeeper::{EnsembleInfo, ZooKeeperRole, ZooKeeperServerInfo};

@@ -5,7 +5,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use serde::{Deserialize, Serialize};
 
 use super::poll_error::Polled;
-use super::text::{Text, without_code};
+use super::text::Text;
+use crate::logging::without_code;
 use crate::tools::time::now_ms;
 
 /// A server that was polled and did not respond. The overview shows its last known values.

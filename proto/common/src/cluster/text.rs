@@ -44,11 +44,6 @@ impl From<String> for Text {
     }
 }
 
-/// Returns the text of a system error up to its ` (os error N)`.
-pub fn without_code(error: &str) -> &str {
-    error.split(" (os error ").next().unwrap_or(error)
-}
-
 /// Returns the character, or a replacement if it is whitespace, a control character or invisible.
 fn harmless(c: char) -> char {
     match c {

@@ -9,7 +9,7 @@
 //! `HdfsConfiguration`, `GenericOptionsParser`, `DFSUtil` and `NetUtils` (`createSocketAddr`).
 
 mod address;
-pub(crate) mod advice;
+mod advice;
 mod configuration;
 mod defaults;
 mod encoding;
@@ -17,16 +17,17 @@ mod environment;
 mod error;
 mod generic_options;
 mod password;
-pub(crate) mod redaction;
+mod redaction;
 mod typed;
 mod values;
 mod xml;
 
 pub mod nameservices;
-pub(crate) mod own_journal;
+mod own_journal;
 
 pub use address::{HostPort, HostPortError, QuorumJournalUri, QuorumJournalUriError};
 pub use advice::Misspelling;
+pub use advice::fallbacks::Fallbacks;
 pub use configuration::{Configuration, Property};
 pub use environment::Environment;
 pub use error::{
@@ -34,4 +35,6 @@ pub use error::{
     Warning,
 };
 pub use generic_options::GenericOptions;
+pub use own_journal::{JournalLookupError, own_journal};
+pub use redaction::{redact_command, redact_old_report, secret_keys};
 pub use values::{TimeUnit, java_trim, trimmed_strings};

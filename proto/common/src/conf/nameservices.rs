@@ -113,7 +113,8 @@ fn or_none(ids: Vec<String>) -> Vec<Option<String>> {
     if ids.is_empty() { vec![None] } else { ids.into_iter().map(Some).collect() }
 }
 
-pub(crate) fn is_https_only(conf: &Configuration) -> Result<bool, ConfError> {
+/// Whether the cluster's web servers use only HTTPS.
+pub fn is_https_only(conf: &Configuration) -> Result<bool, ConfError> {
     Ok(conf.trimmed(HTTP_POLICY)?.is_some_and(|policy| policy.eq_ignore_ascii_case("HTTPS_ONLY")))
 }
 

@@ -3,9 +3,9 @@
 
 pub mod acceptor;
 pub mod descriptors;
-pub(crate) mod dns;
+pub mod dns;
 pub mod files;
-pub(crate) mod inodes;
+pub mod inodes;
 pub mod ports;
 
 use crate::process::{LOOKUP_TIMEOUT, run_with_timeout};

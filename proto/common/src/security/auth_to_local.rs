@@ -1,12 +1,9 @@
 use regex::Regex;
 
-use super::{
-    error::{Authentication, NameError, SecurityError},
-    principal::KerberosName,
-    replacement::Replacement,
-};
-use crate::conf::Configuration;
-use crate::conf::advice::fallbacks::Fallbacks;
+use super::error::{Authentication, NameError, SecurityError};
+use super::principal::KerberosName;
+use super::replacement::Replacement;
+use crate::conf::{Configuration, Fallbacks};
 use crate::keys::{SECURITY_AUTH_TO_LOCAL, SECURITY_AUTH_TO_LOCAL_MECHANISM};
 
 /// The semantics of the rules: `hadoop.security.auth_to_local.mechanism`.

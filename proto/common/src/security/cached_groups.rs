@@ -59,7 +59,8 @@ impl GroupMapping for CachedGroups {
     }
 }
 
-pub(crate) const MAPPING: &str = "hadoop.security.group.mapping";
+/// The key that names the class of the group mapping.
+pub const MAPPING: &str = "hadoop.security.group.mapping";
 pub(super) const NULL_MAPPING: &str = "NullGroupsMapping";
 
 /// Returns the class of the configured mapping, without the package of Hadoop's own mappings.

@@ -14,7 +14,7 @@ pub fn is_whitelisted(entries: &[String], path: &str) -> bool {
 }
 
 /// Whether Hadoop's `KerberosAuthenticationHandler` starts with this entry.
-pub(crate) fn is_accepted_by_hadoop(entry: &str) -> bool {
+pub fn is_accepted_by_hadoop(entry: &str) -> bool {
     let name = entry.strip_prefix('/').unwrap_or_default();
     !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
 }

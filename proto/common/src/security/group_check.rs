@@ -12,7 +12,7 @@ use super::principal::{PrincipalPattern, default_realm};
 use super::restrictions::{RpcService, served_namenodes};
 use super::service_authorization::{AccessControlList, ServiceLists, service_lists};
 use crate::conf::nameservices::effective_key;
-use crate::conf::{Configuration, advice::fallbacks::Fallbacks};
+use crate::conf::{Configuration, Fallbacks};
 use crate::keys::{JOURNALNODE_KERBEROS_PRINCIPAL, NAMENODE_KERBEROS_PRINCIPAL};
 
 /// Records how the operating system's groups differ from the configured mapping in the ACLs of one

@@ -10,25 +10,32 @@
 //! `MachineList`, `KerberosName`, `HadoopKerberosName`, `SecurityUtil` and `Groups`.
 
 mod auth_to_local;
-pub(crate) mod cached_groups;
-pub(crate) mod endpoint_whitelist;
+mod cached_groups;
+mod endpoint_whitelist;
 mod error;
 mod expiring_cache;
-pub(crate) mod group_check;
+mod group_check;
 mod groups;
 mod hosts;
 mod principal;
 mod replacement;
-pub(crate) mod restrictions;
+mod restrictions;
 mod service_authorization;
-pub(crate) mod whitelist;
+mod whitelist;
 
 pub use auth_to_local::{AuthToLocal, Mechanism};
-pub use cached_groups::CachedGroups;
+pub use cached_groups::{CachedGroups, MAPPING as GROUP_MAPPING};
+pub use endpoint_whitelist::{is_accepted_by_hadoop, is_whitelisted, whitelist_entry_for};
 pub use error::{
     Authentication, KerberosCause, KerberosError, NameError, SecurityError, UnknownProtection,
 };
+pub use group_check::{check_daemon_groups, note_group_mapping};
 pub use groups::{GroupMapping, NoGroups, SystemGroups};
 pub use hosts::{HostNames, MachineList, SystemHostNames};
-pub use principal::{KerberosName, PrincipalPattern, ServerPrincipal, default_realm};
+pub use principal::{KerberosName, PrincipalPattern, ServerPrincipal, default_realm, simple_user};
+pub use restrictions::{
+    PortProtection, RpcService, check_sasl_whitelist, custom_filters, pages_need_credentials,
+    port_protection,
+};
 pub use service_authorization::{ADMINISTRATORS, AccessControlList, ServiceAuthorization};
+pub use whitelist::SaslWhitelist;

@@ -256,6 +256,13 @@ fn matcher(glob: &str) -> Option<GlobMatcher> {
     Some(GlobBuilder::new(glob).empty_alternates(true).build().ok()?.compile_matcher())
 }
 
+/// Returns the user as Hadoop determines it without Kerberos.
+pub fn simple_user(conf: &Configuration) -> Option<String> {
+    let environment = conf.environment();
+    let named = environment.variable("HADOOP_USER_NAME").filter(|name| !name.is_empty());
+    named.or_else(|| environment.property("user.name")).map(str::to_owned)
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

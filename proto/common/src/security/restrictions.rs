@@ -6,7 +6,7 @@ use super::whitelist::{FIXED_FILE, SaslWhitelist, preferred_address};
 use crate::conf::nameservices::{
     NameNodeAddress, internal_nameservices, is_https_only, namenode_rpc_addresses,
 };
-use crate::conf::{ConfError, Configuration, advice::fallbacks::Fallbacks};
+use crate::conf::{ConfError, Configuration, Fallbacks};
 use crate::keys::{
     HTTP_AUTHENTICATION_TYPE, HTTP_FILTER_INITIALIZERS, HTTPS_NEEDS_CLIENT_CERTIFICATE,
     NAMESERVICE_ID, POLICY_FILE, RPC_PROTECTION,

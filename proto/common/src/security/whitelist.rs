@@ -8,7 +8,7 @@ use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 use ipnet::IpNet;
 
 use super::hosts::HostNames;
-use crate::conf::{Configuration, advice::fallbacks::Fallbacks};
+use crate::conf::{Configuration, Fallbacks};
 
 pub(super) const FIXED_FILE: &str = "hadoop.security.sasl.fixedwhitelist.file";
 const DEFAULT_FIXED_FILE: &str = "/etc/hadoop/fixedwhitelist";

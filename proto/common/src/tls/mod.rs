@@ -38,6 +38,18 @@ mod resource;
 mod signature;
 mod signing;
 mod sources;
+/// Checks a server's chain and host name as an HTTPS client does. The fuzz target calls this
+/// function.
+pub fn check_server_chain(
+    trust: &Trust,
+    chain: &[rustls_pki_types::CertificateDer<'_>],
+    host: &rustls_pki_types::ServerName<'_>,
+    now: rustls_pki_types::UnixTime,
+) -> Result<(), rustls::Error> {
+    let (server, others) = chain.split_first().ok_or(rustls::Error::NoCertificatesPresented)?;
+    check_server(trust, (HostCheck::Named, Wildcard::AnyDepth), server, others, host, now)
+}
+
 #[cfg(test)]
 mod tests;
 mod verifier;
@@ -48,6 +60,7 @@ use std::sync::Arc;
 use rustls::{ClientConfig, Error, sign::SingleCertAndKey};
 
 pub use names::{HostCheck, Names, Wildcard};
+pub use provider::crypto_provider;
 pub use refusal::explain;
 pub use renewed::Renewed;
 pub(crate) use renewed::reload_failures;

@@ -4,7 +4,7 @@
 pub mod finding;
 pub mod listening;
 pub mod names;
-pub(crate) mod shell;
+pub mod shell;
 pub mod site_files;
 pub mod table;
 pub mod terminal;

@@ -5,8 +5,7 @@ use crate::conf::Configuration;
 use crate::keys::{
     HTTP_AUTHENTICATION_KERBEROS_ENDPOINT_WHITELIST as WHITELIST, HTTP_AUTHENTICATION_TYPE,
 };
-use crate::security::cached_groups::MAPPING as GROUP_MAPPING;
-use crate::security::endpoint_whitelist::{is_accepted_by_hadoop, whitelist_entry_for};
+use crate::security::{GROUP_MAPPING, is_accepted_by_hadoop, whitelist_entry_for};
 
 /// The report area for findings about site files and individual settings.
 pub const AREA: &str = "configuration";

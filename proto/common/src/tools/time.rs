@@ -96,6 +96,11 @@ fn clock(at: OffsetDateTime) -> String {
     format!("{:02}:{:02}:{:02}", at.hour(), at.minute(), at.second())
 }
 
+/// Formats milliseconds since 1970 for use in a name, as `20261224T091500Z`.
+pub fn compact_utc(at_ms: u64) -> String {
+    utc(at_ms).replace(['-', ':'], "").replace(' ', "T")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,35 +1,26 @@
-use std::{
-    io,
-    net::SocketAddr,
-    sync::{
-        Arc,
-        atomic::{AtomicU64, Ordering::Relaxed},
-    },
-    time::Duration,
-};
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
 
 use bytes::{Buf, Bytes};
-use hadoop_common::internal::task;
-use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
-    sync::{mpsc, oneshot},
-    task::AbortHandle,
-    time::{Instant, sleep, timeout, timeout_at},
-};
+use hadoop_common::task;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::sync::{mpsc, oneshot};
+use tokio::task::AbortHandle;
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use super::{
-    ClientError, ClientOptions, Closed, Identity, Target,
-    error::SaslTimedOut,
-    negotiation::{SaslTimeouts, negotiate},
-    pending::Pending,
-    reply::Replies,
-    request::{ClientId, context, opening, ping, wrapped},
-};
-use crate::{
-    call::CallId,
-    net::{Destination, OwnedReadHalf, OwnedWriteHalf},
-    sasl::{Established, Wrapper},
-};
+use super::error::SaslTimedOut;
+use super::negotiation::{SaslTimeouts, negotiate};
+use super::pending::Pending;
+use super::reply::Replies;
+use super::request::{ClientId, context, opening, ping, wrapped};
+use super::{ClientError, ClientOptions, Closed, Identity, Target};
+use crate::call::CallId;
+use crate::net::{Destination, OwnedReadHalf, OwnedWriteHalf};
+use crate::sasl::{Established, Wrapper};
 
 /// The maximum number of requests that are queued for the sending task.
 const QUEUED_REQUESTS: usize = 4;

@@ -12,6 +12,7 @@ mod pending;
 mod reply;
 mod request;
 
-pub use caller::{Client, Disconnected};
-pub use error::{ClientError, Closed, HowClosed, RemoteException};
+pub use caller::{Client, Disconnected, connect_with_sasl_timeouts, with_sasl_in_call_timeout};
+pub use error::{ClientError, Closed, HowClosed, RemoteException, SaslTimedOut};
+pub use link::look_up;
 pub use options::{ClientOptions, Identity, SecureClient, Target};

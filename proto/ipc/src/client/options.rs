@@ -1,15 +1,14 @@
-use std::{sync::Arc, time::Duration};
+use std::sync::Arc;
+use std::time::Duration;
 
-use hadoop_common::{
-    conf::Configuration,
-    internal::simple_user,
-    security::{
-        Authentication, HostNames, KerberosName, SecurityError, ServerPrincipal, SystemHostNames,
-        default_realm,
-    },
+use hadoop_common::conf::Configuration;
+use hadoop_common::security::{
+    Authentication, HostNames, KerberosName, SecurityError, ServerPrincipal, SystemHostNames,
+    default_realm, simple_user,
 };
 
-use crate::{kerberos::Login, sasl::QopMask};
+use crate::kerberos::Login;
+use crate::sasl::QopMask;
 
 /// The address of a server. The name is resolved at every connect.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, derive_more::Display)]

@@ -1,26 +1,22 @@
 //! Kerberos support based on the MIT Kerberos library.
 
-use std::{
-    fs::File,
-    io::Read,
-    path::Path,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Duration,
-};
+use std::fs::File;
+use std::io::Read;
+use std::path::Path;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use bytes::Bytes;
-use gss_credentials::{ServerContext, ServerKeys, internal::with_default_credentials};
+use gss_credentials::{ServerContext, ServerKeys, with_default_credentials};
 use hadoop_common::host::files;
-use libgssapi::{
-    context::{ClientCtx, CtxFlags, SecurityContext},
-    credential::{Cred, CredUsage},
-    error::{Error, MajorFlags},
-    name::Name,
-    oid::{
-        GSS_MECH_KRB5, GSS_MECH_SPNEGO, GSS_NT_HOSTBASED_SERVICE, GSS_NT_KRB5_PRINCIPAL, OidSet,
-    },
-    util::Buf,
+use libgssapi::context::{ClientCtx, CtxFlags, SecurityContext};
+use libgssapi::credential::{Cred, CredUsage};
+use libgssapi::error::{Error, MajorFlags};
+use libgssapi::name::Name;
+use libgssapi::oid::{
+    GSS_MECH_KRB5, GSS_MECH_SPNEGO, GSS_NT_HOSTBASED_SERVICE, GSS_NT_KRB5_PRINCIPAL, OidSet,
 };
+use libgssapi::util::Buf;
 use tracing::{debug, warn};
 
 use super::library::{LIBRARY_FAILED, replay_cache_name};

@@ -44,7 +44,8 @@ use crate::sasl::GssContext;
 
 pub use gss::{Acceptor, Login};
 pub use hadoop_common::security::{KerberosCause, KerberosError};
-pub use service::{KerberosMechanism, KerberosOptions, Service};
+pub use library::{check_replay_cache, is_library_failure};
+pub use service::{KerberosMechanism, KerberosOptions, Service, controller_auth, journal_auth};
 
 /// A client's context, with its first token.
 #[derive(derive_more::Debug)]

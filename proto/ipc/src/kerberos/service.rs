@@ -1,17 +1,15 @@
-use std::{
-    net::IpAddr,
-    path::{Path, PathBuf},
-    sync::Arc,
-    time::Duration,
-};
+use std::net::IpAddr;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
 
 use hadoop_common::conf::Configuration;
-use hadoop_common::internal::{PortProtection, RpcService, SaslWhitelist, port_protection};
-use hadoop_common::security::{KerberosName, SecurityError, SystemHostNames};
-use tokio::{
-    task::{JoinError, spawn_blocking},
-    time::timeout,
+use hadoop_common::security::{
+    KerberosName, PortProtection, RpcService, SaslWhitelist, SecurityError, SystemHostNames,
+    port_protection,
 };
+use tokio::task::{JoinError, spawn_blocking};
+use tokio::time::timeout;
 use tracing::{info, warn};
 
 use super::{Acceptor, KerberosError, Login, Mech};

@@ -4,15 +4,13 @@
 //! thread that is reading the cache. A lock would make all threads wait for a slow KDC. Each login
 //! therefore fills a new cache, and a cache that threads share is never cleared.
 
-use std::{
-    sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc},
-    thread,
-    time::{Duration, Instant},
-};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
+use std::thread;
+use std::time::{Duration, Instant};
 
-use gss_credentials::internal::{MemoryCache, unique_memory_name};
-use gss_credentials::{Source, acquire};
-use libgssapi::{credential::Cred, error::Error};
+use gss_credentials::{MemoryCache, Source, acquire, unique_memory_name};
+use libgssapi::credential::Cred;
+use libgssapi::error::Error;
 use tracing::debug;
 
 /// How long the caller that starts a renewal waits before it uses the old tickets.

@@ -26,9 +26,12 @@ mod system;
 use std::{io, net::SocketAddr, time::Duration};
 
 pub use destination::Destination;
+#[cfg(feature = "simulation")]
+pub use network::{Connection, Listener, Network, Reader, Writer, install_network};
 pub use race::Race;
 pub use system::{Passed, SendFile};
 
+pub use local::is_local_address;
 #[cfg(feature = "simulation")]
 pub use simulated::{
     OwnedReadHalf, OwnedWriteHalf, TcpListener, TcpStream, adopt, adopt_listener, connect_from,

@@ -16,25 +16,19 @@
 //!
 //! A fencing method must never reach the wrong host, so it uses [`Freshness::Current`].
 
-use std::{
-    collections::HashMap,
-    io,
-    net::SocketAddr,
-    sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError},
-    thread,
-    time::Duration,
-};
-
-use dns_lookup::{AddrInfoHints, LookupErrorKind, SockType, getaddrinfo};
-use hadoop_common::internal::is_name_absent;
-use itertools::Itertools;
-use tokio::{
-    sync::watch,
-    time::{Instant, timeout_at},
-};
-use tracing::{info, warn};
+use std::collections::HashMap;
+use std::net::SocketAddr;
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+use std::{io, thread};
 
 use LookupFailure::{NoSuchName, TryAgain};
+use dns_lookup::{AddrInfoHints, LookupErrorKind, SockType, getaddrinfo};
+use hadoop_common::host::dns::is_name_absent;
+use itertools::Itertools;
+use tokio::sync::watch;
+use tokio::time::{Instant, timeout_at};
+use tracing::{info, warn};
 
 /// The timeout for a DNS lookup if an earlier result is cached.
 const REFRESH_TIMEOUT: Duration = Duration::from_millis(250);

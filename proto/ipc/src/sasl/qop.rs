@@ -1,8 +1,6 @@
-use hadoop_common::internal::keys::RPC_PROTECTION;
-use hadoop_common::{
-    conf::Configuration,
-    security::{SecurityError, UnknownProtection},
-};
+use hadoop_common::conf::Configuration;
+use hadoop_common::keys::RPC_PROTECTION;
+use hadoop_common::security::{SecurityError, UnknownProtection};
 
 use super::SaslError;
 

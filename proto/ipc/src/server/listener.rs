@@ -9,12 +9,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use hadoop_common::host::descriptors::{AcceptFailures, Episode, RPC_PART, connections_in};
-use hadoop_common::internal::task;
-use tokio::{
-    sync::{Notify, Semaphore},
-    time::{Instant, sleep, sleep_until, timeout, timeout_at},
-};
-use tokio_util::{sync::CancellationToken, task::TaskTracker};
+use hadoop_common::task;
+use tokio::sync::{Notify, Semaphore};
+use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
 use tracing::warn;
 
 use super::execute::{Executor, Gauge, Limits};

@@ -17,14 +17,15 @@ mod writer;
 
 pub use crate::call::{CallError, RpcException, decode_request};
 pub use crate::sasl::Auth;
-pub use authorize::{Authorize, ServiceLevel};
+pub use authorize::{Authorize, ServiceLevel, authorize_protocols};
 pub use connection::{
     Action, CallerState, CarriedProtection, CloseReason, Connection, ConnectionSettings,
     ConnectionState, IncomingCall,
 };
 pub use gate::ExportedConnection;
 pub use hand_over::{HaltError, HandOverControl};
-pub use listener::Server;
+pub use listener::{Server, disable_call_threads};
 pub use metrics::{MetricsSnapshot, RpcMetrics};
 pub use options::{IdleRules, ServerOptions};
 pub use router::{Call, Caller, Protocol, ProtocolDescriptor, Router};
+pub use session::connection_closed;

@@ -2,26 +2,18 @@
 //! deleted name. Each test re-executes itself in its own network namespace, where it acts as the
 //! DNS server.
 
-use std::{
-    env, fs, io,
-    net::{Ipv4Addr, SocketAddr, UdpSocket},
-    process::Command,
-    sync::atomic::{AtomicU8, Ordering},
-    thread,
-    time::{Duration, Instant},
-};
+use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
+use std::process::Command;
+use std::sync::atomic::{AtomicU8, Ordering};
+use std::time::{Duration, Instant};
+use std::{env, fs, io, thread};
 
-use hadoop_ipc::{
-    client::{Client, ClientOptions, Target},
-    internal::is_local_address,
-    net::{connect_within, listen, resolve},
-    server::ServerOptions,
-};
+use hadoop_ipc::client::{Client, ClientOptions, Target};
+use hadoop_ipc::net::{connect_within, is_local_address, listen, resolve};
+use hadoop_ipc::server::ServerOptions;
 use hadoop_proto::common::GetProtocolVersionsRequestProto;
-use tokio::{
-    net::TcpStream,
-    time::{sleep, timeout},
-};
+use tokio::net::TcpStream;
+use tokio::time::{sleep, timeout};
 
 use crate::server::{NAME, start};
 

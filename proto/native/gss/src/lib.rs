@@ -9,11 +9,7 @@
 
 mod memory_cache;
 
-/// Items that `hadoop-ipc` needs. They are unsupported, and may change in any release.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::memory_cache::{MemoryCache, unique_memory_name, with_default_credentials};
-}
+pub use memory_cache::{MemoryCache, unique_memory_name, with_default_credentials};
 
 use std::{
     ffi::{CString, c_int},

@@ -9,17 +9,17 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use hadoop_common::internal::cluster::Level;
+use cases::{Case, Directory, State};
+use hadoop_common::cluster::Level;
 use rand::seq::SliceRandom;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::Value;
 use system_tests::ha::UserProcess;
 use system_tests::process::{WorkDir, wait_until};
+use testbed::{OPERATOR, Testbed};
 
 use super::operator::{Cluster, follow_advice};
-use cases::{Case, Directory, State};
-use testbed::{OPERATOR, Testbed};
 
 /// The number of clusters among which the cases are divided.
 const PARTS: usize = 4;

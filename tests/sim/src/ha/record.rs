@@ -5,7 +5,7 @@ use std::fmt::Display;
 use std::ops::Range;
 use std::time::Duration;
 
-use failover::internal::ControllerEvent;
+use failover::simulation::ControllerEvent;
 use test_support::fault::Role;
 use tokio::time::Instant;
 

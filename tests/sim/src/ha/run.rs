@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
-use failover::internal::ControllerEvent::UnreportedLockChange;
+use failover::simulation::ControllerEvent::UnreportedLockChange;
 use test_support::fault::{Fault, Role, Shutdown};
 use test_support::schedule::{Schedule, TimedFault};
 use tokio::runtime::Builder;

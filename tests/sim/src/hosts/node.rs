@@ -8,8 +8,8 @@ use std::time::{Duration, SystemTime};
 
 use futures_util::FutureExt;
 use hadoop_common::conf::{Configuration, Environment};
-use hadoop_common::internal::task;
 use hadoop_common::security::NoGroups;
+use hadoop_common::task;
 use hadoop_ipc::client::Identity;
 use hadoop_ipc::server::{Protocol, Server, ServerOptions};
 use journalnode::fetch::SegmentFetcher;

@@ -6,7 +6,7 @@ use std::{fmt, io};
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use hadoop_common::conf::HostPort;
-use hadoop_common::internal::task;
+use hadoop_common::task;
 use hadoop_ipc::net::{Race, TcpStream, connect_any, resolve};
 use rand::seq::SliceRandom;
 use tokio::time::{sleep, timeout};

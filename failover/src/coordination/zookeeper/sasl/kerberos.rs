@@ -2,8 +2,8 @@ use std::net::IpAddr;
 use std::path::Path;
 use std::sync::Arc;
 
-use hadoop_common::internal::task;
 use hadoop_common::security::{HostNames, SystemHostNames};
+use hadoop_common::task;
 use hadoop_ipc::kerberos::{KerberosError, Login, Mech, StartedContext};
 
 use super::super::client::{Connection, ServerRefusal};

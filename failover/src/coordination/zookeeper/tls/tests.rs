@@ -6,8 +6,7 @@ use std::process::Command;
 use std::sync::Arc;
 
 use hadoop_common::conf::{Configuration, Environment};
-use hadoop_common::internal::crypto_provider;
-use hadoop_common::tls::{CallerVerifier, IdentitySource, TrustSource};
+use hadoop_common::tls::{CallerVerifier, IdentitySource, TrustSource, crypto_provider};
 use hadoop_ipc::net::{self, TcpStream};
 use rustls::ServerConfig;
 use rustls::sign::SingleCertAndKey;

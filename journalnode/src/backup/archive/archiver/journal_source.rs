@@ -4,10 +4,10 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use futures_util::StreamExt;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
-use hadoop_cluster::internal::{HadoopDaemonCache, send_archive_report};
-use hadoop_cluster::journal::JournalNodeClient;
+use hadoop_cluster::journal_client::JournalNodeClient;
+use hadoop_cluster::poll::HadoopDaemonCache;
 use hadoop_cluster::{is_unknown_method, reason};
-use hadoop_common::internal::cluster::ArchiverStatus;
+use hadoop_common::cluster::ArchiverStatus;
 use hadoop_ipc::client::ClientError;
 use hyper::body::Incoming;
 use hyper::{Response, StatusCode};
@@ -123,7 +123,7 @@ impl JournalSource {
         let reports = self.nodes.iter().zip(&self.hadoop).map(async |(node, hadoop)| {
             if !hadoop.is_hadoop()
                 && let Ok(Err(error)) =
-                    timeout(STRAGGLER_TIMEOUT, send_archive_report(node, status)).await
+                    timeout(STRAGGLER_TIMEOUT, node.report_archive(status.clone())).await
                 && is_unknown_method(&error)
             {
                 hadoop.remember(node.target(), STRAGGLER_TIMEOUT).await;

@@ -10,8 +10,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
-use hadoop_common::internal::cluster::{Archive, ArchiverStatus, FailedParts, Text};
-use hadoop_common::internal::{task, without_error_codes};
+use hadoop_common::cluster::{Archive, ArchiverStatus, FailedParts, Text};
+use hadoop_common::logging::without_error_codes;
+use hadoop_common::task;
 use hadoop_common::tools::time::now_ms;
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;

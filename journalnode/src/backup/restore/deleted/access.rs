@@ -1,7 +1,7 @@
 //! Computes who could access a path just before its deletion. Access that was revoked after a
 //! snapshot must stay revoked in a copy of that snapshot.
 
-use hadoop_proto::internal::{AclEntry, FileStatus};
+use hadoop_proto::client_protocol::{AclEntry, FileStatus};
 
 use crate::backup::archive::AccessChange;
 

@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use anyhow::{Context, Result, ensure};
 use futures_util::{StreamExt, TryStreamExt, stream};
-use hadoop_cluster::internal::FileSystemClient;
+use hadoop_cluster::file_system::FileSystemClient;
 use hadoop_cluster::reason;
-use hadoop_common::internal::quote;
+use hadoop_common::tools::shell::quote;
 use hadoop_ipc::client::ClientError;
-use hadoop_proto::internal::{AclEntry, FileStatus, QuotaUsage, XAttr};
+use hadoop_proto::client_protocol::{AclEntry, FileStatus, QuotaUsage, XAttr};
 
 use super::access::Access;
 use super::planner::{Files, Snapshot, Source};

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 
 use anyhow::{Context, Result, ensure};
 use hadoop_cluster::reason;
-use hadoop_common::internal::{counted, quote};
+use hadoop_common::plural::counted;
+use hadoop_common::tools::shell::quote;
 use hadoop_ipc::client::ClientError;
 
 use super::fs_shell::FsShell;

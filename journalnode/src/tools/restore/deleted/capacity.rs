@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, HashSet};
 
 use anyhow::Result;
 use hadoop_cluster::reason;
-use hadoop_common::internal::quote;
-use hadoop_proto::internal::{FileStatus, QuotaUsage};
+use hadoop_common::tools::shell::quote;
+use hadoop_proto::client_protocol::{FileStatus, QuotaUsage};
 
 use super::fs_shell::escape_glob;
 use crate::backup::archive::{is_within, lineage, split_path};

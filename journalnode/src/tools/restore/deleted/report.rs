@@ -2,9 +2,10 @@
 
 use std::ops::RangeInclusive;
 
-use hadoop_common::internal::{counted, quote};
+use hadoop_common::plural::counted;
+use hadoop_common::tools::shell::quote;
 use hadoop_common::tools::time::utc;
-use hadoop_proto::internal::FileStatus;
+use hadoop_proto::client_protocol::FileStatus;
 use itertools::Itertools;
 
 use crate::backup::archive::{Change, common_ancestor};

@@ -8,8 +8,8 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use anyhow::{Result, bail};
-use hadoop_common::internal::quote;
-use hadoop_proto::internal::FileStatus;
+use hadoop_common::tools::shell::quote;
+use hadoop_proto::client_protocol::FileStatus;
 use itertools::Itertools;
 
 use super::fs_shell::{FilePair, FsShell};

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use hadoop_common::internal::task;
+use hadoop_common::task;
 use hadoop_common::tools::time::now_ms;
 use hadoop_ipc::client::{Client, ClientOptions, Identity};
 use hadoop_ipc::net::listen;

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use failover::internal::ControllerEvent::{
+use failover::simulation::ControllerEvent::{
     EpochRaised, EvidenceAccepted, LeaseReliedOn, LockCreated, PromotionDecided,
 };
 use test_support::fault::{Fault, Packets, Role};

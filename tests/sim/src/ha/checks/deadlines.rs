@@ -4,7 +4,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use failover::internal::ControllerEvent::{LockCreated, PromotionDecided, SessionOpened};
+use failover::simulation::ControllerEvent::{LockCreated, PromotionDecided, SessionOpened};
 use test_support::fault::{Fault, Role, Shutdown};
 
 use super::actions::{EVIDENCE_SECONDS, SPARED_SECONDS, is_silent_host};

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use failover::internal::ControllerEvent::LockCreated;
+use failover::simulation::ControllerEvent::LockCreated;
 use test_support::fault::{Fault, Role, Server};
 
 use super::deadlines::EXTENDED_STOP_TIMEOUT;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use failover::internal::ControllerEvent::{
+use failover::simulation::ControllerEvent::{
     EpochRaised, EvidenceAccepted, LeaseReliedOn, LockCreated, PromotionDecided, SessionOpened,
 };
 use test_support::fault::{Fault, Role, Server, Shutdown};

@@ -4,7 +4,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use failover::internal::ControllerEvent::{EpochRaised, PromotionDecided, SessionOpened};
+use failover::simulation::ControllerEvent::{EpochRaised, PromotionDecided, SessionOpened};
 use test_support::fault::JournalEvent::IsolatedWithActive;
 use test_support::fault::{Fault, Role, Server, Setting};
 

@@ -5,7 +5,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use failover::internal::ControllerEvent::{LockConfirmed, LockCreated, PromotionDecided};
+use failover::simulation::ControllerEvent::{LockConfirmed, LockCreated, PromotionDecided};
 use test_support::fault::{Fault, Role, Shutdown};
 use test_support::schedule::TimedFault;
 

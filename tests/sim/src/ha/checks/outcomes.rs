@@ -5,7 +5,7 @@ use std::mem::discriminant;
 use std::time::Duration;
 
 use failover::engine::Reason;
-use failover::internal::ControllerEvent::Other;
+use failover::simulation::ControllerEvent::Other;
 use test_support::fault::{Fault, Role, Shutdown};
 use test_support::fencing::Fencing;
 use test_support::schedule::TimedFault;

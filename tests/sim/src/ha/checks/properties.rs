@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use failover::internal::ControllerEvent::{
+use failover::simulation::ControllerEvent::{
     LockConfirmed, LockCreated, LockFree, PromotionDecided, SessionOpened,
 };
 use test_support::fault::{Fault, Role, Shutdown};

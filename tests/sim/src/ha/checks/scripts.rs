@@ -4,7 +4,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use failover::internal::ControllerEvent::{
+use failover::simulation::ControllerEvent::{
     EpochRaised, LeaseReliedOn, LockCreated, PromotionDecided,
 };
 use test_support::fault::{Fault, Role};

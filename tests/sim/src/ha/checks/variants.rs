@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use failover::internal::ControllerEvent::{LockCreated, PromotionDecided};
+use failover::simulation::ControllerEvent::{LockCreated, PromotionDecided};
 use test_support::fault::{Fault, Role};
 use test_support::schedule::{Schedule, TimedFault};
 

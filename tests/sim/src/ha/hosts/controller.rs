@@ -5,9 +5,11 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Duration;
 
+use failover::cli::{run_simulated, watch_lease};
 use failover::daemon::Exit;
-use failover::internal::simulated::{install_host, run_controller, run_watchdog};
-use failover::internal::{ControllerEvent, SimulatedHost, SimulatedLogin, SimulatedProcess};
+use failover::simulation::{
+    ControllerEvent, SimulatedHost, SimulatedLogin, SimulatedProcess, install_host,
+};
 use futures_util::future::BoxFuture;
 use hadoop_common::conf::Configuration;
 use rustix::process::Signal;
@@ -46,7 +48,7 @@ pub(in crate::ha) fn start(role: Role, conf: Configuration) -> ProcessId {
             CHANNELS.with_borrow_mut(|all| all.signal_handlers.insert(kernel::current(), handler));
             async move { signals.recv().await.unwrap_or(Exit::Failed) }
         };
-        match run_controller(&conf, stop_signal).await {
+        match run_simulated(&conf, stop_signal).await {
             Ok(status) if status == Exit::Failed.status() => {
                 record::violation("no controller exits with a fatal error", namenode_id(role));
             }
@@ -60,7 +62,7 @@ fn start_watchdog(role: Role, conf: Configuration) {
     let name = format!("{} watchdog", namenode_id(role));
     // Without self-fencing the watchdog refuses to start, and the controller does not need it.
     let watchdog =
-        kernel::start(namenode_host(role), name, async move { drop(run_watchdog(&conf).await) });
+        kernel::start(namenode_host(role), name, async move { drop(watch_lease(&conf).await) });
     let (pipe, input) = mpsc::unbounded_channel();
     CHANNELS.with_borrow_mut(|all| {
         all.watchdogs.insert(kernel::current(), watchdog);

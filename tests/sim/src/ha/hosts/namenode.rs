@@ -11,18 +11,18 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
-use failover::internal::SimulatedProcess;
+use failover::simulation::SimulatedProcess;
 use futures_util::future::BoxFuture;
-use hadoop_common::internal::task;
+use hadoop_common::task;
 use hadoop_ipc::call::class_name;
 use hadoop_ipc::net::listen;
 use hadoop_ipc::server::{
     Call, CallError, Protocol, ProtocolDescriptor, RpcException, Server, ServerOptions,
 };
 use hadoop_proto::Message;
+use hadoop_proto::client_protocol::TxIdResponse;
 use hadoop_proto::common::{GetServiceStatusResponseProto, HaServiceStateProto};
 use hadoop_proto::hdfs::{NamespaceInfoProto, StorageInfoProto, VersionResponseProto};
-use hadoop_proto::internal::TxIdResponse;
 use journalnode::quorum::QuorumError;
 use journalnode::quorum::engine::{Operation, RecoveryContradiction};
 use journalnode::simulation::WriterHandle;

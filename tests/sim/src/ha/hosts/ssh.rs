@@ -6,10 +6,10 @@ use std::cell::Cell;
 use std::io;
 use std::time::Duration;
 
-use failover::internal::SimulatedLogin;
+use failover::simulation::SimulatedLogin;
 use futures_util::future::BoxFuture;
-use hadoop_common::internal::task;
-use hadoop_common::internal::task::simulated::Scheduled;
+use hadoop_common::task;
+use hadoop_common::task::simulated::Scheduled;
 use hadoop_ipc::net::{TcpStream, connect, listen};
 use test_support::fault::Server;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

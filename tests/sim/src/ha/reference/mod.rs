@@ -15,8 +15,8 @@ use failover::rpc::{Admins, CallFailure, ControllerCalls, Requester, ZkfcProtoco
 use failover::settings::ControllerSettings;
 use futures_util::future::BoxFuture;
 use hadoop_common::conf::Configuration;
-use hadoop_common::internal::task;
 use hadoop_common::security::NoGroups;
+use hadoop_common::task;
 use hadoop_ipc::server::{Server, ServerOptions};
 use test_support::fault::Role;
 use tokio::sync::{mpsc, oneshot, watch};

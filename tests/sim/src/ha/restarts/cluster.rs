@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use hadoop_common::conf::HostPort;
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Target};
-use hadoop_proto::internal::EmptyProto;
+use hadoop_proto::client_protocol::EmptyProto;
 use journalnode::quorum::WriterStatus;
 use journalnode::simulation::is_ok_to_stop;
 use test_support::fault::{Fault, JournalEvent, Role};

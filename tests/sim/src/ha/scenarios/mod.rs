@@ -13,16 +13,16 @@ mod world;
 
 use std::time::Duration;
 
-use hadoop_common::internal::task::simulated::Scheduled;
+use hadoop_common::task::simulated::Scheduled;
+use processes::{ControllerProcess, NameNodeProcess};
 use test_support::fault::Role;
 use tokio::time::{Instant, sleep, timeout};
+use world::World;
 
 use super::hosts::script::Behaviour;
 use super::run::run_simulation;
 use super::topology::{namenode_host, operator_host};
 use super::{capture_logs, kernel};
-use processes::{ControllerProcess, NameNodeProcess};
-use world::World;
 
 const NN1: Role = Role::Active;
 const NN2: Role = Role::Standby;

@@ -29,7 +29,7 @@ pub(super) struct World {
 
 impl World {
     pub(super) async fn new() -> Self {
-        failover::internal::simulated::install_host(&controller::Host);
+        failover::simulation::install_host(&controller::Host);
         let mut cluster = Cluster::new(&NO_FAULTS, Daemons::Shipped);
         for role in [NN1, NN2] {
             cluster.begin(Fault::ControllerDown(role, Shutdown::Crash));

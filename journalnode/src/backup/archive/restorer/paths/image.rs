@@ -10,7 +10,7 @@ use std::io::{self, Cursor, Write};
 use anyhow::{Context, Result, bail, ensure};
 use flate2::write::MultiGzDecoder;
 use flate2::{Decompress, FlushDecompress, Status};
-use hadoop_proto::internal::ZoneInfo;
+use hadoop_proto::client_protocol::ZoneInfo;
 use prost::Message;
 
 use super::map::PathMap;

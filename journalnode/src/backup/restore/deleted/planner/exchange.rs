@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashSet};
 
 use anyhow::Result;
-use hadoop_proto::internal::FileStatus;
+use hadoop_proto::client_protocol::FileStatus;
 use itertools::Itertools;
 
 use super::Plan;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::rc::Rc;
 
 use anyhow::{Context, Result, bail};
-use hadoop_proto::internal::FileStatus;
+use hadoop_proto::client_protocol::FileStatus;
 
 use crate::backup::archive::{AccessChange, lineage, split_path};
 

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use hadoop_proto::internal::FileStatus;
+use hadoop_proto::client_protocol::FileStatus;
 use itertools::Itertools;
 
 use super::files::Source;

@@ -1,6 +1,6 @@
 //! The naming conventions of Hadoop's jobs and tables, and the names of the tool's own directories.
 
-use hadoop_proto::internal::FileStatus;
+use hadoop_proto::client_protocol::FileStatus;
 use md5::{Digest, Md5};
 
 use crate::backup::archive::{lineage, split_path};

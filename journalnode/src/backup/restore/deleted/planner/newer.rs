@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::ops::RangeInclusive;
 
 use anyhow::Result;
-use hadoop_proto::internal::FileStatus;
+use hadoop_proto::client_protocol::FileStatus;
 use itertools::Itertools;
 
 use super::files::{Files, Listings};

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use anyhow::Result;
-use hadoop_proto::internal::FileStatus;
+use hadoop_proto::client_protocol::FileStatus;
 
 use super::files::{Files, Listings, Source};
 use super::inventory::{Inventory, Item};

@@ -6,8 +6,8 @@ use bytes::Bytes;
 use hadoop_ipc::call::class_name;
 use hadoop_ipc::server::{Call, CallError, RpcException};
 use hadoop_proto::Message;
+use hadoop_proto::client_protocol::{BoolResponse, TxIdRequest};
 use hadoop_proto::common::{GetServiceStatusResponseProto, HaServiceStateProto};
-use hadoop_proto::internal::{BoolResponse, TxIdRequest};
 use journalnode::types::TxId;
 
 use super::{NameNode, or_abort};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use anyhow::Result;
-use hadoop_proto::internal::{FileStatus, Permission};
+use hadoop_proto::client_protocol::{FileStatus, Permission};
 use itertools::Itertools;
 
 use super::super::{Action, Edits, Exchange, Files, Listings, Plan, Snapshot, Source, Step};
