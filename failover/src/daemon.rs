@@ -7,17 +7,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
-use hadoop_common::cluster::FailedParts;
-use hadoop_common::conf::HostPort;
-use hadoop_common::daemon::StopSignal;
-use hadoop_common::host::ports::{self, ZKFC};
-use hadoop_common::security::{CachedGroups, GroupMapping, SystemGroups, simple_user};
-use hadoop_common::supervisor::{Supervisor, Watchdog};
-use hadoop_common::task;
+use hadoop_conf::HostPort;
+use hadoop_health::model::FailedParts;
 use hadoop_ipc::kerberos::{Service, controller_auth};
 use hadoop_ipc::server::{
     Protocol, Server, ServerOptions, authorize_protocols, disable_call_threads,
 };
+use hadoop_process::daemon::StopSignal;
+use hadoop_process::host::ports::{self, ZKFC};
+use hadoop_process::supervisor::{Supervisor, Watchdog};
+use hadoop_process::task;
+use hadoop_security::{CachedGroups, GroupMapping, SystemGroups, simple_user};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;

@@ -6,9 +6,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hadoop_common::cluster::{FailedParts, PartFailure};
-use hadoop_common::conf::nameservices::shared_journal;
-use hadoop_common::conf::{ConfError, Configuration, Environment, QuorumJournalUri};
+use hadoop_conf::nameservices::shared_journal;
+use hadoop_conf::{ConfError, Configuration, Environment, QuorumJournalUri};
+use hadoop_health::model::{FailedParts, PartFailure};
 
 use crate::fence::{FenceConfigError, FenceOptions, Fencer};
 use crate::settings::{
@@ -145,7 +145,7 @@ impl InvalidValues {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::conf::HostPort;
+    use hadoop_conf::HostPort;
     use test_support::manual::defaults::{DefaultsCheck, Pairs, Zero};
 
     use super::*;

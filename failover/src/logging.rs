@@ -2,9 +2,9 @@
 
 use std::io;
 
-use hadoop_common::daemon::LogOutput;
-use hadoop_common::logging::{LogFormat, OneLine};
-use hadoop_common::tools::terminal::has_colours;
+use hadoop_process::daemon::LogOutput;
+use hadoop_process::logging::{LogFormat, OneLine};
+use hadoop_process::tools::terminal::has_colours;
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::{SubscriberInitExt, TryInitError};

@@ -7,12 +7,12 @@ use failover::cli::{Action, Arguments, USAGE, run};
 use failover::logging::install;
 use failover::settings::StartFailure;
 use failover::tools::Tools;
-use hadoop_common::conf::{Environment, GenericOptions};
-use hadoop_common::daemon::{
+use hadoop_conf::{Environment, GenericOptions};
+use hadoop_process::daemon::{
     BackgroundLog, raise_descriptor_limit, survive_hang_up, survive_stray_signals,
 };
-use hadoop_common::logging::LogFormat;
-use hadoop_common::tools::terminal::has_colours;
+use hadoop_process::logging::LogFormat;
+use hadoop_process::tools::terminal::has_colours;
 use tracing::error;
 use tracing_subscriber::EnvFilter;
 

@@ -5,9 +5,9 @@ use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use hadoop_common::daemon::LogOutput;
-use hadoop_common::logging::{LogFormat, OneLine};
-use hadoop_common::tools::terminal::has_colours;
+use hadoop_process::daemon::LogOutput;
+use hadoop_process::logging::{LogFormat, OneLine};
+use hadoop_process::tools::terminal::has_colours;
 use thiserror::Error;
 use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::filter::{LevelFilter, Targets};
@@ -191,9 +191,9 @@ const LOGGERS: [(&str, &str); 15] = [
     ("org.apache.hadoop.hdfs.server.common", "journalnode::storage"),
     ("org.apache.hadoop.hdfs.server.namenode.TransferFsImage", "journalnode::fetch"),
     ("org.apache.hadoop.http", "journalnode::http"),
-    ("org.apache.hadoop.conf", "hadoop_common::conf"),
+    ("org.apache.hadoop.conf", "hadoop_conf"),
     ("org.apache.hadoop.ipc", "hadoop_ipc"),
-    ("org.apache.hadoop.security", "hadoop_common::security"),
+    ("org.apache.hadoop.security", "hadoop_security"),
 ];
 
 /// Logger names that refer to all loggers.

@@ -5,9 +5,9 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hadoop_common::conf::{ConfError, Environment, GenericOptions};
-use hadoop_common::daemon::{BackgroundLog, survive_hang_up, survive_stray_signals};
-use hadoop_common::logging::LogFormat;
+use hadoop_conf::{ConfError, Environment, GenericOptions};
+use hadoop_process::daemon::{BackgroundLog, survive_hang_up, survive_stray_signals};
+use hadoop_process::logging::LogFormat;
 use journalnode::daemon::{
     Daemon, Exit, HandOverRequests, Predecessor, Program, raise_descriptor_limit, stop_signal,
 };

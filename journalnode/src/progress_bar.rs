@@ -2,8 +2,8 @@ use std::cell::Cell;
 use std::io::{Write, stderr};
 use std::time::{Duration, Instant};
 
-use hadoop_common::tools::terminal::{can_erase, columns};
-use hadoop_common::tools::time::{remaining, span};
+use hadoop_process::tools::terminal::{can_erase, columns};
+use hadoop_process::tools::time::{remaining, span};
 use hadoop_proto::inspect::v1::ScrubProgress;
 
 use crate::editlog::ReadAt;

@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use anyhow::Result;
 use clap::{Args, Command, FromArgMatches};
-use hadoop_common::conf::{Configuration, HostPort};
-use hadoop_common::tools::ToolExit;
+use hadoop_conf::{Configuration, HostPort};
+use hadoop_process::tools::ToolExit;
 use object_store::ObjectStore;
 
 use crate::backup::archive::{Archiver, ArchiverOptions, Cluster, Restorer, Store};

@@ -2,23 +2,25 @@
 //! replays a session between a Java client and Hadoop's JournalNode: every response and the
 //! resulting directory must match byte for byte.
 
-use std::{collections::BTreeSet, fs, path::Path, sync::Arc};
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
+use std::sync::Arc;
 
 use bytes::Bytes;
-use hadoop_common::conf::{Configuration, Environment, GenericOptions};
-use journalnode::{
-    daemon::{Daemon, Exit},
-    engine::{Effect, ScanTarget},
-    storage::{Contents, JournalStorage, StorageOptions, disk::RealDisk},
-    types::{Epoch, LayoutVersion, PaxosRecord, SegmentFile, SegmentState, StorageInfo, TxId},
+use hadoop_conf::{Configuration, Environment, GenericOptions};
+use journalnode::daemon::{Daemon, Exit};
+use journalnode::engine::{Effect, ScanTarget};
+use journalnode::storage::disk::RealDisk;
+use journalnode::storage::{Contents, JournalStorage, StorageOptions};
+use journalnode::types::{
+    Epoch, LayoutVersion, PaxosRecord, SegmentFile, SegmentState, StorageInfo, TxId,
 };
 use kept::{PREALLOCATED_BYTES, golden, unpack};
 use tempfile::TempDir;
-use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
-    net::TcpStream,
-    sync::oneshot,
-};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio::sync::oneshot;
 
 use crate::support::directories as kept;
 

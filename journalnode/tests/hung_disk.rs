@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hadoop_common::conf::{Environment, GenericOptions};
+use hadoop_conf::{Environment, GenericOptions};
 use journalnode::daemon::{Daemon, Exit};
 use rustix::fs::{CWD, Mode, mkfifoat};
 use tempfile::TempDir;

@@ -9,9 +9,9 @@ use anyhow::{Result, ensure};
 use failover::rpc::{
     Admins, CallFailure, ControllerCalls, Requester, ZkfcProtocol, server_options,
 };
-use hadoop_common::conf::{Configuration, Environment};
-use hadoop_common::security::NoGroups;
+use hadoop_conf::{Configuration, Environment};
 use hadoop_ipc::server::Server;
+use hadoop_security::NoGroups;
 use system_tests::hadoop::{HdfsClient, Site};
 use system_tests::process::WorkDir;
 

@@ -7,7 +7,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use hadoop_common::overview::{JournalNodeState, Nameservice, Overview};
+use hadoop_health::overview::{JournalNodeState, Nameservice, Overview};
 use system_tests::cluster::Load;
 use system_tests::ha::HaCluster;
 use system_tests::hadoop::FailoverControllerKind::{self, Java, Rust};

@@ -5,7 +5,7 @@ use std::net::SocketAddrV4;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use hadoop_common::overview::{JournalNode, JournalNodeState, Overview};
+use hadoop_health::overview::{JournalNode, JournalNodeState, Overview};
 use rustix::process::Signal;
 use system_tests::cluster::Load;
 use system_tests::ha::HaCluster;

@@ -6,8 +6,8 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use hadoop_cluster::file_system::FileSystemClient;
-use hadoop_common::conf::HostPort;
+use hadoop_conf::HostPort;
+use hadoop_health::file_system::FileSystemClient;
 use hadoop_ipc::client::{ClientError, Identity};
 use system_tests::ha::{JournalDisk, UserHosts, UserProcess};
 use system_tests::hadoop::{FailoverControllerKind, JournalNodeKind, Site};

@@ -9,9 +9,9 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use hadoop_cluster::poll_error::is_access_denied;
-use hadoop_common::cluster::ControllerReport;
-use hadoop_common::overview::Overview;
+use hadoop_health::model::ControllerReport;
+use hadoop_health::overview::Overview;
+use hadoop_health::poll_error::is_access_denied;
 use hadoop_ipc::client::{Client, ClientOptions, Identity, Target};
 use hadoop_proto::JsonProto;
 use regex::Regex;

@@ -8,7 +8,7 @@ use anyhow::{Result, ensure};
 use failover::coordination::AclEntry;
 use failover::coordination::zookeeper::{Client, CreateMode, Ensemble};
 use failover::settings::ZooKeeperSettings;
-use hadoop_common::host::ports::ZKFC;
+use hadoop_process::host::ports::ZKFC;
 use hadoop_proto::Message;
 use hadoop_proto::common::HaServiceStateProto;
 use hadoop_proto::hdfs::ActiveNodeInfo;

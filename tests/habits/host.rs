@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{ChildStdin, ChildStdout};
 
 use anyhow::{Result, anyhow, ensure};
-use hadoop_common::host::ports;
+use hadoop_process::host::ports;
 use system_tests::hadoop::{Site, java_words};
 use system_tests::process::{Daemon, Launcher, built_binary, cache_dir};
 

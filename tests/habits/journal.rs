@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use hadoop_common::host::ports::JOURNALNODE;
+use hadoop_process::host::ports::JOURNALNODE;
 use system_tests::bench::{JournalWriter, LongLog};
 use system_tests::hadoop::{JournalNode, JournalNodeKind, Site, http_body};
 use tokio::runtime::{Builder, Runtime};

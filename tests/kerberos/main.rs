@@ -14,8 +14,7 @@ use std::time::{Duration, Instant};
 
 use failover::namenode::{CallOptions, FaultKind, NameNode};
 use failover::types::NameNodeId;
-use hadoop_common::conf::{Configuration, Environment};
-use hadoop_common::security::HostNames;
+use hadoop_conf::{Configuration, Environment};
 use hadoop_ipc::client::{
     Client, ClientError, ClientOptions, Identity, SecureClient, Target, connect_with_sasl_timeouts,
 };
@@ -24,6 +23,7 @@ use hadoop_ipc::kerberos::{
 };
 use hadoop_ipc::sasl::QopMask;
 use hadoop_ipc::server::{Auth, Server, ServerOptions, disable_call_threads};
+use hadoop_process::host::names::HostNames;
 
 use crate::libraries::inner;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use hadoop_common::conf::{Environment, GenericOptions};
+use hadoop_conf::{Environment, GenericOptions};
 use regex::Regex;
 
 use super::{files_below, root, shown};
@@ -53,7 +53,7 @@ fn no_key_is_spelled_out_in_two_files() {
         strings_by_file().filter(|(file, _)| !EXEMPT.iter().any(|name| file.ends_with(name)));
     let keys = files.flat_map(|(_, strings)| strings).filter(|string| key.is_match(string));
     let repeated: Vec<_> = keys.filter(|key| !seen.insert(key.clone())).collect();
-    assert!(repeated.is_empty(), "define these in proto/common/src/keys.rs: {repeated:?}");
+    assert!(repeated.is_empty(), "define these in proto/conf/src/keys.rs: {repeated:?}");
 }
 
 /// Returns every string in the sources, without tests and comments, and the keys that are read.

@@ -7,9 +7,9 @@ use std::io::{self, stderr, stdin};
 use std::pin::pin;
 use std::sync::Arc;
 
-use hadoop_common::command_line::BUILD;
-use hadoop_common::conf::Configuration;
+use hadoop_conf::Configuration;
 use hadoop_ipc::kerberos::Service;
+use hadoop_process::command_line::BUILD;
 use tracing::{error, info, warn};
 
 use crate::coordination::zookeeper::{Administration, AncestorAcls, Refusals, ZooKeeperLock};

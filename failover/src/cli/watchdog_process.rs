@@ -1,6 +1,6 @@
 //! The entry point of the lease watchdog, which is a second instance of the controller's binary.
 
-use hadoop_common::conf::{Environment, GenericOptions};
+use hadoop_conf::{Environment, GenericOptions};
 
 use super::watch_lease;
 use crate::self_fencing::watchdog;

@@ -1,5 +1,5 @@
 use futures_util::future::join_all;
-use hadoop_common::conf::Configuration;
+use hadoop_conf::Configuration;
 
 use crate::fence::{
     CheckDepth, CheckResult, CheckState, FenceTarget, Fencer, OPTIONAL_TOOL, SKIPPED_COMMANDS,

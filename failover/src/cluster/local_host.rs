@@ -6,14 +6,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use hadoop_cluster::journal_client::{Caller, JournalNodeClient, test_access};
-use hadoop_cluster::web::{Credentials, HttpClient};
-use hadoop_common::cluster::{AccessResult, HostFaults, JournalAccess, Text};
-use hadoop_common::conf::HostPort;
-use hadoop_common::journal_nodes::SharedJournal;
-use hadoop_common::task;
+use hadoop_conf::HostPort;
+use hadoop_conf::journal_nodes::SharedJournal;
+use hadoop_health::journal_client::{Caller, JournalNodeClient, test_access};
+use hadoop_health::model::{AccessResult, HostFaults, JournalAccess, Text};
+use hadoop_health::web::{Credentials, HttpClient};
 use hadoop_ipc::client::Identity;
 use hadoop_ipc::net::{has_lookup_failed, resolve};
+use hadoop_process::task;
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 

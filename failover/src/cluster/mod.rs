@@ -11,10 +11,10 @@ mod view;
 use std::io::ErrorKind::{BrokenPipe, ConnectionReset};
 use std::time::Duration;
 
-use hadoop_common::cluster::{PollError, PollErrorKind, Polled};
-use hadoop_common::conf::HostPort;
-use hadoop_common::logging::without_error_codes;
+use hadoop_conf::HostPort;
+use hadoop_health::model::{PollError, PollErrorKind, Polled};
 use hadoop_ipc::net::resolve;
+use hadoop_process::logging::without_error_codes;
 use tokio::time::timeout;
 use view::role_of;
 

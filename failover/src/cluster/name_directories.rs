@@ -5,11 +5,11 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use hadoop_common::cluster::{HostFaults, StoredNamespace};
-use hadoop_common::conf::Configuration;
-use hadoop_common::host::inodes::is_out_of_inodes;
-use hadoop_common::keys::{NAMENODE_EDITS_DIR, NAMENODE_NAME_DIR};
-use hadoop_common::storage_directories::storage_directories;
+use hadoop_conf::Configuration;
+use hadoop_conf::keys::{NAMENODE_EDITS_DIR, NAMENODE_NAME_DIR};
+use hadoop_conf::storage_directories::storage_directories;
+use hadoop_health::model::{HostFaults, StoredNamespace};
+use hadoop_process::host::inodes::is_out_of_inodes;
 use rustix::fs::{Access, access, major, minor};
 use rustix::io::Errno;
 use rustix::process::geteuid;
@@ -138,7 +138,7 @@ fn read_namespace(current: &Path) -> Option<(StoredNamespace, Option<String>)> {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::conf::Environment;
+    use hadoop_conf::Environment;
 
     use super::*;
 

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use hadoop_common::cluster::{
+use hadoop_conf::HostPort;
+use hadoop_health::model::{
     Health, NameNodeInfo, NameNodeProgress, NameNodeState, NameserviceInfo, Readiness, SafeMode,
 };
-use hadoop_common::conf::HostPort;
 
 use super::*;
 use crate::coordination::zookeeper::ElectionPaths;

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
-use hadoop_common::cluster::NameserviceInfo;
-use hadoop_common::conf::HostPort;
+use hadoop_conf::HostPort;
+use hadoop_health::model::NameserviceInfo;
 
 use crate::coordination::ledger::{Confirmation, FailoverRecord, Pause};
 use crate::coordination::zookeeper::{ElectionPaths, Znode};

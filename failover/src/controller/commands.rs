@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::FutureExt;
-use hadoop_common::task;
+use hadoop_process::task;
 use tokio::time::{Instant, timeout};
 use tokio_util::task::AbortOnDropHandle;
 

@@ -14,9 +14,9 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use hadoop_common::host::ports::listener_inode;
-use hadoop_common::journal_nodes::SharedJournal;
-use hadoop_common::task;
+use hadoop_conf::journal_nodes::SharedJournal;
+use hadoop_process::host::ports::listener_inode;
+use hadoop_process::task;
 use hadoop_proto::client_protocol::{EmptyProto, TxIdResponse};
 use rustix::process::geteuid;
 use tokio::sync::OnceCell;

@@ -3,9 +3,9 @@ mod operator_requests;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hadoop_common::plural::counted;
-use hadoop_common::task;
-use hadoop_common::tools::time::now_ms;
+use hadoop_process::plural::counted;
+use hadoop_process::task;
+use hadoop_process::tools::time::now_ms;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until, timeout};
 use tracing::{debug, info, warn};

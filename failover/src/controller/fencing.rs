@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
-use hadoop_common::task;
+use hadoop_process::task;
 use old_active::OldActive;
 use sequence::{Action, Progress, Sequence, Step};
 use steps::Attempt;

@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, TryFutureExt};
-use hadoop_common::cluster::OngoingFailover;
+use hadoop_health::model::OngoingFailover;
 use hadoop_ipc::call::class_name;
 use tokio::sync::{mpsc, oneshot};
 

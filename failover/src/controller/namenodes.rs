@@ -2,9 +2,9 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use hadoop_common::task;
 use hadoop_ipc::call::class_name;
 use hadoop_ipc::client::Target;
+use hadoop_process::task;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::outage::Activity;

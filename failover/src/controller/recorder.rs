@@ -1,7 +1,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use hadoop_common::cluster::{self, OngoingFailover};
+use hadoop_health::model::{self as cluster, OngoingFailover};
 
 use crate::coordination::ledger::{FailoverRecord, Outcome, Phases};
 use crate::engine::{BY_CONFIRMATION, Reason, Time};

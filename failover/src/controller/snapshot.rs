@@ -1,8 +1,8 @@
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use hadoop_common::cluster::{OngoingFailover, Phases};
-use hadoop_common::tools::time::now_ms;
+use hadoop_health::model::{OngoingFailover, Phases};
+use hadoop_process::tools::time::now_ms;
 use tokio::time::Instant;
 
 use super::recorder::{Recorder, Timeline};

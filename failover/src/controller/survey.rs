@@ -5,8 +5,8 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::{join_all, try_join_all};
-use hadoop_common::conf::QuorumJournalUri;
-use hadoop_common::journal_nodes::SharedJournal;
+use hadoop_conf::QuorumJournalUri;
+use hadoop_conf::journal_nodes::SharedJournal;
 use hadoop_ipc::net::resolve;
 use tokio::time::{Instant, timeout};
 use tracing::warn;

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use hadoop_common::conf::redact_old_report;
+use hadoop_conf::redact_old_report;
 use serde::{Deserialize, Serialize};
 
 use crate::types::{NameNodeId, as_text};

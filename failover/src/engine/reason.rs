@@ -1,7 +1,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use hadoop_common::plural::counted;
+use hadoop_process::plural::counted;
 
 use super::{CallId, LockError, SessionId, SessionSeq};
 use crate::types::{ActiveNode, Health, NameNodeId, ServiceState};

@@ -4,10 +4,10 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use futures_util::future::try_join_all;
 use futures_util::stream::FuturesUnordered;
-use hadoop_common::cluster::TEST_DISK_METHOD;
-use hadoop_common::conf::{HostPort, QuorumJournalUri};
-use hadoop_common::journal_nodes::SharedJournal;
-use hadoop_common::overview::JournalReport;
+use hadoop_conf::journal_nodes::SharedJournal;
+use hadoop_conf::{HostPort, QuorumJournalUri};
+use hadoop_health::model::TEST_DISK_METHOD;
+use hadoop_health::overview::JournalReport;
 use hadoop_ipc::net::resolve;
 use hadoop_proto::hdfs::{NamespaceInfoProto, VersionRequestProto, VersionResponseProto};
 use hadoop_proto::qjournal::{

@@ -14,10 +14,10 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use hadoop_common::conf::HostPort;
-use hadoop_common::logging::without_error_codes;
-use hadoop_common::task;
+use hadoop_conf::HostPort;
 use hadoop_ipc::net::{TcpStream, resolve};
+use hadoop_process::logging::without_error_codes;
+use hadoop_process::task;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use hadoop_common::cluster::ShutdownPhase;
-use hadoop_common::overview::{JournalNodeState, JournalReport};
+use hadoop_health::model::ShutdownPhase;
+use hadoop_health::overview::{JournalNodeState, JournalReport};
 use hadoop_ipc::client::Target;
 use tokio::time::Instant;
 

@@ -1,8 +1,8 @@
 use std::future::{self, Pending};
 use std::net::IpAddr;
 
-use hadoop_common::conf::Configuration;
-use hadoop_common::logging::without_error_codes;
+use hadoop_conf::Configuration;
+use hadoop_process::logging::without_error_codes;
 use tokio::time::Instant;
 use tracing::{info, warn};
 

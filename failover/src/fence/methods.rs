@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use hadoop_common::conf::redact_command;
+use hadoop_conf::redact_command;
 
 use super::FenceConfigError;
 

@@ -1,7 +1,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use hadoop_common::conf::{ConfError, Configuration, Fallbacks, TimeUnit};
+use hadoop_conf::{ConfError, Configuration, Fallbacks, TimeUnit};
 use thiserror::Error;
 
 use super::shell::{CommaRule, ShellOptions};
@@ -287,7 +287,7 @@ pub(crate) fn is_unknown_host(message: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::conf::Environment;
+    use hadoop_conf::Environment;
 
     use super::*;
 

@@ -1,9 +1,9 @@
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use hadoop_common::conf::HostPort;
-use hadoop_common::logging::without_error_codes;
+use hadoop_conf::HostPort;
 use hadoop_ipc::net::Destination;
+use hadoop_process::logging::without_error_codes;
 use itertools::Itertools;
 
 use crate::settings::NameNodeSettings;

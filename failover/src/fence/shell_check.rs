@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::process::{Output, Stdio};
 use std::time::Duration;
 
-use hadoop_common::conf::redact_command;
+use hadoop_conf::redact_command;
 use tokio::process::Command;
 use tokio::time::timeout;
 

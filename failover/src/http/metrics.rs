@@ -1,8 +1,8 @@
-use hadoop_common::cluster::{
+use hadoop_health::model::{
     ClusterInfo, Condition, ControllerReport, Margins, NameNodeInfo, NameNodeState,
     NameserviceInfo, PollError, ServiceCheck,
 };
-use hadoop_common::prometheus::{Exposition, Labels};
+use hadoop_process::prometheus::{Exposition, Labels};
 
 use super::ControllerStatus;
 use crate::rpc::Reports;
@@ -329,8 +329,8 @@ mod tests {
     use std::sync::Arc;
 
     use futures_util::future::BoxFuture;
-    use hadoop_common::cluster::{Archive, FencingTest, PollErrorKind, SafeMode};
-    use hadoop_common::overview::{Overview, Response};
+    use hadoop_health::model::{Archive, FencingTest, PollErrorKind, SafeMode};
+    use hadoop_health::overview::{Overview, Response};
     use test_support::manual::metrics::{check_section, families, table};
 
     use super::*;
@@ -387,7 +387,7 @@ mod tests {
 
         fn last_poll(&self) -> Option<Arc<ClusterInfo>> {
             let state =
-                include_str!("../../../proto/common/src/overview/testdata/fencing-would-fail.json");
+                include_str!("../../../proto/health/src/overview/testdata/fencing-would-fail.json");
             let mut overview: Overview = serde_json::from_str(state).unwrap();
             overview.clocks_ahead_ms = [("jn1:8485".into(), -1500)].into();
             let [active, standby] = overview.nameservices[0].namenodes.as_mut_slice() else {
@@ -468,7 +468,7 @@ mod tests {
     #[test]
     fn metrics_and_exit_status_fit_each_state_of_a_cluster() {
         let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
-        let states = root.join("../proto/common/src/overview/testdata");
+        let states = root.join("../proto/health/src/overview/testdata");
         let mut files: Vec<_> =
             std::fs::read_dir(states).unwrap().map(|file| file.unwrap().path()).collect();
         files.sort();

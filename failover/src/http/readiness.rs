@@ -1,4 +1,4 @@
-use hadoop_common::cluster::ClusterInfo;
+use hadoop_health::model::ClusterInfo;
 use serde::Serialize;
 
 use super::ControllerStatus;
@@ -194,11 +194,11 @@ pub(super) mod tests {
 
     #[test]
     fn a_pause_does_not_hide_that_no_namenode_is_active() {
-        let state = include_str!("../../../proto/common/src/overview/testdata/all-well.json");
-        let mut overview: hadoop_common::overview::Overview = serde_json::from_str(state).unwrap();
+        let state = include_str!("../../../proto/health/src/overview/testdata/all-well.json");
+        let mut overview: hadoop_health::overview::Overview = serde_json::from_str(state).unwrap();
         let ns = &mut overview.nameservices[0];
         ns.nameservice = "ns1".into();
-        ns.namenodes[0].state = Some(hadoop_common::cluster::NameNodeState::Standby);
+        ns.namenodes[0].state = Some(hadoop_health::model::NameNodeState::Standby);
         let overview = ClusterInfo::from(&overview).judge();
         let paused = ControllerStatus { paused: true, ..standby() };
         let readiness = Readiness::of_controller(&paused, Some(&overview));

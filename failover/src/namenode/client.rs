@@ -1,14 +1,14 @@
 use std::io;
 use std::time::Duration;
 
-use hadoop_common::conf::{ConfError, Configuration, Fallbacks, HostPort};
-use hadoop_common::keys::{IPC_CLIENT_CONNECTION_MAXIDLETIME, JOURNALNODE_KERBEROS_PRINCIPAL};
-use hadoop_common::security::SecurityError;
+use hadoop_conf::keys::{IPC_CLIENT_CONNECTION_MAXIDLETIME, JOURNALNODE_KERBEROS_PRINCIPAL};
+use hadoop_conf::{ConfError, Configuration, Fallbacks, HostPort};
 use hadoop_ipc::client::{
     Client, ClientError, ClientOptions, Identity, Target, connect_with_sasl_timeouts, look_up,
 };
 use hadoop_ipc::kerberos::Login;
 use hadoop_proto::{Message, Required};
+use hadoop_security::SecurityError;
 use tokio::time::{Instant, sleep};
 
 use super::Fault;
@@ -175,7 +175,7 @@ impl CallOptions {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::conf::Environment;
+    use hadoop_conf::Environment;
 
     use super::*;
 

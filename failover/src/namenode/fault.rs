@@ -1,8 +1,8 @@
 use std::io::ErrorKind;
 
-use hadoop_common::logging::without_error_codes;
 use hadoop_ipc::call::class_name;
 use hadoop_ipc::client::{ClientError, HowClosed, RemoteException, SaslTimedOut, Target};
+use hadoop_process::logging::without_error_codes;
 use thiserror::Error;
 
 /// A failed call to a NameNode or to another controller.

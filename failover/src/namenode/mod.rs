@@ -14,7 +14,7 @@ mod transition;
 pub use client::CallOptions;
 pub(crate) use client::{BoundedClient, rpc_target};
 pub use fault::{Fault, FaultKind};
-pub(crate) use hadoop_common::cluster::Suspension;
+pub(crate) use hadoop_health::model::Suspension;
 pub(crate) use health::TimedOutCheck;
 pub use health::{HealthMonitor, HealthReport, HealthSettings};
 pub(crate) use process::NameNodeProcess;

@@ -1,10 +1,10 @@
 use std::time::Duration;
 use std::{fs, io};
 
-use hadoop_common::conf::HostPort;
-use hadoop_common::host::ports::{Daemon, Kind, PortOwner};
-use hadoop_common::logging::without_error_codes;
-use hadoop_common::task;
+use hadoop_conf::HostPort;
+use hadoop_process::host::ports::{Daemon, Kind, PortOwner};
+use hadoop_process::logging::without_error_codes;
+use hadoop_process::task;
 use rustix::param::clock_ticks_per_second;
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use serde::{Deserialize, Serialize};

@@ -1,7 +1,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use hadoop_cluster::poll::HA_PROTOCOL;
+use hadoop_health::poll::HA_PROTOCOL;
 use hadoop_ipc::client::{Disconnected, Target, with_sasl_in_call_timeout};
 use hadoop_proto::common::{
     GetServiceStatusRequestProto, GetServiceStatusResponseProto, HaRequestSource,

@@ -5,7 +5,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use hadoop_common::conf::HostPort;
+use hadoop_conf::HostPort;
 use tokio::time::{Instant, sleep, sleep_until};
 use tracing::warn;
 

@@ -8,19 +8,19 @@ use std::time::{Duration, Instant};
 use futures_util::future::join_all;
 use futures_util::stream::FuturesOrdered;
 use futures_util::{FutureExt, StreamExt};
-use hadoop_cluster::journal_client::Caller;
-use hadoop_cluster::poll::{
-    ClusterAccess, ControllerPoller, NameservicePoller, Reader, confirmation_time, judge_cluster,
-};
-use hadoop_cluster::web::Credentials;
-use hadoop_common::cluster::{
+use hadoop_conf::keys::NAMESERVICE_ID;
+use hadoop_conf::{Configuration, HostPort};
+use hadoop_health::journal_client::Caller;
+use hadoop_health::model::{
     ClusterInfo, Condition, EnsembleInfo, NameNodeInfo, NameserviceInfo, OngoingFailover, Phases,
     PollError, PollErrorKind, Polled, Suspension, Text, record_poll,
 };
-use hadoop_common::conf::{Configuration, HostPort};
-use hadoop_common::keys::NAMESERVICE_ID;
-use hadoop_common::tools::time::now_ms;
+use hadoop_health::poll::{
+    ClusterAccess, ControllerPoller, NameservicePoller, Reader, confirmation_time, judge_cluster,
+};
+use hadoop_health::web::Credentials;
 use hadoop_ipc::net::{is_local_address, resolve};
+use hadoop_process::tools::time::now_ms;
 use tokio::time::sleep;
 
 use super::election::{self, KeptSession, SessionPool};
@@ -313,7 +313,7 @@ fn taking_over(election: &ElectionView, info: &NameserviceInfo) -> Option<Ongoin
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::cluster::NameNodeState;
+    use hadoop_health::model::NameNodeState;
 
     use super::*;
     use crate::cluster::tests::healthy;

@@ -2,11 +2,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
-use hadoop_cluster::poll::DenialCache;
-use hadoop_common::cluster::{
+use hadoop_health::model::{
     Election, EnsembleInfo, Failover, Lock, Outcome, Pause, Phases, PollError, PollErrorKind,
     Polled, ZooKeeperRole, ZooKeeperServerInfo,
 };
+use hadoop_health::poll::DenialCache;
 use tokio::sync::Mutex;
 use tokio::time::{sleep, timeout};
 

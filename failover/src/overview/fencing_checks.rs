@@ -2,9 +2,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use hadoop_common::cluster::{FailedParts, FencingTest, Text};
-use hadoop_common::logging::without_error_codes;
-use hadoop_common::tools::time::now_ms;
+use hadoop_health::model::{FailedParts, FencingTest, Text};
+use hadoop_process::logging::without_error_codes;
+use hadoop_process::tools::time::now_ms;
 use rand::Rng;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};

@@ -4,10 +4,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hadoop_cluster::web::Credentials;
-use hadoop_common::cluster::{AccessResult, HostFaults, Text};
-use hadoop_common::journal_nodes::SharedJournal;
-use hadoop_common::task;
+use hadoop_conf::journal_nodes::SharedJournal;
+use hadoop_health::model::{AccessResult, HostFaults, Text};
+use hadoop_health::web::Credentials;
+use hadoop_process::task;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 

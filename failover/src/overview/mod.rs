@@ -11,13 +11,13 @@ mod observer;
 mod reporter;
 mod scrapes;
 
-use hadoop_cluster::web::{Credentials, KerberosLogin};
-use hadoop_common::conf::Configuration;
+use hadoop_conf::Configuration;
+use hadoop_health::web::{Credentials, KerberosLogin};
 use hadoop_ipc::kerberos::Login;
 
 pub(crate) use collector::{ClusterSnapshot, Collector};
 pub(crate) use fencing_checks::FencingTests;
-pub(crate) use hadoop_cluster::poll::Reader;
+pub(crate) use hadoop_health::poll::Reader;
 pub(crate) use observer::Observer;
 pub(crate) use reporter::Reporter;
 

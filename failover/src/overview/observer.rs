@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use hadoop_common::cluster::{
+use hadoop_health::model::{
     ClusterInfo, ControllerReport, Failover, NameserviceInfo, Outcome, Phases, Text,
 };
-use hadoop_common::overview::{Overview, Response};
-use hadoop_common::poll_cache::PollCache;
+use hadoop_health::overview::{Overview, Response};
+use hadoop_health::poll_cache::PollCache;
 use tokio::time::sleep;
 
 use super::collector::Collector;
@@ -131,7 +131,7 @@ impl Reports for Observer {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::cluster::NameNodeState::{Active, Standby};
+    use hadoop_health::model::NameNodeState::{Active, Standby};
 
     use super::*;
     use crate::cluster::tests::healthy;

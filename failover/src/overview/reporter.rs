@@ -5,15 +5,15 @@ use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use hadoop_cluster::poll::{NameNodeAddresses, Reader, ServiceProbe};
-use hadoop_cluster::web::Credentials;
-use hadoop_common::cluster::{
-    self, ClusterInfo, ControllerReport, FailedParts, OngoingFailover, PartFailure,
+use hadoop_conf::HostPort;
+use hadoop_health::model::{
+    self as cluster, ClusterInfo, ControllerReport, FailedParts, OngoingFailover, PartFailure,
 };
-use hadoop_common::conf::HostPort;
-use hadoop_common::overview::{Overview, Response};
-use hadoop_common::poll_cache::PollCache;
-use hadoop_common::tools::time::now_ms;
+use hadoop_health::overview::{Overview, Response};
+use hadoop_health::poll::{NameNodeAddresses, Reader, ServiceProbe};
+use hadoop_health::poll_cache::PollCache;
+use hadoop_health::web::Credentials;
+use hadoop_process::tools::time::now_ms;
 use tokio::time::timeout;
 
 use super::collector::Collector;

@@ -1,8 +1,7 @@
 use std::sync::Arc;
 
-use hadoop_common::conf::{Configuration, Fallbacks};
-use hadoop_common::keys;
-use hadoop_common::security::{
+use hadoop_conf::{Configuration, Fallbacks, keys};
+use hadoop_security::{
     ADMINISTRATORS, AccessControlList, AuthToLocal, Authentication, GroupMapping, NameError,
     SecurityError, default_realm,
 };
@@ -112,7 +111,7 @@ impl Admins {
 mod tests {
     use std::net::{IpAddr, Ipv4Addr};
 
-    use hadoop_common::conf::Environment;
+    use hadoop_conf::Environment;
 
     use super::*;
 

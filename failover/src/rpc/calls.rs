@@ -3,8 +3,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use hadoop_common::cluster::{ClusterInfo, ControllerReport};
-use hadoop_common::overview::Response;
+use hadoop_health::model::{ClusterInfo, ControllerReport};
+use hadoop_health::overview::Response;
 use hadoop_ipc::call::{RpcException, class_name};
 use hadoop_ipc::client::{HowClosed, Target};
 use hadoop_proto::JsonProto;

@@ -1,7 +1,7 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use hadoop_common::conf::{Configuration, Fallbacks};
+use hadoop_conf::{Configuration, Fallbacks};
 use hadoop_ipc::server::Authorize;
 
 /// Refuses every caller. Automatic failover needs no call to a controller, so a controller that

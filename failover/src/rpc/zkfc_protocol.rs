@@ -4,16 +4,16 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use hadoop_cluster::poll::ControllerPoller;
-use hadoop_common::cluster::ControllerReport;
-use hadoop_common::conf::{ConfError, Configuration};
-use hadoop_common::keys::{IPC_SERVER_LISTEN_QUEUE_SIZE, IPC_SERVER_MAX_CONNECTIONS};
-use hadoop_common::overview::Overview;
-use hadoop_common::task;
+use hadoop_conf::keys::{IPC_SERVER_LISTEN_QUEUE_SIZE, IPC_SERVER_MAX_CONNECTIONS};
+use hadoop_conf::{ConfError, Configuration};
+use hadoop_health::model::ControllerReport;
+use hadoop_health::overview::Overview;
+use hadoop_health::poll::ControllerPoller;
 use hadoop_ipc::server::{
     Authorize, Call, CallError, Caller, Protocol, ProtocolDescriptor, RpcException, ServerOptions,
     connection_closed, decode_request,
 };
+use hadoop_process::task;
 use hadoop_proto::common::{
     CedeActiveRequestProto, CedeActiveResponseProto, GracefulFailoverRequestProto,
     GracefulFailoverResponseProto,
@@ -215,8 +215,9 @@ pub fn server_options(
 
 #[cfg(test)]
 mod tests {
+    use hadoop_conf::Environment;
+
     use super::*;
-    use hadoop_common::conf::Environment;
 
     #[test]
     fn configuration_can_only_lower_the_connection_limit() {

@@ -3,8 +3,8 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use hadoop_common::cluster::{FailedParts, PartFailure};
-use hadoop_common::tools::time::now_ms;
+use hadoop_health::model::{FailedParts, PartFailure};
+use hadoop_process::tools::time::now_ms;
 use rustix::process::Signal;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;

@@ -13,10 +13,10 @@ use std::time::Duration;
 
 use anyhow::Context;
 use futures_util::future::join_all;
-use hadoop_common::cluster::PartFailure;
-use hadoop_common::conf::QuorumJournalUri;
-use hadoop_common::journal_nodes::SharedJournal;
-use hadoop_common::task;
+use hadoop_conf::QuorumJournalUri;
+use hadoop_conf::journal_nodes::SharedJournal;
+use hadoop_health::model::PartFailure;
+use hadoop_process::task;
 use rustix::io::Errno;
 use rustix::time::{
     Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec, timerfd_create,

@@ -11,7 +11,7 @@ use std::sync::{Arc, Once, mpsc};
 use std::time::Duration;
 use std::{fs, io, thread};
 
-use hadoop_common::conf::HostPort;
+use hadoop_conf::HostPort;
 use rustix::process::Signal;
 use tempfile::NamedTempFile;
 use test_support::zookeeper::{SimulatedEnsemble, ZnodeSnapshot};

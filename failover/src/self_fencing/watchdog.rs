@@ -17,8 +17,8 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
-use hadoop_common::cluster::FailedParts;
-use hadoop_common::task;
+use hadoop_health::model::FailedParts;
+use hadoop_process::task;
 use rustix::fs::{OFlags, fcntl_setfl};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};

@@ -1,9 +1,9 @@
 use std::net::IpAddr;
 
-use hadoop_common::conf::nameservices::namenode_ids;
-use hadoop_common::conf::{Configuration, Fallbacks, HostPort};
-use hadoop_common::security::{ADMINISTRATORS, RpcService, note_group_mapping};
+use hadoop_conf::nameservices::namenode_ids;
+use hadoop_conf::{Configuration, Fallbacks, HostPort};
 use hadoop_ipc::kerberos::KerberosOptions;
+use hadoop_security::{ADMINISTRATORS, RpcService, note_group_mapping};
 use thiserror::Error;
 
 use super::kerberos::{kerberos_options, port_protections};

@@ -1,13 +1,13 @@
 use std::fmt;
 use std::net::IpAddr;
 
-use hadoop_common::conf::Configuration;
-use hadoop_common::conf::nameservices::{
+use hadoop_conf::Configuration;
+use hadoop_conf::nameservices::{
     NameNodeAddress, effective_key, namenode_ids, namenode_rpc_addresses, nameservices,
     suffixed_key,
 };
-use hadoop_common::security::{HostNames, SystemHostNames};
 use hadoop_ipc::net::is_local_address;
+use hadoop_process::host::names::{HostNames, SystemHostNames};
 
 use super::{StartFailure, keys, non_empty};
 use crate::simulation;

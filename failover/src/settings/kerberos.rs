@@ -2,12 +2,13 @@
 
 use std::path::PathBuf;
 
-use hadoop_common::conf::Configuration;
-use hadoop_common::security::{
-    Authentication, PrincipalPattern, RpcService, SecurityError, SystemHostNames, port_protection,
-};
+use hadoop_conf::Configuration;
 use hadoop_ipc::kerberos::KerberosOptions;
 use hadoop_ipc::sasl::QopMask;
+use hadoop_process::host::names::SystemHostNames;
+use hadoop_security::{
+    Authentication, PrincipalPattern, RpcService, SecurityError, port_protection,
+};
 
 use super::{StartFailure, keys, local_namenode, namenodes, required};
 

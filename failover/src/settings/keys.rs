@@ -1,7 +1,7 @@
 //! The configuration keys. Most come from Hadoop's `DFSConfigKeys`, `CommonConfigurationKeys` and
 //! `ZKFailoverController`. Keys that start with `dfs.ha.zkfc.rs.` exist only in `zkfc-rs`.
 
-use hadoop_common::keys as shared;
+use hadoop_conf::keys as shared;
 
 pub(super) const NAMESERVICES: &str = shared::NAMESERVICES;
 pub(super) const NAMENODES: &str = shared::HA_NAMENODES;
@@ -11,7 +11,7 @@ pub(crate) const AUTOMATIC_FAILOVER: &str = shared::AUTOMATIC_FAILOVER;
 pub(super) const DEFAULT_FS: &str = "fs.defaultFS";
 
 pub(super) const RPC_ADDRESS: &str = shared::NAMENODE_RPC_ADDRESS;
-pub(super) const RPC_BIND_HOST: &str = hadoop_common::keys::NAMENODE_RPC_BIND_HOST;
+pub(super) const RPC_BIND_HOST: &str = hadoop_conf::keys::NAMENODE_RPC_BIND_HOST;
 pub(super) const SERVICE_RPC_ADDRESS: &str = shared::NAMENODE_SERVICERPC_ADDRESS;
 pub(super) const SERVICE_RPC_BIND_HOST: &str = "dfs.namenode.servicerpc-bind-host";
 pub(super) const LIFELINE_RPC_ADDRESS: &str = shared::NAMENODE_LIFELINE_RPC_ADDRESS;

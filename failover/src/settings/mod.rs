@@ -18,7 +18,7 @@ mod status_pages;
 pub(crate) mod timing;
 mod zookeeper;
 
-use hadoop_common::conf::{ConfError, Configuration};
+use hadoop_conf::{ConfError, Configuration};
 
 pub use controller_settings::{ControllerSettings, UnknownNode};
 pub use host::{Host, SystemHost, local_namenode};

@@ -1,10 +1,8 @@
-use hadoop_common::conf::nameservices::{
-    NAMENODE_RPC_PORT, is_https_only, namenode_ids, suffixed_key,
-};
-use hadoop_common::conf::{ConfError, Configuration, Fallbacks, HostPort};
-use hadoop_common::keys::{
+use hadoop_conf::keys::{
     NAMENODE_EDITS_DIR, NAMENODE_NAME_DIR, NAMENODE_SECONDARY_HTTP_ADDRESS, SHARED_EDITS_DIR,
 };
+use hadoop_conf::nameservices::{NAMENODE_RPC_PORT, is_https_only, namenode_ids, suffixed_key};
+use hadoop_conf::{ConfError, Configuration, Fallbacks, HostPort};
 
 use super::{StartFailure, keys, non_empty};
 use crate::types::NameNodeId;

@@ -1,8 +1,8 @@
 use std::time::Duration;
 
-use hadoop_common::conf::nameservices::{internal_nameservices, namenode_ids, shared_journal};
-use hadoop_common::conf::{ConfError, Configuration, QuorumJournalUri, TimeUnit};
-use hadoop_common::journal_nodes::SharedJournal;
+use hadoop_conf::journal_nodes::SharedJournal;
+use hadoop_conf::nameservices::{internal_nameservices, namenode_ids, shared_journal};
+use hadoop_conf::{ConfError, Configuration, QuorumJournalUri, TimeUnit};
 
 use super::{
     NameNodeSettings, StartFailure, StorePasswords, ZooKeeperSettings, keys, namenodes, zookeeper,

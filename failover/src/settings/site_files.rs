@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use hadoop_common::conf::nameservices::shared_journal;
-use hadoop_common::conf::{Configuration, GenericOptions, QuorumJournalUri};
-use hadoop_common::keys::{
+use hadoop_conf::keys::{
     HA_NAMENODES, NAMENODE_RPC_ADDRESS, NAMENODE_SERVICERPC_ADDRESS, NAMESERVICES, SHARED_EDITS_DIR,
 };
-use hadoop_common::task;
+use hadoop_conf::nameservices::shared_journal;
+use hadoop_conf::{Configuration, GenericOptions, QuorumJournalUri};
+use hadoop_process::task;
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 
@@ -97,7 +97,7 @@ fn read(running: &Configuration) -> Option<Configuration> {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::conf::Environment;
+    use hadoop_conf::Environment;
 
     use super::*;
 

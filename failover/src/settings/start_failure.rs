@@ -1,8 +1,8 @@
 use std::path::PathBuf;
 
-use hadoop_common::conf::ConfError;
-use hadoop_common::security::SecurityError;
+use hadoop_conf::ConfError;
 use hadoop_ipc::kerberos::{KerberosError, is_library_failure};
+use hadoop_security::SecurityError;
 use thiserror::Error;
 
 use super::keys;

@@ -1,12 +1,12 @@
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
-use hadoop_common::conf::nameservices::is_https_only;
-use hadoop_common::conf::{ConfError, Configuration, TimeUnit, trimmed_strings};
-use hadoop_common::keys::{
+use hadoop_conf::keys::{
     self as shared, SECURITY_AUTHORIZATION, SECURITY_INSTRUMENTATION_REQUIRES_ADMIN,
 };
-use hadoop_common::security::pages_need_credentials;
+use hadoop_conf::nameservices::is_https_only;
+use hadoop_conf::{ConfError, Configuration, TimeUnit, trimmed_strings};
+use hadoop_security::pages_need_credentials;
 
 use super::{keys, non_empty};
 
@@ -59,8 +59,8 @@ pub fn fencing_test_interval(conf: &Configuration) -> Result<Option<Duration>, C
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::conf::Environment;
-    use hadoop_common::keys::HTTP_AUTHENTICATION_TYPE;
+    use hadoop_conf::Environment;
+    use hadoop_conf::keys::HTTP_AUTHENTICATION_TYPE;
 
     use super::*;
 

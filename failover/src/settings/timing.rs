@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use hadoop_common::conf::{ConfError, Configuration, Fallbacks};
+use hadoop_conf::{ConfError, Configuration, Fallbacks};
 
 use super::keys;
 

@@ -3,9 +3,9 @@ use std::sync::LazyLock;
 use std::time::Duration;
 use std::{fmt, fs};
 
-use hadoop_common::conf::{ConfError, Configuration, Environment, Fallbacks, HostPort};
-use hadoop_common::host::files;
-use hadoop_common::keystore::Passwords;
+use hadoop_conf::keystore::Passwords;
+use hadoop_conf::{ConfError, Configuration, Environment, Fallbacks, HostPort};
+use hadoop_process::host::files;
 
 use super::acl::{AclEntry, AuthEntry, DIGEST};
 use super::jaas::LoginModule;

@@ -5,9 +5,9 @@ use std::io::{IsTerminal, stderr, stdin};
 use anyhow::bail;
 use clap::Args;
 use futures_util::future::join_all;
-use hadoop_common::tools::table::Cell;
-use hadoop_common::tools::terminal::{OutputStyle, Tone, line};
-use hadoop_common::tools::{ToolExit, table};
+use hadoop_process::tools::ToolExit;
+use hadoop_process::tools::table::{self, Cell};
+use hadoop_process::tools::terminal::{OutputStyle, Tone, line};
 use serde_json::{Value, json};
 
 use super::Context;

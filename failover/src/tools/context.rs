@@ -2,14 +2,14 @@ use std::io::{self, Write};
 use std::sync::Arc;
 
 use anyhow::bail;
-use hadoop_cluster::web::Credentials;
-use hadoop_common::cluster::NameserviceInfo;
-use hadoop_common::conf::nameservices::internal_nameservices;
-use hadoop_common::conf::{Configuration, Environment, GenericOptions};
-use hadoop_common::keys::NAMESERVICES;
-use hadoop_common::logging::without_error_codes;
-use hadoop_common::security::{Authentication, simple_user};
+use hadoop_conf::keys::NAMESERVICES;
+use hadoop_conf::nameservices::internal_nameservices;
+use hadoop_conf::{Configuration, Environment, GenericOptions};
+use hadoop_health::model::NameserviceInfo;
+use hadoop_health::web::Credentials;
 use hadoop_ipc::kerberos::{KerberosError, Login};
+use hadoop_process::logging::without_error_codes;
+use hadoop_security::{Authentication, simple_user};
 
 use crate::cluster::{Members, NameserviceSnapshot, TOOL_REQUEST_TIMEOUT, open};
 use crate::coordination::LockSession;

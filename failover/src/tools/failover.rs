@@ -4,12 +4,12 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
 use clap::Args;
-use hadoop_cluster::file_system::roll_edits;
-use hadoop_cluster::namenode::NameNodePages;
-use hadoop_common::cluster::{NameNodeState, NameserviceInfo, Readiness, SyncState};
-use hadoop_common::tools::ToolExit;
-use hadoop_common::tools::terminal::line;
+use hadoop_health::file_system::roll_edits;
+use hadoop_health::model::{NameNodeState, NameserviceInfo, Readiness, SyncState};
+use hadoop_health::namenode::NameNodePages;
 use hadoop_ipc::client::ClientError;
+use hadoop_process::tools::ToolExit;
+use hadoop_process::tools::terminal::line;
 use serde_json::json;
 use tokio::time::sleep;
 
@@ -250,7 +250,7 @@ async fn warm_up(
             rolled = Some(Instant::now());
             let address = rpc_target(&active.service_address);
             let failed = |error: ClientError| {
-                format!("cannot roll the edit log: {}", hadoop_cluster::reason(&error))
+                format!("cannot roll the edit log: {}", hadoop_health::reason(&error))
             };
             roll_edits(address, calls.identity.clone()).await.map_err(failed)?;
         }
@@ -271,7 +271,7 @@ fn progress(text: impl std::fmt::Display) {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::cluster::{JournalNodeInfo, PollError, PollErrorKind};
+    use hadoop_health::model::{JournalNodeInfo, PollError, PollErrorKind};
 
     use super::*;
     use crate::cluster::tests::{healthy, nn1_down};

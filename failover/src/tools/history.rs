@@ -1,10 +1,10 @@
 //! `zkfc-rs history`: shows the failovers that `zkfc-rs` controllers have recorded in ZooKeeper.
 
 use clap::Args;
-use hadoop_common::tools::table::{Cell, shown};
-use hadoop_common::tools::terminal::{OutputStyle, Tone, line};
-use hadoop_common::tools::time::utc;
-use hadoop_common::tools::{ToolExit, table};
+use hadoop_process::tools::ToolExit;
+use hadoop_process::tools::table::{self, Cell, shown};
+use hadoop_process::tools::terminal::{OutputStyle, Tone, line};
+use hadoop_process::tools::time::utc;
 use serde_json::json;
 
 use super::Context;

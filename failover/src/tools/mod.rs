@@ -16,9 +16,9 @@ pub mod operator;
 pub mod status;
 
 use clap::{Command, CommandFactory, FromArgMatches, Parser, Subcommand};
-use hadoop_common::command_line::{Documents, generic_options, other_command, similar_name};
-use hadoop_common::conf::GenericOptions;
-use hadoop_common::tools::ToolExit;
+use hadoop_conf::GenericOptions;
+use hadoop_process::command_line::{Documents, generic_options, other_command, similar_name};
+use hadoop_process::tools::ToolExit;
 
 use crate::cli::{Arguments, FORMAT, JAVA_ARGUMENTS, format_command};
 
@@ -38,7 +38,7 @@ pub mod cluster {
 #[command(
     name = "zkfc-rs",
     version,
-    long_version = hadoop_common::command_line::BUILD,
+    long_version = hadoop_process::command_line::BUILD,
     about = "A replacement for the HDFS ZKFailoverController, with administration tools",
     long_about = LONG_ABOUT,
     after_long_help = AFTER_HELP,
@@ -223,7 +223,7 @@ fn run(tool: Tool, generic: Vec<String>) -> anyhow::Result<ToolExit> {
 #[cfg(test)]
 mod tests {
     use clap::CommandFactory;
-    use hadoop_common::command_line::{Shell, completions, manual_pages};
+    use hadoop_process::command_line::{Shell, completions, manual_pages};
 
     use super::*;
 

@@ -4,8 +4,8 @@
 use std::io;
 
 use clap::Args;
-use hadoop_common::conf::HostPort;
-use hadoop_common::tools::ToolExit;
+use hadoop_conf::HostPort;
+use hadoop_process::tools::ToolExit;
 use tokio::net::lookup_host;
 use tokio::signal::unix::{SignalKind, signal};
 

@@ -5,9 +5,9 @@ use std::io::{stderr, stdin};
 
 use anyhow::bail;
 use clap::Args;
-use hadoop_common::tools::terminal::{line, printable};
-use hadoop_common::tools::{ToolExit, report, time};
 use hadoop_ipc::client::Target;
+use hadoop_process::tools::terminal::{line, printable};
+use hadoop_process::tools::{ToolExit, report, time};
 use serde_json::json;
 use thiserror::Error;
 

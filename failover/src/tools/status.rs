@@ -4,14 +4,14 @@ use std::io::{self, Write};
 use std::time::Duration;
 
 use clap::Args;
-use hadoop_common::cluster::{
+use hadoop_health::model::{
     Archive, Condition, Health, Level, NameNodeInfo, NameserviceInfo, PollError, Polled, Readiness,
 };
-use hadoop_common::logging::without_error_codes;
-use hadoop_common::tools::ToolExit;
-use hadoop_common::tools::table::{self, Cell, shown};
-use hadoop_common::tools::terminal::{OutputStyle, Tone, can_erase, line};
-use hadoop_common::tools::time::{self, ago, utc};
+use hadoop_process::logging::without_error_codes;
+use hadoop_process::tools::ToolExit;
+use hadoop_process::tools::table::{self, Cell, shown};
+use hadoop_process::tools::terminal::{OutputStyle, Tone, can_erase, line};
+use hadoop_process::tools::time::{self, ago, utc};
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
@@ -380,7 +380,7 @@ fn member(member: &Member) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::cluster::{PollErrorKind, Verdict};
+    use hadoop_health::model::{PollErrorKind, Verdict};
 
     use super::*;
     use crate::tools::cluster::tests::{healthy, nn1_down};

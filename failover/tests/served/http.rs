@@ -7,9 +7,9 @@ use failover::namenode::{ThreadDump, ThreadDumpError};
 use failover::rpc::Reports;
 use failover::types::{Health, NameNodeId, ServiceState};
 use futures_util::future::BoxFuture;
-use hadoop_common::cluster::{ClusterInfo, ControllerReport};
-use hadoop_common::overview::{Overview, Response};
-use hadoop_common::poll_cache::PollCache;
+use hadoop_health::model::{ClusterInfo, ControllerReport};
+use hadoop_health::overview::{Overview, Response};
+use hadoop_health::poll_cache::PollCache;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::Instant;
@@ -79,7 +79,7 @@ impl Reports for Outage {
             if self.is_silent {
                 std::future::pending::<()>().await;
             }
-            let state = "../proto/common/src/overview/testdata/killed-under-a-pause.json";
+            let state = "../proto/health/src/overview/testdata/killed-under-a-pause.json";
             serde_json::from_slice::<Overview>(&std::fs::read(state).unwrap()).unwrap().judge()
         };
         Box::pin(async { Response::data(&*self.shared.read(poll).await) })

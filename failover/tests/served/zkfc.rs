@@ -11,10 +11,9 @@ use failover::rpc::{
 };
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use hadoop_common::cluster::ControllerReport;
-use hadoop_common::conf::{Configuration, Environment};
-use hadoop_common::overview::Response;
-use hadoop_common::security::NoGroups;
+use hadoop_conf::{Configuration, Environment};
+use hadoop_health::model::ControllerReport;
+use hadoop_health::overview::Response;
 use hadoop_ipc::client::{Client, ClientError, ClientOptions};
 use hadoop_ipc::server::Server;
 use hadoop_proto::JsonProto;
@@ -22,6 +21,7 @@ use hadoop_proto::common::{
     GetProtocolSignatureRequestProto, GetProtocolSignatureResponseProto,
     GracefulFailoverRequestProto, GracefulFailoverResponseProto,
 };
+use hadoop_security::NoGroups;
 use tokio::sync::Semaphore;
 
 use crate::{soon, target};
@@ -52,7 +52,7 @@ impl Reports for Controller {
         unreachable!()
     }
 
-    fn last_poll(&self) -> Option<Arc<hadoop_common::cluster::ClusterInfo>> {
+    fn last_poll(&self) -> Option<Arc<hadoop_health::model::ClusterInfo>> {
         unreachable!()
     }
 }

@@ -13,9 +13,9 @@ use std::pin::pin;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use hadoop_common::cluster::SNAPSHOT_FAILURE;
-use hadoop_common::prometheus::Exposition;
-use hadoop_common::tools::time::{ago, now_ms};
+use hadoop_health::model::SNAPSHOT_FAILURE;
+use hadoop_process::prometheus::Exposition;
+use hadoop_process::tools::time::{ago, now_ms};
 use itertools::Itertools;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tracing::{info, warn};

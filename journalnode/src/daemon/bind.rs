@@ -3,12 +3,12 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
-use hadoop_common::conf::{ConfError, Configuration};
-use hadoop_common::host::ports::{self, JOURNALNODE};
-use hadoop_common::keystore::KeyStoreError;
-use hadoop_common::security::SecurityError;
+use hadoop_conf::keystore::KeyStoreError;
+use hadoop_conf::{ConfError, Configuration};
 use hadoop_ipc::kerberos::{KerberosError, is_library_failure};
 use hadoop_ipc::server::{Protocol, Server, ServerOptions};
+use hadoop_process::host::ports::{self, JOURNALNODE};
+use hadoop_security::SecurityError;
 use thiserror::Error;
 use tracing::{error, info, warn};
 
@@ -124,7 +124,7 @@ pub(super) async fn bind_inspect(
 /// Raises the open file limit to the hard limit, as the JVM does. Clients quickly exhaust the usual
 /// soft limit of 1024.
 pub fn raise_descriptor_limit() {
-    hadoop_common::daemon::raise_descriptor_limit();
+    hadoop_process::daemon::raise_descriptor_limit();
 }
 
 /// An error that prevents the daemon from starting. No journal was modified, but a missing edits

@@ -8,16 +8,16 @@ use std::time::{Duration, SystemTime};
 
 use axum::http::uri::Scheme;
 use futures_util::future::join_all;
-use hadoop_common::cluster::FailedParts;
-use hadoop_common::conf::nameservices::{internal_nameservices, shared_edits_dir};
-use hadoop_common::conf::{Configuration, Fallbacks};
-use hadoop_common::security::{
+use hadoop_conf::nameservices::{internal_nameservices, shared_edits_dir};
+use hadoop_conf::{Configuration, Fallbacks};
+use hadoop_health::model::FailedParts;
+use hadoop_ipc::kerberos::{Service, journal_auth};
+use hadoop_ipc::server::{Server, ServerOptions, authorize_protocols};
+use hadoop_process::supervisor::{Supervisor, Watchdog};
+use hadoop_security::{
     CachedGroups, GroupMapping, RpcService, SystemGroups, check_daemon_groups,
     check_sasl_whitelist, simple_user,
 };
-use hadoop_common::supervisor::{Supervisor, Watchdog};
-use hadoop_ipc::kerberos::{Service, journal_auth};
-use hadoop_ipc::server::{Server, ServerOptions, authorize_protocols};
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
@@ -268,7 +268,7 @@ impl Daemon {
     }
 
     fn log_addresses(&self) {
-        info!("journalnode {}", hadoop_common::command_line::BUILD);
+        info!("journalnode {}", hadoop_process::command_line::BUILD);
         if let Some(address) = self.inspect_address() {
             info!("inspection service listening on {address}");
         }

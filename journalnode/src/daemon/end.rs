@@ -2,8 +2,8 @@ use std::io;
 use std::pin::Pin;
 use std::time::Duration;
 
-use hadoop_common::daemon::StopSignal;
-use hadoop_common::supervisor::Supervisor;
+use hadoop_process::daemon::StopSignal;
+use hadoop_process::supervisor::Supervisor;
 use rustix::process::Signal as ProcessSignal;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;

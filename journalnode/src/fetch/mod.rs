@@ -4,7 +4,7 @@
 mod segment_fetcher;
 pub(crate) mod segment_url;
 
-pub use hadoop_cluster::web::{ClientLogin, Credentials, KerberosLogin};
-pub(crate) use hadoop_cluster::web::{HttpClient, root_cause};
+pub use hadoop_health::web::{ClientLogin, Credentials, KerberosLogin};
+pub(crate) use hadoop_health::web::{HttpClient, root_cause};
 pub(crate) use segment_fetcher::content_length;
 pub use segment_fetcher::{FetchError, SegmentFetcher};

@@ -1,8 +1,8 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use hadoop_cluster::web::causes;
-use hadoop_common::logging::without_error_codes;
+use hadoop_health::web::causes;
+use hadoop_process::logging::without_error_codes;
 use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming;
 use hyper::header::{CONTENT_LENGTH, HeaderMap};

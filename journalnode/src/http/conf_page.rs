@@ -7,7 +7,7 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::http::header::ACCEPT;
 use axum::http::{HeaderMap, Response, StatusCode, Uri};
-use hadoop_common::conf::{Configuration, Property, secret_keys, trimmed_strings};
+use hadoop_conf::{Configuration, Property, secret_keys, trimmed_strings};
 use regex::{Regex, RegexBuilder};
 use serde_json::{Value, json};
 
@@ -141,7 +141,7 @@ fn xml_text(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::conf::Environment;
+    use hadoop_conf::Environment;
 
     use super::*;
 

@@ -5,7 +5,7 @@ use axum::body::Body;
 use axum::http::header::{CACHE_CONTROL, CONNECTION, CONTENT_TYPE, EXPIRES, PRAGMA};
 use axum::http::{Response, StatusCode, Uri};
 use axum::response::IntoResponse;
-use hadoop_common::logging::without_error_codes;
+use hadoop_process::logging::without_error_codes;
 
 /// Returns a 200 response that must not be cached, like all of Hadoop's pages.
 pub(super) fn page(content_type: &'static str, body: impl Into<Body>) -> Response<Body> {

@@ -8,7 +8,7 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::http::{Response, StatusCode};
 use axum::response::IntoResponse;
-use hadoop_common::logging::without_error_codes;
+use hadoop_process::logging::without_error_codes;
 use rustix::fs::{Access, access};
 use serde::Serialize;
 use tokio::time::timeout;

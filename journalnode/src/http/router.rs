@@ -9,13 +9,13 @@ use axum::http::header::{
 use axum::http::{HeaderValue, Method, Response, StatusCode, Uri};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::routing::get;
-use hadoop_common::conf::Configuration;
-use hadoop_common::keys::{
+use hadoop_conf::Configuration;
+use hadoop_conf::keys::{
     HTTP_AUTHENTICATION_KERBEROS_ENDPOINT_WHITELIST, SECURITY_AUTHORIZATION,
     SECURITY_INSTRUMENTATION_REQUIRES_ADMIN,
 };
-use hadoop_common::overview;
-use hadoop_common::security::{
+use hadoop_health::overview;
+use hadoop_security::{
     AccessControlList, AuthToLocal, GroupMapping, default_realm, is_whitelisted,
 };
 use tokio::task::spawn_blocking;

@@ -4,10 +4,10 @@ use std::time::{Duration, SystemTime};
 
 use axum::http::header::X_FRAME_OPTIONS;
 use axum::http::{HeaderName, HeaderValue};
-use hadoop_common::conf::{ConfError, Configuration, Fallbacks};
-use hadoop_common::security::GroupMapping;
+use hadoop_conf::{ConfError, Configuration, Fallbacks};
 use hadoop_ipc::kerberos::Login;
 use hadoop_ipc::server::RpcMetrics;
+use hadoop_security::GroupMapping;
 use tokio::sync::Semaphore;
 use tracing::warn;
 

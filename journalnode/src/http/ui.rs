@@ -10,7 +10,7 @@ use axum::http::header::{HOST, LOCATION};
 use axum::http::uri::Scheme;
 use axum::http::{HeaderMap, Response, StatusCode, Uri};
 use axum::response::IntoResponse;
-use hadoop_common::overview;
+use hadoop_health::overview;
 
 use super::page::{TEXT, page};
 use super::site::Shared;

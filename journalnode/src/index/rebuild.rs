@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use hadoop_common::plural::counted;
-use hadoop_common::tools::time::{remaining, span};
+use hadoop_process::plural::counted;
+use hadoop_process::tools::time::{remaining, span};
 use tracing::info;
 
 use super::IndexState;

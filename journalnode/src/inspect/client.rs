@@ -2,7 +2,7 @@ use std::error::Error;
 use std::io;
 use std::time::Duration;
 
-use hadoop_common::conf::HostPort;
+use hadoop_conf::HostPort;
 use hadoop_proto::inspect::v1::inspect_client::InspectClient as Grpc;
 use hadoop_proto::inspect::v1::{
     HistoryRequest, HistoryResponse, ScrubRequest, ScrubResponse, StatusRequest, StatusResponse,

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
-use hadoop_common::logging::without_error_codes;
-use hadoop_common::plural::counted;
+use hadoop_process::logging::without_error_codes;
+use hadoop_process::plural::counted;
 use hadoop_proto::inspect::v1;
 use tokio::task::spawn_blocking;
 use tonic::Status;

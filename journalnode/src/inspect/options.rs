@@ -2,7 +2,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-use hadoop_common::host::files;
+use hadoop_process::host::files;
 use thiserror::Error;
 use tonic::transport::{Certificate, Identity};
 
@@ -105,7 +105,7 @@ impl Pem {
     pub(super) fn read(files: &TlsFiles) -> Result<Self, InspectError> {
         // Another crate in the same build may enable a second crypto provider, in which case rustls
         // does not pick a default. An error means that a provider is already installed.
-        let _ = hadoop_common::tls::crypto_provider().install_default();
+        let _ = hadoop_security::tls::crypto_provider().install_default();
         let identity = Identity::from_pem(content(&files.certificate)?, content(&files.key)?);
         Ok(Self { identity, authorities: Certificate::from_pem(content(&files.client_ca)?) })
     }

@@ -7,8 +7,8 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
-use hadoop_common::host::acceptor::{Acceptor, Overflow, Slot};
-use hadoop_common::host::ports::{self, JOURNALNODE};
+use hadoop_process::host::acceptor::{Acceptor, Overflow, Slot};
+use hadoop_process::host::ports::{self, JOURNALNODE};
 use hadoop_proto::inspect::v1::inspect_server::InspectServer as Grpc;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};

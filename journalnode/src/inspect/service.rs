@@ -1,7 +1,7 @@
 use std::sync::Arc;
 
-use hadoop_common::logging::without_error_codes;
-use hadoop_common::plural::counted;
+use hadoop_process::logging::without_error_codes;
+use hadoop_process::plural::counted;
 use hadoop_proto::inspect::v1::inspect_server::Inspect;
 use hadoop_proto::inspect::v1::scrub_finding::Verdict;
 use hadoop_proto::inspect::v1::scrub_response::Event;

@@ -1,7 +1,7 @@
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use hadoop_common::logging::without_error_codes;
+use hadoop_process::logging::without_error_codes;
 use hadoop_proto::inspect::v1::{self, StatusResponse, WatchRequest};
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use hadoop_common::cluster::{ArchiverStatus, PartFailure};
+use hadoop_health::model::{ArchiverStatus, PartFailure};
 use tokio::time::Instant;
 use tracing::{debug, warn};
 

@@ -7,7 +7,7 @@ use std::fmt::Display;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use hadoop_common::tools::time::now_ms;
+use hadoop_process::tools::time::now_ms;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout};
 use tracing::{info, warn};

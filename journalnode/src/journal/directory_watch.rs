@@ -10,7 +10,7 @@ use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::{Relaxed, SeqCst};
 use std::time::Duration;
 
-use hadoop_common::task;
+use hadoop_process::task;
 use tokio::sync::{MutexGuard, watch};
 use tokio::time::{sleep, timeout};
 

@@ -1,7 +1,7 @@
 use std::net::SocketAddr;
 use std::time::{Duration, SystemTime};
 
-use hadoop_common::plural::counted;
+use hadoop_process::plural::counted;
 use tracing::field::display;
 use tracing::{error, info, warn};
 

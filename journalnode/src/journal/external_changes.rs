@@ -4,8 +4,8 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, PoisonError};
 use std::time::{Duration, SystemTime};
 
-use hadoop_common::plural::counted;
-use hadoop_common::task;
+use hadoop_process::plural::counted;
+use hadoop_process::task;
 use tokio::time::{Instant, sleep};
 use tracing::{error, warn};
 

@@ -2,7 +2,7 @@
 
 use std::time::SystemTime;
 
-use hadoop_common::plural::counted;
+use hadoop_process::plural::counted;
 
 use crate::types::{Epoch, JournalId, TxId};
 

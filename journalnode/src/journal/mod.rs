@@ -30,7 +30,7 @@ use catch_up::CatchUpSignals;
 use clean_shutdown::SegmentClaim;
 use directory_watch::DirectoryWatch;
 use edits::Positions;
-use hadoop_common::cluster::FailedParts;
+use hadoop_health::model::FailedParts;
 use tokio::sync::{Mutex, MutexGuard, watch};
 use tracing::error;
 use waiting::Waiting;

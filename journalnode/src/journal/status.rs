@@ -2,8 +2,8 @@ use std::path::PathBuf;
 use std::sync::PoisonError;
 use std::time::{Duration, Instant, SystemTime};
 
-use hadoop_common::cluster::FinalizedSegment;
-use hadoop_common::overview;
+use hadoop_health::model::FinalizedSegment;
+use hadoop_health::overview;
 use tokio::sync::watch;
 
 use super::{Blocking, Journal, Running, Writer, WriterRelation};

@@ -4,8 +4,8 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use hadoop_common::cluster::{Hours, JournalNodeHours};
-use hadoop_common::tools::time::now_ms;
+use hadoop_health::model::{Hours, JournalNodeHours};
+use hadoop_process::tools::time::now_ms;
 
 use super::{LatencyHistogram, LatencyQuantiles, LatencyWindow};
 use crate::engine::EditsSource;

@@ -3,8 +3,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
-use hadoop_common::host::files::{self, existing_parent};
-use hadoop_common::logging::without_error_codes;
+use hadoop_process::host::files::{self, existing_parent};
+use hadoop_process::logging::without_error_codes;
 use rustix::fs::{Access, access};
 use rustix::io::Errno;
 use thiserror::Error;

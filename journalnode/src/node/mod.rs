@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use hadoop_common::cluster::{FailedParts, ShutdownPhase};
+use hadoop_health::model::{FailedParts, ShutdownPhase};
 use thiserror::Error;
 use tokio::sync::OnceCell;
 use tokio::time::Instant;

@@ -10,17 +10,17 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use futures_util::future::{join_all, select_ok};
-use hadoop_cluster::journal_client::Caller;
-use hadoop_cluster::poll::{ClusterAccess, NameservicePoller, Reader, judge_cluster};
-use hadoop_common::cluster::{
+use hadoop_conf::Configuration;
+use hadoop_conf::nameservices::internal_nameservices;
+use hadoop_health::journal_client::Caller;
+use hadoop_health::model::{
     ClusterInfo, EnsembleInfo, Hours, JournalInfo, NameserviceInfo, PollError, PollErrorKind,
 };
-use hadoop_common::conf::Configuration;
-use hadoop_common::conf::nameservices::internal_nameservices;
-use hadoop_common::overview::{JournalNode, JournalNodeState, JournalReport, Overview, Response};
-use hadoop_common::poll_cache::PollCache;
-use hadoop_common::tools::time::now_ms;
+use hadoop_health::overview::{JournalNode, JournalNodeState, JournalReport, Overview, Response};
+use hadoop_health::poll::{ClusterAccess, NameservicePoller, Reader, judge_cluster};
+use hadoop_health::poll_cache::PollCache;
 use hadoop_ipc::client::Identity;
+use hadoop_process::tools::time::now_ms;
 use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
 

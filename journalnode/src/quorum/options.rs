@@ -1,9 +1,9 @@
 use std::time::Duration;
 
-use hadoop_common::conf::{ConfError, Configuration, TimeUnit};
-use hadoop_common::keys::{
+use hadoop_conf::keys::{
     IPC_CLIENT_CONNECT_RETRY_INTERVAL, IPC_CLIENT_CONNECT_TIMEOUT, IPC_CLIENT_RPC_TIMEOUT_MS,
 };
+use hadoop_conf::{ConfError, Configuration, TimeUnit};
 use hadoop_ipc::client::{ClientOptions, Identity};
 
 use crate::fetch::Credentials;
@@ -183,7 +183,7 @@ fn positive(conf: &Configuration, key: &str, default: i32) -> Result<usize, Conf
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::conf::{Environment, GenericOptions};
+    use hadoop_conf::{Environment, GenericOptions};
 
     use super::*;
 

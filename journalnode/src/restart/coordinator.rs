@@ -7,10 +7,10 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use hadoop_cluster::poll::ClusterAccess;
-use hadoop_common::conf::Configuration;
-use hadoop_common::conf::nameservices::SharedEditsError;
-use hadoop_common::task::spawn_blocking;
+use hadoop_conf::Configuration;
+use hadoop_conf::nameservices::SharedEditsError;
+use hadoop_health::poll::ClusterAccess;
+use hadoop_process::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::warn;

@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use hadoop_cluster::poll::{ClusterAccess, JournalPoller};
-use hadoop_common::cluster::{Sources, SyncState};
-use hadoop_common::conf::Configuration;
+use hadoop_conf::Configuration;
+use hadoop_health::model::{Sources, SyncState};
+use hadoop_health::poll::{ClusterAccess, JournalPoller};
 use tokio::time::{Instant, timeout_at};
 
 use super::configured::ConfiguredJournal;

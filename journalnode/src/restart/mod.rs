@@ -12,7 +12,7 @@
 //!
 //! A node is in sync if it has the newest writer's in-progress segment, and no other node has more
 //! edits in that segment. All tools use this rule, which is in
-//! `proto/common/src/cluster/journal.rs`. Hadoop's JournalNode does not report whether it has an
+//! `proto/health/src/model/journal.rs`. Hadoop's JournalNode does not report whether it has an
 //! in-progress segment. Such a node is assumed to have the segment if the node has written a batch
 //! since it started, and if its writer epoch equals its promised epoch. The node's last transaction
 //! ID is read from its edit log manifest, because Hadoop caches its metrics for 10 s.
@@ -41,7 +41,7 @@ mod writer_reach;
 
 pub(crate) use configured::ConfiguredJournal;
 pub(crate) use coordinator::{RestartCoordinator, RestartOptions};
-pub(crate) use hadoop_cluster::poll::ClusterAccess;
+pub(crate) use hadoop_health::poll::ClusterAccess;
 pub(crate) use namenodes::{NameNodes, RollError};
 pub(crate) use probe::QuorumProbe;
 pub(crate) use quorum::WriterState;

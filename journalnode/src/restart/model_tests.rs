@@ -2,8 +2,8 @@
 //! signals, polls, exits, starts and rolls. A node polls its peers one at a time, so its view may
 //! be outdated. The writer may stop at any moment.
 
-use hadoop_common::cluster::ShutdownPhase;
-use hadoop_common::conf::HostPort;
+use hadoop_conf::HostPort;
+use hadoop_health::model::ShutdownPhase;
 use stateright::{Checker, Model, Property};
 
 use super::quorum::tests::quorum;

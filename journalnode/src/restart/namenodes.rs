@@ -12,12 +12,12 @@ use std::io::ErrorKind;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use hadoop_cluster::file_system::{CLIENT_PROTOCOL, FileSystemClient, roll_edits};
-use hadoop_cluster::poll::HA_PROTOCOL;
-use hadoop_cluster::poll_error::is_access_denied;
-use hadoop_cluster::reason;
-use hadoop_cluster::refusal::{is_busy, is_not_active, retry_while_busy};
-use hadoop_common::conf::HostPort;
+use hadoop_conf::HostPort;
+use hadoop_health::file_system::{CLIENT_PROTOCOL, FileSystemClient, roll_edits};
+use hadoop_health::poll::HA_PROTOCOL;
+use hadoop_health::poll_error::is_access_denied;
+use hadoop_health::reason;
+use hadoop_health::refusal::{is_busy, is_not_active, retry_while_busy};
 use hadoop_ipc::client::{
     Client, ClientError, ClientOptions, Identity, Target, with_sasl_in_call_timeout,
 };

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use hadoop_cluster::poll::{ClusterAccess, JournalPoller, PolledJournal, Reader};
-use hadoop_cluster::reason;
-use hadoop_common::cluster::Sources;
-use hadoop_common::conf::{Configuration, HostPort};
+use hadoop_conf::{Configuration, HostPort};
+use hadoop_health::model::Sources;
+use hadoop_health::poll::{ClusterAccess, JournalPoller, PolledJournal, Reader};
+use hadoop_health::reason;
 
 use super::configured::{ConfiguredJournal, writer_aborts_handshakes, writer_max_idle};
 use super::quorum::{Member, QuorumState};

@@ -4,8 +4,8 @@
 
 use std::time::Duration;
 
-use hadoop_common::cluster::{JournalNodeInfo, PollErrorKind, ShutdownPhase, SyncState};
-use hadoop_common::conf::HostPort;
+use hadoop_conf::HostPort;
+use hadoop_health::model::{JournalNodeInfo, PollErrorKind, ShutdownPhase, SyncState};
 
 use crate::engine::{CommitVerdict, LastBatch};
 
@@ -336,7 +336,7 @@ impl QuorumState {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use hadoop_common::cluster::{PollError, Standing};
+    use hadoop_health::model::{PollError, Standing};
 
     use super::MemberState::{Excluded, InSync, Lagging, NotFormatted, Unreachable};
     use super::*;

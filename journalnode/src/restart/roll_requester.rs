@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hadoop_common::conf::HostPort;
-use hadoop_common::task::spawn_blocking;
+use hadoop_conf::HostPort;
+use hadoop_process::task::spawn_blocking;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tracing::{debug, info, warn};
 

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::{join_all, select_all};
-use hadoop_common::cluster::ShutdownPhase;
-use hadoop_common::task;
+use hadoop_health::model::ShutdownPhase;
+use hadoop_process::task;
 use rand::Rng;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{error, info, warn};

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use hadoop_common::cluster::{DELAY_READS_METHOD, TEST_DISK_METHOD};
-use hadoop_common::conf::HostPort;
+use hadoop_conf::HostPort;
+use hadoop_health::model::{DELAY_READS_METHOD, TEST_DISK_METHOD};
 use tokio::time::{Instant, sleep};
 
 use super::namenodes::{NameNodes, RollError};

@@ -6,12 +6,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use hadoop_common::cluster::{
+use hadoop_health::model::{
     DELAY_READS_METHOD, JournalPartFailures, PartFailure, RestartReport, TEST_DISK_METHOD,
 };
-use hadoop_common::overview::JournalReport;
-use hadoop_common::task::spawn_blocking;
+use hadoop_health::overview::JournalReport;
 use hadoop_ipc::server::{Call, CallError, Protocol, ProtocolDescriptor, decode_request};
+use hadoop_process::task::spawn_blocking;
 use hadoop_proto::JsonProto;
 use hadoop_proto::hdfs::{RemoteEditLogManifestProto, RemoteEditLogProto, StorageInfoProto};
 use hadoop_proto::qjournal::{

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use hadoop_common::cluster::{
+use hadoop_health::model::{
     ArchiveReport, ArchiverStartReport, ArchiverStatus, KEEP_JOURNAL_METHOD, KeepJournalRequest,
 };
 use hadoop_ipc::call::{RpcException, class_name};

@@ -1,18 +1,17 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use hadoop_common::conf::nameservices::{
+use hadoop_conf::keys::{HTTP_ANONYMOUS_ALLOWED as ANONYMOUS, HTTP_FILTER_INITIALIZERS as FILTERS};
+use hadoop_conf::nameservices::{
     effective_key, internal_nameservices, namenode_rpc_addresses, shared_journal,
 };
-use hadoop_common::conf::{ConfError, Configuration, Fallbacks};
-use hadoop_common::keys::{
-    HTTP_ANONYMOUS_ALLOWED as ANONYMOUS, HTTP_FILTER_INITIALIZERS as FILTERS,
-};
-use hadoop_common::security::{
-    AuthToLocal, HostNames, NameError, PrincipalPattern, RpcService, SecurityError,
-    SystemHostNames, custom_filters, default_realm, note_group_mapping,
-};
+use hadoop_conf::{ConfError, Configuration, Fallbacks};
 use hadoop_ipc::kerberos::{KerberosError, Login, is_library_failure};
+use hadoop_process::host::names::{HostNames, SystemHostNames};
+use hadoop_security::{
+    AuthToLocal, NameError, PrincipalPattern, RpcService, SecurityError, custom_filters,
+    default_realm, note_group_mapping,
+};
 
 use super::{SettingsError, keys};
 use crate::http::{

@@ -7,7 +7,7 @@ use std::os::unix::process::parent_id;
 use std::time::Duration;
 use std::{fs, process};
 
-use hadoop_common::conf::{ConfError, Configuration, Environment, Fallbacks, TimeUnit};
+use hadoop_conf::{ConfError, Configuration, Environment, Fallbacks, TimeUnit};
 
 use super::{Settings, SettingsError};
 use crate::restart::RestartOptions;
@@ -71,8 +71,8 @@ fn is_main_process_of_container() -> bool {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::conf::GenericOptions;
-    use hadoop_common::tls::{pem_authorities, pem_identity};
+    use hadoop_conf::GenericOptions;
+    use hadoop_security::tls::{pem_authorities, pem_identity};
     use test_support::manual::defaults::{DefaultsCheck, Pairs, Zero};
 
     use super::*;

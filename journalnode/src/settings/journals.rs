@@ -3,8 +3,8 @@ use std::ffi::OsString;
 use std::path::{Component, Path, PathBuf};
 use std::time::Duration;
 
-use hadoop_common::conf::nameservices::check_journal_addresses;
-use hadoop_common::conf::{ConfError, Configuration, Fallbacks, TimeUnit};
+use hadoop_conf::nameservices::check_journal_addresses;
+use hadoop_conf::{ConfError, Configuration, Fallbacks, TimeUnit};
 
 use super::{SettingsError, bandwidth, keys, socket_timeout};
 use crate::index::IndexOptions;
@@ -206,7 +206,7 @@ mod tests {
         let dir = ("dfs.namenode.shared.edits.dir", "qjournal://node1:8485;node2:848S/ns");
         let conf = conf_of(&[dir]);
         sync_options(&conf, 7).unwrap();
-        let finding = hadoop_common::tools::site_files::check(&conf).pop().unwrap();
+        let finding = hadoop_health::checks::site_files::check(&conf).pop().unwrap();
         assert!(finding.found.contains("node2:848S") && finding.subject == dir.0, "{finding:?}");
         let off = ("dfs.journalnode.enable.sync", "false");
         assert!(!sync(&[dir, off]).enabled);

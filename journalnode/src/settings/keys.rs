@@ -1,7 +1,7 @@
 //! Configuration keys. They match Hadoop's `DFSConfigKeys`, except for those marked "Not in
 //! Hadoop".
 
-use hadoop_common::keys as shared;
+use hadoop_conf::keys as shared;
 
 /// The edits directory. The key may have a `.<nameservice>` suffix.
 pub const EDITS_DIR: &str = "dfs.journalnode.edits.dir";

@@ -1,14 +1,14 @@
 use std::path::PathBuf;
 
-use hadoop_cluster::journal_client::Caller;
-use hadoop_common::conf::Configuration;
-use hadoop_common::security::{
-    Authentication, HostNames, PrincipalPattern, RpcService, SecurityError, port_protection,
-    simple_user,
-};
+use hadoop_conf::Configuration;
+use hadoop_health::journal_client::Caller;
 use hadoop_ipc::client::Identity;
 use hadoop_ipc::kerberos::{KerberosOptions, Login};
 use hadoop_ipc::sasl::QopMask;
+use hadoop_process::host::names::HostNames;
+use hadoop_security::{
+    Authentication, PrincipalPattern, RpcService, SecurityError, port_protection, simple_user,
+};
 
 use super::access::local_users;
 use super::{SettingsError, keys};
@@ -97,7 +97,7 @@ pub(super) fn kerberos_options(
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::security::SystemHostNames;
+    use hadoop_process::host::names::SystemHostNames;
 
     use super::*;
     use crate::settings::conf_of;

@@ -17,11 +17,12 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use hadoop_common::conf::nameservices::{internal_nameservices, suffixed_key};
-use hadoop_common::conf::{ConfError, Configuration, Fallbacks, TimeUnit};
-use hadoop_common::security::{NameError, SecurityError, SystemHostNames};
+use hadoop_conf::nameservices::{internal_nameservices, suffixed_key};
+use hadoop_conf::{ConfError, Configuration, Fallbacks, TimeUnit};
 use hadoop_ipc::kerberos::KerberosOptions;
 use hadoop_ipc::server::ServerOptions;
+use hadoop_process::host::names::SystemHostNames;
+use hadoop_security::{NameError, SecurityError};
 use journals::{cache_bytes, idle_after, index_options, scrub_options, sync_options};
 use login::kerberos_options;
 use servers::{inspect_options, listen_address, rpc_options, web_options};
@@ -286,7 +287,7 @@ impl SettingsError {
 /// Returns a configuration with these values and no others.
 #[cfg(test)]
 pub(crate) fn conf_of(pairs: &[(&str, &str)]) -> Configuration {
-    use hadoop_common::conf::Environment;
+    use hadoop_conf::Environment;
 
     let mut conf = Configuration::empty(Environment::empty());
     pairs.iter().for_each(|(key, value)| conf.set(key, value, "test"));

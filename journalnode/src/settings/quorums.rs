@@ -1,7 +1,7 @@
 //! The journals configured in the site files.
 
-use hadoop_common::conf::nameservices::{SharedEditsError, internal_nameservices};
-use hadoop_common::conf::{Configuration, QuorumJournalUri, own_journal};
+use hadoop_conf::nameservices::{SharedEditsError, internal_nameservices};
+use hadoop_conf::{Configuration, QuorumJournalUri, own_journal};
 
 use crate::restart::ConfiguredJournal;
 

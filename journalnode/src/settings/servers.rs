@@ -1,13 +1,13 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use hadoop_common::conf::{ConfError, Configuration, Fallbacks, HostPort, TimeUnit};
-use hadoop_common::keys::{
+use hadoop_conf::keys::{
     IPC_CLIENT_CONNECTION_MAXIDLETIME, IPC_SERVER_LISTEN_QUEUE_SIZE, IPC_SERVER_MAX_CONNECTIONS,
     SECURITY_AUTHORIZATION,
 };
-use hadoop_common::security::{Authentication, pages_need_credentials};
+use hadoop_conf::{ConfError, Configuration, Fallbacks, HostPort, TimeUnit};
 use hadoop_ipc::server::{IdleRules, ServerOptions};
+use hadoop_security::{Authentication, pages_need_credentials};
 
 use super::ssl::server_tls;
 use super::{SettingsError, keys};

@@ -1,7 +1,7 @@
-use hadoop_common::conf::nameservices::is_https_only;
-use hadoop_common::conf::{ConfError, Configuration, Fallbacks, ProviderProblem, trimmed_strings};
-use hadoop_common::security::RpcService;
-use hadoop_common::tls::{SslResource, pem_authorities, pem_identity, reload_interval};
+use hadoop_conf::nameservices::is_https_only;
+use hadoop_conf::{ConfError, Configuration, Fallbacks, ProviderProblem, trimmed_strings};
+use hadoop_security::RpcService;
+use hadoop_security::tls::{SslResource, pem_authorities, pem_identity, reload_interval};
 use regex::Regex;
 
 use super::{SettingsError, keys};

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use hadoop_common::tools::time::compact_utc;
+use hadoop_process::tools::time::compact_utc;
 
 use super::disk::{Disk, DiskError, if_found};
 use crate::types::{Epoch, SegmentFile, TxId};

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::str::FromStr;
 use std::time::SystemTime;
 
-use hadoop_common::tools::time::java_date;
+use hadoop_process::tools::time::java_date;
 
 use super::disk::{Disk, DiskError, OpenMode};
 use super::error::StorageError;

@@ -2,9 +2,9 @@ use std::net::SocketAddr;
 use std::sync::Weak;
 use std::time::Duration;
 
-use hadoop_common::conf::Configuration;
-use hadoop_common::conf::nameservices::{SharedEditsError, shared_journal};
-use hadoop_common::journal_nodes::SharedJournal;
+use hadoop_conf::Configuration;
+use hadoop_conf::journal_nodes::SharedJournal;
+use hadoop_conf::nameservices::{SharedEditsError, shared_journal};
 use tokio::time::sleep;
 use tracing::{info, warn};
 

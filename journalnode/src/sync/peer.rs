@@ -2,10 +2,10 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use hadoop_cluster::journal_client::{Caller, JournalNodeClient};
-use hadoop_common::conf::Configuration;
-use hadoop_common::conf::nameservices::{SharedEditsError, shared_journal};
-use hadoop_common::journal_nodes::SharedJournal;
+use hadoop_conf::Configuration;
+use hadoop_conf::journal_nodes::SharedJournal;
+use hadoop_conf::nameservices::{SharedEditsError, shared_journal};
+use hadoop_health::journal_client::{Caller, JournalNodeClient};
 use hadoop_ipc::client::{ClientError, Identity, Target};
 use hadoop_ipc::net::{is_local_address, resolve};
 use tracing::{info, warn};

@@ -3,8 +3,8 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use hadoop_common::plural::counted;
 use hadoop_ipc::client::{ClientError, Identity, Target};
+use hadoop_process::plural::counted;
 use regex::Regex;
 use tokio::time::Instant;
 use tracing::{info, warn};

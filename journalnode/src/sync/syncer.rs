@@ -6,10 +6,10 @@ use std::sync::atomic::{AtomicBool, AtomicU8};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 use std::time::Duration;
 
-use hadoop_common::conf::Configuration;
-use hadoop_common::plural::counted;
-use hadoop_common::task;
+use hadoop_conf::Configuration;
 use hadoop_ipc::client::Identity;
+use hadoop_process::plural::counted;
+use hadoop_process::task;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;

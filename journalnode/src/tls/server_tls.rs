@@ -3,7 +3,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hadoop_common::tls::{CallerVerifier, Renewed, crypto_provider, first_end};
+use hadoop_security::tls::{CallerVerifier, Renewed, crypto_provider, first_end};
 use regex::Regex;
 use rustls::ServerConfig;
 use rustls::crypto::CryptoProvider;

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
-use hadoop_common::conf::{Configuration, TimeUnit};
-use hadoop_common::logging::LogFormat;
-use hadoop_common::tools::{ToolExit, report};
+use hadoop_conf::{Configuration, TimeUnit};
+use hadoop_process::logging::LogFormat;
+use hadoop_process::tools::{ToolExit, report};
 use itertools::Itertools;
 use rustix::fs::Mode;
 use rustix::process::umask;
@@ -251,7 +251,7 @@ pub(super) fn chosen(quorums: Vec<Quorum>, journal: Option<&str>) -> Result<Quor
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::conf::QuorumJournalUri;
+    use hadoop_conf::QuorumJournalUri;
 
     use super::*;
     use crate::settings::conf_of;

@@ -12,20 +12,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
-use hadoop_common::conf::nameservices::{internal_nameservices, shared_journal};
-use hadoop_common::conf::{Configuration, Environment};
-use hadoop_common::host::files::{existing_parent, explain, ownership};
-use hadoop_common::host::ports::{JOURNALNODE, Kind, Process, overlap};
-use hadoop_common::keys::SHARED_EDITS_DIR;
-use hadoop_common::security::{
-    CachedGroups, RpcService, SystemGroups, check_daemon_groups, check_sasl_whitelist, simple_user,
-};
-use hadoop_common::tools::finding::{self, Finding, Verdict};
-use hadoop_common::tools::names::Hosts;
-use hadoop_common::tools::site_files::{self, AREA, remedy};
-use hadoop_common::tools::{ToolExit, listening};
+use hadoop_conf::keys::SHARED_EDITS_DIR;
+use hadoop_conf::nameservices::{internal_nameservices, shared_journal};
+use hadoop_conf::{Configuration, Environment};
+use hadoop_health::checks::finding::{self, Finding, Verdict};
+use hadoop_health::checks::listening;
+use hadoop_health::checks::names::Hosts;
+use hadoop_health::checks::site_files::{self, AREA, remedy};
 use hadoop_ipc::kerberos::{Login, Service};
 use hadoop_ipc::server::ServiceLevel;
+use hadoop_process::host::files::{existing_parent, explain, ownership};
+use hadoop_process::host::ports::{JOURNALNODE, Kind, Process, overlap};
+use hadoop_process::tools::ToolExit;
+use hadoop_security::{
+    CachedGroups, RpcService, SystemGroups, check_daemon_groups, check_sasl_whitelist, simple_user,
+};
 use rustix::fs::{Access, statvfs};
 
 use super::verify::journals;

@@ -5,9 +5,9 @@ use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use hadoop_common::plural::counted;
-use hadoop_common::tools::terminal::line;
-use hadoop_common::tools::{ToolExit, report};
+use hadoop_process::plural::counted;
+use hadoop_process::tools::terminal::line;
+use hadoop_process::tools::{ToolExit, report};
 use rustix::fs::{FileType, fstat};
 use serde_json::{Value, json};
 

@@ -1,14 +1,13 @@
 //! `journalnode history`: shows the events of a journal on one node, with the time and the caller
 //! of each event.
 
-use std::io;
-use std::io::Write;
+use std::io::{self, Write};
 
 use clap::Args;
-use hadoop_common::tools::table::{Cell, shown};
-use hadoop_common::tools::terminal::{OutputStyle, Tone};
-use hadoop_common::tools::time::utc_with_ms;
-use hadoop_common::tools::{ToolExit, table};
+use hadoop_process::tools::ToolExit;
+use hadoop_process::tools::table::{self, Cell, shown};
+use hadoop_process::tools::terminal::{OutputStyle, Tone};
+use hadoop_process::tools::time::utc_with_ms;
 use hadoop_proto::inspect::v1::{HistoryEvent, HistoryRequest};
 use serde_json::{Value, json};
 

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 
 use anyhow::{Context, bail};
 use clap::Args;
-use hadoop_common::conf::{Configuration, GenericOptions, HostPort};
+use hadoop_conf::{Configuration, GenericOptions, HostPort};
 
 use super::status::quorums;
 use crate::inspect::{InspectClient, InspectClientError};

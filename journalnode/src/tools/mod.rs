@@ -25,9 +25,9 @@ use std::ffi::{OsStr, OsString};
 use clap::error::ErrorKind;
 use clap::{Command, CommandFactory, FromArgMatches, Parser, Subcommand};
 use daemon_arguments::{after_ignored, is_from_start_script};
-use hadoop_common::command_line::{Documents, generic_options, other_command};
-use hadoop_common::conf::{Configuration, Environment, GenericOptions};
-use hadoop_common::tools::ToolExit;
+use hadoop_conf::{Configuration, Environment, GenericOptions};
+use hadoop_process::command_line::{Documents, generic_options, other_command};
+use hadoop_process::tools::ToolExit;
 use inspection::sort_arguments;
 use tokio::runtime;
 
@@ -36,7 +36,7 @@ use tokio::runtime;
 #[command(
     name = "journalnode",
     version,
-    long_version = hadoop_common::command_line::BUILD,
+    long_version = hadoop_process::command_line::BUILD,
     about = "A drop-in replacement for the HDFS JournalNode, with administration tools",
     long_about = LONG_ABOUT,
     after_long_help = AFTER_HELP,
@@ -263,7 +263,7 @@ fn block_on<T>(work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<
 #[cfg(test)]
 mod tests {
     use clap::CommandFactory;
-    use hadoop_common::command_line::{Shell, completions, manual_pages};
+    use hadoop_process::command_line::{Shell, completions, manual_pages};
 
     use super::*;
 

@@ -7,10 +7,10 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use clap::Args;
 use futures_util::future::join_all;
-use hadoop_common::conf::{Configuration, HostPort};
-use hadoop_common::tools::ToolExit;
-use hadoop_common::tools::terminal::line;
+use hadoop_conf::{Configuration, HostPort};
 use hadoop_ipc::net::{is_local_address, resolve};
+use hadoop_process::tools::ToolExit;
+use hadoop_process::tools::terminal::line;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 

@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
 use clap::Args;
-use hadoop_common::conf::Configuration;
-use hadoop_common::tools::ToolExit;
-use hadoop_common::tools::terminal::line;
+use hadoop_conf::Configuration;
+use hadoop_process::tools::ToolExit;
+use hadoop_process::tools::terminal::line;
 
 use super::{failed, load_conf};
 use crate::engine::Refusal;

@@ -16,8 +16,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::{ArgGroup, Args};
-use hadoop_common::storage_directories::parse_directories;
-use hadoop_common::tools::ToolExit;
+use hadoop_conf::storage_directories::parse_directories;
+use hadoop_process::tools::ToolExit;
 
 use self::console::Consent;
 use self::deleted::{ListedGroup, NewerFiles, Recovery};
@@ -233,7 +233,7 @@ impl RestoreArgs {
 #[cfg(feature = "testing")]
 pub(crate) async fn simulate(
     options: &RestoreArgs,
-    conf: &hadoop_common::conf::Configuration,
+    conf: &hadoop_conf::Configuration,
     namenode: usize,
     store: Store,
     starts_generation: bool,

@@ -3,9 +3,9 @@
 use std::io::{self, Write};
 
 use clap::Args;
-use hadoop_common::plural::counted;
-use hadoop_common::tools::ToolExit;
-use hadoop_common::tools::terminal::{OutputStyle, Tone, printable};
+use hadoop_process::plural::counted;
+use hadoop_process::tools::ToolExit;
+use hadoop_process::tools::terminal::{OutputStyle, Tone, printable};
 use hadoop_proto::inspect::v1::scrub_finding::Verdict;
 use hadoop_proto::inspect::v1::scrub_response::Event;
 use hadoop_proto::inspect::v1::{ScrubFinding, ScrubRequest, ScrubSummary};

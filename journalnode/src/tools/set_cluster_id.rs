@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use hadoop_common::tools::ToolExit;
-use hadoop_common::tools::terminal::line;
+use hadoop_process::tools::ToolExit;
+use hadoop_process::tools::terminal::line;
 
 use crate::storage::JournalStorage;
 use crate::storage::disk::RealDisk;

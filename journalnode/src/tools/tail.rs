@@ -1,14 +1,13 @@
 //! `journalnode tail`: follows the committed transactions of a quorum or of one node.
 
-use std::io;
-use std::io::{Write, stdout};
+use std::io::{self, Write, stdout};
 use std::ops::ControlFlow;
 use std::time::Duration;
 
 use clap::Args;
-use hadoop_common::conf::Configuration;
-use hadoop_common::tools::{ToolExit, report};
+use hadoop_conf::Configuration;
 use hadoop_ipc::client::{Identity, Target};
+use hadoop_process::tools::{ToolExit, report};
 use hadoop_proto::inspect::v1::{TailRequest, Transaction};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};

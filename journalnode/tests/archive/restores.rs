@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use hadoop_common::tools::time::{now_ms, utc_with_ms};
+use hadoop_process::tools::time::{now_ms, utc_with_ms};
 use journalnode::editlog::encode_op;
 use journalnode::types::TxId;
 

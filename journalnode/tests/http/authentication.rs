@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use hadoop_common::conf::{Configuration, Environment};
-use hadoop_common::security::{AuthToLocal, Mechanism};
+use hadoop_conf::{Configuration, Environment};
+use hadoop_security::{AuthToLocal, Mechanism};
 use journalnode::http::{
     Accepted, Access, Filter, FilterOptions, Kdc, KnownCallers, Negotiator, Requestors,
 };

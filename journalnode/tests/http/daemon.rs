@@ -1,24 +1,20 @@
-use std::{net::SocketAddr, sync::Arc, time::SystemTime};
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::SystemTime;
 
-use hadoop_common::{
-    conf::{Configuration, Environment},
-    security::NoGroups,
-};
+use hadoop_conf::{Configuration, Environment};
 use hadoop_ipc::server::RpcMetrics;
-use journalnode::{
-    http::{Access, HttpOptions, HttpServer, Site},
-    journal::Journal,
-    logging::LogLevels,
-    node::JournalNode,
-    types::{LayoutVersion, StorageInfo},
-};
+use hadoop_security::NoGroups;
+use journalnode::http::{Access, HttpOptions, HttpServer, Site};
+use journalnode::journal::Journal;
+use journalnode::logging::LogLevels;
+use journalnode::node::JournalNode;
+use journalnode::types::{LayoutVersion, StorageInfo};
 use tempfile::TempDir;
-use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
-    net::TcpStream,
-    sync::oneshot,
-    task::JoinHandle,
-};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio::sync::oneshot;
+use tokio::task::JoinHandle;
 
 use crate::support::writer::{Writer, uncached_node};
 

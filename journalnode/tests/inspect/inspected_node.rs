@@ -1,7 +1,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use hadoop_common::conf::HostPort;
+use hadoop_conf::HostPort;
 use hadoop_proto::inspect::v1::{JournalStatus, StatusResponse};
 use journalnode::inspect::InspectClient;
 use tokio::time::timeout;

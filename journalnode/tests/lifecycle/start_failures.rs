@@ -156,7 +156,7 @@ fn invalid_values_that_the_node_can_do_without_are_logged() {
 #[test]
 fn https_that_only_java_can_serve_closes_only_the_https_port() {
     let keystore =
-        concat!(env!("CARGO_MANIFEST_DIR"), "/../proto/common/src/keystore/testdata/identity.p12");
+        concat!(env!("CARGO_MANIFEST_DIR"), "/../proto/conf/src/keystore/testdata/identity.p12");
     let location = ("ssl.server.keystore.location", keystore);
     let password = ("ssl.server.keystore.password", "storepass");
     let ciphers = ("ssl.server.include.cipher.list", "TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256");

@@ -3,7 +3,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use hadoop_common::conf::{Environment, GenericOptions};
+use hadoop_conf::{Environment, GenericOptions};
 use journalnode::fetch::SegmentFetcher;
 use journalnode::settings::credentials;
 use tempfile::TempDir;

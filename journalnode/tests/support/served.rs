@@ -3,7 +3,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use hadoop_common::conf::{Configuration, Environment, GenericOptions};
+use hadoop_conf::{Configuration, Environment, GenericOptions};
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Target};
 use hadoop_proto::qjournal::*;
 use hadoop_proto::{Message, Required};

@@ -6,8 +6,8 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
-use hadoop_cluster::file_system::FileSystemClient;
-use hadoop_common::conf::HostPort;
+use hadoop_conf::HostPort;
+use hadoop_health::file_system::FileSystemClient;
 use hadoop_ipc::client::Identity;
 use system_tests::cluster::Cluster;
 use system_tests::hadoop::JournalNodeKind::{self, Java, Rust};

@@ -4,8 +4,8 @@ use std::fs;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use hadoop_cluster::file_system::FileSystemClient;
-use hadoop_common::conf::HostPort;
+use hadoop_conf::HostPort;
+use hadoop_health::file_system::FileSystemClient;
 use hadoop_ipc::client::Identity;
 use system_tests::cluster::{Cluster, ClusterBuilder};
 use system_tests::hadoop::JournalNodeKind::{Java, Rust};

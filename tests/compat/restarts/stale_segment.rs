@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use hadoop_cluster::file_system::FileSystemClient;
-use hadoop_cluster::journal_client::{Caller, JournalNodeClient};
-use hadoop_common::conf::HostPort;
+use hadoop_conf::HostPort;
+use hadoop_health::file_system::FileSystemClient;
+use hadoop_health::journal_client::{Caller, JournalNodeClient};
 use hadoop_ipc::client::{ClientError, Identity, Target};
 use system_tests::bench::JournalWriter;
 use system_tests::cluster::{Cluster, Load, NAMESERVICE};

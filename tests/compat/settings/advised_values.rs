@@ -148,7 +148,7 @@ fn local_site(root: &Path, kdc: Option<&Kdc>) -> Result<Site> {
 }
 
 fn ssl_server() -> Site {
-    let keystore = format!("{REPOSITORY}/proto/common/src/keystore/testdata/identity.p12");
+    let keystore = format!("{REPOSITORY}/proto/conf/src/keystore/testdata/identity.p12");
     let mut site = Site::new();
     site.set("ssl.server.keystore.location", keystore)
         .set("ssl.server.keystore.type", "pkcs12")

@@ -153,7 +153,7 @@ fn curl(url: &str, options: &[&str]) -> Result<String> {
 
 fn https_site() -> Site {
     let keystore =
-        concat!(env!("CARGO_MANIFEST_DIR"), "/../proto/common/src/keystore/testdata/identity.p12");
+        concat!(env!("CARGO_MANIFEST_DIR"), "/../proto/conf/src/keystore/testdata/identity.p12");
     let mut site = Site::new();
     site.set(POLICY, "HTTPS_ONLY")
         .set("ssl.server.keystore.location", keystore)

@@ -2,18 +2,18 @@
 //! the cluster is a model. `broken_hadoop` runs samples of the same sequences on real daemons.
 
 use anyhow::{Context, Result, bail, ensure};
-use hadoop_common::cluster::{
+use hadoop_health::model::{
     ClusterInfo, Election, Implementation, JournalInfo, JournalNodeDetails, JournalNodeInfo, Lock,
     NameNodeInfo, NameNodeState, Pause, PollError, PollErrorKind, Polled, Readiness, SafeMode,
     SelfFencing, SyncState, Verdict,
 };
-use hadoop_common::overview::Overview;
+use hadoop_health::overview::Overview;
 use system_tests::ha::{NAMENODES, QUORUM};
 
 use super::faults::{Fault, sequences};
 use super::operator::{Action, Cluster, follow_advice};
 
-const HEALTHY: &str = include_str!("../../../proto/common/src/overview/testdata/all-well.json");
+const HEALTHY: &str = include_str!("../../../proto/health/src/overview/testdata/all-well.json");
 const MAX_WAITS: usize = 8;
 
 /// Three finalized segments of ten transactions are followed by this transaction.

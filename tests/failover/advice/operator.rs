@@ -1,7 +1,7 @@
 //! An operator who knows nothing about the faults, and does only what `zkfc-rs status` says.
 
 use anyhow::{Context, Result, bail, ensure};
-use hadoop_common::cluster::{Level, Step, Verdict};
+use hadoop_health::model::{Level, Step, Verdict};
 
 /// The number of times that the operator may have to act on a status.
 const MAX_ROUNDS: usize = 5;

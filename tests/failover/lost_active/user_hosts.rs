@@ -7,7 +7,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use hadoop_common::overview::{JournalNodeState, Overview};
+use hadoop_health::overview::{JournalNodeState, Overview};
 use system_tests::cluster::Load;
 use system_tests::ha::{JOURNALS, NAMENODES, QUORUM, Restart, UserHosts, UserProcess};
 use system_tests::hadoop::FailoverControllerKind::{Java, Rust};

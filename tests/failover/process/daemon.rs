@@ -11,7 +11,7 @@ use anyhow::{Context, Result, ensure};
 use failover::coordination::LockService;
 use failover::namenode::CallOptions;
 use failover::rpc::PeerController;
-use hadoop_common::cluster::ControllerReport;
+use hadoop_health::model::ControllerReport;
 use hadoop_ipc::client::Target;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;

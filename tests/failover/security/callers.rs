@@ -4,7 +4,7 @@ use std::net::SocketAddrV4;
 use std::path::Path;
 
 use anyhow::{Result, bail};
-use hadoop_common::conf::{Configuration, Environment};
+use hadoop_conf::{Configuration, Environment};
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
 use hadoop_ipc::kerberos::Login;
 use hadoop_proto::qjournal::HeartbeatResponseProto;

@@ -7,7 +7,7 @@ use anyhow::{Context, Result, bail, ensure};
 use failover::coordination::{LockError, LockService};
 use failover::fence::{FenceOptions, FenceTarget, Fencer};
 use failover::types::{ActiveNode, NameNodeId};
-use hadoop_common::conf::{Configuration, Environment};
+use hadoop_conf::{Configuration, Environment};
 use system_tests::cluster::Cluster;
 use system_tests::hadoop::http_body;
 use system_tests::kerberos::Kdc;

@@ -77,7 +77,7 @@ pub(crate) fn edits() -> Result<BTreeMap<String, Vec<Edit>>> {
                     found.len()
                 );
             };
-            let new = new.replace("BUG", &format!("hadoop_common::mutant::is({name:?})"));
+            let new = new.replace("BUG", &format!("hadoop_process::mutant::is({name:?})"));
             let (before, after) = new.split_once("$0").context(format!("{name} lacks $0"))?;
             let edit = Edit { range: range.clone(), before: before.into(), after: after.into() };
             edits.entry(file).or_default().push(edit);

@@ -55,7 +55,7 @@ impl Condition {
     /// Returns the edit that makes the condition switchable. It is still evaluated, so its side
     /// effects remain.
     pub(crate) fn edit(&self, index: usize) -> Edit {
-        let call = format!("hadoop_common::mutant::condition({index}, ");
+        let call = format!("hadoop_process::mutant::condition({index}, ");
         let range = self.range.clone();
         match self.is_pattern {
             true => Edit { range, before: String::new(), after: format!(" && {call}true)") },
@@ -85,7 +85,7 @@ pub(crate) fn engine_edit() -> Result<(String, Edit)> {
     let range =
         found.with_context(|| format!("cannot find `handle` in {FILE}; update this tool"))?;
     let after = format!(
-        "hadoop_common::mutant::pure_step(self, |it| it.handle_once(now, input.clone())) }} \
+        "hadoop_process::mutant::pure_step(self, |it| it.handle_once(now, input.clone())) }} \
          fn handle_once{SIGNATURE}"
     );
     Ok((FILE.to_owned(), Edit { range, before: String::new(), after }))
@@ -241,7 +241,7 @@ mod tests {
         let found = find("f.rs", source).unwrap();
         let edits = found.iter().map(|condition| condition.edit(0)).collect();
         assert_eq!(
-            edit::apply(source, edits).replace("hadoop_common::mutant::condition(0, ", "s("),
+            edit::apply(source, edits).replace("hadoop_process::mutant::condition(0, ", "s("),
             "fn f() { if !(s(a) || s(b < 1)) && let Some(c) = d && s(true) && s(a) {} } \
              #[cfg(test)] fn g() { if a {} }"
         );

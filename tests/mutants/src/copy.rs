@@ -10,7 +10,7 @@ use anyhow::{Context, Result, ensure};
 
 use crate::{bugs, conditions, edit};
 
-const SWITCHES_FILE: &str = "proto/common/src/mutant.rs";
+const SWITCHES_FILE: &str = "proto/process/src/mutant.rs";
 
 fn repository() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")

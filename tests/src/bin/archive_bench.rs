@@ -308,7 +308,7 @@ fn operations(file: u64) -> impl Iterator<Item = (u8, Vec<u8>)> {
     let longs =
         |values: &[u64]| values.iter().flat_map(|value| value.to_be_bytes()).collect::<Vec<_>>();
     let inode = 20_000 + 2 * file;
-    let times = longs(&[hadoop_common::tools::time::now_ms(); 2]);
+    let times = longs(&[hadoop_process::tools::time::now_ms(); 2]);
     let directory = format!("/table-{}", file / FILES_PER_DIRECTORY);
     let mkdir =
         [&longs(&[inode]), &text(&directory), &times, OWNER, NO_ACL_NOR_ATTRIBUTES].concat();

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use failover::namenode::CallOptions;
 use failover::rpc::PeerController;
-use hadoop_cluster::file_system::CLIENT_PROTOCOL;
+use hadoop_health::file_system::CLIENT_PROTOCOL;
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
 use hadoop_proto::client_protocol::EmptyProto;
 use prost::Message;

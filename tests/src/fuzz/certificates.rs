@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use hadoop_common::keystore::{KeyStore, Passwords};
-use hadoop_common::tls::{
+use hadoop_conf::keystore::{KeyStore, Passwords};
+use hadoop_security::tls::{
     CallerVerifier, IdentitySource, Names, Trust, TrustSource, check_server_chain, explain,
 };
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, SHA1_OUTPUT_LEN, digest};
@@ -20,7 +20,7 @@ use x509_parser::parse_x509_certificate;
 use super::settings::directory;
 
 /// The seed of the key of `root.pem` and of every certificate in the corpus. The script
-/// `proto/common/src/tls/testdata/make-cases` creates them.
+/// `proto/security/src/tls/testdata/make-cases` creates them.
 const TRUSTED_SEED: [u8; 32] = [1; 32];
 const UNTRUSTED_SEED: [u8; 32] = [2; 32];
 

@@ -2,9 +2,7 @@ use std::fs;
 use std::sync::LazyLock;
 
 use failover::fence::{CommaRule, FenceConfigError, FenceOptions, Fencer};
-use hadoop_common::conf::{
-    Configuration, Environment, HostPort, MAX_FILE_BYTES, TimeUnit, java_trim,
-};
+use hadoop_conf::{Configuration, Environment, HostPort, MAX_FILE_BYTES, TimeUnit, java_trim};
 use regex::Regex;
 use tempfile::TempDir;
 

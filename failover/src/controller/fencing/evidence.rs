@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use hadoop_common::journal_nodes::SharedJournal;
+use hadoop_conf::journal_nodes::SharedJournal;
 
 use super::steps::Attempt;
 use crate::coordination::confirm_session;

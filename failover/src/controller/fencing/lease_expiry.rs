@@ -1,6 +1,6 @@
 //! Waits for the old active NameNode's lease to expire. See [`crate::self_fencing`].
 
-use hadoop_common::journal_nodes::SharedJournal;
+use hadoop_conf::journal_nodes::SharedJournal;
 use tokio::time::{Instant, sleep};
 use tracing::{debug, info};
 

@@ -73,7 +73,7 @@ impl OldActive {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::conf::{Configuration, Environment};
+    use hadoop_conf::{Configuration, Environment};
 
     use super::*;
     use crate::types::NameNodeId;

@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 pub(super) use activity::{Activity, Observation};
-use hadoop_common::plural::counted;
+use hadoop_process::plural::counted;
 use tokio::time::Instant;
 use vacancy::Vacancy;
 

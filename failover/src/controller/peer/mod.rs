@@ -2,11 +2,12 @@ mod login;
 
 use std::io::ErrorKind;
 use std::pin::pin;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use hadoop_common::conf::HostPort;
+use hadoop_conf::HostPort;
 use hadoop_ipc::client::{ClientError, HowClosed};
 use hadoop_ipc::net;
 use login::PeerLogin;

@@ -84,7 +84,7 @@ impl Ensemble {
         #[cfg(not(feature = "tls"))]
         if let Some(files) = &settings.tls {
             return Err(StartFailure::File {
-                key: hadoop_common::keys::ZK_SSL_ENABLED,
+                key: hadoop_conf::keys::ZK_SSL_ENABLED,
                 path: files.keystore.clone(),
                 reason: "this zkfc-rs binary was built without TLS support; rebuild it with \
                          --features tls"

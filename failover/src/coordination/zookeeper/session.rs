@@ -3,7 +3,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use hadoop_common::task;
+use hadoop_process::task;
 use tokio::sync::mpsc;
 use tokio_util::task::AbortOnDropHandle;
 

@@ -4,13 +4,13 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hadoop_common::security::{HostNames, SystemHostNames};
-use hadoop_common::task;
-use hadoop_common::tls::{
+use hadoop_ipc::net::TcpStream;
+use hadoop_process::host::names::{HostNames, SystemHostNames};
+use hadoop_process::task;
+use hadoop_security::tls::{
     HostCheck, IdentitySource, Names, Renewed, TrustSource, Wildcard, client_config,
     explain as certificate,
 };
-use hadoop_ipc::net::TcpStream;
 use rustls::pki_types::ServerName;
 use rustls::{CertificateError, ClientConfig, Error};
 use tokio_rustls::TlsConnector;

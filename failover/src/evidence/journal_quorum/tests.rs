@@ -4,8 +4,8 @@ use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use hadoop_common::cluster::{RestartReport, ShutdownPhase};
-use hadoop_common::overview::JournalNodeState;
+use hadoop_health::model::{RestartReport, ShutdownPhase};
+use hadoop_health::overview::JournalNodeState;
 use hadoop_ipc::server::{
     Authorize, Call, CallError, Protocol, ProtocolDescriptor, Server, ServerOptions, decode_request,
 };

@@ -1,4 +1,4 @@
-use hadoop_common::plural::counted;
+use hadoop_process::plural::counted;
 
 use super::connection::CommandResult;
 use crate::fence::process::{LogLevel, OutputLog};

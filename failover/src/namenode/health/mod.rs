@@ -15,7 +15,7 @@ use std::net::SocketAddr;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use hadoop_common::conf::{ConfError, Configuration, HostPort};
+use hadoop_conf::{ConfError, Configuration, HostPort};
 use hadoop_ipc::client::{ClientError, HowClosed};
 use hadoop_ipc::net::TcpStream;
 use safepoint::{completes_transition, recovers_after_timeout};
@@ -341,7 +341,7 @@ impl HealthSettings {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::conf::Environment;
+    use hadoop_conf::Environment;
 
     use super::*;
 

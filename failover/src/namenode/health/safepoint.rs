@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use hadoop_common::conf::HostPort;
+use hadoop_conf::HostPort;
 
 use crate::namenode::{
     NameNode, NameNodeProcess, ThreadDump, ThreadDumpError, longest_transition, transition_deadline,

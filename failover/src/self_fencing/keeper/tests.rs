@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use hadoop_common::conf::{Environment, GenericOptions};
+use hadoop_conf::{Environment, GenericOptions};
 use hadoop_ipc::server::{
     Call, CallError, Protocol, ProtocolDescriptor, RpcException, Server, ServerOptions,
 };

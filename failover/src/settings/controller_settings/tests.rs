@@ -1,7 +1,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use hadoop_common::conf::{Environment, GenericOptions};
+use hadoop_conf::{Environment, GenericOptions};
 
 use super::super::host::tests::Table;
 use super::*;
@@ -14,7 +14,7 @@ const NN2: &str = "10.0.0.2";
 /// Returns the configuration from a real cluster's site files, which contain comments, and adds
 /// `pairs` to it.
 fn conf(pairs: &[(&str, &str)]) -> Configuration {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../proto/common/src/conf/testdata");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../proto/conf/src/testdata");
     let config = ["--config".to_owned(), folder.display().to_string()];
     let options = GenericOptions::parse(config).unwrap();
     let mut conf = options.load(Environment::empty()).unwrap();
@@ -42,7 +42,7 @@ fn value_failure(pairs: &[(&str, &str)]) -> String {
 
 /// Returns what `zkfc-rs doctor` reports about the settings that the controller ignores.
 fn ignored(settings: &ControllerSettings) -> String {
-    let findings = hadoop_common::tools::site_files::check(&settings.conf);
+    let findings = hadoop_health::checks::site_files::check(&settings.conf);
     findings.into_iter().map(|finding| finding.found).collect()
 }
 
@@ -233,7 +233,7 @@ fn fc_014_acl_and_credentials_may_be_in_files() {
 fn fc_013_credentials_may_be_in_a_provider() {
     const FILE: &str = concat!(
         env!("CARGO_MANIFEST_DIR"),
-        "/../proto/common/src/keystore/testdata/credentials.jceks"
+        "/../proto/conf/src/keystore/testdata/credentials.jceks"
     );
     // The lookup must skip a missing credential provider and a provider stored in HDFS.
     let provider =
@@ -497,7 +497,8 @@ fn a_peer_with_an_invalid_optional_key_remains_a_peer() {
 
 #[test]
 fn settings_that_can_cut_a_controller_off_from_zookeeper_block_a_reload() {
-    use hadoop_common::tools::{finding::Verdict, site_files};
+    use hadoop_health::checks::finding::Verdict;
+    use hadoop_health::checks::site_files;
     for (key, value, verdict) in [
         ("ha.zookeeper.quorum", "a:2181;b:2181;c:2181", Verdict::Bad),
         ("ha.zookeeper.quorum", "zk_1:2181", Verdict::Doubtful),

@@ -5,9 +5,9 @@ use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
-use hadoop_common::conf::Configuration;
-use hadoop_common::keys::{NAMENODE_EDITS_DIR, NAMENODE_NAME_DIR};
-use hadoop_common::storage_directories::storage_directories;
+use hadoop_conf::Configuration;
+use hadoop_conf::keys::{NAMENODE_EDITS_DIR, NAMENODE_NAME_DIR};
+use hadoop_conf::storage_directories::storage_directories;
 use md5::{Digest, Md5};
 use rustix::io::{FdFlags, fcntl_setfd};
 

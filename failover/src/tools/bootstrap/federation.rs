@@ -2,15 +2,15 @@
 
 use anyhow::{Context as _, Result, anyhow};
 use futures_util::future::join_all;
-use hadoop_cluster::journal_client::{Caller, JournalNodeClient};
-use hadoop_cluster::reason;
-use hadoop_cluster::web::HttpClient;
-use hadoop_common::conf::nameservices::{
+use hadoop_conf::journal_nodes::SharedJournal;
+use hadoop_conf::keys::INTERNAL_NAMESERVICES;
+use hadoop_conf::nameservices::{
     NameNodeAddress, internal_nameservices, namenode_rpc_addresses, shared_journal,
 };
-use hadoop_common::conf::{HostPort, QuorumJournalUri};
-use hadoop_common::journal_nodes::SharedJournal;
-use hadoop_common::keys::INTERNAL_NAMESERVICES;
+use hadoop_conf::{HostPort, QuorumJournalUri};
+use hadoop_health::journal_client::{Caller, JournalNodeClient};
+use hadoop_health::reason;
+use hadoop_health::web::HttpClient;
 use http_body_util::{BodyExt, Limited};
 use tokio::time::timeout;
 

@@ -1,10 +1,10 @@
 //! Checks whether a NameNode that has a namespace can start with it.
 
 use anyhow::{Result, bail};
-use hadoop_cluster::journal_client::Caller;
-use hadoop_cluster::poll::{ClusterAccess, JournalPoller, Reader};
-use hadoop_cluster::web::Credentials;
-use hadoop_common::cluster::{AccessResult, Sources, StartObstacle};
+use hadoop_health::journal_client::Caller;
+use hadoop_health::model::{AccessResult, Sources, StartObstacle};
+use hadoop_health::poll::{ClusterAccess, JournalPoller, Reader};
+use hadoop_health::web::Credentials;
 
 use super::survey::Survey;
 use crate::cluster::{LocalHost, NameDirectories};

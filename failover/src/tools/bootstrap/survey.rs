@@ -3,9 +3,9 @@
 
 use anyhow::{Context, Result};
 use futures_util::future::join_all;
-use hadoop_cluster::journal_client::{Caller, JournalNodeClient};
-use hadoop_cluster::reason;
-use hadoop_common::journal_nodes::SharedJournal;
+use hadoop_conf::journal_nodes::SharedJournal;
+use hadoop_health::journal_client::{Caller, JournalNodeClient};
+use hadoop_health::reason;
 use hadoop_ipc::client::ClientError;
 
 use super::plan::{FormatLock, Journals};

@@ -1,6 +1,6 @@
 use std::path::Path;
 
-use hadoop_common::tls::{IdentitySource, TrustSource, Weakness};
+use hadoop_security::tls::{IdentitySource, TrustSource, Weakness};
 
 use super::Finding;
 use crate::settings::{ControllerSettings, StorePasswords, TlsFiles};

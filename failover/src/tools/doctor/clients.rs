@@ -7,9 +7,9 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use hadoop_cluster::web::{Credentials, HttpClient};
-use hadoop_common::conf::{ConfError, Configuration, TimeUnit};
-use hadoop_common::keys::{IPC_CLIENT_CONNECT_TIMEOUT, IPC_CLIENT_RPC_TIMEOUT_MS};
+use hadoop_conf::keys::{IPC_CLIENT_CONNECT_TIMEOUT, IPC_CLIENT_RPC_TIMEOUT_MS};
+use hadoop_conf::{ConfError, Configuration, TimeUnit};
+use hadoop_health::web::{Credentials, HttpClient};
 use serde_json::Value;
 use tokio::time::timeout;
 
@@ -326,7 +326,7 @@ fn check_journal_recovery(conf: &Configuration, timeouts: &ClientTimeouts) -> Op
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::conf::Environment;
+    use hadoop_conf::Environment;
 
     use super::*;
 

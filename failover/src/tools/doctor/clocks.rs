@@ -1,9 +1,9 @@
 use std::time::UNIX_EPOCH;
 
 use futures_util::future::join_all;
-use hadoop_cluster::web::{Credentials, HttpClient};
-use hadoop_common::cluster::JournalInfo;
-use hadoop_common::tools::time;
+use hadoop_health::model::JournalInfo;
+use hadoop_health::web::{Credentials, HttpClient};
+use hadoop_process::tools::time;
 use tokio::time::timeout;
 
 use super::Finding;

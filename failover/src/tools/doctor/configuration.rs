@@ -1,8 +1,8 @@
-use hadoop_common::cluster::NameserviceInfo;
-use hadoop_common::conf::Configuration;
-use hadoop_common::conf::nameservices::{internal_nameservices, namenode_ids, shared_journal};
-use hadoop_common::keys::HA_ZOOKEEPER_QUORUM;
-use hadoop_common::tools::names::Hosts;
+use hadoop_conf::Configuration;
+use hadoop_conf::keys::HA_ZOOKEEPER_QUORUM;
+use hadoop_conf::nameservices::{internal_nameservices, namenode_ids, shared_journal};
+use hadoop_health::checks::names::Hosts;
+use hadoop_health::model::NameserviceInfo;
 use tokio::task::spawn_blocking;
 
 use super::Finding;
@@ -215,7 +215,7 @@ mod tests {
 
     #[test]
     fn a_nameservice_without_namenodes_is_reported_as_skipped() {
-        let mut conf = Configuration::empty(hadoop_common::conf::Environment::empty());
+        let mut conf = Configuration::empty(hadoop_conf::Environment::empty());
         conf.set("dfs.nameservices", "whole,bare", "test");
         conf.set("dfs.ha.namenodes.whole", "nn1,nn2", "test");
         let subjects: Vec<_> =

@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
-use hadoop_cluster::file_system::{DirectoryEntry, FileSystemClient};
-use hadoop_cluster::namenode::NameNodePages;
-use hadoop_cluster::poll::NameNodeAddresses;
-use hadoop_cluster::reason;
-use hadoop_cluster::snapshots::{SNAPSHOT_PREFIX, snapshot_bug_warning};
-use hadoop_cluster::web::Credentials;
-use hadoop_common::cluster::NameserviceInfo;
-use hadoop_common::conf::Configuration;
-use hadoop_common::tools::time::{ago, now_ms};
+use hadoop_conf::Configuration;
+use hadoop_health::file_system::{DirectoryEntry, FileSystemClient};
+use hadoop_health::model::NameserviceInfo;
+use hadoop_health::namenode::NameNodePages;
+use hadoop_health::poll::NameNodeAddresses;
+use hadoop_health::reason;
+use hadoop_health::snapshots::{SNAPSHOT_PREFIX, snapshot_bug_warning};
+use hadoop_health::web::Credentials;
 use hadoop_ipc::client::{ClientError, Identity};
+use hadoop_process::tools::time::{ago, now_ms};
 
 use super::Finding;
 

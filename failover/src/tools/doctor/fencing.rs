@@ -1,8 +1,8 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use hadoop_common::cluster::{FencingTest, NameserviceInfo};
-use hadoop_common::conf::Configuration;
+use hadoop_conf::Configuration;
+use hadoop_health::model::{FencingTest, NameserviceInfo};
 use hadoop_ipc::net::{is_local_address, resolve};
 use tokio::time::timeout;
 

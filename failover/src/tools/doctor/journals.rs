@@ -1,9 +1,9 @@
-use hadoop_common::cluster::{
+use hadoop_conf::keys::SHARED_EDITS_DIR;
+use hadoop_conf::nameservices::{SharedEditsError, shared_journal};
+use hadoop_conf::{Configuration, QuorumJournalUriError};
+use hadoop_health::model::{
     JournalInfo, JournalNodeInfo, NameserviceInfo, PollError, PollErrorKind, SyncState,
 };
-use hadoop_common::conf::nameservices::{SharedEditsError, shared_journal};
-use hadoop_common::conf::{Configuration, QuorumJournalUriError};
-use hadoop_common::keys::SHARED_EDITS_DIR;
 
 use super::{Finding, SEE_STATUS};
 
@@ -164,7 +164,7 @@ fn majority(name: &str, journal: &JournalInfo) -> Finding {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::conf::Environment;
+    use hadoop_conf::Environment;
 
     use super::*;
     use crate::tools::doctor::Verdict;

@@ -8,12 +8,12 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use hadoop_common::cluster::{AccessResult, NameNodeInfo, NameNodeState, NameserviceInfo};
-use hadoop_common::conf::HostPort;
-use hadoop_common::conf::nameservices::shared_journal;
-use hadoop_common::journal_nodes::SharedJournal;
-use hadoop_common::tools::time::now_ms;
+use hadoop_conf::HostPort;
+use hadoop_conf::journal_nodes::SharedJournal;
+use hadoop_conf::nameservices::shared_journal;
+use hadoop_health::model::{AccessResult, NameNodeInfo, NameNodeState, NameserviceInfo};
 use hadoop_ipc::net::resolve;
+use hadoop_process::tools::time::now_ms;
 use tokio::time::timeout;
 
 use crate::cluster::{NameserviceSnapshot, TOOL_REQUEST_TIMEOUT, open};
@@ -263,8 +263,8 @@ fn list(obstacles: &[LeaseObstacle]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::cluster::AccessResult::{NoRpc, OtherNamespace, Unknown, Works};
-    use hadoop_common::cluster::JournalAccess;
+    use hadoop_health::model::AccessResult::{NoRpc, OtherNamespace, Unknown, Works};
+    use hadoop_health::model::JournalAccess;
 
     use super::*;
     use crate::tools::doctor::tests::healthy_cluster;

@@ -19,15 +19,16 @@ use std::sync::Arc;
 
 use clap::Args;
 use futures_util::future::join_all;
-use hadoop_common::cluster::EnsembleInfo;
-use hadoop_common::conf::HostPort;
-use hadoop_common::host::ports::{Kind, PortOwner, ZKFC};
-use hadoop_common::security::{
+use hadoop_conf::HostPort;
+use hadoop_health::checks::{finding, listening, site_files};
+use hadoop_health::model::EnsembleInfo;
+use hadoop_ipc::kerberos::{KerberosError, KerberosOptions, Service};
+use hadoop_process::host::ports::{Kind, PortOwner, ZKFC};
+use hadoop_process::task;
+use hadoop_process::tools::ToolExit;
+use hadoop_security::{
     NoGroups, RpcService, check_daemon_groups, check_sasl_whitelist, simple_user,
 };
-use hadoop_common::task;
-use hadoop_common::tools::{ToolExit, finding, listening, site_files};
-use hadoop_ipc::kerberos::{KerberosError, KerberosOptions, Service};
 
 use super::Context;
 use crate::cluster::NameserviceSnapshot;
@@ -43,7 +44,7 @@ use crate::settings::{
 };
 use crate::types::NameNodeId;
 
-pub use hadoop_common::tools::finding::{Finding, Verdict};
+pub use hadoop_health::checks::finding::{Finding, Verdict};
 
 const SEE_STATUS: &str = "run `zkfc-rs status` to see the next steps";
 
@@ -269,14 +270,14 @@ fn remedy(context: &Context, failure: &StartFailure) -> String {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::cluster::ClusterInfo;
-    use hadoop_common::conf::{Configuration, Environment};
-    use hadoop_common::overview::Overview;
+    use hadoop_conf::{Configuration, Environment};
+    use hadoop_health::model::ClusterInfo;
+    use hadoop_health::overview::Overview;
 
     use super::NameserviceSettings;
 
     pub(super) fn healthy_cluster() -> ClusterInfo {
-        let json = include_str!("../../../../proto/common/src/overview/testdata/all-well.json");
+        let json = include_str!("../../../../proto/health/src/overview/testdata/all-well.json");
         ClusterInfo::from(&serde_json::from_str::<Overview>(json).unwrap())
     }
 

@@ -1,6 +1,4 @@
-use hadoop_common::cluster::{
-    AccessResult, Condition, NameNodeState, NameserviceInfo, PartFailure,
-};
+use hadoop_health::model::{AccessResult, Condition, NameNodeState, NameserviceInfo, PartFailure};
 
 use super::{Finding, SEE_STATUS};
 

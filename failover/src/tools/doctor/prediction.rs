@@ -1,11 +1,11 @@
 //! Predicts whether a standby would take over if the active NameNode crashed, or its host lost
 //! power.
 
-use hadoop_common::cluster::{
+use hadoop_conf::HostPort;
+use hadoop_health::model::{
     AccessResult, EnsembleInfo, JournalNodeInfo, Level, NameNodeInfo, NameserviceInfo,
     PollErrorKind, Readiness, ZooKeeperRole,
 };
-use hadoop_common::conf::HostPort;
 
 use super::fencing::AREA;
 use super::lease::{LeaseCheck, LeaseObstacle, LeasePrediction, standbys};
@@ -314,7 +314,7 @@ fn fencing_without_power(
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::cluster::{Implementation, PollError, SelfFencing, SyncState};
+    use hadoop_health::model::{Implementation, PollError, SelfFencing, SyncState};
 
     use super::Verdict::{Bad, Doubtful, Good, Unknown};
     use super::*;

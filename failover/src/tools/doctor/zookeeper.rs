@@ -4,8 +4,8 @@ mod outage_tests;
 use std::path::Path;
 
 use futures_util::future::join_all;
-use hadoop_common::cluster::{NameserviceInfo, PollErrorKind, Step};
-use hadoop_common::conf::HostPort;
+use hadoop_conf::HostPort;
+use hadoop_health::model::{NameserviceInfo, PollErrorKind, Step};
 
 use super::Finding;
 use crate::cluster::{
@@ -348,7 +348,7 @@ fn mismatch_remedy(path: &str, node: &ActiveNode) -> String {
 mod tests {
     use std::time::Duration;
 
-    use hadoop_common::conf::{Configuration, Environment};
+    use hadoop_conf::{Configuration, Environment};
 
     use super::*;
     use crate::tools::cluster::tests::{healthy, nn1_down};

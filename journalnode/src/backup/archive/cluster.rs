@@ -5,21 +5,18 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail, ensure};
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use hadoop_cluster::file_system::FileSystemClient;
-use hadoop_cluster::journal_client::{Caller, JournalNodeClient};
-use hadoop_cluster::reason;
-use hadoop_common::conf::nameservices::{
-    NameNodeAddress, namenode_rpc_addresses, namenode_web_servers,
-};
-use hadoop_common::conf::{Configuration, QuorumJournalUri};
-use hadoop_common::keys::NAMENODE_KEYTAB_FILE;
-use hadoop_common::security::{
-    Authentication, HostNames, PrincipalPattern, SecurityError, SystemHostNames,
-};
+use hadoop_conf::keys::NAMENODE_KEYTAB_FILE;
+use hadoop_conf::nameservices::{NameNodeAddress, namenode_rpc_addresses, namenode_web_servers};
+use hadoop_conf::{Configuration, QuorumJournalUri};
+use hadoop_health::file_system::FileSystemClient;
+use hadoop_health::journal_client::{Caller, JournalNodeClient};
+use hadoop_health::reason;
 use hadoop_ipc::client::{Client, ClientOptions, Identity, Target};
 use hadoop_ipc::kerberos::Login;
+use hadoop_process::host::names::{HostNames, SystemHostNames};
 use hadoop_proto::client_protocol::{EmptyProto, TxIdResponse};
 use hadoop_proto::hdfs::{VersionRequestProto, VersionResponseProto};
+use hadoop_security::{Authentication, PrincipalPattern, SecurityError};
 
 use super::namespace::{Namespace, Owner};
 use crate::fetch::{Credentials, KerberosLogin};

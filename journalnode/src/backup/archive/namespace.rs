@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 use std::time::SystemTime;
 
-use hadoop_common::tools::time::java_date;
+use hadoop_process::tools::time::java_date;
 use hadoop_proto::hdfs::NamespaceInfoProto;
 use serde::{Deserialize, Serialize};
 

@@ -5,7 +5,7 @@
 
 use std::ops::RangeInclusive;
 
-use hadoop_cluster::file_system::HOLD_FILE_PREFIX;
+use hadoop_health::file_system::HOLD_FILE_PREFIX;
 
 use super::operation::{
     ALLOCATE_BLOCK_ID, Change, END_LOG_SEGMENT, Meaning, RENAME, SET_GENSTAMP_V2,

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
 use futures_util::future::join_all;
-use hadoop_cluster::file_system::{DirectoryEntry, FileSystemClient};
-use hadoop_cluster::reason;
-use hadoop_cluster::snapshots::{SNAPSHOT_PREFIX, snapshot_bug_warning};
-use hadoop_common::tools::time::{compact_utc, now_ms, parse_utc};
+use hadoop_health::file_system::{DirectoryEntry, FileSystemClient};
+use hadoop_health::reason;
+use hadoop_health::snapshots::{SNAPSHOT_PREFIX, snapshot_bug_warning};
 use hadoop_ipc::client::ClientError;
+use hadoop_process::tools::time::{compact_utc, now_ms, parse_utc};
 use itertools::Itertools;
 use tracing::info;
 

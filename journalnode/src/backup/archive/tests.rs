@@ -4,7 +4,7 @@ use std::fs;
 use std::ops::ControlFlow;
 use std::path::Path;
 
-use hadoop_common::tools::time::now_ms;
+use hadoop_process::tools::time::now_ms;
 use hadoop_proto::client_protocol::{Reencryption, XAttr, ZoneInfo};
 use md5::{Digest, Md5};
 use prost::Message;

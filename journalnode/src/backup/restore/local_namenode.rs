@@ -4,10 +4,10 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
-use hadoop_common::conf::Configuration;
-use hadoop_common::conf::nameservices::effective_key;
-use hadoop_common::keys::{HA_NAMENODE_ID, NAMENODE_EDITS_DIR, NAMENODE_NAME_DIR};
-use hadoop_common::storage_directories::storage_directories;
+use hadoop_conf::Configuration;
+use hadoop_conf::keys::{HA_NAMENODE_ID, NAMENODE_EDITS_DIR, NAMENODE_NAME_DIR};
+use hadoop_conf::nameservices::effective_key;
+use hadoop_conf::storage_directories::storage_directories;
 use hadoop_ipc::net::{is_local_address, resolve};
 use itertools::Itertools;
 

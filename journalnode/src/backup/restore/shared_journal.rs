@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use futures_util::future::{join_all, try_join_all};
-use hadoop_cluster::journal_client::JournalNodeClient;
-use hadoop_cluster::reason;
-use hadoop_common::conf::Configuration;
+use hadoop_conf::Configuration;
+use hadoop_health::journal_client::JournalNodeClient;
+use hadoop_health::reason;
 use hadoop_ipc::client::{ClientError, Target};
 use itertools::Itertools;
 use serde::{Deserialize, Serialize};

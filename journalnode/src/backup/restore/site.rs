@@ -2,8 +2,8 @@
 
 use anyhow::{Result, anyhow, bail, ensure};
 use futures_util::future::join_all;
-use hadoop_common::conf::Configuration;
-use hadoop_common::tools::shell::quote;
+use hadoop_conf::Configuration;
+use hadoop_process::tools::shell::quote;
 use itertools::Itertools;
 
 use crate::backup::archive::{Cluster, JournalSource, Owner, Restorer, Store};

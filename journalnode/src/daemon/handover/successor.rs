@@ -4,8 +4,8 @@ use std::process::Child;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use hadoop_common::plural::counted;
 use hadoop_ipc::server::{CarriedProtection, ExportedConnection, HaltError};
+use hadoop_process::plural::counted;
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};

@@ -7,7 +7,7 @@ use axum::http::HeaderMap;
 use axum::http::header::COOKIE;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use hadoop_common::tools::time::now_ms;
+use hadoop_process::tools::time::now_ms;
 use ring::error::Unspecified;
 use ring::hmac::{HMAC_SHA256, Key, sign, verify};
 use ring::rand::SystemRandom;

@@ -8,8 +8,8 @@ use axum::http::uri::Scheme;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Response, StatusCode};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use hadoop_common::security::{AuthToLocal, is_whitelisted};
 use hadoop_ipc::kerberos::check_replay_cache;
+use hadoop_security::{AuthToLocal, is_whitelisted};
 use tokio::task::spawn_blocking;
 use tracing::{debug, warn};
 

@@ -13,8 +13,8 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use hadoop_common::security::AuthToLocal;
 use hadoop_ipc::kerberos::{Acceptor, KerberosError, Login, Mech};
+use hadoop_security::AuthToLocal;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use tracing::warn;

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use hadoop_common::conf::{ConfError, Configuration};
+use hadoop_conf::{ConfError, Configuration};
 
 use super::cookie::CookieRules;
 
@@ -86,7 +86,7 @@ impl FilterOptions {
                 domain: text("cookie.domain")?,
                 is_persistent: conf.boolean_or(&full("cookie.persistent"), false)?,
             },
-            open_paths: hadoop_common::conf::trimmed_strings(&open_paths),
+            open_paths: hadoop_conf::trimmed_strings(&open_paths),
             is_closed: false,
         })
     }

@@ -1,4 +1,4 @@
-use hadoop_common::prometheus::Exposition;
+use hadoop_process::prometheus::Exposition;
 use heck::ToSnakeCase;
 
 use crate::http::jmx::{Attribute, Bean, Kind, Value};

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use axum::body::Body;
 use axum::extract::State;
 use axum::http::{Response, StatusCode, Uri};
-use hadoop_common::conf::Configuration;
+use hadoop_conf::Configuration;
 use hadoop_ipc::kerberos::ticket_end_seconds;
 use tokio::task::spawn_blocking;
 
@@ -52,7 +52,7 @@ fn is_refused(conf: &Configuration) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::conf::Environment;
+    use hadoop_conf::Environment;
 
     use super::*;
 

@@ -1,7 +1,7 @@
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use hadoop_common::prometheus::{Exposition, Labels};
+use hadoop_process::prometheus::{Exposition, Labels};
 
 use crate::http::Site;
 use crate::http::journal_metrics::{JournalMetric, counters, gauges};

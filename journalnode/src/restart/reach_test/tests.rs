@@ -1,4 +1,4 @@
-use hadoop_common::cluster::ShutdownPhase;
+use hadoop_health::model::ShutdownPhase;
 
 use super::MemberState::{Excluded, InSync, NotReachedByWriter, Resuming};
 use super::ReachStep::{AwaitClosedConnections, AwaitWrite, DelayedRead, Done, Read};

@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use hadoop_common::logging::without_error_codes;
+use hadoop_process::logging::without_error_codes;
 use thiserror::Error;
 use tokio::runtime::Handle;
 use tokio::task::{JoinError, spawn_blocking};

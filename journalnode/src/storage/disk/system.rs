@@ -110,7 +110,7 @@ impl Disk for RealDisk {
     }
 
     fn is_out_of_inodes(&self, path: &Path) -> bool {
-        hadoop_common::host::inodes::is_out_of_inodes(path)
+        hadoop_process::host::inodes::is_out_of_inodes(path)
     }
 
     fn sync_dir(&self, path: &Path) -> Result<(), DiskError> {

@@ -3,13 +3,13 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use hadoop_cluster::journal_client::JournalNodeClient;
-use hadoop_common::cluster::PartFailure;
-use hadoop_common::conf::Configuration;
-use hadoop_common::host::ports::{JOURNALNODE, Kind, PortOwner};
-use hadoop_common::tools::finding::Finding;
+use hadoop_conf::Configuration;
+use hadoop_health::checks::finding::Finding;
+use hadoop_health::journal_client::JournalNodeClient;
+use hadoop_health::model::PartFailure;
 use hadoop_ipc::client::Target;
 use hadoop_ipc::kerberos::Login;
+use hadoop_process::host::ports::{JOURNALNODE, Kind, PortOwner};
 use tokio::time::timeout;
 
 use crate::restart::ConfiguredJournal;

@@ -1,7 +1,7 @@
 //! Checks whether this node could bring itself back in sync after a restart.
 
-use hadoop_common::conf::Configuration;
-use hadoop_common::tools::finding::Finding;
+use hadoop_conf::Configuration;
+use hadoop_health::checks::finding::Finding;
 use hadoop_ipc::kerberos::Login;
 
 use crate::restart::{ConfiguredJournal, NameNodes, RestartOptions, RollError, WriterState};

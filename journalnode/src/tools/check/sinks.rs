@@ -6,9 +6,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use hadoop_common::conf::Configuration;
-use hadoop_common::tools::finding::Finding;
-use hadoop_common::tools::site_files::AREA;
+use hadoop_conf::Configuration;
+use hadoop_health::checks::finding::Finding;
+use hadoop_health::checks::site_files::AREA;
 use itertools::Itertools;
 
 use crate::storage::properties;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use hadoop_common::tools::finding::{Finding, Verdict};
+use hadoop_health::checks::finding::{Finding, Verdict};
 use tokio::process::Command;
 use tokio::time::timeout;
 

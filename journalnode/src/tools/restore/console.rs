@@ -7,9 +7,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use hadoop_common::plural::counted;
-use hadoop_common::tools::terminal::line;
-use hadoop_common::tools::time::{ago, now_ms, utc};
+use hadoop_process::plural::counted;
+use hadoop_process::tools::terminal::line;
+use hadoop_process::tools::time::{ago, now_ms, utc};
 use tokio::time::timeout;
 
 use crate::backup::archive::Store;

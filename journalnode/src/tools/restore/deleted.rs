@@ -16,10 +16,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow};
-use hadoop_cluster::poll_error::is_access_denied;
-use hadoop_common::tools::ToolExit;
-use hadoop_common::tools::shell::quote;
-use hadoop_common::tools::time::utc;
+use hadoop_health::poll_error::is_access_denied;
+use hadoop_process::tools::ToolExit;
+use hadoop_process::tools::shell::quote;
+use hadoop_process::tools::time::utc;
 use itertools::Itertools;
 use tokio::time::{Instant, sleep};
 

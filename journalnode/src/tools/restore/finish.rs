@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
-use hadoop_cluster::file_system::{FileSystemClient, roll_edits};
-use hadoop_cluster::namenode::NameNodePages;
-use hadoop_cluster::reason;
-use hadoop_common::plural::counted;
-use hadoop_common::tools::shell::quote;
+use hadoop_health::file_system::{FileSystemClient, roll_edits};
+use hadoop_health::namenode::NameNodePages;
+use hadoop_health::reason;
 use hadoop_ipc::client::ClientError;
+use hadoop_process::plural::counted;
+use hadoop_process::tools::shell::quote;
 use regex::Regex;
 
 use super::console::{Consent, say};

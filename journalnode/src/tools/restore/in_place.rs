@@ -13,11 +13,11 @@ use std::io::ErrorKind;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
-use hadoop_common::tools::report;
-use hadoop_common::tools::shell::quote;
-use hadoop_common::tools::time::now_ms;
 use hadoop_ipc::client::Target;
 use hadoop_ipc::net::connect_within;
+use hadoop_process::tools::report;
+use hadoop_process::tools::shell::quote;
+use hadoop_process::tools::time::now_ms;
 use tokio::task::yield_now;
 use url::Url;
 

@@ -6,9 +6,9 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result, bail, ensure};
-use hadoop_cluster::reason;
-use hadoop_common::conf::Configuration;
-use hadoop_common::tools::time::now_ms;
+use hadoop_conf::Configuration;
+use hadoop_health::reason;
+use hadoop_process::tools::time::now_ms;
 
 use super::console::{say, say_moved};
 use crate::backup::restore::local_namenode::{LocalNameNode, move_current_aside};

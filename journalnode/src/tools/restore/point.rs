@@ -5,8 +5,8 @@ use std::ops::RangeInclusive;
 use anyhow::{Result, bail, ensure};
 use chrono::Local;
 use clap::Args;
-use hadoop_common::tools::shell::quote;
-use hadoop_common::tools::time::now_ms;
+use hadoop_process::tools::shell::quote;
+use hadoop_process::tools::time::now_ms;
 use itertools::Itertools;
 
 use super::console::say;

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use anyhow::Result;
-use hadoop_common::tools::report;
+use hadoop_process::tools::report;
 
 use super::console::{say, with_progress};
 use super::point::RestorePoint;

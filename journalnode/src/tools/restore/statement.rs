@@ -1,9 +1,9 @@
 //! Prints the contents of an archive, the changes that a restore discards, and the operator's next
 //! steps.
 
-use hadoop_common::plural::counted;
-use hadoop_common::tools::shell::quote;
-use hadoop_common::tools::time::{span, utc};
+use hadoop_process::plural::counted;
+use hadoop_process::tools::shell::quote;
+use hadoop_process::tools::time::{span, utc};
 
 use super::console::{say, size, time_and_age};
 use crate::backup::archive::{Loss, RestorePlan, Restorer, RollingUpgrade};

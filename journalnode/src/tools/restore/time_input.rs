@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result, bail};
 use chrono::{DateTime, Offset, TimeZone};
-use hadoop_common::tools::time::{parse_utc, utc};
+use hadoop_process::tools::time::{parse_utc, utc};
 use regex::Regex;
 
 const DAY_MS: u64 = 86_400_000;

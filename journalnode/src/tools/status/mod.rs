@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use clap::Args;
 use futures_util::future::join_all;
-use hadoop_cluster::poll::{JournalPoller, Reader};
-use hadoop_common::cluster::Sources;
-use hadoop_common::tools::terminal::{OutputStyle, can_erase};
-use hadoop_common::tools::{ToolExit, report};
+use hadoop_health::model::Sources;
+use hadoop_health::poll::{JournalPoller, Reader};
+use hadoop_process::tools::terminal::{OutputStyle, can_erase};
+use hadoop_process::tools::{ToolExit, report};
 use print::{QuorumStatus, exit};
 use tokio::time::sleep;
 

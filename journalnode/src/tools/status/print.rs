@@ -1,13 +1,13 @@
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use hadoop_common::cluster::{
+use hadoop_health::model::{
     Implementation, IndexProgress, JournalInfo, JournalNodeDetails, JournalNodeInfo, PollError,
     Standing, SyncState,
 };
-use hadoop_common::tools::ToolExit;
-use hadoop_common::tools::table::{self, Cell, shown};
-use hadoop_common::tools::terminal::{OutputStyle, Tone, line};
-use hadoop_common::tools::time::span;
+use hadoop_process::tools::ToolExit;
+use hadoop_process::tools::table::{self, Cell, shown};
+use hadoop_process::tools::terminal::{OutputStyle, Tone, line};
+use hadoop_process::tools::time::span;
 use serde_json::{Value, json};
 
 use crate::settings::quorums::Quorum;
@@ -347,8 +347,8 @@ fn node_json(journal: &JournalInfo, node: &JournalNodeInfo) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_common::cluster::PollErrorKind;
-    use hadoop_common::conf::QuorumJournalUri;
+    use hadoop_conf::QuorumJournalUri;
+    use hadoop_health::model::PollErrorKind;
 
     use super::*;
 

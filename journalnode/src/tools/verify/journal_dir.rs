@@ -1,8 +1,8 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use hadoop_common::logging::without_error_codes;
-use hadoop_common::plural::counted;
+use hadoop_process::logging::without_error_codes;
+use hadoop_process::plural::counted;
 
 use super::journal::newest_in_progress;
 use super::{Finding, JournalFacts, Problem, Progress, check_journal, check_segment};

@@ -6,13 +6,12 @@ mod journal_dir;
 mod problem;
 mod segment;
 
-use std::io;
-use std::io::{BufWriter, Write};
+use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use hadoop_common::tools::ToolExit;
-use hadoop_common::tools::terminal::{OutputStyle, Tone, line, printable};
+use hadoop_process::tools::ToolExit;
+use hadoop_process::tools::terminal::{OutputStyle, Tone, line, printable};
 use problem::or_none;
 use serde_json::{Value, json};
 

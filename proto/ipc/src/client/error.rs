@@ -2,7 +2,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hadoop_common::logging::without_code;
+use hadoop_process::logging::without_code;
 use hadoop_proto::DecodeError;
 use hadoop_proto::common::rpc_response_header_proto::RpcErrorCodeProto;
 use thiserror::Error;

@@ -1,10 +1,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hadoop_common::conf::Configuration;
-use hadoop_common::security::{
-    Authentication, HostNames, KerberosName, SecurityError, ServerPrincipal, SystemHostNames,
-    default_realm, simple_user,
+use hadoop_conf::Configuration;
+use hadoop_process::host::names::{HostNames, SystemHostNames};
+use hadoop_security::{
+    Authentication, KerberosName, SecurityError, ServerPrincipal, default_realm, simple_user,
 };
 
 use crate::kerberos::Login;

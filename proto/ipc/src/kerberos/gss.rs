@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use gss_credentials::{ServerContext, ServerKeys, with_default_credentials};
-use hadoop_common::host::files;
+use hadoop_process::host::files;
 use libgssapi::context::{ClientCtx, CtxFlags, SecurityContext};
 use libgssapi::credential::{Cred, CredUsage};
 use libgssapi::error::{Error, MajorFlags};

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use hadoop_common::security::KerberosError;
+use hadoop_security::KerberosError;
 use rustix::process::geteuid;
 
 /// The start of the reason in [`KerberosError::Login`] if the library is missing or cannot work.

@@ -43,7 +43,7 @@ use tokio::{task::spawn_blocking, time::timeout};
 use crate::sasl::GssContext;
 
 pub use gss::{Acceptor, Login};
-pub use hadoop_common::security::{KerberosCause, KerberosError};
+pub use hadoop_security::{KerberosCause, KerberosError};
 pub use library::{check_replay_cache, is_library_failure};
 pub use service::{KerberosMechanism, KerberosOptions, Service, controller_auth, journal_auth};
 

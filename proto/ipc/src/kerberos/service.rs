@@ -3,10 +3,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use hadoop_common::conf::Configuration;
-use hadoop_common::security::{
-    KerberosName, PortProtection, RpcService, SaslWhitelist, SecurityError, SystemHostNames,
-    port_protection,
+use hadoop_conf::Configuration;
+use hadoop_process::host::names::SystemHostNames;
+use hadoop_security::{
+    KerberosName, PortProtection, RpcService, SaslWhitelist, SecurityError, port_protection,
 };
 use tokio::task::{JoinError, spawn_blocking};
 use tokio::time::timeout;

@@ -6,7 +6,7 @@
 //! temporarily (`EAI_AGAIN`), and discard the address if the lookup reports "no such name"
 //! (`EAI_NONAME`). The same rule applies to the cached
 //! results of reverse lookups. If glibc may report an outage as "no such name",
-//! `proto/common/src/host/dns.rs` first confirms the result with the servers in `/etc/resolv.conf`.
+//! `proto/process/src/host/dns.rs` first confirms the result with the servers in `/etc/resolv.conf`.
 //!
 //! While no DNS server replies, the daemons cannot detect that a name was deleted, even if the name
 //! was deleted from `/etc/hosts`. If DNS takes longer than 250 ms or has just failed, connections
@@ -24,7 +24,7 @@ use std::{io, thread};
 
 use LookupFailure::{NoSuchName, TryAgain};
 use dns_lookup::{AddrInfoHints, LookupErrorKind, SockType, getaddrinfo};
-use hadoop_common::host::dns::is_name_absent;
+use hadoop_process::host::dns::is_name_absent;
 use itertools::Itertools;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};

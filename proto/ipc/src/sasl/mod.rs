@@ -12,7 +12,7 @@ mod qop;
 
 pub use error::SaslError;
 pub use gssapi::{GssContext, GssMechanism, GssStep, GssWrapper};
-pub use hadoop_common::security::UnknownProtection;
+pub use hadoop_security::UnknownProtection;
 pub use mechanism::{
     Auth, Established, ExportedContext, Mechanism, MechanismFactory, Offer, Step, Unwrapper,
     Wrapper,

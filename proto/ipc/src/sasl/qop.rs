@@ -1,6 +1,6 @@
-use hadoop_common::conf::Configuration;
-use hadoop_common::keys::RPC_PROTECTION;
-use hadoop_common::security::{SecurityError, UnknownProtection};
+use hadoop_conf::Configuration;
+use hadoop_conf::keys::RPC_PROTECTION;
+use hadoop_security::{SecurityError, UnknownProtection};
 
 use super::SaslError;
 

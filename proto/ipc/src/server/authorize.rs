@@ -1,9 +1,9 @@
-use std::{net::IpAddr, sync::Arc};
+use std::net::IpAddr;
+use std::sync::Arc;
 
-use hadoop_common::{
-    conf::Configuration,
-    security::{GroupMapping, SecurityError, ServiceAuthorization, SystemHostNames},
-};
+use hadoop_conf::Configuration;
+use hadoop_process::host::names::SystemHostNames;
+use hadoop_security::{GroupMapping, SecurityError, ServiceAuthorization};
 use tracing::{info, warn};
 
 /// Authorizes each connection once, when its connection context arrives. The check may block,
@@ -106,8 +106,10 @@ fn log_verdict(
 mod tests {
     use std::net::Ipv4Addr;
 
+    use hadoop_conf::Environment;
+    use hadoop_security::NoGroups;
+
     use super::*;
-    use hadoop_common::{conf::Environment, security::NoGroups};
 
     const PROTOCOL: Option<&str> = Some("org.apache.hadoop.ha.ZKFCProtocol");
 

@@ -8,8 +8,8 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use hadoop_common::host::descriptors::{AcceptFailures, Episode, RPC_PART, connections_in};
-use hadoop_common::task;
+use hadoop_process::host::descriptors::{AcceptFailures, Episode, RPC_PART, connections_in};
+use hadoop_process::task;
 use tokio::sync::{Notify, Semaphore};
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 use tokio_util::sync::CancellationToken;

@@ -6,7 +6,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
-use hadoop_common::cluster::Verdict;
+use hadoop_health::model::Verdict;
 use system_tests::ha::{NAMENODES, QUORUM, UserProcess};
 use system_tests::process::wait_until;
 

@@ -6,7 +6,7 @@ mod sampling;
 use std::time::Duration;
 
 use failover::daemon::Exit;
-use hadoop_common::task::simulated::Scheduled;
+use hadoop_process::task::simulated::Scheduled;
 use test_support::fault::{Fault, JournalEvent, Outage, Role, Shutdown};
 use test_support::schedule::Schedule;
 use test_support::zookeeper::SimulatedEnsemble;

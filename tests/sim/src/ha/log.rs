@@ -2,7 +2,7 @@
 
 use std::fmt::{Debug, Write};
 
-use hadoop_common::task::simulated::current_process;
+use hadoop_process::task::simulated::current_process;
 use tracing::Subscriber;
 use tracing::field::{Field, Visit};
 use tracing_subscriber::filter::Targets;

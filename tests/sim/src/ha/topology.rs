@@ -3,7 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
-use hadoop_common::conf::{Configuration, Environment};
+use hadoop_conf::{Configuration, Environment};
 use test_support::fault::{Fault, Role, Setting};
 use test_support::schedule::Schedule;
 

@@ -7,11 +7,11 @@ use std::sync::{Arc, Weak};
 use std::time::{Duration, SystemTime};
 
 use futures_util::FutureExt;
-use hadoop_common::conf::{Configuration, Environment};
-use hadoop_common::security::NoGroups;
-use hadoop_common::task;
+use hadoop_conf::{Configuration, Environment};
 use hadoop_ipc::client::Identity;
 use hadoop_ipc::server::{Protocol, Server, ServerOptions};
+use hadoop_process::task;
+use hadoop_security::NoGroups;
 use journalnode::fetch::SegmentFetcher;
 use journalnode::http::{Access, HttpOptions, HttpServer, Site};
 use journalnode::inspect::InspectState;

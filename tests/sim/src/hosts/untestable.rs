@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use hadoop_common::cluster::{DELAY_READS_METHOD, TEST_DISK_METHOD};
+use hadoop_health::model::{DELAY_READS_METHOD, TEST_DISK_METHOD};
 use hadoop_ipc::server::{Call, CallError, Protocol, ProtocolDescriptor};
 
 /// A protocol without the methods that test a node. The wrapper also withholds the IDs of the

@@ -44,7 +44,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
-use hadoop_common::task;
+use hadoop_process::task;
 use operation::{code, is_write, outcome, transaction};
 use record::{Fields, Record};
 use session::Session;

@@ -5,9 +5,9 @@ use std::{fmt, io};
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use hadoop_common::conf::HostPort;
-use hadoop_common::task;
+use hadoop_conf::HostPort;
 use hadoop_ipc::net::{Race, TcpStream, connect_any, resolve};
+use hadoop_process::task;
 use rand::seq::SliceRandom;
 use tokio::time::{sleep, timeout};
 

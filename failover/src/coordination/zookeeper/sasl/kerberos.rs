@@ -2,9 +2,9 @@ use std::net::IpAddr;
 use std::path::Path;
 use std::sync::Arc;
 
-use hadoop_common::security::{HostNames, SystemHostNames};
-use hadoop_common::task;
 use hadoop_ipc::kerberos::{KerberosError, Login, Mech, StartedContext};
+use hadoop_process::host::names::{HostNames, SystemHostNames};
+use hadoop_process::task;
 
 use super::super::client::{Connection, ServerRefusal};
 use super::failure;

@@ -5,9 +5,9 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
 
-use hadoop_common::conf::{Configuration, Environment};
-use hadoop_common::tls::{CallerVerifier, IdentitySource, TrustSource, crypto_provider};
+use hadoop_conf::{Configuration, Environment};
 use hadoop_ipc::net::{self, TcpStream};
+use hadoop_security::tls::{CallerVerifier, IdentitySource, TrustSource, crypto_provider};
 use rustls::ServerConfig;
 use rustls::sign::SingleCertAndKey;
 use tempfile::TempDir;

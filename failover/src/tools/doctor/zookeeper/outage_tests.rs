@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use hadoop_common::cluster::{
+use hadoop_health::model::{
     ClusterInfo, Election, Implementation, Lock, NameNodeInfo, NameNodeState, OngoingFailover,
     PollError, PollErrorKind, Polled, Step,
 };

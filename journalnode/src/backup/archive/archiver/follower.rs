@@ -11,7 +11,7 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use anyhow::{Error, Result, anyhow, ensure};
-use hadoop_common::tools::time::now_ms;
+use hadoop_process::tools::time::now_ms;
 use tracing::warn;
 
 use super::journal_source::{JournalSource, Listing, Segment};

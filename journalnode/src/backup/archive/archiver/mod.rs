@@ -10,10 +10,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
-use hadoop_common::cluster::{Archive, ArchiverStatus, FailedParts, Text};
-use hadoop_common::logging::without_error_codes;
-use hadoop_common::task;
-use hadoop_common::tools::time::now_ms;
+use hadoop_health::model::{Archive, ArchiverStatus, FailedParts, Text};
+use hadoop_process::logging::without_error_codes;
+use hadoop_process::task;
+use hadoop_process::tools::time::now_ms;
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::{debug, info, warn};

@@ -83,7 +83,7 @@ impl NameNodeSource {
             namespace.is_same(expected),
             "the NameNode has a different namespace or was upgraded"
         );
-        let written_ms = hadoop_common::tools::time::now_ms();
+        let written_ms = hadoop_process::tools::time::now_ms();
         let image = Image { txid: head.txid, md5: head.md5.clone(), bytes: head.bytes, written_ms };
         let mut upload = timeline.upload(&image.name())?;
         let copied = async {

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 use anyhow::Result;
-use hadoop_common::tools::time::now_ms;
+use hadoop_process::tools::time::now_ms;
 use tokio::time::Instant;
 use tracing::warn;
 

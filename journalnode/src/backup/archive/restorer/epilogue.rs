@@ -13,8 +13,8 @@
 use std::iter::repeat_n;
 
 use anyhow::{Result, ensure};
-use hadoop_cluster::file_system::HOLD_FILE_PREFIX;
-use hadoop_common::tools::time::compact_utc;
+use hadoop_health::file_system::HOLD_FILE_PREFIX;
+use hadoop_process::tools::time::compact_utc;
 
 use super::name_directory::NameDirectory;
 use super::new_op::{NewFile, NewOp};

@@ -4,7 +4,7 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
-use hadoop_common::tools::shell::quote;
+use hadoop_process::tools::shell::quote;
 use md5::{Digest, Md5};
 use rustix::process::geteuid;
 

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Context, Result, anyhow};
-use hadoop_common::tools::time::now_ms;
+use hadoop_process::tools::time::now_ms;
 
 use super::Target;
 use super::epilogue::{Epilogue, Hold};

@@ -5,7 +5,7 @@
 //! archived by that time. This ensures that a later `chmod`, for example, is not restored.
 
 use anyhow::{Result, bail, ensure};
-use hadoop_common::tools::time::{now_ms, utc};
+use hadoop_process::tools::time::{now_ms, utc};
 
 use crate::backup::archive::catalog::{Piece, RestorableRange};
 use crate::backup::archive::edits::OpStream;

@@ -63,7 +63,7 @@ fn open_bucket(target: &str, sends_checksums: bool) -> Result<(Arc<dyn ObjectSto
     let options = cloud::options(&scheme)?.with_context(invalid)?;
     let unusable = format!("the credentials for {target} cannot be used (see docs/restore.md)");
     // The crypto provider is process-wide, and another module may already have installed it.
-    let _ = hadoop_common::tls::crypto_provider().install_default();
+    let _ = hadoop_security::tls::crypto_provider().install_default();
     if scheme != ObjectStoreScheme::AmazonS3 {
         let (client, _) =
             parse_url_opts(&url, options).map_err(|error| located_error(&unusable, &error))?;

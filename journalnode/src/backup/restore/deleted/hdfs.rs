@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use anyhow::{Context, Result, ensure};
 use futures_util::{StreamExt, TryStreamExt, stream};
-use hadoop_cluster::file_system::FileSystemClient;
-use hadoop_cluster::reason;
-use hadoop_common::tools::shell::quote;
+use hadoop_health::file_system::FileSystemClient;
+use hadoop_health::reason;
 use hadoop_ipc::client::ClientError;
+use hadoop_process::tools::shell::quote;
 use hadoop_proto::client_protocol::{AclEntry, FileStatus, QuotaUsage, XAttr};
 
 use super::access::Access;

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use anyhow::{Context, Result, ensure};
-use hadoop_cluster::reason;
-use hadoop_common::plural::counted;
-use hadoop_common::tools::shell::quote;
+use hadoop_health::reason;
 use hadoop_ipc::client::ClientError;
+use hadoop_process::plural::counted;
+use hadoop_process::tools::shell::quote;
 
 use super::fs_shell::FsShell;
 use super::staging::Staging;

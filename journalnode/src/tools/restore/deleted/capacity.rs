@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, HashSet};
 
 use anyhow::Result;
-use hadoop_cluster::reason;
-use hadoop_common::tools::shell::quote;
+use hadoop_health::reason;
+use hadoop_process::tools::shell::quote;
 use hadoop_proto::client_protocol::{FileStatus, QuotaUsage};
 
 use super::fs_shell::escape_glob;

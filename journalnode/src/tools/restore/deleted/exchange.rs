@@ -1,7 +1,7 @@
 //! Moves the chosen newer files aside, and makes the old files visible.
 
 use anyhow::{Result, ensure};
-use hadoop_common::tools::shell::quote;
+use hadoop_process::tools::shell::quote;
 
 use super::apply;
 use super::report::print_list;

@@ -8,7 +8,7 @@ use std::process::Stdio;
 
 use anyhow::{Context, Result, ensure};
 use futures_util::future::try_join_all;
-use hadoop_common::conf::{Configuration, HostPort};
+use hadoop_conf::{Configuration, HostPort};
 use hadoop_proto::client_protocol::FileStatus;
 use rustix::fs::OFlags;
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, BufReader};

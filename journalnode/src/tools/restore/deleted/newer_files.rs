@@ -4,8 +4,8 @@ use std::str::FromStr;
 
 use anyhow::{Context, Error, Result};
 use clap::ValueEnum;
-use hadoop_common::plural::counted;
-use hadoop_common::tools::shell::quote;
+use hadoop_process::plural::counted;
+use hadoop_process::tools::shell::quote;
 use itertools::Itertools;
 
 use super::report::{describe_files, print_list};

@@ -4,9 +4,9 @@ use std::cell::Cell;
 use std::fs::File;
 
 use anyhow::{Context, Result, anyhow, ensure};
-use hadoop_common::plural::counted;
-use hadoop_common::tools::ToolExit;
-use hadoop_common::tools::shell::quote;
+use hadoop_process::plural::counted;
+use hadoop_process::tools::ToolExit;
+use hadoop_process::tools::shell::quote;
 use itertools::Itertools;
 
 use super::fs_shell::FsShell;

@@ -2,9 +2,9 @@
 
 use std::ops::RangeInclusive;
 
-use hadoop_common::plural::counted;
-use hadoop_common::tools::shell::quote;
-use hadoop_common::tools::time::utc;
+use hadoop_process::plural::counted;
+use hadoop_process::tools::shell::quote;
+use hadoop_process::tools::time::utc;
 use hadoop_proto::client_protocol::FileStatus;
 use itertools::Itertools;
 

@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use anyhow::{Result, bail};
-use hadoop_common::tools::shell::quote;
+use hadoop_process::tools::shell::quote;
 use hadoop_proto::client_protocol::FileStatus;
 use itertools::Itertools;
 

@@ -3,7 +3,7 @@
 use std::fs::{self, File};
 
 use anyhow::{Context, Result};
-use hadoop_common::tools::ToolExit;
+use hadoop_process::tools::ToolExit;
 use tokio::task::yield_now;
 
 use crate::backup::archive::{CURRENT, UNFINISHED};

@@ -11,7 +11,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use futures_util::stream::BoxStream;
 use futures_util::{StreamExt, TryStreamExt};
-use hadoop_common::task::wall_clock;
+use hadoop_process::task::wall_clock;
 use object_store::memory::InMemory;
 use object_store::path::Path;
 use object_store::{

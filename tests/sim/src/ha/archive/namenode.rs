@@ -11,11 +11,11 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use hadoop_common::task;
-use hadoop_common::tools::time::now_ms;
 use hadoop_ipc::client::{Client, ClientOptions, Identity};
 use hadoop_ipc::net::listen;
 use hadoop_ipc::server::{Call, CallError, Protocol, ProtocolDescriptor, Server, ServerOptions};
+use hadoop_process::task;
+use hadoop_process::tools::time::now_ms;
 use hadoop_proto::Message;
 use hadoop_proto::hdfs::{NamespaceInfoProto, VersionResponseProto};
 use hadoop_proto::qjournal::{

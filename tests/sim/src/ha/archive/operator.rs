@@ -11,8 +11,8 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::task::Poll;
 use std::time::Duration;
 
-use hadoop_common::conf::Configuration;
-use hadoop_common::tools::ToolExit;
+use hadoop_conf::Configuration;
+use hadoop_process::tools::ToolExit;
 use journalnode::simulation::{archive, restore, verify_archive};
 use journalnode::storage::disk::Disk;
 use journalnode::storage::disk::faulty::FaultyDisk;

@@ -11,7 +11,7 @@ use failover::simulation::{
     ControllerEvent, SimulatedHost, SimulatedLogin, SimulatedProcess, install_host,
 };
 use futures_util::future::BoxFuture;
-use hadoop_common::conf::Configuration;
+use hadoop_conf::Configuration;
 use rustix::process::Signal;
 use test_support::fault::Role;
 use tokio::sync::mpsc;

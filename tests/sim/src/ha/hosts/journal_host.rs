@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use futures_util::FutureExt;
-use hadoop_common::conf::Configuration;
+use hadoop_conf::Configuration;
 use journalnode::editlog::HEADER_BYTES;
 use journalnode::journal::JournalStatus;
 use journalnode::storage::JournalFiles;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use hadoop_common::task;
+use hadoop_process::task;
 use journalnode::simulation::SharedConnections;
 use journalnode::types::{SegmentFile, TxId};
 use tokio::time::{sleep, timeout};

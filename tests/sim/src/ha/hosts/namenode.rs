@@ -13,12 +13,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use failover::simulation::SimulatedProcess;
 use futures_util::future::BoxFuture;
-use hadoop_common::task;
 use hadoop_ipc::call::class_name;
 use hadoop_ipc::net::listen;
 use hadoop_ipc::server::{
     Call, CallError, Protocol, ProtocolDescriptor, RpcException, Server, ServerOptions,
 };
+use hadoop_process::task;
 use hadoop_proto::Message;
 use hadoop_proto::client_protocol::TxIdResponse;
 use hadoop_proto::common::{GetServiceStatusResponseProto, HaServiceStateProto};

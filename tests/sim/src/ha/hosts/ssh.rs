@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use failover::simulation::SimulatedLogin;
 use futures_util::future::BoxFuture;
-use hadoop_common::task;
-use hadoop_common::task::simulated::Scheduled;
 use hadoop_ipc::net::{TcpStream, connect, listen};
+use hadoop_process::task;
+use hadoop_process::task::simulated::Scheduled;
 use test_support::fault::Server;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::{mpsc, oneshot};

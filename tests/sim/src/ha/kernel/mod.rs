@@ -17,7 +17,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::task::{Context, Poll};
 use std::time::{Duration, SystemTime};
 
-use hadoop_common::task::simulated::{self, Scheduled, Scheduler};
+use hadoop_process::task::simulated::{self, Scheduled, Scheduler};
 use state::{Kernel, Process, with};
 use test_support::fault::Server;
 use tokio::time::{Instant, sleep};
@@ -25,7 +25,7 @@ use tokio::time::{Instant, sleep};
 use crate::seed::Seed;
 
 pub(super) use clock::Clock;
-pub(super) use hadoop_common::task::simulated::ProcessId;
+pub(super) use hadoop_process::task::simulated::ProcessId;
 pub(super) use routes::{Routes, SHUTDOWN_DURATION};
 pub(super) use tcp::Link;
 

@@ -8,8 +8,8 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use hadoop_common::task::simulated::ProcessId;
 use hadoop_ipc::net::{Connection, Listener, Network};
+use hadoop_process::task::simulated::ProcessId;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep, sleep};
 

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::task::Waker;
 
-use hadoop_common::task::simulated::{ProcessId, current_process};
+use hadoop_process::task::simulated::{ProcessId, current_process};
 use tokio::time::Instant;
 
 use super::Clock;

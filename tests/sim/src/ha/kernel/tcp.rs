@@ -9,7 +9,7 @@ use std::task::Waker;
 use std::time::Duration;
 
 use bytes::Bytes;
-use hadoop_common::task::simulated::ProcessId;
+use hadoop_process::task::simulated::ProcessId;
 use tokio::time::Instant;
 
 use super::routes::{Fate, Routes};

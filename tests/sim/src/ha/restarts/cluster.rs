@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use hadoop_common::conf::HostPort;
+use hadoop_conf::HostPort;
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Target};
 use hadoop_proto::client_protocol::EmptyProto;
 use journalnode::quorum::WriterStatus;

@@ -13,7 +13,7 @@ mod world;
 
 use std::time::Duration;
 
-use hadoop_common::task::simulated::Scheduled;
+use hadoop_process::task::simulated::Scheduled;
 use processes::{ControllerProcess, NameNodeProcess};
 use test_support::fault::Role;
 use tokio::time::{Instant, sleep, timeout};

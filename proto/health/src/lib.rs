@@ -1,0 +1,49 @@
+//! The health of a cluster, whether it runs Hadoop's daemons or this project's daemons.
+//!
+//! [`poll`] uses the clients to populate the [`model`], whose rules assess the cluster. [`overview`]
+//! presents the result as JSON and as a page.
+
+pub mod checks;
+pub mod file_system;
+pub mod journal_client;
+pub mod model;
+pub mod namenode;
+pub mod overview;
+pub mod poll;
+pub mod poll_cache;
+pub mod poll_error;
+pub mod refusal;
+pub mod snapshots;
+pub mod web;
+
+use std::time::Duration;
+
+use hadoop_ipc::call::class_name::RPC_NO_SUCH_METHOD;
+use hadoop_ipc::client::ClientError;
+use hadoop_process::logging::without_error_codes;
+
+/// How long a server stays cached as a Hadoop daemon. Until the entry expires, this project's
+/// additional RPC methods are not called on the server, because Hadoop logs every call to an
+/// unknown method.
+pub const JAVA_LASTS: Duration = Duration::from_secs(600);
+
+/// Describes an error in one human-readable line.
+pub fn reason(error: &ClientError) -> String {
+    match error {
+        ClientError::Remote(remote) => {
+            let message = remote.exception.message.lines().next().unwrap_or_default();
+            format!("{}: {message}", remote.exception.simple_name())
+        }
+        ClientError::Connect { source, .. } => {
+            format!("cannot connect: {}", without_error_codes(&source.to_string()))
+        }
+        ClientError::Timeout { after, .. } => format!("no response within {after:?}"),
+        other => other.to_string().lines().next().unwrap_or_default().to_owned(),
+    }
+}
+
+/// Whether the server lacks the called method. Some methods exist only in this project's daemons or
+/// in newer Hadoop releases.
+pub fn is_unknown_method(error: &ClientError) -> bool {
+    matches!(error, ClientError::Remote(remote) if remote.exception.class == RPC_NO_SUCH_METHOD)
+}

@@ -1,0 +1,56 @@
+//! The cluster model: the state that a poll collects from a cluster, and the rules that assess this
+//! state.
+//!
+//! The overview page, the metrics, `zkfc-rs status`, `zkfc-rs doctor` and `journalnode status` all
+//! read this model, so they cannot disagree. `poll` populates the model. This module does
+//! no I/O.
+//!
+//! A `…_ms` value that is a point in time, such as `at_ms` or `began_ms`, is in milliseconds since
+//! 1970. The other `…_ms` values are durations.
+
+mod election;
+mod host;
+mod hours;
+mod journal;
+mod namenode;
+mod nameservice;
+mod parts;
+mod poll_error;
+mod reports;
+mod rules;
+mod sources;
+mod suspension;
+mod tailing;
+mod text;
+mod verdict;
+mod zookeeper;
+
+pub use election::{
+    Election, Failover, FencingTest, Lock, OngoingFailover, Outcome, Pause, Phases,
+};
+pub use host::{AccessResult, HostFaults, JournalAccess, StartObstacle, StoredNamespace};
+pub use hours::{Hours, JournalNodeHours};
+pub use journal::methods::{
+    DELAY_READS_METHOD, KEEP_JOURNAL_METHOD, KeepJournalRequest, TEST_DISK_METHOD,
+};
+pub use journal::restart::{RestartReport, ShutdownPhase};
+pub use journal::{
+    Archive, ExpectedTxids, IndexProgress, JournalInfo, JournalNodeDetails, JournalNodeInfo,
+    LogEnd, SNAPSHOT_FAILURE, Standing, SyncState, full_disk, set_aside_foreign_nodes,
+};
+pub use namenode::{
+    Condition, ControllerInfo, Fact, Health, Implementation, LateRole, NameNodeFacts, NameNodeInfo,
+    NameNodeProgress, NameNodeState, Readiness, SafeMode, SafeModeCause, SelfFencing, ServiceCheck,
+    Stall, StallSign,
+};
+pub use nameservice::{ClusterInfo, ForeignKind, ForeignNameservice, NameserviceInfo};
+pub use parts::{FailedParts, JournalPartFailures, PartFailure};
+pub(crate) use poll_error::is_restricted;
+pub use poll_error::{PollError, PollErrorKind, Polled};
+pub use reports::{ArchiveReport, ArchiverStartReport, ArchiverStatus, ControllerReport};
+pub use sources::{SilentSource, Sources, record_poll};
+pub use suspension::Suspension;
+pub use tailing::{FinalizedSegment, MIN_TOLERANCE_MS, TailingDelay, TailingPolicy};
+pub use text::Text;
+pub use verdict::{Level, Margin, Margins, Step, Verdict};
+pub use zookeeper::{EnsembleInfo, ZooKeeperRole, ZooKeeperServerInfo};

@@ -1,0 +1,122 @@
+//! Margins: the number of JournalNodes and ZooKeeper servers that can still fail.
+
+use super::names::holder;
+use crate::model::journal::{JournalNodeInfo, SyncState};
+use crate::model::namenode::NameNodeInfo;
+use crate::model::nameservice::NameserviceInfo;
+use crate::model::poll_error::is_restricted;
+use crate::model::verdict::Margin;
+use crate::model::zookeeper::{EnsembleInfo, ZooKeeperRole};
+
+/// Whether a NameNode is active, or does not report its role and may be active. If a failover is in
+/// progress or an unresponsive NameNode has lost the lock, only the next writer matters.
+fn may_have_writer(ns: &NameserviceInfo) -> bool {
+    let may_be_active = |node: &NameNodeInfo| {
+        let may_hold_lock = ns.election.is_err() || holder(ns) == Some(&*node.id);
+        let is_plausible = may_hold_lock || node.is_presumed_active() || is_restricted(&node.role);
+        node.role.is_err() && !node.is_stopped() && is_plausible
+    };
+    let may_write =
+        |node: &NameNodeInfo| node.is_active() || ns.failover.is_none() && may_be_active(node);
+    ns.namenodes.is_empty() || ns.namenodes.iter().any(may_write)
+}
+
+/// Returns the label for JournalNodes that count as working: "in sync" or "available".
+pub(super) fn working_state(ns: &NameserviceInfo) -> &'static str {
+    if may_have_writer(ns) { "in sync" } else { "available" }
+}
+
+/// Returns how many more JournalNodes may fail. An existing writer needs nodes that are in sync. A
+/// NameNode that becomes active only needs available nodes, because it starts a new segment on all
+/// of them.
+pub(super) fn of_journalnodes(ns: &NameserviceInfo) -> Margin {
+    let nodes = &ns.journal.nodes;
+    let works = |node: &&JournalNodeInfo| match may_have_writer(ns) {
+        true => node.is(SyncState::InSync),
+        false => node.is_available(),
+    };
+    let margin = Margin {
+        total: count(nodes.iter()),
+        working: count(nodes.iter().filter(works)),
+        silent: count(nodes.iter().filter(|node| node.state.is_err())),
+        needed: ns.journal.needed.unwrap_or(0),
+        ..Margin::default()
+    };
+    if nodes.iter().any(|node| is_restricted(&node.state)) {
+        return unchecked(margin);
+    }
+    let detail = match margin.total {
+        0 => "the list of JournalNodes is unknown".to_owned(),
+        total => format!("{} of {total} {}{}", margin.working, working_state(ns), needed(&margin)),
+    };
+    complete(margin, detail)
+}
+
+/// Marks a margin as unknown because this user is not allowed to read the state of every server.
+fn unchecked(margin: Margin) -> Margin {
+    let summary = summary(None).into();
+    let detail = "not all servers could be checked".into();
+    Margin { spare: None, summary, detail, ..margin }
+}
+
+/// Returns the margin of the ensemble. If the election could be read, the ensemble has a quorum,
+/// regardless of the roles that its servers report.
+pub(super) fn of_zookeeper(zookeeper: &EnsembleInfo, was_read: bool) -> Margin {
+    let (Some(total), Some(working)) = (zookeeper.voters, zookeeper.voters_up) else {
+        return complete(
+            Margin::default(),
+            "the voting members of the ensemble are unknown".to_owned(),
+        );
+    };
+    let servers = zookeeper.servers.iter();
+    let silent = servers.filter(|one| one.error.is_some() && one.role != ZooKeeperRole::NotServing);
+    let margin = Margin {
+        total,
+        working,
+        silent: count(silent).min(total.saturating_sub(working)),
+        needed: zookeeper.majority.unwrap_or(0),
+        ..Margin::default()
+    };
+    if zookeeper.servers.iter().any(|server| server.role == ZooKeeperRole::Restricted) {
+        return unchecked(margin);
+    }
+    let detail = format!("{working} of {total} voters available{}", needed(&margin));
+    let margin = complete(margin, detail);
+    let has_unlisted_voters = (1..total).contains(&count(zookeeper.servers.iter()));
+    if was_read && margin.spare.is_some_and(|spare| spare < i64::from(has_unlisted_voters)) {
+        return Margin { spare: None, summary: summary(None).into(), ..margin };
+    }
+    margin
+}
+
+/// Returns the margin of the ensemble for a nameservice with manual failover.
+pub(super) fn of_unused_zookeeper() -> Margin {
+    Margin { summary: "Not used".into(), detail: "failover is manual".into(), ..Margin::default() }
+}
+
+/// Computes the `spare` and `summary` fields from the server counts.
+fn complete(margin: Margin, detail: String) -> Margin {
+    // If no server responds, the fault may be on the polling host.
+    let is_known = margin.needed > 0 && margin.total > 0 && margin.silent < margin.total;
+    let signed = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
+    let spare = is_known.then(|| signed(margin.working) - signed(margin.needed));
+    Margin { spare, summary: summary(spare).into(), detail: detail.into(), ..margin }
+}
+
+/// Formats the number of spare servers for an operator.
+pub(super) fn summary(spare: Option<i64>) -> String {
+    match spare {
+        None => "Unknown".to_owned(),
+        Some(0) => "None can fail".to_owned(),
+        Some(spare) if spare < 0 => format!("{} more needed", spare.unsigned_abs()),
+        Some(spare) => format!("{spare} more can fail"),
+    }
+}
+
+fn needed(margin: &Margin) -> String {
+    if margin.needed > 0 { format!(", {} needed", margin.needed) } else { String::new() }
+}
+
+pub(super) fn count<T>(items: impl Iterator<Item = T>) -> u64 {
+    items.count() as u64
+}

@@ -1,0 +1,596 @@
+//! The repair steps that are suggested to an operator for each problem.
+
+mod commands;
+mod missing_journal;
+
+use std::time::Duration;
+
+use hadoop_conf::keys::{HA_ZKFC_PORT, HA_ZOOKEEPER_QUORUM};
+use hadoop_process::tools::shell::quote;
+use hadoop_process::tools::time::{span, utc};
+
+use super::names::{advice, argument, brief, distinct, host, list, step};
+use super::{Situation, edit_log, following, namespace, takeover};
+use crate::model::election::FencingTest;
+use crate::model::host::AccessResult;
+use crate::model::journal::{JournalNodeInfo, SyncState};
+use crate::model::namenode::{
+    Condition, Health, Implementation, NameNodeInfo, NameNodeState, Readiness, SafeMode,
+    SafeModeCause,
+};
+use crate::model::poll_error::PollErrorKind;
+use crate::model::suspension::Suspension;
+use crate::model::verdict::Step;
+use crate::model::zookeeper::ZooKeeperRole;
+
+/// A disk with less free space than this is reported as almost full.
+const LOW_BYTES: u64 = 1 << 30;
+
+/// The latency at which a sync is reported as slow. The writer times out after 20 s.
+const SLOW_MICROS: u64 = 1_000_000;
+
+const RESUME_COMMAND: &str = "zkfc-rs resume";
+
+/// Strips the trailing period from a server's reason, for use inside a sentence.
+pub(super) fn stated_reason(reason: &str) -> &str {
+    if reason.is_empty() { "no reason was given" } else { reason.trim_end_matches('.') }
+}
+
+/// Returns the steps that repair a nameservice with an active NameNode.
+pub(super) fn repairs(situation: &Situation<'_>, active: &NameNodeInfo) -> Vec<Step> {
+    let mut steps = servers(situation, Some(active));
+    // If another controller started before the active NameNode's controller, it would fail over.
+    let mut nodes: Vec<_> = situation.ns.namenodes.iter().collect();
+    nodes.sort_by_key(|node| !(node.is_active() && node.controller.is_down()));
+    steps.extend(nodes.into_iter().flat_map(|node| namenode_and_host(situation, node)));
+    steps.extend(situation.ns.namenodes.iter().filter_map(outdated_controller));
+    steps.extend(edit_log::checkpoint(situation, active));
+    steps.extend(situation.ns.namenodes.iter().filter_map(edit_log::lagging_observer));
+    // Resuming before the active NameNode's controller is running again would cause a failover.
+    steps.sort_by_key(|step| {
+        step.command.as_ref().is_some_and(|command| command.starts_with(RESUME_COMMAND))
+    });
+    steps
+}
+
+/// Returns the repair steps for everything except the NameNodes and their controllers.
+pub(super) fn servers(situation: &Situation<'_>, active: Option<&NameNodeInfo>) -> Vec<Step> {
+    let mut steps = journalnodes(situation, active);
+    if !situation.ns.has_manual_failover() {
+        steps.extend(election(situation));
+        steps.extend(zookeeper(situation));
+    }
+    steps.extend(backup(situation));
+    steps
+}
+
+/// The age above which a backup is reported as stale. The archiver normally updates the backup
+/// every few seconds.
+pub(super) const OLD_BACKUP_MS: u64 = 900_000;
+
+fn backup(situation: &Situation<'_>) -> Option<Step> {
+    let archive = situation.ns.journal.archive.as_ref()?;
+    let old_ms = situation.cluster.at_ms.saturating_sub(archive.at_ms);
+    if old_ms <= OLD_BACKUP_MS {
+        // A snapshot error is the only error that does not stop the archiving of edits.
+        let why = situation.ns.journal.snapshot_failure.as_ref()?;
+        let text = format!(
+            "The archiver {}. List the snapshottable directories:",
+            why.trim_end_matches('.')
+        );
+        return Some(step(
+            text,
+            format!("hdfs lsSnapshottableDir{}", situation.option("-fs hdfs://")),
+            None,
+        ));
+    }
+    let old = span(Duration::from_millis(old_ms));
+    let why = archive.error.as_deref().unwrap_or("the archiver has stopped reporting");
+    let text = format!(
+        "The backup was last up to date {old} ago: {}. Run the archiver once to find the fault, \
+         and then restart its service:",
+        why.trim_end_matches('.')
+    );
+    let place = quote(&archive.place);
+    let journal = situation.option("--journal ");
+    Some(step(text, format!("journalnode archive --to {place} --once{journal}"), None))
+}
+
+fn journalnodes(situation: &Situation<'_>, active: Option<&NameNodeInfo>) -> Vec<Step> {
+    let nodes = &situation.ns.journal.nodes;
+    let names = distinct(nodes.iter().map(|node| &node.address));
+    let has_empty_majority = situation.ns.journal.has_empty_majority();
+    let others = nodes
+        .iter()
+        .zip(&names)
+        .filter(|(node, _)| !(has_empty_majority && node.is(SyncState::NotFormatted)));
+    let repair = |(node, name): (&JournalNodeInfo, &String)| match node.state {
+        Ok(SyncState::NotFormatted) => missing_journal::steps(situation, node, name),
+        _ => Vec::from_iter(journalnode(situation, node, name)),
+    };
+    let mut steps: Vec<_> = others.flat_map(repair).collect();
+    // The recovery of a majority needs the other nodes, so they are repaired first.
+    if has_empty_majority {
+        steps.extend(edit_log::empty_majority(situation));
+    }
+    steps.extend(edit_log::gap(situation));
+    if let Some(active) = active.filter(|_| !has_empty_majority) {
+        steps.extend(excluded(situation, active, &names));
+        let epoch = nodes.iter().filter_map(|node| node.promised_epoch).max();
+        steps
+            .extend(nodes.iter().zip(&names).filter_map(|(node, name)| lagging(node, name, epoch)));
+    }
+    steps.extend(nodes.iter().zip(&names).flat_map(|(node, name)| disk(node, name)));
+    steps.extend(nodes.iter().zip(&names).filter_map(|(node, name)| damage(node, name)));
+    steps
+}
+
+/// Returns the steps for the JournalNodes that the writer has excluded.
+fn excluded(situation: &Situation<'_>, active: &NameNodeInfo, names: &[String]) -> Vec<Step> {
+    let journal = &situation.ns.journal;
+    if journal.has_lost_writer_quorum() {
+        let text = format!(
+            "Too many JournalNodes are excluded or empty, so the next write, edit log roll or \
+             graceful failover will abort {}. Only a new active NameNode can use those nodes \
+             again. If nothing has changed after 30 seconds, make sure that a majority of the \
+             JournalNodes is running, and restart this NameNode, which also ends a manual safe \
+             mode:",
+            brief(&active.id)
+        );
+        return vec![step(text, situation.restart("namenode"), Some(host(&active.address)))];
+    }
+    // No segment can start in safe mode, which has its own step.
+    let nodes = journal.nodes.iter().zip(names).filter(|_| active.known_safe_mode().is_none());
+    // A `journalnode` that reports `accepts_edits` is recent enough to request an edit log roll
+    // automatically.
+    let (self_healing, others): (Vec<_>, Vec<_>) =
+        nodes.filter(|(node, _)| node.is(SyncState::Excluded)).partition(|(node, _)| {
+            node.implementation == Some(Implementation::Rust)
+                && node.accepts_edits.is_some()
+                && !node.failed_parts.are_roll_requests_off
+        });
+    let logs = self_healing.into_iter().map(|(node, name)| {
+        let text = format!(
+            "The active NameNode has stopped writing to {name}. An excluded JournalNode normally \
+             rejoins within seconds. If {name} does not, check its log for the reason:"
+        );
+        step(text, "journalctl -t journalnode", Some(host(&node.address)))
+    });
+    let others: Vec<_> = others.into_iter().map(|(_, name)| name.clone()).collect();
+    // A roll without a quorum would abort the NameNode.
+    let has_quorum = journal.in_sync() > journal.nodes.len() / 2;
+    let roll = (!others.is_empty() && has_quorum).then(|| {
+        let text = format!(
+            "The active NameNode has excluded {} from writes until the next segment. If \
+             `journalnode ok-to-stop` succeeds for an excluded node, the other nodes form a \
+             quorum. Then start a new segment as the HDFS superuser:",
+            list(&others, "and")
+        );
+        step(text, situation.dfsadmin("-rollEdits"), None)
+    });
+    logs.chain(roll).collect()
+}
+
+/// Returns the step for a lagging JournalNode, unless [`disk`] already reports a slow disk.
+fn lagging(node: &JournalNodeInfo, name: &str, newest_epoch: Option<u64>) -> Option<Step> {
+    if !node.is(SyncState::Lagging) || node.sync_p99_micros >= Some(SLOW_MICROS) {
+        return None;
+    }
+    let at = Some(host(&node.address));
+    let has_old_epoch = node.promised_epoch.is_some() && node.promised_epoch < newest_epoch;
+    if has_old_epoch && node.implementation == Some(Implementation::Rust) {
+        let text = format!(
+            "{name} has not accepted the epoch of the active NameNode. If its log shows no disk \
+             error, check its network:"
+        );
+        return Some(step(text, "journalctl -t journalnode", at));
+    }
+    let text = format!("{name} is lagging behind the active NameNode. Check its network and disk:");
+    Some(step(text, "iostat -x 1", at))
+}
+
+fn journalnode(situation: &Situation<'_>, node: &JournalNodeInfo, name: &str) -> Option<Step> {
+    let at = Some(host(&node.address));
+    if namespace::is_foreign_journal(situation, node) {
+        let text = format!(
+            "The journal on {name} belongs to another namespace. If the right disk is mounted, \
+             stop the JournalNode, move the journal's directory elsewhere, and start the \
+             JournalNode. Check the disk:"
+        );
+        return Some(step(text, "df -h", at));
+    }
+    match &node.state {
+        Err(error) if error.kind == PollErrorKind::Unresolved => Some(restore_name(node, name)),
+        Err(error) if error.is_fault() => Some(unresponsive_journalnode(situation, node, name)),
+        // The node has the NameNodes' namespace, and the majority is at fault.
+        _ if node.has_foreign_namespace => None,
+        Ok(SyncState::Resuming) => Some(step(
+            format!(
+                "{name} has restarted, and continues its segment once the other JournalNodes \
+                 respond. Check again in 10 seconds:"
+            ),
+            "journalnode status",
+            None,
+        )),
+        Ok(SyncState::OutOfService) => Some(out_of_service(node, name)),
+        _ => None,
+    }
+}
+
+fn unresponsive_journalnode(situation: &Situation<'_>, node: &JournalNodeInfo, name: &str) -> Step {
+    let reaches = |namenode: &&NameNodeInfo| {
+        namenode.controller.host_faults.result_for(&node.address) == Some(AccessResult::Works)
+    };
+    if let Some(witness) = situation.ns.namenodes.iter().find(reaches) {
+        let witness = brief(&witness.id);
+        let by = brief(&situation.cluster.by);
+        return advice(format!(
+            "{name} responds to the host of {witness}, but not to {by}. Check that no firewall \
+             blocks {}.",
+            brief(&node.address)
+        ));
+    }
+    let command = match node.implementation {
+        Some(Implementation::Hadoop) => situation.daemon_status("journalnode"),
+        _ => "systemctl status journalnode".to_owned(),
+    };
+    let text = format!("{name} is not responding. Check whether the JournalNode is running:");
+    step(text, command, Some(host(&node.address)))
+}
+
+fn damage(node: &JournalNodeInfo, name: &str) -> Option<Step> {
+    let text = format!(
+        "{name} has a damaged segment. The JournalNode replaces it automatically if another node \
+         has an intact copy. Otherwise, its log names the segment:"
+    );
+    let step = step(text, "journalctl -t journalnode", Some(host(&node.address)));
+    (node.state.is_ok() && node.damaged_segments > Some(0)).then_some(step)
+}
+
+fn out_of_service(node: &JournalNodeInfo, name: &str) -> Step {
+    let at = Some(host(&node.address));
+    if node.full_disk().is_some() {
+        free_up_space(node, name)
+    } else {
+        step(format!("{name} cannot write. Check permissions and inodes, and run:"), "dmesg", at)
+    }
+}
+
+fn restore_name(node: &JournalNodeInfo, name: &str) -> Step {
+    step(
+        format!(
+            "The name of {name} does not resolve here. A NameNode that cannot resolve it aborts \
+             when it starts or fails over. Restore the name in DNS or /etc/hosts, and test it:"
+        ),
+        format!("getent hosts {}", argument(host(&node.address), "HOST")),
+        Some("each NameNode host"),
+    )
+}
+
+/// Returns the step for a JournalNode whose disk has no room for another segment.
+fn free_up_space(node: &JournalNodeInfo, name: &str) -> Step {
+    let free = node.free_bytes.unwrap_or(0) >> 20;
+    let required = node.reserve_bytes.unwrap_or(0) >> 20;
+    let text = format!(
+        "The disk on {name} is full ({free} MiB free, {required} MiB required). Free up disk space:"
+    );
+    step(text, "df -h", Some(host(&node.address)))
+}
+
+fn disk(node: &JournalNodeInfo, name: &str) -> Vec<Step> {
+    let at = Some(host(&node.address));
+    let is_low = |bytes: &u64| *bytes < LOW_BYTES && node.full_disk().is_none();
+    let low = node.free_bytes.filter(is_low).map(|bytes| {
+        let text = format!(
+            "The disk on {name} is almost full ({} MiB free). Free up disk space:",
+            bytes >> 20
+        );
+        step(text, "df -h", at)
+    });
+    let slow = node.sync_p99_micros.filter(|micros| *micros >= SLOW_MICROS).map(|micros| {
+        let text = format!(
+            "The disk on {name} is slow (p99 sync latency: {} ms). Check the load on the disk:",
+            micros / 1000
+        );
+        step(text, "iostat -x 1", at)
+    });
+    low.into_iter().chain(slow).collect()
+}
+
+fn election(situation: &Situation<'_>) -> Vec<Step> {
+    let Some(election) = situation.election() else { return Vec::new() };
+    let format = (election.formatted == Some(false)).then(|| {
+        let foreign =
+            match situation.has_several_nameservices() && !situation.ns.is_declared_internal {
+                true => {
+                    " If the nameservice belongs to another cluster, omit it from \
+                     dfs.internal.nameservices."
+                }
+                false => "",
+            };
+        let text = format!(
+            "ZooKeeper has no znode for this nameservice.{foreign} If you are certain that every \
+             unresponsive NameNode is down, format ZooKeeper:"
+        );
+        step(
+            text,
+            "zkfc-rs -formatZK",
+            situation.ns.namenodes.first().map(|node| host(&node.address)),
+        )
+    });
+    let pause = election.paused.as_ref().map(|pause| {
+        let why = if pause.why.is_empty() { String::new() } else { format!(" ({})", pause.why) };
+        let by = brief(&pause.by);
+        let at = utc(pause.at_ms);
+        let text =
+            format!("{by} paused automatic failover at {at}{why}. To resume automatic failover:");
+        step(text, format!("{RESUME_COMMAND}{}", situation.option("--nameservice ")), None)
+    });
+    format.into_iter().chain(pause).collect()
+}
+
+fn zookeeper(situation: &Situation<'_>) -> Vec<Step> {
+    let servers = &situation.cluster.zookeeper.servers;
+    let names = distinct(servers.iter().map(|server| &server.address));
+    let broken = servers.iter().zip(&names).filter_map(|(server, name)| {
+        let error = server.error.as_ref().filter(|_| server.role != ZooKeeperRole::Restricted)?;
+        let text = format!(
+            "The check of ZooKeeper server {name} has failed: {}. Read its log. If that shows no \
+             cause, check that no firewall blocks {} or the ports in the server.N lines of \
+             zoo.cfg. Check its status:",
+            error.trim_end_matches('.'),
+            brief(&server.address)
+        );
+        Some(step(text, "zkServer.sh status", Some(host(&server.address))))
+    });
+    broken.collect()
+}
+
+/// Returns the steps for a NameNode. Its host comes first, because the NameNode would fail again.
+pub(super) fn namenode_and_host(
+    situation: &Situation<'_>,
+    node: &NameNodeInfo,
+) -> impl Iterator<Item = Step> {
+    let (repair, replaces_start) = super::host::steps(situation, node);
+    let repair = repair.or_else(|| following::repair(situation, node));
+    repair.into_iter().chain(namenode(situation, node).filter(|_| !replaces_start))
+}
+
+/// Returns the step for a NameNode that responds to its controller, but not to the poller.
+pub(super) fn hidden(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
+    let text = format!(
+        "{} does not respond to {}, but has passed the last health check of its controller. If \
+         that lasts for a minute, check its load, and check that no firewall blocks {}.",
+        brief(&node.id),
+        brief(&situation.cluster.by),
+        brief(&node.address)
+    );
+    node.is_hidden().then(|| advice(text))
+}
+
+fn start_namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Step {
+    let id = brief(&node.id);
+    let is_checked = node.controller.host_faults.namespace.is_some();
+    let if_it_exits = match is_checked || situation.ns.has_manual_failover() {
+        true => "If it exits after a start, the end of its log gives the reason.",
+        false => {
+            "If it exits after a start, run `zkfc-rs bootstrap` on its host to find the reason."
+        }
+    };
+    let symptom = if node.is_stopped() { "refuses connections" } else { "is not responding" };
+    // A NameNode that missed a rollback may start with the discarded history.
+    let caveat =
+        ", unless it has missed the rollback of an HDFS upgrade (see docs/hdfs-upgrade.md)";
+    let text = format!(
+        "{id} {symptom} at {}. {if_it_exits} If it is not running, start it{}:",
+        brief(&node.address),
+        situation.ns.active().map_or("", |_| caveat)
+    );
+    step(text, situation.daemon("start", "namenode"), Some(host(&node.address)))
+}
+
+pub(super) fn start_controller(situation: &Situation<'_>, node: &NameNodeInfo) -> Step {
+    let id = brief(&node.id);
+    let at = Some(host(&node.address));
+    // If the controller has never responded, infer its implementation from the other controllers.
+    let others = situation.ns.namenodes.iter();
+    let mut controllers = [node].into_iter().chain(others).map(|node| &node.controller);
+    let known = controllers.find(|controller| controller.implementation.is_ok());
+    let is_hadoop = known.is_some_and(|controller| controller.is_hadoop());
+    let port = format!("its port ({HA_ZKFC_PORT}, by default port 8019)");
+    if takeover::may_controller_run(situation, node) {
+        let state = match situation.holder() == Some(&*node.id) {
+            true => "holds the election lock, but is unreachable",
+            false => "is unreachable",
+        };
+        let text = format!(
+            "The failover controller for {id} {state}. Planned failovers need {port}, so check \
+             that no firewall blocks it. Check whether the controller is running:"
+        );
+        return step(text, "pgrep -af zkfc", at);
+    }
+    let command = match is_hadoop {
+        true => situation.daemon("start", "zkfc"),
+        false => "systemctl start zkfc-rs".to_owned(),
+    };
+    let text = format!(
+        "The failover controller for {id} is not responding. If it is running, check that no \
+         firewall blocks {port}. Otherwise, start the controller:"
+    );
+    step(text, command, at)
+}
+
+/// Returns the step for a suspended NameNode. A self-fenced NameNode is left to its controller.
+pub(super) fn end_suspension(node: &NameNodeInfo, suspension: &Suspension) -> Step {
+    let id = brief(&node.id);
+    advice(if suspension.is_by_controller() {
+        format!(
+            "Make sure that the host of the suspended {id} can reach ZooKeeper and all \
+             JournalNodes. Its controller then resumes {id}. If another NameNode has taken over, \
+             the controller kills {id} instead, and you must start {id} again."
+        )
+    } else {
+        format!("{id} is suspended. On {}, {}.", host(&node.address), suspension.remedy_by_role())
+    })
+}
+
+/// Returns the step for the first problem of a NameNode or its controller.
+fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
+    let id = brief(&node.id);
+    let at = Some(host(&node.address));
+    if let Some(Condition::Suspended(suspension)) = &node.condition {
+        return Some(end_suspension(node, suspension));
+    }
+    if node.role.as_ref().is_err_and(|error| error.is_fault()) {
+        return hidden(situation, node).or_else(|| Some(start_namenode(situation, node)));
+    }
+    if let Ok(Health::Unhealthy(why)) = &node.health {
+        if let Some(safe_mode) = node.known_safe_mode() {
+            return Some(leave_safe_mode(situation, node, safe_mode));
+        }
+        let text = format!("{id} is unhealthy: {}. Check its disks:", stated_reason(why));
+        return Some(step(text, "df -h", at));
+    }
+    if node.controller.is_down() && situation.ns.needs_controller(node) {
+        return Some(start_controller(situation, node));
+    }
+    match &node.readiness {
+        Ok(Readiness::NotReady(why)) if node.is(NameNodeState::Standby) => {
+            Some(match node.known_safe_mode() {
+                Some(safe_mode) => leave_safe_mode(situation, node, safe_mode),
+                None => {
+                    let text = format!(
+                        "{id} is not ready to become active: {}. Check the status again:",
+                        stated_reason(why)
+                    );
+                    step(text, "zkfc-rs status", None)
+                }
+            })
+        }
+        _ => None,
+    }
+}
+
+/// Returns the step for leaving safe mode. The step never suggests a forced exit, which would lose
+/// blocks that have not been reported yet.
+pub(super) fn leave_safe_mode(
+    situation: &Situation<'_>,
+    node: &NameNodeInfo,
+    safe_mode: &SafeMode,
+) -> Step {
+    let id = brief(&node.id);
+    let at = Some(host(&node.address));
+    match safe_mode.cause {
+        SafeModeCause::Manual => {
+            let text = format!(
+                "An operator has put {id} into safe mode. When the maintenance is complete, run \
+                 the following command as the HDFS superuser:"
+            );
+            step(text, leave_command(situation, node), None)
+        }
+        SafeModeCause::LowDiskSpace => {
+            let text = format!(
+                "{id} is in safe mode because a disk is nearly full. Free up disk space, then \
+                 leave safe mode with `{}`:",
+                leave_command(situation, node)
+            );
+            step(text, "df -h", at)
+        }
+        SafeModeCause::MissingBlocks if node.has_just_started() => {
+            advice(format!("Wait for {id} to leave safe mode. It has just started."))
+        }
+        SafeModeCause::MissingBlocks => {
+            let text = format!(
+                "{id} will leave safe mode once the DataNodes have reported their blocks. If none \
+                 have after several minutes, check that they are running, and that no firewall \
+                 keeps them from {}:",
+                brief(&node.address)
+            );
+            step(text, situation.daemon_status("datanode"), Some("each DataNode host"))
+        }
+        SafeModeCause::Unknown => {
+            let text = format!(
+                "{id} is in safe mode. Check its web UI or its log for the reason. To confirm the \
+                 safe mode status, run:"
+            );
+            step(text, situation.dfsadmin("-safemode get"), None)
+        }
+    }
+}
+
+/// Returns the command that ends a NameNode's safe mode. Unless it names the NameNode, `dfsadmin`
+/// fails at the first NameNode that is down, and also ends a safe mode that has a different cause.
+fn leave_command(situation: &Situation<'_>, node: &NameNodeInfo) -> String {
+    let cause = |node: &NameNodeInfo| node.known_safe_mode().map(|safe_mode| safe_mode.cause);
+    let is_alike = |other: &NameNodeInfo| {
+        other.role.is_ok() && (cause(other).is_none() || cause(other) == cause(node))
+    };
+    match situation.ns.namenodes.iter().all(is_alike) && situation.may_have_journal_quorum() {
+        true => situation.dfsadmin("-safemode leave"),
+        false => format!(
+            "hdfs dfsadmin -fs {} -safemode leave",
+            quote(&format!("hdfs://{}", node.address))
+        ),
+    }
+}
+
+/// Returns the step for a controller whose site files have changed since it started.
+fn outdated_controller(node: &NameNodeInfo) -> Option<Step> {
+    let keys = &node.controller.changed_keys;
+    let text = format!(
+        "The controller for {} still uses the old value of {}.",
+        brief(&node.id),
+        keys.first()?
+    );
+    Some(
+        match keys.iter().any(|key| {
+            key.starts_with(HA_ZOOKEEPER_QUORUM) || key.starts_with("ha.zookeeper.parent")
+        }) {
+            true => advice(format!(
+                "{text} Controllers that use different ensembles or znodes can cause \
+                 split-brain, so follow \"Change the ZooKeeper servers\" in \
+                 docs/reconfiguration.md."
+            )),
+            false => step(
+                format!("{text} When the change is complete, reload the controller:"),
+                "systemctl reload zkfc-rs",
+                Some(host(&node.address)),
+            ),
+        },
+    )
+}
+
+/// Returns the steps that are still needed to verify that the active NameNode can be fenced.
+pub(super) fn fencing_tests(situation: &Situation<'_>, active: &NameNodeInfo) -> Vec<Step> {
+    let is_standby = |node: &&NameNodeInfo| node.is(NameNodeState::Standby);
+    let standbys = situation.ns.namenodes.iter().filter(is_standby);
+    let steps = standbys.filter_map(|standby| {
+        // Skip controllers that are down. They have a separate repair step, and test fencing at
+        // startup.
+        let obstacle = takeover::fencing(situation, active, standby)
+            .filter(|_| !standby.controller.is_down())?;
+        if !obstacle.is_known && takeover::waits_for_self_fencing(active, standby) {
+            return None;
+        }
+        let mut tests = active.fencing.iter().filter(|test| test.by == standby.id);
+        tests.find_map(|test| remedy(situation, test)).or_else(|| {
+            let id = brief(&standby.id);
+            let active_id = brief(&active.id);
+            let text = match obstacle.is_known {
+                true => format!("{}. To find the cause, test fencing:", obstacle.why),
+                false => format!("Test whether {id} can fence {active_id}:"),
+            };
+            Some(step(text, "zkfc-rs check-fence", Some(host(&standby.address))))
+        })
+    });
+    steps.collect()
+}
+
+/// Returns the remedy that a failed fencing test reported, if any.
+pub(super) fn remedy(situation: &Situation<'_>, test: &FencingTest) -> Option<Step> {
+    let remedy = test.remedy.as_deref().filter(|_| test.ok == Some(false))?;
+    let mut letters = remedy.trim_end_matches('.').chars();
+    let first = letters.next()?.to_uppercase();
+    let text = format!("{}{}. Then test fencing again:", first, letters.as_str());
+    Some(step(text, "zkfc-rs check-fence", situation.host_of(&test.by)))
+}

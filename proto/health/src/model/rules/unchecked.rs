@@ -1,0 +1,180 @@
+//! Lists the skipped checks and the users who can run them, grouped by kind of server.
+
+use super::names::{brief, distinct, host, list};
+use super::takeover;
+use crate::model::host::AccessResult;
+use crate::model::namenode::{Implementation, NameNodeInfo, NameNodeState};
+use crate::model::nameservice::{ClusterInfo, NameserviceInfo};
+use crate::model::poll_error::{PollError, PollErrorKind, Polled};
+use crate::model::text::Text;
+use crate::model::zookeeper::ZooKeeperRole;
+
+/// A value that a NameNode or its controller may refuse to report to this user.
+struct NameNodeFact {
+    what: &'static str,
+    who_may: &'static str,
+    error: fn(&NameNodeInfo) -> Option<&PollError>,
+}
+
+const NAMENODE_FACTS: [NameNodeFact; 6] = [
+    NameNodeFact {
+        what: "The HA state",
+        who_may: "To read the HA state, run this check as the HDFS superuser.",
+        error: |node| restriction(&node.role),
+    },
+    NameNodeFact {
+        what: "The health",
+        who_may: "Only the HDFS superuser can run health checks.",
+        error: |node| restriction(&node.health).filter(|_| node.role.is_ok()),
+    },
+    NameNodeFact {
+        what: "The client RPC service",
+        who_may: "Only the users listed in security.client.protocol.acl can run this check.",
+        error: |node| restriction(&node.service_check).or(restriction(&node.safe_mode)),
+    },
+    NameNodeFact {
+        what: "The transaction IDs, checkpoints, DataNodes and settings",
+        who_may: "These values come from the NameNode's web server, which denies access to the \
+                  current user.",
+        error: |node| {
+            let error = node.progress.as_ref().err();
+            error.filter(|error| error.kind != PollErrorKind::NotPolled && node.role.is_ok())
+        },
+    },
+    NameNodeFact {
+        what: "The DataNodes and settings",
+        who_may: "The NameNode denies the current user access to /conf or /jmx.",
+        error: |node| node.facts()?.error.as_ref(),
+    },
+    NameNodeFact {
+        what: "The fencing test results and self-fencing status",
+        who_may: "Only the users listed in security.zkfc.protocol.acl can read the controllers' \
+                  reports. If hadoop.security.instrumentation.requires.admin is true, they must \
+                  also be administrators.",
+        error: |node| restriction(&node.controller.implementation),
+    },
+];
+
+const LOG_IN: &str = "This check requires a Kerberos ticket. Run kinit to obtain one.";
+
+pub(super) fn list_all(cluster: &ClusterInfo, ns: &NameserviceInfo) -> Vec<Text> {
+    let namenodes = NAMENODE_FACTS.iter().filter_map(|fact| of_namenodes(ns, fact));
+    let all = namenodes.chain(hosts(ns)).chain(fencing(ns)).chain(fencing_methods(ns));
+    let all = all.chain(disabled_fencing_tests(ns));
+    let zookeeper = election(ns).into_iter().chain(ensemble(cluster));
+    let zookeeper = zookeeper.filter(|_| !ns.has_manual_failover());
+    all.chain(journalnodes(ns)).chain(zookeeper).map(Text::from).collect()
+}
+
+fn restriction<T>(fact: &Polled<T>) -> Option<&PollError> {
+    fact.as_ref().err().filter(|error| error.is_restriction())
+}
+
+fn advice<'a>(error: &'a PollError, who_may: &'a str) -> &'a str {
+    match error.kind {
+        PollErrorKind::NotLoggedIn => LOG_IN,
+        PollErrorKind::Denied => who_may,
+        _ => &error.message,
+    }
+}
+
+fn of_namenodes(ns: &NameserviceInfo, fact: &NameNodeFact) -> Option<String> {
+    let error = ns.namenodes.iter().find_map(fact.error)?;
+    let denying = ns.namenodes.iter().filter(|node| (fact.error)(node).is_some());
+    let names: Vec<_> = denying.map(|node| brief(&node.id)).collect();
+    Some(format!("{} of {}. {}", fact.what, list(&names, "and"), advice(error, fact.who_may)))
+}
+
+fn fencing(ns: &NameserviceInfo) -> Option<String> {
+    let tests = &ns.active()?.fencing;
+    untested_fencing(ns, ". Hadoop's ZKFC does not test fencing", |node| {
+        node.controller.is_hadoop() && !tests.iter().any(|test| test.by == node.id)
+    })
+}
+
+fn disabled_fencing_tests(ns: &NameserviceInfo) -> Option<String> {
+    let tests = &ns.active()?.fencing;
+    // `zkfc-rs status` prints only the first sentence.
+    let why = ", because the test of fencing is turned off (dfs.ha.zkfc.rs.fencing.test-interval)";
+    untested_fencing(ns, why, |node| {
+        tests.iter().any(|test| test.by == node.id && takeover::is_turned_off(test))
+    })
+}
+
+/// Lists the standbys whose controllers never test fencing. `why` begins with its punctuation.
+fn untested_fencing(
+    ns: &NameserviceInfo,
+    why: &str,
+    is_untested: impl Fn(&NameNodeInfo) -> bool,
+) -> Option<String> {
+    let active = ns.active()?;
+    let standbys = ns.namenodes.iter().filter(|node| node.is(NameNodeState::Standby));
+    let (names, hosts): (Vec<_>, Vec<_>) = standbys
+        .filter(|node| is_untested(node))
+        .map(|node| (brief(&node.id), brief(host(&node.address))))
+        .unzip();
+    (!names.is_empty()).then(|| {
+        format!(
+            "Whether {} can fence {}{why}. To test it manually, run `zkfc-rs check-fence` on {} \
+             as the ZKFC's user. The result is printed but not recorded.",
+            list(&names, "and"),
+            brief(&active.id),
+            list(&hosts, "and")
+        )
+    })
+}
+
+/// Lists the standbys on whose hosts a test download has not run, or has had no clear result.
+fn hosts(ns: &NameserviceInfo) -> impl Iterator<Item = String> {
+    ns.namenodes.iter().filter(|node| node.is(NameNodeState::Standby)).filter_map(|node| {
+        let why = match node.controller.host_faults.with_result(AccessResult::Unknown).next() {
+            Some(access) => &access.error,
+            None if node.controller.implementation == Ok(Implementation::Rust) => return None,
+            None => "Only a zkfc-rs controller on that host can test a download",
+        };
+        Some(format!(
+            "Whether the host of {} can read from every JournalNode. {why}.",
+            brief(&node.id)
+        ))
+    })
+}
+
+/// Lists a fencing method that a controller could test only in part.
+fn fencing_methods(ns: &NameserviceInfo) -> Option<String> {
+    let active = ns.active()?;
+    let test = active.fencing.iter().find(|test| takeover::is_partial(test))?;
+    let found = test.found.as_deref()?;
+    Some(format!(
+        "Whether {} can fence {}. The test has found: {found}.",
+        brief(&test.by),
+        brief(&active.id)
+    ))
+}
+
+fn journalnodes(ns: &NameserviceInfo) -> Option<String> {
+    if let Some(why) = &ns.journal.configuration_error {
+        return Some(format!("The JournalNodes. They cannot be checked: {why}."));
+    }
+    let nodes = &ns.journal.nodes;
+    let error = nodes.iter().find_map(|node| restriction(&node.state))?;
+    let names = distinct(nodes.iter().map(|node| &node.address)).into_iter().zip(nodes);
+    let denying = names.filter(|(_, node)| restriction(&node.state).is_some());
+    let names: Vec<_> = denying.map(|(name, _)| name).collect();
+    let who_may = "Only the NameNode user and the other users listed in \
+         security.qjournal.service.protocol.acl can read the state of a JournalNode.";
+    Some(format!("The state of {}. {}", list(&names, "and"), advice(error, who_may)))
+}
+
+fn election(ns: &NameserviceInfo) -> Option<String> {
+    let who_may = "Only the controller's user and other users allowed by ha.zookeeper.acl can read \
+         the election state.";
+    let error = restriction(&ns.election)?;
+    Some(format!("The election state in ZooKeeper. {}", advice(error, who_may)))
+}
+
+fn ensemble(cluster: &ClusterInfo) -> Option<String> {
+    let mut servers = cluster.zookeeper.servers.iter();
+    let restricted = servers.find(|server| server.role == ZooKeeperRole::Restricted)?;
+    let why = restricted.error.as_deref().unwrap_or_default();
+    Some(format!("The roles of the ZooKeeper servers. {}: {why}.", restricted.address))
+}

@@ -1,0 +1,122 @@
+use std::fmt;
+
+use hadoop_process::tools::time::utc;
+use serde::{Deserialize, Serialize};
+
+use super::text::Text;
+
+/// The assessment of a nameservice's state. Its text is shared by the overview page, the tools and
+/// the alerts.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Verdict {
+    /// The severity; `None` if there is not enough information to determine it.
+    pub level: Option<Level>,
+    /// One sentence that names the active NameNode, or states that there is none.
+    pub headline: Text,
+    /// How many failures the service can tolerate, or why it is unavailable.
+    pub sentence: Text,
+    /// The start of the current write outage, during which no NameNode is active or the active
+    /// NameNode is stalled or in safe mode.
+    pub since_ms: Option<u64>,
+    /// The number of servers of each kind that may still fail.
+    pub margins: Margins,
+    /// The steps to take, in this order.
+    pub steps: Vec<Step>,
+}
+
+/// The severity of a health assessment.
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Serialize,
+    Deserialize,
+    derive_more::Display,
+)]
+#[display(rename_all = "lowercase")]
+#[serde(rename_all = "lowercase")]
+pub enum Level {
+    /// The checks that could be run have found no problem, and a spare server of every kind.
+    Ok,
+    /// The service is available, but needs attention.
+    Warning,
+    /// The service is unavailable, or is about to be.
+    Trouble,
+}
+
+/// The number of servers of each kind that may still fail.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Margins {
+    /// How many more NameNodes may fail, counting only standbys that could take over.
+    pub namenodes: Margin,
+    /// How many more JournalNodes may fail.
+    pub journalnodes: Margin,
+    /// How many more voting ZooKeeper servers may fail.
+    pub zookeeper: Margin,
+}
+
+/// The number of servers of one kind that may still fail. An unresponsive server does not count as
+/// working.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Margin {
+    /// How many servers may still fail or, if negative, how many are missing. `None` if unknown.
+    pub spare: Option<i64>,
+    /// The number of servers that count toward the margin.
+    pub total: u64,
+    /// The number of working servers.
+    pub working: u64,
+    /// The number of servers whose state is unknown.
+    pub silent: u64,
+    /// The number of servers that must work.
+    pub needed: u64,
+    /// A human-readable form of `spare`.
+    pub summary: Text,
+    /// A human-readable form of the counts.
+    pub detail: Text,
+}
+
+/// An action that the operator should take.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Step {
+    /// The fault and its remedy.
+    pub text: Text,
+    /// The command to run.
+    pub command: Option<Text>,
+    /// The host on which to run the command; `None` means any host.
+    pub host: Option<Text>,
+}
+
+impl Verdict {
+    /// Whether an operator has to act. Missing information alone does not count.
+    pub fn asks_for_action(&self) -> bool {
+        self.level > Some(Level::Ok)
+    }
+}
+
+/// Formats the verdict for a terminal: one summary line, then each step with its command below it.
+impl fmt::Display for Verdict {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.level {
+            Some(Level::Ok) => {}
+            Some(level) => write!(f, "{}: ", level.to_string().to_uppercase())?,
+            None => write!(f, "UNKNOWN: ")?,
+        }
+        writeln!(f, "{} {}", self.headline, self.sentence)?;
+        if let Some(since_ms) = self.since_ms {
+            writeln!(f, "  since {} or earlier", utc(since_ms))?;
+        }
+        for (at, step) in self.steps.iter().enumerate() {
+            writeln!(f, "  {}. {}", at + 1, step.text)?;
+            if let Some(command) = &step.command {
+                let host = step.host.as_deref().unwrap_or("any host");
+                writeln!(f, "     on {host}:  {command}")?;
+            }
+        }
+        Ok(())
+    }
+}

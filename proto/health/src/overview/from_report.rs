@@ -1,0 +1,81 @@
+//! Converts a JournalNode's report to the cluster model.
+
+use super::model::{JournalNode, JournalNodeState};
+use super::reports::JournalReport;
+use crate::model::{
+    Archive, Implementation, JournalNodeInfo, PollError, PollErrorKind, Polled, SNAPSHOT_FAILURE,
+    Standing, SyncState, Text,
+};
+
+/// Recognizes a snapshot failure in an old `backup-report.json`, which has no field for it.
+pub(super) fn snapshot_failure(archive: Option<&Archive>) -> Option<Text> {
+    archive?.error.clone().filter(|error| error.starts_with(SNAPSHOT_FAILURE))
+}
+
+pub(super) fn error(kind: PollErrorKind, message: Option<&Text>) -> PollError {
+    PollError { kind, message: message.cloned().unwrap_or_default() }
+}
+
+pub(super) fn implementation(is_java: bool) -> Implementation {
+    if is_java { Implementation::Hadoop } else { Implementation::Rust }
+}
+
+impl From<JournalReport> for JournalNodeInfo {
+    fn from(report: JournalReport) -> Self {
+        let JournalReport { committed_txid, node, hours, archive, restart, .. } = report;
+        Self {
+            // Whether the node is excluded is determined later, by comparing it with the others.
+            state: reported_state(&node),
+            committed_txid,
+            hours,
+            snapshot_failure: report.snapshot_failure.or(snapshot_failure(archive.as_ref())),
+            archive,
+            accepts_edits: restart.map(|restart| restart.accepts_edits),
+            restart,
+            namespace_id: report.namespace_id,
+            last_finalized: report.last_finalized,
+            damaged_segments: report.damaged_segments,
+            damaged_first_txids: report.damaged_first_txids.unwrap_or_default(),
+            failed_parts: report.failed_parts,
+            ..journalnode(node)
+        }
+    }
+}
+
+fn reported_state(node: &JournalNode) -> Polled<SyncState> {
+    match node.state.ok_or_else(PollError::not_polled)? {
+        JournalNodeState::Ok => Ok(SyncState::InSync),
+        JournalNodeState::Behind => Ok(SyncState::Lagging),
+        JournalNodeState::OutOfStep => Ok(SyncState::Excluded),
+        JournalNodeState::OutOfService => Ok(SyncState::OutOfService),
+        JournalNodeState::NotFormatted => Ok(SyncState::NotFormatted),
+        JournalNodeState::Unreachable => Err(error(PollErrorKind::Silent, node.reason.as_ref())),
+    }
+}
+
+pub(super) fn journalnode(node: JournalNode) -> JournalNodeInfo {
+    let standing = node.standing.as_deref().and_then(Standing::from_name);
+    let state = reported_state(&node).map(|state| match (state, standing) {
+        (SyncState::InSync | SyncState::Lagging, Some(Standing::Excluded))
+        | (SyncState::Lagging, Some(Standing::AwaitingWriter)) => SyncState::Excluded,
+        _ => state,
+    });
+    JournalNodeInfo {
+        address: node.address,
+        state,
+        reason: node.reason,
+        standing,
+        implementation: node.java.map(implementation),
+        last_txid: node.last_txid,
+        lag_txns: node.lag_txns,
+        sync_p50_micros: node.sync_p50_micros,
+        sync_p99_micros: node.sync_p99_micros,
+        free_bytes: node.free_bytes,
+        reserve_bytes: node.reserve_bytes,
+        last_write_ms: node.last_write_ms,
+        as_of_ms: node.as_of_ms,
+        promised_epoch: node.promised_epoch,
+        web_address: node.web_address,
+        ..JournalNodeInfo::default()
+    }
+}

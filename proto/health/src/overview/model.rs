@@ -1,0 +1,233 @@
+//! The format of `/overview.json`. Scripts read it, so keys are only added. A new field needs a
+//! default, because a JournalNode discards a controller's overview that it cannot parse.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::{
+    Archive, Election, Failover, FencingTest, Hours, NameNodeState, OngoingFailover, SilentSource,
+    Text, Verdict, full_disk,
+};
+
+/// The state of one or more nameservices at one point in time. A `…_ms` field that is a point in
+/// time, such as `at_ms` or `since_ms`, is in milliseconds since 1970, by the clock of the
+/// responding host. The other `…_ms` fields are durations. `None` means that a value is unknown.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Overview {
+    /// The time of the poll. The page marks the data as stale if this timestamp stops advancing.
+    pub at_ms: u64,
+    /// The host that produced the overview.
+    pub by: Text,
+    /// The servers that were polled and did not respond.
+    pub silent: Vec<SilentSource>,
+    /// The ensemble that all nameservices share.
+    pub zookeeper: ZooKeeper,
+    /// The nameservices, in configuration order.
+    pub nameservices: Vec<Nameservice>,
+    /// How far each server's clock is ahead of the local clock, in milliseconds, for the servers
+    /// that reported their time.
+    #[serde(default)]
+    pub clocks_ahead_ms: BTreeMap<Text, i64>,
+    /// A description of each configured nameservice that does not belong to this cluster.
+    #[serde(default)]
+    pub notes: Vec<String>,
+}
+
+/// The ZooKeeper ensemble.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct ZooKeeper {
+    /// The number of voting servers.
+    pub voters: Option<u64>,
+    /// The number of servers that report a voting role.
+    pub voters_up: Option<u64>,
+    /// The number of voters required for a majority.
+    pub majority: Option<u64>,
+    /// The servers, in the order of `ha.zookeeper.quorum`.
+    pub servers: Vec<ZooKeeperServer>,
+}
+
+/// One ZooKeeper server.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct ZooKeeperServer {
+    /// `host:port`.
+    pub address: Text,
+    /// `leader`, `follower`, `observer`, `standalone`, `unreachable`, `not serving` or `unknown`.
+    pub role: Option<Text>,
+    /// Why `role` is not `leader`, `follower`, `observer` or `standalone`.
+    pub error: Option<Text>,
+    /// The average latency of requests.
+    pub latency_avg_ms: Option<f64>,
+    /// The maximum request latency.
+    pub latency_max_ms: Option<u64>,
+}
+
+/// One nameservice.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Nameservice {
+    /// The nameservice's name.
+    pub nameservice: Text,
+    /// The health assessment.
+    #[serde(default)]
+    pub verdict: Option<Verdict>,
+    /// An old active NameNode that must be fenced before a takeover, as `nameservice/namenode`.
+    pub to_be_fenced: Option<Text>,
+    /// The election in ZooKeeper; `None` if it could not be read.
+    pub election: Option<Election>,
+    /// The NameNodes, in configuration order.
+    pub namenodes: Vec<NameNode>,
+    /// How long the active NameNode may be unresponsive before its controller lets another NameNode
+    /// take over.
+    pub silence_limit_ms: Option<u64>,
+    /// The failover that is under way.
+    pub failover: Option<OngoingFailover>,
+    /// The JournalNodes.
+    pub journal: Journal,
+    /// Past failovers, most recent first.
+    pub failovers: Vec<Failover>,
+    /// The samples from the last few hours.
+    pub hours: Option<Hours>,
+    /// The skipped checks, with the users who can run them.
+    #[serde(default)]
+    pub unchecked: Vec<Text>,
+}
+
+/// One NameNode and its controller.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NameNode {
+    /// The NameNode's ID within its nameservice.
+    pub id: Text,
+    /// `host:port` of the NameNode's RPC server.
+    pub address: Text,
+    /// The HA state; `None` if the NameNode does not respond or was not polled.
+    pub state: Option<NameNodeState>,
+    /// The reason why `state` is missing. If both fields are `None`, the NameNode was not polled.
+    pub state_error: Option<Text>,
+    /// Whether the host refuses connections to the NameNode, because no process listens on its
+    /// port.
+    pub is_stopped: Option<bool>,
+    /// The time of the last HA transition.
+    pub since_ms: Option<u64>,
+    /// Whether the NameNode reports that it is healthy.
+    pub healthy: Option<bool>,
+    /// The reason why the NameNode is not healthy.
+    pub health_error: Option<Text>,
+    /// Whether a standby reports that it could become active.
+    pub ready: Option<bool>,
+    /// The reason why a standby could not become active.
+    pub not_ready_reason: Option<Text>,
+    /// The last transaction that the NameNode has written or applied.
+    pub last_txid: Option<u64>,
+    /// The number of transactions by which this NameNode lags the active NameNode.
+    pub lag_txns: Option<u64>,
+    /// The time of the last checkpoint. Only the value of the active NameNode is used.
+    pub checkpoint_ms: Option<u64>,
+    /// The number of transactions since the last checkpoint.
+    pub txns_since_checkpoint: Option<u64>,
+    /// Whether the NameNode's controller accepts connections.
+    pub controller_listens: Option<bool>,
+    /// The error from connecting to the controller.
+    pub controller_error: Option<Text>,
+    /// Whether the controller is Hadoop's ZKFC.
+    pub controller_java: Option<bool>,
+    /// The latest result of each other controller's fencing test against this NameNode. A test does
+    /// not kill the NameNode.
+    pub fencing: Vec<FencingTest>,
+    /// Whether the controller suspends this NameNode in a network partition, which makes other
+    /// fencing unnecessary.
+    #[serde(default)]
+    pub self_fencing: Option<bool>,
+    /// The reason why self-fencing is off.
+    #[serde(default)]
+    pub self_fencing_error: Option<Text>,
+    /// Whether the NameNode is in safe mode.
+    pub safe_mode: Option<bool>,
+    /// How long the active NameNode has not served any client.
+    pub stalled_ms: Option<u64>,
+    /// Whether the NameNode's state is unknown because the polling user may not read it.
+    #[serde(default)]
+    pub access_denied: bool,
+}
+
+/// The JournalNodes of a nameservice.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Journal {
+    /// The number of nodes required for a write quorum.
+    pub needed: Option<u64>,
+    /// The highest transaction that is known to be committed.
+    pub committed_txid: Option<u64>,
+    /// The nodes, in configuration order.
+    pub nodes: Vec<JournalNode>,
+    /// The backup of the namespace, if an archiver has reported to a `journalnode`.
+    #[serde(default)]
+    pub archive: Option<Archive>,
+}
+
+/// One JournalNode.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct JournalNode {
+    /// `host:port` of the node's RPC server.
+    pub address: Text,
+    /// The node's state compared with the other nodes; `None` if it was not polled.
+    pub state: Option<JournalNodeState>,
+    /// The status of the writer, as reported by the node: `in-step`, `idle`, `awaiting-writer` or
+    /// `out-of-step`. Hadoop's JournalNode does not report this status, but is shown as
+    /// `awaiting-writer` if its metrics indicate no open segment.
+    pub standing: Option<Text>,
+    /// Why the node's state is not `ok`.
+    pub reason: Option<Text>,
+    /// Whether the node is Hadoop's JournalNode.
+    pub java: Option<bool>,
+    /// The node's last transaction.
+    pub last_txid: Option<u64>,
+    /// The number of committed transactions that the node lacks.
+    pub lag_txns: Option<u64>,
+    /// The median sync latency over the last minute.
+    pub sync_p50_micros: Option<u64>,
+    /// The 99th percentile of the sync latency over the last minute.
+    pub sync_p99_micros: Option<u64>,
+    /// The free space on the node's disk.
+    pub free_bytes: Option<u64>,
+    /// The node refuses to start a segment if its free space is below this threshold.
+    pub reserve_bytes: Option<u64>,
+    /// When the node last wrote a batch, if it has written one since it started.
+    pub last_write_ms: Option<u64>,
+    /// The time at which these values were read, if they are not from the current poll.
+    #[serde(default)]
+    pub as_of_ms: Option<u64>,
+    /// The promised epoch. The node rejects writers with a lower epoch.
+    #[serde(default)]
+    pub promised_epoch: Option<u64>,
+    /// The URL of the node's web server: `http://host:port` or `https://host:port`.
+    #[serde(default)]
+    pub web_address: Option<Text>,
+    /// Whether the node's state is unknown because the polling user may not read it.
+    #[serde(default)]
+    pub access_denied: bool,
+}
+
+impl JournalNode {
+    /// Describes the node's disk if it has no room for another segment.
+    pub fn full_disk(&self) -> Option<String> {
+        full_disk(self.free_bytes, self.reserve_bytes)
+    }
+}
+
+/// The state of a JournalNode relative to its peers, as shown by `journalnode status --json`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum JournalNodeState {
+    /// The node is in sync.
+    Ok,
+    /// The node lacks committed transactions.
+    Behind,
+    /// The node has all committed transactions, but the writer excludes it until the next segment.
+    OutOfStep,
+    /// The node's disk has failed or is full.
+    OutOfService,
+    /// The node does not have the journal.
+    NotFormatted,
+    /// The node's response was missing or incomplete, or its state is unknown to this release.
+    #[serde(other)]
+    Unreachable,
+}

@@ -1,0 +1,194 @@
+//! The report that a JournalNode sends over Hadoop RPC, as JSON.
+
+use serde::{Deserialize, Serialize};
+
+use super::model::{JournalNode, Overview};
+use crate::model::{Archive, FinalizedSegment, Hours, JournalPartFailures, RestartReport, Text};
+
+impl Overview {
+    /// The method of `ZKFCProtocol` that returns the overview collected by a controller.
+    pub const METHOD: &'static str = "getOverview";
+}
+
+/// The state of a journal, as reported by one JournalNode. A new field must be optional, because
+/// the nodes of the previous release do not send it.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct JournalReport {
+    /// The time of the report.
+    #[serde(default)]
+    pub at_ms: u64,
+    /// The highest transaction that the node knows to be committed.
+    pub committed_txid: Option<u64>,
+    /// The node's own state. It is never `behind` or `out-of-step`, because those states require a
+    /// comparison with other nodes.
+    pub node: JournalNode,
+    /// The metric history that the node has recorded.
+    pub hours: Option<Hours>,
+    /// The latest report from an archiver.
+    #[serde(default)]
+    pub archive: Option<Archive>,
+    /// The restart section, which the node's own overview page does not need.
+    pub restart: Option<RestartReport>,
+    /// The ID of the namespace for which the journal is formatted.
+    pub namespace_id: Option<i64>,
+    /// The node's newest finalized segment.
+    pub last_finalized: Option<FinalizedSegment>,
+    /// The number of finalized segments that are damaged.
+    pub damaged_segments: Option<u64>,
+    /// The first transaction of each damaged segment. The manifest still lists these segments.
+    pub damaged_first_txids: Option<Vec<u64>>,
+    /// The directories that the archiver cannot snapshot, with the reasons.
+    pub snapshot_failure: Option<Text>,
+    /// The parts of the node and of the archiver that do not work.
+    #[serde(default)]
+    pub failed_parts: JournalPartFailures,
+}
+
+impl JournalReport {
+    /// The method of `QJournalProtocol` and `InterQJournalProtocol` that returns the report.
+    /// Hadoop's JournalNode does not have it.
+    pub const METHOD: &'static str = "getJournalReport";
+
+    /// Whether the last transaction of the node is lower than `committed_txid`.
+    pub fn is_behind(&self, committed_txid: u64) -> bool {
+        self.node.last_txid.is_some_and(|last| last < committed_txid)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::model::{
+        ExpectedTxids, Hours, JournalInfo, JournalNodeHours, JournalNodeInfo, RestartReport,
+        ShutdownPhase,
+    };
+    use crate::overview::{Journal, JournalNode, JournalNodeState, JournalReport};
+
+    fn report(last_txid: u64, standing: &str) -> JournalReport {
+        JournalReport {
+            at_ms: 0,
+            committed_txid: Some(last_txid),
+            node: JournalNode {
+                state: Some(JournalNodeState::Ok),
+                standing: Some(standing.into()),
+                last_txid: Some(last_txid),
+                ..JournalNode::default()
+            },
+            ..JournalReport::default()
+        }
+    }
+
+    fn committed(reports: &[JournalReport]) -> Option<u64> {
+        let nodes: Vec<_> = reports.iter().cloned().map(JournalNodeInfo::from).collect();
+        ExpectedTxids::of(&nodes).reported()
+    }
+
+    fn compare(reports: Vec<JournalReport>) -> (Journal, Option<Hours>) {
+        let committed = committed(&reports);
+        let nodes = reports.into_iter().map(JournalNodeInfo::from).collect();
+        let journal =
+            JournalInfo::compare(nodes, committed, false, hadoop_process::tools::time::now_ms());
+        (Journal::from(&journal), journal.hours)
+    }
+
+    fn states(reports: Vec<JournalReport>) -> Vec<Option<JournalNodeState>> {
+        compare(reports).0.nodes.iter().map(|node| node.state).collect()
+    }
+
+    #[test]
+    fn journal_reports_of_older_and_newer_releases_are_parsed() {
+        let parse = |json| serde_json::from_str::<JournalReport>(json).unwrap();
+        let older = parse(r#"{"committed_txid": 7, "node": {"address": "jn1:8485"}}"#);
+        assert_eq!((older.committed_txid, older.restart), (Some(7), None));
+        let newer = parse(
+            r#"{"committed_txid": 7, "node": {"address": "jn1:8485", "unknown": 1}, "unknown": {},
+                "restart": {"accepts_edits": true, "shutdown": "waiting", "unknown": 1}}"#,
+        );
+        let shutdown = ShutdownPhase::Waiting;
+        let restart = RestartReport { accepts_edits: true, shutdown, ..RestartReport::default() };
+        assert_eq!((newer.committed_txid, newer.restart), (Some(7), Some(restart)));
+    }
+
+    #[test]
+    fn lagging_and_excluded_nodes_are_found_by_comparison_with_the_others() {
+        use JournalNodeState::{Behind, NotFormatted, Ok, OutOfStep, Unreachable};
+        let (journal, _) = compare(vec![report(9, "in-step"), report(7, "in-step")]);
+        assert_eq!((journal.needed, journal.committed_txid), (Some(2), Some(9)));
+        assert_eq!(journal.nodes[1].lag_txns, Some(2));
+        assert_eq!(journal.nodes[1].state, Some(Behind));
+        let left_out =
+            [report(9, "in-step"), report(9, "out-of-step"), report(9, "awaiting-writer")];
+        assert_eq!(states(left_out.to_vec()), [Some(Ok), Some(OutOfStep), Some(OutOfStep)]);
+        let idle = [report(9, "idle"), report(9, "awaiting-writer")];
+        assert_eq!(states(idle.to_vec()), [Some(Ok); 2]);
+        let mut without = [report(9, "in-step"), report(0, "idle"), report(0, "idle")];
+        without[1].node.state = Some(NotFormatted);
+        without[2].node.state = Some(Unreachable);
+        assert_eq!(states(without.to_vec()), [Some(Ok), Some(NotFormatted), Some(Unreachable)]);
+        assert_eq!(compare(Vec::new()).0, Journal::default());
+    }
+
+    #[test]
+    fn a_full_disk_is_reported_before_its_consequences() {
+        let mut full = report(7, "out-of-step");
+        (full.node.free_bytes, full.node.reserve_bytes) = (Some(3 << 20), Some(100 << 20));
+        let (journal, _) = compare(vec![report(9, "in-step"), full]);
+        let node = &journal.nodes[1];
+        assert_eq!((node.state, node.lag_txns), (Some(JournalNodeState::OutOfService), Some(2)));
+        let why = "the disk is full (3 MiB free, 100 MiB required)";
+        assert_eq!(node.reason.as_deref(), Some(why));
+    }
+
+    #[test]
+    fn a_recent_write_to_hadoop_journalnodes_indicates_a_writer() {
+        let javas = |last_write_ms| {
+            let mut report = report(9, "");
+            (report.node.standing, report.node.last_write_ms) = (None, Some(last_write_ms));
+            report
+        };
+        let left_out = || report(9, "awaiting-writer");
+        use JournalNodeState::{Ok, OutOfStep};
+        let written = vec![javas(hadoop_process::tools::time::now_ms()), left_out()];
+        assert_eq!(states(written), [Some(Ok), Some(OutOfStep)]);
+        assert_eq!(states(vec![javas(1_000), left_out()]), [Some(Ok), Some(Ok)]);
+    }
+
+    #[test]
+    fn what_a_majority_has_is_committed() {
+        let committed = |txids: &[u64]| {
+            let javas = |txid| JournalReport { committed_txid: None, ..report(txid, "") };
+            committed(&txids.iter().copied().map(javas).collect::<Vec<_>>())
+        };
+        assert_eq!(committed(&[7, 9, 8]), Some(8));
+        assert_eq!(committed(&[7, 9, 8, 10]), Some(8));
+        assert_eq!(committed(&[]), None);
+    }
+
+    #[test]
+    fn samples_with_the_same_time_share_a_column() {
+        let sampled = |slot: u64, txns: &[f64]| {
+            let some = |value: &f64| Some(*value as u64);
+            let hours = Hours {
+                from_ms: slot * Hours::STEP_MS,
+                step_ms: Hours::STEP_MS,
+                txns_per_second: txns.iter().copied().map(Some).collect(),
+                nodes: vec![JournalNodeHours {
+                    sync_p99_micros: txns.iter().map(some).collect(),
+                    ..JournalNodeHours::default()
+                }],
+            };
+            JournalReport { hours: Some(hours), ..report(1, "in-step") }
+        };
+        let reports = vec![
+            sampled(1000, &[1.0, 2.0, 3.0]),
+            report(1, "idle"),
+            sampled(1001, &[5.0, 0.0, 7.0]),
+        ];
+        let hours = compare(reports).1.unwrap();
+        assert_eq!(hours.txns_per_second.len(), Hours::SAMPLES);
+        assert_eq!(hours.txns_per_second[85..], [None, Some(1.0), Some(5.0), Some(3.0), Some(7.0)]);
+        assert_eq!(hours.from_ms, (1004 - 90) * Hours::STEP_MS);
+        assert_eq!(hours.nodes.len(), 3);
+        assert_eq!(hours.nodes[0].sync_p99_micros[86..], [Some(1), Some(2), Some(3), None]);
+        assert!(hours.nodes[1].sync_p99_micros.iter().all(Option::is_none));
+    }
+}

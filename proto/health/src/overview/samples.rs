@@ -1,0 +1,137 @@
+//! Reads the sample states in `testdata/`, which have the format of `/overview.json`.
+
+use super::from_report::{error, implementation, journalnode, snapshot_failure};
+use super::model::{NameNode, Nameservice, Overview, ZooKeeper, ZooKeeperServer};
+use crate::model::{
+    ClusterInfo, ControllerInfo, EnsembleInfo, Health, JournalInfo, NameNodeInfo, NameNodeProgress,
+    NameserviceInfo, PollError, PollErrorKind, Readiness, SelfFencing, Text, ZooKeeperRole,
+    ZooKeeperServerInfo,
+};
+
+impl Overview {
+    /// Assesses the health of each nameservice of a sample state, replacing any earlier assessment.
+    #[must_use]
+    pub fn judge(mut self) -> Self {
+        let cluster = ClusterInfo::from(&self).judge_all();
+        for (own, judged) in self.nameservices.iter_mut().zip(cluster.nameservices) {
+            (own.verdict, own.unchecked) = (Some(judged.verdict), judged.unchecked);
+        }
+        self
+    }
+}
+
+impl From<&Overview> for ClusterInfo {
+    fn from(overview: &Overview) -> Self {
+        Self {
+            at_ms: overview.at_ms,
+            by: overview.by.clone(),
+            silent: overview.silent.clone(),
+            zookeeper: ensemble(&overview.zookeeper),
+            nameservices: overview.nameservices.iter().map(nameservice).collect(),
+            foreign: Vec::new(),
+            clocks_ahead_ms: overview.clocks_ahead_ms.clone(),
+        }
+    }
+}
+
+fn ensemble(zookeeper: &ZooKeeper) -> EnsembleInfo {
+    let server = |server: &ZooKeeperServer| ZooKeeperServerInfo {
+        address: server.address.clone(),
+        role: match server.role.as_deref() {
+            None | Some("unknown") => ZooKeeperRole::Unknown,
+            Some("unreachable") => ZooKeeperRole::Unreachable,
+            Some("not serving") => ZooKeeperRole::NotServing,
+            Some(mode) => ZooKeeperRole::Serving(mode.into()),
+        },
+        error: server.error.clone(),
+        latency_avg_ms: server.latency_avg_ms,
+        latency_max_ms: server.latency_max_ms,
+    };
+    let ZooKeeper { voters, voters_up, majority, .. } = *zookeeper;
+    EnsembleInfo {
+        voters,
+        voters_up,
+        majority,
+        servers: zookeeper.servers.iter().map(server).collect(),
+    }
+}
+
+fn nameservice(ns: &Nameservice) -> NameserviceInfo {
+    let journal = JournalInfo {
+        needed: ns.journal.needed,
+        committed_txid: ns.journal.committed_txid,
+        nodes: ns.journal.nodes.iter().cloned().map(journalnode).collect(),
+        configuration_error: None,
+        is_other_journal: false,
+        archive: ns.journal.archive.clone(),
+        snapshot_failure: snapshot_failure(ns.journal.archive.as_ref()),
+        hours: ns.hours.clone(),
+    };
+    NameserviceInfo {
+        election: ns.election.clone().ok_or_else(PollError::not_polled),
+        to_be_fenced: ns.to_be_fenced.clone(),
+        namenodes: ns.namenodes.iter().map(namenode).collect(),
+        health_timeout_ms: ns.silence_limit_ms,
+        failover: ns.failover.clone(),
+        failovers: ns.failovers.clone(),
+        journal,
+        verdict: ns.verdict.clone().unwrap_or_default(),
+        ..NameserviceInfo::new(ns.nameservice.clone())
+    }
+}
+
+fn namenode(node: &NameNode) -> NameNodeInfo {
+    let reason = |why: &Option<Text>| why.clone().unwrap_or_default();
+    let role = node.state.ok_or_else(|| match (&node.state_error, node.is_stopped) {
+        (why, Some(true)) => error(PollErrorKind::Refused, why.as_ref()),
+        (Some(why), _) => error(PollErrorKind::Silent, Some(why)),
+        (None, _) => PollError::not_polled(),
+    });
+    let health = match (node.healthy, &role) {
+        // A NameNode that does not report its role has not reported its health either.
+        (Some(true) | None, Err(failure)) if node.health_error.is_some() => {
+            Err(error(failure.kind, node.health_error.as_ref()))
+        }
+        (Some(true) | None, Err(_)) | (None, _) => Err(PollError::not_polled()),
+        (Some(true), _) => Ok(Health::Healthy),
+        (Some(false), _) => Ok(Health::Unhealthy(reason(&node.health_error))),
+    };
+    let readiness = node.ready.ok_or_else(PollError::not_polled).map(|is_ready| match is_ready {
+        true => Readiness::Ready,
+        false => Readiness::NotReady(reason(&node.not_ready_reason)),
+    });
+    let NameNode { since_ms, last_txid, lag_txns, checkpoint_ms, txns_since_checkpoint, .. } =
+        *node;
+    let progress = NameNodeProgress {
+        since_ms,
+        last_txid,
+        lag_txns,
+        checkpoint_ms,
+        txns_since_checkpoint,
+        ..NameNodeProgress::default()
+    };
+    NameNodeInfo {
+        role,
+        health,
+        readiness,
+        progress: Ok(progress),
+        controller: controller(node),
+        fencing: node.fencing.clone(),
+        ..NameNodeInfo::new(node.id.clone(), node.address.clone())
+    }
+}
+
+fn controller(node: &NameNode) -> ControllerInfo {
+    ControllerInfo {
+        changed_keys: Vec::new(),
+        host_faults: Default::default(),
+        finds_namenode_healthy: false,
+        listens: match node.controller_listens {
+            Some(true) => Ok(()),
+            Some(false) => Err(error(PollErrorKind::Failed, node.controller_error.as_ref())),
+            None => Err(PollError::not_polled()),
+        },
+        implementation: node.controller_java.map(implementation).ok_or_else(PollError::not_polled),
+        self_fencing: SelfFencing::from_report(node.self_fencing, node.self_fencing_error.clone()),
+    }
+}

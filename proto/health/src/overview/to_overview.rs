@@ -1,0 +1,157 @@
+//! Converts the cluster model to the types that define the format of `/overview.json`.
+
+use crate::model::{
+    ClusterInfo, EnsembleInfo, Health, Implementation, JournalInfo, JournalNodeInfo, NameNodeInfo,
+    NameserviceInfo, PollErrorKind, Polled, Readiness, SyncState, Text, ZooKeeperServerInfo,
+    is_restricted,
+};
+use crate::overview::{
+    Journal, JournalNode, JournalNodeState, NameNode, Nameservice, Overview, ZooKeeper,
+    ZooKeeperServer,
+};
+
+/// Returns the error text if a value was polled and the poll failed.
+fn error_text<T>(fact: &Polled<T>) -> Option<Text> {
+    let error = fact.as_ref().err().filter(|error| error.kind != PollErrorKind::NotPolled)?;
+    Some(error.message.clone())
+}
+
+fn non_empty(text: &Text) -> Option<Text> {
+    (!text.is_empty()).then(|| text.clone())
+}
+
+impl From<&ClusterInfo> for Overview {
+    fn from(cluster: &ClusterInfo) -> Self {
+        Self {
+            at_ms: cluster.at_ms,
+            by: cluster.by.clone(),
+            silent: cluster.silent.clone(),
+            zookeeper: zookeeper(&cluster.zookeeper),
+            nameservices: cluster.nameservices.iter().map(nameservice).collect(),
+            clocks_ahead_ms: cluster.clocks_ahead_ms.clone(),
+            notes: cluster.foreign.iter().map(ToString::to_string).collect(),
+        }
+    }
+}
+
+fn zookeeper(ensemble: &EnsembleInfo) -> ZooKeeper {
+    let server = |server: &ZooKeeperServerInfo| ZooKeeperServer {
+        address: server.address.clone(),
+        role: Some(server.role.to_string().into()),
+        error: server.error.clone(),
+        latency_avg_ms: server.latency_avg_ms,
+        latency_max_ms: server.latency_max_ms,
+    };
+    let EnsembleInfo { voters, voters_up, majority, .. } = *ensemble;
+    ZooKeeper {
+        voters,
+        voters_up,
+        majority,
+        servers: ensemble.servers.iter().map(server).collect(),
+    }
+}
+
+fn nameservice(ns: &NameserviceInfo) -> Nameservice {
+    Nameservice {
+        nameservice: ns.name.clone(),
+        verdict: Some(ns.verdict.clone()),
+        to_be_fenced: ns.to_be_fenced.clone(),
+        election: ns.election.clone().ok(),
+        namenodes: ns.namenodes.iter().map(namenode).collect(),
+        silence_limit_ms: ns.health_timeout_ms,
+        failover: ns.failover.clone(),
+        journal: Journal::from(&ns.journal),
+        failovers: ns.failovers.clone(),
+        hours: ns.journal.hours.clone(),
+        unchecked: ns.unchecked.clone(),
+    }
+}
+
+fn namenode(node: &NameNodeInfo) -> NameNode {
+    let progress = node.known_progress();
+    let controller = &node.controller;
+    let (healthy, health_error) = match &node.health {
+        Ok(Health::Healthy) => (Some(true), None),
+        Ok(Health::Unhealthy(why)) => (Some(false), non_empty(why)),
+        Err(_) if node.is_health_check_late() => (None, error_text(&node.health)),
+        Err(error) => {
+            ((error.is_fault() && node.role.is_ok()).then_some(false), error_text(&node.health))
+        }
+    };
+    let (ready, not_ready_reason) = match &node.readiness {
+        Ok(Readiness::Ready) => (Some(node.obstacle.is_none()), node.obstacle.clone()),
+        Ok(Readiness::NotReady(why)) => (Some(false), non_empty(why)),
+        Err(_) => (None, None),
+    };
+    NameNode {
+        id: node.id.clone(),
+        address: node.address.clone(),
+        state: node.role.clone().ok(),
+        state_error: error_text(&node.role),
+        is_stopped: error_text(&node.role).map(|_| node.is_stopped()),
+        since_ms: progress.since_ms,
+        healthy,
+        health_error,
+        ready,
+        not_ready_reason,
+        last_txid: progress.last_txid,
+        lag_txns: progress.lag_txns,
+        checkpoint_ms: progress.checkpoint_ms,
+        txns_since_checkpoint: progress.txns_since_checkpoint,
+        controller_listens: (controller.listens.is_ok() || controller.is_down())
+            .then_some(controller.listens.is_ok()),
+        controller_error: error_text(&controller.listens),
+        controller_java: controller.implementation.is_ok().then(|| controller.is_hadoop()),
+        fencing: node.fencing.clone(),
+        self_fencing: controller.has_self_fencing(),
+        self_fencing_error: controller.self_fencing_error().cloned(),
+        safe_mode: node.safe_mode.as_ref().ok().map(Option::is_some),
+        stalled_ms: node.stall().map(|stall| stall.duration_ms),
+        access_denied: is_restricted(&node.role),
+    }
+}
+
+impl From<&JournalInfo> for Journal {
+    fn from(journal: &JournalInfo) -> Self {
+        Self {
+            needed: journal.needed,
+            committed_txid: journal.committed_txid,
+            nodes: journal.nodes.iter().map(JournalNode::from).collect(),
+            archive: journal.archive.clone(),
+        }
+    }
+}
+
+impl From<&JournalNodeInfo> for JournalNode {
+    fn from(node: &JournalNodeInfo) -> Self {
+        let state = match &node.state {
+            Ok(SyncState::InSync) => Some(JournalNodeState::Ok),
+            Ok(SyncState::Lagging) => Some(JournalNodeState::Behind),
+            Ok(SyncState::Excluded) if node.lag_txns > Some(0) => Some(JournalNodeState::Behind),
+            Ok(SyncState::Excluded | SyncState::Resuming) => Some(JournalNodeState::OutOfStep),
+            Ok(SyncState::OutOfService) => Some(JournalNodeState::OutOfService),
+            Ok(SyncState::NotFormatted) => Some(JournalNodeState::NotFormatted),
+            Err(_) => error_text(&node.state).map(|_| JournalNodeState::Unreachable),
+        };
+        Self {
+            address: node.address.clone(),
+            state,
+            standing: node.standing.map(|standing| standing.to_string().into()),
+            reason: error_text(&node.state)
+                .or_else(|| node.reason.clone())
+                .filter(|why| !why.is_empty()),
+            java: node.implementation.map(|program| program == Implementation::Hadoop),
+            last_txid: node.last_txid,
+            lag_txns: node.lag_txns,
+            sync_p50_micros: node.sync_p50_micros,
+            sync_p99_micros: node.sync_p99_micros,
+            free_bytes: node.free_bytes,
+            reserve_bytes: node.reserve_bytes,
+            last_write_ms: node.last_write_ms,
+            as_of_ms: node.as_of_ms,
+            promised_epoch: node.promised_epoch,
+            web_address: node.web_address.clone(),
+            access_denied: is_restricted(&node.state),
+        }
+    }
+}

@@ -1,0 +1,63 @@
+//! Avoids repeating calls that a server has denied. Hadoop logs each denial with a stack trace.
+
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
+
+use super::locked;
+use crate::model::{PollError, PollErrorKind, Polled};
+
+/// The time after which a denied call is made again, in case an operator has granted access.
+const DENIAL_TTL: Duration = Duration::from_secs(3600);
+
+/// Caches the most recent denial of one kind of call.
+#[derive(Debug, Default)]
+pub struct DenialCache(Mutex<Option<(PollError, Instant)>>);
+
+impl DenialCache {
+    /// Runs `call`, unless a recent denial is cached.
+    pub async fn call<T>(&self, call: impl Future<Output = Polled<T>>) -> Polled<T> {
+        if let Some((denial, _)) =
+            locked(&self.0).as_ref().filter(|(_, at)| at.elapsed() < DENIAL_TTL)
+        {
+            return Err(denial.clone());
+        }
+        let result = call.await;
+        // Do not cache a missing Kerberos ticket: the call never reached the server, and the user
+        // may run `kinit` at any time. Do cache a server's rejection of simple authentication.
+        let is_final = |error: &&PollError| match error.kind {
+            PollErrorKind::NotLoggedIn => error.message.starts_with("AccessControlException"),
+            kind => [PollErrorKind::Denied, PollErrorKind::UnknownProtocol].contains(&kind),
+        };
+        let denial = result.as_ref().err().filter(is_final);
+        *locked(&self.0) = denial.map(|denial| (denial.clone(), Instant::now()));
+        result
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use futures_util::FutureExt;
+
+    use super::*;
+
+    #[test]
+    fn only_a_denied_call_is_not_repeated() {
+        let calls_of_three_polls = |kind| {
+            let (cache, calls) = (DenialCache::default(), Cell::new(0));
+            for _ in 0..3 {
+                let call = async {
+                    calls.set(calls.get() + 1);
+                    Polled::<()>::Err(PollError::new(kind, "no"))
+                };
+                assert_eq!(cache.call(call).now_or_never().unwrap().unwrap_err().kind, kind);
+            }
+            calls.get()
+        };
+        assert_eq!(
+            [PollErrorKind::Denied, PollErrorKind::Silent].map(calls_of_three_polls),
+            [1, 3]
+        );
+    }
+}

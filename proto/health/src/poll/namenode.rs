@@ -1,0 +1,436 @@
+//! Polls one NameNode and its controller.
+
+use std::sync::Mutex;
+use std::time::Duration;
+
+use hadoop_conf::keys::{
+    HA_ZKFC_PORT, NAMENODE_LIFELINE_RPC_ADDRESS, NAMENODE_RPC_ADDRESS, NAMENODE_SERVICERPC_ADDRESS,
+};
+use hadoop_conf::nameservices::{
+    NAMENODE_RPC_PORT, NameNodeAddress, effective_key, namenode_web_servers, suffixed_key,
+};
+use hadoop_conf::{Configuration, HostPort};
+use hadoop_ipc::call::class_name::HEALTH_CHECK_FAILED;
+use hadoop_ipc::client::{Client, ClientError};
+use hadoop_proto::common::{
+    GetServiceStatusRequestProto, GetServiceStatusResponseProto, HaServiceStateProto,
+    MonitorHealthRequestProto, MonitorHealthResponseProto,
+};
+
+use super::controller::{ControllerPoller, PolledController};
+use super::denial::DenialCache;
+use super::role_probe::RoleProbe;
+use super::{ClusterAccess, HA_PROTOCOL, Reader, ServiceProbe, facts, locked, rpc_client};
+use crate::file_system::FileSystemClient;
+use crate::model::{
+    Condition, ControllerReport, Health, LateRole, MIN_TOLERANCE_MS, NameNodeFacts, NameNodeInfo,
+    NameNodeProgress, NameNodeState, OngoingFailover, PollError, PollErrorKind, Polled, Readiness,
+    SafeMode, ServiceCheck, Sources, Stall, record_poll,
+};
+use crate::namenode::{NameNodeIdentity, NameNodePages, PolledPages};
+use crate::poll_error::of_call;
+use crate::reason;
+use crate::refusal::retry_while_busy;
+
+const ZKFC_PORT: i32 = 8019;
+
+const SLOW_REPLY_TIMEOUT: Duration = Duration::from_millis(Stall::SLOW_REPLY_TIMEOUT_MS);
+
+/// The addresses of one NameNode.
+#[derive(Clone, Debug)]
+pub struct NameNodeAddresses {
+    /// The RPC address for clients.
+    pub client: HostPort,
+    service: HostPort,
+    lifeline: Option<HostPort>,
+    controller: HostPort,
+    /// The candidate URLs of the web server.
+    pub web_servers: Vec<String>,
+}
+
+impl NameNodeAddresses {
+    /// Reads the addresses; `None` if the NameNode has no valid RPC address. The daemons and
+    /// `doctor` report invalid values.
+    pub fn from_conf(conf: &Configuration, nameservice: &str, id: Option<&str>) -> Option<Self> {
+        let address = |key| {
+            conf.optional_address(&suffixed_key(key, Some(nameservice), id), NAMENODE_RPC_PORT)
+                .ok()?
+        };
+        let client = address(NAMENODE_RPC_ADDRESS);
+        let service = address(NAMENODE_SERVICERPC_ADDRESS).or_else(|| client.clone())?;
+        let port = conf.int_or(&effective_key(conf, HA_ZKFC_PORT, nameservice, id), ZKFC_PORT);
+        let port = u16::try_from(port.ok()?).ok()?;
+        let nameservice = Some(nameservice.to_owned());
+        let namenode = id.map(str::to_owned);
+        let namenode = NameNodeAddress { nameservice, namenode, address: service.clone() };
+        Some(Self {
+            client: client.unwrap_or_else(|| service.clone()),
+            lifeline: address(NAMENODE_LIFELINE_RPC_ADDRESS),
+            controller: HostPort { host: service.host.clone(), port },
+            web_servers: namenode_web_servers(conf, &namenode).unwrap_or_default(),
+            service,
+        })
+    }
+}
+
+/// The clients for one NameNode.
+pub(super) struct NameNodePoller {
+    pub(super) id: String,
+    reader: Reader,
+    address: HostPort,
+    service: Client,
+    lifeline: Option<Client>,
+    pub(super) file_system: FileSystemClient,
+    probe: ServiceProbe,
+    role_probe: RoleProbe,
+    pages: NameNodePages,
+    pub(super) controller: ControllerPoller,
+    pub(super) denials: NameNodeDenials,
+    /// The NameNode's identity. It is read again after a poll in which the NameNode or its web
+    /// server did not respond, because the NameNode may have restarted.
+    identity: Mutex<Option<NameNodeIdentity>>,
+    /// The facts from an earlier poll. They are reused, because a list of DataNodes has megabytes.
+    facts: Mutex<Option<NameNodeFacts>>,
+}
+
+#[derive(Default)]
+pub(super) struct NameNodeDenials {
+    status: DenialCache,
+    health: DenialCache,
+    pages: DenialCache,
+    client_calls: DenialCache,
+    pub(super) listing: DenialCache,
+}
+
+/// The result of one poll.
+pub(super) struct PolledNameNode {
+    pub(super) info: NameNodeInfo,
+    pub(super) controller: PolledController,
+    pub(super) checkpoint_txid: Option<u64>,
+    pub(super) synced_txid: Option<u64>,
+}
+
+type Status = (NameNodeState, Polled<Readiness>);
+
+impl NameNodePoller {
+    pub(super) fn new(
+        id: String,
+        addresses: NameNodeAddresses,
+        access: &ClusterAccess,
+        reader: Reader,
+    ) -> Self {
+        let identity = &access.to_namenodes;
+        let timeout = reader.timeout();
+        let client = |address| rpc_client(HA_PROTOCOL, address, identity, timeout);
+        Self {
+            id,
+            reader,
+            service: client(&addresses.service),
+            lifeline: addresses.lifeline.as_ref().map(client),
+            file_system: FileSystemClient::new(&addresses.client, identity.clone(), timeout),
+            probe: ServiceProbe::new(&addresses.client, identity.clone()),
+            role_probe: RoleProbe::new(&addresses.client, identity.clone(), SLOW_REPLY_TIMEOUT),
+            pages: NameNodePages::new(addresses.web_servers, timeout, &access.credentials),
+            controller: ControllerPoller::new(addresses.controller, identity.clone(), reader),
+            denials: NameNodeDenials::default(),
+            identity: Mutex::default(),
+            facts: Mutex::default(),
+            address: addresses.service,
+        }
+    }
+
+    pub(super) async fn poll(
+        &self,
+        controller_port: Option<u16>,
+        sources: &Sources,
+    ) -> PolledNameNode {
+        let (status, health, web, controller) = tokio::join!(
+            self.status(),
+            self.health(),
+            self.denials.pages.call(self.pages.poll()),
+            self.controller.poll(&self.id, controller_port, sources),
+        );
+        let report = controller.report.as_ref();
+        let mut info = NameNodeInfo::new(self.id.as_str().into(), self.address.to_string().into());
+        (info.role, info.readiness) = match status {
+            Ok((role, readiness)) => (Ok(role), readiness),
+            Err(error) if error.is_restriction() => {
+                (self.role_for_any_user(&error).await, Err(error))
+            }
+            Err(error) => (Err(error), Err(PollError::not_polled())),
+        };
+        info.health = health.or_else(|error| {
+            report
+                .and_then(|report| report.health.clone())
+                .filter(|_| error.is_restriction())
+                .ok_or(error)
+        });
+        let is_up = info.role.is_ok();
+        let explanation = web.as_ref().ok().and_then(|pages| pages.safe_mode.clone());
+        // If the NameNode is down, do not report its web server as a separate failure.
+        let web = if is_up { web } else { Err(PollError::not_polled()) };
+        record_poll(
+            sources,
+            format!("web server of NameNode {}, {}", self.id, self.address.host),
+            &if is_up { web.clone().map(drop) } else { Ok(()) },
+        );
+        explain_silence(&mut info, report);
+        self.add_late_role(&mut info, report);
+        let synced_txid = self.check_service(&mut info, report).await;
+        if is_up || info.is_presumed_active() && explanation.is_some() {
+            self.add_safe_mode(&mut info, explanation.as_deref()).await;
+        }
+        self.record_role(&info, sources);
+        let checkpoint_txid = web.as_ref().ok().and_then(|pages| pages.figures.checkpoint_txid);
+        info.progress = self.progress(web).await;
+        info.controller = controller.info.clone();
+        info.discount_replaced_directory();
+        // The controller remembers a divergence that the journal no longer shows.
+        info.has_diverged = info.controller.host_faults.has_diverged
+            && (info.is(NameNodeState::Standby) || info.is(NameNodeState::Observer));
+        PolledNameNode { info, controller, checkpoint_txid, synced_txid }
+    }
+
+    /// Finds out whether a NameNode that has not responded in time is merely slow.
+    fn add_late_role(&self, info: &mut NameNodeInfo, report: Option<&ControllerReport>) {
+        // A slow NameNode does not refuse connections, whatever a controller reports.
+        let may_be_slow =
+            |error: &&PollError| error.is_fault() && error.kind != PollErrorKind::Refused;
+        let error = info.role.as_ref().err().filter(may_be_slow);
+        let Some(error) = error.filter(|_| info.condition.is_none()) else {
+            return self.role_probe.reset();
+        };
+        // A controller checks the service only while its health checks find the NameNode active.
+        if report.is_some_and(|report| report.service_check.is_some()) {
+            self.role_probe.reset();
+            info.late_role = Some(LateRole::Active);
+        } else if error.may_be_overload() && self.reader == Reader::Page {
+            let has_controller_given_up = report.is_some_and(|report| report.health.is_none());
+            let role = self.role_probe.poll();
+            info.late_role =
+                role.filter(|role| *role != LateRole::Unknown || !has_controller_given_up);
+        }
+    }
+
+    /// Makes the next poll read the DataNodes and the settings again.
+    pub(super) fn forget_facts(&self) {
+        *locked(&self.facts) = None;
+    }
+
+    async fn progress(&self, web: Polled<PolledPages>) -> Polled<NameNodeProgress> {
+        let facts = async {
+            let earlier = locked(&self.facts).take();
+            if web.is_ok() && self.reader == Reader::Tool {
+                let facts = match earlier {
+                    Some(facts) => facts,
+                    None => facts::read(&self.pages, &self.address).await,
+                };
+                return locked(&self.facts).insert(facts).clone();
+            }
+            let why = "To compare them, run `zkfc-rs status`.";
+            let error = Some(PollError::new(PollErrorKind::Unavailable, why));
+            NameNodeFacts { error, ..NameNodeFacts::default() }
+        };
+        let is_idle = web.as_ref().is_ok_and(|pages| pages.idle_ms > Some(MIN_TOLERANCE_MS));
+        let upgrade = async { is_idle && self.pages.may_be_upgrading().await };
+        let (identity, facts, may_be_upgrading) =
+            tokio::join!(self.identity(web.is_ok()), facts, upgrade);
+        let NameNodeIdentity { cluster_id, major_version } = identity.unwrap_or_default();
+        let PolledPages { figures, block_pool_id, idle_ms, uptime_ms, .. } = web?;
+        Ok(NameNodeProgress {
+            since_ms: figures.since_ms,
+            last_txid: figures.last_txid,
+            checkpoint_ms: figures.checkpoint_ms,
+            own_checkpoint: figures.checkpoint_txid.zip(figures.checkpoint_ms),
+            cluster_id,
+            block_pool_id,
+            major_version,
+            idle_ms,
+            uptime_ms,
+            may_be_upgrading,
+            facts,
+            ..NameNodeProgress::default()
+        })
+    }
+
+    /// Reads the last transaction that the NameNode has written or applied.
+    pub(super) async fn last_txid(&self) -> Option<u64> {
+        self.pages.figures().await.ok()?.last_txid
+    }
+
+    /// Whether the NameNode confirms that it only reads the edit log.
+    pub(super) async fn is_standby_or_observer(&self) -> bool {
+        matches!(
+            self.pages.role().await,
+            Ok(Some(NameNodeState::Standby | NameNodeState::Observer))
+        )
+    }
+
+    fn record_role(&self, info: &NameNodeInfo, sources: &Sources) {
+        let is_router = |error: &PollError| error.kind == PollErrorKind::UnknownProtocol;
+        let result = info
+            .role
+            .clone()
+            .map(drop)
+            .or_else(|error| is_router(&error).then_some(()).ok_or(error));
+        record_poll(sources, format!("NameNode {}, {}", self.id, self.address), &result);
+    }
+
+    /// Polls the HA status. A NameNode whose service handlers are all busy still responds at its
+    /// lifeline address.
+    async fn status(&self) -> Polled<Status> {
+        let call = async |client: &Client| {
+            let response = retry_while_busy(|| {
+                client.call("getServiceStatus", &GetServiceStatusRequestProto {})
+            })
+            .await;
+            response.map(status).map_err(|error| of_call(&error))
+        };
+        let both = async {
+            let Some(lifeline) = &self.lifeline else { return call(&self.service).await };
+            let (service, lifeline) = tokio::join!(call(&self.service), call(lifeline));
+            service.or_else(|error| lifeline.map_err(|_| error))
+        };
+        self.denials.status.call(both).await
+    }
+
+    async fn health(&self) -> Polled<Health> {
+        let client = self.lifeline.as_ref().unwrap_or(&self.service);
+        let call = async {
+            match retry_while_busy(|| client.call("monitorHealth", &MonitorHealthRequestProto {}))
+                .await
+            {
+                Ok(MonitorHealthResponseProto {}) => Ok(Health::Healthy),
+                Err(error) if has_failed_check(&error) => {
+                    Ok(Health::Unhealthy(reason(&error).into()))
+                }
+                Err(error) => Err(of_call(&error)),
+            }
+        };
+        self.denials.health.call(call).await
+    }
+
+    /// Determines the HA state without `getServiceStatus`, which Hadoop 2 restricts to the
+    /// superuser. Falls back to the web server and then to a client RPC, which also reveal whether
+    /// the NameNode is still running.
+    async fn role_for_any_user(&self, denial: &PollError) -> Polled<NameNodeState> {
+        if let Ok(Some(role)) = self.denials.pages.call(self.pages.role()).await {
+            return Ok(role);
+        }
+        let call = async { self.file_system.is_active().await.map_err(|error| of_call(&error)) };
+        match self.denials.client_calls.call(call).await {
+            Ok(true) => Ok(NameNodeState::Active),
+            Ok(false) => Ok(NameNodeState::Standby),
+            Err(error) if error.is_fault() => Err(error),
+            Err(_) => Err(self
+                .service
+                .connect()
+                .await
+                .err()
+                .map(|error| of_call(&error))
+                .filter(PollError::is_fault)
+                .unwrap_or_else(|| denial.clone())),
+        }
+    }
+
+    /// Checks whether the NameNode serves clients. Reuses the result from the NameNode's controller
+    /// if available, so that only one call is waiting in the NameNode. Returns the last synced
+    /// transaction.
+    async fn check_service(
+        &self,
+        info: &mut NameNodeInfo,
+        report: Option<&ControllerReport>,
+    ) -> Option<u64> {
+        if !info.is_active() && !info.is_presumed_active() {
+            // Do not reset the probe of an unresponsive NameNode, because the pending call may
+            // still occupy a handler.
+            if !info.is_silent() {
+                self.probe.reset();
+            }
+            return None;
+        }
+        let (check, synced_txid) = match report {
+            Some(ControllerReport { service_check: Some(check), synced_txid, .. }) => {
+                (Ok(*check), *synced_txid)
+            }
+            _ => (self.probe.check().await, self.probe.synced_txid()),
+        };
+        info.service_check = check;
+        synced_txid
+    }
+
+    async fn add_safe_mode(&self, info: &mut NameNodeInfo, explanation: Option<&str>) {
+        info.safe_mode = match (explanation, &info.readiness) {
+            (Some(text), _) => Ok((!text.is_empty()).then(|| SafeMode::from_explanation(text))),
+            (None, Ok(Readiness::NotReady(why))) if why.contains("safemode") => {
+                Ok(Some(SafeMode::from_explanation(why)))
+            }
+            (None, Ok(_)) => Ok(None),
+            // Send no further calls to a stalled NameNode.
+            _ if info.service_check == Ok(ServiceCheck::Replied)
+                || info.is(NameNodeState::Standby) =>
+            {
+                let call = async {
+                    self.file_system.is_in_safe_mode().await.map_err(|error| of_call(&error))
+                };
+                let is_on = self.denials.client_calls.call(call).await;
+                is_on.map(|is_on| is_on.then(|| SafeMode::from_explanation("")))
+            }
+            _ => Err(PollError::not_polled()),
+        };
+        if info.readiness.as_ref().is_err_and(PollError::is_restriction) {
+            info.readiness = match &info.safe_mode {
+                _ if !info.is(NameNodeState::Standby) => Err(PollError::not_polled()),
+                Ok(None) => Ok(Readiness::Ready),
+                Ok(Some(safe_mode)) => Ok(Readiness::NotReady(
+                    format!("The NameNode is in safemode. {}", safe_mode.explanation).into(),
+                )),
+                Err(error) => Err(error.clone()),
+            };
+        }
+    }
+
+    async fn identity(&self, has_web_server: bool) -> Option<NameNodeIdentity> {
+        let known = locked(&self.identity).take().filter(|_| has_web_server);
+        let identity = match known {
+            None if has_web_server => self.pages.identity().await,
+            known => known,
+        };
+        locked(&self.identity).clone_from(&identity);
+        identity
+    }
+}
+
+fn has_failed_check(error: &ClientError) -> bool {
+    matches!(error, ClientError::Remote(remote) if remote.exception.class == HEALTH_CHECK_FAILED)
+}
+
+fn status(response: GetServiceStatusResponseProto) -> Status {
+    let role = match HaServiceStateProto::try_from(response.state) {
+        Ok(HaServiceStateProto::Active) => NameNodeState::Active,
+        Ok(HaServiceStateProto::Standby) => NameNodeState::Standby,
+        Ok(HaServiceStateProto::Observer) => NameNodeState::Observer,
+        _ => NameNodeState::Initializing,
+    };
+    let is_ready = response.ready_to_become_active.unwrap_or(false);
+    let readiness = match response.not_ready_reason.filter(|why| !is_ready && !why.is_empty()) {
+        _ if matches!(role, NameNodeState::Active | NameNodeState::Observer) => {
+            Err(PollError::not_polled())
+        }
+        Some(why) => Ok(Readiness::NotReady(why.into())),
+        None => Ok(Readiness::Ready),
+    };
+    (role, readiness)
+}
+
+/// Replaces a timeout error with its cause, if the NameNode's controller has reported the cause.
+fn explain_silence(info: &mut NameNodeInfo, report: Option<&ControllerReport>) {
+    let Some(report) = report else { return };
+    let transition =
+        report.failover.as_ref().and_then(OngoingFailover::transition_began_ms).map(|began_ms| {
+            Condition::BecomingActive { seconds: report.at_ms.saturating_sub(began_ms) / 1000 }
+        });
+    if let Some(condition) = report.suspension.clone().map(Condition::Suspended).or(transition) {
+        info.explain_silence(condition);
+    }
+}

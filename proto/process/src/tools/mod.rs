@@ -1,0 +1,62 @@
+//! The code shared by the command-line tools of `journalnode` and `zkfc-rs`: exit statuses,
+//! messages, time formats, tables and terminal output.
+
+pub mod shell;
+pub mod table;
+pub mod terminal;
+pub mod time;
+
+use std::fmt::Display;
+use std::{io, process::ExitCode};
+
+/// The outcome of a tool, as its exit status reports it to scripts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ToolExit {
+    /// Nothing to report.
+    Clean,
+    /// The tool ran and found a problem.
+    Found,
+    /// The tool could not do its work, or its arguments were invalid.
+    Failed,
+}
+
+impl ToolExit {
+    /// The exit status of the process.
+    pub fn status(self) -> u8 {
+        match self {
+            Self::Clean => 0,
+            Self::Found => 1,
+            Self::Failed => 2,
+        }
+    }
+
+    /// Reports why a tool of `program` failed, and returns [`Self::Failed`].
+    pub fn failed(program: &str, why: impl Display) -> Self {
+        report(program, why);
+        Self::Failed
+    }
+
+    /// Returns the outcome of one of `program`'s tools, and reports any error that occurred while
+    /// writing the output. A closed pipe (`| head`) is not reported.
+    pub fn of(program: &str, done: io::Result<Self>) -> Self {
+        done.unwrap_or_else(|error| {
+            if error.kind() != io::ErrorKind::BrokenPipe {
+                eprintln!("{program}: cannot write the output: {error}");
+            }
+            Self::Failed
+        })
+    }
+}
+
+/// Prints a message from `program` to standard error. Control characters other than newlines are
+/// escaped.
+pub fn report(program: &str, text: impl Display) {
+    let text = crate::logging::without_error_codes(&format!("{program}: {text}"));
+    text.lines().for_each(|text| eprint!("{}", terminal::line(text)));
+}
+
+impl From<ToolExit> for ExitCode {
+    fn from(exit: ToolExit) -> Self {
+        Self::from(exit.status())
+    }
+}
