@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use journalnode_log::types::JournalId;
 use tokio::time::sleep;
 use tracing::{error, info, warn};
 
 use crate::journal::{Journal, Running};
 use crate::node::JournalNode;
-use crate::types::JournalId;
 
 /// Interval between checks of each journal while a disk is busy.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);

@@ -1,16 +1,15 @@
 //! Damage is contained: a failed disk stops a segment or a journal, never the process or another
 //! journal, and no reader sees edits that are not durable.
 
-use crate::support::writer;
-
 use std::sync::Arc;
 
-use journalnode::editlog::{MAX_OP_BYTES, verify};
-use journalnode::engine::{Failure, Refusal};
-use journalnode::quorum::engine::OpDecoder;
-use journalnode::storage::disk::RealDisk;
-use journalnode::types::TxId;
+use journalnode_log::editlog::{MAX_OP_BYTES, OpDecoder, verify};
+use journalnode_log::engine::{Failure, Refusal};
+use journalnode_log::storage::disk::RealDisk;
+use journalnode_log::types::TxId;
 use writer::{PLENTY_BYTES, RESERVE_BYTES, Writer, faulty, node};
+
+use crate::support::writer;
 
 /// The operations of an append are one write and one sync.
 const SYNC_OF_NEXT_APPEND: u64 = 2;

@@ -12,8 +12,8 @@ use std::time::{Duration, Instant};
 use std::{env, thread};
 
 use hadoop_proto::qjournal::{GetJournaledEditsResponseProto, JournalRequestProto};
-use journalnode::editlog::{MIN_OP_BYTES, encode_header, encode_op};
-use journalnode::types::{LayoutVersion, TxId};
+use journalnode_log::editlog::{MIN_OP_BYTES, encode_header, encode_op};
+use journalnode_log::types::{LayoutVersion, TxId};
 use tempfile::TempDir;
 
 use crate::support::{ConfigDir, Node, RawConnection, bare_command, requests};

@@ -1,18 +1,15 @@
 //! Reads of the newest transactions: from the cache, from files, or refused.
 
-use std::{
-    path::PathBuf,
-    sync::{Arc, Mutex},
-    time::Duration,
-};
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
-use journalnode::{
-    editlog::{Checkpoint, Position, encode_header, encode_op},
-    engine::{Failure, Refusal},
-    journal::{Blocking, Hints, JournalOptions, Progress},
-    storage::disk::{Disk, OpenMode, RealDisk, faulty::FaultyDisk},
-    types::{JournalId, LayoutVersion, SegmentFile, TxId},
-};
+use journalnode::journal::{Blocking, Hints, JournalOptions, Progress};
+use journalnode_log::editlog::{Checkpoint, Position, encode_header, encode_op};
+use journalnode_log::engine::{Failure, Refusal};
+use journalnode_log::storage::disk::faulty::FaultyDisk;
+use journalnode_log::storage::disk::{Disk, OpenMode, RealDisk};
+use journalnode_log::types::{JournalId, LayoutVersion, SegmentFile, TxId};
 use tempfile::TempDir;
 
 use crate::support::writer::{Writer, faulty, node, node_with, options};

@@ -10,10 +10,10 @@ use std::sync::Arc;
 use bytes::Bytes;
 use hadoop_conf::{Configuration, Environment, GenericOptions};
 use journalnode::daemon::{Daemon, Exit};
-use journalnode::engine::{Effect, ScanTarget};
-use journalnode::storage::disk::RealDisk;
-use journalnode::storage::{Contents, JournalStorage, StorageOptions};
-use journalnode::types::{
+use journalnode_log::engine::{Effect, ScanTarget};
+use journalnode_log::storage::disk::RealDisk;
+use journalnode_log::storage::{Contents, JournalStorage, StorageOptions};
+use journalnode_log::types::{
     Epoch, LayoutVersion, PaxosRecord, SegmentFile, SegmentState, StorageInfo, TxId,
 };
 use kept::{PREALLOCATED_BYTES, golden, unpack};

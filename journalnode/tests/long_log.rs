@@ -6,12 +6,12 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use journalnode::editlog::{encode_header, encode_op};
-use journalnode::engine;
-use journalnode::fetch::SegmentFetcher;
 use journalnode::journal::{Journal, JournalOptions};
-use journalnode::storage::disk::{Disk, RealDisk};
-use journalnode::types::{JournalId, LayoutVersion, SegmentFile, TxId};
+use journalnode_client::fetch::SegmentFetcher;
+use journalnode_log::editlog::{encode_header, encode_op};
+use journalnode_log::engine;
+use journalnode_log::storage::disk::{Disk, RealDisk};
+use journalnode_log::types::{JournalId, LayoutVersion, SegmentFile, TxId};
 use tempfile::TempDir;
 
 use crate::support::hooked_disk::HookedDisk;

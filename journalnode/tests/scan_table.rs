@@ -1,10 +1,10 @@
 //! Every row of the table of scan outcomes (JN-119, JN-120, JN-121). Each was compared with
 //! what `EditLogFileInputStream.scanEditLog` of Hadoop 3.4.3 finds in the same file.
 
-use journalnode::editlog::{
+use journalnode_log::editlog::{
     MalformedRecords, ReadAt, ScanError, count, encode_header, encode_op, scan, split,
 };
-use journalnode::types::{LayoutVersion, TxId};
+use journalnode_log::types::{LayoutVersion, TxId};
 use proptest::prelude::*;
 
 const PADDING: [u8; 3000] = [0xFF; 3000];

@@ -11,6 +11,7 @@ use futures_util::future::join_all;
 use hadoop_conf::nameservices::{internal_nameservices, shared_edits_dir};
 use hadoop_conf::{Configuration, Fallbacks};
 use hadoop_health::model::FailedParts;
+use hadoop_health::web::Credentials;
 use hadoop_ipc::kerberos::{Service, journal_auth};
 use hadoop_ipc::server::{Server, ServerOptions, authorize_protocols};
 use hadoop_process::supervisor::{Supervisor, Watchdog};
@@ -18,6 +19,8 @@ use hadoop_security::{
     CachedGroups, GroupMapping, RpcService, SystemGroups, check_daemon_groups,
     check_sasl_whitelist, simple_user,
 };
+use journalnode_client::fetch::SegmentFetcher;
+use journalnode_log::storage::disk::RealDisk;
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
@@ -27,7 +30,6 @@ use super::bind::{bind_inspect, bind_rpc, bind_web};
 use super::end::{HandOverTrigger, ShutdownCause, SoleOwner, second_signal, unless_hung, until};
 use super::handover::{self, HandOverState, Predecessor, Program, Sockets};
 use super::{Exit, HandOverRequests, StartError};
-use crate::fetch::{Credentials, SegmentFetcher};
 use crate::http::{Filter, HttpServer, Site};
 use crate::index::{Follower, Index};
 use crate::inspect::{InspectContext, InspectServer};
@@ -42,7 +44,6 @@ use crate::settings::{
     why_downloads_are_closed,
 };
 use crate::slow_disk::SlowDiskWatch;
-use crate::storage::disk::RealDisk;
 use crate::sync::Syncers;
 
 /// The timeout for in-flight calls at shutdown. Hadoop's scripts kill the process after 5 s.

@@ -9,6 +9,9 @@ use axum::extract::State;
 use axum::http::{Response, StatusCode};
 use axum::response::IntoResponse;
 use hadoop_process::logging::without_error_codes;
+use journalnode_log::storage::disk::RealDisk;
+use journalnode_log::storage::{JournalFiles, StorageError};
+use journalnode_log::types::JournalId;
 use rustix::fs::{Access, access};
 use serde::Serialize;
 use tokio::time::timeout;
@@ -16,9 +19,6 @@ use tokio::time::timeout;
 use super::page::{TEXT, page};
 use super::site::Shared;
 use crate::journal::{JournalStatus, WriterRelation};
-use crate::storage::disk::RealDisk;
-use crate::storage::{JournalFiles, StorageError};
-use crate::types::JournalId;
 
 /// A roll aborts a NameNode that lacks a quorum, which `ok-to-stop` for this node rules out.
 const ROLL_ADVICE: &str = "Unless dfs.journalnode.restart.request-roll is false, the node \
@@ -260,8 +260,9 @@ async fn read_disks<T: Send + 'static>(
 
 #[cfg(test)]
 mod tests {
+    use journalnode_log::types::{Epoch, LayoutVersion, StorageInfo, TxId};
+
     use super::*;
-    use crate::types::{Epoch, LayoutVersion, StorageInfo, TxId};
 
     fn status(name: &str, formatted: bool) -> JournalStatus {
         let info = StorageInfo {

@@ -222,7 +222,6 @@ fn is_on(conf: &Configuration, key: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::settings::conf_of;
 
     /// A group mapping in which the user `ann` belongs to the group `ops`.
     #[derive(Debug)]
@@ -238,13 +237,16 @@ mod tests {
 
     #[test]
     fn without_authorization_everybody_sees_everything() {
-        assert!(!is_guarded(&conf_of(&[]), "/logLevel"));
+        assert!(!is_guarded(&hadoop_conf::Configuration::of_pairs(&[]), "/logLevel"));
     }
 
     #[test]
     fn with_authorization_log_levels_require_an_administrator() {
-        let conf =
-            conf_of(&[ON, ("dfs.cluster.administrators", "hdfs,bob ops"), (STATIC_USER, "x")]);
+        let conf = hadoop_conf::Configuration::of_pairs(&[
+            ON,
+            ("dfs.cluster.administrators", "hdfs,bob ops"),
+            (STATIC_USER, "x"),
+        ]);
         assert!(is_guarded(&conf, "/logLevel"));
         assert!(!is_guarded(&conf, "/jmx") && !is_guarded(&conf, "/getJournal"));
         let refused = |query| is_refused(&conf, &Ops, query, None);
@@ -258,7 +260,7 @@ mod tests {
     #[test]
     fn process_pages_can_be_restricted_too() {
         let closed = ("hadoop.security.instrumentation.requires.admin", "true");
-        let conf = conf_of(&[ON, closed]);
+        let conf = hadoop_conf::Configuration::of_pairs(&[ON, closed]);
         for path in ["/jmx", "/stacks", "/metrics", "/prom", "/overview", "/overview.json"] {
             assert!(is_guarded(&conf, path), "{path}");
         }
@@ -270,7 +272,7 @@ mod tests {
         let open =
             ("hadoop.http.authentication.kerberos.endpoint.whitelist", "/ready, /metrics,/jmx");
         let closed = ("hadoop.security.instrumentation.requires.admin", "true");
-        let conf = conf_of(&[ON, closed, open]);
+        let conf = hadoop_conf::Configuration::of_pairs(&[ON, closed, open]);
         assert!(!is_guarded(&conf, "/metrics"));
         assert!(is_guarded(&conf, "/prom") && is_guarded(&conf, "/jmx"), "as in Java");
     }

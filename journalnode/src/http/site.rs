@@ -183,11 +183,10 @@ pub enum InspectState {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::settings::conf_of;
 
     #[test]
     fn limits_and_headers_come_from_the_configuration() {
-        let conf = conf_of(&[
+        let conf = hadoop_conf::Configuration::of_pairs(&[
             ("hadoop.http.idle_timeout.ms", "1500"),
             ("hadoop.http.max.request.header.size", "1"),
             ("hadoop.http.header.X-Frame-Options", "DENY"),

@@ -3,12 +3,11 @@
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use journalnode_log::types::{JournalId, StorageInfo};
 use prost::Message;
 
-use super::key;
-use super::key::{KeyRange, Keys, SCHEMA, SCHEMA_KEY};
+use super::key::{self, KeyRange, Keys, SCHEMA, SCHEMA_KEY};
 use super::store::{Batch, Store, StoreError};
-use crate::types::{JournalId, StorageInfo};
 
 /// A typed view of a store's keys and values. Cheap to clone.
 #[derive(Clone, Debug)]

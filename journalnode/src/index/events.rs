@@ -1,10 +1,10 @@
+use journalnode_log::types::{Epoch, JournalId, TxId};
 use prost::Message;
 
 use super::entries::{Entries, from_millis, to_millis};
 use super::key::{Keys, last_number};
 use super::store::{Batch, StoreError};
 use crate::journal::history_event::{HistoryEvent, HistoryKind, HistoryQuery};
-use crate::types::{Epoch, JournalId, TxId};
 
 /// The number of events kept per journal. At three events per roll and one roll every two minutes,
 /// this covers a month and a half.
@@ -152,10 +152,11 @@ mod tests {
     use std::sync::Arc;
     use std::time::{Duration, UNIX_EPOCH};
 
+    use journalnode_log::types::Epoch;
+
     use super::*;
     use crate::index::store::MemoryStore;
     use crate::journal::history_event::HistoryKind;
-    use crate::types::Epoch;
 
     fn entries() -> Entries {
         Entries::new(Arc::new(MemoryStore::default()))

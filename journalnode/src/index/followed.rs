@@ -2,6 +2,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::time::{Duration, Instant, SystemTime};
 
+use journalnode_log::editlog::Checkpoint;
+use journalnode_log::storage::paced_file::{PacedFile, ReadPace, SegmentRecord};
+use journalnode_log::types::{SegmentFile, TxId};
 use tracing::{debug, info};
 
 use super::entries::{Entries, KnownJournal};
@@ -10,10 +13,7 @@ use super::shared::Shared;
 use super::store::StoreError;
 use super::walk::{IndexFault, SegmentWalk};
 use super::{HistoryEvent, HistoryKind};
-use crate::editlog::Checkpoint;
 use crate::journal::{Journal, JournalSummary};
-use crate::storage::paced_file::{PacedFile, ReadPace, SegmentRecord};
-use crate::types::{SegmentFile, TxId};
 
 /// The minimum delay before retrying an unreadable finalized segment. The scrub reports such
 /// segments.

@@ -6,6 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant, SystemTime};
 
+use journalnode_log::storage::paced_file::ReadPace;
+use journalnode_log::types::JournalId;
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -20,8 +22,6 @@ use super::store_manager::StoreManager;
 use super::walk::IndexFault;
 use super::{HistoryEvent, HistoryKind, Index, IndexState};
 use crate::journal::{Journal, JournalSummary};
-use crate::storage::paced_file::ReadPace;
-use crate::types::JournalId;
 
 /// The polling interval while any journal is changing.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -308,7 +308,7 @@ mod tests {
         let since = Instant::now();
         let mut idleness = Idleness { summaries: Vec::new(), since };
         let intervals = [(0, 1), (2, 1), (8, 1), (600, 1), (605, 2)].map(|(second, txid)| {
-            let highest_written = crate::types::TxId(txid);
+            let highest_written = journalnode_log::types::TxId(txid);
             let summary = JournalSummary { files: (0, None, None), open: None, highest_written };
             idleness.next_interval(vec![summary], since + Duration::from_secs(second)).as_millis()
         });

@@ -1,4 +1,4 @@
-use crate::types::{JournalId, SegmentFile, TxId};
+use journalnode_log::types::{JournalId, SegmentFile, TxId};
 
 /// The schema version. Increment it for every change to keys or values that an older build would
 /// misread.

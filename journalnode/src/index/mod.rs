@@ -36,18 +36,18 @@ use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use journalnode_log::storage::paced_file::SegmentRecord;
+use journalnode_log::types::{JournalId, SegmentFile, TxId};
 use shared::Shared;
 use store::StoreError;
 use thiserror::Error;
 use tokio::time::timeout;
 
 use crate::journal::Hints;
-use crate::storage::paced_file::SegmentRecord;
-use crate::types::{JournalId, SegmentFile, TxId};
 
-pub use crate::editlog::{Checkpoint, Position};
 pub use crate::journal::history_event::{HistoryEvent, HistoryKind, HistoryQuery};
 pub use follower::{Follower, Journals};
+pub use journalnode_log::editlog::{Checkpoint, Position};
 
 /// The index of all journals of the process. Cheap to clone.
 ///

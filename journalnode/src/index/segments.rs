@@ -1,14 +1,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
+use journalnode_log::editlog::{Checkpoint, Position};
+use journalnode_log::storage::paced_file::{Digest, SegmentRecord};
+use journalnode_log::types::{JournalId, LayoutVersion, SegmentFile, TxId};
 use prost::Message;
 
 use super::entries::{Entries, FinalizedSegment, from_millis, to_millis};
-use super::key;
-use super::key::Keys;
+use super::key::{self, Keys};
 use super::store::{Batch, StoreError};
-use crate::editlog::{Checkpoint, Position};
-use crate::storage::paced_file::{Digest, SegmentRecord};
-use crate::types::{JournalId, LayoutVersion, SegmentFile, TxId};
 
 const LOWEST: TxId = TxId(i64::MIN);
 
@@ -223,10 +222,11 @@ mod tests {
     use std::sync::Arc;
     use std::time::{Duration, UNIX_EPOCH};
 
+    use journalnode_log::storage::paced_file::Digest;
+    use journalnode_log::types::LayoutVersion;
+
     use super::*;
     use crate::index::store::MemoryStore;
-    use crate::storage::paced_file::Digest;
-    use crate::types::LayoutVersion;
 
     fn journal() -> JournalId {
         JournalId::new("j").unwrap()

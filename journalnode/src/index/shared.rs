@@ -4,12 +4,12 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::Duration;
 
+use journalnode_log::editlog::Checkpoint;
+use journalnode_log::types::{JournalId, TxId};
 use tokio::sync::{Notify, watch};
 
 use super::entries::Entries;
 use super::{Counters, HistoryEvent, IndexError, IndexOptions, IndexState};
-use crate::editlog::Checkpoint;
-use crate::types::{JournalId, TxId};
 
 /// The maximum number of events waiting to be written.
 const MAX_WAITING: usize = 4096;

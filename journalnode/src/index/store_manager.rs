@@ -1,6 +1,5 @@
 use std::collections::BTreeMap;
-use std::fs;
-use std::fs::DirBuilder;
+use std::fs::{self, DirBuilder};
 use std::io::ErrorKind;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
@@ -8,14 +7,14 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
+use journalnode_log::editlog::Checkpoint;
+use journalnode_log::types::{JournalId, TxId};
 use tracing::{info, warn};
 
+use super::IndexState;
 use super::entries::{Entries, Schema};
 use super::shared::Shared;
-use super::store::{MARK, StoreError};
-use super::{IndexState, store};
-use crate::editlog::Checkpoint;
-use crate::types::{JournalId, TxId};
+use super::store::{self, MARK, StoreError};
 
 /// The delay before a retry after the index could not be opened or written.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);

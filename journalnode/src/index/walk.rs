@@ -1,9 +1,10 @@
+use journalnode_log::editlog::{Checkpoint, Position, Record, Records};
+use journalnode_log::storage::StorageError;
+use journalnode_log::storage::paced_file::{Digest, PacedFile, PacedReadError};
+use journalnode_log::types::TxId;
+
 use super::entries::FinalizedSegment;
 use super::store::StoreError;
-use crate::editlog::{Checkpoint, Position, Record, Records};
-use crate::storage::StorageError;
-use crate::storage::paced_file::{Digest, PacedFile, PacedReadError};
-use crate::types::TxId;
 
 /// The distance between indexed positions, in bytes. It bounds the amount of data that must be read
 /// to find a transaction.
@@ -152,12 +153,13 @@ impl From<StorageError> for IndexFault {
 mod tests {
     use std::path::Path;
 
+    use journalnode_log::editlog::{OP_INVALID, encode_header, encode_op};
+    use journalnode_log::storage::disk::faulty::FaultyDisk;
+    use journalnode_log::storage::disk::{Disk, DiskFile, OpenMode};
+    use journalnode_log::storage::paced_file::ReadPace;
+    use journalnode_log::types::LayoutVersion;
+
     use super::*;
-    use crate::editlog::{OP_INVALID, encode_header, encode_op};
-    use crate::storage::disk::faulty::FaultyDisk;
-    use crate::storage::disk::{Disk, DiskFile, OpenMode};
-    use crate::storage::paced_file::ReadPace;
-    use crate::types::LayoutVersion;
 
     const OP_BYTES: u64 = 1017;
 

@@ -3,6 +3,7 @@ use std::io;
 use std::time::Duration;
 
 use hadoop_conf::HostPort;
+use hadoop_health::web::root_cause;
 use hadoop_proto::inspect::v1::inspect_client::InspectClient as Grpc;
 use hadoop_proto::inspect::v1::{
     HistoryRequest, HistoryResponse, ScrubRequest, ScrubResponse, StatusRequest, StatusResponse,
@@ -15,7 +16,6 @@ use tonic::{Code, Status, Streaming};
 use super::limits::{KEEP_ALIVE_INTERVAL, KEEP_ALIVE_TIMEOUT, MAX_ANSWER_BYTES};
 use super::options::Pem;
 use super::{InspectError, TlsFiles};
-use crate::fetch::root_cause;
 
 /// Time limit for connecting to a node.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);

@@ -3,13 +3,13 @@ use std::time::Duration;
 use hadoop_process::logging::without_error_codes;
 use hadoop_process::plural::counted;
 use hadoop_proto::inspect::v1;
+use journalnode_log::types::{Epoch, TxId};
 use tokio::task::spawn_blocking;
 use tonic::Status;
 
 use super::InspectContext;
 use super::status::millis_since_epoch;
 use crate::index::{HistoryEvent, HistoryKind, HistoryQuery};
-use crate::types::{Epoch, TxId};
 
 /// The maximum number of events in one response.
 const MAX_EVENTS: usize = 1000;

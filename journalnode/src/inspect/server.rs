@@ -7,6 +7,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
+use hadoop_health::web::root_cause;
 use hadoop_process::host::acceptor::{Acceptor, Overflow, Slot};
 use hadoop_process::host::ports::{self, JOURNALNODE};
 use hadoop_proto::inspect::v1::inspect_server::InspectServer as Grpc;
@@ -28,7 +29,6 @@ use super::limits::{
 use super::options::Pem;
 use super::service::InspectService;
 use super::{InspectAddress, InspectContext, InspectError};
-use crate::fetch::root_cause;
 
 /// The inspection service, bound to its address.
 #[derive(Debug)]

@@ -9,6 +9,7 @@ use hadoop_proto::inspect::v1::{
     HistoryRequest, HistoryResponse, ScrubFinding, ScrubProgress, ScrubRequest, ScrubResponse,
     ScrubSummary, StatusRequest, StatusResponse, TailRequest, TailResponse, WatchRequest,
 };
+use journalnode_log::types::{JournalId, SegmentFile};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status};
@@ -18,7 +19,6 @@ use super::context::{InspectContext, LongCalls, ResponseSender, ResponseStream};
 use super::{history, status, tail};
 use crate::journal::Journal;
 use crate::scrub::{Finding, ScrubEvent, Scrubber};
-use crate::types::{JournalId, SegmentFile};
 
 /// Implements the gRPC service defined in `proto/inspect/v1`.
 pub(super) struct InspectService {

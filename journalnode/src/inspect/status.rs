@@ -3,6 +3,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use hadoop_process::logging::without_error_codes;
 use hadoop_proto::inspect::v1::{self, StatusResponse, WatchRequest};
+use journalnode_log::types::TxId;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 use tonic::Status;
@@ -14,7 +15,6 @@ use crate::index::{IndexState, IndexStatus};
 use crate::journal::{Journal, JournalStatus, WriterRelation};
 use crate::metrics::{HistogramFigures, LatencyHistogram, LatencyQuantiles};
 use crate::scrub::Scrubber;
-use crate::types::TxId;
 use crate::version;
 
 /// Returns the current status of the node.

@@ -1,18 +1,17 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hadoop_proto::inspect::v1;
-use hadoop_proto::inspect::v1::{TailRequest, TailResponse, Transaction};
+use hadoop_proto::inspect::v1::{self, TailRequest, TailResponse, Transaction};
+use journalnode_log::editlog::{Op, OpDecoder};
+use journalnode_log::engine::{Failure, Refusal};
+use journalnode_log::types::TxId;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 use tonic::Status;
 
 use super::InspectContext;
 use super::context::ResponseSender;
-use crate::engine::{Failure, Refusal};
 use crate::journal::{Journal, Progress};
-use crate::quorum::engine::{Op, OpDecoder};
-use crate::types::TxId;
 
 /// The maximum number of transactions in one read.
 const MAX_TXNS: u32 = 1000;
@@ -196,8 +195,9 @@ impl TransactionDescriber {
 
 #[cfg(test)]
 mod tests {
+    use journalnode_log::editlog::encode_op;
+
     use super::*;
-    use crate::editlog::encode_op;
 
     fn op(code: u8, txid: i64) -> Op {
         Op { txid: TxId(txid), bytes: encode_op(code, TxId(txid), b"body").into() }

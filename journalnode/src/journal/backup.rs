@@ -6,11 +6,11 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use hadoop_health::model::{ArchiverStatus, PartFailure};
+use journalnode_log::storage::StorageError;
 use tokio::time::Instant;
 use tracing::{debug, warn};
 
 use super::Journal;
-use crate::storage::StorageError;
 
 /// The minimum interval between two writes of the archiver's report to disk. After a restart with
 /// no archiver running, the reported age of the backup may be too high by up to this interval.

@@ -8,6 +8,9 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use hadoop_process::tools::time::now_ms;
+use journalnode_log::engine::{self, Effect, ResumeState};
+use journalnode_log::storage::ExportedSegment;
+use journalnode_log::types::Epoch;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout};
 use tracing::{info, warn};
@@ -15,9 +18,6 @@ use tracing::{info, warn};
 use super::hand_over::saved_state::SavedState;
 use super::writer_watch::WriterConnection;
 use super::{ExportError, Journal, Owner};
-use crate::engine::{self, Effect, ResumeState};
-use crate::storage::ExportedSegment;
-use crate::types::Epoch;
 
 /// How long a batch waits for the peers' confirmation: half of the writer's default timeout.
 /// Without the confirmation, the writer excludes the node until the next roll.

@@ -6,12 +6,12 @@
 
 use std::sync::{Arc, MutexGuard, PoisonError};
 
+use journalnode_log::engine::Refusal;
+use journalnode_log::storage::StorageError;
+use journalnode_log::storage::disk::HeldLock;
 use tracing::{info, warn};
 
 use super::{Blocking, Journal};
-use crate::engine::Refusal;
-use crate::storage::StorageError;
-use crate::storage::disk::HeldLock;
 
 impl Journal {
     /// Returns the reason why neither a format nor a rejoin may create this journal, if any.

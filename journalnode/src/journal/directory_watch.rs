@@ -11,11 +11,11 @@ use std::sync::atomic::Ordering::{Relaxed, SeqCst};
 use std::time::Duration;
 
 use hadoop_process::task;
+use journalnode_log::engine::Failure;
 use tokio::sync::{MutexGuard, watch};
 use tokio::time::{sleep, timeout};
 
 use super::{Blocking, Journal, Owner};
-use crate::engine::Failure;
 
 /// The time between recording a timestamp and checking the files. It must exceed one tick of the
 /// file system's clock, which is a whole second on some file systems.

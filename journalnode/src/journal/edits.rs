@@ -3,19 +3,18 @@ use std::fmt::Debug;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
+use journalnode_log::editlog::{Checkpoint, Defect, Position};
+use journalnode_log::engine::cache::CachedEdits;
+use journalnode_log::engine::{
+    self, Answer, CommitVerdict, EditsQuery, EditsSource, Failure, LastBatch, Refusal, ScanTarget,
+    Tail, TailPeriod,
+};
+use journalnode_log::storage::StorageError;
+use journalnode_log::types::{JournalId, TxId};
 use tracing::{error, warn};
 
 use super::Journal;
 use super::history_event::HistoryEvent;
-use crate::editlog::{Checkpoint, Defect, Position};
-use crate::engine;
-use crate::engine::cache::CachedEdits;
-use crate::engine::{
-    Answer, CommitVerdict, EditsQuery, EditsSource, Failure, LastBatch, Refusal, ScanTarget, Tail,
-    TailPeriod,
-};
-use crate::storage::StorageError;
-use crate::types::{JournalId, TxId};
 
 /// Reads the newest transactions, using position hints to reduce disk reads.
 impl Journal {

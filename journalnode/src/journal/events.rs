@@ -2,13 +2,13 @@ use std::net::SocketAddr;
 use std::time::{Duration, SystemTime};
 
 use hadoop_process::plural::counted;
+use journalnode_log::engine::{Effect, Outcome, Rejoin, SegmentDamage};
+use journalnode_log::types::SegmentFile;
 use tracing::field::display;
 use tracing::{error, info, warn};
 
 use super::Journal;
 use super::history_event::{HistoryEvent, HistoryKind};
-use crate::engine::{Effect, Outcome, Rejoin, SegmentDamage};
-use crate::types::SegmentFile;
 
 /// A sync that takes longer than this is logged. The writer times out after 20 seconds.
 const SLOW_SYNC_THRESHOLD: Duration = Duration::from_secs(1);

@@ -6,13 +6,13 @@ use std::time::{Duration, SystemTime};
 
 use hadoop_process::plural::counted;
 use hadoop_process::task;
+use journalnode_log::engine::{self, Decision, Effect, Failure, Format};
+use journalnode_log::storage::StorageError;
+use journalnode_log::types::{Epoch, SegmentFile};
 use tokio::time::{Instant, sleep};
 use tracing::{error, warn};
 
 use super::{Journal, Owner, fault};
-use crate::engine::{self, Decision, Effect, Failure, Format};
-use crate::storage::StorageError;
-use crate::types::{Epoch, SegmentFile};
 
 /// The name under which a failure to check the directory is reported.
 const PART: &str = "the directory watch";

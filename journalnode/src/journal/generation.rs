@@ -3,8 +3,9 @@
 use std::sync::PoisonError;
 use std::sync::atomic::Ordering::SeqCst;
 
+use journalnode_log::engine::{Decision, Failure, Fault, State};
+
 use super::Journal;
-use crate::engine::{Decision, Failure, Fault, State};
 
 /// Counts how often a journal has received a formatted directory, for example through a format, a
 /// rejoin, a rollback or a manual copy. Downloads and rejoin goals are valid for one generation.

@@ -6,18 +6,18 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
+use journalnode_client::fetch::SegmentFetcher;
+use journalnode_log::engine::cache::EditsCache;
+use journalnode_log::engine::{Mismatch, OpenSegment, ResumeState, State};
+use journalnode_log::storage::disk::Disk;
+use journalnode_log::storage::{ExportedSegment, JournalStorage, StorageError};
+use journalnode_log::types::JournalId;
 use thiserror::Error;
 use tokio::sync::MutexGuard;
 use tokio::time::Instant;
 use tracing::{error, info, warn};
 
 use super::{HintsCell, Journal, JournalOptions, Owner};
-use crate::engine::cache::EditsCache;
-use crate::engine::{Mismatch, OpenSegment, ResumeState, State};
-use crate::fetch::SegmentFetcher;
-use crate::storage::disk::Disk;
-use crate::storage::{ExportedSegment, JournalStorage, StorageError};
-use crate::types::JournalId;
 
 /// A guard that blocks all changes to a journal until it is dropped.
 #[derive(Debug)]

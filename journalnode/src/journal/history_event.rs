@@ -3,8 +3,7 @@
 use std::time::SystemTime;
 
 use hadoop_process::plural::counted;
-
-use crate::types::{Epoch, JournalId, TxId};
+use journalnode_log::types::{Epoch, JournalId, TxId};
 
 /// An event in the history of a journal.
 #[derive(Clone, Debug, PartialEq, Eq)]

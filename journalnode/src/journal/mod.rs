@@ -31,30 +31,30 @@ use clean_shutdown::SegmentClaim;
 use directory_watch::DirectoryWatch;
 use edits::Positions;
 use hadoop_health::model::FailedParts;
+use journalnode_client::fetch::SegmentFetcher;
+use journalnode_log::engine::cache::EditsCache;
+use journalnode_log::engine::{
+    self, Answer, CommitVerdict, Contents, Decision, Effect, Facts, Failure, Fault, LastBatch,
+    Outcome, Query, SegmentFault, State,
+};
+use journalnode_log::storage::disk::{Disk, HeldLock};
+use journalnode_log::storage::{
+    AppendFault, JournalFiles, JournalStorage, OpenedSegment, StorageError, StorageOptions,
+};
+use journalnode_log::types::{JournalId, SegmentFile, TxId};
 use tokio::sync::{Mutex, MutexGuard, watch};
 use tracing::error;
 use waiting::Waiting;
 use writer_watch::WriterWatch;
 
-use crate::engine::cache::EditsCache;
-use crate::engine::{
-    self, Answer, CommitVerdict, Contents, Decision, Effect, Facts, Failure, Fault, LastBatch,
-    Outcome, Query, SegmentFault, State,
-};
-use crate::fetch::SegmentFetcher;
 use crate::metrics::{JournalMetrics, ScrubMetrics};
-use crate::storage::disk::{Disk, HeldLock};
-use crate::storage::{
-    AppendFault, JournalFiles, JournalStorage, OpenedSegment, StorageError, StorageOptions,
-};
-use crate::types::{JournalId, SegmentFile, TxId};
 
-pub use crate::storage::disk::Blocking;
 pub(crate) use clean_shutdown::WriterHandOver;
 pub use edits::{Hints, HintsCell};
 pub(crate) use generation::Generation;
 pub(crate) use hand_over::saved_state::SavedState;
 pub use hand_over::{ExportError, ExportedJournal, FrozenJournal};
+pub use journalnode_log::storage::disk::Blocking;
 pub(crate) use status::JournalSummary;
 pub use status::{JournalStatus, Progress, RejoinProgress};
 pub(crate) use waiting::DiskTurns;

@@ -4,14 +4,14 @@ use std::time::{Duration, Instant, SystemTime};
 
 use hadoop_health::model::FinalizedSegment;
 use hadoop_health::overview;
+use journalnode_log::engine::{SegmentDamage, State};
+use journalnode_log::storage::PREALLOCATION_BYTES;
+use journalnode_log::storage::disk::{Disk, RealDisk};
+use journalnode_log::types::{Epoch, JournalId, SegmentFile, StorageInfo, TxId};
 use tokio::sync::watch;
 
 use super::{Blocking, Journal, Running, Writer, WriterRelation};
-use crate::engine::{SegmentDamage, State};
 use crate::metrics::ScrubMetrics;
-use crate::storage::PREALLOCATION_BYTES;
-use crate::storage::disk::{Disk, RealDisk};
-use crate::types::{Epoch, JournalId, SegmentFile, StorageInfo, TxId};
 
 /// A snapshot of a journal's status, for operators and monitoring.
 #[derive(Clone, Debug, PartialEq, Eq)]

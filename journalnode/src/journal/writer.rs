@@ -5,14 +5,14 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
+use journalnode_log::engine::{Effect, Failure, Refusal};
+use journalnode_log::types::Epoch;
 use tokio::time::Instant;
 use tracing::{info, warn};
 
 use super::Journal;
 use super::history_event::HistoryKind;
 use super::writer_watch::{Writer, WriterWatch};
-use crate::engine::{Effect, Failure, Refusal};
-use crate::types::Epoch;
 
 /// A request that waits at least this long for the owner lock is logged.
 const SLOW_WAIT_THRESHOLD: Duration = Duration::from_secs(1);

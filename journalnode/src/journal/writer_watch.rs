@@ -7,11 +7,10 @@
 use std::net::SocketAddr;
 use std::time::{Duration, SystemTime};
 
+use journalnode_log::engine::Effect;
+use journalnode_log::types::Epoch;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
-
-use crate::engine::Effect;
-use crate::types::Epoch;
 
 /// The ID of one of Hadoop's RPC clients.
 type ClientId = [u8; 16];
@@ -243,8 +242,9 @@ fn age(time: Option<Instant>, now: Instant) -> Duration {
 
 #[cfg(test)]
 mod tests {
+    use journalnode_log::types::{LayoutVersion, TxId};
+
     use super::*;
-    use crate::types::{LayoutVersion, TxId};
 
     struct Followed {
         watch: WriterWatch,

@@ -6,9 +6,9 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use hadoop_health::model::{Hours, JournalNodeHours};
 use hadoop_process::tools::time::now_ms;
+use journalnode_log::engine::EditsSource;
 
 use super::{LatencyHistogram, LatencyQuantiles, LatencyWindow};
-use crate::engine::EditsSource;
 
 /// Lengths of the latency windows, in seconds (`JournalMetrics.QUANTILE_INTERVALS`).
 const WINDOWS_SECONDS: [u64; 3] = [60, 300, 3600];

@@ -5,12 +5,12 @@ use std::sync::{Mutex, PoisonError};
 
 use hadoop_process::host::files::{self, existing_parent};
 use hadoop_process::logging::without_error_codes;
+use journalnode_log::types::JournalId;
 use rustix::fs::{Access, access};
 use rustix::io::Errno;
 use thiserror::Error;
 
 use crate::journal::DiskTurns;
-use crate::types::JournalId;
 
 /// The directories of the journals: `dfs.journalnode.edits.dir`, and
 /// `dfs.journalnode.edits.dir.<nameservice>` for nameservices that have their own directory.

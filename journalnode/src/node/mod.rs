@@ -11,21 +11,21 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use hadoop_health::model::{FailedParts, ShutdownPhase};
+use journalnode_client::fetch::SegmentFetcher;
+use journalnode_log::engine::Failure;
+use journalnode_log::storage::disk::Disk;
+use journalnode_log::types::{BadJournalId, JournalId};
 use thiserror::Error;
 use tokio::sync::OnceCell;
 use tokio::time::Instant;
 use tracing::{error, info, warn};
 
-use crate::engine::Failure;
-use crate::fetch::SegmentFetcher;
 use crate::index::{Index, Journals};
 use crate::journal::{
     Blocking, ExportError, ExportedJournal, Hints, HintsCell, Journal, JournalOptions,
     WriterRelation, WriterSigns,
 };
-use crate::storage::disk::Disk;
 use crate::sync::{Peers, RejoinMode, Syncers};
-use crate::types::{BadJournalId, JournalId};
 
 pub use edits_directories::{DirectoryError, EditsDirectories, check_edits_directory};
 

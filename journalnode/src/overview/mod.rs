@@ -19,15 +19,15 @@ use hadoop_health::model::{
 use hadoop_health::overview::{JournalNode, JournalNodeState, JournalReport, Overview, Response};
 use hadoop_health::poll::{ClusterAccess, NameservicePoller, Reader, judge_cluster};
 use hadoop_health::poll_cache::PollCache;
+use hadoop_health::web::Credentials;
 use hadoop_ipc::client::Identity;
 use hadoop_process::tools::time::now_ms;
+use journalnode_log::types::TxId;
 use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
 
-use crate::fetch::Credentials;
 use crate::journal::Journal;
 use crate::node;
-use crate::types::TxId;
 
 /// The number of controllers from which an overview is requested at the same time. Each of them
 /// polls every NameNode of the federation.

@@ -4,11 +4,11 @@
 
 use std::time::Duration;
 
+use journalnode_log::engine::CommitVerdict;
 use tokio::time::sleep;
 use tracing::warn;
 
 use super::probe::QuorumProbe;
-use crate::engine::CommitVerdict;
 use crate::journal::Journal;
 
 /// A busy writer confirms each batch with the next one within this time, and so causes no poll.

@@ -11,12 +11,13 @@ use hadoop_conf::Configuration;
 use hadoop_conf::nameservices::SharedEditsError;
 use hadoop_health::poll::ClusterAccess;
 use hadoop_process::task::spawn_blocking;
+use journalnode_client::configured::ConfiguredJournal;
+use journalnode_log::types::JournalId;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::warn;
 
 use super::commit_check::confirm_last_batches;
-use super::configured::ConfiguredJournal;
 use super::lag_check::LagCheck;
 use super::missing_journal::MissingJournal;
 use super::namenodes::NameNodes;
@@ -27,7 +28,6 @@ use super::shutdown_guard::{GuardedJournal, await_safe_shutdown};
 use crate::journal::Journal;
 use crate::node::JournalNode;
 use crate::sync::is_self;
-use crate::types::JournalId;
 
 /// How often to check whether a client request has loaded a journal that this node was not expected
 /// to host.

@@ -6,9 +6,9 @@ use std::time::Duration;
 use hadoop_conf::Configuration;
 use hadoop_health::model::{Sources, SyncState};
 use hadoop_health::poll::{ClusterAccess, JournalPoller};
+use journalnode_client::configured::ConfiguredJournal;
 use tokio::time::{Instant, timeout_at};
 
-use super::configured::ConfiguredJournal;
 use super::namenodes::NameNodes;
 use crate::journal::Journal;
 

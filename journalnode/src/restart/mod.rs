@@ -21,7 +21,6 @@
 //! and a killed node cannot resume its segment. The shim allows 90 s or `HADOOP_STOP_TIMEOUT`.
 
 mod commit_check;
-mod configured;
 mod coordinator;
 mod lag_check;
 mod missing_journal;
@@ -39,7 +38,6 @@ mod stop_check;
 mod writer_monitor;
 mod writer_reach;
 
-pub(crate) use configured::ConfiguredJournal;
 pub(crate) use coordinator::{RestartCoordinator, RestartOptions};
 pub(crate) use hadoop_health::poll::ClusterAccess;
 pub(crate) use namenodes::{NameNodes, RollError};

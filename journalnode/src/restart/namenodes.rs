@@ -26,8 +26,8 @@ use hadoop_proto::client_protocol::{EmptyProto, TxIdRequest};
 use hadoop_proto::common::{
     GetServiceStatusRequestProto, GetServiceStatusResponseProto, HaServiceStateProto,
 };
+use journalnode_client::configured::RpcAddresses;
 
-use super::configured::RpcAddresses;
 use super::quorum::WriterState;
 
 /// A NameNode that accepts no connection in this time does not delay a shutdown.

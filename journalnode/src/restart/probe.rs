@@ -6,8 +6,10 @@ use hadoop_conf::{Configuration, HostPort};
 use hadoop_health::model::Sources;
 use hadoop_health::poll::{ClusterAccess, JournalPoller, PolledJournal, Reader};
 use hadoop_health::reason;
+use journalnode_client::configured::{
+    ConfiguredJournal, writer_aborts_handshakes, writer_max_idle,
+};
 
-use super::configured::{ConfiguredJournal, writer_aborts_handshakes, writer_max_idle};
 use super::quorum::{Member, QuorumState};
 
 /// The clients for the JournalNodes of one journal.

@@ -6,8 +6,7 @@ use std::time::Duration;
 
 use hadoop_conf::HostPort;
 use hadoop_health::model::{JournalNodeInfo, PollErrorKind, ShutdownPhase, SyncState};
-
-use crate::engine::{CommitVerdict, LastBatch};
+use journalnode_log::engine::{CommitVerdict, LastBatch};
 
 /// The part of a JournalNode's state that matters for a restart.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -337,10 +336,10 @@ impl QuorumState {
 #[cfg(test)]
 pub(super) mod tests {
     use hadoop_health::model::{PollError, Standing};
+    use journalnode_log::types::{Epoch, TxId};
 
     use super::MemberState::{Excluded, InSync, Lagging, NotFormatted, Unreachable};
     use super::*;
-    use crate::types::{Epoch, TxId};
 
     pub(in crate::restart) fn quorum(states: impl IntoIterator<Item = MemberState>) -> QuorumState {
         let member = |(index, state)| Member {

@@ -10,6 +10,7 @@ use std::time::Duration;
 use futures_util::future::{join_all, select_all};
 use hadoop_health::model::ShutdownPhase;
 use hadoop_process::task;
+use journalnode_log::types::TxId;
 use rand::Rng;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{error, info, warn};
@@ -22,7 +23,6 @@ use super::schedule::{RollCheck, ShutdownRollSchedule};
 use super::writer_monitor::WriterMonitor;
 use crate::journal::Journal;
 use crate::node::JournalNode;
-use crate::types::TxId;
 
 /// The range of the pause between two attempts to exit, in milliseconds. The pause is random, so
 /// that nodes that are stopping together do not keep blocking each other.

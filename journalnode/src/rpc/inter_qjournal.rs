@@ -18,6 +18,8 @@ use hadoop_proto::qjournal::{
     GetEditLogManifestRequestProto, GetEditLogManifestResponseProto, GetJournalStateRequestProto,
     GetStorageInfoRequestProto,
 };
+use journalnode_log::types::TxId;
+use journalnode_log::{engine, wire};
 use tokio::time::Instant;
 
 use super::{encode, exception, find, read};
@@ -26,8 +28,6 @@ use crate::journal::Journal;
 use crate::node::JournalNode;
 use crate::overview::report;
 use crate::sync::RejoinMode;
-use crate::types::TxId;
-use crate::{engine, wire};
 
 /// `InterQJournalProtocol`: requests between JournalNodes.
 #[derive(Debug)]

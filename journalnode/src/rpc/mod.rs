@@ -11,11 +11,11 @@ use hadoop_ipc::call::{RpcException, class_name};
 use hadoop_ipc::server::CallError;
 use hadoop_proto::Message;
 use hadoop_proto::qjournal::JournalIdProto;
+use journalnode_log::engine::{Decision, Facts, Failure, Refusal, State};
+use journalnode_log::types::JournalId;
 
-use crate::engine::{Decision, Facts, Failure, Refusal, State};
 use crate::journal::Journal;
 use crate::node::{DirectoryError, JournalNode, NodeError};
-use crate::types::JournalId;
 
 pub use inter_qjournal::{HttpAddress, InterQJournalProtocol};
 pub use qjournal::QJournalProtocol;

@@ -11,17 +11,17 @@ use hadoop_ipc::call::{RpcException, class_name};
 use hadoop_ipc::server::{Call, CallError, Protocol, ProtocolDescriptor, decode_request};
 use hadoop_proto::JsonProto;
 use hadoop_proto::qjournal::*;
+use journalnode_log::engine::{self, Decision, Facts, State};
+use journalnode_log::types::LayoutVersion;
+use journalnode_log::wire;
 use tokio::time::{Instant, sleep};
 use url::Url;
 
 use super::inter_qjournal::{call_extension, manifest};
 use super::{HttpAddress, encode, exception, find, read};
-use crate::engine::{self, Decision, Facts, State};
 use crate::http::KnownCallers;
 use crate::journal::Journal;
 use crate::node::JournalNode;
-use crate::types::LayoutVersion;
-use crate::wire;
 
 /// `QJournalProtocol`: the requests of a NameNode's QuorumJournalManager to a JournalNode.
 #[derive(Debug)]

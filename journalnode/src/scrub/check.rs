@@ -1,15 +1,14 @@
 use std::time::SystemTime;
 
+use journalnode_log::editlog::{self, Extent, HeaderFault, SegmentError};
+use journalnode_log::engine::SegmentDamage;
+use journalnode_log::storage::disk::DiskError;
+use journalnode_log::storage::paced_file::{Content, PacedFile, PacedReadError, ReadPace};
+use journalnode_log::storage::{JournalFiles, OpenedSegment, StorageError};
+use journalnode_log::types::{SegmentFile, TxId};
 use rustix::io::Errno;
 
 use super::SegmentRecord;
-use crate::editlog;
-use crate::editlog::{Extent, HeaderFault, SegmentError};
-use crate::engine::SegmentDamage;
-use crate::storage::disk::DiskError;
-use crate::storage::paced_file::{Content, PacedFile, PacedReadError, ReadPace};
-use crate::storage::{JournalFiles, OpenedSegment, StorageError};
-use crate::types::{SegmentFile, TxId};
 
 /// The result of reading a finalized segment from end to end.
 #[derive(Clone, Debug)]
@@ -164,11 +163,12 @@ mod tests {
     use std::path::{Path, PathBuf};
     use std::sync::Arc;
 
+    use journalnode_log::editlog::{encode_header, encode_op};
+    use journalnode_log::storage::disk::faulty::FaultyDisk;
+    use journalnode_log::storage::disk::{Disk, OpenMode};
+    use journalnode_log::types::LayoutVersion;
+
     use super::*;
-    use crate::editlog::{encode_header, encode_op};
-    use crate::storage::disk::faulty::FaultyDisk;
-    use crate::storage::disk::{Disk, OpenMode};
-    use crate::types::LayoutVersion;
 
     const FIRST: TxId = TxId(1);
 

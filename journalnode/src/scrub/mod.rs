@@ -8,6 +8,6 @@ mod check;
 mod repair;
 mod scrubber;
 
-pub use crate::storage::paced_file::{Digest, SegmentRecord};
 pub use check::Finding;
+pub use journalnode_log::storage::paced_file::{Digest, SegmentRecord};
 pub use scrubber::{NotChecked, ScrubEvent, ScrubOptions, ScrubTotals, Scrubber};

@@ -1,15 +1,15 @@
 use std::sync::Arc;
 
+use journalnode_client::fetch::SegmentFetcher;
+use journalnode_log::storage::JournalFiles;
+use journalnode_log::storage::paced_file::Content;
+use journalnode_log::types::{SegmentFile, StorageInfo};
+use journalnode_log::{editlog, engine};
 use tracing::warn;
 
 use super::{Digest, SegmentRecord};
-use crate::fetch::SegmentFetcher;
 use crate::journal::Journal;
-use crate::storage::JournalFiles;
-use crate::storage::paced_file::Content;
 use crate::sync::{Peer, Peers};
-use crate::types::{SegmentFile, StorageInfo};
-use crate::{editlog, engine};
 
 const NO_PEERS: &str = "there is no other JournalNode to fetch a copy from (see \
     dfs.namenode.shared.edits.dir and dfs.journalnode.enable.sync)";

@@ -2,6 +2,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use journalnode_log::engine::{self, SegmentDamage};
+use journalnode_log::storage::paced_file::{Content, ReadPace};
+use journalnode_log::types::{JournalId, SegmentFile};
 use thiserror::Error;
 use tokio::sync::mpsc::Sender;
 use tokio::sync::{MappedMutexGuard, Mutex, MutexGuard, Semaphore};
@@ -13,14 +16,10 @@ use tracing::{error, info, warn};
 use super::check::{Checked, ScrubVerdict, check};
 use super::repair::{Repair, Repaired};
 use super::{Finding, SegmentRecord};
-use crate::engine;
-use crate::engine::SegmentDamage;
 use crate::index::Index;
 use crate::journal::Journal;
 use crate::node::JournalNode;
-use crate::storage::paced_file::{Content, ReadPace};
 use crate::sync::Peers;
-use crate::types::{JournalId, SegmentFile};
 
 /// The interval between searches for segments that are due for a check. If the scrub interval is
 /// shorter, it is used instead.

@@ -342,7 +342,6 @@ mod tests {
     use std::net::IpAddr;
 
     use super::*;
-    use crate::settings::conf_of;
 
     #[derive(Debug)]
     struct NoNames;
@@ -363,7 +362,7 @@ mod tests {
 
     #[test]
     fn jn_129_namenodes_of_all_nameservices_are_authorized() {
-        let conf = conf_of(&[
+        let conf = hadoop_conf::Configuration::of_pairs(&[
             ("dfs.nameservices", "ns1,ns2"),
             ("dfs.ha.namenodes.ns1", "a,b"),
             ("dfs.namenode.rpc-address.ns1.a", "NN1.example.com:8020"),
@@ -384,7 +383,10 @@ mod tests {
     fn a_namenode_must_not_depend_on_a_rule_that_only_java_can_evaluate() {
         let check = |rules| {
             let pairs = [(keys::AUTH_TO_LOCAL, rules), (keys::NAMENODE_PRINCIPAL, "nn/_HOST@R")];
-            check_namenode_rules(&conf_of(&pairs), &Requestors::default())
+            check_namenode_rules(
+                &hadoop_conf::Configuration::of_pairs(&pairs),
+                &Requestors::default(),
+            )
         };
         assert!(check(r"RULE:[2:$1](\Qetl\E) RULE:[2:$1](nn)").is_err());
         check(r"RULE:[2:$1](nn) RULE:[2:$1](\Qetl\E)").unwrap();

@@ -179,10 +179,9 @@ fn without_dots(path: &Path) -> PathBuf {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::settings::conf_of;
 
     fn seconds(pairs: &[(&str, &str)]) -> u64 {
-        let conf = conf_of(pairs);
+        let conf = hadoop_conf::Configuration::of_pairs(pairs);
         idle_after(&conf).unwrap().as_secs()
     }
 
@@ -197,14 +196,14 @@ mod tests {
     }
 
     fn sync(pairs: &[(&str, &str)]) -> SyncOptions {
-        let conf = conf_of(pairs);
+        let conf = hadoop_conf::Configuration::of_pairs(pairs);
         sync_options(&conf, 7).unwrap()
     }
 
     #[test]
     fn jn_140_invalid_journalnode_address_is_reported() {
         let dir = ("dfs.namenode.shared.edits.dir", "qjournal://node1:8485;node2:848S/ns");
-        let conf = conf_of(&[dir]);
+        let conf = hadoop_conf::Configuration::of_pairs(&[dir]);
         sync_options(&conf, 7).unwrap();
         let finding = hadoop_health::checks::site_files::check(&conf).pop().unwrap();
         assert!(finding.found.contains("node2:848S") && finding.subject == dir.0, "{finding:?}");
@@ -253,7 +252,7 @@ mod tests {
     }
 
     fn scrub(pairs: &[(&str, &str)]) -> ScrubOptions {
-        let conf = conf_of(pairs);
+        let conf = hadoop_conf::Configuration::of_pairs(pairs);
         scrub_options(&conf).unwrap()
     }
 
@@ -274,7 +273,7 @@ mod tests {
     }
 
     fn options(pairs: &[(&str, &str)]) -> Result<IndexOptions, SettingsError> {
-        let conf = conf_of(pairs);
+        let conf = hadoop_conf::Configuration::of_pairs(pairs);
         let own = BTreeMap::from([("ns1".to_owned(), PathBuf::from("/data/ns1"))]);
         index_options(&conf, Path::new("/data/jn/"), &own)
     }

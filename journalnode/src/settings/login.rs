@@ -2,6 +2,7 @@ use std::path::PathBuf;
 
 use hadoop_conf::Configuration;
 use hadoop_health::journal_client::Caller;
+use hadoop_health::web::{Credentials, KerberosLogin};
 use hadoop_ipc::client::Identity;
 use hadoop_ipc::kerberos::{KerberosOptions, Login};
 use hadoop_ipc::sasl::QopMask;
@@ -12,7 +13,6 @@ use hadoop_security::{
 
 use super::access::local_users;
 use super::{SettingsError, keys};
-use crate::fetch::{Credentials, KerberosLogin};
 use crate::restart::ClusterAccess;
 
 /// Returns the configured credentials with which a node or a tool connects to JournalNodes.
@@ -100,10 +100,9 @@ mod tests {
     use hadoop_process::host::names::SystemHostNames;
 
     use super::*;
-    use crate::settings::conf_of;
 
     fn options(pairs: &[(&str, &str)]) -> Result<Option<KerberosOptions>, String> {
-        let conf = conf_of(pairs);
+        let conf = hadoop_conf::Configuration::of_pairs(pairs);
         kerberos_options(&conf, &SystemHostNames::new()).map_err(|error| error.to_string())
     }
 

@@ -7,7 +7,6 @@ mod journals;
 mod keys;
 mod login;
 mod permission;
-pub(crate) mod quorums;
 mod servers;
 mod ssl;
 
@@ -19,28 +18,27 @@ use std::time::Duration;
 
 use hadoop_conf::nameservices::{internal_nameservices, suffixed_key};
 use hadoop_conf::{ConfError, Configuration, Fallbacks, TimeUnit};
+use hadoop_health::web::Credentials;
 use hadoop_ipc::kerberos::KerberosOptions;
 use hadoop_ipc::server::ServerOptions;
 use hadoop_process::host::names::SystemHostNames;
 use hadoop_security::{NameError, SecurityError};
+use journalnode_log::storage::StorageOptions;
 use journals::{cache_bytes, idle_after, index_options, scrub_options, sync_options};
 use login::kerberos_options;
 use servers::{inspect_options, listen_address, rpc_options, web_options};
 use thiserror::Error;
 
-use crate::fetch::Credentials;
 use crate::index::IndexOptions;
 use crate::inspect::InspectOptions;
 use crate::journal::{Blocking, JournalOptions};
 use crate::node::EditsDirectories;
 use crate::scrub::ScrubOptions;
-use crate::storage::StorageOptions;
 use crate::sync::SyncOptions;
 
 pub use access::access;
 pub(crate) use access::why_downloads_are_closed;
 pub(crate) use daemon_settings::{DaemonSettings, REQUEST_ROLL};
-pub(crate) use keys::NAMENODE_PRINCIPAL;
 pub use keys::{
     EDITS_DIR, HTTP_ADDRESS, HTTP_BIND_HOST, HTTP_POLICY, HTTPS_ADDRESS, HTTPS_BIND_HOST,
     INSPECT_ADDRESS, INSPECT_TLS_CERTIFICATE, KEYTAB, PRINCIPAL, RPC_ADDRESS, RPC_BIND_HOST,
@@ -284,16 +282,6 @@ impl SettingsError {
     }
 }
 
-/// Returns a configuration with these values and no others.
-#[cfg(test)]
-pub(crate) fn conf_of(pairs: &[(&str, &str)]) -> Configuration {
-    use hadoop_conf::Environment;
-
-    let mut conf = Configuration::empty(Environment::empty());
-    pairs.iter().for_each(|(key, value)| conf.set(key, value, "test"));
-    conf
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -301,9 +289,9 @@ mod tests {
     #[test]
     fn tail_period_comes_from_the_namenode_configuration() {
         for (value, millis) in [("100ms", 100), ("0", 0), ("5", 5000), ("often", 60_000)] {
-            let conf = conf_of(&[(keys::TAIL_PERIOD, value)]);
+            let conf = hadoop_conf::Configuration::of_pairs(&[(keys::TAIL_PERIOD, value)]);
             assert_eq!(tail_period(&conf).as_millis(), millis, "{value}");
         }
-        assert_eq!(tail_period(&conf_of(&[])), TAIL_PERIOD);
+        assert_eq!(tail_period(&hadoop_conf::Configuration::of_pairs(&[])), TAIL_PERIOD);
     }
 }

@@ -211,7 +211,6 @@ pub fn inspect_tls(conf: &Configuration) -> Result<Option<TlsFiles>, SettingsErr
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::settings::conf_of;
 
     const TLS: [(&str, &str); 3] = [
         (keys::INSPECT_TLS_CERTIFICATE, "/tls/cert.pem"),
@@ -221,7 +220,9 @@ mod tests {
 
     fn options(pairs: &[(&str, &str)], secure: bool) -> Result<InspectOptions, SettingsError> {
         let method = if secure { "kerberos" } else { "simple" };
-        inspect_options(&conf_of(&[pairs, &[("hadoop.security.authentication", method)]].concat()))
+        inspect_options(&hadoop_conf::Configuration::of_pairs(
+            &[pairs, &[("hadoop.security.authentication", method)]].concat(),
+        ))
     }
 
     fn on(pairs: &[(&str, &str)], secure: bool) -> InspectAddress {

@@ -1,9 +1,8 @@
 use std::collections::BTreeSet;
 
+use journalnode_log::engine::{ManifestEntry, Rejoin};
+use journalnode_log::types::{Epoch, SegmentFile, StorageInfo, TxId};
 use thiserror::Error;
-
-use crate::engine::{ManifestEntry, Rejoin};
-use crate::types::{Epoch, SegmentFile, StorageInfo, TxId};
 
 /// The journal state reported by a majority of all nodes. This node does not count toward the
 /// majority.
@@ -183,9 +182,10 @@ pub(super) fn finalized(log: &ManifestEntry) -> Option<SegmentFile> {
 
 #[cfg(test)]
 mod tests {
+    use journalnode_log::engine::ManifestEntry;
+    use journalnode_log::types::LayoutVersion;
+
     use super::*;
-    use crate::engine::ManifestEntry;
-    use crate::types::LayoutVersion;
 
     fn namespace(id: i32) -> StorageInfo {
         let layout_version = LayoutVersion::CURRENT;

@@ -5,12 +5,12 @@ use std::time::Duration;
 use hadoop_conf::Configuration;
 use hadoop_conf::journal_nodes::SharedJournal;
 use hadoop_conf::nameservices::{SharedEditsError, shared_journal};
+use journalnode_log::types::JournalId;
 use tokio::time::sleep;
 use tracing::{info, warn};
 
 use super::QuorumMembers;
 use crate::journal::Journal;
-use crate::types::JournalId;
 
 /// The interval between DNS lookups when a single name stands for all JournalNodes. The lookup is
 /// retried until the name resolves to at least one peer.

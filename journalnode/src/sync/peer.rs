@@ -8,13 +8,12 @@ use hadoop_conf::nameservices::{SharedEditsError, shared_journal};
 use hadoop_health::journal_client::{Caller, JournalNodeClient};
 use hadoop_ipc::client::{ClientError, Identity, Target};
 use hadoop_ipc::net::{is_local_address, resolve};
+use journalnode_client::fetch::SegmentFetcher;
+use journalnode_client::fetch::segment_url::peer_segment_url;
+use journalnode_log::engine::Manifest;
+use journalnode_log::types::{Epoch, JournalId, StorageInfo, TxId};
+use journalnode_log::wire;
 use tracing::{info, warn};
-
-use crate::engine::Manifest;
-use crate::fetch::SegmentFetcher;
-use crate::fetch::segment_url::peer_segment_url;
-use crate::types::{Epoch, JournalId, StorageInfo, TxId};
-use crate::wire;
 
 /// The timeout for an RPC call to a peer. These calls never delay a NameNode's request.
 /// After a timeout, the syncer continues with the next peer, and tries again in a later round.
@@ -201,10 +200,9 @@ fn serves(own: IpAddr, address: IpAddr) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::settings::conf_of;
 
     async fn others(own: &str, uri: &str) -> Vec<String> {
-        let conf = conf_of(&[("dfs.namenode.shared.edits.dir", uri)]);
+        let conf = hadoop_conf::Configuration::of_pairs(&[("dfs.namenode.shared.edits.dir", uri)]);
         let member =
             QuorumMembers::of(&conf, "j", None, own.parse().unwrap()).await.unwrap().unwrap();
         assert_eq!(member.nodes, 3);
@@ -234,7 +232,10 @@ mod tests {
 
     #[tokio::test]
     async fn jn_137_suffixed_keys_need_the_nameservice() {
-        let conf = conf_of(&[("dfs.namenode.shared.edits.dir.ns1", "qjournal://192.0.2.1/j")]);
+        let conf = hadoop_conf::Configuration::of_pairs(&[(
+            "dfs.namenode.shared.edits.dir.ns1",
+            "qjournal://192.0.2.1/j",
+        )]);
         let own = "127.0.0.1:8485".parse().unwrap();
         assert_eq!(QuorumMembers::of(&conf, "j", None, own).await.unwrap(), None);
         assert_eq!(

@@ -3,18 +3,19 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use hadoop_health::web::Credentials;
 use hadoop_ipc::client::{ClientError, Identity, Target};
 use hadoop_process::plural::counted;
+use journalnode_client::fetch::SegmentFetcher;
+use journalnode_log::engine::{self, Rejoin};
+use journalnode_log::types::{JournalId, LayoutVersion, SegmentFile, StorageInfo, TxId};
 use regex::Regex;
 use tokio::time::Instant;
 use tracing::{info, warn};
 
 use super::goal::is_same_namespace;
 use super::{Agreement, Goal, Peer, PeerReport, Peers, RejoinBlocked, agreed};
-use crate::engine::{self, Rejoin};
-use crate::fetch::{Credentials, SegmentFetcher};
 use crate::journal::{Generation, Journal};
-use crate::types::{JournalId, LayoutVersion, SegmentFile, StorageInfo, TxId};
 
 /// The name under which a rejoin that cannot start is reported.
 pub(super) const REJOIN_PART: &str = "the rejoin";

@@ -7,9 +7,14 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 use std::time::Duration;
 
 use hadoop_conf::Configuration;
+use hadoop_health::web::Credentials;
 use hadoop_ipc::client::Identity;
 use hadoop_process::plural::counted;
 use hadoop_process::task;
+use journalnode_client::fetch::{FetchError, SegmentFetcher};
+use journalnode_log::engine::{self, Failure, ManifestEntry, Refusal};
+use journalnode_log::storage::StorageError;
+use journalnode_log::types::{JournalId, SegmentFile, StorageInfo, TxId};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -19,11 +24,7 @@ use super::goal::finalized;
 use super::membership::{Membership, SYNCER_PART};
 use super::rejoin::{REJOIN_PART, RejoinMode, Rejoining};
 use super::{Peer, Peers, QuorumMembers};
-use crate::engine::{self, Failure, ManifestEntry, Refusal};
-use crate::fetch::{Credentials, FetchError, SegmentFetcher};
 use crate::journal::{Generation, Journal};
-use crate::storage::StorageError;
-use crate::types::{JournalId, SegmentFile, StorageInfo, TxId};
 
 /// The maximum interval between two rejoin attempts of an unformatted node. No writer can use the
 /// node until it has rejoined.

@@ -27,21 +27,21 @@ use hadoop_process::tools::ToolExit;
 use hadoop_security::{
     CachedGroups, RpcService, SystemGroups, check_daemon_groups, check_sasl_whitelist, simple_user,
 };
+use journalnode_client::command::{block_on, failed, parse_generic};
+use journalnode_client::configured::ConfiguredJournal;
+use journalnode_log::storage::lock::holder;
 use rustix::fs::{Access, statvfs};
 
 use super::verify::journals;
-use super::{block_on, failed, parse_generic};
 use crate::daemon::StartError;
 use crate::http::{HttpOptions, shows_text_attributes};
 use crate::inspect::{InspectAddress, InspectOptions};
 use crate::node::{DirectoryError, check_edits_directory};
-use crate::restart::ConfiguredJournal;
 use crate::settings::{
     DaemonSettings, EDITS_DIR, HTTP_ADDRESS, HTTP_POLICY, HTTPS_ADDRESS, INSPECT_ADDRESS,
     INSPECT_TLS_CERTIFICATE, KEYTAB, PRINCIPAL, RPC_ADDRESS, Settings, SettingsError, access,
     introduced,
 };
-use crate::storage::lock::holder;
 use crate::tls::ServerTls;
 
 /// The timeout for DNS lookups.

@@ -6,14 +6,13 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use hadoop_process::plural::counted;
+use hadoop_process::tools::progress::Progress;
 use hadoop_process::tools::terminal::line;
 use hadoop_process::tools::{ToolExit, report};
+use journalnode_log::editlog::{Damage, Record, Records, opcode_name};
+use journalnode_log::storage::disk::{Disk, DiskError, DiskFile, OpenMode, RealDisk};
 use rustix::fs::{FileType, fstat};
 use serde_json::{Value, json};
-
-use crate::editlog::{Damage, Record, Records, opcode_name};
-use crate::progress_bar::Progress;
-use crate::storage::disk::{Disk, DiskError, DiskFile, OpenMode, RealDisk};
 
 /// List the operations in an edits file.
 ///

@@ -9,10 +9,10 @@ use hadoop_process::tools::table::{self, Cell, shown};
 use hadoop_process::tools::terminal::{OutputStyle, Tone};
 use hadoop_process::tools::time::utc_with_ms;
 use hadoop_proto::inspect::v1::{HistoryEvent, HistoryRequest};
+use journalnode_client::command::{block_on, failed, load_conf};
 use serde_json::{Value, json};
 
 use super::inspection::NodeArguments;
-use super::{block_on, failed, load_conf};
 
 /// Show the history of a journal: epochs, segments, recoveries.
 ///

@@ -6,11 +6,11 @@ use anyhow::{Context, bail};
 use clap::Args;
 use hadoop_conf::{Configuration, GenericOptions, HostPort};
 
-use super::status::quorums;
 use crate::inspect::{InspectClient, InspectClientError};
 use crate::settings::{
     INSPECT_ADDRESS, INSPECT_NEEDS_TLS, inspect_host_port, inspect_tls, restricts_access,
 };
+use journalnode_client::quorums::quorums;
 
 /// The node and the journal that a tool queries.
 #[derive(Clone, Debug, Args)]
@@ -104,10 +104,9 @@ pub(super) fn sort_arguments(arguments: impl IntoIterator<Item = OsString>) -> V
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::settings::conf_of;
 
     fn asked(node: Option<&str>, pairs: &[(&str, &str)]) -> anyhow::Result<String> {
-        let conf = conf_of(pairs);
+        let conf = hadoop_conf::Configuration::of_pairs(pairs);
         let node = node.map(str::to_owned);
         let asked = NodeArguments { node, journal: None, generic: Vec::new() };
         Ok(asked.host_port(&conf)?.to_string())
@@ -133,7 +132,10 @@ mod tests {
         let node = Some(socket.local_addr().unwrap().to_string());
         let arguments = NodeArguments { node, journal: None, generic: Vec::new() };
         for (authentication, names_keys) in [("kerberos", true), ("simple", false)] {
-            let conf = conf_of(&[("hadoop.security.authentication", authentication)]);
+            let conf = hadoop_conf::Configuration::of_pairs(&[(
+                "hadoop.security.authentication",
+                authentication,
+            )]);
             let error = arguments.connect(&conf).await.err().unwrap().to_string();
             assert!(error.starts_with("nothing is listening on 127.0.0.1:"), "{error}");
             assert_eq!(error.contains("inspect.tls.certificate"), names_keys, "{error}");

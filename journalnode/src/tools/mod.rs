@@ -5,7 +5,6 @@
 //! Where possible, a tool keeps three parts separate: the result (plain values, without I/O), the
 //! queries that produce it, and the output.
 
-pub mod archive;
 pub mod check;
 mod daemon_arguments;
 pub mod dump;
@@ -13,7 +12,6 @@ pub mod history;
 mod inspection;
 mod ok_to_stop;
 mod rejoin;
-pub mod restore;
 pub mod scrub;
 pub mod set_cluster_id;
 pub mod status;
@@ -25,11 +23,14 @@ use std::ffi::{OsStr, OsString};
 use clap::error::ErrorKind;
 use clap::{Command, CommandFactory, FromArgMatches, Parser, Subcommand};
 use daemon_arguments::{after_ignored, is_from_start_script};
-use hadoop_conf::{Configuration, Environment, GenericOptions};
+use hadoop_conf::GenericOptions;
 use hadoop_process::command_line::{Documents, generic_options, other_command};
+use hadoop_process::logging::LogFormat;
 use hadoop_process::tools::ToolExit;
 use inspection::sort_arguments;
-use tokio::runtime;
+use journalnode_backup::commands::{archive, restore};
+
+use crate::logging::LogLevels;
 
 /// The command line of a tool.
 #[derive(Debug, Parser)]
@@ -227,37 +228,16 @@ impl Tools {
             Tool::Tail(options) => tail::run(&options),
             Tool::Rejoin(options) => rejoin::run(&options),
             Tool::SetClusterId(options) => set_cluster_id::run(&options),
-            Tool::Archive(options) => archive::run(&options),
+            Tool::Archive(options) => archive::run(&options, install_log),
             Tool::Restore(options) => restore::run(&options),
             Tool::Documents(documents) => documents.write(definition()),
         }
     }
 }
 
-/// Parses the generic options that follow the options of `tool`, and rejects any other argument.
-fn parse_generic(arguments: &[String], tool: &str) -> anyhow::Result<GenericOptions> {
-    let generic = GenericOptions::parse(arguments.iter().cloned())?;
-    if let Some(argument) = generic.remaining.first() {
-        anyhow::bail!("unknown argument {argument:?}; see journalnode {tool} --help");
-    }
-    Ok(generic)
-}
-
-/// Loads the configuration in the same way as the daemon, and prints its warnings.
-fn load_conf(arguments: &[String], tool: &str) -> anyhow::Result<Configuration> {
-    let conf = parse_generic(arguments, tool)?.load(Environment::of_process())?;
-    conf.warnings().iter().for_each(|warning| eprintln!("journalnode: {warning}"));
-    Ok(conf)
-}
-
-/// Reports a tool's fatal error, with its causes.
-fn failed(error: anyhow::Error) -> ToolExit {
-    ToolExit::failed("journalnode", format_args!("{error:#}"))
-}
-
-/// Runs the asynchronous part of a tool on this thread.
-fn block_on<T>(work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
-    runtime::Builder::new_current_thread().enable_all().build()?.block_on(work)
+fn install_log() -> anyhow::Result<()> {
+    LogLevels::install(LogFormat::of_process("JOURNALNODE_LOG_FORMAT"))?;
+    Ok(())
 }
 
 #[cfg(test)]

@@ -11,11 +11,12 @@ use hadoop_conf::{Configuration, HostPort};
 use hadoop_ipc::net::{is_local_address, resolve};
 use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::terminal::line;
+use journalnode_client::command::{block_on, failed, load_conf};
+use journalnode_client::configured::ConfiguredJournal;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use super::{block_on, failed, load_conf};
-use crate::restart::{ConfiguredJournal, NameNodes, QuorumProbe, StopCheck, StopVerdict};
+use crate::restart::{NameNodes, QuorumProbe, StopCheck, StopVerdict};
 use crate::settings::{RPC_ADDRESS, user_access};
 
 const DEFAULT_PORT: u16 = 8485;

@@ -9,13 +9,13 @@ use clap::Args;
 use hadoop_conf::Configuration;
 use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::terminal::line;
+use journalnode_client::command::{failed, load_conf};
+use journalnode_client::configured::ConfiguredJournal;
+use journalnode_log::engine::Refusal;
+use journalnode_log::storage::rejoin_files::RejoinRequest;
+use journalnode_log::types::JournalId;
 
-use super::{failed, load_conf};
-use crate::engine::Refusal;
-use crate::restart::ConfiguredJournal;
 use crate::settings::{DaemonSettings, EDITS_DIR};
-use crate::storage::rejoin_files::RejoinRequest;
-use crate::types::JournalId;
 
 /// How long the daemon may take to accept the request. It checks at least every 10 s.
 const ACCEPT_TIMEOUT: Duration = Duration::from_secs(20);

@@ -5,16 +5,16 @@ use std::io::{self, Write};
 use clap::Args;
 use hadoop_process::plural::counted;
 use hadoop_process::tools::ToolExit;
+use hadoop_process::tools::progress::Progress;
 use hadoop_process::tools::terminal::{OutputStyle, Tone, printable};
 use hadoop_proto::inspect::v1::scrub_finding::Verdict;
 use hadoop_proto::inspect::v1::scrub_response::Event;
 use hadoop_proto::inspect::v1::{ScrubFinding, ScrubRequest, ScrubSummary};
+use journalnode_client::command::{block_on, failed, load_conf};
 use serde_json::{Value, json};
 
 use super::inspection::NodeArguments;
-use super::{block_on, failed, load_conf};
 use crate::inspect::InspectClient;
-use crate::progress_bar::Progress;
 
 /// Make a JournalNode check and repair its finalized segments.
 ///
@@ -70,7 +70,9 @@ impl ScrubArgs {
         let interrupted = |status| client.failed("scrub", &status);
         while let Some(answer) = events.message().await.map_err(interrupted)? {
             match answer.event {
-                Some(Event::Progress(so_far)) => progress.scrubbed(&so_far),
+                Some(Event::Progress(so_far)) => {
+                    progress.scrubbed(so_far.segments, so_far.segments_to_check, so_far.bytes)
+                }
                 Some(Event::Finding(finding)) => {
                     progress.clear();
                     self.report(&finding)?;

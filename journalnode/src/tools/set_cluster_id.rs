@@ -5,9 +5,8 @@ use std::path::PathBuf;
 use clap::Args;
 use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::terminal::line;
-
-use crate::storage::JournalStorage;
-use crate::storage::disk::RealDisk;
+use journalnode_log::storage::JournalStorage;
+use journalnode_log::storage::disk::RealDisk;
 
 /// Restore a missing clusterID in a journal's VERSION file.
 ///

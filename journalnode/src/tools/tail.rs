@@ -9,19 +9,17 @@ use hadoop_conf::Configuration;
 use hadoop_ipc::client::{Identity, Target};
 use hadoop_process::tools::{ToolExit, report};
 use hadoop_proto::inspect::v1::{TailRequest, Transaction};
+use journalnode_client::command::{block_on, failed, load_conf};
+use journalnode_client::quorum::{CommittedEdits, QuorumOptions, QuorumReader, ReadError};
+use journalnode_client::quorums::{chosen, quorums};
+use journalnode_log::editlog::{Op, opcode_name};
+use journalnode_log::types::{JournalId, TxId};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use super::archive::chosen;
 use super::inspection::NodeArguments;
-use super::status::quorums;
-use super::{block_on, failed, load_conf};
-use crate::editlog::opcode_name;
 use crate::inspect::TransactionDescriber;
-use crate::quorum::engine::Op;
-use crate::quorum::{CommittedEdits, QuorumOptions, QuorumReader, ReadError};
 use crate::settings::{PRINCIPAL, user_credentials};
-use crate::types::{JournalId, TxId};
 
 /// Follow the edits as they are committed.
 ///

@@ -3,8 +3,8 @@
 use std::fs;
 use std::ops::RangeInclusive;
 
-use journalnode::editlog::encode_op;
-use journalnode::types::TxId;
+use journalnode_log::editlog::encode_op;
+use journalnode_log::types::TxId;
 
 use super::{assert_ended, finalize, format, restored_ops, write, written};
 use crate::support::quorum::ALL;

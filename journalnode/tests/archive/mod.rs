@@ -8,8 +8,8 @@ mod upkeep;
 use std::fs;
 
 use hadoop_proto::qjournal::*;
-use journalnode::editlog::encode_op;
-use journalnode::types::TxId;
+use journalnode_log::editlog::encode_op;
+use journalnode_log::types::TxId;
 use rustix::process::Signal;
 
 use crate::support::quorum::ALL;

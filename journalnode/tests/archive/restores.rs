@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use hadoop_process::tools::time::{now_ms, utc_with_ms};
-use journalnode::editlog::encode_op;
-use journalnode::types::TxId;
+use journalnode_log::editlog::encode_op;
+use journalnode_log::types::TxId;
 
 use super::site::Site;
 use super::{assert_ended, finalize, format, restored_ops, write, written};

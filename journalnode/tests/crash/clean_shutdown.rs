@@ -7,10 +7,10 @@ use std::process::Command;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use journalnode::editlog::{HEADER_BYTES, MIN_OP_BYTES};
-use journalnode::storage::disk::faulty::FaultyDisk;
-use journalnode::storage::disk::{Disk, OpenMode, RealDisk};
-use journalnode::types::{SegmentFile, TxId};
+use journalnode_log::editlog::{HEADER_BYTES, MIN_OP_BYTES};
+use journalnode_log::storage::disk::faulty::FaultyDisk;
+use journalnode_log::storage::disk::{Disk, OpenMode, RealDisk};
+use journalnode_log::types::{SegmentFile, TxId};
 use tempfile::tempdir;
 
 use crate::support::writer::{PLENTY_BYTES, Writer, faulty, node};

@@ -1,8 +1,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
-use journalnode::engine::Effect;
-use journalnode::storage::Contents;
-use journalnode::types::{Epoch, PaxosRecord, StorageInfo, TxId};
+use journalnode_log::engine::Effect;
+use journalnode_log::storage::Contents;
+use journalnode_log::types::{Epoch, PaxosRecord, StorageInfo, TxId};
 
 use super::script::Step;
 

@@ -1,12 +1,12 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use journalnode::editlog::encode_header;
-use journalnode::engine::{Effect, ScanTarget};
-use journalnode::storage::disk::Disk;
-use journalnode::storage::disk::faulty::FaultyDisk;
-use journalnode::storage::{Contents, JournalStorage, StorageError, StorageOptions};
-use journalnode::types::{Epoch, LayoutVersion, SegmentFile, TxId};
+use journalnode_log::editlog::encode_header;
+use journalnode_log::engine::{Effect, ScanTarget};
+use journalnode_log::storage::disk::Disk;
+use journalnode_log::storage::disk::faulty::FaultyDisk;
+use journalnode_log::storage::{Contents, JournalStorage, StorageError, StorageOptions};
+use journalnode_log::types::{Epoch, LayoutVersion, SegmentFile, TxId};
 
 use super::model::Model;
 use super::script::{Step, records};

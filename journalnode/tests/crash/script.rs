@@ -1,7 +1,7 @@
 use bytes::Bytes;
-use journalnode::editlog::encode_op;
-use journalnode::engine::{Effect, Rejoin};
-use journalnode::types::{
+use journalnode_log::editlog::encode_op;
+use journalnode_log::engine::{Effect, Rejoin};
+use journalnode_log::types::{
     Epoch, LayoutVersion, PaxosRecord, SegmentFile, SegmentState, StorageInfo, TxId,
 };
 

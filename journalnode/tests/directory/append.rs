@@ -4,13 +4,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use journalnode::engine::{Effect, ScanTarget};
-use journalnode::storage::disk::Disk;
-use journalnode::storage::disk::faulty::FaultyDisk;
-use journalnode::storage::{
+use journalnode_log::engine::{Effect, ScanTarget};
+use journalnode_log::storage::disk::Disk;
+use journalnode_log::storage::disk::faulty::FaultyDisk;
+use journalnode_log::storage::{
     AppendFault, AppendPhase, JournalStorage, Outcome, StorageError, StorageOptions,
 };
-use journalnode::types::{Epoch, SegmentFile, TxId};
+use journalnode_log::types::{Epoch, SegmentFile, TxId};
 
 use super::fixture::{append, info, open_segment};
 

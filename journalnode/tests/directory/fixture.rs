@@ -4,11 +4,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use journalnode::editlog::encode_op;
-use journalnode::engine::Effect;
-use journalnode::storage::disk::RealDisk;
-use journalnode::storage::{Contents, JournalStorage, Outcome, StorageError, StorageOptions};
-use journalnode::types::{LayoutVersion, StorageInfo, TxId};
+use journalnode_log::editlog::encode_op;
+use journalnode_log::engine::Effect;
+use journalnode_log::storage::disk::RealDisk;
+use journalnode_log::storage::{Contents, JournalStorage, Outcome, StorageError, StorageOptions};
+use journalnode_log::types::{LayoutVersion, StorageInfo, TxId};
 use tempfile::TempDir;
 
 /// A journal in a temporary directory.

@@ -2,7 +2,7 @@ use std::fs;
 use std::io::{BufRead, BufReader, Read};
 use std::process::{Command, Stdio};
 
-use journalnode::storage::StorageError;
+use journalnode_log::storage::StorageError;
 
 use super::fixture::{Journal, open};
 

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use journalnode::editlog::{encode_header, encode_op};
-use journalnode::engine::{Effect, ScanTarget};
-use journalnode::storage::disk::faulty::FaultyDisk;
-use journalnode::storage::disk::{Disk, OpenMode};
-use journalnode::storage::{Contents, JournalStorage, StorageOptions};
-use journalnode::types::{
+use journalnode_log::editlog::{encode_header, encode_op};
+use journalnode_log::engine::{Effect, ScanTarget};
+use journalnode_log::storage::disk::faulty::FaultyDisk;
+use journalnode_log::storage::disk::{Disk, OpenMode};
+use journalnode_log::storage::{Contents, JournalStorage, StorageOptions};
+use journalnode_log::types::{
     Epoch, LayoutVersion, PaxosRecord, SegmentFile, SegmentState, StorageInfo, TxId,
 };
 

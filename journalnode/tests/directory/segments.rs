@@ -1,8 +1,8 @@
 use std::fs;
 
-use journalnode::editlog::encode_header;
-use journalnode::engine::{Effect, ScanTarget};
-use journalnode::types::{Epoch, LayoutVersion, SegmentFile, TxId};
+use journalnode_log::editlog::encode_header;
+use journalnode_log::engine::{Effect, ScanTarget};
+use journalnode_log::types::{Epoch, LayoutVersion, SegmentFile, TxId};
 
 use super::fixture::{Journal, append, open_segment, records, set};
 

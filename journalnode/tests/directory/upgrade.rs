@@ -1,13 +1,10 @@
-use std::{
-    fs,
-    os::unix::fs::{MetadataExt, PermissionsExt},
-};
+use std::fs;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
 
-use journalnode::{
-    engine::Effect,
-    storage::{Contents, JournalStorage, StorageError, disk::RealDisk},
-    types::{Epoch, StorageInfo, TxId},
-};
+use journalnode_log::engine::Effect;
+use journalnode_log::storage::disk::RealDisk;
+use journalnode_log::storage::{Contents, JournalStorage, StorageError};
+use journalnode_log::types::{Epoch, StorageInfo, TxId};
 
 use super::fixture::{Journal, append, info, open, open_segment, set};
 

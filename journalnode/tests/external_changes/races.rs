@@ -6,9 +6,9 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use futures_util::FutureExt;
-use journalnode::engine;
 use journalnode::journal::Journal;
-use journalnode::types::TxId;
+use journalnode_log::engine;
+use journalnode_log::types::TxId;
 use tempfile::TempDir;
 
 use super::next_tick;

@@ -9,7 +9,7 @@ use journalnode::http::{Access, HttpOptions, HttpServer, Site};
 use journalnode::journal::Journal;
 use journalnode::logging::LogLevels;
 use journalnode::node::JournalNode;
-use journalnode::types::{LayoutVersion, StorageInfo};
+use journalnode_log::types::{LayoutVersion, StorageInfo};
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;

@@ -5,7 +5,7 @@ use std::fs;
 use std::time::Duration;
 
 use journalnode::index::IndexState;
-use journalnode::types::TxId;
+use journalnode_log::types::TxId;
 
 use super::followed_node::{FollowedNode, Place, id, until};
 use super::support::{ConfigDir, Node};

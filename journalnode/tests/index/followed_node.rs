@@ -6,7 +6,7 @@ use journalnode::index::{Follower, HistoryQuery, Index, IndexOptions, IndexState
 use journalnode::journal::Journal;
 use journalnode::node::JournalNode;
 use journalnode::scrub::{ScrubOptions, Scrubber};
-use journalnode::types::{JournalId, SegmentFile, TxId};
+use journalnode_log::types::{JournalId, SegmentFile, TxId};
 use tempfile::TempDir;
 use tokio::task::JoinHandle;
 

@@ -1,13 +1,11 @@
 //! Positions of transactions, the validated part of segments in progress, and the scrub records of
 //! segments, which survive a restart.
 
-use std::{
-    fs,
-    time::{Duration, SystemTime},
-};
+use std::fs;
+use std::time::{Duration, SystemTime};
 
-use journalnode::engine::{PrepareRecovery, RequestInfo, prepare_recovery};
-use journalnode::types::{Epoch, SegmentFile, TxId};
+use journalnode_log::engine::{PrepareRecovery, RequestInfo, prepare_recovery};
+use journalnode_log::types::{Epoch, SegmentFile, TxId};
 
 use super::followed_node::{FollowedNode, J, Place, finished, id, until};
 use super::support::writer::Writer;

@@ -3,9 +3,9 @@
 use std::fs;
 use std::time::{Duration, SystemTime};
 
-use journalnode::engine;
 use journalnode::index::{HistoryKind, HistoryQuery};
-use journalnode::types::{Epoch, TxId};
+use journalnode_log::engine;
+use journalnode_log::types::{Epoch, TxId};
 
 use super::followed_node::{FollowedNode, Place, finished, id, until};
 use super::support::writer::{Writer, namespace};

@@ -1,6 +1,6 @@
 use hadoop_proto::inspect::v1::{TailRequest, TailResponse, Transaction};
-use journalnode::editlog::encode_op;
-use journalnode::types::TxId;
+use journalnode_log::editlog::encode_op;
+use journalnode_log::types::TxId;
 use tonic::{Code, Status, Streaming};
 
 use super::inspected_node::{InspectedNode, J, soon};

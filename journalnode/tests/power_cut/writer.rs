@@ -3,8 +3,8 @@ use std::net::TcpListener;
 use std::thread;
 
 use hadoop_proto::qjournal::{JournalRequestProto, PrepareRecoveryResponseProto, RequestInfoProto};
-use journalnode::editlog::encode_op;
-use journalnode::types::TxId;
+use journalnode_log::editlog::encode_op;
+use journalnode_log::types::TxId;
 
 use super::host::{Host, JOURNAL, Segment, finalized_name};
 use crate::support::requests;

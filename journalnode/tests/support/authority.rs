@@ -4,8 +4,8 @@ use std::process::Command;
 use std::time::Duration;
 
 use hadoop_conf::{Environment, GenericOptions};
-use journalnode::fetch::SegmentFetcher;
 use journalnode::settings::credentials;
+use journalnode_client::fetch::SegmentFetcher;
 use tempfile::TempDir;
 
 /// A certificate authority and the certificates that it signed.

@@ -1,13 +1,14 @@
 //! The real disk, with a hook that lets a test act in the middle of a journal's operation.
 
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, mpsc};
 use std::time::{Duration, SystemTime};
 
 use journalnode::journal::{Blocking, JournalOptions};
 use journalnode::node::JournalNode;
-use journalnode::storage::disk::{
+use journalnode_log::storage::disk::{
     Disk, DiskError, DiskFile, Entry, EntryKind, LockAttempt, OpenMode, RealDisk,
 };
 use tokio::sync::oneshot;

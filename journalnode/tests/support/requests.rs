@@ -3,8 +3,8 @@
 use hadoop_proto::Bytes;
 use hadoop_proto::hdfs::{NamespaceInfoProto, StorageInfoProto};
 use hadoop_proto::qjournal::*;
-use journalnode::editlog::encode_op;
-use journalnode::types::TxId;
+use journalnode_log::editlog::encode_op;
+use journalnode_log::types::TxId;
 
 pub const NAMESPACE_ID: u32 = 12345;
 pub const CLUSTER_ID: &str = "CID-test";

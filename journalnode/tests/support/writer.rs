@@ -6,15 +6,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use journalnode::editlog::encode_op;
-use journalnode::engine::{self, Failure, RequestInfo};
-use journalnode::fetch::SegmentFetcher;
 use journalnode::journal::{Blocking, Journal, JournalOptions};
 use journalnode::node::{EditsDirectories, JournalNode};
-use journalnode::storage::StorageOptions;
-use journalnode::storage::disk::faulty::FaultyDisk;
-use journalnode::storage::disk::{Disk, RealDisk};
-use journalnode::types::{Epoch, LayoutVersion, SegmentState, StorageInfo, TxId};
+use journalnode_client::fetch::SegmentFetcher;
+use journalnode_log::editlog::encode_op;
+use journalnode_log::engine::{self, Failure, RequestInfo};
+use journalnode_log::storage::StorageOptions;
+use journalnode_log::storage::disk::faulty::FaultyDisk;
+use journalnode_log::storage::disk::{Disk, RealDisk};
+use journalnode_log::types::{Epoch, LayoutVersion, SegmentState, StorageInfo, TxId};
 
 use super::requests;
 

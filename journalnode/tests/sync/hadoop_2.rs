@@ -7,6 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use hadoop_health::web::Credentials;
 use hadoop_ipc::client::{Client, ClientError, ClientOptions, Identity, Target};
 use hadoop_ipc::server::{
     Authorize, Call, CallError, Protocol, ProtocolDescriptor, RpcException, Server, ServerOptions,
@@ -14,9 +15,8 @@ use hadoop_ipc::server::{
 };
 use hadoop_proto::Message;
 use hadoop_proto::qjournal::*;
-use journalnode::fetch::Credentials;
 use journalnode::sync::namespace_of_node;
-use journalnode::types::JournalId;
+use journalnode_log::types::JournalId;
 
 use super::member::{J, Member, PORT, until};
 use super::support::Q_JOURNAL;

@@ -3,8 +3,8 @@ use std::io::{BufRead, BufReader};
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
-use journalnode::editlog::encode_header;
-use journalnode::types::LayoutVersion;
+use journalnode_log::editlog::encode_header;
+use journalnode_log::types::LayoutVersion;
 use rustix::process::Signal;
 use serde_json::Value;
 

@@ -303,6 +303,16 @@ pub struct UnusableSetting {
     pub(crate) is_unenforceable: bool,
 }
 
+#[cfg(feature = "testing")]
+impl Configuration {
+    /// Returns a configuration that has only these properties.
+    pub fn of_pairs(pairs: &[(&str, &str)]) -> Self {
+        let mut conf = Self::empty(Environment::empty());
+        pairs.iter().for_each(|(key, value)| conf.set(key, value, "test"));
+        conf
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::fs;

@@ -5,8 +5,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
-use journalnode::editlog::{Record, Records, ScanError, scan};
-use journalnode::types::{LayoutVersion, TxId};
+use journalnode_log::editlog::{Record, Records, ScanError, scan};
+use journalnode_log::types::{LayoutVersion, TxId};
 use system_tests::fuzz::Mutation;
 use system_tests::hadoop::{HdfsClient, Site};
 use system_tests::process::WorkDir;

@@ -20,7 +20,7 @@ const RESTORE: &str = r#"journalnode restore --from "$PLACE""#;
 const ARCHIVE: &str = r#"journalnode archive --to "$PLACE""#;
 
 const HISTORIES: &str =
-    include_str!("../../../journalnode/src/backup/restore/deleted/planner/tests/replayed.txt");
+    include_str!("../../../journalnode/backup/src/restore/deleted/planner/tests/replayed.txt");
 
 /// The description of each path.
 type Tree = BTreeMap<String, String>;

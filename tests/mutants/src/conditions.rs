@@ -27,7 +27,7 @@ const DECISION_CODE: [&str; 8] = [
 
 /// The prefixes of the paths of the code that holds the edits.
 const JOURNAL_CODE: [&str; 3] =
-    ["journalnode/src/editlog/", "journalnode/src/engine/", "journalnode/src/storage/"];
+    ["journalnode/log/src/editlog/", "journalnode/log/src/engine/", "journalnode/log/src/storage/"];
 
 /// A file is test code if its path contains one of these texts.
 const TEST_CODE: [&str; 3] = ["tests", "/engine/fixture/", "/disk/faulty/"];

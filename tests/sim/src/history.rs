@@ -5,8 +5,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use journalnode::editlog::encode_op;
-use journalnode::types::{Epoch, TxId};
+use journalnode_log::editlog::encode_op;
+use journalnode_log::types::{Epoch, TxId};
 
 use crate::report::Trace;
 use crate::seed::Seed;

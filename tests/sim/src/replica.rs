@@ -3,11 +3,10 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use journalnode::editlog::{HEADER_BYTES, split};
-use journalnode::quorum::engine::OpDecoder;
-use journalnode::storage::disk::faulty::FaultyDisk;
-use journalnode::storage::disk::{Disk, EntryKind, OpenMode};
-use journalnode::types::{SegmentFile, TxId};
+use journalnode_log::editlog::{HEADER_BYTES, OpDecoder, split};
+use journalnode_log::storage::disk::faulty::FaultyDisk;
+use journalnode_log::storage::disk::{Disk, EntryKind, OpenMode};
+use journalnode_log::types::{SegmentFile, TxId};
 
 use crate::hosts::{EDITS, ROOT};
 use crate::seed::Seed;

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use clap::ValueEnum;
-use journalnode::storage::disk::faulty::Lie;
+use journalnode_log::storage::disk::faulty::Lie;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 

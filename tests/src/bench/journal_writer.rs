@@ -5,7 +5,7 @@ use hadoop_ipc::client::{Client, ClientError, ClientOptions, Target};
 use hadoop_proto::hdfs::{NamespaceInfoProto, StorageInfoProto};
 use hadoop_proto::qjournal::*;
 use hadoop_proto::{Message, Required};
-use journalnode::types::LayoutVersion;
+use journalnode_log::types::LayoutVersion;
 
 use super::{LongLog, START_TIMEOUT};
 use crate::hadoop::JournalNode;

@@ -2,8 +2,8 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::Result;
-use journalnode::editlog::{encode_header, encode_op};
-use journalnode::types::{LayoutVersion, SegmentFile, TxId};
+use journalnode_log::editlog::{encode_header, encode_op};
+use journalnode_log::types::{LayoutVersion, SegmentFile, TxId};
 
 /// `OP_START_LOG_SEGMENT` without its body, which is enough for code that only splits operations.
 const OP_CODE: u8 = 24;

@@ -14,9 +14,9 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, ensure};
 use hadoop_ipc::client::Target;
-use journalnode::editlog::encode_op;
-use journalnode::quorum::{NamespaceInfo, QuorumOptions, QuorumWriter};
-use journalnode::types::{JournalId, LayoutVersion, StorageInfo, TxId};
+use journalnode_client::quorum::{NamespaceInfo, QuorumOptions, QuorumWriter};
+use journalnode_log::editlog::encode_op;
+use journalnode_log::types::{JournalId, LayoutVersion, StorageInfo, TxId};
 use system_tests::cluster::{Cluster, NAMESERVICE};
 use system_tests::federation::{Federation, URI};
 use system_tests::hadoop::{JournalNodeKind, Jvm, NameNode, Site, jmx_bean};

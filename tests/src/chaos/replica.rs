@@ -2,7 +2,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::fs;
 
 use anyhow::{Context, Result, anyhow, ensure};
-use journalnode::editlog::{Record, Records};
+use journalnode_log::editlog::{Record, Records};
 
 use super::{Operation, OperationKind};
 use crate::ha::QUORUM;
@@ -125,8 +125,8 @@ fn name_in(transaction: &Transaction, folder: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use journalnode::editlog::{encode_header, encode_op};
-    use journalnode::types::{LayoutVersion, TxId};
+    use journalnode_log::editlog::{encode_header, encode_op};
+    use journalnode_log::types::{LayoutVersion, TxId};
 
     use super::*;
     use crate::chaos::{Checker, Violation};

@@ -13,7 +13,7 @@ use hadoop_proto::qjournal::{
     JournalRequestProto, NewEpochRequestProto,
 };
 use hadoop_proto::{Message, Required, decode};
-use journalnode::editlog::{MIN_OP_BYTES, split};
+use journalnode_log::editlog::{MIN_OP_BYTES, split};
 
 /// Checks a server without SASL. The first byte selects the chunk size for the remaining input, and
 /// whether authorization is enabled.

@@ -2,13 +2,13 @@ use std::time::UNIX_EPOCH;
 
 use failover::coordination::ledger::History;
 use failover::types::ActiveNode;
-use journalnode::editlog::{
+use journalnode_log::editlog::{
     Checkpoint, HEADER_BYTES, Record, Records, Scan, ScanError, scan, scan_from, verify,
 };
-use journalnode::storage::content::{
+use journalnode_log::storage::content::{
     decode_paxos_record, decode_version, encode_paxos_record, encode_version,
 };
-use journalnode::types::TxId;
+use journalnode_log::types::TxId;
 
 /// Compares the readers of a file of `current/` with one another. `tests/compat/readers/scanner.rs`
 /// compares them with Java's scanner.

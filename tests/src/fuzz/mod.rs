@@ -24,7 +24,7 @@ pub struct Target {
 
 /// All of them; `tests/fuzz/targets` has a program for each.
 pub const TARGETS: [Target; 12] = [
-    Target { name: "archive", check: journalnode::check_archive_input },
+    Target { name: "archive", check: journalnode_backup::check_archive_input },
     Target { name: "certificates", check: certificates::check_chain },
     Target { name: "configuration", check: settings::check_configuration },
     Target { name: "connection", check: connection::check },

@@ -1,4 +1,4 @@
-use journalnode::editlog::{Record, Records};
+use journalnode_log::editlog::{Record, Records};
 use rand::Rng;
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
@@ -128,8 +128,8 @@ fn seal(op: &mut [u8]) {
 
 #[cfg(test)]
 mod tests {
-    use journalnode::editlog::{HEADER_BYTES, encode_header, encode_op};
-    use journalnode::types::{LayoutVersion, TxId};
+    use journalnode_log::editlog::{HEADER_BYTES, encode_header, encode_op};
+    use journalnode_log::types::{LayoutVersion, TxId};
 
     use super::*;
 

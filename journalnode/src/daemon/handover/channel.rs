@@ -1,16 +1,17 @@
-use std::io::{IoSlice, IoSliceMut, Read, Write};
+use std::fmt;
+use std::io::{self, IoSlice, IoSliceMut, Read, Write};
 use std::mem::MaybeUninit;
 use std::net::SocketAddr;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
 use std::time::Duration;
-use std::{fmt, io};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hadoop_ipc::sasl::ExportedContext;
 use hadoop_ipc::server::{CallerState, CarriedProtection, ConnectionState, ExportedConnection};
+use journalnode_log::types::{BadJournalId, JournalId};
 use rustix::io::retry_on_intr;
 use rustix::net::{
     RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer,
@@ -19,7 +20,6 @@ use rustix::net::{
 use serde::{Deserialize, Serialize};
 
 use crate::journal::{ExportedJournal, SavedState, WriterHandOver};
-use crate::types::{BadJournalId, JournalId};
 
 /// The maximum size of a message, in bytes.
 const MAX_MESSAGE_BYTES: usize = 4 * 1024 * 1024;

@@ -65,13 +65,13 @@ use std::{env, io};
 
 use channel::Channel;
 use hadoop_ipc::server::{HandOverControl, Server};
+use journalnode_log::types::JournalId;
 use sockets::Addresses;
 use thiserror::Error;
 use tracing::warn;
 
 use crate::journal::ExportError;
 use crate::node::JournalNode;
-use crate::types::JournalId;
 
 pub use predecessor::Predecessor;
 pub(super) use predecessor::gone;

@@ -12,6 +12,9 @@ use axum::http::header::{CONTENT_DISPOSITION, CONTENT_LENGTH, CONTENT_RANGE, Hea
 use axum::http::{HeaderMap, Response, StatusCode, Uri};
 use axum::response::IntoResponse;
 use hadoop_ipc::class_name::{ILLEGAL_ARGUMENT, IO};
+use journalnode_log::engine::Failure;
+use journalnode_log::storage::OpenedSegment;
+use journalnode_log::types::{StorageInfo, TxId};
 use tracing::{debug, warn};
 use transfer::Transfer;
 
@@ -19,10 +22,7 @@ use super::authentication::{Caller, Filter};
 use super::page::{ErrorPage, Query, TEXT, page};
 use super::requestors::Requestors;
 use super::site::Shared;
-use crate::engine::Failure;
 use crate::node::{DirectoryError, NodeError};
-use crate::storage::OpenedSegment;
-use crate::types::{StorageInfo, TxId};
 
 pub(super) use transfer::{FileQueue, FileSocket, MAX_TRANSFERS};
 
@@ -226,8 +226,9 @@ fn check_requestor(
 
 #[cfg(test)]
 mod tests {
+    use journalnode_log::types::LayoutVersion;
+
     use super::*;
-    use crate::types::LayoutVersion;
 
     fn ours() -> StorageInfo {
         StorageInfo {

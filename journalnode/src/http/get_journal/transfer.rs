@@ -1,24 +1,24 @@
 use std::collections::VecDeque;
-use std::io::IoSlice;
+use std::io::{self, IoSlice};
+use std::mem;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, ready};
 use std::time::Instant;
-use std::{io, mem};
 
 use axum::body::Body;
 use bytes::{Bytes, BytesMut};
 use futures_util::stream;
 use hadoop_ipc::net::{SendFile, TcpStream};
+use journalnode_log::storage::OpenedSegment;
+use journalnode_log::storage::disk::DiskFile;
+use journalnode_log::throttle::Throttle;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::sleep;
 use tracing::warn;
 
 use crate::journal::Blocking;
-use crate::storage::OpenedSegment;
-use crate::storage::disk::DiskFile;
-use crate::throttle::Throttle;
 
 /// The maximum number of concurrent segment transfers across all journals. Further requests wait.
 pub(in crate::http) const MAX_TRANSFERS: usize = 64;

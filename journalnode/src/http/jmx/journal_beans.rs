@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
 use itertools::Itertools;
+use journalnode_log::types::StorageInfo;
 use serde_json::json;
 use tokio::task::spawn_blocking;
 
@@ -16,7 +17,6 @@ use crate::http::journal_metrics::{JournalMetric, Reading, counters, gauges};
 use crate::http::site::Shared;
 use crate::journal::Journal;
 use crate::metrics::{MachineStatistics, ProcessStatistics};
-use crate::types::StorageInfo;
 use crate::version;
 
 /// Returns all beans. Reads `/proc` and queries the file systems of the journals, so it runs on a
@@ -190,8 +190,9 @@ fn http_server_bean(shared: &Shared, host: &str) -> Bean {
 
 #[cfg(test)]
 mod tests {
+    use journalnode_log::types::LayoutVersion;
+
     use super::*;
-    use crate::types::LayoutVersion;
 
     #[test]
     fn jn_134_storage_infos_are_formatted_like_java_maps() {

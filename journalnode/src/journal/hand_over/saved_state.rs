@@ -1,11 +1,10 @@
 //! The JSON form of the state that one process passes to the next, in a hand-over or at a clean
 //! shutdown. Other releases read it, so fields must not be renamed or removed.
 
+use journalnode_log::engine::{OpenSegment, ResumeState};
+use journalnode_log::storage::ExportedSegment;
+use journalnode_log::types::{Epoch, LayoutVersion, StorageInfo, TxId};
 use serde::{Deserialize, Serialize};
-
-use crate::engine::{OpenSegment, ResumeState};
-use crate::storage::ExportedSegment;
-use crate::types::{Epoch, LayoutVersion, StorageInfo, TxId};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct SavedState {

@@ -3,10 +3,10 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use journalnode_log::engine::{Failure, Fault};
 use tokio::time::{Instant, sleep_until, timeout};
 use tracing::error;
 
-use crate::engine::{Failure, Fault};
 use crate::journal::{Journal, Owner, closed, fault};
 
 /// The time that the writer gets to authenticate to the slowest node. Hadoop's client cancels the

@@ -10,9 +10,9 @@ use hadoop_health::model::PartFailure;
 use hadoop_ipc::client::Target;
 use hadoop_ipc::kerberos::Login;
 use hadoop_process::host::ports::{JOURNALNODE, Kind, PortOwner};
+use journalnode_client::configured::ConfiguredJournal;
 use tokio::time::timeout;
 
-use crate::restart::ConfiguredJournal;
 use crate::settings::{DaemonSettings, node_access};
 use crate::sync::is_self;
 

@@ -3,8 +3,9 @@
 use hadoop_conf::Configuration;
 use hadoop_health::checks::finding::Finding;
 use hadoop_ipc::kerberos::Login;
+use journalnode_client::configured::ConfiguredJournal;
 
-use crate::restart::{ConfiguredJournal, NameNodes, RestartOptions, RollError, WriterState};
+use crate::restart::{NameNodes, RestartOptions, RollError, WriterState};
 use crate::settings::{DaemonSettings, REQUEST_ROLL, node_access};
 
 const AREA: &str = "restarts";

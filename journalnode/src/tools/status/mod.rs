@@ -11,15 +11,14 @@ use hadoop_health::model::Sources;
 use hadoop_health::poll::{JournalPoller, Reader};
 use hadoop_process::tools::terminal::{OutputStyle, can_erase};
 use hadoop_process::tools::{ToolExit, report};
+use journalnode_client::command::{block_on, load_conf};
+use journalnode_client::configured::ConfiguredJournal;
+use journalnode_client::quorums::{Quorum, missing_journals};
 use print::{QuorumStatus, exit};
 use tokio::time::sleep;
 
-use super::{block_on, load_conf};
-use crate::restart::{ClusterAccess, ConfiguredJournal, NameNodes};
+use crate::restart::{ClusterAccess, NameNodes};
 use crate::settings::user_access;
-
-pub(crate) use crate::settings::quorums::missing_journals;
-pub use crate::settings::quorums::{Quorum, quorums};
 
 const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
 

@@ -8,9 +8,8 @@ use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::table::{self, Cell, shown};
 use hadoop_process::tools::terminal::{OutputStyle, Tone, line};
 use hadoop_process::tools::time::span;
+use journalnode_client::quorums::Quorum;
 use serde_json::{Value, json};
-
-use crate::settings::quorums::Quorum;
 
 /// A disk stall is reported once it has lasted this many milliseconds.
 const STALL_THRESHOLD_MS: u64 = 1000;

@@ -1,5 +1,6 @@
+use journalnode_log::types::{Epoch, LayoutVersion, PaxosRecord, TxId};
+
 use super::{Finding, Problem, SegmentFacts};
-use crate::types::{Epoch, LayoutVersion, PaxosRecord, TxId};
 
 /// The information that could be read from a journal's directory.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -129,8 +130,9 @@ fn at(segment: &SegmentFacts, problem: Problem) -> Finding {
 
 #[cfg(test)]
 mod tests {
+    use journalnode_log::types::{SegmentFile, SegmentState};
+
     use super::*;
-    use crate::types::{SegmentFile, SegmentState};
 
     fn healthy() -> JournalFacts {
         let file = SegmentFile::finalized(TxId(4), TxId(6));

@@ -3,14 +3,14 @@ use std::sync::Arc;
 
 use hadoop_process::logging::without_error_codes;
 use hadoop_process::plural::counted;
+use journalnode_log::storage::disk::{Disk, DiskError, Entry, EntryKind, OpenMode, RealDisk};
+use journalnode_log::storage::layout::{segment, txid};
+use journalnode_log::storage::{JournalFiles, StorageError};
+use journalnode_log::types::{Epoch, SegmentFile, TxId};
 
 use super::journal::newest_in_progress;
+use super::progress_reader::ProgressReader;
 use super::{Finding, JournalFacts, Problem, Progress, check_journal, check_segment};
-use crate::progress_bar::ProgressReader;
-use crate::storage::disk::{Disk, DiskError, Entry, EntryKind, OpenMode, RealDisk};
-use crate::storage::layout::{segment, txid};
-use crate::storage::{JournalFiles, StorageError};
-use crate::types::{Epoch, SegmentFile, TxId};
 
 /// The size limit for reading a metadata file, in bytes. Valid files are much smaller.
 const SMALL_FILE_LIMIT_BYTES: usize = 4096;

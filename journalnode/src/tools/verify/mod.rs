@@ -4,6 +4,7 @@
 mod journal;
 mod journal_dir;
 mod problem;
+mod progress_reader;
 mod segment;
 
 use std::io::{self, BufWriter, Write};
@@ -12,14 +13,13 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::terminal::{OutputStyle, Tone, line, printable};
+use journalnode_log::storage::disk::{Disk, DiskError, EntryKind, RealDisk};
+use journalnode_log::storage::lock::holder;
+use journalnode_log::types::TxId;
 use problem::or_none;
 use serde_json::{Value, json};
 
-use crate::storage::disk::{Disk, DiskError, EntryKind, RealDisk};
-use crate::storage::lock::holder;
-use crate::types::TxId;
-
-pub use crate::progress_bar::Progress;
+pub use hadoop_process::tools::progress::Progress;
 pub use journal::{JournalFacts, check_journal};
 pub use journal_dir::{JournalReport, verify_journal};
 pub use problem::{Finding, Problem, Severity};

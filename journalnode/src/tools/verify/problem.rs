@@ -1,7 +1,6 @@
+use journalnode_log::editlog::{Damage, HeaderFault};
+use journalnode_log::types::{Epoch, LayoutVersion, TxId};
 use thiserror::Error;
-
-use crate::editlog::{Damage, HeaderFault};
-use crate::types::{Epoch, LayoutVersion, TxId};
 
 /// A problem or remark about a journal's directory.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]

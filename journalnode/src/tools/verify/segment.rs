@@ -1,6 +1,7 @@
+use journalnode_log::editlog::{HeaderFault, ReadAt, Record, Records, opcode_name};
+use journalnode_log::types::{LayoutVersion, SegmentFile, TxId};
+
 use super::Problem;
-use crate::editlog::{HeaderFault, ReadAt, Record, Records, opcode_name};
-use crate::types::{LayoutVersion, SegmentFile, TxId};
 
 /// The maximum number of problems listed per file, so that random data does not flood the report.
 const MAX_LISTED: usize = 16;
@@ -133,8 +134,9 @@ impl Check {
 
 #[cfg(test)]
 mod tests {
+    use journalnode_log::editlog::{Damage, encode_header, encode_op};
+
     use super::*;
-    use crate::editlog::{Damage, encode_header, encode_op};
 
     const OP_MKDIR: u8 = 3;
 

@@ -1,6 +1,7 @@
 //! The code shared by the command-line tools of `journalnode` and `zkfc-rs`: exit statuses,
 //! messages, time formats, tables and terminal output.
 
+pub mod progress;
 pub mod shell;
 pub mod table;
 pub mod terminal;

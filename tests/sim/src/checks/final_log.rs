@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use journalnode::types::TxId;
+use journalnode_log::types::TxId;
 
 use crate::Violation;
 use crate::history::Ledger;
@@ -75,9 +75,9 @@ pub fn replicas_agree(
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use journalnode::types::Epoch;
+    use journalnode_log::types::Epoch;
 
+    use super::*;
     use crate::history::Attempt;
 
     fn log(bytes: &'static str) -> BTreeMap<TxId, Bytes> {

@@ -1,4 +1,4 @@
-use journalnode::types::{Epoch, TxId};
+use journalnode_log::types::{Epoch, TxId};
 
 use crate::Violation;
 

@@ -1,5 +1,5 @@
 use bytes::Bytes;
-use journalnode::types::{Epoch, TxId};
+use journalnode_log::types::{Epoch, TxId};
 
 use crate::Violation;
 use crate::history::Ledger;
@@ -70,7 +70,7 @@ pub fn one_content(ledger: &Ledger, txid: TxId, bytes: &Bytes) -> Option<Violati
 
 #[cfg(test)]
 mod tests {
-    use journalnode::types::TxId;
+    use journalnode_log::types::TxId;
 
     use super::*;
     use crate::history::{Attempt, Opened};

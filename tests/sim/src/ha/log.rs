@@ -12,7 +12,7 @@ use tracing_subscriber::util::SubscriberInitExt;
 use super::record;
 
 const TARGETS: &str = "failover=info,journalnode::restart=info,journalnode::backup=info,\
-    journalnode::tools::restore=info,journalnode::simulation=info";
+    journalnode::simulation=info";
 
 /// Starts copying the logs of the simulated components, and any logs that `RUST_LOG` selects.
 pub fn capture_logs() {

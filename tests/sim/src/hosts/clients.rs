@@ -1,8 +1,10 @@
 use std::time::Duration;
 
 use hadoop_ipc::client::{ClientOptions, Target};
-use journalnode::quorum::{NamespaceInfo, QuorumAdmin, QuorumOptions, QuorumReader, Timeouts};
-use journalnode::types::{JournalId, LayoutVersion, StorageInfo, TxId};
+use journalnode_client::quorum::{
+    NamespaceInfo, QuorumAdmin, QuorumOptions, QuorumReader, Timeouts,
+};
+use journalnode_log::types::{JournalId, LayoutVersion, StorageInfo, TxId};
 use tokio::time::sleep;
 
 use super::Host;
@@ -47,7 +49,7 @@ pub(crate) const RPC_PORT: u16 = 8485;
 
 pub(crate) const HTTP_PORT: u16 = 8480;
 
-pub(crate) fn journal() -> Result<JournalId, journalnode::types::BadJournalId> {
+pub(crate) fn journal() -> Result<JournalId, journalnode_log::types::BadJournalId> {
     JournalId::new(JOURNAL)
 }
 

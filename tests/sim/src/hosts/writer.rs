@@ -1,11 +1,10 @@
 use std::cell::RefCell;
-use std::fmt;
-use std::fmt::Display;
+use std::fmt::{self, Display};
 use std::time::Duration;
 
 use bytes::Bytes;
-use journalnode::quorum::{QuorumError, QuorumReader, QuorumWriter};
-use journalnode::types::{Epoch, TxId};
+use journalnode_client::quorum::{QuorumError, QuorumReader, QuorumWriter};
+use journalnode_log::types::{Epoch, TxId};
 use tokio::time::sleep;
 
 use super::clients::{journal, namespace, options, targets};

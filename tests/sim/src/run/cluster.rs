@@ -2,16 +2,16 @@ use std::path::Path;
 use std::rc::Rc;
 use std::time::{Duration, SystemTime};
 
-use journalnode::storage::disk::Disk;
-use journalnode::storage::disk::faulty::FaultyDisk;
+use journalnode_log::storage::disk::Disk;
+use journalnode_log::storage::disk::faulty::FaultyDisk;
 use turmoil::{Builder, Sim};
 
 use super::Watch;
 use crate::history::History;
-use crate::hosts::{Clock, EDITS, Host, NODES, Node, ROOT, WriterHost, set_wall_clock_jump};
+use crate::hosts::{self, Clock, EDITS, Host, NODES, Node, ROOT, WriterHost, set_wall_clock_jump};
 use crate::nemesis::{Event, Loss, Schedule, USUAL_LATENCY};
 use crate::seed::Seed;
-use crate::{Options, hosts, process, replica};
+use crate::{Options, process, replica};
 
 /// The time that passes in one step. Messages arrive at the beginning of a step.
 const STEP: Duration = Duration::from_millis(5);

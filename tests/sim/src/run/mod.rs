@@ -6,14 +6,14 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 use cluster::Cluster;
-use journalnode::storage::disk::faulty::FaultyDisk;
-use journalnode::types::TxId;
+use journalnode_log::storage::disk::faulty::FaultyDisk;
+use journalnode_log::types::TxId;
 
-use crate::checks::{CommittedTxIds, NodeEpochs};
+use crate::checks::{self, CommittedTxIds, NodeEpochs};
 use crate::history::{History, Records};
 use crate::hosts::{NODES, Node};
 use crate::seed::Seed;
-use crate::{Flaw, Violation, checks, process, replica};
+use crate::{Flaw, Violation, process, replica};
 
 const NO_PANIC: &str = "nothing panics";
 

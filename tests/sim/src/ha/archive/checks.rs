@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use journalnode::quorum::engine::Op;
-use journalnode::types::TxId;
+use journalnode_log::editlog::Op;
+use journalnode_log::types::TxId;
 
 use super::bucket::Bucket;
 use super::namenode::{NameNode, decode};

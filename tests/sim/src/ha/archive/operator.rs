@@ -13,9 +13,9 @@ use std::time::Duration;
 
 use hadoop_conf::Configuration;
 use hadoop_process::tools::ToolExit;
-use journalnode::simulation::{archive, restore, verify_archive};
-use journalnode::storage::disk::Disk;
-use journalnode::storage::disk::faulty::FaultyDisk;
+use journalnode_backup::simulation::{archive, restore, verify_archive};
+use journalnode_log::storage::disk::Disk;
+use journalnode_log::storage::disk::faulty::FaultyDisk;
 use test_support::fault::Role;
 use test_support::schedule::Schedule;
 use tokio::sync::oneshot;

@@ -3,8 +3,8 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use journalnode::editlog::{HEADER_BYTES, MIN_OP_BYTES, encode_op};
-use journalnode::types::{Epoch, TxId};
+use journalnode_log::editlog::{HEADER_BYTES, MIN_OP_BYTES, encode_op};
+use journalnode_log::types::{Epoch, TxId};
 
 use crate::ha::record::{self, Event};
 

@@ -8,12 +8,12 @@ use std::sync::Arc;
 
 use futures_util::FutureExt;
 use hadoop_conf::Configuration;
-use journalnode::editlog::HEADER_BYTES;
 use journalnode::journal::JournalStatus;
-use journalnode::storage::JournalFiles;
-use journalnode::storage::disk::faulty::FaultyDisk;
-use journalnode::storage::disk::{Disk, EntryKind, OpenMode};
-use journalnode::types::{Epoch, SegmentFile, TxId};
+use journalnode_log::editlog::HEADER_BYTES;
+use journalnode_log::storage::JournalFiles;
+use journalnode_log::storage::disk::faulty::FaultyDisk;
+use journalnode_log::storage::disk::{Disk, EntryKind, OpenMode};
+use journalnode_log::types::{Epoch, SegmentFile, TxId};
 use test_support::fault::{Fault, JournalEvent, Outage, Role};
 use test_support::schedule::Schedule;
 use tokio::sync::oneshot;

@@ -3,7 +3,7 @@ use std::net::TcpStream;
 use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
-use journalnode::types::LayoutVersion;
+use journalnode_log::types::LayoutVersion;
 
 use crate::bench::journal::stream::{CLUSTER, NAMESPACE};
 use crate::bench::journal::{Bench, Server, Stream, Usage, turns, warm_up};

@@ -8,7 +8,7 @@ use hadoop_ipc::server::{Call, CallError, RpcException};
 use hadoop_proto::Message;
 use hadoop_proto::client_protocol::{BoolResponse, TxIdRequest};
 use hadoop_proto::common::{GetServiceStatusResponseProto, HaServiceStateProto};
-use journalnode::types::TxId;
+use journalnode_log::types::TxId;
 
 use super::{NameNode, or_abort};
 use crate::ha::record::{self, Event};

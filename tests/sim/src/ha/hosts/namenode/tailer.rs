@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use journalnode::simulation::SharedConnections;
-use journalnode::types::TxId;
+use journalnode_client::quorum::simulated::SharedConnections;
+use journalnode_log::types::TxId;
 use tokio::sync::Mutex;
 use tokio::time::sleep;
 

@@ -1,0 +1,208 @@
+//! Reads the in-progress segment.
+//!
+//! An operation is archived once a majority of JournalNodes has identical bytes for it, because the
+//! writer then acknowledges the operation. The committed transaction ID is not used: JournalNodes
+//! learn it only with the next batch, and the JournalNodes of Hadoop 2.7 do not report it at all.
+
+use std::time::Duration;
+
+use anyhow::Result;
+use hyper::body::Incoming;
+use hyper::{Response, StatusCode};
+use journalnode_log::editlog::{HEADER_BYTES, Header, Op, OpDecoder, encode_header, read_header};
+use journalnode_log::types::{LayoutVersion, TxId};
+use tokio::time::Instant;
+
+use super::journal_source::{JournalSource, RESPONSE_TIMEOUT, gather};
+use crate::archive::edits::next_part;
+use crate::archive::namespace::Namespace;
+
+/// The size threshold for a part of the in-progress segment. A part ends as soon as the total size
+/// of its operations reaches the threshold.
+const PART_BYTES: usize = 2 << 20;
+
+/// The position of an operation in its segment.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Position {
+    offset: u64,
+    pub(super) layout_version: LayoutVersion,
+}
+
+/// A run of consecutive operations that are stored on a majority of the JournalNodes.
+pub(super) struct Part {
+    pub(super) ops: Vec<Op>,
+    /// The position of the last operation.
+    pub(super) position: Position,
+}
+
+/// The operations to read.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Wanted {
+    pub(super) segment: TxId,
+    pub(super) since: TxId,
+    /// Whether an earlier pass found transaction `since` on a majority of the JournalNodes.
+    pub(super) is_known: bool,
+    /// The position of `since`. If it is `None`, the segment is decoded from the start.
+    pub(super) position: Option<Position>,
+}
+
+/// One pass over an in-progress segment, up to its current end.
+pub(super) struct OpenSegment {
+    majority: usize,
+    copies: Vec<CopyReader>,
+}
+
+impl OpenSegment {
+    /// Reads the first part of the segment from the web server of each given JournalNode.
+    pub(super) async fn read(
+        journal: &JournalSource,
+        servers: &[String],
+        namespace: &Namespace,
+        wanted: Wanted,
+    ) -> Result<Self> {
+        let (majority, known) = (journal.majority(), usize::from(wanted.is_known));
+        let offset = wanted.position.map_or(0, |position| position.offset);
+        let calls = servers.iter().map(async |server| {
+            let answer = journal.fetch(server, namespace, wanted.segment, offset).await?;
+            CopyReader::new(answer, wanted).fill().await
+        });
+        let with =
+            |copies: &[CopyReader], ops| copies.iter().filter(|copy| copy.ops.len() == ops).count();
+        let is_enough = |copies: &[CopyReader]| {
+            agreed(copies, majority).1 > known || with(copies, known) >= majority
+        };
+        let (copies, failures) = gather(calls, is_enough).await;
+        journal.ensure_majority(copies.len(), &failures)?;
+        if agreed(&copies, majority).1 < known {
+            // A node that did not respond may have the operation, so fail unless a majority is
+            // confirmed to lack it.
+            let why = [format!(
+                "the JournalNodes that responded disagree about transaction {}",
+                wanted.since
+            )];
+            journal.ensure_majority(with(&copies, 0), &[&why, &failures[..]].concat())?;
+        }
+        Ok(Self { majority, copies })
+    }
+
+    /// Returns the longest time that any node spent resending data that had already been read. Only
+    /// nodes without support for HTTP ranges resend data.
+    pub(super) fn skipping(&self) -> Duration {
+        self.copies.iter().map(|copy| copy.skipping).max().unwrap_or_default()
+    }
+
+    /// Returns the next part; `None` at the end.
+    pub(super) async fn next_part(&mut self) -> Option<Part> {
+        let majority = self.majority;
+        let calls = self.copies.drain(..).map(CopyReader::fill);
+        (self.copies, _) = gather(calls, |copies| agreed(copies, majority).1 > 0).await;
+        let (best, count) = agreed(&self.copies, majority);
+        let best = self.copies.get(best).filter(|_| count > 0)?;
+        let behind: usize = best.ops[count - 1..].iter().map(|op| op.bytes.len()).sum();
+        let position =
+            Position { offset: best.offset - behind as u64, layout_version: best.layout_version? };
+        let ops = best.ops[..count].to_vec();
+        self.copies.retain(|copy| copy.ops.starts_with(&ops));
+        self.copies.iter_mut().for_each(|copy| drop(copy.ops.drain(..count)));
+        Some(Part { ops, position })
+    }
+}
+
+/// Returns the index of the copy that has the most operations in common with a majority of the
+/// nodes, and the number of common operations.
+fn agreed(copies: &[CopyReader], majority: usize) -> (usize, usize) {
+    let shared = |one: &CopyReader| {
+        let common =
+            |other: &CopyReader| one.ops.iter().zip(&other.ops).take_while(|(a, b)| a == b).count();
+        let mut counts: Vec<_> = copies.iter().map(common).collect();
+        counts.sort_unstable();
+        counts.into_iter().nth_back(majority - 1).unwrap_or(0)
+    };
+    copies.iter().map(shared).enumerate().max_by_key(|(_, count)| *count).unwrap_or_default()
+}
+
+/// Reads one JournalNode's copy of the segment.
+struct CopyReader {
+    /// The response; `None` after the end of its body.
+    answer: Option<Response<Incoming>>,
+    /// The number of bytes that remain to be skipped to reach the read position, if the node does
+    /// not support HTTP ranges.
+    unwanted_bytes: u64,
+    begun: Instant,
+    skipping: Duration,
+    header: Vec<u8>,
+    layout_version: Option<LayoutVersion>,
+    /// The decoder; `None` after an invalid or out-of-order operation. The node may still be
+    /// writing that operation.
+    decoder: Option<OpDecoder>,
+    next: TxId,
+    since: TxId,
+    /// The byte offset of `next`.
+    offset: u64,
+    ops: Vec<Op>,
+}
+
+impl CopyReader {
+    fn new(answer: Option<Response<Incoming>>, wanted: Wanted) -> Self {
+        let is_whole = answer.as_ref().is_some_and(|answer| answer.status() == StatusCode::OK);
+        let mut reader = Self {
+            answer,
+            unwanted_bytes: 0,
+            begun: Instant::now(),
+            skipping: Duration::ZERO,
+            header: Vec::new(),
+            layout_version: None,
+            decoder: Some(OpDecoder::default()),
+            next: wanted.segment,
+            since: wanted.since,
+            offset: HEADER_BYTES as u64,
+            ops: Vec::new(),
+        };
+        if let Some(Position { offset, layout_version }) = wanted.position {
+            reader.feed(&encode_header(layout_version));
+            (reader.next, reader.offset) = (wanted.since, offset);
+            reader.unwanted_bytes = if is_whole { offset } else { 0 };
+        }
+        reader
+    }
+
+    /// Reads until a full part is buffered, or to the end of the padding. The padding is read
+    /// because Hadoop's JournalNode logs every reader that disconnects early.
+    async fn fill(mut self) -> Result<Self> {
+        let mut bytes: usize = self.ops.iter().map(|op| op.bytes.len()).sum();
+        while let Some(answer) = self.answer.as_mut().filter(|_| bytes < PART_BYTES) {
+            match self.decoder.as_mut().map_or(Ok(None), OpDecoder::next_op) {
+                Ok(Some(op)) if op.txid == self.next => {
+                    self.next = op.txid.next();
+                    self.offset += op.bytes.len() as u64;
+                    if op.txid >= self.since {
+                        bytes += op.bytes.len();
+                        self.ops.push(op);
+                    }
+                }
+                Ok(None) => match next_part(answer, RESPONSE_TIMEOUT).await? {
+                    Some(part) => self.feed(&part),
+                    None => self.answer = None,
+                },
+                Ok(Some(_)) | Err(_) => self.decoder = None,
+            }
+        }
+        Ok(self)
+    }
+
+    fn feed(&mut self, bytes: &[u8]) {
+        let unwanted = self.unwanted_bytes.min(bytes.len() as u64);
+        if unwanted > 0 {
+            self.unwanted_bytes -= unwanted;
+            self.skipping = self.begun.elapsed();
+        }
+        let bytes = &bytes[unwanted as usize..];
+        self.header.extend(bytes.iter().take(HEADER_BYTES - self.header.len()));
+        if let Header::Intact { layout_version, .. } = read_header(&self.header) {
+            self.layout_version = Some(layout_version);
+        }
+        if let Some(decoder) = &mut self.decoder {
+            decoder.feed(bytes);
+        }
+    }
+}

@@ -1,0 +1,192 @@
+//! Checks that every object is intact, and that each timeline contains a single history.
+
+use anyhow::{Result, ensure};
+use itertools::Itertools;
+use journalnode_log::editlog::Op;
+use journalnode_log::editlog::operation::{
+    CLOSE, DELETE, END_LOG_SEGMENT, START_LOG_SEGMENT, opcode, required_path, written_path,
+};
+use journalnode_log::types::TxId;
+
+use super::name_directory::copy_image;
+use super::{Restorer, gap_text};
+use crate::archive::catalog::Piece;
+use crate::archive::edits::OpStream;
+use crate::archive::generation::Generation;
+use crate::archive::reservation::{is_hold_file, is_hold_path, is_reservation, replaces_deletion};
+use crate::archive::store::{Store, is_damage};
+use crate::archive::timeline::Timeline;
+
+/// The result of verifying a namespace's archive.
+#[derive(Debug, Default)]
+pub(crate) struct Verification {
+    pub(crate) txns: u64,
+    pub(crate) problems: Vec<String>,
+}
+
+impl Restorer {
+    /// Reads and verifies all fsimages and edits. Returns an error only if the store cannot be
+    /// read.
+    pub(crate) async fn verify(&self) -> Result<Verification> {
+        let mut found = Verification::default();
+        for timeline in &self.timelines {
+            let Timeline { store, catalog, .. } = timeline;
+            let generation = found.check_images(timeline).await?;
+            let traces = found.check_edits(timeline).await?;
+            let mixture = self.find_mixture(timeline, generation, &traces).await?;
+            found.problems.extend(mixture.map(|txid| mixture_text(store, txid)));
+            let ranges = catalog.ranges().into_iter();
+            found.txns +=
+                ranges.map(|range| range.last.0.abs_diff(range.image.txid.0)).sum::<u64>();
+            found.problems.extend(catalog.gaps().into_iter().map(|gap| gap_text(store, gap)));
+        }
+        found.problems = found.problems.into_iter().unique().collect();
+        Ok(found)
+    }
+
+    /// Returns a transaction that belongs to another history.
+    async fn find_mixture(
+        &self,
+        timeline: &Timeline,
+        generation: Option<Generation>,
+        traces: &RestoreTraces,
+    ) -> Result<Option<TxId>> {
+        let (None, Some(txid), false) = (traces.orphan, traces.unconfirmed_undo, traces.has_gap)
+        else {
+            return Ok(traces.orphan.filter(|_| !traces.has_gap));
+        };
+        // The archiver may not have reached the end of the restore that started this timeline.
+        let mut is_own_restore = generation.is_some_and(|own| own != Generation::default());
+        for earlier in self.timelines.iter().filter(|one| one.number < timeline.number) {
+            earlier.scan(txid..=txid, |op| is_own_restore |= opcode(op) == DELETE).await?;
+        }
+        Ok((!is_own_restore).then_some(txid))
+    }
+}
+
+impl Verification {
+    /// Returns the generation of the timeline, if its fsimages record one.
+    async fn check_images(&mut self, timeline: &Timeline) -> Result<Option<Generation>> {
+        let (store, mut generation) = (&timeline.store, None);
+        self.problems.extend(timeline.newest_image().err().map(|error| error.to_string()));
+        for image in &timeline.catalog.images {
+            let read = async {
+                if let Some(own) = timeline.namespace(image).await?.generation {
+                    ensure!(*generation.get_or_insert(own) == own, mixture_text(store, image.txid));
+                }
+                copy_image(store, image, &mut std::io::sink()).await
+            };
+            self.problems.extend(damage(store, &image.description(), read.await).await?);
+        }
+        Ok(generation)
+    }
+
+    async fn check_edits(&mut self, timeline: &Timeline) -> Result<RestoreTraces> {
+        let Timeline { store, catalog, .. } = timeline;
+        let (mut traces, mut furthest) = (RestoreTraces::default(), None::<&Piece>);
+        for piece in &catalog.pieces {
+            let read = async {
+                if let Some(earlier) = furthest.filter(|earlier| piece.first <= earlier.last) {
+                    compare(store, earlier, piece).await?;
+                }
+                if catalog.replacement(piece).is_some() {
+                    return Ok(());
+                }
+                let mut ops = OpStream::of_piece(store, piece).await?;
+                while let Some(op) = ops.next_op().await? {
+                    traces.observe(&op, piece);
+                }
+                ops.check().await
+            };
+            self.problems.extend(damage(store, &piece.name(), read.await).await?);
+            furthest = furthest.filter(|earlier| earlier.last >= piece.last).or(Some(piece));
+        }
+        Ok(traces)
+    }
+}
+
+/// Fails if two overlapping objects differ. Damage is left to the check of each object.
+async fn compare(store: &Store, earlier: &Piece, later: &Piece) -> Result<()> {
+    let difference = async {
+        let mut one = OpStream::of_piece(store, earlier).await?;
+        let mut other = OpStream::of_piece(store, later).await?;
+        one.skip_to(later.first).await?;
+        while let Some((one, other)) = one.next_op().await?.zip(other.next_op().await?) {
+            if one != other {
+                return Ok(Some(one.txid));
+            }
+        }
+        anyhow::Ok(None)
+    };
+    match difference.await {
+        Ok(Some(txid)) => Err(anyhow::anyhow!(mixture_text(store, txid))),
+        Err(error) if !is_damage(&error) => Err(error),
+        _ => Ok(()),
+    }
+}
+
+/// The operations in a timeline that a restore generated. A single history contains all operations
+/// of a restore or none, whereas an archiver that missed a restore has copied only some.
+#[derive(Default)]
+struct RestoreTraces {
+    /// The transaction ID and the opcode of the previous operation.
+    previous: Option<(TxId, u8)>,
+    /// Whether the previous operation starts a segment although no segment had ended.
+    follows_unfinished_segment: bool,
+    has_gap: bool,
+    has_hold_file: bool,
+    /// Whether any operation may have replaced a deletion.
+    may_undo: bool,
+    /// The first replaced deletion that no reservation has followed yet.
+    unconfirmed_undo: Option<TxId>,
+    /// The first operation that depends on a generated operation that the timeline lacks.
+    orphan: Option<TxId>,
+}
+
+impl RestoreTraces {
+    fn observe(&mut self, op: &Op, piece: &Piece) {
+        if self.previous.is_some_and(|(txid, _)| op.txid <= txid) {
+            return;
+        }
+        let previous = self.previous.replace((op.txid, opcode(op)));
+        self.has_gap |= previous.is_some_and(|(txid, _)| txid.next() < op.txid);
+        let required = required_path(op);
+        let is_start = opcode(op) == START_LOG_SEGMENT;
+        if replaces_deletion(op, piece.first) {
+            self.unconfirmed_undo.get_or_insert(op.txid);
+            self.may_undo = true;
+        } else if is_reservation(op) {
+            self.unconfirmed_undo = None;
+        } else if op.txid == piece.first.next() && matches!(previous, Some((_, START_LOG_SEGMENT)))
+        {
+            self.may_undo |= self.follows_unfinished_segment;
+        }
+        self.follows_unfinished_segment =
+            is_start && previous.is_some_and(|(_, code)| code != END_LOG_SEGMENT);
+        self.may_undo |= is_start && piece.first == piece.last && piece.is_finished;
+        self.has_hold_file |= op.txid == piece.first && is_hold_file(op);
+        let closes_hold_file =
+            opcode(op) == CLOSE && written_path(op).is_some_and(|path| is_hold_path(&path));
+        if required.is_some() && !self.may_undo || closes_hold_file && !self.has_hold_file {
+            self.orphan.get_or_insert(op.txid);
+        }
+    }
+}
+
+fn mixture_text(store: &Store, txid: TxId) -> String {
+    format!(
+        "{store} mixes the histories from before and after a restore, at transaction {txid} or \
+         earlier. This cannot be repaired; choose a restore point from before that restore, or \
+         another timeline"
+    )
+}
+
+/// Describes the damage to an object, if any. An object that `--keep` has deleted in the meantime
+/// is not reported as damaged.
+async fn damage(store: &Store, name: &str, read: Result<()>) -> Result<Option<String>> {
+    match read {
+        Err(error) if is_damage(&error) => Ok(Some(format!("{error:#}"))),
+        Err(error) if store.has(name).await.unwrap_or(true) => Err(error),
+        _ => Ok(None),
+    }
+}

@@ -1,0 +1,4 @@
+//! The arguments, output and prompts of `journalnode archive` and `journalnode restore`.
+
+pub mod archive;
+pub mod restore;

@@ -1,0 +1,54 @@
+//! `journalnode restore --dry-run` and `--into`, which do not change the cluster.
+
+use std::path::PathBuf;
+
+use anyhow::Result;
+use hadoop_process::tools::report;
+
+use super::console::{say, with_progress};
+use super::point::RestorePoint;
+use super::statement::upgrade_advice;
+use crate::archive::{NameDirectory, Store};
+use crate::restore::site::Site;
+
+/// Prints the restore point, and what a restore would discard.
+pub(crate) async fn dry_run(site: &Site, store: &Store, point: &RestorePoint) -> Result<()> {
+    let restorer = point.open(store, site).await?;
+    point.announce(&restorer).await?;
+    let (timeline, last) = restorer.end();
+    say(format_args!(
+        "The archive ends at transaction {last} of timeline {timeline}. Later changes were \
+         not counted."
+    ));
+    say("Nothing was changed. To restore the cluster, use --in-place instead of --dry-run.");
+    Ok(())
+}
+
+/// Writes the namespace into each of the directories. There must be at least one directory.
+pub(crate) async fn restore_into(
+    site: &Site,
+    store: &Store,
+    point: &RestorePoint,
+    directories: &[PathBuf],
+) -> Result<()> {
+    let restorer = point.open(store, site).await?;
+    let (mut plan, _) = point.announce(&restorer).await?;
+    let written =
+        with_progress(store, plan.download_bytes(), plan.write(&directories[0], None)).await?;
+    plan.warnings.iter().for_each(|warning| report("journalnode", warning));
+    directories[1..].iter().try_for_each(|other| written.directory.copy_to(other, true))?;
+    for directory in directories {
+        NameDirectory::activate(directory)?;
+        let shown = directory.display();
+        let version = &written.namespace.software_version;
+        say(format_args!(
+            "{shown} contains the namespace as of transaction {} (Hadoop {version}).",
+            plan.last
+        ));
+    }
+    upgrade_advice(written.rolling_upgrade).into_iter().for_each(say);
+    say("This copy is for rehearsal only. Do not let DataNodes connect to a NameNode that uses \
+         it: they would delete all later blocks.");
+    say("To restore the cluster, use --in-place instead of --into.");
+    Ok(())
+}

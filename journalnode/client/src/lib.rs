@@ -1,0 +1,10 @@
+//! Clients of JournalNodes of either kind, for the daemon and for its commands.
+//!
+//! [`quorum`] reads and writes a journal through a majority, and [`fetch`] downloads segments.
+//! [`configured`] and [`quorums`] find the journals in the site files.
+
+pub mod command;
+pub mod configured;
+pub mod fetch;
+pub mod quorum;
+pub mod quorums;

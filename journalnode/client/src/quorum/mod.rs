@@ -1,0 +1,25 @@
+//! A client for a journal that is replicated across several JournalNodes. It is the equivalent of
+//! the NameNode's `QuorumJournalManager`, for use by tools and tests.
+//!
+//! [`engine`] makes the decisions, without I/O. [`QuorumWriter`] becomes the journal's only writer,
+//! [`QuorumReader`] reads committed edits without changing anything, and [`QuorumAdmin`] formats
+//! the journal.
+
+mod admin;
+pub mod engine;
+
+#[cfg(test)]
+mod model_tests;
+mod node_client;
+mod options;
+mod reader;
+#[cfg(feature = "testing")]
+pub mod simulated;
+mod writer;
+
+pub use admin::QuorumAdmin;
+pub use engine::{NodeFailure, NodeVote, Phase, QuorumError, QuorumLost, Vote, WriterStatus};
+pub use node_client::{NamespaceInfo, NodeManifest};
+pub use options::{QuorumOptions, Timeouts};
+pub use reader::{CommittedEdits, QuorumReader, ReadError, SegmentReadError};
+pub use writer::QuorumWriter;

@@ -1,0 +1,194 @@
+mod write_calls;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
+use hadoop_ipc::client::{Client, ClientError, Target};
+use hadoop_proto::qjournal::*;
+use hadoop_proto::{Message, Required};
+use journalnode_log::engine::ManifestEntry;
+use journalnode_log::types::{JournalId, StorageInfo, TxId};
+use journalnode_log::wire;
+use tokio::time::{Instant, sleep, timeout_at};
+
+use super::QuorumOptions;
+use super::engine::{NodeFailure, NodeIndex, Operation, QuorumError, QuorumLost, Tally, Verdict};
+use crate::fetch::segment_url::http_base;
+
+/// A client for the journal on one node of the quorum.
+pub(super) struct NodeClient {
+    name: String,
+    client: Client,
+    journal: JournalId,
+    namespace: NamespaceInfo,
+    options: QuorumOptions,
+}
+
+/// The part of the log that one of the responding nodes holds.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NodeManifest {
+    /// `host:port`.
+    pub node: String,
+    /// The address at which the node serves segments: `http://host:port`.
+    pub http: String,
+    /// The node's segments, oldest first. An in-progress segment comes last.
+    pub segments: Vec<ManifestEntry>,
+    /// The last transaction that the node reports as committed.
+    pub committed: Option<TxId>,
+}
+
+/// The namespace that a client reports to the nodes (`NamespaceInfo`). The nodes store and compare
+/// only `storage`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NamespaceInfo {
+    /// Must match the journal's storage information. New segments are written with its layout
+    /// version.
+    pub storage: StorageInfo,
+    /// The block pool ID, such as `BP-1907-127.0.0.1-1763900000000`; empty if it is unknown.
+    pub block_pool_id: String,
+    /// The Hadoop version, such as `3.4.3`.
+    pub software_version: String,
+}
+
+impl NamespaceInfo {
+    /// Creates the namespace information from a JournalNode's `VERSION` data alone.
+    pub fn of_storage(storage: StorageInfo) -> Self {
+        let software_version = env!("CARGO_PKG_VERSION").to_owned();
+        Self { storage, block_pool_id: String::new(), software_version }
+    }
+}
+
+impl NodeClient {
+    /// Creates one client per node, in order.
+    pub(super) fn all(
+        nodes: &[Target],
+        journal: &JournalId,
+        namespace: &NamespaceInfo,
+        options: &QuorumOptions,
+    ) -> Vec<Arc<Self>> {
+        let one = |target: &Target| {
+            Arc::new(Self {
+                name: target.to_string(),
+                client: Client::new(target.clone(), options.client_options()),
+                journal: journal.clone(),
+                namespace: namespace.clone(),
+                options: options.clone(),
+            })
+        };
+        nodes.iter().map(one).collect()
+    }
+
+    /// Returns the node's `host:port`.
+    pub(super) fn name(&self) -> &str {
+        &self.name
+    }
+
+    pub(super) async fn manifest(
+        &self,
+        since: TxId,
+        in_progress_ok: bool,
+    ) -> Result<NodeManifest, NodeFailure> {
+        let request = GetEditLogManifestRequestProto {
+            jid: wire::journal_id_proto(&self.journal),
+            since_tx_id: since.0 as u64,
+            in_progress_ok: Some(in_progress_ok),
+            name_service_id: self.name_service_id(),
+        };
+        let answer: GetEditLogManifestResponseProto =
+            self.call("getEditLogManifest", &request).await?;
+        Ok(NodeManifest {
+            node: self.name.clone(),
+            http: self.http_base(answer.from_url.as_deref(), answer.http_port),
+            segments: answer.manifest.logs.iter().map(wire::manifest_entry).collect(),
+            committed: answer.manifest.committed_txn_id.and_then(TxId::from_wire),
+        })
+    }
+
+    pub(super) async fn journaled_edits(
+        &self,
+        since: TxId,
+    ) -> Result<GetJournaledEditsResponseProto, NodeFailure> {
+        let request = GetJournaledEditsRequestProto {
+            jid: wire::journal_id_proto(&self.journal),
+            since_tx_id: since.0 as u64,
+            max_txns: self.options.max_txns_per_read,
+            name_service_id: self.name_service_id(),
+        };
+        self.call("getJournaledEdits", &request).await
+    }
+
+    fn http_base(&self, from_url: Option<&str>, http_port: u32) -> String {
+        http_base(&self.client.target().host, from_url, http_port)
+    }
+
+    fn name_service_id(&self) -> Option<String> {
+        self.options.name_service_id.clone()
+    }
+
+    /// Sends an RPC to the node and returns the response. Only failures to connect are retried,
+    /// because in that case the node cannot have received the request.
+    async fn call<R: Required>(
+        &self,
+        method: &str,
+        request: &impl Message,
+    ) -> Result<R, NodeFailure> {
+        let mut retries = self.options.connect_retries;
+        loop {
+            match self.client.call(method, request).await {
+                Err(ClientError::Connect { .. }) if retries > 0 => {
+                    retries -= 1;
+                    sleep(self.options.connect_retry_interval).await;
+                }
+                answer => return answer.map_err(failure),
+            }
+        }
+    }
+}
+
+fn failure(error: ClientError) -> NodeFailure {
+    match error {
+        ClientError::Remote(error) => NodeFailure::Refused {
+            class: error.exception.class.into_owned(),
+            message: error.exception.message,
+        },
+        other => NodeFailure::Unanswered { reason: other.to_string() },
+    }
+}
+
+/// Calls all nodes in parallel, until `tally` is decided or the timeout expires. Calls that are
+/// still running are then abandoned, so this function is suitable only for reads and for operations
+/// that must succeed on all nodes.
+pub(super) async fn call_nodes<T, F>(
+    nodes: &[Arc<NodeClient>],
+    operation: Operation,
+    mut tally: Tally<T>,
+    limit: Duration,
+    call: impl Fn(Arc<NodeClient>) -> F,
+) -> Result<Tally<T>, QuorumError>
+where
+    F: Future<Output = Result<T, NodeFailure>>,
+{
+    let call = &call;
+    let numbered = |(index, node): (usize, &Arc<NodeClient>)| {
+        let node = Arc::clone(node);
+        async move { (NodeIndex(index), call(node).await) }
+    };
+    let mut calls: FuturesUnordered<_> = nodes.iter().enumerate().map(numbered).collect();
+    let deadline = Instant::now() + limit;
+    while tally.verdict() == Verdict::Open {
+        match timeout_at(deadline, calls.next()).await {
+            Ok(Some((node, answer))) => tally.note(node, answer),
+            Ok(None) | Err(_) => tally.expire(),
+        };
+    }
+    match tally.verdict() {
+        Verdict::Won => Ok(tally),
+        _ => Err(QuorumLost::of(operation, &tally, &names(nodes)).into()),
+    }
+}
+
+pub(super) fn names(nodes: &[Arc<NodeClient>]) -> Vec<String> {
+    nodes.iter().map(|node| node.name().to_owned()).collect()
+}
