@@ -19,11 +19,11 @@ use super::takeover_delay::TakeoverDelay;
 use crate::clock::since_boot;
 use crate::coordination::{LockService, LockSession};
 use crate::engine::{
-    Answer, Call, CallId, Command, EngineInput, Event, LockError, Observed, Refusal, RequestId,
-    SessionSeq, Status, SurveyPurpose,
+    Answer, Call, CallId, Command, Event, LockError, Observed, Refusal, RequestId, SessionSeq,
+    Status, SurveyPurpose,
 };
 use crate::namenode::ThreadDump;
-use crate::types::{NameNodeId, ServiceState};
+use crate::types::ServiceState;
 
 /// The timeout for the local NameNode to report its state. If the timeout expires, the failover
 /// continues with the state unknown.
@@ -71,7 +71,7 @@ impl Executor {
             Command::CloseSession(no) => self.sessions.close(no),
             Command::DetachSession(no) => self.sessions.detach(no),
             Command::Call(no, call) => self.call(no, call, status),
-            Command::AbortFence(call) => drop(self.calls.remove(&call)),
+            Command::AbortFence(call) | Command::Cancel(call) => drop(self.calls.remove(&call)),
             Command::DumpStacks => self.dump_stacks(),
             Command::Reply(request, result) => self.reply(request, result),
             // Handled by the event loop.
@@ -112,6 +112,10 @@ impl Executor {
                     (Answer::Fence(outcome), Some(tried))
                 });
             }
+            Call::Survey(purpose) => self.survey(no, purpose),
+            Call::RequestTakeover(standby) => {
+                self.spawn(no, async move { (namenodes.ask_to_take_over(&standby).await, None) });
+            }
             Call::FindActive => self.find_active(no),
             Call::RestoreLock(session, data) => self.restore_lock(no, session, data),
             Call::TransitionToActive => self.promote(no),
@@ -136,7 +140,7 @@ impl Executor {
             if let Some(other) = owner.filter(|owner| is_active && *owner != session.id())
                 && session.read_lock().await? == Some(data)
             {
-                let _ = inputs.send(Input::Engine(EngineInput::EarlierSession(other)));
+                let _ = inputs.send(Input::Event(Event::EarlierSession(other)));
             }
             Ok(owner)
         });
@@ -147,15 +151,8 @@ impl Executor {
         self.spawn_input(no, async move {
             match namenodes.other_active().await {
                 Observed::Known(active) => Input::Answered(no, Answer::OtherActive(active), None),
-                Observed::Unknown => Input::Engine(EngineInput::ActiveUnknown(no)),
+                Observed::Unknown => Input::Event(Event::ActiveUnknown(no)),
             }
-        });
-    }
-
-    pub(super) fn request_takeover(&mut self, no: CallId, standby: NameNodeId) {
-        let namenodes = Arc::clone(&self.namenodes);
-        self.spawn_input(no, async move {
-            Input::Engine(namenodes.ask_to_take_over(no, &standby).await)
         });
     }
 
@@ -167,24 +164,24 @@ impl Executor {
                 Ok(()) => Ok(()),
                 Err(PromotionError::Failed(why)) => Err(why),
                 Err(PromotionError::NotSent(why)) => {
-                    return Input::Engine(EngineInput::PromotionNotSent(no, why));
+                    return Input::Event(Event::PromotionNotSent(no, why));
                 }
                 Err(PromotionError::TimedOut(why)) => {
-                    return Input::Engine(EngineInput::PromotionTimedOut(no, why));
+                    return Input::Event(Event::PromotionTimedOut(no, why));
                 }
             };
             Input::Answered(no, Answer::Transition(result), None)
         });
     }
 
-    pub(super) fn survey(&mut self, no: CallId, purpose: SurveyPurpose) {
+    fn survey(&mut self, no: CallId, purpose: SurveyPurpose) {
         let namenodes = Arc::clone(&self.namenodes);
         let session = self.sessions.current();
         let divergence = self.divergence.before(purpose);
         self.spawn_input(no, async move {
             let (survey, ()) =
                 tokio::join!(namenodes.survey(purpose, session.as_deref()), divergence);
-            Input::Engine(EngineInput::Surveyed(no, survey))
+            Input::Answered(no, Answer::Survey(survey), None)
         });
     }
 

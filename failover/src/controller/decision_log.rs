@@ -2,7 +2,7 @@ use std::fmt::Display;
 
 use tracing::{Level, debug, error, info, warn};
 
-use crate::engine::{CallId, Note, Reason};
+use crate::engine::{CallId, Reason};
 use crate::simulation::{self, ControllerEvent};
 use crate::types::NameNodeId;
 
@@ -21,33 +21,9 @@ pub(super) fn log_decision(
         Reason::LockFree => ControllerEvent::LockFree,
         Reason::Activating => ControllerEvent::PromotionDecided,
         Reason::Evident { .. } => ControllerEvent::EvidenceAccepted,
+        Reason::UnreportedLockChange => ControllerEvent::UnreportedLockChange,
         other => ControllerEvent::Other(std::mem::discriminant(other)),
     });
-}
-
-/// Logs a decision that is not a [`Reason`], with the fields that `log_decision` uses.
-pub(super) fn log_note(own: &NameNodeId, session: &dyn Display, note: &Note) {
-    let level = match note {
-        Note::NoJournalQuorum(_) | Note::Diverged => Level::ERROR,
-        Note::NotSteppingDown(_)
-        | Note::KeepingLockOfFailedNameNode(_)
-        | Note::SuspendedAndPossiblyStale
-        | Note::ActiveButReplaced
-        | Note::TakeoverRefused(_)
-        | Note::FinishingFailover(_)
-        | Note::DemotionPending
-        | Note::TakeoverAbandoned
-        | Note::NotReclaimingDuringPause
-        | Note::UnreportedLockChange => Level::WARN,
-        Note::YieldingToReadyStandby { .. }
-        | Note::DivergenceEnded
-        | Note::TimeoutExcused(_)
-        | Note::TakeoverPostponed(_) => Level::INFO,
-    };
-    log(level, own, session, None, note);
-    if matches!(note, Note::UnreportedLockChange) {
-        simulation::report(ControllerEvent::UnreportedLockChange);
-    }
 }
 
 fn log(
@@ -100,6 +76,17 @@ fn level(reason: &Reason) -> Level {
         | Reason::PeerNotCeded { .. }
         | Reason::FailoverEnded(Err(_))
         | Reason::StopTimedOut => Level::WARN,
+        Reason::NoJournalQuorum(_) | Reason::Diverged => Level::ERROR,
+        Reason::NotSteppingDown(_)
+        | Reason::KeepingLockOfFailedNameNode(_)
+        | Reason::SuspendedAndPossiblyStale
+        | Reason::ActiveButReplaced
+        | Reason::TakeoverRefused(_)
+        | Reason::FinishingFailover(_)
+        | Reason::DemotionPending
+        | Reason::TakeoverAbandoned
+        | Reason::NotReclaimingDuringPause
+        | Reason::UnreportedLockChange => Level::WARN,
         Reason::StaleSession(_) | Reason::StaleAnswer(_) | Reason::AlreadyJoined => Level::DEBUG,
         _ => Level::INFO,
     }

@@ -26,7 +26,7 @@ use tracing::warn;
 
 use super::handle::{Input, Inputs};
 use crate::daemon_settings::DaemonSettings;
-use crate::engine::{EngineInput, SurveyPurpose};
+use crate::engine::{Event, SurveyPurpose};
 use crate::evidence::{JournalQuorum, NAMENODE_PROTOCOL};
 use crate::namenode::{BoundedClient, CallOptions, NameNode, rpc_target};
 use crate::simulation;
@@ -209,7 +209,7 @@ impl DivergenceCheck {
             return;
         }
         *finding = found;
-        let _ = self.inputs.send(Input::Engine(EngineInput::Diverged(found.is_some())));
+        let _ = self.inputs.send(Input::Event(Event::Diverged(found.is_some())));
         if let Some(socket) = earlier.and_then(|earlier| earlier.socket) {
             let _ = fs::remove_file(marker(socket));
         }

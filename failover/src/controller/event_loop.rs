@@ -12,7 +12,7 @@ use tracing::{debug, info, warn};
 
 use self::operator_requests::caller_of;
 use super::commands::Executor;
-use super::decision_log::{log_decision, log_note};
+use super::decision_log::log_decision;
 use super::handle::Input;
 use super::ledger_writer::LedgerWriter;
 use super::namenodes::NameNodes;
@@ -24,8 +24,7 @@ use super::{Mailbox, sessions};
 use crate::coordination::ledger::{FailoverRecord, NameNodeFailure, Pause};
 use crate::coordination::{LockService, LockSession};
 use crate::engine::{
-    Answer, CallId, Command, Controller, EngineInput, Event, LockError, Note, Reason, SessionSeq,
-    Settings, Time,
+    Answer, CallId, Command, Controller, Event, LockError, Reason, SessionSeq, Settings, Time,
 };
 use crate::namenode::{HealthReport, TimedOutCheck};
 use crate::self_fencing::ElectionState;
@@ -64,16 +63,15 @@ impl EventLoop {
     pub fn new(parts: EventLoopParts, mailbox: Mailbox) -> Self {
         let Mailbox { inputs, received, latest } = mailbox;
         let own = parts.settings.own.clone();
-        let engine = Controller::new(parts.settings).with_extended_stop();
+        let engine = Controller::new(parts.settings);
         let start = Instant::now().min(parts.session.last_contact().into());
         // The send cannot fail, because this function owns the receiver. The queue is still empty,
         // so this input is handled first.
         let _ = inputs.send(Input::Opened(SessionSeq::FIRST, Ok(parts.session)));
         let suspensions = inputs.clone();
         parts.namenodes.enforcer.on_suspension(move |is_suspended| {
-            let input =
-                if is_suspended { EngineInput::Suspended } else { EngineInput::SuspensionEnded };
-            let _ = suspensions.send(Input::Engine(input));
+            let input = if is_suspended { Event::Suspended } else { Event::SuspensionEnded };
+            let _ = suspensions.send(Input::Event(input));
         });
         // A hung NameNode loses the lock when a health check times out. A lost host loses the lock
         // when its session expires.
@@ -107,7 +105,7 @@ impl EventLoop {
     pub async fn run(mut self, mut turned: impl FnMut()) -> ControllerExit {
         let _watch = self.executor.namenodes.watch_peers();
         if let Some(paused) = self.ledger.operator_requests.paused.clone() {
-            self.step(Event::Pause { caller: caller_of(&paused.by, &paused.why) });
+            self.handle(Event::Pause { caller: caller_of(&paused.by, &paused.why) });
         }
         loop {
             if let Some(ended) = self.ended.take() {
@@ -137,32 +135,30 @@ impl EventLoop {
 
     fn take(&mut self, input: Input) {
         while let Some(request) = self.executor.requests.take_abandoned() {
-            self.handle(EngineInput::CallerGone(request));
+            self.handle(Event::CallerGone(request));
         }
         match input {
             Input::Opened(no, result) => self.session_opened(no, result),
-            Input::Event(event) => self.step(event),
-            Input::Engine(input) => {
-                if let EngineInput::Surveyed(call, _)
-                | EngineInput::PromotionTimedOut(call, _)
-                | EngineInput::PromotionNotSent(call, _)
-                | EngineInput::ActiveUnknown(call) = &input
+            Input::Event(input) => {
+                if let Event::PromotionTimedOut(call, _)
+                | Event::PromotionNotSent(call, _)
+                | Event::ActiveUnknown(call) = &input
                 {
                     self.executor.calls.remove(call);
                 }
-                if matches!(input, EngineInput::Suspended | EngineInput::SuspensionEnded) {
-                    self.outage.note_suspension(Instant::now(), input == EngineInput::Suspended);
+                if matches!(input, Event::Suspended | Event::SuspensionEnded) {
+                    self.outage.note_suspension(Instant::now(), input == Event::Suspended);
                 }
                 self.handle(input);
             }
             Input::ScriptStarting(reply) => {
-                self.handle(EngineInput::ScriptRunning(true));
+                self.handle(Event::ScriptRunning(true));
                 let _ = reply.send(());
             }
             Input::CheckTimedOut(check) => self.check_timed_out(check),
             Input::Request(event, reply) => {
                 let request = self.executor.requests.add(reply);
-                self.step(event(request));
+                self.handle(event(request));
             }
             Input::Answered(call, answer, tried) => self.answered(call, answer, tried),
             Input::LockRead(owner) => {
@@ -177,16 +173,12 @@ impl EventLoop {
         }
     }
 
-    fn step(&mut self, event: Event) {
-        self.handle(EngineInput::Event(event));
-    }
-
     /// Passes an input to the engine, after reporting any new contact with the ensemble.
-    fn handle(&mut self, input: EngineInput) {
+    fn handle(&mut self, input: Event) {
         if let Some((session, at)) = self.executor.sessions.new_contact() {
             self.note_contact(at);
             let at = self.timers.at(at);
-            self.run_engine(EngineInput::Event(Event::Contact { session, at }));
+            self.run_engine(Event::Contact { session, at });
         }
         self.run_engine(input);
         self.report_active_lock_holder();
@@ -209,7 +201,7 @@ impl EventLoop {
         let peers = self.executor.namenodes.activities();
         let polled = peers.iter().find(|(id, _)| **id == holder.id);
         if let Some(at) = polled.and_then(|(_, activity)| activity.last_active) {
-            self.run_engine(EngineInput::LockHolderActive { at: self.timers.at(at) });
+            self.run_engine(Event::LockHolderActive { at: self.timers.at(at) });
         }
     }
 
@@ -219,47 +211,27 @@ impl EventLoop {
         }
     }
 
-    fn run_engine(&mut self, input: EngineInput) {
+    fn run_engine(&mut self, input: Event) {
         let call = match &input {
-            EngineInput::Event(Event::Answered(call, _)) => Some(*call),
+            Event::Answered(call, _) => Some(*call),
             _ => None,
         };
         let now = self.timers.turn();
         let was_connected = self.latest.read().status.connected;
         let output = self.engine.handle(now, input);
-        for note in &output.notes {
-            log_note(&self.own.id, &self.session_name(), note);
-            match note {
-                Note::NoJournalQuorum(_) => self.outage.note_missing_quorum(),
-                Note::UnreportedLockChange => {
-                    self.latest.change(|snapshot| snapshot.unreported_lock_changes += 1);
-                }
-                _ => {}
-            }
-        }
-        for reason in &output.step.reasons {
+        for reason in &output.reasons {
             self.note(now, call, reason);
         }
         // Update self-fencing before running the commands, so that it never relies on a lock that
         // is being released. A detached session keeps its lock, and is still needed to withdraw the
         // lease.
-        if !output.step.commands.iter().any(|command| matches!(command, Command::DetachSession(_)))
-        {
+        if !output.commands.iter().any(|command| matches!(command, Command::DetachSession(_))) {
             self.update_self_fencing();
         } else if was_connected && let Some(session) = self.executor.sessions.current() {
             self.ledger.write(session.as_ref());
         }
-        for command in output.step.commands {
+        for command in output.commands {
             self.carry_out(command);
-        }
-        for call in &output.cancelled {
-            self.executor.calls.remove(call);
-        }
-        for (call, purpose) in output.surveys {
-            self.executor.survey(call, purpose);
-        }
-        if let Some((call, standby)) = output.takeover_request {
-            self.executor.request_takeover(call, standby);
         }
     }
 
@@ -287,6 +259,13 @@ impl EventLoop {
     fn note(&mut self, now: Time, call: Option<CallId>, reason: &Reason) {
         log_decision(&self.own.id, &self.session_name(), call, reason);
         self.executor.takeover_delay.note_decision(Instant::now(), reason);
+        match reason {
+            Reason::NoJournalQuorum(_) => self.outage.note_missing_quorum(),
+            Reason::UnreportedLockChange => {
+                self.latest.change(|snapshot| snapshot.unreported_lock_changes += 1);
+            }
+            _ => {}
+        }
         if let Reason::NotFenced { why, .. }
         | Reason::BadBreadcrumb { mismatch: why, .. }
         | Reason::UnreadableBreadcrumb { why, .. } = reason
@@ -404,15 +383,12 @@ impl EventLoop {
                 self.executor.takeover_delay.note_contact(session.last_contact().into(), timeout);
                 self.executor.sessions.opened(no, session);
                 self.timers.set_session_timeout(timeout);
-                // The lock of a previous process is acquired by `LockTakeover`, not by resuming its
-                // session.
-                let resumed = false;
-                self.step(Event::SessionOpened { session: no, owner, timeout, contact, resumed });
+                self.handle(Event::SessionOpened { session: no, owner, timeout, contact });
             }
             Err(fault) => {
                 self.executor.sessions.not_opened(no);
                 self.failed_sessions += 1;
-                self.step(Event::SessionNotOpened { session: no, fault });
+                self.handle(Event::SessionNotOpened { session: no, fault });
                 self.give_up_on_ensemble();
             }
         }
@@ -432,7 +408,7 @@ impl EventLoop {
         let Some(report) = report else {
             self.health = None;
             let why = "the health monitor has terminated".to_owned();
-            return self.step(Event::HealthMonitorFailed(why));
+            return self.handle(Event::HealthMonitorFailed(why));
         };
         // The health monitor has no record of which timeouts the engine counted as failures.
         if report.changed || self.has_timed_out {
@@ -447,9 +423,9 @@ impl EventLoop {
         });
         self.executor.divergence.note_report(report.state);
         if let Some(state) = report.state {
-            self.step(Event::Reported(state));
+            self.handle(Event::Reported(state));
         }
-        self.step(Event::Health(report.health));
+        self.handle(Event::Health(report.health));
     }
 
     fn observe_own(&mut self, report: &HealthReport) {
@@ -474,14 +450,14 @@ impl EventLoop {
             }
             self.latest.change(|snapshot| snapshot.health_reason = check.why);
         }
-        self.handle(EngineInput::HealthCheckTimedOut { since });
+        self.handle(Event::HealthCheckTimedOut { since });
     }
 
     fn woken(&mut self) {
         match self.timers.take_due() {
-            Some(timer) => self.step(Event::Timer(timer)),
-            None if self.timers.take_lock_check() => self.handle(EngineInput::LockCheckDue),
-            None => self.step(Event::Tick),
+            Some(timer) => self.handle(Event::Timer(timer)),
+            None if self.timers.take_lock_check() => self.handle(Event::LockCheckDue),
+            None => self.handle(Event::Tick),
         }
     }
 
@@ -506,7 +482,7 @@ impl EventLoop {
             }
             _ => {}
         }
-        self.step(Event::Answered(call, answer));
+        self.handle(Event::Answered(call, answer));
     }
 
     /// Reads the lock to show its holder on the status page.

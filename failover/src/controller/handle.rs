@@ -10,7 +10,7 @@ use tokio::sync::{mpsc, oneshot};
 use super::snapshot::SharedSnapshot;
 use crate::coordination::ledger::{Confirmation, FailoverRecord, OperatorRequests};
 use crate::coordination::{LockError, LockSession};
-use crate::engine::{Answer, CallId, EngineInput, Event, Refusal, RequestId, SessionSeq, Stop};
+use crate::engine::{Answer, CallId, Event, Refusal, RequestId, SessionSeq, Stop};
 use crate::http::{ControllerStatus, StatusSource};
 use crate::namenode::{HealthReport, TimedOutCheck};
 use crate::rpc::{CallFailure, ControllerCalls, Requester};
@@ -156,10 +156,8 @@ impl StatusSource for ControllerHandle {
 pub(super) enum Input {
     /// An attempt to open a session has finished.
     Opened(SessionSeq, Result<Arc<dyn LockSession>, LockError>),
-    /// An event that only the engine handles.
+    /// An event for the engine.
     Event(Event),
-    /// An input of the engine that is not an [`Event`].
-    Engine(EngineInput),
     /// A fencing script starts as soon as the reply has been sent.
     ScriptStarting(oneshot::Sender<()>),
     /// A health check got no response in time.

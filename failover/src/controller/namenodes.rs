@@ -12,7 +12,7 @@ use super::peer::Peer;
 use super::survey::{QuorumCheck, survey};
 use crate::coordination::{LockSession, confirm_session};
 use crate::daemon_settings::DaemonSettings;
-use crate::engine::{Answer, CallId, EngineInput, Fault, Observed, Survey, SurveyPurpose};
+use crate::engine::{Answer, Fault, Observed, Survey, SurveyPurpose};
 use crate::namenode::{
     self, CallOptions, NameNode, NameNodeProcess, ThreadDump, longest_transition, rpc_target,
     transition_deadline,
@@ -257,16 +257,15 @@ impl NameNodes {
         }
     }
 
-    /// Asks another controller to make its NameNode active, and returns the engine's input for the
-    /// response. If that controller takes over from this one, the engine exits before the response.
-    pub(super) async fn ask_to_take_over(&self, call: CallId, peer: &NameNodeId) -> EngineInput {
+    /// Asks another controller to make its NameNode active, and returns why it has not taken over.
+    pub(super) async fn ask_to_take_over(&self, peer: &NameNodeId) -> Answer {
         let controller = match self.controller_address(peer, None) {
             Ok(address) => PeerController::new(address, &self.options.clone().without_retries()),
-            Err(why) => return EngineInput::TakeoverRefused(call, why),
+            Err(why) => return Answer::TakeoverRefused(why),
         };
         match controller.graceful_failover(self.settings.transitions.new_active_timeout).await {
-            Ok(()) => EngineInput::TakeoverRefused(call, format!("{peer} is already active")),
-            Err(fault) => EngineInput::TakeoverRefused(call, fault.to_string()),
+            Ok(()) => Answer::TakeoverRefused(format!("{peer} is already active")),
+            Err(fault) => Answer::TakeoverRefused(fault.to_string()),
         }
     }
 

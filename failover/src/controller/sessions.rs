@@ -25,7 +25,7 @@ use tracing::{info, warn};
 
 use super::handle::{Input, Inputs};
 use super::namenodes::NameNodes;
-use crate::coordination::{self, LockService, LockSession};
+use crate::coordination::{LockService, LockSession};
 use crate::engine::{Event, LockError, SessionEvent, SessionSeq};
 
 /// The ZooKeeper sessions: the current session, any session that is being opened, and any sessions
@@ -149,11 +149,11 @@ impl Sessions {
 /// it.
 async fn deliver_in_order(
     no: SessionSeq,
-    mut events: mpsc::UnboundedReceiver<coordination::SessionEvent>,
+    mut events: mpsc::UnboundedReceiver<SessionEvent>,
     mut calls: mpsc::UnboundedReceiver<BoxFuture<'static, Input>>,
     inputs: Inputs,
 ) {
-    let report = |event| drop(inputs.send(Input::Event(Event::Session(no, converted(event)))));
+    let report = |event| drop(inputs.send(Input::Event(Event::Session(no, event))));
     loop {
         let mut next_response = pin!(async { Some(calls.recv().await?.await) });
         let response = loop {
@@ -279,21 +279,6 @@ pub(super) async fn mark(session: Arc<dyn LockSession>, data: Bytes) {
                 "cannot mark the lock for takeover, so restarting this controller may cause a \
                  failover: {error}"
             );
-        }
-    }
-}
-
-/// Converts a session event to the engine's type. Both types are in the public API, and merging
-/// them would break a `match` on either, because the engine's type has no `LockCreated`.
-fn converted(event: coordination::SessionEvent) -> SessionEvent {
-    match event {
-        coordination::SessionEvent::Disconnected => SessionEvent::Disconnected,
-        coordination::SessionEvent::Connected => SessionEvent::Connected,
-        coordination::SessionEvent::Expired => SessionEvent::Expired,
-        coordination::SessionEvent::AuthFailed => SessionEvent::AuthFailed,
-        coordination::SessionEvent::LockDeleted => SessionEvent::LockDeleted,
-        coordination::SessionEvent::LockChanged | coordination::SessionEvent::LockCreated => {
-            SessionEvent::LockChanged
         }
     }
 }

@@ -20,7 +20,7 @@ use tokio::sync::mpsc;
 use crate::clock;
 use crate::engine::time;
 
-pub use crate::engine::{Breadcrumb, LockError, SessionId};
+pub use crate::engine::{Breadcrumb, LockError, SessionEvent, SessionId};
 pub use crate::settings::acl::{AclEntry, AuthEntry, BadAcl, BadAuth};
 
 /// Formats an ACL without its password hashes, which are unsalted and therefore easy to crack.
@@ -182,35 +182,6 @@ impl LockOwner {
     /// The data version of a lock znode that has been marked for takeover. A new znode has version
     /// 0, and marking it is the only write.
     pub(crate) const MARKED: i32 = 1;
-}
-
-/// An event of a session.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, derive_more::Display)]
-pub enum SessionEvent {
-    /// The ensemble is unreachable. The session may still be alive, but the client cannot verify
-    /// that.
-    #[display("disconnected")]
-    Disconnected,
-    /// The ensemble is reachable again and the session is alive. The caller must query any changes
-    /// that it has missed.
-    #[display("connected")]
-    Connected,
-    /// The ensemble has ended the session and deleted its lock.
-    #[display("session expired")]
-    Expired,
-    /// The ensemble rejected the credentials. The session has ended.
-    #[display("authentication failed")]
-    AuthFailed,
-    /// The lock was deleted.
-    #[display("lock deleted")]
-    LockDeleted,
-    /// The lock was written, or a change may have been missed. The caller must query the lock
-    /// again.
-    #[display("lock changed")]
-    LockChanged,
-    /// The lock was taken.
-    #[display("lock created")]
-    LockCreated,
 }
 
 impl SessionEvent {

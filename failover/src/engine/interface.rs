@@ -3,7 +3,9 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::ids::{CallId, RequestId, SessionId, SessionSeq};
-use super::{Breadcrumb, Fault, FenceOutcome, LockError, Reason, Refusal, Time};
+use super::{
+    Breadcrumb, Fault, FenceOutcome, LockError, Reason, Refusal, Survey, SurveyPurpose, Time,
+};
 use crate::types::{ActiveNode, Health, NameNodeId, ServiceState};
 
 /// An input of the engine.
@@ -24,10 +26,6 @@ pub enum Event {
         /// The last time at which the ensemble confirmed the session. This time is in the past if
         /// the process has stalled.
         contact: Time,
-        /// Whether the session was inherited from the previous process, and may hold the lock. The
-        /// field exists for other users of the engine: `zkfc-rs` always opens a new session and
-        /// takes over the lock.
-        resumed: bool,
     },
     /// A session could not be opened.
     SessionNotOpened {
@@ -95,6 +93,39 @@ pub enum Event {
     },
     /// Stop the process.
     Stop(Stop),
+    /// Self-fencing has suspended the local NameNode.
+    Suspended,
+    /// The local NameNode is no longer suspended: it was resumed, or it has exited.
+    SuspensionEnded,
+    /// A health check has timed out. Unlike [`Event::Health`], this event is
+    /// sent for every timeout, because the engine may ignore some timeouts.
+    HealthCheckTimedOut {
+        /// The start of the check.
+        since: Time,
+    },
+    /// `transitionToActive` got no response in time, and may still be running.
+    PromotionTimedOut(CallId, String),
+    /// `transitionToActive` was not sent, because a check just before the call failed.
+    PromotionNotSent(CallId, String),
+    /// Whether the local NameNode is known to have transactions that the journal lacks. This event
+    /// precedes the result of the survey that has found out.
+    Diverged(bool),
+    /// Another node holds the lock, and its NameNode has reported that it is active.
+    LockHolderActive {
+        /// The time of the report.
+        at: Time,
+    },
+    /// The result of `FindActive` if no NameNode reported being active, but some did not respond.
+    ActiveUnknown(CallId),
+    /// The lock belongs to this session, and has this controller's own data. This event precedes
+    /// the response to `StatLock`.
+    EarlierSession(SessionId),
+    /// An operator's fencing script has started or ended. Aborting fencing does not end a script.
+    ScriptRunning(bool),
+    /// The caller of this request no longer waits for the reply.
+    CallerGone(RequestId),
+    /// The periodic check of the lock is due.
+    LockCheckDue,
 }
 
 /// The response to a [`Call`].
@@ -121,23 +152,36 @@ pub enum Answer {
     Transition(Result<(), String>),
     /// The response to `CedeActive`.
     Ceded(Result<(), Fault>),
+    /// The response to `Survey`.
+    Survey(Survey),
+    /// The response to `RequestTakeover`: why the standby's controller has not taken over.
+    TakeoverRefused(String),
 }
 
-/// An event of a session with ZooKeeper.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+/// An event of a session.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, derive_more::Display)]
 pub enum SessionEvent {
-    /// The session is connected, possibly again.
-    Connected,
-    /// The connection is lost; the session may still be alive.
+    /// The ensemble is unreachable. The session may still be alive, but the client cannot verify
+    /// that.
+    #[display("disconnected")]
     Disconnected,
-    /// The ensemble expired the session. Expiry is always reported by the ensemble, never inferred
-    /// from a local clock.
+    /// The ensemble is reachable again and the session is alive. The caller must query any changes
+    /// that it has missed.
+    #[display("connected")]
+    Connected,
+    /// The ensemble has ended the session and deleted its lock. Expiry is never inferred from a
+    /// local clock.
+    #[display("session expired")]
     Expired,
-    /// The ensemble refuses the credentials.
+    /// The ensemble rejected the credentials. The session has ended.
+    #[display("authentication failed")]
     AuthFailed,
-    /// The watched lock was deleted.
+    /// The lock was deleted.
+    #[display("lock deleted")]
     LockDeleted,
-    /// The watched lock was created or its data changed.
+    /// The lock was taken or written, or a change may have been missed. The caller must query the lock
+    /// again.
+    #[display("lock changed")]
     LockChanged,
 }
 
@@ -166,7 +210,7 @@ pub enum Timer {
     /// takeover.
     RetryLock,
     /// Request the lock after the head start that an active NameNode gets after a ZooKeeper outage.
-    FlapGuard,
+    HeadStart,
     /// Stop waiting for the controllers of non-active NameNodes to cede.
     CedePeers,
     /// A graceful failover has timed out.
@@ -188,6 +232,8 @@ pub enum Command {
     Call(CallId, Call),
     /// Abort fencing and terminate its SSH commands. No response is expected.
     AbortFence(CallId),
+    /// Do not send this call any more, because its reason has ended.
+    Cancel(CallId),
     /// Log a thread dump of the local NameNode. No response is expected.
     DumpStacks,
     /// Send [`Event::Timer`] at this time.
@@ -262,6 +308,11 @@ pub enum Call {
         /// The time to stay out of the election. A negative value means to rejoin.
         period_ms: i32,
     },
+    /// Check the other servers that a failover depends on.
+    Survey(SurveyPurpose),
+    /// Ask the controller of this standby to take over (`gracefulFailover`). That controller agrees
+    /// by calling `cedeActive`, and this process then exits before the response.
+    RequestTakeover(NameNodeId),
 }
 
 /// The engine's output for one event.
@@ -296,7 +347,7 @@ pub struct Status {
     pub paused: bool,
     /// The old active that cannot be fenced.
     pub stuck: Option<Stuck>,
-    /// The number of activations within the window of the flap guard.
+    /// The number of activations within [`Settings::flapping_window`](super::Settings::flapping_window).
     pub recent_activations: usize,
     /// Whether this node's NameNode has transactions that the journal lacks.
     pub has_diverged: bool,
@@ -327,4 +378,18 @@ pub enum ElectorState {
     Standby,
     /// The holder of the lock is unknown. The NameNode is left as it is.
     Neutral,
+}
+
+/// The engine's view of the local NameNode's role. Self-fencing depends on this role.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub(crate) enum LocalRole {
+    /// The NameNode is active, this controller holds the lock, and the breadcrumb names it.
+    Active,
+    /// This controller has reacquired the lock, and no other NameNode was active in the meantime.
+    Reclaiming,
+    /// The NameNode has confirmed that it is standby or observer.
+    SteppedDown,
+    /// The NameNode may be active, and another controller may hold the lock.
+    #[default]
+    Unknown,
 }

@@ -1,7 +1,7 @@
 //! The election logic of the failover controller. It performs no I/O: it decides what to do on each
 //! event, and gives the reason.
 //!
-//! [`Controller::step`] takes one [`Event`] and returns a [`Step`], which holds the commands to
+//! [`Controller::handle`] takes one [`Event`] and returns a [`Step`], which holds the commands to
 //! execute in order and the reasons to log. Each call has an ID, and the response to a call that is
 //! no longer pending is dropped.
 //!
@@ -45,8 +45,7 @@
 //!
 //! A NameNode aborts if it cannot reach a majority of JournalNodes during a transition to active or
 //! to standby. The daemon therefore checks the JournalNodes (a *survey*) before it requests the
-//! lock for a standby, and before an active NameNode steps down on request. Callers of
-//! [`Controller::step`] cannot perform surveys, so that method assumes a healthy cluster.
+//! lock for a standby, and before an active NameNode steps down on request.
 //!
 //! A standby that has transactions that no JournalNode has would skip newer edits. Its controller
 //! requests no lock, and refuses a graceful failover before it asks the active NameNode to cede.
@@ -67,13 +66,13 @@
 
 mod controller;
 mod ids;
-mod input;
 mod interface;
 #[cfg(test)]
 mod model_tests;
 mod outcome;
 mod reason;
 mod settings;
+mod survey;
 #[cfg(test)]
 mod tests;
 pub(crate) mod time;
@@ -82,15 +81,13 @@ use time::BackOff;
 
 pub use controller::Controller;
 pub use ids::{CallId, RequestId, SessionId, SessionSeq};
-pub(crate) use input::{
-    EngineInput, EngineOutput, JournalNodeCount, LocalRole, Note, Observed, Standby, Survey,
-    SurveyPurpose,
-};
+pub(crate) use interface::LocalRole;
 pub use interface::{
     Answer, Call, Command, ElectorState, Event, SessionEvent, Status, Step, Stop, Stuck, Timer,
 };
 pub use outcome::{Breadcrumb, Evidence, Fault, FenceOutcome, LockError, Refusal};
 pub(crate) use reason::BY_CONFIRMATION;
 pub use reason::{LeaveReason, Reason};
-pub use settings::{EvidencePolicy, FlapGuard, Settings};
+pub use settings::{EvidencePolicy, Settings};
+pub use survey::{JournalNodeCount, Observed, Standby, Survey, SurveyPurpose};
 pub use time::Time;

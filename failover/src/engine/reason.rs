@@ -22,8 +22,6 @@ pub enum Reason {
         owner: SessionId,
         /// The negotiated session timeout.
         timeout: Duration,
-        /// Whether the session was inherited from the previous process.
-        resumed: bool,
     },
     /// A session could not be opened.
     SessionNotOpened {
@@ -285,15 +283,51 @@ pub enum Reason {
     Detached,
     /// A fatal error has occurred, and the process exits.
     Fatal(String),
+    /// A takeover waits for a majority of JournalNodes.
+    NoJournalQuorum(String),
+    /// A standby that is ready gets the first chance to take the lock.
+    YieldingToReadyStandby {
+        /// The standby that is ready.
+        peer: NameNodeId,
+        /// How long this node waits.
+        wait: Duration,
+    },
+    /// A step-down would do harm.
+    NotSteppingDown(String),
+    /// A takeover by the standby would do harm.
+    KeepingLockOfFailedNameNode(String),
+    /// The local NameNode has transactions that the journal lacks.
+    Diverged,
+    /// The local NameNode may be promoted again.
+    DivergenceEnded,
+    /// The NameNode could not have responded to a health check.
+    TimeoutExcused(&'static str),
+    /// A suspended NameNode must not keep the lock.
+    SuspendedAndPossiblyStale,
+    /// The local NameNode is active, but has had a successor.
+    ActiveButReplaced,
+    /// The lock is not requested yet.
+    TakeoverPostponed(&'static str),
+    /// A standby's controller has not taken over from this stopping controller.
+    TakeoverRefused(String),
+    /// The shutdown waits for a failover.
+    FinishingFailover(Duration),
+    /// The process exits during a transition to standby.
+    DemotionPending,
+    /// The process exits during a graceful failover to this node.
+    TakeoverAbandoned,
+    /// A pause keeps this node from taking the lock back.
+    NotReclaimingDuringPause,
+    /// The periodic check has found a change of the lock.
+    UnreportedLockChange,
 }
 
 impl fmt::Display for Reason {
     #[expect(clippy::too_many_lines, reason = "one arm for each variant")]
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::SessionOpened { owner, timeout, resumed } => {
-                let how = if *resumed { "resumed" } else { "opened" };
-                write!(f, "{how} ZooKeeper session {owner} with a timeout of {}", ms(*timeout))
+            Self::SessionOpened { owner, timeout } => {
+                write!(f, "opened ZooKeeper session {owner} with a timeout of {}", ms(*timeout))
             }
             Self::SessionNotOpened { fault, again_in } => write!(
                 f,
@@ -553,6 +587,74 @@ impl fmt::Display for Reason {
                 f.write_str("stopping; the ZooKeeper session stays open for the next process")
             }
             Self::Fatal(why) => write!(f, "cannot continue: {why}"),
+            Self::NoJournalQuorum(why) => write!(
+                f,
+                "not taking over, because the transition to active would fail: {why}. The failover will \
+                 continue when a majority of JournalNodes is available"
+            ),
+            Self::YieldingToReadyStandby { peer, wait } => write!(
+                f,
+                "the NameNode is not ready to become active; waiting {} ms so that {peer} can acquire the \
+                 lock first",
+                wait.as_millis()
+            ),
+            Self::NotSteppingDown(why) => write!(f, "keeping the NameNode active: {why}"),
+            Self::KeepingLockOfFailedNameNode(why) => write!(
+                f,
+                "the NameNode has failed, but the lock stays until the session expires: {why}"
+            ),
+            Self::Diverged => write!(
+                f,
+                "the NameNode has diverged: it has transactions that no JournalNode has, and may have \
+                 missed a rollback. This controller will not promote it, because newer files would be \
+                 lost. Follow \"Repair a diverged standby\" in docs/hdfs-upgrade.md"
+            ),
+            Self::DivergenceEnded => write!(f, "the NameNode no longer counts as diverged"),
+            Self::TimeoutExcused(why) => {
+                write!(f, "ignoring a health check that timed out, because {why}")
+            }
+            Self::SuspendedAndPossiblyStale => write!(
+                f,
+                "releasing the lock: the NameNode is suspended, and another NameNode may have been active \
+                 in the meantime"
+            ),
+            Self::ActiveButReplaced => write!(
+                f,
+                "releasing the lock: the NameNode is still active, although another controller has taken \
+                 over since its promotion"
+            ),
+            Self::TakeoverPostponed(why) => write!(f, "not requesting the lock yet, because {why}"),
+            Self::TakeoverRefused(why) => {
+                write!(f, "a standby's controller did not take over: {why}")
+            }
+            Self::FinishingFailover(wait) => write!(
+                f,
+                "delaying the exit for up to {} ms, because a failover is in progress. If this process is \
+                 killed now, all NameNodes may remain standby until a controller runs",
+                wait.as_millis()
+            ),
+            Self::DemotionPending => write!(
+                f,
+                "exiting while the NameNode's transition to standby is pending. When the transition \
+                 completes, no NameNode is active until a controller takes over. If all controllers are \
+                 stopped, start one"
+            ),
+            Self::TakeoverAbandoned => write!(
+                f,
+                "exiting during a failover to this node. The active NameNode may still become standby, and \
+                 no NameNode is then active until a controller takes over. If all controllers are stopped, \
+                 start one"
+            ),
+            Self::NotReclaimingDuringPause => write!(
+                f,
+                "releasing the lock: automatic failover is paused, and it is not certain that this \
+                 NameNode is the only active NameNode"
+            ),
+            Self::UnreportedLockChange => write!(
+                f,
+                "ZooKeeper did not report a change of the lock; the periodic check has found the change. \
+                 If this happens often, check the ZooKeeper servers and any proxy in front of them"
+            ),
         }
     }
 }

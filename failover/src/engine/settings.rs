@@ -25,8 +25,10 @@ pub struct Settings {
     pub start_patience: Duration,
     /// The number of failed fencing attempts after which a failover counts as stuck.
     pub stuck_after: u32,
-    /// The window in which repeated activations are counted.
-    pub flap_guard: FlapGuard,
+    /// The window in which activations are counted, for the alert on flapping. The count restarts
+    /// when another node takes the lock. It includes neither graceful failovers nor the
+    /// reactivation of a NameNode that has stayed active and healthy.
+    pub flapping_window: Duration,
     /// The policy for evidence that replaces fencing; off by default.
     pub evidence: Option<EvidencePolicy>,
 }
@@ -66,7 +68,7 @@ impl Settings {
             stop_timeout: Duration::from_secs(4),
             start_patience: Self::START_TIMEOUT,
             stuck_after: 3,
-            flap_guard: FlapGuard::default(),
+            flapping_window: Duration::from_secs(600),
             evidence: None,
         }
     }
@@ -76,34 +78,5 @@ impl Settings {
     /// graceful fencing has no timeout.
     pub fn cede_period(&self) -> Duration {
         self.graceful_fence_timeout.min(Duration::from_secs(60)) * 2
-    }
-}
-
-/// The window for [`Status::recent_activations`](super::Status::recent_activations).
-///
-/// The count restarts when another node takes the lock. It includes neither graceful failovers nor
-/// the reactivation of a NameNode that has stayed active and healthy. The engine uses only `window`
-/// and never delays a flapping node. The other fields are the parameters of [`FlapGuard::wait`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct FlapGuard {
-    /// The maximum number of recent activations that does not delay taking the lock.
-    pub activations: usize,
-    /// The sliding window in which activations are counted.
-    pub window: Duration,
-    /// The initial wait, which applies when the number of recent activations exceeds `activations`
-    /// by one.
-    pub first_wait: Duration,
-    /// The longest wait.
-    pub longest_wait: Duration,
-}
-
-impl Default for FlapGuard {
-    fn default() -> Self {
-        Self {
-            activations: 3,
-            window: Duration::from_secs(600),
-            first_wait: Duration::from_secs(5),
-            longest_wait: Duration::from_secs(60),
-        }
     }
 }

@@ -74,7 +74,7 @@ fn a_lock_watch_reports_each_change_once() {
             ensure!(watching.session.stat_lock().await?.is_none());
         }
         operator.create(&path, b"", &world(), CreateMode::Ephemeral).await?;
-        watching.expect(SessionEvent::LockCreated).await?;
+        watching.expect(SessionEvent::LockChanged).await?;
         operator.set_data(&path, b"x", None).await?;
         watching.session.stat_lock().await?;
         operator.set_data(&path, b"y", None).await?;
@@ -230,7 +230,7 @@ fn a_restored_watch_reports_a_change_during_or_after_the_disconnection() {
         let create = Operation::Create { path, data: b"", acl, mode: CreateMode::Ephemeral };
         let write = Operation::SetData { path, data: b"x", version: None };
         for (change, event, is_missed) in [
-            (create, SessionEvent::LockCreated, true),
+            (create, SessionEvent::LockChanged, true),
             (write, SessionEvent::LockChanged, true),
             (write, SessionEvent::LockChanged, false),
             (Operation::Delete { path, version: None }, SessionEvent::LockDeleted, true),

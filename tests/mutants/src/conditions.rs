@@ -80,12 +80,12 @@ impl Condition {
 /// Returns the file and the edit that run each step of the election engine as a pure step.
 pub(crate) fn engine_edit() -> Result<(String, Edit)> {
     const FILE: &str = "failover/src/engine/controller/mod.rs";
-    const SIGNATURE: &str = "(&mut self, now: Time, input: EngineInput) -> EngineOutput {";
+    const SIGNATURE: &str = "(&mut self, now: Time, event: Event) -> Step {";
     let found = edit::find(&copy::read(FILE)?, &format!("fn handle{SIGNATURE}")).pop();
     let range =
         found.with_context(|| format!("cannot find `handle` in {FILE}; update this tool"))?;
     let after = format!(
-        "hadoop_process::mutant::pure_step(self, |it| it.handle_once(now, input.clone())) }} \
+        "hadoop_process::mutant::pure_step(self, |it| it.handle_once(now, event.clone())) }} \
          fn handle_once{SIGNATURE}"
     );
     Ok((FILE.to_owned(), Edit { range, before: String::new(), after }))

@@ -13,9 +13,9 @@ impl EventLoop {
         self.ledger.operator_requests = operator_requests;
         match paused {
             Some(paused) if !was_paused => {
-                self.step(Event::Pause { caller: caller_of(&paused.by, &paused.why) });
+                self.handle(Event::Pause { caller: caller_of(&paused.by, &paused.why) });
             }
-            None if was_paused => self.step(Event::Resume { caller: "an operator".to_owned() }),
+            None if was_paused => self.handle(Event::Resume { caller: "an operator".to_owned() }),
             _ => self.use_confirmation(),
         }
     }
@@ -38,7 +38,7 @@ impl EventLoop {
         let (reply, _) = oneshot::channel();
         let request = self.executor.requests.add(reply);
         let caller = caller_of(&confirmation.by, &confirmation.why);
-        self.step(Event::ConfirmFenced { request, node: confirmation.namenode, caller });
+        self.handle(Event::ConfirmFenced { request, node: confirmation.namenode, caller });
     }
 }
 

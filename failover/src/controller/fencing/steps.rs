@@ -15,7 +15,7 @@ use super::sequence::{Contact, Progress, Step};
 use super::step_log::StepLog;
 use crate::controller::handle::{Input, Inputs};
 use crate::controller::peer::{Peer, PortState};
-use crate::engine::{EngineInput, FenceOutcome};
+use crate::engine::{Event, FenceOutcome};
 use crate::fence::{FenceConfigError, FenceTarget, Fencer, MethodAttempt, PreparedLogin};
 use crate::namenode::{Fault, FaultKind};
 use crate::types::{ServiceState, locked};
@@ -319,7 +319,7 @@ impl RunningScript {
 
 impl Drop for RunningScript {
     fn drop(&mut self) {
-        let _ = self.0.send(Input::Engine(EngineInput::ScriptRunning(false)));
+        let _ = self.0.send(Input::Event(Event::ScriptRunning(false)));
     }
 }
 

@@ -256,7 +256,7 @@ impl State {
         }
         self.zxid += 1;
         self.lock = Some((LockOwner { session, version: 0, czxid: self.zxid }, data));
-        self.notify_watchers(SessionEvent::LockCreated);
+        self.notify_watchers(SessionEvent::LockChanged);
         Ok(())
     }
 

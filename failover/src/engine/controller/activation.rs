@@ -2,7 +2,7 @@ use super::health::transition_result;
 use super::{Controller, Task};
 use crate::engine::{
     Answer, BY_CONFIRMATION, BackOff, Breadcrumb, Call, CallId, Command, ElectorState,
-    FenceOutcome, LockError, Note, Reason, SessionSeq, Time, Timer,
+    FenceOutcome, LockError, Reason, SessionSeq, Time, Timer,
 };
 use crate::types::{ActiveNode, ServiceState};
 
@@ -138,7 +138,7 @@ impl Controller {
         }
         match result {
             Ok(breadcrumb) if self.namenode.is_suspended && !self.names_this_node(breadcrumb) => {
-                self.out.note(Note::SuspendedAndPossiblyStale);
+                self.out.explain(Reason::SuspendedAndPossiblyStale);
                 self.give_up("the NameNode is suspended".to_owned(), BackOff::FIRST);
             }
             Ok(breadcrumb)
@@ -152,7 +152,7 @@ impl Controller {
             // `transitionToActive` does nothing on an active NameNode, which would keep its old
             // epoch and its outdated namespace.
             Ok(Some(breadcrumb)) if self.is_active_but_replaced(breadcrumb) => {
-                self.out.note(Note::ActiveButReplaced);
+                self.out.explain(Reason::ActiveButReplaced);
                 self.give_up("another controller has taken over".to_owned(), BackOff::FIRST);
                 self.demote();
             }
@@ -352,7 +352,7 @@ impl Controller {
         self.out.explain(Reason::Activated { took });
         if self.graceful.is_none() && !self.takes_lock_back() {
             let now = self.out.now;
-            let window = self.settings.flap_guard.window;
+            let window = self.settings.flapping_window;
             self.elector.activations.retain(|at| now.since(*at) < window);
             self.elector.activations.push_back(now);
         }
@@ -375,7 +375,7 @@ impl Controller {
     }
 
     pub(super) fn recent_activations(&self) -> usize {
-        let window = self.settings.flap_guard.window;
+        let window = self.settings.flapping_window;
         self.elector.recent_activations(self.out.now, window)
     }
 

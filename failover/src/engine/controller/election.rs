@@ -68,9 +68,6 @@ pub(super) struct OpenSession {
     pub(super) timeout: Duration,
     pub(super) contact: Time,
     pub(super) connected: bool,
-    /// Whether the session was inherited from the previous process. Such a session may hold the
-    /// lock, so check the owner before creating the lock.
-    pub(super) resumed: bool,
 }
 
 impl Elector {
@@ -180,13 +177,12 @@ impl Controller {
         }
     }
 
-    /// Creates the lock, unless this session may already hold it or other nodes get a head start.
+    /// Creates the lock, unless other nodes get a head start.
     pub(super) fn try_lock(&mut self) {
-        let Some(open) = self.elector.open_mut() else { return };
-        if std::mem::take(&mut open.resumed) {
-            return self.monitor();
+        if self.elector.open().is_none() {
+            return;
         }
-        if !self.out.has_timer(Timer::FlapGuard) && !self.leaves_lock_to_active() {
+        if !self.out.has_timer(Timer::HeadStart) && !self.leaves_lock_to_active() {
             self.request_lock();
         }
     }
@@ -350,7 +346,7 @@ impl Controller {
     /// Closes the session without waiting for pending responses, which releases the lock
     /// immediately (CLOSE in Hadoop's ZKFC).
     pub(super) fn close_session(&mut self) {
-        for timer in [Timer::Reopen, Timer::RetryLock, Timer::FlapGuard] {
+        for timer in [Timer::Reopen, Timer::RetryLock, Timer::HeadStart] {
             self.out.cancel_timer(timer);
         }
         self.elector.want = false;
@@ -371,11 +367,11 @@ impl Controller {
             self.out.explain(Reason::StaleSession(session));
             return self.out.emit(Command::CloseSession(session));
         };
-        let OpenSession { owner, timeout, resumed, .. } = open;
+        let OpenSession { owner, timeout, .. } = open;
         let contact = open.contact.min(self.out.now);
         opening.open = Some(OpenSession { contact, ..open });
         self.elector.reopen.reset();
-        self.out.explain(Reason::SessionOpened { owner, timeout, resumed });
+        self.out.explain(Reason::SessionOpened { owner, timeout });
         if self.elector.outage.has_lost_session {
             self.outage_ended();
         }

@@ -5,7 +5,9 @@ use bytes::Bytes;
 use hadoop_ipc::call::class_name;
 
 use super::{Controller, Task};
-use crate::engine::{Answer, Call, CallId, Fault, LockError, Reason, Refusal, RequestId, Timer};
+use crate::engine::{
+    Answer, Call, CallId, Command, Fault, LockError, Reason, Refusal, RequestId, Timer,
+};
 use crate::types::{ActiveNode, Health, NameNodeId, ServiceState};
 
 /// A graceful failover to this node. Callers that request another failover while it is running
@@ -260,7 +262,7 @@ impl Controller {
         if self.elector.delay_until.take().is_some() && self.work.task.is_none() {
             self.recheck();
         }
-        if self.out.cancel_timer(Timer::FlapGuard) {
+        if self.out.cancel_timer(Timer::HeadStart) {
             self.try_lock();
         }
     }
@@ -319,7 +321,7 @@ impl Controller {
             .explain(Reason::FailoverEnded(result.clone().map_err(|refusal| refusal.to_string())));
         for CedeRequest { call, peer, zkfc_port } in graceful.asked {
             // The request may still be waiting for the JournalNodes or for a connection.
-            self.out.output.cancelled.push(call);
+            self.out.emit(Command::Cancel(call));
             self.out.call(Call::CedeActive { peer, zkfc_port, period_ms: -1 });
         }
         for request in graceful.requests {

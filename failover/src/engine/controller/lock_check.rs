@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use super::Controller;
-use crate::engine::{ElectorState, Note, Observed, SessionId, Timer};
+use crate::engine::{ElectorState, Observed, Reason, SessionId, Timer};
 
 /// The interval between two attempts to take over the lock of an earlier session.
 const TAKEOVER_RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -26,7 +26,7 @@ impl Controller {
     pub(super) fn record_lock_owner(&mut self, owner: Option<SessionId>) {
         let before = std::mem::replace(&mut self.elector.watched_owner, Observed::Known(owner));
         if matches!(before, Observed::Known(before) if before != owner) {
-            self.out.note(Note::UnreportedLockChange);
+            self.out.explain(Reason::UnreportedLockChange);
         }
     }
 

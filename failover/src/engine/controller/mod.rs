@@ -24,11 +24,10 @@ use graceful::Graceful;
 use stopping::{StopExtension, Succession};
 
 use super::{
-    Answer, Call, CallId, Command, EngineInput, EngineOutput, Event, Note, Observed, Reason,
-    Refusal, RequestId, SessionEvent, SessionSeq, Settings, Status, Stop, SurveyPurpose, Time,
-    Timer,
+    Answer, Call, CallId, Command, Event, Observed, Reason, Refusal, RequestId, SessionEvent,
+    SessionSeq, Settings, Status, Step, Stop, Time, Timer,
 };
-use crate::types::{Health, NameNodeId, ServiceState};
+use crate::types::{Health, ServiceState};
 
 /// The decision logic of a failover controller (`ZKFailoverController` with its
 /// `ActiveStandbyElector`).
@@ -123,31 +122,15 @@ impl Controller {
         }
     }
 
-    /// Handles an input at the time `now`.
-    pub(crate) fn handle(&mut self, now: Time, input: EngineInput) -> EngineOutput {
+    /// Handles an event at the time `now`.
+    pub fn handle(&mut self, now: Time, event: Event) -> Step {
         if self.lifecycle.exited {
-            return EngineOutput::default();
+            return Step::default();
         }
         self.out.now = self.out.now.max(now);
         self.notice_stall();
         self.out.last_step = Some(self.out.now);
-        match input {
-            EngineInput::Event(event) => self.receive(event),
-            EngineInput::Suspended => self.suspension_began(),
-            EngineInput::SuspensionEnded => self.suspension_ended(),
-            EngineInput::HealthCheckTimedOut { since } => self.health_check_timed_out(since),
-            EngineInput::PromotionTimedOut(call, why) => self.promotion_timed_out(call, why),
-            EngineInput::PromotionNotSent(call, why) => self.promotion_not_sent(call, why),
-            EngineInput::Surveyed(call, survey) => self.surveyed(call, survey),
-            EngineInput::Diverged(has_diverged) => self.set_diverged(has_diverged),
-            EngineInput::LockHolderActive { at } => self.lock_holder_active(at),
-            EngineInput::ActiveUnknown(call) => self.active_unknown(call),
-            EngineInput::EarlierSession(owner) => self.elector.earlier_session = Some(owner),
-            EngineInput::ScriptRunning(is_running) => self.set_script_running(is_running),
-            EngineInput::CallerGone(request) => self.cancel_cede(request),
-            EngineInput::LockCheckDue => self.check_lock_if_idle(),
-            EngineInput::TakeoverRefused(call, why) => self.takeover_refused(call, why),
-        }
+        self.receive(event);
         self.run_deferred();
         self.exit_instead_of_fencing();
         self.keep_session_during_pause();
@@ -192,8 +175,8 @@ impl Controller {
             return self.work.deferred.push_back(event);
         }
         match event {
-            Event::SessionOpened { session, owner, timeout, contact, resumed } => {
-                let open = OpenSession { owner, timeout, contact, connected: true, resumed };
+            Event::SessionOpened { session, owner, timeout, contact } => {
+                let open = OpenSession { owner, timeout, contact, connected: true };
                 self.session_opened(session, open);
             }
             Event::SessionNotOpened { session, fault } => self.session_not_opened(session, fault),
@@ -213,6 +196,18 @@ impl Controller {
             Event::Resume { caller } => self.resume(caller),
             Event::ConfirmFenced { request, node, caller } => self.confirm(request, node, caller),
             Event::Stop(stop) => self.stop(stop),
+            Event::Suspended => self.suspension_began(),
+            Event::SuspensionEnded => self.suspension_ended(),
+            Event::HealthCheckTimedOut { since } => self.health_check_timed_out(since),
+            Event::PromotionTimedOut(call, why) => self.promotion_timed_out(call, why),
+            Event::PromotionNotSent(call, why) => self.promotion_not_sent(call, why),
+            Event::Diverged(has_diverged) => self.set_diverged(has_diverged),
+            Event::LockHolderActive { at } => self.lock_holder_active(at),
+            Event::ActiveUnknown(call) => self.active_unknown(call),
+            Event::EarlierSession(owner) => self.elector.earlier_session = Some(owner),
+            Event::ScriptRunning(is_running) => self.set_script_running(is_running),
+            Event::CallerGone(request) => self.cancel_cede(request),
+            Event::LockCheckDue => self.check_lock_if_idle(),
         }
     }
 
@@ -259,6 +254,8 @@ impl Controller {
             Answer::OtherActive(found) if self.elector.outage.active_query == Some(call) => {
                 self.take_other_active(&Observed::Known(found));
             }
+            Answer::Survey(survey) => self.surveyed(call, survey),
+            Answer::TakeoverRefused(why) => self.takeover_refused(call, why),
             // Nothing waits for the response to a rejoin request.
             Answer::Ceded(_) => {}
             _ => self.out.explain(Reason::StaleAnswer(call)),
@@ -297,7 +294,7 @@ impl Controller {
             Timer::Rejoin => self.rejoin(),
             Timer::Reopen => self.open_session(),
             Timer::RetryLock => self.monitor(),
-            Timer::FlapGuard => self.try_after_others(),
+            Timer::HeadStart => self.try_after_others(),
             Timer::CedePeers => self.stop_waiting_for_peers(),
             Timer::Graceful => self.failover_timed_out(),
             Timer::Stop => self.stop_timed_out(),
@@ -310,7 +307,7 @@ impl Controller {
 struct Outbox {
     now: Time,
     last_step: Option<Time>,
-    output: EngineOutput,
+    output: Step,
     timers: BTreeMap<Timer, Time>,
     last_call: u64,
     last_session: u64,
@@ -318,37 +315,17 @@ struct Outbox {
 
 impl Outbox {
     fn explain(&mut self, reason: Reason) {
-        self.output.step.reasons.push(reason);
-    }
-
-    fn note(&mut self, note: Note) {
-        self.output.notes.push(note);
+        self.output.reasons.push(reason);
     }
 
     fn emit(&mut self, command: Command) {
-        self.output.step.commands.push(command);
-    }
-
-    fn allocate_call_id(&mut self) -> CallId {
-        self.last_call += 1;
-        CallId(self.last_call)
+        self.output.commands.push(command);
     }
 
     fn call(&mut self, call: Call) -> CallId {
-        let no = self.allocate_call_id();
+        self.last_call += 1;
+        let no = CallId(self.last_call);
         self.emit(Command::Call(no, call));
-        no
-    }
-
-    fn survey(&mut self, purpose: SurveyPurpose) -> CallId {
-        let no = self.allocate_call_id();
-        self.output.surveys.push((no, purpose));
-        no
-    }
-
-    fn request_takeover(&mut self, standby: NameNodeId) -> CallId {
-        let no = self.allocate_call_id();
-        self.output.takeover_request = Some((no, standby));
         no
     }
 
@@ -406,7 +383,7 @@ impl Work {
             Event::Answered(call, _) => [elector.create, elector.stat].contains(&Some(*call)),
             Event::Timer(timer) => matches!(
                 timer,
-                Timer::Recheck | Timer::Rejoin | Timer::RetryLock | Timer::FlapGuard
+                Timer::Recheck | Timer::Rejoin | Timer::RetryLock | Timer::HeadStart
             ),
             _ => false,
         }

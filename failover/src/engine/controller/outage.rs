@@ -123,7 +123,7 @@ impl Controller {
         match until {
             Some(until) => {
                 self.out.explain(Reason::JoinDelayed { left: until.since(now) });
-                self.out.set_timer(Timer::FlapGuard, now.after(RECHECK_INTERVAL));
+                self.out.set_timer(Timer::HeadStart, now.after(RECHECK_INTERVAL));
             }
             None => {
                 self.elector.outage = Outage::default();

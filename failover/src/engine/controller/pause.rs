@@ -1,7 +1,7 @@
 //! The pause of automatic failover.
 
 use super::Controller;
-use crate::engine::{Event, Note, Reason, Timer};
+use crate::engine::{Event, Reason, Timer};
 use crate::types::{Health, ServiceState};
 
 impl Controller {
@@ -36,7 +36,7 @@ impl Controller {
 
     /// Releases a lock that was taken during a pause, because keeping it would require a failover.
     pub(super) fn give_up_reclaiming(&mut self) {
-        self.out.note(Note::NotReclaimingDuringPause);
+        self.out.explain(Reason::NotReclaimingDuringPause);
         self.lifecycle.has_failed_to_reclaim = true;
         self.reset();
         self.out.explain(Reason::IdleWhilePaused);

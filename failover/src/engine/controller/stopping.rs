@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use super::{AfterRelease, Controller, Task};
 use crate::engine::{
-    CallId, Command, ElectorState, Event, LeaveReason, Note, Reason, Refusal, RequestId, Standby,
+    Call, CallId, Command, ElectorState, Event, LeaveReason, Reason, Refusal, RequestId, Standby,
     Stop, Time, Timer,
 };
 use crate::types::Health;
@@ -23,10 +23,9 @@ const EXTENDED_STOP_TIMEOUT: Duration = Duration::from_secs(8);
 /// The extension of a shutdown beyond the stop timeout.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) enum StopExtension {
-    /// The stop timeout is final, as the public API documents.
+    /// The controller is not stopping, or the stop timeout is final.
     #[default]
-    Disabled,
-    Enabled,
+    None,
     /// The current shutdown may be extended until this time.
     AllowedUntil(Time),
     /// The stop timeout has expired, and the extension has begun.
@@ -45,12 +44,6 @@ pub(super) struct Succession {
 }
 
 impl Controller {
-    /// Lets a shutdown outlast the stop timeout if a failover is in progress.
-    pub(crate) fn with_extended_stop(mut self) -> Self {
-        self.lifecycle.extension = StopExtension::Enabled;
-        self
-    }
-
     /// Stops the controller. Cancels an activation unless `transitionToActive` is in progress, and
     /// lets the running task finish within the stop timeout.
     pub(super) fn stop(&mut self, stop: Stop) {
@@ -58,7 +51,7 @@ impl Controller {
             return;
         }
         // After a reload, the next process continues the election.
-        if stop == Stop::HandOver && self.lifecycle.extension == StopExtension::Enabled {
+        if stop == Stop::HandOver {
             let deadline = self.out.now.after(EXTENDED_STOP_TIMEOUT);
             self.lifecycle.extension = StopExtension::AllowedUntil(deadline);
         }
@@ -129,7 +122,8 @@ impl Controller {
     fn ask_next_candidate(&mut self) {
         match self.lifecycle.succession.candidates.pop() {
             Some(standby) => {
-                self.lifecycle.succession.request = Some(self.out.request_takeover(standby.id));
+                self.lifecycle.succession.request =
+                    Some(self.out.call(Call::RequestTakeover(standby.id)));
             }
             None => self.exit_without_failover(),
         }
@@ -138,7 +132,7 @@ impl Controller {
     pub(super) fn takeover_refused(&mut self, call: CallId, why: String) {
         let Succession { request, cede, .. } = self.lifecycle.succession;
         if request == Some(call) && cede.is_none() {
-            self.out.note(Note::TakeoverRefused(why));
+            self.out.explain(Reason::TakeoverRefused(why));
             self.ask_next_candidate();
         }
     }
@@ -214,7 +208,7 @@ impl Controller {
     /// Warns if a postponed stop is about to proceed, although the NameNode was not promoted.
     pub(super) fn note_abandoned_takeover(&mut self) {
         if self.lifecycle.postponed_stop == Some(Stop::HandOver) && !self.is_promoting() {
-            self.out.note(Note::TakeoverAbandoned);
+            self.out.explain(Reason::TakeoverAbandoned);
         }
     }
 
@@ -224,7 +218,7 @@ impl Controller {
             && self.is_finishing_failover()
         {
             self.lifecycle.extension = StopExtension::Running;
-            self.out.note(Note::FinishingFailover(deadline.since(self.out.now)));
+            self.out.explain(Reason::FinishingFailover(deadline.since(self.out.now)));
             return self.out.set_timer(Timer::Stop, deadline);
         }
         self.note_abandoned_takeover();
@@ -274,7 +268,7 @@ impl Controller {
 
     fn exit(&mut self) {
         if self.namenode.demotion_sent_at.is_some() && !self.namenode.has_stepped_down {
-            self.out.note(Note::DemotionPending);
+            self.out.explain(Reason::DemotionPending);
         }
         self.end(0, "stopped".to_owned());
     }

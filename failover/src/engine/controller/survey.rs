@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::{AfterRelease, Controller, Task};
 use crate::engine::{
-    CallId, ElectorState, Fault, Note, Observed, Reason, Refusal, Survey, SurveyPurpose, Time,
+    Call, CallId, ElectorState, Fault, Observed, Reason, Refusal, Survey, SurveyPurpose, Time,
     Timer,
 };
 use crate::types::ServiceState;
@@ -42,7 +42,7 @@ impl Controller {
         }
         let elector = &mut self.elector;
         if elector.want && elector.create.is_none() && elector.checks.survey.is_none() {
-            elector.checks.survey = Some(self.out.survey(SurveyPurpose::Takeover));
+            elector.checks.survey = Some(self.out.call(Call::Survey(SurveyPurpose::Takeover)));
         }
     }
 
@@ -53,10 +53,10 @@ impl Controller {
         if self.elector.state != ElectorState::Active && !may_hold_lock {
             return self.step_down(after);
         }
-        let survey = self.out.survey(match after {
+        let survey = self.out.call(Call::Survey(match after {
             AfterRelease::Cede { .. } => SurveyPurpose::StepDown,
             AfterRelease::Stop => SurveyPurpose::Stop,
-        });
+        }));
         self.work.task = Some(Task::CheckStepDown(survey, after));
     }
 
@@ -75,7 +75,7 @@ impl Controller {
     /// diverged NameNode ends at once, so that the other controllers rejoin the election.
     pub(super) fn set_diverged(&mut self, has_diverged: bool) {
         if std::mem::replace(&mut self.namenode.has_diverged, has_diverged) != has_diverged {
-            self.out.note(if has_diverged { Note::Diverged } else { Note::DivergenceEnded });
+            self.out.explain(if has_diverged { Reason::Diverged } else { Reason::DivergenceEnded });
         }
         if self.is_diverged_standby() && !self.is_promoting() {
             self.end_failover(Err(Refusal::Diverged(self.settings.own.id.clone())));
@@ -95,7 +95,7 @@ impl Controller {
         checks.survey = None;
         if let Err(why) = survey.journal_quorum {
             if !std::mem::replace(&mut checks.awaits_quorum, true) {
-                self.out.note(Note::NoJournalQuorum(why));
+                self.out.explain(Reason::NoJournalQuorum(why));
             }
             checks.yields_until = None;
             return self.out.set_timer(Timer::RetryLock, now.after(RETRY_INTERVAL));
@@ -103,7 +103,7 @@ impl Controller {
         checks.awaits_quorum = false;
         if let Some(obstacle) = obstacle {
             if checks.obstacle.replace(obstacle) != Some(obstacle) {
-                self.out.note(Note::TakeoverPostponed(obstacle));
+                self.out.explain(Reason::TakeoverPostponed(obstacle));
             }
             return self.out.set_timer(Timer::RetryLock, now.after(RETRY_INTERVAL));
         }
@@ -114,7 +114,7 @@ impl Controller {
             let until = *checks.yields_until.get_or_insert(now.after(READY_STANDBY_HEAD_START));
             if now < until {
                 let wait = until.since(now);
-                self.out.note(Note::YieldingToReadyStandby { peer: standby.id, wait });
+                self.out.explain(Reason::YieldingToReadyStandby { peer: standby.id, wait });
                 return self.out.set_timer(Timer::RetryLock, until);
             }
         }
@@ -176,10 +176,10 @@ impl Controller {
         // If the NameNode has exited during the survey, the whole host may be shutting down. A free
         // lock would start the failover that the survey has just refused.
         if lacks_journalnodes && after == AfterRelease::Stop && self.discard_deferred_failure() {
-            self.out.note(Note::KeepingLockOfFailedNameNode(obstacle));
+            self.out.explain(Reason::KeepingLockOfFailedNameNode(obstacle));
             return self.exit_without_failover();
         }
-        self.out.note(Note::NotSteppingDown(obstacle.clone()));
+        self.out.explain(Reason::NotSteppingDown(obstacle.clone()));
         match after {
             AfterRelease::Stop => self.exit_without_failover(),
             AfterRelease::Cede { request, .. } => {

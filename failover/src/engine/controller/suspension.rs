@@ -2,7 +2,7 @@
 //! self-fencing, or busy with `transitionToActive`.
 
 use super::{Controller, Task};
-use crate::engine::{ElectorState, Event, LocalRole, Note, Time};
+use crate::engine::{ElectorState, Event, LocalRole, Reason, Time};
 use crate::types::{Health, ServiceState};
 
 impl Controller {
@@ -28,7 +28,7 @@ impl Controller {
 
     pub(super) fn health_check_timed_out(&mut self, since: Time) {
         match self.excuse_for_timeout(since) {
-            Some(excuse) => self.out.note(Note::TimeoutExcused(excuse)),
+            Some(excuse) => self.out.explain(Reason::TimeoutExcused(excuse)),
             None => self.receive(Event::Health(Health::NotResponding)),
         }
     }

@@ -26,7 +26,7 @@ use std::time::Duration;
 use stateright::{Checker, Model, Property};
 use world::{Action, Faults, World};
 
-use super::{CallId, Controller, EngineInput, Event, SessionSeq, Settings, Survey, Time, Timer};
+use super::{CallId, Controller, Event, SessionSeq, Settings, Survey, Time, Timer};
 use crate::types::{ActiveNode, Health, NameNodeId, ServiceState};
 
 struct Election {
@@ -224,7 +224,7 @@ struct Node {
     last_contact: Time,
     watches: bool,
     from_lock: VecDeque<(Time, Event)>,
-    from_namenode: VecDeque<EngineInput>,
+    from_namenode: VecDeque<Event>,
     /// The survey results in transit, which arrive in any order.
     surveys: Vec<(CallId, Survey)>,
     fencing: Option<Fencing>,
@@ -263,9 +263,7 @@ impl Node {
             last_contact: clock,
             watches: false,
             from_lock: VecDeque::new(),
-            from_namenode: [Event::Reported(report), Event::Health(health)]
-                .map(EngineInput::Event)
-                .into(),
+            from_namenode: [Event::Reported(report), Event::Health(health)].into(),
             surveys: Vec::new(),
             fencing: None,
             timers: BTreeMap::new(),

@@ -2,7 +2,7 @@
 //! controllers check the lock periodically.
 
 use super::world::World;
-use crate::engine::{EngineInput, Event, SessionEvent};
+use crate::engine::{Event, SessionEvent};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Supervision {
@@ -42,12 +42,12 @@ impl World {
                 for n in 0..self.nodes.len() {
                     // An idle controller has received a health report since the last transition.
                     let state = self.nodes[n].controller.status().service_state;
-                    self.handle(n, EngineInput::Event(Event::Reported(state)));
-                    self.handle(n, EngineInput::Event(Event::Pause { caller: String::new() }));
+                    self.handle(n, Event::Reported(state));
+                    self.handle(n, Event::Pause { caller: String::new() });
                 }
             }
             Supervision::Resume(n) => {
-                self.handle(n, EngineInput::Event(Event::Resume { caller: String::new() }));
+                self.handle(n, Event::Resume { caller: String::new() });
             }
             Supervision::LoseNotification(n) => {
                 self.faults.lost_notifications -= 1;
@@ -61,7 +61,7 @@ impl World {
                 } else {
                     self.faults.lock_checks -= 1;
                 }
-                self.handle(n, EngineInput::LockCheckDue);
+                self.handle(n, Event::LockCheckDue);
             }
         }
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::NameNode;
 use super::world::World;
-use crate::engine::{Answer, Call, CallId, EngineInput, Event, LocalRole, Observed, Survey, Time};
+use crate::engine::{Answer, Call, CallId, Event, LocalRole, Observed, Survey, Time};
 use crate::types::Health;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -22,12 +22,11 @@ pub(super) enum Unresponsive {
 }
 
 /// A health check that began long ago has timed out.
-const TIMED_OUT: EngineInput =
-    EngineInput::HealthCheckTimedOut { since: Time::from_start(Duration::ZERO) };
+const TIMED_OUT: Event = Event::HealthCheckTimedOut { since: Time::from_start(Duration::ZERO) };
 
 /// A health check that began after all earlier events has timed out.
-const LATEST_TIMED_OUT: EngineInput =
-    EngineInput::HealthCheckTimedOut { since: Time::from_start(Duration::from_secs(86_400)) };
+const LATEST_TIMED_OUT: Event =
+    Event::HealthCheckTimedOut { since: Time::from_start(Duration::from_secs(86_400)) };
 
 impl World {
     pub(super) fn unresponsive_actions(&self) -> Vec<Unresponsive> {
@@ -60,7 +59,7 @@ impl World {
     fn pending_promotion(&self, n: usize) -> Option<CallId> {
         let node = &self.nodes[n];
         match node.from_namenode.front()? {
-            EngineInput::Event(Event::Answered(call, Answer::Transition(Ok(()))))
+            Event::Answered(call, Answer::Transition(Ok(())))
                 if node.namenode == NameNode::Active =>
             {
                 Some(*call)
@@ -81,14 +80,14 @@ impl World {
                 let Some(call) = self.pending_promotion(n) else { return };
                 self.nodes[n].from_namenode.pop_front();
                 self.handle(n, TIMED_OUT);
-                self.handle(n, EngineInput::PromotionTimedOut(call, "model".to_owned()));
+                self.handle(n, Event::PromotionTimedOut(call, "model".to_owned()));
                 self.has_done_harm |= self.nodes[n].namenode != NameNode::Active;
             }
             Unresponsive::Suspend(n) => {
                 self.faults.suspensions -= 1;
                 self.cut_off(n);
                 self.nodes[n].is_suspended = true;
-                self.handle(n, EngineInput::Suspended);
+                self.handle(n, Event::Suspended);
                 self.handle(n, LATEST_TIMED_OUT);
                 self.nodes[n].from_namenode.push_back(TIMED_OUT);
             }
@@ -104,9 +103,9 @@ impl World {
     fn resume(&mut self, n: usize) {
         let node = &mut self.nodes[n];
         node.is_suspended = false;
-        node.from_namenode.push_back(EngineInput::SuspensionEnded);
+        node.from_namenode.push_back(Event::SuspensionEnded);
         // A restarted controller's first health check cannot succeed until the NameNode is resumed.
-        node.from_namenode.push_back(EngineInput::Event(Event::Health(Health::Healthy)));
+        node.from_namenode.push_back(Event::Health(Health::Healthy));
     }
 
     pub(super) fn start_survey(&mut self, n: usize, call: CallId) {

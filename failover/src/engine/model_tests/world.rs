@@ -6,8 +6,8 @@ use super::supervision::Supervision;
 use super::unresponsive::Unresponsive;
 use super::{EARLIEST_END, Fencing, NameNode, Node, TIMEOUT, own};
 use crate::engine::{
-    Answer, Breadcrumb, Call, CallId, Command, EngineInput, Event, FenceOutcome, LockError,
-    RequestId, SessionEvent, SessionId, SessionSeq, Time, Timer,
+    Answer, Breadcrumb, Call, CallId, Command, Event, FenceOutcome, LockError, RequestId,
+    SessionEvent, SessionId, SessionSeq, Time, Timer,
 };
 use crate::types::Health;
 
@@ -225,7 +225,7 @@ impl World {
             Action::FromLock(n) => {
                 if let Some((at, event)) = self.nodes[n].from_lock.pop_front() {
                     self.contact(n, at);
-                    self.step(n, event);
+                    self.handle(n, event);
                 }
             }
             Action::FromNameNode(n) => {
@@ -235,11 +235,11 @@ impl World {
             }
             Action::Surveyed(n, index) => {
                 let (call, survey) = self.nodes[n].surveys.remove(index);
-                self.handle(n, EngineInput::Surveyed(call, survey));
+                self.handle(n, Event::Answered(call, crate::engine::Answer::Survey(survey)));
             }
             Action::Report(n) => {
                 if let Some(state) = self.nodes[n].report() {
-                    self.step(n, Event::Reported(state));
+                    self.handle(n, Event::Reported(state));
                 }
             }
             Action::FenceHits(n) => self.hit(n, NameNode::Standby),
@@ -262,7 +262,7 @@ impl World {
             Action::Stall(n) => {
                 self.faults.stalls -= 1;
                 self.nodes[n].clock = self.nodes[n].clock.after(EARLIEST_END);
-                self.step(n, Event::Tick);
+                self.handle(n, Event::Tick);
             }
             Action::Expire(n) => self.expire(n),
             Action::ExpireOrphan => {
@@ -276,7 +276,7 @@ impl World {
                 self.faults.cedes -= 1;
                 let request = RequestId(0);
                 let caller = String::new();
-                self.step(n, Event::CedeActive { request, period_ms: 10_000, caller });
+                self.handle(n, Event::CedeActive { request, period_ms: 10_000, caller });
             }
             Action::Unresponsive(action) => self.act_unresponsive(action),
             Action::Supervision(action) => self.act_supervision(action),
@@ -295,24 +295,17 @@ impl World {
         }
     }
 
-    fn step(&mut self, n: usize, event: Event) {
-        self.handle(n, EngineInput::Event(event));
-    }
-
-    pub(super) fn handle(&mut self, n: usize, input: EngineInput) {
+    pub(super) fn handle(&mut self, n: usize, input: Event) {
         let node = &mut self.nodes[n];
         let output = node.controller.handle(node.clock, input);
-        for command in output.step.commands {
+        for command in output.commands {
             self.execute(n, command);
-        }
-        for (call, _) in output.surveys {
-            self.start_survey(n, call);
         }
     }
 
     fn contact(&mut self, n: usize, at: Time) {
         if let Some((session, _)) = self.nodes[n].session {
-            self.step(n, Event::Contact { session, at });
+            self.handle(n, Event::Contact { session, at });
         }
     }
 
@@ -333,7 +326,10 @@ impl World {
                 self.nodes[n].timers.insert(timer, at);
             }
             Command::Exit { .. } => self.exited = true,
-            Command::DetachSession(_) | Command::DumpStacks | Command::Reply(..) => {}
+            Command::Cancel(_)
+            | Command::DetachSession(_)
+            | Command::DumpStacks
+            | Command::Reply(..) => {}
         }
     }
 
@@ -348,7 +344,6 @@ impl World {
             owner: SessionId(id),
             timeout: TIMEOUT,
             contact: clock,
-            resumed: false,
         };
         self.nodes[n].from_lock.push_back((clock, opened));
     }
@@ -368,7 +363,7 @@ impl World {
                 let active = self.is_active(1 - n) && !self.nodes[1 - n].is_suspended;
                 let answer = Answer::OtherActive(active.then(|| own(1 - n).id));
                 let answered = Event::Answered(call, answer);
-                return self.nodes[n].from_namenode.push_back(EngineInput::Event(answered));
+                return self.nodes[n].from_namenode.push_back(answered);
             }
             Call::RestoreLock(_, data) => Answer::LockCreated(match (alive, &self.lock) {
                 (None, _) => Err(expired),
@@ -421,7 +416,8 @@ impl World {
                     Ok(())
                 }))
             }
-            Call::ReadLock(_) | Call::CedeActive { .. } => return,
+            Call::Survey(_) => return self.start_survey(n, call),
+            Call::ReadLock(_) | Call::CedeActive { .. } | Call::RequestTakeover(_) => return,
         };
         let clock = self.nodes[n].clock;
         if alive.is_some() {
@@ -448,7 +444,7 @@ impl World {
             }
         }
         let answered = Event::Answered(call, Answer::Transition(result));
-        self.nodes[n].from_namenode.push_back(EngineInput::Event(answered));
+        self.nodes[n].from_namenode.push_back(answered);
     }
 
     fn end_session(&mut self, id: i64) {
@@ -490,16 +486,16 @@ impl World {
         // A suspended NameNode cannot step down.
         old.namenode = if old.is_suspended { NameNode::Dead } else { to };
         if std::mem::take(&mut old.is_suspended) {
-            old.from_namenode.push_back(EngineInput::SuspensionEnded);
+            old.from_namenode.push_back(Event::SuspensionEnded);
         }
         if old.namenode == NameNode::Dead {
-            old.from_namenode.push_back(EngineInput::Event(Event::Health(Health::NotResponding)));
+            old.from_namenode.push_back(Event::Health(Health::NotResponding));
         }
     }
 
     fn end_fencing(&mut self, n: usize, outcome: FenceOutcome) {
         if let Some(Fencing { call, .. }) = self.nodes[n].fencing.take() {
-            self.step(n, Event::Answered(call, Answer::Fence(outcome)));
+            self.handle(n, Event::Answered(call, Answer::Fence(outcome)));
         }
     }
 
@@ -512,19 +508,19 @@ impl World {
             if node.session.is_some() {
                 node.last_contact = node.clock;
             }
-            node.controller.handle(node.clock, EngineInput::Event(Event::Tick));
+            node.controller.handle(node.clock, Event::Tick);
         }
         // If the timer is overdue, no time has passed, so there has been no new contact.
         let last_contact = node.last_contact;
         self.contact(n, last_contact);
-        self.step(n, Event::Timer(timer));
+        self.handle(n, Event::Timer(timer));
     }
 
     pub(super) fn cut_off(&mut self, n: usize) {
         let Some((no, _)) = self.nodes[n].session else { return };
         for _ in 0..5 {
             self.nodes[n].clock = self.nodes[n].clock.after(EARLIEST_END / 5);
-            self.step(n, Event::Tick);
+            self.handle(n, Event::Tick);
         }
         let last_contact = self.nodes[n].last_contact;
         let back = Event::Session(no, SessionEvent::Connected);
@@ -545,7 +541,7 @@ impl World {
             other => other,
         };
         self.contact(n, at);
-        self.step(n, Event::Answered(call, answer));
+        self.handle(n, Event::Answered(call, answer));
     }
 
     fn crash(&mut self, n: usize) {
@@ -555,7 +551,7 @@ impl World {
         let mut restarted = Node::new(n, old.clock, old.namenode);
         if old.is_suspended {
             restarted.is_suspended = true;
-            restarted.from_namenode = [EngineInput::Suspended].into();
+            restarted.from_namenode = [Event::Suspended].into();
         }
         self.nodes[n] = restarted;
         self.open(n, SessionSeq::FIRST);

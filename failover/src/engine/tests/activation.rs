@@ -4,8 +4,7 @@ use bytes::Bytes;
 
 use super::{OTHER, Sim, US, crumb, node};
 use crate::engine::{
-    Breadcrumb, ElectorState, EngineInput, Event, FenceOutcome, LockError, RequestId, SessionEvent,
-    Timer,
+    Breadcrumb, ElectorState, Event, FenceOutcome, LockError, RequestId, SessionEvent, Timer,
 };
 use crate::types::{ActiveNode, ServiceState};
 
@@ -18,7 +17,7 @@ fn fails(why: &str) -> FenceOutcome {
 /// Checks that fencing is attempted once more.
 fn fences_again(sim: &mut Sim, wait: Duration) {
     sim.fires(Timer::Rejoin, wait);
-    sim.opened(false).does(["create"]);
+    sim.opened().does(["create"]);
     sim.created(Ok(()));
     sim.crumb(Ok(Some(crumb(&node("nn2"), 4))));
 }
@@ -100,17 +99,17 @@ fn a_failover_is_no_longer_stuck_once_another_lock_holder_is_active() {
     let before_failure = sim.now;
     sim.fenced(fails("no route"));
     sim.fires(Timer::Rejoin, SECOND);
-    sim.handle(EngineInput::LockHolderActive { at: sim.now });
+    sim.on(Event::LockHolderActive { at: sim.now });
     assert!(is_stuck(&sim), "this node has not seen another lock holder");
 
-    sim.opened(false).does(["create"]);
+    sim.opened().does(["create"]);
     sim.created(Err(LockError::NodeExists));
     sim.transitioned(Ok(()));
     sim.owner(Ok(Some(OTHER))).is(ElectorState::Standby);
     assert!(is_stuck(&sim), "the other node may fail to fence too");
-    sim.handle(EngineInput::LockHolderActive { at: before_failure });
+    sim.on(Event::LockHolderActive { at: before_failure });
     assert!(is_stuck(&sim), "the report is older than the failure");
-    sim.handle(EngineInput::LockHolderActive { at: sim.now }).does([]);
+    sim.on(Event::LockHolderActive { at: sim.now }).does([]);
     assert!(!is_stuck(&sim));
 }
 
@@ -159,7 +158,7 @@ fn an_unusable_breadcrumb_is_reported_and_retried_with_backoff() {
         sim.crumb(Ok(Some(junk.clone()))).logs("cannot decode the znode data as a NameNode");
         assert_eq!(sim.did[1], format!("Rejoin in {seconds}000 ms"));
         sim.fires(Timer::Rejoin, Duration::from_secs(seconds));
-        sim.opened(false);
+        sim.opened();
     }
     let mut sim = Sim::fencing();
     sim.fenced(FenceOutcome::Mismatched("10.0.0.2 is configured, 10.0.0.3 is there".to_owned()));
@@ -226,7 +225,7 @@ fn events_during_an_activation_are_deferred_in_order() {
 fn a_namenode_that_stayed_active_during_another_controllers_takeover_is_demoted() {
     let mut sim = Sim::active();
     sim.on(Event::Reported(ServiceState::Active));
-    sim.session(SessionEvent::Expired).opened(false).created(Ok(()));
+    sim.session(SessionEvent::Expired).opened().created(Ok(()));
     sim.crumb(Ok(Some(crumb(&node("nn2"), 2)))).does([
         "close 1",
         "Rejoin in 1000 ms",

@@ -9,7 +9,7 @@ const SECOND: Duration = Duration::from_secs(1);
 /// Restarts ZooKeeper without its data.
 fn after_loss(mut sim: Sim) -> Sim {
     sim.session(SessionEvent::Expired).does(["close 0", "open 1"]);
-    sim.opened(false).does(["create"]);
+    sim.opened().does(["create"]);
     sim.created(Err(LockError::NoNode));
     sim
 }
@@ -31,7 +31,7 @@ fn a_controller_that_may_not_be_the_active_one_waits() {
     let mut ill = Sim::active();
     ill.on(Event::Health(Health::Unhealthy));
     ill.on(Event::Health(Health::Healthy)).does(["open 1"]);
-    ill.opened(false);
+    ill.opened();
     ill.created(Err(LockError::NoNode)).does(["RetryLock in 1000 ms"]);
 }
 
@@ -56,7 +56,7 @@ fn without_a_breadcrumb_the_lock_is_left_to_an_active_namenode() {
     sim.answer("read crumb", Answer::Breadcrumb(Ok(None))).does(["find active"]);
     sim.found(Some("nn2")).does(["close 0", "Rejoin in 1000 ms"]).logs("Start that");
     sim.fires(Timer::Rejoin, SECOND);
-    sim.opened(false);
+    sim.opened();
     sim.created(Ok(()));
     sim.crumb(Ok(None)).does(["write crumb"]).logs("no NameNode needs to be fenced");
 }

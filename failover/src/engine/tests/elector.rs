@@ -152,7 +152,7 @@ fn fc_030_expired_opens_a_session_and_sends_the_namenode_nothing() {
     for given in [Sim::standby, Sim::neutral, Sim::active] {
         let mut sim = given();
         sim.session(SessionEvent::Expired).does(["close 0", "open 1"]).is(ElectorState::Neutral);
-        sim.opened(false).does(["create"]);
+        sim.opened().does(["create"]);
     }
 }
 
@@ -173,7 +173,7 @@ fn fc_019_zookeeper_outage_is_retried_with_backoff() {
         sim.logs("staying out of the election and retrying");
         sim.fires(Timer::Reopen, Duration::from_secs(seconds)).does([&format!("open {session}")]);
     }
-    sim.opened(false).does(["create"]);
+    sim.opened().does(["create"]);
 }
 
 #[test]
@@ -212,7 +212,6 @@ fn fc_022_events_of_an_old_session_are_dropped() {
         owner: US,
         timeout: Duration::from_secs(10),
         contact,
-        resumed: false,
     });
     sim.does(["close 0"]);
 }
@@ -222,19 +221,6 @@ fn fc_037_quit_frees_the_lock_and_keeps_the_breadcrumb() {
     let mut sim = Sim::active();
     sim.on(Event::Health(Health::Unhealthy)).does(["dump stacks", "close 0"]);
     sim.logs("the next active node will fence this node").is(ElectorState::Init);
-}
-
-#[test]
-fn a_resumed_session_that_holds_the_lock_costs_no_failover() {
-    let mut sim = Sim::init();
-    sim.opened(true).logs("resumed ZooKeeper session 0x1");
-    sim.on(Event::Reported(ServiceState::Active));
-    sim.on(Event::Health(Health::Healthy)).does(["stat"]);
-    sim.owner(Ok(Some(US))).does(["read crumb"]);
-    let mut sim = Sim::init();
-    sim.opened(true);
-    sim.joins();
-    sim.owner(Ok(None)).does(["create"]);
 }
 
 type Given = fn() -> Sim;

@@ -4,8 +4,8 @@ use bytes::Bytes;
 
 use super::{Sim, node, short};
 use crate::engine::{
-    ElectorState, EngineInput, Event, Fault, FenceOutcome, LockError, RequestId, SessionEvent,
-    Settings, Survey, Timer,
+    ElectorState, Event, Fault, FenceOutcome, LockError, RequestId, SessionEvent, Settings, Survey,
+    Timer,
 };
 use crate::types::{Health, ServiceState};
 
@@ -105,7 +105,7 @@ fn a_paused_node_that_has_ceded_still_learns_of_the_end_of_the_pause() {
     let mut sim = paused(Sim::standby());
     sim.on(Event::CedeActive { request: RequestId(1), period_ms: 500, caller: "nn2".to_owned() });
     sim.transitioned(Ok(())).does(["close 0", "reply", "open 1"]);
-    sim.opened(false).does([]);
+    sim.opened().does([]);
 }
 
 #[test]
@@ -206,7 +206,7 @@ fn a_node_without_a_session_opens_one_and_its_own_ban_is_lifted() {
     sim.on(Event::CedeActive { request: RequestId(9), period_ms: 60_000, caller: "x".to_owned() });
     sim.transitioned(Ok(()));
     sim.on(failover_request(1)).does(["Graceful in 70000 ms", "open 1"]);
-    sim.opened(false).does(["read lock"]);
+    sim.opened().does(["read lock"]);
     sim.lock_data(Ok(Some(data("nn2"))));
     sim.ceded("nn3", Ok(())).does(["cede ns1/nn2 10000", "create"]);
 }
@@ -216,7 +216,7 @@ fn graceful_failover_fails_if_no_session_can_read_the_lock() {
     let mut sim = Sim::standby();
     sim.on(failover_request(1));
     sim.session(SessionEvent::Expired).does(["close 0", "open 1"]);
-    sim.opened(false).does(["read lock", "create"]);
+    sim.opened().does(["read lock", "create"]);
     sim.session(SessionEvent::Expired);
     sim.not_opened();
     refused(&sim, "IOException: cannot read the lock in ZooKeeper");
@@ -259,11 +259,11 @@ fn a_caller_that_has_gone_cancels_only_its_own_step_down() {
     let cede =
         || Event::CedeActive { request: RequestId(1), period_ms: 10_000, caller: "nn2".to_owned() };
     for (gone, steps_down) in [(1, false), (2, true)] {
-        let gone = EngineInput::CallerGone(RequestId(gone));
+        let gone = Event::CallerGone(RequestId(gone));
         let mut surveying = Sim::active().with_manual_surveys();
-        surveying.on(cede()).handle(gone.clone()).surveyed(Survey::healthy(node("nn2").id));
+        surveying.on(cede()).on(gone.clone()).surveyed(Survey::healthy(node("nn2").id));
         let mut promoting = Sim::promoting();
-        promoting.on(cede()).handle(gone).transitioned(Ok(()));
+        promoting.on(cede()).on(gone).transitioned(Ok(()));
         for sim in [surveying, promoting] {
             assert_eq!(sim.did.contains(&"to standby".to_owned()), steps_down, "{:?}", sim.did);
         }

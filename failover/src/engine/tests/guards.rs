@@ -84,7 +84,7 @@ fn an_unconfirmed_session_during_promotion_undoes_it_only_if_another_node_has_th
 fn session_loss_during_promotion_undoes_it_only_if_another_node_has_the_lock() {
     let mut sim = Sim::promoting();
     sim.session(SessionEvent::Expired).does(["close 0", "open 1"]);
-    sim.opened(false).does(["create"]);
+    sim.opened().does(["create"]);
     sim.created(Err(LockError::NodeExists)).does([]);
     sim.answer_active(Ok(())).does(["stat"]).is(ElectorState::Neutral);
     sim.owner(Ok(Some(OTHER))).does(["to standby"]).is(ElectorState::Standby);
@@ -141,7 +141,7 @@ fn an_operator_can_confirm_a_failed_or_a_running_fencing() {
     let mut sim = Sim::fencing();
     sim.fenced(FenceOutcome::Failed("x".to_owned()));
     sim.on(confirm("nn2")).does(["open 1", "reply"]);
-    sim.opened(false);
+    sim.opened();
     sim.created(Ok(()));
     sim.crumb(Ok(Some(crumb(&node("nn2"), 4)))).does(["write crumb 4"]);
 }
@@ -155,7 +155,7 @@ fn a_confirmation_is_not_valid_for_the_next_breadcrumb() {
         node: NameNodeId::new("ns1", "nn2"),
         caller: "root".to_owned(),
     });
-    sim.opened(false);
+    sim.opened();
     sim.created(Ok(()));
     sim.crumb(Ok(Some(crumb(&node("nn2"), 6)))).does(["fence ns1/nn2"]);
 }
@@ -215,7 +215,7 @@ fn a_flapping_node_is_counted_and_not_delayed() {
         sim.activates();
         sim.on(Event::Health(Health::Unhealthy));
         sim.on(Event::Health(Health::Healthy));
-        sim.opened(false);
+        sim.opened();
     }
     sim.does(["create"]);
     assert_eq!(sim.controller.status().recent_activations, 4);
@@ -241,7 +241,7 @@ fn alternating_nodes_never_count_as_flapping() {
         sim.activates();
         sim.on(Event::Health(Health::Unhealthy));
         sim.on(Event::Health(Health::Healthy));
-        sim.opened(false).does(["create"]);
+        sim.opened().does(["create"]);
         sim.created(Err(LockError::NodeExists)).owner(Ok(Some(OTHER))).transitioned(Ok(()));
         sim.session(SessionEvent::LockDeleted).does(["create"]);
         assert_eq!(sim.controller.status().recent_activations, 0);
@@ -276,7 +276,6 @@ fn a_session_that_was_opened_before_a_stall_is_not_valid() {
         owner: US,
         timeout: seconds(10),
         contact,
-        resumed: false,
     });
     sim.unless_active().created(Ok(()));
     sim.crumb(Ok(None))
@@ -301,15 +300,15 @@ fn after_an_outage_the_lock_is_left_to_the_controller_of_an_active_namenode() {
     sim.knows_active = true;
     sim.session(SessionEvent::Connected).does(["stat"]);
     sim.owner(Ok(None)).does(["find active"]);
-    sim.found(Some("nn2")).does(["FlapGuard in 1000 ms"]).logs("for another 10000 ms");
-    sim.fires(Timer::FlapGuard, seconds(1)).does(["stat"]);
+    sim.found(Some("nn2")).does(["HeadStart in 1000 ms"]).logs("for another 10000 ms");
+    sim.fires(Timer::HeadStart, seconds(1)).does(["stat"]);
     sim.owner(Ok(Some(OTHER))).does(["to standby"]).is(ElectorState::Standby);
 
     let mut sim = Sim::standby();
     sim.knows_active = true;
     sim.session(SessionEvent::Expired).does(["close 0", "open 1"]);
     sim.not_opened().fires(Timer::Reopen, seconds(1)).does(["open 2"]);
-    sim.opened(false).does(["find active"]);
+    sim.opened().does(["find active"]);
     sim.found(None).does(["create"]);
 }
 
@@ -320,7 +319,7 @@ fn the_lock_is_not_left_for_longer_than_a_session_lives() {
     sim.session(SessionEvent::Connected);
     sim.owner(Ok(None));
     for _ in 0..10 {
-        sim.found(Some("nn2")).fires(Timer::FlapGuard, seconds(1)).does(["stat"]);
+        sim.found(Some("nn2")).fires(Timer::HeadStart, seconds(1)).does(["stat"]);
         sim.owner(Ok(None));
     }
     sim.does(["create"]);
@@ -334,7 +333,7 @@ fn controller_of_an_active_namenode_reconnects_within_a_second() {
         sim.not_opened().does(["Reopen in 1000 ms"]);
         sim.fires(Timer::Reopen, seconds(1)).does([&*format!("open {session}")]);
     }
-    sim.opened(false).does(["create"]);
+    sim.opened().does(["create"]);
 }
 
 #[test]
@@ -342,7 +341,7 @@ fn a_namenode_that_stayed_active_gets_its_lock_back_at_once_however_often_zookee
     let mut sim = Sim::active();
     for _ in 0..9 {
         sim.session(SessionEvent::Expired);
-        sim.opened(false).does(["create"]);
+        sim.opened().does(["create"]);
         sim.activates();
     }
     assert_eq!(sim.controller.status().recent_activations, 1);
@@ -354,6 +353,6 @@ fn a_paused_node_that_loses_its_session_reads_when_the_pause_ends() {
     let mut sim = Sim::standby();
     sim.on(pause()).session(SessionEvent::Expired).does(["close 0", "open 1"]);
     sim.not_opened().fires(Timer::Reopen, seconds(1)).does(["open 2"]);
-    sim.opened(false).does([]);
+    sim.opened().does([]);
     sim.on(Event::Resume { caller: "root".to_owned() }).does(["find active", "stat"]);
 }

@@ -23,9 +23,9 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::{
-    Answer, Breadcrumb, Call, CallId, Command, Controller, ElectorState, EngineInput, Event,
-    FenceOutcome, LockError, Reason, RequestId, SessionEvent, SessionId, SessionSeq, Settings,
-    Survey, Time, Timer,
+    Answer, Breadcrumb, Call, CallId, Command, Controller, ElectorState, Event, FenceOutcome,
+    LockError, Reason, RequestId, SessionEvent, SessionId, SessionSeq, Settings, Survey, Time,
+    Timer,
 };
 use crate::types::{ActiveNode, Health, NameNodeId, ServiceState};
 
@@ -81,7 +81,7 @@ impl Sim {
             session: SessionSeq::FIRST,
             knows_active: false,
         };
-        sim.opened(false);
+        sim.opened();
         sim
     }
 
@@ -186,35 +186,27 @@ impl Sim {
     }
 
     fn on(&mut self, event: Event) -> &mut Self {
-        self.handle(EngineInput::Event(event))
-    }
-
-    fn handle(&mut self, input: EngineInput) -> &mut Self {
         self.logged.clear();
         self.did.clear();
-        self.deliver(input);
+        self.deliver(event);
         self
     }
 
-    fn deliver(&mut self, input: EngineInput) {
-        let output = self.controller.handle(self.now, input);
-        self.logged.extend(output.step.reasons.iter().map(Reason::to_string));
-        self.logged.extend(output.notes.iter().map(ToString::to_string));
-        for command in output.step.commands {
-            self.note(command);
-        }
-        self.calls.retain(|(call, _)| !output.cancelled.contains(call));
-        if let Some((call, standby)) = output.takeover_request {
-            self.did.push(format!("ask {standby} to take over"));
-            self.takeover_request = Some(call);
-        }
-        for (call, purpose) in output.surveys {
-            if self.has_manual_surveys {
-                self.did.push(format!("survey {purpose:?}"));
-                self.survey = Some(call);
-            } else {
-                self.deliver(EngineInput::Surveyed(call, Survey::healthy(node("nn2").id)));
+    fn deliver(&mut self, event: Event) {
+        let output = self.controller.handle(self.now, event);
+        self.logged.extend(output.reasons.iter().map(Reason::to_string));
+        let mut surveys = Vec::new();
+        for command in output.commands {
+            match command {
+                Command::Call(call, Call::Survey(_)) if !self.has_manual_surveys => {
+                    surveys.push(call)
+                }
+                Command::Cancel(cancelled) => self.calls.retain(|(call, _)| *call != cancelled),
+                command => self.note(command),
             }
+        }
+        for call in surveys {
+            self.deliver(Event::Answered(call, Answer::Survey(Survey::healthy(node("nn2").id))));
         }
     }
 
@@ -226,7 +218,7 @@ impl Sim {
             }
             Command::CloseSession(no) => format!("close {}", no.0),
             Command::DetachSession(no) => format!("detach {}", no.0),
-            Command::AbortFence(_) => "abort fence".to_owned(),
+            Command::AbortFence(_) | Command::Cancel(_) => "abort fence".to_owned(),
             Command::DumpStacks => "dump stacks".to_owned(),
             Command::SetTimer(timer, at) => {
                 format!("{timer:?} in {} ms", at.since(self.now).as_millis())
@@ -242,7 +234,11 @@ impl Sim {
             Command::Exit { code, .. } => format!("exit {code}"),
             Command::Call(no, call) => {
                 let text = short(&call);
-                self.calls.push((no, call));
+                match call {
+                    Call::Survey(_) => self.survey = Some(no),
+                    Call::RequestTakeover(_) => self.takeover_request = Some(no),
+                    call => self.calls.push((no, call)),
+                }
                 text
             }
         };
@@ -256,13 +252,12 @@ impl Sim {
         self.on(Event::Answered(no, answer))
     }
 
-    fn opened(&mut self, resumed: bool) -> &mut Self {
+    fn opened(&mut self) -> &mut Self {
         let event = Event::SessionOpened {
             session: self.session,
             owner: US,
             timeout: SESSION_TIMEOUT,
             contact: self.now,
-            resumed,
         };
         self.on(event).unless_active()
     }
@@ -400,6 +395,8 @@ fn short(call: &Call) -> String {
         Call::DeleteBreadcrumb { version, .. } => format!("delete crumb {version}"),
         Call::Fence { node, force_starting: false } => format!("fence {}", node.id),
         Call::Fence { node, force_starting: true } => format!("fence {} by force", node.id),
+        Call::Survey(purpose) => format!("survey {purpose:?}"),
+        Call::RequestTakeover(standby) => format!("ask {standby} to take over"),
         Call::FindActive => "find active".to_owned(),
         Call::RestoreLock(..) => "restore".to_owned(),
         Call::TransitionToActive => "to active".to_owned(),

@@ -7,7 +7,7 @@ impl Sim {
     fn found_silence(&mut self) -> &mut Self {
         let (id, call) = self.calls.pop().unwrap();
         assert_eq!(call, Call::FindActive);
-        self.handle(EngineInput::ActiveUnknown(id))
+        self.on(Event::ActiveUnknown(id))
     }
 }
 
@@ -23,11 +23,11 @@ fn reconnected_after(outage: Duration) -> Sim {
 fn after_a_partition_a_silent_namenode_gets_one_session_timeout() {
     let mut expired = Sim::standby();
     expired.knows_active = true;
-    expired.session(SessionEvent::Expired).opened(false);
+    expired.session(SessionEvent::Expired).opened();
     for mut sim in [expired, reconnected_after(SECOND * 9)] {
         for _ in 0..SESSION_TIMEOUT.as_secs() {
-            sim.found_silence().does(["FlapGuard in 1000 ms"]);
-            sim.fires(Timer::FlapGuard, SECOND).owner(Ok(None));
+            sim.found_silence().does(["HeadStart in 1000 ms"]);
+            sim.fires(Timer::HeadStart, SECOND).owner(Ok(None));
         }
         sim.does(["create"]);
     }
@@ -75,6 +75,6 @@ fn a_node_that_has_fenced_the_old_namenode_does_not_wait_for_it_after_an_expiry(
     let mut sim = Sim::fencing();
     sim.knows_active = true;
     sim.fenced(FenceOutcome::Fenced { by: "sshfence".to_owned() });
-    sim.session(SessionEvent::Expired).opened(false);
+    sim.session(SessionEvent::Expired).opened();
     sim.found_silence().does(["create"]);
 }

@@ -6,7 +6,7 @@ use super::*;
 fn reclaiming() -> Sim {
     let mut sim = Sim::active();
     sim.on(Event::Reported(ServiceState::Active)).pauses();
-    sim.session(SessionEvent::Expired).opened(false).does(["create"]);
+    sim.session(SessionEvent::Expired).opened().does(["create"]);
     sim.created(Ok(())).does(["read crumb"]);
     sim
 }
@@ -28,7 +28,7 @@ fn a_reclaimed_lock_is_released_until_the_pause_ends_if_it_would_require_a_failo
         let mut sim = reclaiming();
         sim.on(Event::Reported(reported)).crumb(Ok(named.map(|name| crumb(&node(name), 2))));
         sim.does(["close 1", "open 2"]).logs("releasing the lock: automatic failover is paused");
-        sim.opened(false).does([]);
+        sim.opened().does([]);
         sim.on(Event::Health(Health::Unhealthy)).on(Event::Health(Health::Healthy)).does([]);
         assert!(sim.resumes().did.contains(&"create".to_owned()), "{:?}", sim.did);
     }
@@ -38,7 +38,7 @@ fn a_reclaimed_lock_is_released_until_the_pause_ends_if_it_would_require_a_failo
 fn the_lock_is_not_reclaimed_for_an_unhealthy_namenode() {
     let mut sim = Sim::active();
     sim.on(Event::Reported(ServiceState::Active)).pauses().on(Event::Health(Health::Unhealthy));
-    sim.session(SessionEvent::Expired).opened(false).does([]);
+    sim.session(SessionEvent::Expired).opened().does([]);
 }
 
 #[test]
@@ -68,7 +68,7 @@ fn a_namenode_that_has_become_an_observer_during_the_pause_leaves_the_election_a
 fn the_lock_is_reclaimed_during_a_pause_before_the_first_report_after_the_promotion() {
     let mut sim = Sim::promoting();
     sim.pauses().transitioned(Ok(()));
-    sim.session(SessionEvent::Expired).opened(false).does(["create"]);
+    sim.session(SessionEvent::Expired).opened().does(["create"]);
 }
 
 #[test]

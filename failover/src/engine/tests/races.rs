@@ -18,15 +18,15 @@ fn ignores_other_calls(sim: &mut Sim) {
         Answer::OtherActive(None),
         Answer::Ceded(Ok(())),
     ];
-    let answers = answers.map(|answer| EngineInput::Event(Event::Answered(OTHER_CALL, answer)));
+    let answers = answers.map(|answer| Event::Answered(OTHER_CALL, answer));
     let others = [
-        EngineInput::Surveyed(OTHER_CALL, Survey::healthy(node("nn2").id)),
-        EngineInput::PromotionTimedOut(OTHER_CALL, String::new()),
-        EngineInput::PromotionNotSent(OTHER_CALL, String::new()),
+        Event::Answered(OTHER_CALL, crate::engine::Answer::Survey(Survey::healthy(node("nn2").id))),
+        Event::PromotionTimedOut(OTHER_CALL, String::new()),
+        Event::PromotionNotSent(OTHER_CALL, String::new()),
     ];
     for input in answers.into_iter().chain(others) {
         let before = sim.controller.clone();
-        sim.handle(input.clone()).does([]);
+        sim.on(input.clone()).does([]);
         assert_eq!(sim.controller, before, "{input:?}");
     }
 }
@@ -76,7 +76,7 @@ fn a_promotion_that_was_not_sent_releases_the_lock_unless_the_namenode_was_activ
     reclaiming.created(Ok(())).crumb(Ok(Some(crumb(&node("nn1"), 2)))).wrote(Ok(()));
     for (mut sim, keeps_lock) in [(reclaiming, true), (Sim::promoting(), false)] {
         let call = sim.does(["to active"]).calls.last().unwrap().0;
-        sim.handle(EngineInput::PromotionNotSent(call, "busy".to_owned()));
+        sim.on(Event::PromotionNotSent(call, "busy".to_owned()));
         assert_eq!(sim.did == ["RetryLock in 1000 ms"], keeps_lock, "{:?}", sim.did);
     }
 }
@@ -103,7 +103,7 @@ fn a_pause_that_begins_during_the_survey_prevents_the_takeover() {
 #[test]
 fn late_events_of_an_earlier_session_neither_end_nor_renew_the_current_session() {
     let mut sim = Sim::standby();
-    sim.session(SessionEvent::Expired).opened(false).is_cut_off(Duration::from_secs(1));
+    sim.session(SessionEvent::Expired).opened().is_cut_off(Duration::from_secs(1));
     let before = sim.controller.clone();
     sim.on(Event::Contact { session: SessionSeq::FIRST, at: sim.now });
     sim.on(Event::SessionNotOpened { session: SessionSeq::FIRST, fault: LockError::AuthFailed });
@@ -147,5 +147,5 @@ fn a_controller_that_has_exited_ignores_requests() {
 
 #[test]
 fn the_lock_is_checked_during_a_pause() {
-    Sim::active().pauses().handle(EngineInput::LockCheckDue).does(["stat"]);
+    Sim::active().pauses().on(Event::LockCheckDue).does(["stat"]);
 }

@@ -3,22 +3,22 @@
 use super::*;
 use crate::engine::Stop;
 
-const STARTED: EngineInput = EngineInput::ScriptRunning(true);
-const ENDED: EngineInput = EngineInput::ScriptRunning(false);
+const STARTED: Event = Event::ScriptRunning(true);
+const ENDED: Event = Event::ScriptRunning(false);
 
 fn running_script() -> Sim {
     let mut sim = Sim::fencing();
-    sim.handle(STARTED).does([]);
+    sim.on(STARTED).does([]);
     sim
 }
 
 #[test]
 fn a_lost_lock_is_requested_again_only_after_the_script() {
     let mut sim = running_script();
-    sim.session(SessionEvent::Expired).opened(false).does(["RetryLock in 1000 ms"]);
+    sim.session(SessionEvent::Expired).opened().does(["RetryLock in 1000 ms"]);
     sim.on(graceful::failover_request(1));
     assert!(sim.replies[0].1.as_ref().unwrap_err().contains("script is still running"));
-    sim.handle(ENDED).fires(Timer::RetryLock, SECOND).owner(Ok(None)).does(["create"]);
+    sim.on(ENDED).fires(Timer::RetryLock, SECOND).owner(Ok(None)).does(["create"]);
 }
 
 #[test]
@@ -27,7 +27,7 @@ fn a_confirmation_is_used_only_after_the_script() {
     let caller = "ann".to_owned();
     sim.on(Event::ConfirmFenced { request: RequestId(1), node: node("nn2").id, caller })
         .does(["reply"]);
-    sim.handle(ENDED).does(["abort fence", "write crumb 4"]);
+    sim.on(ENDED).does(["abort fence", "write crumb 4"]);
 }
 
 #[test]
@@ -43,25 +43,23 @@ fn a_stall_does_not_discard_the_result_of_the_script() {
     let mut sim = running_script();
     sim.now = sim.now.after(SECOND * 5);
     sim.contact().does(["stat"]);
-    sim.handle(ENDED)
-        .fenced(FenceOutcome::Fenced { by: "shell".to_owned() })
-        .does(["write crumb 4"]);
+    sim.on(ENDED).fenced(FenceOutcome::Fenced { by: "shell".to_owned() }).does(["write crumb 4"]);
 }
 
 #[test]
 fn a_script_that_starts_during_an_abort_delays_the_next_activation() {
     let mut sim = Sim::fencing();
     sim.now = sim.now.after(SECOND * 5);
-    sim.handle(STARTED).does(["abort fence", "stat"]);
+    sim.on(STARTED).does(["abort fence", "stat"]);
     sim.contact().owner(Ok(Some(US))).does(["RetryLock in 1000 ms"]);
-    sim.handle(ENDED).fires(Timer::RetryLock, SECOND).owner(Ok(Some(US))).does(["read crumb"]);
+    sim.on(ENDED).fires(Timer::RetryLock, SECOND).owner(Ok(Some(US))).does(["read crumb"]);
 }
 
 /// Returns a controller whose script has switched off its ZooKeeper server. The write of the
 /// breadcrumb and the next read have failed.
 fn disconnected_by_script() -> Sim {
     let mut sim = running_script();
-    sim.handle(ENDED).fenced(FenceOutcome::Fenced { by: "shell".to_owned() });
+    sim.on(ENDED).fenced(FenceOutcome::Fenced { by: "shell".to_owned() });
     sim.is_cut_off(SECOND * 7).session(SessionEvent::Disconnected);
     sim.wrote(Err(LockError::ConnectionLoss)).does(["read crumb"]);
     sim.crumb(Err(LockError::ConnectionLoss)).does(["read crumb"]);
@@ -108,7 +106,7 @@ fn each_request_of_an_activation_has_its_own_retries() {
 #[test]
 fn the_result_of_a_script_outlives_neither_the_session_nor_a_long_outage() {
     let mut expired = disconnected_by_script();
-    expired.session(SessionEvent::Expired).opened(false).created(Ok(()));
+    expired.session(SessionEvent::Expired).opened().created(Ok(()));
     let mut cut_off = disconnected_by_script();
     for _ in 0..Sim::settings().lock_retries {
         cut_off.is_cut_off(SESSION_TIMEOUT).crumb(Err(LockError::ConnectionLoss));

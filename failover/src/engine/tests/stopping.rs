@@ -12,8 +12,11 @@ fn awaiting_successor() -> Sim {
     sim
 }
 
-fn refusal(sim: &Sim) -> EngineInput {
-    EngineInput::TakeoverRefused(sim.takeover_request.unwrap(), "not healthy".to_owned())
+fn refusal(sim: &Sim) -> Event {
+    Event::Answered(
+        sim.takeover_request.unwrap(),
+        crate::engine::Answer::TakeoverRefused("not healthy".to_owned()),
+    )
 }
 
 #[test]
@@ -24,9 +27,9 @@ fn only_ready_standbys_are_asked_and_the_lock_stays_if_all_refuse() {
     sim.on(SIGTERM).surveyed(Survey { standbys, ..Survey::healthy(node("nn2").id) });
     sim.does(["ask ns1/nn3 to take over"]);
     let first = refusal(&sim);
-    sim.handle(first.clone()).does(["ask ns1/nn4 to take over"]).logs("not healthy");
-    sim.handle(first).does([]);
-    sim.handle(refusal(&sim)).does(["detach 0", "exit 0"]);
+    sim.on(first.clone()).does(["ask ns1/nn4 to take over"]).logs("not healthy");
+    sim.on(first).does([]);
+    sim.on(refusal(&sim)).does(["detach 0", "exit 0"]);
 }
 
 #[test]
@@ -67,7 +70,7 @@ fn the_lock_of_a_failed_namenode_stays_only_if_the_survey_lacks_journalnodes() {
 fn a_failed_request_does_not_interrupt_an_agreed_failover() {
     let mut sim = awaiting_successor();
     sim.on(cede(10_000)).does(["to standby"]);
-    sim.handle(refusal(&sim)).does([]);
+    sim.on(refusal(&sim)).does([]);
     sim.transitioned(Ok(())).does(["read crumb"]);
 }
 
@@ -153,15 +156,10 @@ fn a_planned_failover_reports_no_success_after_the_lock_may_have_been_lost() {
     assert!(sim.replies[0].1.as_ref().unwrap_err().contains("may have taken the lock"));
 }
 
-fn with_extended_stop(mut sim: Sim) -> Sim {
-    sim.controller = sim.controller.with_extended_stop();
-    sim
-}
-
 /// Returns a stopping controller whose demotion has timed out. The signal precedes the request to
 /// cede, or arrives during a planned failover.
 fn awaiting_demotion(is_planned: bool) -> Sim {
-    let mut sim = with_extended_stop(Sim::active());
+    let mut sim = Sim::active();
     match is_planned {
         true => sim.on(cede(10_000)).on(SIGTERM),
         false => sim.on(SIGTERM).on(cede(10_000)),
@@ -208,7 +206,7 @@ fn only_a_pending_demotion_extends_the_stop_of_the_active() {
         |sim| sim.on(cede(10_000)).on(Event::Stop(Stop::Detach)),
     ];
     for stop in stops {
-        let mut sim = with_extended_stop(Sim::active());
+        let mut sim = Sim::active();
         stop(&mut sim).fires(Timer::Stop, SECOND * 4).does(["detach 0", "exit 0"]);
     }
 }
@@ -216,7 +214,7 @@ fn only_a_pending_demotion_extends_the_stop_of_the_active() {
 #[test]
 fn a_successor_extends_its_stop_to_promote_but_not_to_fence() {
     let with_lock = || {
-        let mut sim = with_extended_stop(Sim::standby()).failing_over();
+        let mut sim = Sim::standby().failing_over();
         sim.on(SIGTERM).fires(Timer::Stop, SECOND * 4).does(["Stop in 4000 ms"]);
         sim.ceded("nn2", Ok(())).session(SessionEvent::LockDeleted).created(Ok(()));
         sim
@@ -225,7 +223,7 @@ fn a_successor_extends_its_stop_to_promote_but_not_to_fence() {
     sim.crumb(Ok(None)).wrote(Ok(())).does(["to active"]).transitioned(Ok(()));
     // The host may be shutting down, so the active role moves on if another controller runs.
     assert_eq!(sim.did.last().unwrap(), "ask ns1/nn2 to take over");
-    sim.handle(refusal(&sim)).does(["detach 0", "exit 0"]);
+    sim.on(refusal(&sim)).does(["detach 0", "exit 0"]);
 
     let mut sim = with_lock();
     sim.crumb(Ok(Some(crumb(&node("nn2"), 4)))).logs("exiting during a failover");

@@ -27,7 +27,7 @@ impl Sim {
 
     pub(super) fn surveyed(&mut self, survey: Survey) -> &mut Self {
         let call = self.survey.take().expect("no survey is waited for");
-        self.handle(EngineInput::Surveyed(call, survey))
+        self.on(Event::Answered(call, crate::engine::Answer::Survey(survey)))
     }
 
     pub(super) fn sees_free_lock() -> Self {

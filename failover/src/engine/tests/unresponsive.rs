@@ -7,15 +7,15 @@ const HEALTH_TIMEOUT: Duration = Duration::from_secs(45);
 
 impl Sim {
     fn check_times_out(&mut self, since: Time) -> &mut Self {
-        self.handle(EngineInput::HealthCheckTimedOut { since })
+        self.on(Event::HealthCheckTimedOut { since })
     }
 
     /// Returns a controller that has reacquired the lock after its session expired while its
     /// NameNode was suspended.
     fn suspended_with_new_lock() -> Self {
         let mut sim = Self::active();
-        sim.handle(EngineInput::Suspended).session(SessionEvent::Expired);
-        sim.opened(false).does(["create"]).created(Ok(()));
+        sim.on(Event::Suspended).session(SessionEvent::Expired);
+        sim.opened().does(["create"]).created(Ok(()));
         sim
     }
 
@@ -28,8 +28,8 @@ impl Sim {
 fn only_a_timeout_that_began_after_the_suspension_counts() {
     let mut sim = Sim::active();
     let before = sim.now;
-    sim.handle(EngineInput::Suspended).passes(HEALTH_TIMEOUT).check_times_out(before).does([]);
-    sim.handle(EngineInput::SuspensionEnded).check_times_out(before).does([]);
+    sim.on(Event::Suspended).passes(HEALTH_TIMEOUT).check_times_out(before).does([]);
+    sim.on(Event::SuspensionEnded).check_times_out(before).does([]);
     assert!(sim.controller.status().in_election);
     let after = sim.now;
     sim.passes(HEALTH_TIMEOUT).check_times_out(after).does(["dump stacks", "close 0"]);
@@ -38,7 +38,7 @@ fn only_a_timeout_that_began_after_the_suspension_counts() {
 #[test]
 fn a_namenode_that_dies_while_suspended_is_not_healthy() {
     let mut sim = Sim::active();
-    sim.handle(EngineInput::Suspended);
+    sim.on(Event::Suspended);
     sim.on(Event::Health(Health::NotResponding)).does(["dump stacks", "close 0"]);
 }
 
@@ -56,15 +56,15 @@ fn a_suspended_namenode_is_reclaimed_only_if_the_breadcrumb_still_names_it() {
 #[test]
 fn a_restarted_controller_joins_with_a_suspended_namenode_and_demotes_it_only_once_resumed() {
     let mut sim = Sim::init();
-    sim.handle(EngineInput::Suspended).does(["create"]);
+    sim.on(Event::Suspended).does(["create"]);
     sim.created(Err(LockError::NodeExists)).does(["stat"]).owner(Ok(Some(OTHER))).does([]);
-    sim.handle(EngineInput::SuspensionEnded).owner(Ok(Some(OTHER))).does(["to standby"]);
+    sim.on(Event::SuspensionEnded).owner(Ok(Some(OTHER))).does(["to standby"]);
 }
 
 #[test]
 fn a_stopping_controller_sends_nothing_to_a_suspended_namenode() {
     let mut sim = Sim::active();
-    sim.handle(EngineInput::Suspended);
+    sim.on(Event::Suspended);
     sim.on(Event::Stop(Stop::HandOver)).does(["Stop in 4000 ms", "detach 0", "exit 0"]);
 }
 
@@ -96,7 +96,7 @@ fn timeouts_during_the_own_promotion_do_not_count() {
 fn a_promotion_that_times_out_is_undone_only_if_another_node_takes_the_lock() {
     let mut sim = Sim::promoting();
     let (call, _) = sim.calls.pop().unwrap();
-    sim.handle(EngineInput::PromotionTimedOut(call, "no response".to_owned()));
+    sim.on(Event::PromotionTimedOut(call, "no response".to_owned()));
     sim.does(["close 0", "Rejoin in 1000 ms"]).fires(Timer::Rejoin, Duration::from_secs(1));
-    sim.opened(false).created(Err(LockError::NodeExists)).does(["to standby", "stat"]);
+    sim.opened().created(Err(LockError::NodeExists)).does(["to standby", "stat"]);
 }

@@ -391,7 +391,7 @@ impl Watches {
             let _ = waiting.send(change);
         }
         watched.is_lock.then_some(match change {
-            Change::Created => SessionEvent::LockCreated,
+            Change::Created => SessionEvent::LockChanged,
             Change::Deleted => SessionEvent::LockDeleted,
             Change::Written => SessionEvent::LockChanged,
         })
@@ -440,7 +440,7 @@ mod tests {
     fn the_lock_watch_is_restored_and_reports_one_event_each_time_it_fires() {
         let mut watches = Watches::default();
         for (change, event) in [
-            (Change::Created, SessionEvent::LockCreated),
+            (Change::Created, SessionEvent::LockChanged),
             (Change::Written, SessionEvent::LockChanged),
             (Change::Deleted, SessionEvent::LockDeleted),
         ] {
