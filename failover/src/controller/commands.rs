@@ -14,13 +14,13 @@ use super::fencing::Fencing;
 use super::handle::{Input, Inputs, Reply};
 use super::ledger_writer;
 use super::namenodes::{NameNodes, PromotionError};
-use super::sessions::{LockTakeover, Sessions};
+use super::sessions::{Sessions, mark, read_held_lock};
 use super::takeover_delay::TakeoverDelay;
 use crate::clock::since_boot;
 use crate::coordination::{LockService, LockSession};
 use crate::engine::{
-    Answer, Call, CallId, Command, Event, LockError, Observed, Refusal, RequestId, SessionSeq,
-    Status, SurveyPurpose,
+    ActiveNameNodes, Answer, Call, CallId, Command, Event, LockError, Observed, Refusal, RequestId,
+    SessionSeq, Status, SurveyPurpose,
 };
 use crate::namenode::ThreadDump;
 use crate::types::ServiceState;
@@ -72,6 +72,12 @@ impl Executor {
             Command::DetachSession(no) => self.sessions.detach(no),
             Command::Call(no, call) => self.call(no, call, status),
             Command::AbortFence(call) | Command::Cancel(call) => drop(self.calls.remove(&call)),
+            Command::MarkLock(no) => {
+                if let Some(session) = self.sessions.find(no) {
+                    task::spawn(mark(session, self.data.clone()));
+                }
+            }
+            Command::MeasureWait(wait) => self.takeover_delay.note_wait(Instant::now(), wait),
             Command::DumpStacks => self.dump_stacks(),
             Command::Reply(request, result) => self.reply(request, result),
             // Handled by the event loop.
@@ -117,7 +123,17 @@ impl Executor {
                 self.spawn(no, async move { (namenodes.ask_to_take_over(&standby).await, None) });
             }
             Call::FindActive => self.find_active(no),
-            Call::RestoreLock(session, data) => self.restore_lock(no, session, data),
+            Call::ListActives(session) => self.list_actives(no, session),
+            Call::RestoreLock(session, data) => {
+                self.request(no, session, Answer::LockCreated, async move |session| {
+                    session.restore_lock(data).await
+                });
+            }
+            Call::TakeOverLock { session, data, breadcrumb_version } => {
+                self.request(no, session, Answer::LockTakenOver, async move |session| {
+                    session.take_over(data, breadcrumb_version).await
+                });
+            }
             Call::TransitionToActive => self.promote(no),
             Call::TransitionToStandby => {
                 self.spawn(no, async move { (namenodes.stand_by().await, None) });
@@ -185,26 +201,33 @@ impl Executor {
         });
     }
 
-    /// Requests the lock, which an earlier session of this controller may still hold.
+    /// Requests the lock, and describes the lock if another session holds it.
     fn create_lock(&mut self, no: CallId, seq: SessionSeq, data: Bytes) {
         let namenodes = Arc::clone(&self.namenodes);
-        self.request(no, seq, Answer::LockCreated, async move |session| {
-            LockTakeover { session, namenodes, data }.run().await
+        let answer = |result: Result<_, _>| match result {
+            Ok(Some(held)) => Answer::LockHeld(held),
+            created => Answer::LockCreated(created.map(drop)),
+        };
+        self.request(no, seq, answer, async move |session| {
+            let created = session.create_lock(data.clone()).await;
+            if created != Err(LockError::NodeExists) {
+                return created.map(|()| None);
+            }
+            let mut held = read_held_lock(session.as_ref(), &data).await;
+            if let Ok(held) = &mut held
+                && held.own_breadcrumb_version(&data).is_some()
+            {
+                held.is_namenode_active = namenodes.is_own_active().await;
+            }
+            Ok(Some(held))
         });
     }
 
-    /// Restores the lock, but only if the local NameNode is the only NameNode that reports being
-    /// active.
-    fn restore_lock(&mut self, no: CallId, session: SessionSeq, data: Bytes) {
+    fn list_actives(&mut self, no: CallId, session: SessionSeq) {
         let namenodes = Arc::clone(&self.namenodes);
-        self.request(no, session, Answer::LockCreated, async move |session| {
-            match tokio::join!(namenodes.own_state(), namenodes.other_active()) {
-                // An unreachable NameNode is no obstacle, because no NameNode changes its state.
-                (Some(ServiceState::Active), Observed::Known(None) | Observed::Unknown) => {
-                    session.restore_lock(data).await
-                }
-                _ => Err(LockError::NoNode),
-            }
+        self.request(no, session, Answer::Actives, async move |_| {
+            let (own, other) = tokio::join!(namenodes.own_state(), namenodes.other_active());
+            Ok(ActiveNameNodes { has_own: own == Some(ServiceState::Active), other })
         });
     }
 

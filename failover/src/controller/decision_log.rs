@@ -59,6 +59,7 @@ fn level(reason: &Reason) -> Level {
         | Reason::Expired
         | Reason::LockUnknown { .. }
         | Reason::RestoringLock
+        | Reason::LockNotTakenOver(_)
         | Reason::Leaving { fence: true, .. }
         | Reason::BreadcrumbKept(_)
         | Reason::Flapping { .. }

@@ -11,6 +11,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 use tracing::{debug, info, warn};
 
 use self::operator_requests::caller_of;
+use super::Mailbox;
 use super::commands::Executor;
 use super::decision_log::log_decision;
 use super::handle::Input;
@@ -20,11 +21,10 @@ use super::outage::{Observation, OutageTracker};
 use super::recorder::Recorder;
 use super::snapshot::SharedSnapshot;
 use super::timers::Timers;
-use super::{Mailbox, sessions};
 use crate::coordination::ledger::{FailoverRecord, NameNodeFailure, Pause};
 use crate::coordination::{LockService, LockSession};
 use crate::engine::{
-    Answer, CallId, Command, Controller, Event, LockError, Reason, SessionSeq, Settings, Time,
+    Answer, Call, CallId, Command, Controller, Event, LockError, Reason, SessionSeq, Settings, Time,
 };
 use crate::namenode::{HealthReport, TimedOutCheck};
 use crate::self_fencing::ElectionState;
@@ -54,6 +54,10 @@ pub struct EventLoop {
     /// Whether a health check has timed out since the last health report, and the engine has
     /// counted that as a failure.
     has_timed_out: bool,
+    /// The holder of the lock, as last read.
+    lock_holder: Option<ActiveNode>,
+    /// The time at which the last `transitionToActive` was requested.
+    promoted_at: Option<Instant>,
     is_stopping: bool,
     ended: Option<ControllerExit>,
 }
@@ -95,6 +99,8 @@ impl EventLoop {
             session_tries: parts.session_tries,
             failed_sessions: 0,
             has_timed_out: false,
+            lock_holder: None,
+            promoted_at: None,
             is_stopping: false,
             own,
             ended: None,
@@ -161,9 +167,7 @@ impl EventLoop {
                 self.handle(event(request));
             }
             Input::Answered(call, answer, tried) => self.answered(call, answer, tried),
-            Input::LockRead(owner) => {
-                self.latest.change(|snapshot| snapshot.lock_owner = owner);
-            }
+            Input::LockRead(holder) => self.set_lock_holder(holder),
             Input::OperatorRequests(requests) => self.apply_operator_requests(requests),
             Input::Confirmed(confirmation) => self.confirmed(confirmation),
             Input::Unwritten(record) => self.ledger.keep(record),
@@ -197,7 +201,7 @@ impl EventLoop {
         if self.engine.status().stuck.is_none() {
             return;
         }
-        let Some(holder) = self.latest.read().lock_owner.clone() else { return };
+        let Some(holder) = &self.lock_holder else { return };
         let peers = self.executor.namenodes.activities();
         let polled = peers.iter().find(|(id, _)| **id == holder.id);
         if let Some(at) = polled.and_then(|(_, activity)| activity.last_active) {
@@ -217,10 +221,14 @@ impl EventLoop {
             _ => None,
         };
         let now = self.timers.turn();
-        let was_connected = self.latest.read().status.connected;
+        let was_connected = self.engine.status().connected;
         let output = self.engine.handle(now, input);
         for reason in &output.reasons {
             self.note(now, call, reason);
+        }
+        let is_promotion = |it: &Command| matches!(it, Command::Call(_, Call::TransitionToActive));
+        if output.commands.iter().any(is_promotion) {
+            self.promoted_at = Some(Instant::now());
         }
         // Update self-fencing before running the commands, so that it never relies on a lock that
         // is being released. A detached session keeps its lock, and is still needed to withdraw the
@@ -237,7 +245,6 @@ impl EventLoop {
 
     fn update_self_fencing(&self) {
         let status = self.engine.status();
-        let promoted_at = self.latest.read().breadcrumb_written;
         self.executor.namenodes.enforcer.update(ElectionState {
             role: self.engine.local_role(),
             is_paused: status.paused,
@@ -247,7 +254,7 @@ impl EventLoop {
                 .sessions
                 .current()
                 .filter(|one| Some(one.id()) == status.session),
-            promoted_at,
+            promoted_at: self.promoted_at,
         });
     }
 
@@ -258,7 +265,6 @@ impl EventLoop {
 
     fn note(&mut self, now: Time, call: Option<CallId>, reason: &Reason) {
         log_decision(&self.own.id, &self.session_name(), call, reason);
-        self.executor.takeover_delay.note_decision(Instant::now(), reason);
         match reason {
             Reason::NoJournalQuorum(_) => self.outage.note_missing_quorum(),
             Reason::UnreportedLockChange => {
@@ -271,16 +277,6 @@ impl EventLoop {
         | Reason::UnreadableBreadcrumb { why, .. } = reason
         {
             self.latest.change(|snapshot| snapshot.stuck_reason.clone_from(why));
-        }
-        if matches!(reason, Reason::Activating) {
-            self.latest.change(|snapshot| snapshot.breadcrumb_written = Some(Instant::now()));
-        }
-        // The lock is marked before the transition, which may outlast this process, and again
-        // afterwards in case the first request was lost.
-        if matches!(reason, Reason::Activating | Reason::Activated { .. })
-            && let Some(session) = self.executor.sessions.current()
-        {
-            task::spawn(sessions::mark(session, self.own.encode().into()));
         }
         self.is_stopping |= matches!(reason, Reason::Stopping { .. });
         // The outage begins only if the NameNode really steps down.
@@ -342,6 +338,7 @@ impl EventLoop {
         let no_active_since = self.outage.start(Instant::now(), &peers);
         self.latest.change(|snapshot| {
             snapshot.ongoing = ongoing;
+            snapshot.breadcrumb_written = self.promoted_at;
             snapshot.no_active_since = no_active_since;
             snapshot.status = self.engine.status();
             snapshot.session = self.executor.sessions.current_with_start();
@@ -485,11 +482,16 @@ impl EventLoop {
         self.handle(Event::Answered(call, answer));
     }
 
-    /// Reads the lock to show its holder on the status page.
-    fn read_holder(&self, is_held: bool) {
+    fn set_lock_holder(&mut self, holder: Option<ActiveNode>) {
+        self.latest.change(|snapshot| snapshot.lock_owner.clone_from(&holder));
+        self.lock_holder = holder;
+    }
+
+    /// Reads the lock to learn which NameNode its holder has.
+    fn read_holder(&mut self, is_held: bool) {
         let inputs = self.executor.inputs.clone();
         let Some(session) = self.executor.sessions.current().filter(|_| is_held) else {
-            return self.latest.change(|snapshot| snapshot.lock_owner = None);
+            return self.set_lock_holder(None);
         };
         task::spawn(async move {
             if let Ok(data) = session.read_lock().await {

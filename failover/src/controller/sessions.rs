@@ -26,7 +26,7 @@ use tracing::{info, warn};
 use super::handle::{Input, Inputs};
 use super::namenodes::NameNodes;
 use crate::coordination::{LockService, LockSession};
-use crate::engine::{Event, LockError, SessionEvent, SessionSeq};
+use crate::engine::{Event, HeldLock, LockError, SessionEvent, SessionSeq};
 
 /// The ZooKeeper sessions: the current session, any session that is being opened, and any sessions
 /// that are being closed.
@@ -171,88 +171,23 @@ async fn deliver_in_order(
     }
 }
 
-/// A request for the lock that can also take over the lock of an earlier session of this
-/// controller.
-///
-/// A controller that was killed, or that left its session on purpose, still holds the lock until
-/// the session expires. The same is true of a session that a ZooKeeper leader reported as expired
-/// just before the leader lost its quorum. Hadoop's ZKFC then treats the lock as another node's and
-/// transitions its active NameNode to standby, so no NameNode is active until the session expires.
-/// This controller instead moves the lock to the new session in one transaction, and the NameNode
-/// stays active, if all of these conditions hold:
-///
-/// - The lock names this NameNode and the RPC port of this process, byte for byte. The process that
-///   wrote it had this port bound, so it has exited or it is this process.
-/// - The breadcrumb names this NameNode, so the next winner fences it.
-/// - The NameNode reports that it is active, or self-fencing has suspended it.
-/// - The lock is marked: its holder wrote it twice. A fresh lock, which another node may have taken
-///   between the check and the transaction, has version 0, and the transaction fails. If that node
-///   has already marked its lock, it had written the breadcrumb before, and the transaction fails
-///   because of the breadcrumb's version.
-///
-/// The transaction therefore never takes a lock from another node, and a node that read the
-/// breadcrumb before the transaction can no longer write the breadcrumb. The usual activation
-/// follows: read and write the breadcrumb, then call `transitionToActive` on the NameNode, which is
-/// already active. If another node was faster, that node fences this NameNode as usual.
-pub(super) struct LockTakeover {
-    pub(super) session: Arc<dyn LockSession>,
-    pub(super) namenodes: Arc<NameNodes>,
-    pub(super) data: Bytes,
-}
-
-impl LockTakeover {
-    pub(super) async fn run(self) -> Result<(), LockError> {
-        let created = self.session.create_lock(self.data.clone()).await;
-        if created != Err(LockError::NodeExists) {
-            return created;
-        }
-        match take_over_if(self.session.as_ref(), self.data, self.namenodes.is_own_active()).await {
-            Ok(true) => {
-                info!(
-                    "took over the lock from the previous process or session; the NameNode stays \
-                     active"
-                );
-                Ok(())
-            }
-            Ok(false) => Err(LockError::NodeExists),
-            // This session may hold the lock. The owner is checked before the NameNode changes
-            // state.
-            Err(LockError::ConnectionLoss) => Err(LockError::ConnectionLoss),
-            Err(error) => {
-                warn!("cannot take over the lock from the previous session: {error}");
-                Err(LockError::NodeExists)
-            }
-        }
-    }
-}
-
-/// Moves a marked lock to this session, if the lock and the breadcrumb contain `data` and
-/// `condition` holds. Returns whether the lock has moved.
-async fn take_over_if(
+/// Reads a lock that another session holds. Further reads are skipped once the lock turns out not
+/// to be this controller's, which is the usual case for a standby.
+pub(super) async fn read_held_lock(
     session: &dyn LockSession,
-    data: Bytes,
-    condition: impl Future<Output = bool>,
-) -> Result<bool, LockError> {
-    if session.read_lock().await?.as_ref() != Some(&data) {
-        return Ok(false);
-    }
-    let breadcrumb = session.read_breadcrumb().await?.filter(|found| found.data == data);
-    let Some(breadcrumb) = breadcrumb else { return Ok(false) };
-    if !condition.await {
-        return Ok(false);
-    }
-    match session.take_over(data, breadcrumb.version).await {
-        Ok(()) => Ok(true),
-        Err(LockError::BadVersion | LockError::NoNode) => Ok(false),
-        Err(error) => Err(error),
-    }
+    own: &Bytes,
+) -> Result<HeldLock, LockError> {
+    let data = session.read_lock().await?;
+    let is_own = data.as_ref() == Some(own);
+    let breadcrumb = if is_own { session.read_breadcrumb().await? } else { None };
+    Ok(HeldLock { data, breadcrumb, is_namenode_active: false })
 }
 
 /// Takes over the previous process's lock at startup, if the NameNode accepts connections but does
 /// not respond. The engine requests the lock only after a health check has passed, so the lock
 /// would expire during a GC pause or a slow transition, and the NameNode would be killed. The
 /// health monitor still releases the lock if the NameNode stays silent. The transaction is safe for
-/// the reasons given at [`LockTakeover`], which do not depend on the NameNode's state.
+/// the reasons given in the engine's `lock_takeover`, which do not depend on the NameNode's state.
 ///
 /// The new lock stays unmarked until the NameNode responds and is reactivated. Otherwise a
 /// controller that always crashes before its health check times out would hold the lock of a hung
@@ -262,8 +197,16 @@ pub(crate) async fn keep_lock_of_silent_namenode(
     namenodes: &NameNodes,
     data: Bytes,
 ) -> Result<(), LockError> {
-    if take_over_if(session.as_ref(), data, namenodes.is_own_silent()).await? {
-        info!("took over the lock from the previous process; waiting for the NameNode to respond");
+    let held = read_held_lock(session.as_ref(), &data).await?;
+    let Some(version) = held.own_breadcrumb_version(&data) else { return Ok(()) };
+    if namenodes.is_own_silent().await {
+        match session.take_over(data, version).await {
+            Ok(()) => info!(
+                "took over the lock from the previous process; waiting for the NameNode to respond"
+            ),
+            Err(LockError::BadVersion | LockError::NoNode) => {}
+            Err(error) => return Err(error),
+        }
     }
     Ok(())
 }

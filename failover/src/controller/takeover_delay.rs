@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::engine::Reason;
+use crate::engine::LockWait;
 
 /// The maximum takeover delay that is attributed to a ZooKeeper outage, however long the outage
 /// was.
@@ -32,14 +32,11 @@ impl TakeoverDelay {
         }
     }
 
-    pub(super) fn note_decision(&mut self, now: Instant, reason: &Reason) {
-        match reason {
-            Reason::LockFree if self.lock_free.is_none() => {
-                self.lock_free = Some((now, self.outage_at(now)));
-            }
-            Reason::LockElsewhere | Reason::Activated { .. } => self.lock_free = None,
-            Reason::Leaving { .. } => *self = Self::default(),
-            _ => {}
+    pub(super) fn note_wait(&mut self, now: Instant, wait: LockWait) {
+        match wait {
+            LockWait::Begun => self.lock_free = self.lock_free.or(Some((now, self.outage_at(now)))),
+            LockWait::Ended => self.lock_free = None,
+            LockWait::Abandoned => *self = Self::default(),
         }
     }
 
@@ -69,10 +66,10 @@ mod tests {
         assert_eq!(delay.at(at(5)), Duration::ZERO);
         delay.note_contact(at(16), seconds(10));
         assert_eq!((delay.at(at(20)), delay.at(at(46))), (seconds(12), Duration::ZERO));
-        delay.note_decision(at(26), &Reason::LockFree);
-        delay.note_decision(at(50), &Reason::LockFree);
+        delay.note_wait(at(26), LockWait::Begun);
+        delay.note_wait(at(50), LockWait::Begun);
         assert_eq!(delay.at(at(56)), seconds(42));
-        delay.note_decision(at(57), &Reason::LockElsewhere);
+        delay.note_wait(at(57), LockWait::Ended);
         assert_eq!(delay.at(at(57)), Duration::ZERO);
     }
 }

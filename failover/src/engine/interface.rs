@@ -4,7 +4,8 @@ use bytes::Bytes;
 
 use super::ids::{CallId, RequestId, SessionId, SessionSeq};
 use super::{
-    Breadcrumb, Fault, FenceOutcome, LockError, Reason, Refusal, Survey, SurveyPurpose, Time,
+    ActiveNameNodes, Breadcrumb, Fault, FenceOutcome, HeldLock, LockError, Reason, Refusal, Survey,
+    SurveyPurpose, Time,
 };
 use crate::types::{ActiveNode, Health, NameNodeId, ServiceState};
 
@@ -131,8 +132,14 @@ pub enum Event {
 /// The response to a [`Call`].
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Answer {
-    /// The response to `CreateLock` and `RestoreLock`.
+    /// The response to `RestoreLock`, and to `CreateLock` unless the lock exists.
     LockCreated(Result<(), LockError>),
+    /// The response to `CreateLock` if the lock exists.
+    LockHeld(Result<HeldLock, LockError>),
+    /// The response to `TakeOverLock`.
+    LockTakenOver(Result<(), LockError>),
+    /// The response to `ListActives`.
+    Actives(Result<ActiveNameNodes, LockError>),
     /// The response to `StatLock`: the owner, if any.
     LockOwner(Result<Option<SessionId>, LockError>),
     /// The response to `ReadLock`.
@@ -234,6 +241,12 @@ pub enum Command {
     AbortFence(CallId),
     /// Do not send this call any more, because its reason has ended.
     Cancel(CallId),
+    /// Mark the lock, so that a later session of this controller can take it over. No response is
+    /// expected.
+    MarkLock(SessionSeq),
+    /// Begin or end the measurement of the wait for the lock. A lease record may be older by that
+    /// time.
+    MeasureWait(LockWait),
     /// Log a thread dump of the local NameNode. No response is expected.
     DumpStacks,
     /// Send [`Event::Timer`] at this time.
@@ -249,11 +262,32 @@ pub enum Command {
     },
 }
 
+/// A change in this node's wait for a free lock.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum LockWait {
+    /// The lock is free.
+    Begun,
+    /// A node has won the lock.
+    Ended,
+    /// This node has left the election.
+    Abandoned,
+}
+
 /// A call that the engine requests. Its result comes back as an event.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Call {
     /// Create the ephemeral lock with this data.
     CreateLock(SessionSeq, Bytes),
+    /// Replace a marked lock with a lock of this session, and write the breadcrumb, in one
+    /// transaction.
+    TakeOverLock {
+        /// The session to use.
+        session: SessionSeq,
+        /// The data of the lock and of the breadcrumb.
+        data: Bytes,
+        /// The version that the breadcrumb must still have.
+        breadcrumb_version: i32,
+    },
     /// Query the owner of the lock, and watch it.
     StatLock(SessionSeq),
     /// Read the data of the lock.
@@ -289,10 +323,10 @@ pub enum Call {
     /// Query the other NameNodes to find out whether one of them is active. This does not change
     /// their state.
     FindActive,
+    /// Query all NameNodes for their states, after the earlier calls of this session.
+    ListActives(SessionSeq),
     /// Recreate the znode of the nameservice after ZooKeeper has lost it, with the breadcrumb and
-    /// the lock in the same transaction. If the znode exists by now, create only the lock. `NoNode`
-    /// means that nothing was created, because the local NameNode is not active or is not the only
-    /// active NameNode.
+    /// the lock in the same transaction. If the znode exists by now, create only the lock.
     RestoreLock(SessionSeq, Bytes),
     /// Transition the local NameNode to active. The event loop checks the session again just before
     /// it sends the call.

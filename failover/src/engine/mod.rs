@@ -83,9 +83,12 @@ pub use controller::Controller;
 pub use ids::{CallId, RequestId, SessionId, SessionSeq};
 pub(crate) use interface::LocalRole;
 pub use interface::{
-    Answer, Call, Command, ElectorState, Event, SessionEvent, Status, Step, Stop, Stuck, Timer,
+    Answer, Call, Command, ElectorState, Event, LockWait, SessionEvent, Status, Step, Stop, Stuck,
+    Timer,
 };
-pub use outcome::{Breadcrumb, Evidence, Fault, FenceOutcome, LockError, Refusal};
+pub use outcome::{
+    ActiveNameNodes, Breadcrumb, Evidence, Fault, FenceOutcome, HeldLock, LockError, Refusal,
+};
 pub(crate) use reason::BY_CONFIRMATION;
 pub use reason::{LeaveReason, Reason};
 pub use settings::{EvidencePolicy, Settings};

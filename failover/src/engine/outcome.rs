@@ -4,7 +4,37 @@ use std::time::Duration;
 use bytes::Bytes;
 use thiserror::Error;
 
+use super::survey::Observed;
 use crate::types::{Health, NameNodeId, ServiceState};
+
+/// A lock that another session holds.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct HeldLock {
+    /// The data of the lock; `None` if the lock has been released meanwhile.
+    pub data: Option<Bytes>,
+    /// The breadcrumb, as read after the lock.
+    pub breadcrumb: Option<Breadcrumb>,
+    /// Whether the local NameNode is known to be active. Self-fencing suspends only active
+    /// NameNodes, so a suspended NameNode counts.
+    pub is_namenode_active: bool,
+}
+
+impl HeldLock {
+    /// Returns the version of the breadcrumb, if both the lock and the breadcrumb contain `own`.
+    pub fn own_breadcrumb_version(&self, own: &Bytes) -> Option<i32> {
+        let breadcrumb = self.breadcrumb.as_ref()?;
+        (self.data.as_ref() == Some(own) && breadcrumb.data == *own).then_some(breadcrumb.version)
+    }
+}
+
+/// The NameNodes that report that they are active.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct ActiveNameNodes {
+    /// Whether the local NameNode has reported that it is active.
+    pub has_own: bool,
+    /// Another NameNode that has reported that it is active.
+    pub other: Observed<Option<NameNodeId>>,
+}
 
 /// The outcome of fencing the old active.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -11,9 +11,8 @@ pub(crate) const BY_CONFIRMATION: &str = "confirmation";
 
 /// A decision and its reason. Its text is the log line for the operator.
 ///
-/// A reason is more than a log line. The controller builds its history, its metrics and `/status`
-/// from these values and their order, and marks the lock on `Activated`. The text of a reason may
-/// change, but the conditions under which it is emitted must not.
+/// Only reports read a reason: the log, the history, the metrics and `/status`. Those depend on the
+/// values and their order.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Reason {
     /// A session is open.
@@ -283,6 +282,10 @@ pub enum Reason {
     Detached,
     /// A fatal error has occurred, and the process exits.
     Fatal(String),
+    /// The lock has moved from an earlier session of this controller to the current session.
+    LockTakenOver,
+    /// The lock of an earlier session could not be moved.
+    LockNotTakenOver(LockError),
     /// A takeover waits for a majority of JournalNodes.
     NoJournalQuorum(String),
     /// A standby that is ready gets the first chance to take the lock.
@@ -587,6 +590,12 @@ impl fmt::Display for Reason {
                 f.write_str("stopping; the ZooKeeper session stays open for the next process")
             }
             Self::Fatal(why) => write!(f, "cannot continue: {why}"),
+            Self::LockTakenOver => f.write_str(
+                "took over the lock from the previous process or session; the NameNode stays active",
+            ),
+            Self::LockNotTakenOver(fault) => {
+                write!(f, "cannot take over the lock from the previous session: {fault}")
+            }
             Self::NoJournalQuorum(why) => write!(
                 f,
                 "not taking over, because the transition to active would fail: {why}. The failover will \

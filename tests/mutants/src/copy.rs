@@ -10,6 +10,8 @@ use anyhow::{Context, Result, ensure};
 
 use crate::{bugs, conditions, edit};
 
+/// The copy of this crate gains the module `mutant`.
+const SWITCHES_CRATE: &str = "proto/process/src/lib.rs";
 const SWITCHES_FILE: &str = "proto/process/src/mutant.rs";
 
 fn repository() -> PathBuf {
@@ -51,23 +53,25 @@ impl SourceCopy {
         }
         let (file, edit) = conditions::engine_edit()?;
         edits.entry(file).or_default().push(edit);
+        copy.write(SWITCHES_FILE, SWITCHES_CRATE, include_bytes!("switches.rs"))?;
         for file in files()? {
             let content = match edits.remove(&file) {
                 Some(edits) => edit::apply(&read(&file)?, edits).into_bytes(),
-                None if file == SWITCHES_FILE => include_bytes!("switches.rs").to_vec(),
+                None if file == SWITCHES_CRATE => (read(&file)? + "pub mod mutant;\n").into_bytes(),
                 None => fs::read(repository().join(&file))?,
             };
-            copy.write(&file, &content).with_context(|| format!("cannot copy {file}"))?;
+            copy.write(&file, &file, &content).with_context(|| format!("cannot copy {file}"))?;
         }
         Ok(copy)
     }
 
-    fn write(&self, file: &str, content: &[u8]) -> Result<()> {
+    /// Writes a file with the permissions that `original` has in the repository.
+    fn write(&self, file: &str, original: &str, content: &[u8]) -> Result<()> {
         let path = self.source.join(file);
         if !fs::read(&path).is_ok_and(|old| old == content) {
             path.parent().map(fs::create_dir_all).transpose()?;
             fs::write(&path, content)?;
-            fs::set_permissions(path, fs::metadata(repository().join(file))?.permissions())?;
+            fs::set_permissions(path, fs::metadata(repository().join(original))?.permissions())?;
         }
         Ok(())
     }

@@ -19,8 +19,8 @@ const BUILD_TESTS: &str = "cargo test --workspace --exclude simulation --lib --t
 
 /// The test programs, with their filters. The tests in `processes` are missing, because they clear
 /// the daemon's environment, which selects the mutant.
-const SUITES: [(&str, &str); 2] =
-    [("journalnode", "engine:: storage:: editlog:: journal:: scrub:: sync::"), ("all", "")];
+const SUITES: [(&str, &str); 3] =
+    [("journalnode_log", ""), ("journalnode", "journal:: scrub:: sync::"), ("all", "")];
 
 /// More commands could exceed the kernel's limit for the length of the sandbox's script.
 const MAX_TRIALS: usize = 200;

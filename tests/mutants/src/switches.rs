@@ -1,4 +1,4 @@
-//! The run-time switches. In the copy of the source, this file replaces `hadoop_process::mutant`.
+//! The run-time switches. In the copy of the source, this file becomes `hadoop_process::mutant`.
 
 use std::cell::{Cell, RefCell};
 use std::sync::LazyLock;

@@ -2,7 +2,7 @@ use super::health::transition_result;
 use super::{Controller, Task};
 use crate::engine::{
     Answer, BY_CONFIRMATION, BackOff, Breadcrumb, Call, CallId, Command, ElectorState,
-    FenceOutcome, LockError, Reason, SessionSeq, Time, Timer,
+    FenceOutcome, LockError, LockWait, Reason, SessionSeq, Time, Timer,
 };
 use crate::types::{ActiveNode, ServiceState};
 
@@ -270,6 +270,8 @@ impl Controller {
             return self.activated(&activation);
         }
         self.out.explain(Reason::Activating);
+        // The transition may outlast this process.
+        self.mark_lock();
         self.namenode.has_stepped_down = false;
         let call = self.out.call(Call::TransitionToActive);
         activation.stage = Stage::Promoting(call);
@@ -350,6 +352,9 @@ impl Controller {
     fn activated(&mut self, activation: &Activation) {
         let took = self.out.now.since(activation.begun);
         self.out.explain(Reason::Activated { took });
+        // The first request may have been lost.
+        self.mark_lock();
+        self.out.emit(Command::MeasureWait(LockWait::Ended));
         if self.graceful.is_none() && !self.takes_lock_back() {
             let now = self.out.now;
             let window = self.settings.flapping_window;

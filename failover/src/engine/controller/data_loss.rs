@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use super::Controller;
 use super::activation::Activation;
-use crate::engine::{Call, Reason, Timer};
+use crate::engine::{ActiveNameNodes, Call, LockError, Observed, Reason, Timer};
 use crate::types::{Health, NameNodeId, ServiceState};
 
 /// The longest time for which a controller leaves the election because another NameNode is active.
@@ -26,13 +26,27 @@ impl Controller {
             && !self.elector.restoring
         {
             self.out.explain(Reason::RestoringLock);
-            let call = self.out.call(Call::RestoreLock(session, self.data.clone()));
+            let call = self.out.call(Call::ListActives(session));
             (self.elector.create, self.elector.restoring) = (Some(call), true);
             return;
         }
         let again_in = self.elector.parent_retry.next();
         self.out.explain(Reason::ParentMissing { again_in });
         self.out.set_timer(Timer::RetryLock, self.out.now.after(again_in));
+    }
+
+    /// Restores the znodes if the local NameNode is the only one that reports being active. An
+    /// unreachable NameNode is no obstacle, because no NameNode changes its state.
+    pub(super) fn restore_lock(&mut self, found: Result<ActiveNameNodes, LockError>) {
+        let found = match found {
+            Ok(found) => found,
+            Err(fault) => return self.lock_created(Err(fault)),
+        };
+        let is_only_active = found.has_own && !matches!(found.other, Observed::Known(Some(_)));
+        match self.elector.open_no().filter(|_| is_only_active) {
+            Some(session) => self.continue_request(Call::RestoreLock(session, self.data.clone())),
+            None => self.lock_created(Err(LockError::NoNode)),
+        }
     }
 
     /// Handles a missing breadcrumb. Either no NameNode was active, or ZooKeeper was cleared.

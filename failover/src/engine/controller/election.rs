@@ -5,8 +5,8 @@ use super::outage::Outage;
 use super::survey::TakeoverChecks;
 use super::{Controller, Task};
 use crate::engine::{
-    BackOff, Call, CallId, Command, ElectorState, LockError, Observed, Reason, SessionEvent,
-    SessionId, SessionSeq, Time, Timer, time,
+    BackOff, Call, CallId, Command, ElectorState, LockError, LockWait, Observed, Reason,
+    SessionEvent, SessionId, SessionSeq, Time, Timer, time,
 };
 use crate::types::ServiceState;
 
@@ -196,6 +196,13 @@ impl Controller {
         }
     }
 
+    /// Sends the second call of a request for the lock. A check of the lock that is pending now
+    /// precedes that call, so its result does not count.
+    pub(super) fn continue_request(&mut self, call: Call) {
+        self.elector.is_stat_outdated |= self.elector.stat.is_some();
+        self.elector.create = Some(self.out.call(call));
+    }
+
     /// Checks the owner of the lock and watches the lock (MONITOR in Hadoop's ZKFC).
     pub(super) fn monitor(&mut self) {
         self.elector.stat_retries = 0;
@@ -229,6 +236,7 @@ impl Controller {
                 // lock.
                 if self.elector.create_retries == 0 && !self.is_still_active() {
                     self.out.explain(Reason::LockElsewhere);
+                    self.out.emit(Command::MeasureWait(LockWait::Ended));
                     self.become_standby();
                 }
                 self.monitor();
@@ -290,6 +298,7 @@ impl Controller {
 
     fn lock_is_free(&mut self) {
         self.out.explain(Reason::LockFree);
+        self.out.emit(Command::MeasureWait(LockWait::Begun));
         self.elector.state = ElectorState::Neutral;
         self.join();
     }
@@ -324,12 +333,14 @@ impl Controller {
             && self.namenode.service_state != ServiceState::Active;
         if self.elector.state != ElectorState::Standby && !is_operators_choice {
             self.out.explain(Reason::LockElsewhere);
+            self.out.emit(Command::MeasureWait(LockWait::Ended));
             self.become_standby();
         }
     }
 
     pub(super) fn lock_deleted(&mut self) {
         self.out.explain(Reason::LockFree);
+        self.out.emit(Command::MeasureWait(LockWait::Begun));
         if self.elector.state == ElectorState::Active {
             self.elector.state = ElectorState::Neutral;
         }

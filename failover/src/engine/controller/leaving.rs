@@ -3,7 +3,8 @@ use std::time::Duration;
 use super::health::transition_result;
 use super::{AfterRelease, Controller, Task};
 use crate::engine::{
-    Answer, Breadcrumb, Call, ElectorState, Event, LeaveReason, LockError, Reason, RequestId, Timer,
+    Answer, Breadcrumb, Call, Command, ElectorState, Event, LeaveReason, LockError, LockWait,
+    Reason, RequestId, Timer,
 };
 use crate::types::ServiceState;
 
@@ -16,6 +17,7 @@ impl Controller {
         let rejoining = self.out.cancel_timer(Timer::Rejoin);
         if self.elector.want || rejoining {
             self.out.explain(Reason::Leaving { why, fence: true });
+            self.out.emit(Command::MeasureWait(LockWait::Abandoned));
         }
         self.reset();
     }
@@ -86,6 +88,7 @@ impl Controller {
         };
         let fence = result.is_err();
         self.out.explain(Reason::Leaving { why, fence });
+        self.out.emit(Command::MeasureWait(LockWait::Abandoned));
         // A stopping controller does not become active again after a reconnection.
         let was_active = self.elector.state == ElectorState::Active
             || self.lifecycle.stopping.is_some() && sent_at.is_some();

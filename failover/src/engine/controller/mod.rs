@@ -6,6 +6,7 @@ mod graceful;
 mod health;
 mod leaving;
 mod lock_check;
+mod lock_takeover;
 mod outage;
 mod pause;
 mod stopping;
@@ -248,6 +249,11 @@ impl Controller {
             Answer::LockCreated(result) if self.elector.create == Some(call) => {
                 self.lock_created(result);
             }
+            Answer::LockHeld(held) if self.elector.create == Some(call) => self.lock_held(held),
+            Answer::LockTakenOver(result) if self.elector.create == Some(call) => {
+                self.lock_taken_over(result);
+            }
+            Answer::Actives(found) if self.elector.create == Some(call) => self.restore_lock(found),
             Answer::LockOwner(result) if self.elector.stat == Some(call) => {
                 self.lock_owner(result);
             }

@@ -30,7 +30,7 @@ use super::{CallId, Controller, Event, SessionSeq, Settings, Survey, Time, Timer
 use crate::types::{ActiveNode, Health, NameNodeId, ServiceState};
 
 struct Election {
-    faults: Faults,
+    start: World,
 }
 
 impl Model for Election {
@@ -38,7 +38,7 @@ impl Model for Election {
     type Action = Action;
 
     fn init_states(&self) -> Vec<World> {
-        vec![World::new(self.faults)]
+        vec![self.start.clone()]
     }
 
     fn actions(&self, world: &World, actions: &mut Vec<Action>) {
@@ -52,7 +52,7 @@ impl Model for Election {
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
-        vec![
+        let mut properties = vec![
             Property::always("never two unfenced actives", |_, w: &World| w.actives() <= 1),
             Property::always("breadcrumb before promotion", |_, w: &World| !w.promoted_unnamed),
             Property::always("only an own breadcrumb goes, of a standby", |_, w: &World| {
@@ -68,12 +68,21 @@ impl Model for Election {
                 !w.is_quiet() || w.is_served() || w.waits_for_an_operator()
             }),
             Property::sometimes("the other takes over", |_, w: &World| w.takeovers > 0),
-        ]
+        ];
+        if self.start.faults.crashes > 0 {
+            let name = "a restarted controller takes over its lock";
+            properties.push(Property::sometimes(name, |_, w: &World| w.lock_takeovers > 0));
+        }
+        properties
     }
 }
 
 fn check(name: &str, faults: Faults) {
-    let checker = Election { faults }.checker().spawn_bfs().join();
+    check_from(name, World::new(faults));
+}
+
+fn check_from(name: &str, start: World) {
+    let checker = Election { start }.checker().spawn_bfs().join();
     println!(
         "{name}: {} states, {} unique, depth {}",
         checker.state_count(),
@@ -125,6 +134,11 @@ fn fc_111_invariants_hold_when_a_node_cedes() {
 #[test]
 fn invariants_hold_when_zookeeper_loses_its_data() {
     check("wipe, then format", Faults { wipes: 1, formats: 1, ..NONE });
+}
+
+#[test]
+fn invariants_hold_when_zookeeper_loses_its_data_during_a_partition() {
+    check_from("wipe and cut off", World::settled(Faults { wipes: 1, late: 1, ..NONE }));
 }
 
 #[test]

@@ -6,8 +6,8 @@ use super::supervision::Supervision;
 use super::unresponsive::Unresponsive;
 use super::{EARLIEST_END, Fencing, NameNode, Node, TIMEOUT, own};
 use crate::engine::{
-    Answer, Breadcrumb, Call, CallId, Command, Event, FenceOutcome, LockError, RequestId,
-    SessionEvent, SessionId, SessionSeq, Time, Timer,
+    ActiveNameNodes, Answer, Breadcrumb, Call, CallId, Command, Event, FenceOutcome, HeldLock,
+    LockError, Observed, RequestId, SessionEvent, SessionId, SessionSeq, Time, Timer,
 };
 use crate::types::Health;
 
@@ -77,6 +77,8 @@ pub(super) enum Action {
 pub(super) struct World {
     pub(super) nodes: [Node; 2],
     lock: Option<(i64, Bytes)>,
+    is_marked: bool,
+    pub(super) lock_takeovers: u8,
     breadcrumb: Option<(Bytes, i32)>,
     parent_missing: bool,
     /// Whether an active node may lack a breadcrumb after data loss.
@@ -100,6 +102,8 @@ impl World {
         let mut world = Self {
             nodes: [0, 1].map(|index| Node::new(index, start, NameNode::Standby)),
             lock: None,
+            is_marked: false,
+            lock_takeovers: 0,
             breadcrumb: None,
             parent_missing: false,
             cleared: false,
@@ -117,6 +121,22 @@ impl World {
         world.open(0, SessionSeq::FIRST);
         world.open(1, SessionSeq::FIRST);
         world
+    }
+
+    /// Returns a cluster that has elected an active NameNode before any fault.
+    pub(super) fn settled(faults: Faults) -> Self {
+        let mut world = Self::new(super::NONE);
+        while !world.is_quiet() {
+            let mut actions = Vec::new();
+            world.actions(&mut actions);
+            let before = world.clone();
+            let has_progressed = actions.into_iter().any(|action| {
+                world.act(action);
+                world != before
+            });
+            assert!(has_progressed);
+        }
+        Self { faults, ..world }
     }
 
     pub(super) fn actives(&self) -> usize {
@@ -326,7 +346,9 @@ impl World {
                 self.nodes[n].timers.insert(timer, at);
             }
             Command::Exit { .. } => self.exited = true,
-            Command::Cancel(_)
+            Command::MarkLock(_) => self.is_marked |= self.nodes[n].session.is_some(),
+            Command::MeasureWait(_)
+            | Command::Cancel(_)
             | Command::DetachSession(_)
             | Command::DumpStacks
             | Command::Reply(..) => {}
@@ -365,35 +387,37 @@ impl World {
                 let answered = Event::Answered(call, answer);
                 return self.nodes[n].from_namenode.push_back(answered);
             }
-            Call::RestoreLock(_, data) => Answer::LockCreated(match (alive, &self.lock) {
-                (None, _) => Err(expired),
-                (_, Some(_)) => Err(LockError::NodeExists),
-                (Some(id), None) if self.actives() == 1 && self.is_active(n) => {
+            Call::ListActives(_) => {
+                let reports_active = |n| self.is_active(n) && !self.nodes[n].is_suspended;
+                let other = Observed::Known(reports_active(1 - n).then(|| own(1 - n).id));
+                Answer::Actives(Ok(ActiveNameNodes { has_own: reports_active(n), other }))
+            }
+            Call::RestoreLock(_, data) => {
+                Answer::LockCreated(alive.ok_or(expired).and_then(|id| {
                     if std::mem::take(&mut self.parent_missing) {
                         self.breadcrumb = Some((data.clone(), 0));
                     }
-                    self.lock = Some((id, data));
-                    Ok(())
-                }
-                _ => Err(LockError::NoNode),
-            }),
-            Call::CreateLock(_, data) => Answer::LockCreated(match (alive, &self.lock) {
-                (None, _) => Err(expired),
-                _ if self.parent_missing => Err(LockError::NoNode),
-                (_, Some(_)) => Err(LockError::NodeExists),
-                (Some(id), None) => {
-                    self.lock = Some((id, data));
-                    Ok(())
-                }
-            }),
+                    self.create_lock(id, data)
+                }))
+            }
+            Call::CreateLock(_, data) => match alive.map(|id| self.create_lock(id, data)) {
+                Some(Err(LockError::NodeExists)) => Answer::LockHeld(Ok(HeldLock {
+                    data: self.lock.as_ref().map(|(_, data)| data.clone()),
+                    breadcrumb: self.read_breadcrumb(),
+                    is_namenode_active: self.is_active(n),
+                })),
+                created => Answer::LockCreated(created.unwrap_or(Err(expired))),
+            },
+            Call::TakeOverLock { data, breadcrumb_version, .. } => Answer::LockTakenOver(
+                alive.ok_or(expired).and_then(|id| self.take_over(id, data, breadcrumb_version)),
+            ),
             Call::StatLock(_) => Answer::LockOwner(alive.ok_or(expired).map(|_| {
                 self.nodes[n].watches = true;
                 self.lock.as_ref().map(|(owner, _)| SessionId(*owner))
             })),
-            Call::ReadBreadcrumb(_) => Answer::Breadcrumb(alive.ok_or(expired).map(|_| {
-                let known = self.breadcrumb.clone();
-                known.map(|(data, version)| Breadcrumb { data, version })
-            })),
+            Call::ReadBreadcrumb(_) => {
+                Answer::Breadcrumb(alive.ok_or(expired).map(|_| self.read_breadcrumb()))
+            }
             Call::WriteBreadcrumb { data, expected, .. } => {
                 Answer::BreadcrumbWritten(alive.ok_or(expired).and_then(|_| {
                     let version = self.breadcrumb.as_ref().map(|(_, version)| *version);
@@ -424,6 +448,32 @@ impl World {
             self.nodes[n].last_contact = clock;
         }
         self.nodes[n].from_lock.push_back((clock, Event::Answered(call, answer)));
+    }
+
+    fn read_breadcrumb(&self) -> Option<Breadcrumb> {
+        self.breadcrumb.clone().map(|(data, version)| Breadcrumb { data, version })
+    }
+
+    fn create_lock(&mut self, id: i64, data: Bytes) -> Result<(), LockError> {
+        if self.parent_missing {
+            return Err(LockError::NoNode);
+        } else if self.lock.is_some() {
+            return Err(LockError::NodeExists);
+        }
+        (self.lock, self.is_marked) = (Some((id, data)), false);
+        Ok(())
+    }
+
+    fn take_over(&mut self, id: i64, data: Bytes, version: i32) -> Result<(), LockError> {
+        let is_unchanged = self.breadcrumb.as_ref().is_some_and(|(_, known)| *known == version);
+        if !(self.lock.is_some() && self.is_marked && is_unchanged) {
+            return Err(LockError::BadVersion);
+        }
+        self.breadcrumb = Some((data.clone(), version + 1));
+        (self.lock, self.is_marked) = (Some((id, data)), false);
+        self.lock_takeovers = self.lock_takeovers.saturating_add(1);
+        self.notify_watchers(None);
+        Ok(())
     }
 
     fn send_transition(&mut self, n: usize, call: CallId, to: NameNode) {
@@ -535,6 +585,8 @@ impl World {
         let lost = LockError::ConnectionLoss;
         let answer = match answer {
             Answer::LockCreated(_) => Answer::LockCreated(Err(lost)),
+            Answer::LockHeld(_) => Answer::LockHeld(Err(lost)),
+            Answer::LockTakenOver(_) => Answer::LockTakenOver(Err(lost)),
             Answer::LockOwner(_) => Answer::LockOwner(Err(lost)),
             Answer::Breadcrumb(_) => Answer::Breadcrumb(Err(lost)),
             Answer::BreadcrumbWritten(_) => Answer::BreadcrumbWritten(Err(lost)),

@@ -1,8 +1,10 @@
 use std::time::Duration;
 
 use super::{OTHER, Sim, crumb, node};
-use crate::engine::{Answer, ElectorState, Event, LockError, SessionEvent, Timer};
-use crate::types::{Health, ServiceState};
+use crate::engine::{
+    ActiveNameNodes, Answer, ElectorState, Event, LockError, Observed, SessionEvent, Timer,
+};
+use crate::types::{Health, NameNodeId, ServiceState};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -14,10 +16,15 @@ fn after_loss(mut sim: Sim) -> Sim {
     sim
 }
 
+fn list_actives(sim: &mut Sim, has_own: bool, other: Observed<Option<NameNodeId>>) -> &mut Sim {
+    sim.answer("list actives", Answer::Actives(Ok(ActiveNameNodes { has_own, other })))
+}
+
 #[test]
 fn the_controller_of_the_active_namenode_brings_the_lock_back() {
     let mut sim = after_loss(Sim::active());
-    sim.does(["restore"]).logs("this NameNode is active");
+    sim.does(["list actives"]).logs("this NameNode is active");
+    list_actives(&mut sim, true, Observed::Unknown).does(["restore"]);
     sim.restored(Ok(())).does(["read crumb"]);
     sim.crumb(Ok(Some(crumb(&node("nn1"), 0)))).does(["write crumb 0"]);
     sim.wrote(Ok(())).does(["to active"]);
@@ -26,8 +33,11 @@ fn the_controller_of_the_active_namenode_brings_the_lock_back() {
 
 #[test]
 fn a_controller_that_may_not_be_the_active_one_waits() {
-    let mut refused = after_loss(Sim::active());
-    refused.restored(Err(LockError::NoNode)).does(["RetryLock in 1000 ms"]).logs("-formatZK");
+    for (has_own, other) in [(false, None), (true, Some(node("nn2").id))] {
+        let mut sim = after_loss(Sim::active());
+        list_actives(&mut sim, has_own, Observed::Known(other));
+        sim.does(["RetryLock in 1000 ms"]).logs("-formatZK");
+    }
     let mut ill = Sim::active();
     ill.on(Event::Health(Health::Unhealthy));
     ill.on(Event::Health(Health::Healthy)).does(["open 1"]);

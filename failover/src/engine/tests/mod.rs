@@ -10,6 +10,7 @@ mod guards;
 mod health;
 mod leaving;
 mod lock_check;
+mod lock_takeover;
 mod outage;
 mod pause;
 mod races;
@@ -56,6 +57,8 @@ struct Sim {
     logged: Vec<String>,
     replies: Vec<(RequestId, Result<(), String>)>,
     calls: Vec<(CallId, Call)>,
+    /// The number of requests to mark the lock.
+    marks: usize,
     survey: Option<CallId>,
     takeover_request: Option<CallId>,
     /// Whether the test answers surveys. If false, the simulation reports a healthy cluster.
@@ -75,6 +78,7 @@ impl Sim {
             logged: Vec::new(),
             replies: Vec::new(),
             calls: Vec::new(),
+            marks: 0,
             survey: None,
             takeover_request: None,
             has_manual_surveys: false,
@@ -201,7 +205,6 @@ impl Sim {
                 Command::Call(call, Call::Survey(_)) if !self.has_manual_surveys => {
                     surveys.push(call)
                 }
-                Command::Cancel(cancelled) => self.calls.retain(|(call, _)| *call != cancelled),
                 command => self.note(command),
             }
         }
@@ -218,7 +221,10 @@ impl Sim {
             }
             Command::CloseSession(no) => format!("close {}", no.0),
             Command::DetachSession(no) => format!("detach {}", no.0),
-            Command::AbortFence(_) | Command::Cancel(_) => "abort fence".to_owned(),
+            Command::AbortFence(_) => "abort fence".to_owned(),
+            Command::Cancel(cancelled) => return self.calls.retain(|(call, _)| *call != cancelled),
+            Command::MarkLock(_) => return self.marks += 1,
+            Command::MeasureWait(_) => return,
             Command::DumpStacks => "dump stacks".to_owned(),
             Command::SetTimer(timer, at) => {
                 format!("{timer:?} in {} ms", at.since(self.now).as_millis())
@@ -397,6 +403,8 @@ fn short(call: &Call) -> String {
         Call::Fence { node, force_starting: true } => format!("fence {} by force", node.id),
         Call::Survey(purpose) => format!("survey {purpose:?}"),
         Call::RequestTakeover(standby) => format!("ask {standby} to take over"),
+        Call::TakeOverLock { breadcrumb_version, .. } => format!("take over {breadcrumb_version}"),
+        Call::ListActives(_) => "list actives".to_owned(),
         Call::FindActive => "find active".to_owned(),
         Call::RestoreLock(..) => "restore".to_owned(),
         Call::TransitionToActive => "to active".to_owned(),
