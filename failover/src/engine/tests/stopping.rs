@@ -44,7 +44,7 @@ fn the_lock_is_released_if_the_namenode_has_failed_during_the_survey() {
     let mut sim = Sim::active().with_manual_surveys();
     sim.on(SIGTERM).on(Event::Health(Health::NotResponding));
     sim.surveyed(Survey::healthy(node("nn2").id));
-    sim.does(["close 0", "exit 0", "ask ns1/nn2 to take over"]);
+    sim.does(["ask ns1/nn2 to take over", "close 0", "exit 0"]);
 }
 
 #[test]
@@ -85,6 +85,7 @@ fn a_request_to_rejoin_is_no_agreement_to_take_over() {
 fn a_timeout_after_a_confirmed_step_down_releases_the_lock() {
     let mut sim = awaiting_successor();
     sim.on(cede(10_000)).transitioned(Ok(()));
+    sim.fires(Timer::Stop, SECOND * 4).does(["Stop in 4000 ms"]);
     sim.fires(Timer::Stop, SECOND * 4).does(["close 0", "reply", "exit 0"]);
 }
 
