@@ -28,7 +28,7 @@ use crate::controller::{
     ControllerExit, ControllerHandle, EventLoop, EventLoopParts, NameNodes, Peers,
     keep_lock_of_silent_namenode,
 };
-use crate::coordination::{LockService, LockSession};
+use crate::coordination::zookeeper::{ZooKeeperLock, ZooKeeperSession};
 use crate::daemon_settings::{DaemonSettings, HTTP_PART};
 use crate::engine::{self, EvidencePolicy, Stop};
 use crate::http::StatusServer;
@@ -140,8 +140,8 @@ impl Daemon {
     pub async fn start(
         settings: Arc<ControllerSettings>,
         secure: Option<Service>,
-        lock: Arc<dyn LockService>,
-        session: Arc<dyn LockSession>,
+        lock: Arc<ZooKeeperLock>,
+        session: Arc<ZooKeeperSession>,
     ) -> Result<Self, StartFailure> {
         check_parent(&settings, session.as_ref()).await?;
         let (settings, invalid) = DaemonSettings::parse(settings);
@@ -310,7 +310,7 @@ fn start_keeper(keeper: LeaseKeeper, enforcer: &LeaseEnforcer) -> Option<Running
 pub(crate) async fn run_watchdog(
     settings: ControllerSettings,
     secure: Option<Service>,
-    lock: Arc<dyn LockService>,
+    lock: Arc<ZooKeeperLock>,
 ) -> anyhow::Result<()> {
     let (settings, _) = DaemonSettings::parse(Arc::new(settings));
     let journal =
@@ -344,7 +344,7 @@ async fn until(mut stopped: watch::Receiver<bool>) {
 
 async fn check_parent(
     settings: &ControllerSettings,
-    session: &dyn LockSession,
+    session: &ZooKeeperSession,
 ) -> Result<(), StartFailure> {
     let ZooKeeperSettings { parent, quorum, .. } = settings.zookeeper.clone();
     match session.parent_exists().await {

@@ -5,11 +5,9 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail, ensure};
 use bytes::Bytes;
 use failover::coordination::zookeeper::{
-    AncestorAcls, Client, CreateMode, Ensemble, ZooKeeperLock,
+    AncestorAcls, Client, CreateMode, Ensemble, ZooKeeperLock, ZooKeeperSession,
 };
-use failover::coordination::{
-    AclEntry, AuthEntry, LockError, LockService, LockSession, SessionEvent,
-};
+use failover::coordination::{AclEntry, AuthEntry, LockError, SessionEvent};
 use failover::settings::ZooKeeperSettings;
 use failover::types::{ActiveNode, NameNodeId};
 use system_tests::process::WorkDir;
@@ -79,7 +77,7 @@ pub async fn formatted(settings: &ZooKeeperSettings) -> Result<ZooKeeperLock> {
 
 /// A session together with the receiver of its events.
 pub struct ObservedSession {
-    pub session: Arc<dyn LockSession>,
+    pub session: Arc<ZooKeeperSession>,
     pub events: UnboundedReceiver<SessionEvent>,
 }
 

@@ -13,7 +13,7 @@ use hadoop_process::command_line::BUILD;
 use tracing::{error, info, warn};
 
 use crate::coordination::zookeeper::{Administration, AncestorAcls, Refusals, ZooKeeperLock};
-use crate::coordination::{LockError, LockOwner, LockService};
+use crate::coordination::{LockError, LockOwner};
 use crate::daemon::{Daemon, Exit, run_watchdog, stop_signal};
 use crate::settings::{ControllerSettings, NameNodeSettings, StartFailure};
 
@@ -103,7 +103,7 @@ pub(crate) async fn serve<S: Future<Output = Exit>>(
     stop_signal: impl FnOnce() -> io::Result<S>,
 ) -> Result<u8, StartFailure> {
     let (first, refusals) = lock.with_refusals();
-    let opened = LockService::open(&first).await;
+    let opened = ZooKeeperLock::open(&first).await;
     let session = opened.map_err(|error| unreachable_at(&settings, &error, &refusals))?;
     let (settings, lock) = (Arc::new(settings), Arc::new(lock));
     // Install the signal handlers before the port opens, because a script that waits for the port

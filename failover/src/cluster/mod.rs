@@ -18,7 +18,7 @@ use hadoop_process::logging::without_error_codes;
 use tokio::time::timeout;
 use view::role_of;
 
-use crate::coordination::ledger::{FailoverRecord, Ledger, LedgerError, ZooKeeperLedger};
+use crate::coordination::ledger::{FailoverRecord, LedgerError, ZooKeeperLedger};
 use crate::coordination::zookeeper::{Ensemble, Znodes, ZooKeeperLock, ZooKeeperSession};
 use crate::coordination::{AclEntry, LockError};
 use crate::settings::{NameserviceSettings, StartFailure};

@@ -17,7 +17,7 @@ use super::namenodes::{NameNodes, PromotionError};
 use super::sessions::{Sessions, mark, read_held_lock};
 use super::takeover_delay::TakeoverDelay;
 use crate::clock::since_boot;
-use crate::coordination::{LockService, LockSession};
+use crate::coordination::zookeeper::{ZooKeeperLock, ZooKeeperSession};
 use crate::engine::{
     ActiveNameNodes, Answer, Call, CallId, Command, Event, LockError, Observed, Refusal, RequestId,
     SessionSeq, Status, SurveyPurpose,
@@ -46,7 +46,7 @@ pub(super) struct Executor {
 
 impl Executor {
     pub(super) fn new(
-        lock: Arc<dyn LockService>,
+        lock: Arc<ZooKeeperLock>,
         namenodes: NameNodes,
         inputs: Inputs,
         data: Bytes,
@@ -264,7 +264,7 @@ impl Executor {
         no: CallId,
         session: SessionSeq,
         answer: fn(Result<T, LockError>) -> Answer,
-        request: impl FnOnce(Arc<dyn LockSession>) -> R,
+        request: impl FnOnce(Arc<ZooKeeperSession>) -> R,
     ) where
         R: Future<Output = Result<T, LockError>> + Send + 'static,
     {

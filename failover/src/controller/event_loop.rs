@@ -22,7 +22,7 @@ use super::recorder::Recorder;
 use super::snapshot::SharedSnapshot;
 use super::timers::Timers;
 use crate::coordination::ledger::{FailoverRecord, NameNodeFailure, Pause};
-use crate::coordination::{LockService, LockSession};
+use crate::coordination::zookeeper::{ZooKeeperLock, ZooKeeperSession};
 use crate::engine::{
     Answer, Call, CallId, Command, Controller, Event, LockError, Reason, SessionSeq, Settings, Time,
 };
@@ -369,7 +369,7 @@ impl EventLoop {
 
 /// Converts the loop's inputs to engine events.
 impl EventLoop {
-    fn session_opened(&mut self, no: SessionSeq, result: Result<Arc<dyn LockSession>, LockError>) {
+    fn session_opened(&mut self, no: SessionSeq, result: Result<Arc<ZooKeeperSession>, LockError>) {
         match result {
             Ok(session) => {
                 self.failed_sessions = 0;
@@ -507,9 +507,9 @@ pub struct EventLoopParts {
     /// The engine's configuration.
     pub settings: Settings,
     /// The service that opens sessions.
-    pub lock: Arc<dyn LockService>,
+    pub lock: Arc<ZooKeeperLock>,
     /// The session that was opened at start-up.
-    pub session: Arc<dyn LockSession>,
+    pub session: Arc<ZooKeeperSession>,
     /// The requested session timeout. It determines the tick interval while there is no session.
     pub session_timeout: Duration,
     /// The maximum interval between two iterations of the event loop, if systemd's watchdog

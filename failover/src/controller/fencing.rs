@@ -18,7 +18,7 @@ use tokio::time::sleep;
 
 use super::handle::Inputs;
 use super::namenodes::NameNodes;
-use crate::coordination::LockSession;
+use crate::coordination::zookeeper::ZooKeeperSession;
 use crate::engine::FenceOutcome;
 use crate::fence::Fencer;
 use crate::types::ActiveNode;
@@ -39,7 +39,7 @@ pub(super) struct Fencing {
     /// Whether to run the fencing methods even if the NameNode reports that it is still starting.
     pub(super) force_starting: bool,
     /// The session that holds the lock.
-    pub(super) session: Option<Arc<dyn LockSession>>,
+    pub(super) session: Option<Arc<ZooKeeperSession>>,
     /// The time since boot at which the lock was taken.
     pub(super) locked_at: Duration,
     /// How long outages have delayed the lock request.

@@ -8,8 +8,9 @@ use hadoop_ipc::call::class_name;
 use tokio::sync::{mpsc, oneshot};
 
 use super::snapshot::SharedSnapshot;
+use crate::coordination::LockError;
 use crate::coordination::ledger::{Confirmation, FailoverRecord, OperatorRequests};
-use crate::coordination::{LockError, LockSession};
+use crate::coordination::zookeeper::ZooKeeperSession;
 use crate::engine::{Answer, CallId, Event, Refusal, RequestId, SessionSeq, Stop};
 use crate::http::{ControllerStatus, StatusSource};
 use crate::namenode::{HealthReport, TimedOutCheck};
@@ -59,7 +60,7 @@ impl ControllerHandle {
         let latest = self.latest.read();
         latest.status.in_election
             && match &latest.session {
-                Some((session, _)) => session.lease_left().is_zero(),
+                Some((session, _)) => session.validity_left().is_zero(),
                 None => latest.has_lost_session,
             }
     }
@@ -155,7 +156,7 @@ impl StatusSource for ControllerHandle {
 /// The inputs of the event loop.
 pub(super) enum Input {
     /// An attempt to open a session has finished.
-    Opened(SessionSeq, Result<Arc<dyn LockSession>, LockError>),
+    Opened(SessionSeq, Result<Arc<ZooKeeperSession>, LockError>),
     /// An event for the engine.
     Event(Event),
     /// A fencing script starts as soon as the reply has been sent.

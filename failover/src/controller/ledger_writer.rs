@@ -1,5 +1,4 @@
 use std::collections::VecDeque;
-use std::sync::Arc;
 use std::time::Duration;
 
 use hadoop_process::task;
@@ -10,8 +9,8 @@ use tracing::{debug, warn};
 
 use super::handle::{Input, Inputs};
 use super::recorder::Timeline;
-use crate::coordination::LockSession;
-use crate::coordination::ledger::{FailoverRecord, Ledger, OperatorRequests, Pause};
+use crate::coordination::ledger::{FailoverRecord, OperatorRequests, Pause, ZooKeeperLedger};
+use crate::coordination::zookeeper::ZooKeeperSession;
 
 /// The delay before the ledger is read again after a failure.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
@@ -52,7 +51,7 @@ impl LedgerWriter {
     }
 
     /// Starts watching for operator requests in this session.
-    pub(super) fn follow(&mut self, ledger: Arc<dyn Ledger>) {
+    pub(super) fn follow(&mut self, ledger: ZooKeeperLedger) {
         let (inputs, mut seen) = (self.inputs.clone(), self.operator_requests.clone());
         let watch = task::spawn(async move {
             loop {
@@ -95,7 +94,7 @@ impl LedgerWriter {
     }
 
     /// Writes the queued failovers to the history.
-    pub(super) fn write(&mut self, session: &dyn LockSession) {
+    pub(super) fn write(&mut self, session: &ZooKeeperSession) {
         if self.unwritten.is_empty() {
             return;
         }
@@ -105,7 +104,7 @@ impl LedgerWriter {
         self.writing = Some(task::spawn(async move {
             for record in records {
                 match ledger.record(record.clone()).await {
-                    Ok(()) => report_amendment(ledger.as_ref(), &record, &inputs).await,
+                    Ok(()) => report_amendment(&ledger, &record, &inputs).await,
                     Err(problem) if problem.is_lost_contact() => {
                         debug!("cannot add the failover to the history: {problem}; will retry");
                         let _ = inputs.send(Input::Unwritten(record));
@@ -126,7 +125,7 @@ impl LedgerWriter {
 
     /// Claims the operator's confirmation for the breadcrumb that blocks this node's takeover. Only
     /// one node can claim a confirmation.
-    pub(super) fn take_confirmation(&mut self, ledger: Arc<dyn Ledger>) {
+    pub(super) fn take_confirmation(&mut self, ledger: ZooKeeperLedger) {
         let is_taking = self.taking.as_ref().is_some_and(|taking| !taking.is_finished());
         let Some(version) = self.breadcrumb.filter(|_| !is_taking) else { return };
         let inputs = self.inputs.clone();
@@ -141,7 +140,7 @@ impl LedgerWriter {
 /// Reads a failover back from the history, where it includes the failure report from the old active
 /// NameNode's controller. The log must not show a shorter outage or a different cause than the
 /// history.
-async fn report_amendment(ledger: &dyn Ledger, written: &FailoverRecord, inputs: &Inputs) {
+async fn report_amendment(ledger: &ZooKeeperLedger, written: &FailoverRecord, inputs: &Inputs) {
     let Ok(history) = ledger.history().await else { return };
     let stored = history.into_iter().find(|one| one.at_ms == written.at_ms && one.to == written.to);
     let differs = |one: &FailoverRecord| one.why != written.why || one.phases != written.phases;
@@ -151,7 +150,7 @@ async fn report_amendment(ledger: &dyn Ledger, written: &FailoverRecord, inputs:
 }
 
 /// Claims the operator's confirmation for the given breadcrumb version, if there is one.
-pub(super) async fn take_confirmation(ledger: Arc<dyn Ledger>, version: i32, inputs: &Inputs) {
+pub(super) async fn take_confirmation(ledger: ZooKeeperLedger, version: i32, inputs: &Inputs) {
     match ledger.take_confirmation(version).await {
         Ok(Some(confirmation)) => {
             let _ = inputs.send(Input::Confirmed(confirmation));

@@ -10,7 +10,8 @@ use tokio_util::task::AbortOnDropHandle;
 use super::outage::Activity;
 use super::peer::Peer;
 use super::survey::{QuorumCheck, survey};
-use crate::coordination::{LockSession, confirm_session};
+use crate::coordination::confirm_session;
+use crate::coordination::zookeeper::ZooKeeperSession;
 use crate::daemon_settings::DaemonSettings;
 use crate::engine::{Answer, Fault, Observed, Survey, SurveyPurpose};
 use crate::namenode::{
@@ -108,7 +109,7 @@ impl NameNodes {
     pub(super) async fn survey(
         &self,
         purpose: SurveyPurpose,
-        session: Option<&dyn LockSession>,
+        session: Option<&ZooKeeperSession>,
     ) -> Survey {
         let health_timeout = self.settings.health.rpc_timeout;
         survey(purpose, session, self.quorum.as_ref(), &self.own, health_timeout, &self.peers.0)
@@ -162,7 +163,7 @@ impl NameNodes {
     /// transition. The checks before the call do not count towards the transition's timeout.
     pub(super) async fn activate(
         &self,
-        session: Option<Arc<dyn LockSession>>,
+        session: Option<Arc<ZooKeeperSession>>,
     ) -> Result<(), PromotionError> {
         let limit = longest_transition(self.settings.transitions.new_active_timeout);
         self.while_working(self.prepare_promotion(session, limit)).await?;
@@ -189,7 +190,7 @@ impl NameNodes {
     /// delivered after the check.
     async fn prepare_promotion(
         &self,
-        session: Option<Arc<dyn LockSession>>,
+        session: Option<Arc<ZooKeeperSession>>,
         limit: Duration,
     ) -> Result<(), PromotionError> {
         let status = self.promoted.get_service_status(limit).await;

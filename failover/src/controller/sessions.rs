@@ -25,13 +25,13 @@ use tracing::{info, warn};
 
 use super::handle::{Input, Inputs};
 use super::namenodes::NameNodes;
-use crate::coordination::{LockService, LockSession};
+use crate::coordination::zookeeper::{ZooKeeperLock, ZooKeeperSession};
 use crate::engine::{Event, HeldLock, LockError, SessionEvent, SessionSeq};
 
 /// The ZooKeeper sessions: the current session, any session that is being opened, and any sessions
 /// that are being closed.
 pub(super) struct Sessions {
-    lock: Arc<dyn LockService>,
+    lock: Arc<ZooKeeperLock>,
     inputs: Inputs,
     opening: BTreeMap<SessionSeq, AbortOnDropHandle<()>>,
     open: BTreeMap<SessionSeq, Open>,
@@ -39,7 +39,7 @@ pub(super) struct Sessions {
 }
 
 struct Open {
-    session: Arc<dyn LockSession>,
+    session: Arc<ZooKeeperSession>,
     opened: Instant,
     /// The last contact that was reported to the engine.
     reported_contact: Instant,
@@ -47,7 +47,7 @@ struct Open {
 }
 
 impl Sessions {
-    pub(super) fn new(lock: Arc<dyn LockService>, inputs: Inputs) -> Self {
+    pub(super) fn new(lock: Arc<ZooKeeperLock>, inputs: Inputs) -> Self {
         let closing = watch::channel(0).0;
         Self { lock, inputs, opening: BTreeMap::new(), open: BTreeMap::new(), closing }
     }
@@ -64,7 +64,7 @@ impl Sessions {
 
     /// Adds an open session. If the engine has abandoned the session in the meantime, it will issue
     /// a command to close the session.
-    pub(super) fn opened(&mut self, no: SessionSeq, session: Arc<dyn LockSession>) {
+    pub(super) fn opened(&mut self, no: SessionSeq, session: Arc<ZooKeeperSession>) {
         self.opening.remove(&no);
         let (calls, queued) = mpsc::unbounded_channel();
         task::spawn(deliver_in_order(no, session.events(), queued, self.inputs.clone()));
@@ -104,17 +104,17 @@ impl Sessions {
         }
     }
 
-    pub(super) fn find(&self, no: SessionSeq) -> Option<Arc<dyn LockSession>> {
+    pub(super) fn find(&self, no: SessionSeq) -> Option<Arc<ZooKeeperSession>> {
         self.open.get(&no).map(|open| Arc::clone(&open.session))
     }
 
     /// Returns the session in use.
-    pub(super) fn current(&self) -> Option<Arc<dyn LockSession>> {
+    pub(super) fn current(&self) -> Option<Arc<ZooKeeperSession>> {
         self.current_with_start().map(|(session, _)| session)
     }
 
     /// Returns the session in use, and the time when it was opened.
-    pub(super) fn current_with_start(&self) -> Option<(Arc<dyn LockSession>, Instant)> {
+    pub(super) fn current_with_start(&self) -> Option<(Arc<ZooKeeperSession>, Instant)> {
         let (_, open) = self.open.last_key_value()?;
         Some((Arc::clone(&open.session), open.opened))
     }
@@ -174,7 +174,7 @@ async fn deliver_in_order(
 /// Reads a lock that another session holds. Further reads are skipped once the lock turns out not
 /// to be this controller's, which is the usual case for a standby.
 pub(super) async fn read_held_lock(
-    session: &dyn LockSession,
+    session: &ZooKeeperSession,
     own: &Bytes,
 ) -> Result<HeldLock, LockError> {
     let data = session.read_lock().await?;
@@ -193,7 +193,7 @@ pub(super) async fn read_held_lock(
 /// controller that always crashes before its health check times out would hold the lock of a hung
 /// NameNode forever.
 pub(crate) async fn keep_lock_of_silent_namenode(
-    session: &Arc<dyn LockSession>,
+    session: &Arc<ZooKeeperSession>,
     namenodes: &NameNodes,
     data: Bytes,
 ) -> Result<(), LockError> {
@@ -213,7 +213,7 @@ pub(crate) async fn keep_lock_of_silent_namenode(
 
 /// Marks the lock, so that the next process can take it over. Without the mark, a restart of the
 /// controller causes a failover.
-pub(super) async fn mark(session: Arc<dyn LockSession>, data: Bytes) {
+pub(super) async fn mark(session: Arc<ZooKeeperSession>, data: Bytes) {
     match session.mark_lock(data).await {
         // The lock is already marked, or has been lost. A loss is reported as an event.
         Ok(()) | Err(LockError::BadVersion | LockError::NoNode) => {}

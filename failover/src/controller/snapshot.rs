@@ -6,7 +6,7 @@ use hadoop_process::tools::time::now_ms;
 use tokio::time::Instant;
 
 use super::recorder::{Recorder, Timeline};
-use crate::coordination::LockSession;
+use crate::coordination::zookeeper::ZooKeeperSession;
 use crate::engine::{ElectorState, Status};
 use crate::http::{ControllerStatus, Counters, FailoverSummary, SessionStatus, StuckFencing};
 use crate::types::{ActiveNode, Health, NameNodeId, ServiceState, locked};
@@ -16,7 +16,7 @@ pub(super) struct Snapshot {
     pub(super) own: NameNodeId,
     pub(super) taken: Instant,
     pub(super) status: Status,
-    pub(super) session: Option<(Arc<dyn LockSession>, Instant)>,
+    pub(super) session: Option<(Arc<ZooKeeperSession>, Instant)>,
     pub(super) has_lost_session: bool,
     pub(super) lock_owner: Option<ActiveNode>,
     pub(super) health_reason: String,
@@ -113,7 +113,7 @@ impl Snapshot {
                 id: session.id().to_string(),
                 connected: status.connected,
                 age_seconds: opened.elapsed().as_secs_f64(),
-                lease_remaining_seconds: session.lease_left().as_secs_f64(),
+                lease_remaining_seconds: session.validity_left().as_secs_f64(),
             }),
             lock_owner: self.lock_owner.clone(),
             health: status.health,

@@ -12,7 +12,7 @@ use tokio::time::{Instant, timeout};
 use tracing::warn;
 
 use super::peer::{Peer, PortState};
-use crate::coordination::LockSession;
+use crate::coordination::zookeeper::ZooKeeperSession;
 use crate::daemon_settings::DaemonSettings;
 use crate::engine::{JournalNodeCount, Observed, Standby, Survey, SurveyPurpose};
 use crate::evidence::{HadoopNodes, JournalQuorum};
@@ -133,7 +133,7 @@ async fn check_names(journal: &QuorumJournalUri) -> Result<(), String> {
 /// Surveys the JournalNodes, ZooKeeper and the NameNodes at the same time.
 pub(super) async fn survey(
     purpose: SurveyPurpose,
-    session: Option<&dyn LockSession>,
+    session: Option<&ZooKeeperSession>,
     quorum: Option<&QuorumCheck>,
     own: &NameNode,
     health_timeout: Duration,
@@ -170,8 +170,8 @@ pub(super) async fn survey(
 
 /// Reads the pause. This also shows whether ZooKeeper responds, which a session notices only after
 /// several seconds.
-async fn read_pause(purpose: SurveyPurpose, session: Option<&dyn LockSession>) -> Observed<bool> {
-    let Some(ledger) = session.map(LockSession::ledger) else { return Observed::Unknown };
+async fn read_pause(purpose: SurveyPurpose, session: Option<&ZooKeeperSession>) -> Observed<bool> {
+    let Some(ledger) = session.map(ZooKeeperSession::ledger) else { return Observed::Unknown };
     // Before a takeover, only the timeout of the ZooKeeper client applies.
     let limit = if purpose == SurveyPurpose::Takeover { Duration::MAX } else { STEP_DOWN_TIMEOUT };
     match timeout(limit, ledger.paused()).await {

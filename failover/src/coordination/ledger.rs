@@ -5,7 +5,5 @@
 //! lock. Hadoop's ZKFC does not read it.
 
 pub use super::history::{FailoverRecord, History, Outcome, Phases};
-pub use super::ledger_api::{
-    Confirmation, Ledger, LedgerError, NameNodeFailure, OperatorRequests, Pause,
-};
+pub use super::ledger_api::{Confirmation, LedgerError, NameNodeFailure, OperatorRequests, Pause};
 pub use super::zookeeper::ledger::ZooKeeperLedger;

@@ -1,4 +1,4 @@
-//! The interface that every ledger implements, and the operator requests that a ledger stores.
+//! The operator requests that the ledger stores, and its errors.
 //!
 //! The controllers share these znodes below `/hadoop-ha/NAMESERVICE`:
 //!
@@ -24,92 +24,11 @@
 //! transaction that also checks the breadcrumb. During an outage of ZooKeeper, a controller keeps
 //! the pause state that it read last.
 
-use futures_util::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::LockError;
-use super::history::FailoverRecord;
-use crate::types::{ActiveNode, NameNodeId, as_text};
-
-/// The failover history and operator requests that are stored next to the lock of a nameservice.
-///
-/// A failover continues even if it cannot be recorded in the ledger.
-pub trait Ledger: Send + Sync + 'static {
-    /// Adds a failover to the history, and removes the oldest records if the history is full.
-    /// Recording the same failover again has no effect.
-    fn record(&self, failover: FailoverRecord) -> BoxFuture<'_, Result<(), LedgerError>>;
-
-    /// Returns the recorded failovers, newest first.
-    fn history(&self) -> BoxFuture<'_, Result<Vec<FailoverRecord>, LedgerError>>;
-
-    /// Pauses all `zkfc-rs` controllers of the nameservice until an operator resumes them. Replaces
-    /// an existing pause.
-    fn pause(&self, paused: Pause) -> BoxFuture<'_, Result<(), LedgerError>>;
-
-    /// Resumes automatic failover. Returns whether it was paused.
-    fn resume(&self) -> BoxFuture<'_, Result<bool, LedgerError>>;
-
-    /// Returns the pause record, if automatic failover is paused.
-    fn paused(&self) -> BoxFuture<'_, Result<Option<Pause>, LedgerError>>;
-
-    /// Stores an operator's confirmation that a NameNode is down. Fails with
-    /// [`BreadcrumbChanged`](LedgerError::BreadcrumbChanged) if the confirmation is not for the
-    /// current breadcrumb.
-    fn confirm_fenced(&self, confirmation: Confirmation) -> BoxFuture<'_, Result<(), LedgerError>>;
-
-    /// Returns the unused fencing confirmation, if there is one. It may refer to an old breadcrumb.
-    fn confirmation(&self) -> BoxFuture<'_, Result<Option<Confirmation>, LedgerError>>;
-
-    /// Consumes the fencing confirmation for this version of the breadcrumb, so that no other node
-    /// can use it. A confirmation for another breadcrumb is never consumed.
-    fn take_confirmation(
-        &self,
-        breadcrumb_version: i32,
-    ) -> BoxFuture<'_, Result<Option<Confirmation>, LedgerError>>;
-
-    /// Records why and when the active NameNode failed, for the record of the next failover. `None`
-    /// means that the NameNode is healthy again.
-    fn note_failure(
-        &self,
-        _failure: Option<NameNodeFailure>,
-    ) -> BoxFuture<'_, Result<(), LedgerError>> {
-        Box::pin(async { Ok(()) })
-    }
-
-    /// Offers a lease: the controller of the active NameNode commits to suspending the NameNode if
-    /// their host is partitioned. Renew the lease every few seconds. Fails with
-    /// [`BreadcrumbChanged`](LedgerError::BreadcrumbChanged) if the breadcrumb names another
-    /// NameNode.
-    fn promise_self_fencing(&self, _own: &ActiveNode) -> BoxFuture<'_, Result<(), LedgerError>> {
-        Box::pin(async { Ok(()) })
-    }
-
-    /// Withdraws the self-fencing lease. Once this has succeeded, no other controller can start
-    /// relying on the lease. This method does not check whether a controller already relies on it.
-    fn withdraw_self_fencing(&self) -> BoxFuture<'_, Result<(), LedgerError>> {
-        Box::pin(async { Ok(()) })
-    }
-
-    /// Whether a self-fencing lease was offered for this NameNode, regardless of the lease's age.
-    fn is_self_fencing(&self, _node: &ActiveNode) -> BoxFuture<'_, Result<bool, LedgerError>> {
-        Box::pin(async { Ok(false) })
-    }
-
-    /// Returns whether the holder of the lock can rely on the self-fencing lease of the NameNode in
-    /// the breadcrumb. If so, the lease is marked as relied on, so that every later holder can rely
-    /// on it too.
-    fn rely_on_self_fencing(&self, _old: &ActiveNode) -> BoxFuture<'_, Result<bool, LedgerError>> {
-        Box::pin(async { Ok(false) })
-    }
-
-    /// Waits until the pause or the confirmation differs from `seen`, and returns both. A change is
-    /// noticed at once, or within seconds if its notification is lost.
-    fn changed(
-        &self,
-        seen: OperatorRequests,
-    ) -> BoxFuture<'_, Result<OperatorRequests, LedgerError>>;
-}
+use crate::types::{NameNodeId, as_text};
 
 /// An error of the ledger.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]

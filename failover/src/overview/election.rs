@@ -14,9 +14,9 @@ use crate::cluster::{
     ElectionView, Member, MemberFault, Members, NodeRecord, Role, count, error_kind, open,
     query_member, read, servers_of,
 };
+use crate::coordination::SessionId;
 use crate::coordination::ledger::{self, FailoverRecord, LedgerError};
 use crate::coordination::zookeeper::{Ensemble, Znodes, ZooKeeperSession};
-use crate::coordination::{LockSession, SessionId};
 use crate::settings::{NameserviceSettings, ZooKeeperSettings};
 
 /// The time after which an unused session is closed. It exceeds the usual scrape intervals.

@@ -13,7 +13,7 @@ use tracing::{error, info, warn};
 
 use super::lease::{Epochs, Lease, LeaseAction};
 use crate::clock::{self, since_boot};
-use crate::coordination::LockSession;
+use crate::coordination::zookeeper::ZooKeeperSession;
 use crate::engine::LocalRole;
 use crate::engine::time::validity_left;
 use crate::namenode::{NameNodeProcess, Suspension};
@@ -28,7 +28,7 @@ pub(crate) struct ElectionState {
     pub(crate) role: LocalRole,
     pub(crate) is_paused: bool,
     pub(crate) is_in_election: bool,
-    pub(crate) session: Option<Arc<dyn LockSession>>,
+    pub(crate) session: Option<Arc<ZooKeeperSession>>,
     /// The time of the last promotion. Each promotion has a new breadcrumb, and may have a new
     /// epoch.
     pub(crate) promoted_at: Option<Instant>,
@@ -39,7 +39,7 @@ impl ElectionState {
     /// NameNode has been active.
     pub(super) fn seems_to_hold_lock(&self) -> bool {
         matches!(self.role, LocalRole::Active | LocalRole::Reclaiming)
-            && self.session.as_ref().is_some_and(|session| !session.lease_left().is_zero())
+            && self.session.as_ref().is_some_and(|session| !session.validity_left().is_zero())
     }
 
     /// Whether a committed write also proves that no other controller can hold the lock. Only this

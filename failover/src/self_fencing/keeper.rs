@@ -30,9 +30,10 @@ use super::enforcer::LeasedNameNode;
 use super::lease::{Epochs, Lease, is_majority, is_no_weaker};
 use super::{ElectionState, LeaseEnforcer};
 use crate::clock::since_boot;
+use crate::coordination::LockError;
 use crate::coordination::ledger::LedgerError;
+use crate::coordination::zookeeper::ZooKeeperSession;
 use crate::coordination::zookeeper::lease_store::{LeaseStore, LeaseTerms};
-use crate::coordination::{LockError, LockSession};
 use crate::daemon_settings::DaemonSettings;
 use crate::evidence::{JournalQuorum, journal_of_lease};
 use crate::namenode::{CallOptions, NameNode, NameNodeProcess, rpc_target};
@@ -127,8 +128,8 @@ impl LeaseKeeper {
     /// Continues the lease of a previous controller process from its record in ZooKeeper. A
     /// NameNode in the stopped state is assumed to have been suspended by the previous process. If
     /// the NameNode is running, its lease continues only if the record cannot be withdrawn.
-    pub(crate) async fn recover(&self, session: &dyn LockSession) {
-        let Some(store) = session.lease_store() else { return };
+    pub(crate) async fn recover(&self, session: &ZooKeeperSession) {
+        let store = session.lease_store();
         let Ok(Some(record)) = store.record_of(&self.own).await else { return };
         let Ok(process) = self.find_process().await else { return };
         if record.terms.as_ref().is_some_and(|terms| terms.process != process.identity()) {
@@ -191,7 +192,7 @@ impl LeaseKeeper {
             let next = Instant::now() + RENEWAL_INTERVAL;
             changes.mark_unchanged();
             let election = self.enforcer.election();
-            if let Some(store) = election.session.as_ref().and_then(|one| one.lease_store()) {
+            if let Some(store) = election.session.as_ref().map(|one| one.lease_store()) {
                 self.maintain(&store, &election, &mut failures).await;
             }
             let _ = timeout_at(next, changes.changed()).await;
@@ -207,7 +208,7 @@ impl LeaseKeeper {
             if self.enforcer.process().is_some()
                 && election.seems_to_hold_lock()
                 && election.commit_age() > COMMIT_INTERVAL
-                && let Some(store) = election.session.and_then(|session| session.lease_store())
+                && let Some(store) = election.session.map(|session| session.lease_store())
             {
                 store.confirm_session().await;
             }
@@ -357,7 +358,7 @@ impl LeaseKeeper {
     }
 
     async fn withdraw_before_exit(&self) {
-        let store = self.enforcer.election().session.and_then(|session| session.lease_store());
+        let store = self.enforcer.election().session.map(|session| session.lease_store());
         if let Some(store) = store.filter(|_| self.enforcer.process().is_some()) {
             let withdrawal = self.withdraw(&store, "the controller is stopping");
             let _ = timeout(WITHDRAWAL_TIMEOUT, withdrawal).await;

@@ -30,7 +30,7 @@ fn terms() -> LeaseTerms {
 async fn writes_the_breadcrumb_the_lease_record_and_the_candidate() {
     let zookeeper = TestZooKeeper::start().await;
     let session = zookeeper.session().await;
-    let store = session.lease_store().unwrap();
+    let store = session.lease_store();
     record("znodes/ActiveBreadCrumb", active().encode());
     assert_eq!(active().encode(), fs::read(fixture("znodes/ActiveBreadCrumb")).unwrap());
     zookeeper.promote(&active());
@@ -50,7 +50,7 @@ async fn reads_the_breadcrumb_and_the_lease_record() {
     let breadcrumb = fs::read(fixture("znodes/ActiveBreadCrumb")).unwrap();
     assert_eq!(ActiveNode::decode(&breadcrumb).unwrap(), active());
     zookeeper.ensemble.put(RECORD_PATH, &fs::read(fixture(FIXTURE)).unwrap());
-    let read = session.lease_store().unwrap().record_of(&active()).await.unwrap().unwrap();
+    let read = session.lease_store().record_of(&active()).await.unwrap().unwrap();
     assert_eq!(read.terms, Some(terms()));
     assert_has_values(&json_fixture(FIXTURE), &serde_json::to_value(read).unwrap(), &[]);
 }

@@ -21,8 +21,7 @@ use tokio::time::Instant;
 use super::ElectionState;
 use super::lease::{Epochs, Lease};
 use crate::clock::since_boot;
-use crate::coordination::zookeeper::{ElectionPaths, ZooKeeperLock};
-use crate::coordination::{LockService, LockSession};
+use crate::coordination::zookeeper::{ElectionPaths, ZooKeeperLock, ZooKeeperSession};
 use crate::engine::LocalRole;
 use crate::namenode::NameNodeProcess;
 use crate::settings::ZooKeeperSettings;
@@ -54,7 +53,7 @@ pub(super) fn expired_lease() -> Lease {
 }
 
 /// Returns the state of a controller that holds the lock and has just promoted its NameNode.
-pub(super) fn active_holder(session: Arc<dyn LockSession>) -> ElectionState {
+pub(super) fn active_holder(session: Arc<ZooKeeperSession>) -> ElectionState {
     ElectionState {
         role: LocalRole::Active,
         is_paused: false,
@@ -117,7 +116,7 @@ impl TestZooKeeper {
     }
 
     /// Opens the session of a new controller process.
-    pub(crate) async fn session(&self) -> Arc<dyn LockSession> {
+    pub(crate) async fn session(&self) -> Arc<ZooKeeperSession> {
         ZooKeeperLock::new(&self.settings).unwrap().open().await.unwrap()
     }
 

@@ -28,7 +28,7 @@ use super::enforcer::LeasedNameNode;
 use super::keeper::start_ticker;
 use super::lease::LEASE_TTL;
 use super::{LeaseEnforcer, LeaseKeeper};
-use crate::coordination::LockService;
+use crate::coordination::zookeeper::ZooKeeperLock;
 use crate::simulation;
 
 /// The process name of the watchdog. It does not overlap with the controller's name, so that
@@ -167,7 +167,7 @@ pub(crate) fn send_start_message(message: &str) {
 }
 
 /// Runs the watchdog on the heartbeats from standard input.
-pub(crate) async fn run(keeper: LeaseKeeper, lock: Arc<dyn LockService>) -> io::Result<()> {
+pub(crate) async fn run(keeper: LeaseKeeper, lock: Arc<ZooKeeperLock>) -> io::Result<()> {
     let mut heartbeats = read_heartbeats()?;
     loop {
         match timeout(LEASE_TTL, heartbeats.changed()).await {
@@ -217,9 +217,9 @@ pub(crate) async fn run(keeper: LeaseKeeper, lock: Arc<dyn LockService>) -> io::
 }
 
 /// Tries to withdraw the lease record in a new session, and returns whether the lease has ended.
-async fn withdraw(keeper: &LeaseKeeper, lock: &dyn LockService) -> bool {
+async fn withdraw(keeper: &LeaseKeeper, lock: &ZooKeeperLock) -> bool {
     let Ok(session) = lock.open().await else { return false };
-    let Some(store) = session.lease_store() else { return false };
+    let store = session.lease_store();
     let has_ended = keeper.withdraw(&store, "the watchdog has withdrawn the lease").await;
     session.close().await;
     has_ended

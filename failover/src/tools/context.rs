@@ -1,5 +1,4 @@
 use std::io::{self, Write};
-use std::sync::Arc;
 
 use anyhow::bail;
 use hadoop_conf::keys::NAMESERVICES;
@@ -12,8 +11,7 @@ use hadoop_process::logging::without_error_codes;
 use hadoop_security::{Authentication, simple_user};
 
 use crate::cluster::{Members, NameserviceSnapshot, TOOL_REQUEST_TIMEOUT, open};
-use crate::coordination::LockSession;
-use crate::coordination::ledger::{Ledger, LedgerError};
+use crate::coordination::ledger::{LedgerError, ZooKeeperLedger};
 use crate::namenode::CallOptions;
 use crate::overview::{ClusterSnapshot, Collector, Reader, credentials};
 use crate::settings::{NameserviceSettings, local_kerberos_options, local_namenode};
@@ -193,7 +191,7 @@ impl Context {
 /// session.
 pub(super) async fn with_ledger<T>(
     settings: &NameserviceSettings,
-    request: impl AsyncFnOnce(Arc<dyn Ledger>) -> Result<T, LedgerError>,
+    request: impl AsyncFnOnce(ZooKeeperLedger) -> Result<T, LedgerError>,
 ) -> anyhow::Result<T> {
     let session = open(settings).await.map_err(anyhow::Error::msg)?;
     let answer = request(session.ledger()).await;

@@ -5,7 +5,7 @@ use failover::coordination::ledger::Outcome;
 use failover::engine::Stop;
 use tempfile::TempDir;
 
-use crate::{LONG_SESSION_TIMEOUT, Node, World, until};
+use crate::{LOCK, LONG_SESSION_TIMEOUT, Node, World, until};
 
 /// A fencing script that switches the power off, and on again when the test allows it.
 struct PowerCycle(TempDir);
@@ -41,12 +41,11 @@ impl PowerCycle {
 async fn lost_session_aborts_fencing_and_the_next_attempt_waits_for_the_script() {
     // After an expiry, the controller leaves the lock to the old NameNode for one session timeout.
     let (script, world, node) = PowerCycle::begin(Duration::from_secs(10)).await;
-    let (session, _) = world.ensemble.lock().unwrap();
-    world.ensemble.expire(session);
+    world.ensemble.expire_sessions_of(world.ensemble.owner(LOCK).unwrap());
     let timeline = node.failover().await;
     assert!(matches!(timeline.outcome, Outcome::Failed(_)), "{timeline:?}");
     until("a new session is open", || node.status().session.is_some()).await;
-    assert!(world.ensemble.lock().is_none() && !world.nn1.is_active());
+    assert!(world.ensemble.data(LOCK).is_none() && !world.nn1.is_active());
     script.release();
     script.await_log("off\non\noff\non\n").await;
 }
@@ -56,7 +55,7 @@ async fn shutdown_neither_waits_for_a_script_nor_kills_it() {
     let (script, world, mut node) = PowerCycle::begin(LONG_SESSION_TIMEOUT).await;
     node.handle.stop(Stop::HandOver);
     assert_eq!(node.ended().await.code, 0);
-    assert!(world.ensemble.lock().is_some(), "the next takeover could overlap with the script");
+    assert!(world.ensemble.data(LOCK).is_some(), "the next takeover could overlap with the script");
     script.release();
     script.await_log("off\non\n").await;
 }

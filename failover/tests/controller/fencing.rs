@@ -3,7 +3,7 @@ use std::path::Path;
 use failover::coordination::ledger::Outcome;
 use failover::types::{ActiveNode, NameNodeId};
 
-use crate::{GRACEFUL_TIMEOUT, LONG_SESSION_TIMEOUT, World};
+use crate::{BREADCRUMB, GRACEFUL_TIMEOUT, LONG_SESSION_TIMEOUT, World};
 
 fn touch(path: &Path) -> String {
     format!("shell(touch {})", path.display())
@@ -47,7 +47,7 @@ async fn fc_008_a_namenode_that_is_not_as_configured_is_fenced_as_the_breadcrumb
         let world = World::new(LONG_SESSION_TIMEOUT).await.set("dfs.ha.fencing.methods", &script);
         let id = NameNodeId::new("ns1", namenode);
         let old = ActiveNode { id, hostname: hostname.to_owned(), port: 8020, zkfc_port: 8019 };
-        world.ensemble.set_breadcrumb(old.encode());
+        world.ensemble.put(BREADCRUMB, &old.encode());
         let _node = world.run_until("nn1", "ACTIVE").await;
         let target = std::fs::read_to_string(&mark).unwrap();
         assert_eq!(target, format!("ns1 {namenode} {hostname}/<unresolved>:8020\n"));
@@ -62,7 +62,7 @@ async fn fc_094_unconfigured_namenode_does_not_inherit_another_nodes_fencing_met
     let world = World::new(LONG_SESSION_TIMEOUT).await.set(key, "shell(true)");
     let mut gone = world.leave_breadcrumb_of_nn2();
     (gone.id.namenode, gone.hostname) = ("nn9".to_owned(), "gone.invalid".to_owned());
-    world.ensemble.set_breadcrumb(gone.encode());
+    world.ensemble.put(BREADCRUMB, &gone.encode());
     let timeline = world.run("nn1").await.failover().await;
     assert!(matches!(&timeline.outcome, Outcome::Failed(why) if why.contains("shell(false)")));
 }
@@ -72,7 +72,7 @@ async fn fc_008_a_name_that_does_not_resolve_proves_nothing() {
     let world = World::new(LONG_SESSION_TIMEOUT).await;
     let mut strange = world.leave_breadcrumb_of_nn2();
     strange.hostname = "moved.invalid".to_owned();
-    world.ensemble.set_breadcrumb(strange.encode());
+    world.ensemble.put(BREADCRUMB, &strange.encode());
     let node = world.run("nn1").await;
     let timeline = node.failover().await;
     let Outcome::Failed(why) = timeline.outcome else { panic!("{timeline:?}") };
@@ -86,7 +86,7 @@ async fn invalid_name_in_the_breadcrumb_never_reaches_a_script() {
     let world = World::new(LONG_SESSION_TIMEOUT).await.set("dfs.ha.fencing.methods", "shell(true)");
     let mut strange = world.leave_breadcrumb_of_nn2();
     strange.hostname = "-oProxyCommand=x".to_owned();
-    world.ensemble.set_breadcrumb(strange.encode());
+    world.ensemble.put(BREADCRUMB, &strange.encode());
     let timeline = world.run("nn1").await.failover().await;
     assert!(
         matches!(&timeline.outcome, Outcome::Failed(why) if why.contains("is not a valid name"))
@@ -106,7 +106,7 @@ fn nn1_at(hostname: &str, world: &World) -> ActiveNode {
 #[tokio::test]
 async fn a_namenode_that_was_moved_may_still_run_where_it_was() {
     let world = World::new(LONG_SESSION_TIMEOUT).await;
-    world.ensemble.set_breadcrumb(nn1_at("moved.invalid", &world).encode());
+    world.ensemble.put(BREADCRUMB, &nn1_at("moved.invalid", &world).encode());
     let node = world.run("nn1").await;
     let timeline = node.failover().await;
     let Outcome::Failed(why) = timeline.outcome else { panic!("{timeline:?}") };
@@ -119,6 +119,6 @@ async fn a_namenode_that_was_moved_may_still_run_where_it_was() {
 #[tokio::test]
 async fn a_host_may_be_spelled_in_another_way() {
     let world = World::new(LONG_SESSION_TIMEOUT).await;
-    world.ensemble.set_breadcrumb(nn1_at("127.0.0.9", &world).encode());
+    world.ensemble.put(BREADCRUMB, &nn1_at("127.0.0.9", &world).encode());
     let _node = world.run_until("nn1", "ACTIVE").await;
 }

@@ -1,5 +1,5 @@
-//! Tests of the controller that need real child processes, name resolution or ports. They use the
-//! released API with an in-memory ensemble. All other tests are in `tests/sim/src/ha/scenarios`.
+//! Tests of the controller that need real child processes, name resolution or ports. All
+//! other tests are in `tests/sim/src/ha/scenarios`.
 
 // A panic in a helper function fails the test that called it.
 #![allow(unreachable_pub, clippy::unwrap_used, clippy::expect_used, clippy::panic)]
@@ -15,9 +15,8 @@ use std::time::{Duration, Instant};
 use failover::controller::{
     ControllerExit, ControllerHandle, EventLoop, EventLoopParts, NameNodes,
 };
-use failover::coordination::LockService;
 use failover::coordination::ledger::FailoverRecord;
-use failover::coordination::memory::MemoryEnsemble;
+use failover::coordination::zookeeper::ZooKeeperLock;
 use failover::engine;
 use failover::http::{ControllerStatus, StatusSource};
 use failover::namenode::{CallOptions, HealthMonitor, HealthSettings, NameNode};
@@ -29,6 +28,7 @@ use hadoop_ipc::client::Target;
 use hadoop_ipc::server::Server;
 use hadoop_security::NoGroups;
 use test_support::namenode::FakeNameNode;
+use test_support::zookeeper::SimulatedEnsemble;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
@@ -38,9 +38,12 @@ const LONG_SESSION_TIMEOUT: Duration = Duration::from_secs(30);
 /// The timeout of `transitionToStandby` during graceful fencing.
 const GRACEFUL_TIMEOUT: Duration = Duration::from_secs(1);
 
+const LOCK: &str = "/hadoop-ha/ns1/ActiveStandbyElectorLock";
+const BREADCRUMB: &str = "/hadoop-ha/ns1/ActiveBreadCrumb";
+
 /// Two NameNodes and the shared services of their controllers.
 struct World {
-    ensemble: MemoryEnsemble,
+    ensemble: SimulatedEnsemble,
     nn1: FakeNameNode,
     nn2: FakeNameNode,
     extra: Vec<(String, String)>,
@@ -50,7 +53,7 @@ struct World {
 struct Node {
     handle: ControllerHandle,
     own: ActiveNode,
-    ensemble: MemoryEnsemble,
+    lock: Arc<ZooKeeperLock>,
     running: JoinHandle<ControllerExit>,
     rpc: JoinHandle<()>,
     monitor: JoinHandle<()>,
@@ -61,7 +64,15 @@ impl World {
     async fn new(timeout: Duration) -> Self {
         let nn1 = FakeNameNode::standby().await;
         let nn2 = FakeNameNode::standby().await;
-        Self { ensemble: MemoryEnsemble::new(timeout), nn1, nn2, extra: Vec::new() }
+        let listener = hadoop_ipc::net::listen(([127, 0, 0, 1], 0).into(), 16, false).unwrap();
+        let quorum = listener.local_addr().unwrap();
+        let ensemble = SimulatedEnsemble::new(timeout / 10);
+        ensemble.put("/hadoop-ha/ns1", b"");
+        tokio::spawn(ensemble.clone().lead());
+        tokio::spawn(ensemble.clone().serve(listener));
+        Self { ensemble, nn1, nn2, extra: Vec::new() }
+            .set("ha.zookeeper.quorum", quorum)
+            .set("ha.zookeeper.session-timeout.ms", timeout.as_millis())
     }
 
     /// Creates a world in which nn2 is active, with a session timeout of [`LONG_SESSION_TIMEOUT`].
@@ -78,7 +89,7 @@ impl World {
     /// Creates the breadcrumb that a controller of nn2 would leave.
     fn leave_breadcrumb_of_nn2(&self) -> ActiveNode {
         let node = node("nn2", self.nn2.address, 1);
-        self.ensemble.set_breadcrumb(node.encode());
+        self.ensemble.put(BREADCRUMB, &node.encode());
         node
     }
 
@@ -99,10 +110,11 @@ impl World {
         let mut options = CallOptions::new(Some("hdfs".to_owned())).without_retries();
         options.connect_timeout = Duration::from_secs(1);
         let (monitor, health) = monitor(&settings, &options);
-        let session = self.ensemble.open().await.unwrap();
+        let lock = Arc::new(ZooKeeperLock::new(&settings.zookeeper).unwrap());
+        let session = lock.open().await.unwrap();
         let parts = EventLoopParts {
             settings: engine_settings(&settings, own.clone()),
-            lock: Arc::new(self.ensemble.clone()),
+            lock: Arc::clone(&lock),
             session_timeout: session.timeout(),
             session,
             longest_turn: None,
@@ -114,7 +126,7 @@ impl World {
         let monitor = tokio::spawn(monitor.run());
         let running = tokio::spawn(EventLoop::new(parts, mailbox).run(|| {}));
         let rpc = tokio::spawn(rpc.serve(std::future::pending()));
-        Node { handle, own, ensemble: self.ensemble.clone(), running, rpc, monitor }
+        Node { handle, own, lock, running, rpc, monitor }
     }
 
     fn settings(&self, namenode: &str, zkfc_port: u16) -> ControllerSettings {
@@ -133,7 +145,6 @@ impl World {
             ("dfs.namenode.rpc-address.ns1.nn2", &nn2),
             ("dfs.ha.automatic-failover.enabled", "true"),
             ("dfs.ha.fencing.methods", "shell(false)"),
-            ("ha.zookeeper.quorum", "in.memory:1"),
             ("ha.health-monitor.check-interval.ms", "20"),
             ("ha.health-monitor.sleep-after-disconnect.ms", "20"),
             ("ha.health-monitor.rpc-timeout.ms", "1000"),
@@ -158,7 +169,7 @@ impl Node {
 
     /// Waits for this controller's first recorded failover.
     async fn failover(&self) -> FailoverRecord {
-        let session = self.ensemble.open().await.unwrap();
+        let session = self.lock.open().await.unwrap();
         soon(async {
             loop {
                 let history = session.ledger().history().await.unwrap();

@@ -3,8 +3,8 @@
 use std::process::Command;
 
 use anyhow::{Result, ensure};
+use failover::coordination::AclEntry;
 use failover::coordination::zookeeper::{Client, CreateMode};
-use failover::coordination::{AclEntry, LockService};
 use system_tests::process::{PortLease, built_binary};
 
 use crate::fixture::{

@@ -1,11 +1,11 @@
 //! The ledger in ZooKeeper: failover history, pauses and fencing confirmations.
 
 use anyhow::{Context, Result, ensure};
+use failover::coordination::LockError;
 use failover::coordination::ledger::{
     Confirmation, FailoverRecord, History, LedgerError, Outcome, Paused, Phases, Standing,
 };
 use failover::coordination::zookeeper::{ZooKeeperLock, ZooKeeperSession};
-use failover::coordination::{LockError, LockService, LockSession};
 use failover::types::NameNodeId;
 use system_tests::zookeeper::ZooKeeperEnsemble;
 use tokio::time::timeout;

@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use failover::coordination::LockService;
 use failover::coordination::zookeeper::Ensemble;
 use failover::settings::{TlsFiles, ZooKeeperSettings};
 use system_tests::process::WorkDir;

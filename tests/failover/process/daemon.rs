@@ -8,7 +8,6 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use failover::coordination::LockService;
 use failover::namenode::CallOptions;
 use failover::rpc::PeerController;
 use hadoop_health::model::ControllerReport;

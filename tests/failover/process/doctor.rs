@@ -1,7 +1,6 @@
 //! `zkfc-rs doctor` and `check-fence` must find injected faults and suggest a fix for each.
 
 use anyhow::{Context, Result, ensure};
-use failover::coordination::LockService;
 use failover::types::{ActiveNode, NameNodeId};
 use hadoop_ipc::client::Target;
 use journalnode_client::quorum::{NamespaceInfo, QuorumAdmin, QuorumOptions};

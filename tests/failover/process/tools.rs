@@ -2,7 +2,6 @@
 
 use anyhow::{Context, Result, ensure};
 use failover::coordination::ledger::{FailoverRecord, Outcome};
-use failover::coordination::{LockService, LockSession};
 use serde_json::Value;
 use system_tests::process::WorkDir;
 use system_tests::zookeeper::ZooKeeperEnsemble;
@@ -71,7 +70,7 @@ async fn listener() -> Result<TcpListener> {
     Ok(TcpListener::bind("127.0.0.1:0").await?)
 }
 
-async fn paused_and_resumed(tool: &Zkfc, other: &dyn LockSession) -> Result<()> {
+async fn paused_and_resumed(tool: &Zkfc, other: &ZooKeeperSession) -> Result<()> {
     tool.stdout(0, &["pause", "--reason", "new disks"]).await?;
     let seen = other.ledger().paused().await?.context("a second client sees the pause")?;
     ensure!(seen.why == "new disks", "{seen:?}");
@@ -126,7 +125,7 @@ async fn dead_host(
     Ok(())
 }
 
-async fn recorded(tool: &Zkfc, winner: &dyn LockSession) -> Result<()> {
+async fn recorded(tool: &Zkfc, winner: &ZooKeeperSession) -> Result<()> {
     ensure!(tool.stdout(0, &["history"]).await?.contains("no failovers have been recorded"));
     for (at_ms, outcome) in [(1, Outcome::Activated), (2, Outcome::Failed("no key".to_owned()))] {
         let record = FailoverRecord { outcome, ..failover(at_ms) };

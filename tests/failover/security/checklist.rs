@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
-use failover::coordination::{LockError, LockService};
+use failover::coordination::LockError;
 use failover::fence::{FenceOptions, FenceTarget, Fencer};
 use failover::types::{ActiveNode, NameNodeId};
 use hadoop_conf::{Configuration, Environment};

@@ -6,7 +6,8 @@ use tracing::{debug, info};
 
 use super::sequence::Progress;
 use super::steps::Attempt;
-use crate::coordination::{LockSession, confirm_session, with_retries};
+use crate::coordination::zookeeper::ZooKeeperSession;
+use crate::coordination::{confirm_session, with_retries};
 use crate::evidence::journal_of_lease;
 use crate::self_fencing::EXPIRY_WAIT;
 use crate::simulation::{self, ControllerEvent};
@@ -58,12 +59,12 @@ impl Attempt<'_> {
         let settings = &self.namenodes.settings;
         let journal = settings.self_fencing_journal().ok_or("self-fencing is disabled")?;
         let store =
-            session.and_then(LockSession::lease_store).ok_or("the ZooKeeper session has ended")?;
+            session.map(ZooKeeperSession::lease_store).ok_or("the ZooKeeper session has ended")?;
         let port = u16::try_from(self.node.zkfc_port).ok();
         if self.peer.has_dead_controller(port).await {
             return Err("the NameNode's host is up, but its controller is not running".to_owned());
         }
-        let timeout = session.map(LockSession::timeout).unwrap_or_default();
+        let timeout = session.map(ZooKeeperSession::timeout).unwrap_or_default();
         let rely = || store.rely(&self.node, self.locked_at, self.delay);
         let record = with_retries(timeout, rely).await;
         let record = record.map_err(|error| error.to_string())?;

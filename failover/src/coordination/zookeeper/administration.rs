@@ -4,7 +4,7 @@ use tracing::{info, warn};
 
 use super::znodes::ElectionPaths;
 use super::{Client, CreateMode, ZooKeeperSession};
-use crate::coordination::{AclEntry, LockError, LockOwner, LockSession, redact_acl};
+use crate::coordination::{AclEntry, LockError, LockOwner, redact_acl};
 use crate::settings::ControllerSettings;
 
 /// A session for `-formatZK`, which prepares ZooKeeper for an election or clears an old one.
@@ -37,7 +37,7 @@ impl Administration {
     }
 
     /// Returns the session, for queries.
-    pub fn session(&self) -> &dyn LockSession {
+    pub fn session(&self) -> &ZooKeeperSession {
         &self.session
     }
 

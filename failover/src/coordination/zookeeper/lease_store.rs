@@ -131,14 +131,6 @@ impl LeaseStore {
         Ok(breadcrumb.is_some_and(|found| Some(found.mzxid) != relied_on_mzxid))
     }
 
-    /// Deletes the lease record, regardless of which controller wrote it.
-    pub(super) async fn delete(&self) -> Result<(), LedgerError> {
-        match self.znodes.delete(&self.path, None).await {
-            Ok(()) | Err(LockError::NoNode) => Ok(()),
-            Err(error) => Err(LedgerError::znode("delete", &self.path, error)),
-        }
-    }
-
     /// Returns the lease record of the given NameNode, regardless of its age.
     pub(crate) async fn record_of(
         &self,

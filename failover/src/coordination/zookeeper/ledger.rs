@@ -1,20 +1,16 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::future::BoxFuture;
 use serde::Serialize;
 use tokio::time::sleep;
 use tracing::warn;
 
-use super::lease_store::LeaseStore;
 use super::{CreateMode, Znode, Znodes};
-use crate::clock::since_boot;
 use crate::coordination::LockError;
 use crate::coordination::history::{FailoverRecord, History};
 use crate::coordination::ledger_api::{
-    Confirmation, Ledger, LedgerError, NameNodeFailure, OperatorRequests, Pause,
+    Confirmation, LedgerError, NameNodeFailure, OperatorRequests, Pause,
 };
-use crate::types::ActiveNode;
 
 /// The maximum delay in detecting a change whose notification was lost.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
@@ -22,13 +18,13 @@ const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// The number of attempts to record a failover if other controllers write the history concurrently.
 const WRITE_TRIES: u32 = 5;
 
-/// The ledger of a nameservice in ZooKeeper, over one session.
+/// The ledger of a nameservice in ZooKeeper, over one session. A failover continues even if it
+/// cannot be recorded in the ledger.
 #[derive(Clone, Debug)]
 pub struct ZooKeeperLedger {
     znodes: Znodes,
     history_path: String,
     failed_path: String,
-    leases: LeaseStore,
     paused_path: String,
     confirmed_path: String,
 }
@@ -40,7 +36,6 @@ impl ZooKeeperLedger {
         Self {
             history_path: format!("{base}/history"),
             failed_path: format!("{base}/failed"),
-            leases: LeaseStore::new(znodes.clone()),
             paused_path: format!("{base}/paused"),
             confirmed_path: format!("{base}/confirmed-fenced"),
             znodes,
@@ -217,89 +212,71 @@ fn readable(path: &str, znode: &Znode) -> Option<Confirmation> {
     read.map_err(|error| warn!("ignoring {path}, because it cannot be parsed: {error}")).ok()
 }
 
-impl Ledger for ZooKeeperLedger {
-    fn record(&self, failover: FailoverRecord) -> BoxFuture<'_, Result<(), LedgerError>> {
-        Box::pin(self.add_record(failover))
+impl ZooKeeperLedger {
+    /// Adds a failover to the history, and removes the oldest records if the history is full.
+    /// Recording the same failover again has no effect.
+    pub async fn record(&self, failover: FailoverRecord) -> Result<(), LedgerError> {
+        self.add_record(failover).await
     }
 
-    fn history(&self) -> BoxFuture<'_, Result<Vec<FailoverRecord>, LedgerError>> {
-        Box::pin(async {
-            let found = self.read(&self.history_path).await?;
-            Ok(found.map_or_else(Vec::new, |znode| History::read(&znode.data).latest_first()))
-        })
+    /// Returns the recorded failovers, newest first.
+    pub async fn history(&self) -> Result<Vec<FailoverRecord>, LedgerError> {
+        let found = self.read(&self.history_path).await?;
+        Ok(found.map_or_else(Vec::new, |znode| History::read(&znode.data).latest_first()))
     }
 
-    fn pause(&self, paused: Pause) -> BoxFuture<'_, Result<(), LedgerError>> {
-        Box::pin(async move { self.put(&self.paused_path, &paused).await })
+    /// Pauses all `zkfc-rs` controllers of the nameservice until an operator resumes them. Replaces
+    /// an existing pause.
+    pub async fn pause(&self, paused: Pause) -> Result<(), LedgerError> {
+        self.put(&self.paused_path, &paused).await
     }
 
-    fn resume(&self) -> BoxFuture<'_, Result<bool, LedgerError>> {
-        Box::pin(async { self.remove(&self.paused_path).await })
+    /// Resumes automatic failover. Returns whether it was paused.
+    pub async fn resume(&self) -> Result<bool, LedgerError> {
+        self.remove(&self.paused_path).await
     }
 
-    fn paused(&self) -> BoxFuture<'_, Result<Option<Pause>, LedgerError>> {
-        Box::pin(async {
-            let found = self.read(&self.paused_path).await?;
-            Ok(found.map(|znode| Pause::read(&znode.data, znode.mtime_ms)))
-        })
+    /// Returns the pause record, if automatic failover is paused.
+    pub async fn paused(&self) -> Result<Option<Pause>, LedgerError> {
+        let found = self.read(&self.paused_path).await?;
+        Ok(found.map(|znode| Pause::read(&znode.data, znode.mtime_ms)))
     }
 
-    fn confirm_fenced(&self, confirmation: Confirmation) -> BoxFuture<'_, Result<(), LedgerError>> {
-        Box::pin(async move { self.leave_confirmation(&confirmation).await })
+    /// Stores an operator's confirmation that a NameNode is down. Fails with
+    /// [`BreadcrumbChanged`](LedgerError::BreadcrumbChanged) if the confirmation is not for the
+    /// current breadcrumb.
+    pub async fn confirm_fenced(&self, confirmation: Confirmation) -> Result<(), LedgerError> {
+        self.leave_confirmation(&confirmation).await
     }
 
-    fn confirmation(&self) -> BoxFuture<'_, Result<Option<Confirmation>, LedgerError>> {
-        Box::pin(async {
-            let path = &self.confirmed_path;
-            Ok(self.read(path).await?.and_then(|znode| readable(path, &znode)))
-        })
+    /// Returns the unused fencing confirmation, if there is one. It may refer to an old breadcrumb.
+    pub async fn confirmation(&self) -> Result<Option<Confirmation>, LedgerError> {
+        let path = &self.confirmed_path;
+        Ok(self.read(path).await?.and_then(|znode| readable(path, &znode)))
     }
 
-    fn take_confirmation(
+    /// Consumes the fencing confirmation for this version of the breadcrumb, so that no other node
+    /// can use it. A confirmation for another breadcrumb is never consumed.
+    pub async fn take_confirmation(
         &self,
         breadcrumb_version: i32,
-    ) -> BoxFuture<'_, Result<Option<Confirmation>, LedgerError>> {
-        Box::pin(self.take(breadcrumb_version))
+    ) -> Result<Option<Confirmation>, LedgerError> {
+        self.take(breadcrumb_version).await
     }
 
-    fn note_failure(
-        &self,
-        failure: Option<NameNodeFailure>,
-    ) -> BoxFuture<'_, Result<(), LedgerError>> {
-        Box::pin(async move {
-            match failure {
-                Some(failure) => self.put(&self.failed_path, &failure).await,
-                None => self.remove(&self.failed_path).await.map(drop),
-            }
-        })
+    /// Records why and when the active NameNode failed, for the record of the next failover. `None`
+    /// means that the NameNode is healthy again.
+    pub async fn note_failure(&self, failure: Option<NameNodeFailure>) -> Result<(), LedgerError> {
+        match failure {
+            Some(failure) => self.put(&self.failed_path, &failure).await,
+            None => self.remove(&self.failed_path).await.map(drop),
+        }
     }
 
-    fn promise_self_fencing(&self, own: &ActiveNode) -> BoxFuture<'_, Result<(), LedgerError>> {
-        let own = own.clone();
-        Box::pin(async move { self.leases.offer(&own, None).await })
-    }
-
-    fn withdraw_self_fencing(&self) -> BoxFuture<'_, Result<(), LedgerError>> {
-        Box::pin(self.leases.delete())
-    }
-
-    fn is_self_fencing(&self, node: &ActiveNode) -> BoxFuture<'_, Result<bool, LedgerError>> {
-        let node = node.clone();
-        Box::pin(async move { Ok(self.leases.record_of(&node).await?.is_some()) })
-    }
-
-    fn rely_on_self_fencing(&self, old: &ActiveNode) -> BoxFuture<'_, Result<bool, LedgerError>> {
-        let old = old.clone();
-        Box::pin(async move {
-            Ok(self.leases.rely(&old, since_boot(), Duration::ZERO).await?.is_some())
-        })
-    }
-
-    fn changed(
-        &self,
-        seen: OperatorRequests,
-    ) -> BoxFuture<'_, Result<OperatorRequests, LedgerError>> {
-        Box::pin(async move { self.wait_for_change(&seen).await })
+    /// Waits until the pause or the confirmation differs from `seen`, and returns both. A change is
+    /// noticed at once, or within seconds if its notification is lost.
+    pub async fn changed(&self, seen: OperatorRequests) -> Result<OperatorRequests, LedgerError> {
+        self.wait_for_change(&seen).await
     }
 }
 

@@ -20,7 +20,6 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use client::Transport;
-use futures_util::future::BoxFuture;
 use hadoop_ipc::net::{self, TcpStream};
 use lease_age::RecordSightings;
 use sasl::Sasl;
@@ -28,7 +27,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::mpsc;
 use tracing::{debug, warn};
 
-use super::{AclEntry, AuthEntry, LockError, LockService, LockSession, SessionEvent};
+use super::{AclEntry, AuthEntry, LockError, SessionEvent};
 use crate::settings::{ControllerSettings, StartFailure, StorePasswords, ZooKeeperSettings};
 use crate::types::locked;
 
@@ -210,15 +209,17 @@ impl ZooKeeperLock {
         Ok(Administration::new(self.session().await?, self.operation_retries))
     }
 
-    /// Opens a session, as [`LockService::open`] does.
+    /// Opens a session, within one session timeout.
+    ///
+    /// This makes a single attempt, and the caller decides whether to retry. `ConnectionLoss` means
+    /// that the ensemble was not reached in time.
     pub async fn session(&self) -> Result<ZooKeeperSession, LockError> {
         ZooKeeperSession::open(&self.ensemble, self.paths.clone(), self.acl.clone()).await
     }
-}
 
-impl LockService for ZooKeeperLock {
-    fn open(&self) -> BoxFuture<'_, Result<Arc<dyn LockSession>, LockError>> {
-        Box::pin(async { Ok(Arc::new(self.session().await?) as Arc<dyn LockSession>) })
+    /// Like [`Self::session`], for a session that several tasks share.
+    pub async fn open(&self) -> Result<Arc<ZooKeeperSession>, LockError> {
+        self.session().await.map(Arc::new)
     }
 }
 

@@ -2,21 +2,26 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use futures_util::future::BoxFuture;
 use hadoop_process::task;
 use tokio::sync::mpsc;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::{Client, CreateMode, ElectionPaths, Ensemble, Operation, Znodes};
-use crate::coordination::ledger_api::Ledger;
+use crate::clock;
 use crate::coordination::zookeeper::lease_store::LeaseStore;
 use crate::coordination::zookeeper::ledger::ZooKeeperLedger;
-use crate::coordination::{
-    AclEntry, Breadcrumb, LockError, LockOwner, LockSession, SessionEvent, SessionId,
-};
+use crate::coordination::{AclEntry, Breadcrumb, LockError, LockOwner, SessionEvent, SessionId};
+use crate::engine::time;
 use crate::types::locked;
 
-/// A session with ZooKeeper. Dropping this value closes the session in the background.
+/// One session with the ensemble. A lock that the session creates is deleted when the session ends.
+///
+/// Every request completes within [`ZooKeeperSession::timeout`]. `ConnectionLoss` means that the request
+/// could not be sent or that its response was lost. Such a request may have been executed, or may
+/// still be executed, so check the owner or the version before you continue. Dropping a future does
+/// not undo its request.
+///
+/// Dropping this value closes the session in the background.
 #[derive(Debug)]
 pub struct ZooKeeperSession {
     pub(super) znodes: Znodes,
@@ -69,132 +74,160 @@ impl ZooKeeperSession {
     }
 }
 
-impl LockSession for ZooKeeperSession {
-    fn id(&self) -> SessionId {
+impl ZooKeeperSession {
+    /// Returns the session ID.
+    pub fn id(&self) -> SessionId {
         self.client().id()
     }
 
-    fn timeout(&self) -> Duration {
+    /// Returns the session timeout that the ensemble granted. The session expires after this long
+    /// without contact.
+    pub fn timeout(&self) -> Duration {
         self.client().timeout()
     }
 
-    fn last_contact(&self) -> Instant {
+    /// Returns the send time of the last request that the ZooKeeper leader acknowledged.
+    ///
+    /// The session is valid for [`ZooKeeperSession::timeout`] after the returned time, minus a margin.
+    /// The margin is needed because a server reports its live sessions to the leader only every
+    /// half tick (1 s by default), and may crash before the next report.
+    pub fn last_contact(&self) -> Instant {
         self.client().last_contact()
     }
 
-    fn last_commit(&self) -> Option<Instant> {
+    /// Returns the send time of the last write that a quorum of servers committed for this session.
+    ///
+    /// This is stronger evidence than [`ZooKeeperSession::last_contact`]. A leader that has been replaced
+    /// responds to `sync` until it notices that (ZOOKEEPER-1675), but cannot commit a write.
+    pub fn last_commit(&self) -> Option<Instant> {
         self.client().last_commit()
     }
 
-    fn parent_exists(&self) -> BoxFuture<'_, Result<bool, LockError>> {
-        Box::pin(async { Ok(self.client().exists(&self.paths().parent).await?.is_some()) })
+    /// Returns how long the session is guaranteed to stay valid. During that time, no other session
+    /// can take a lock that this session holds.
+    pub fn validity_left(&self) -> Duration {
+        time::validity_left(self.timeout(), clock::elapsed(self.last_contact().into()))
     }
 
-    fn create_lock(&self, data: Bytes) -> BoxFuture<'_, Result<(), LockError>> {
-        Box::pin(async move {
-            let path = &self.paths().lock;
-            let acl = &self.znodes.acl;
-            self.client().create(path, &data, acl, CreateMode::Ephemeral).await
-        })
+    /// Whether the parent znode of the lock and the breadcrumb exists.
+    pub async fn parent_exists(&self) -> Result<bool, LockError> {
+        Ok(self.client().exists(&self.paths().parent).await?.is_some())
     }
 
-    fn restore_lock(&self, data: Bytes) -> BoxFuture<'_, Result<(), LockError>> {
-        Box::pin(async move {
-            let ElectionPaths { parent, lock, breadcrumb } = self.paths();
-            let client = self.client();
-            let acl = &self.znodes.acl;
-            let stays = CreateMode::Persistent;
-            let mode = CreateMode::Ephemeral;
-            for ancestor in self.paths().components().into_iter().filter(|path| path != parent) {
-                match client.create(ancestor, b"", acl, stays).await {
-                    // ZooKeeper checks the permission first, so it can return `NoAuth` for an
-                    // ancestor that already exists.
-                    Ok(()) | Err(LockError::NodeExists | LockError::NoAuth) => {}
-                    Err(error) => return Err(error),
-                }
+    /// Takes the lock. Fails with `NodeExists` if the lock is already taken. The holder may be this
+    /// session, if the response to an earlier attempt was lost.
+    pub async fn create_lock(&self, data: Bytes) -> Result<(), LockError> {
+        let path = &self.paths().lock;
+        let acl = &self.znodes.acl;
+        self.client().create(path, &data, acl, CreateMode::Ephemeral).await
+    }
+
+    /// Recreates the parent znode after the ensemble has lost it. The lock and the breadcrumb are
+    /// created in the same transaction, so that there is never a free lock without a breadcrumb. If
+    /// the parent znode exists, this only takes the lock.
+    pub async fn restore_lock(&self, data: Bytes) -> Result<(), LockError> {
+        let ElectionPaths { parent, lock, breadcrumb } = self.paths();
+        let client = self.client();
+        let acl = &self.znodes.acl;
+        let stays = CreateMode::Persistent;
+        let mode = CreateMode::Ephemeral;
+        for ancestor in self.paths().components().into_iter().filter(|path| path != parent) {
+            match client.create(ancestor, b"", acl, stays).await {
+                // ZooKeeper checks the permission first, so it can return `NoAuth` for an
+                // ancestor that already exists.
+                Ok(()) | Err(LockError::NodeExists | LockError::NoAuth) => {}
+                Err(error) => return Err(error),
             }
-            let operations = [
-                Operation::Create { path: parent, data: b"", acl, mode: stays },
-                Operation::Create { path: breadcrumb, data: &data, acl, mode: stays },
-                Operation::Create { path: lock, data: &data, acl, mode },
-            ];
-            match client.multi(&operations).await {
-                Err(LockError::NodeExists) => self.create_lock(data).await,
-                created => created,
-            }
-        })
-    }
-
-    fn stat_lock(&self) -> BoxFuture<'_, Result<Option<LockOwner>, LockError>> {
-        Box::pin(self.read_lock_owner())
-    }
-
-    fn read_lock(&self) -> BoxFuture<'_, Result<Option<Bytes>, LockError>> {
-        Box::pin(async { Ok(self.znodes.read(&self.paths().lock).await?.map(|lock| lock.data)) })
-    }
-
-    fn read_breadcrumb(&self) -> BoxFuture<'_, Result<Option<Breadcrumb>, LockError>> {
-        Box::pin(async {
-            let read = self.znodes.read(&self.paths().breadcrumb).await?;
-            Ok(read.map(|znode| Breadcrumb { data: znode.data, version: znode.version }))
-        })
-    }
-
-    fn write_breadcrumb(
-        &self,
-        data: Bytes,
-        expected: Option<i32>,
-    ) -> BoxFuture<'_, Result<(), LockError>> {
-        let path = &self.paths().breadcrumb;
-        match expected {
-            None => Box::pin(self.znodes.create(path, data)),
-            Some(_) => Box::pin(self.znodes.write(path, data, expected)),
+        }
+        let operations = [
+            Operation::Create { path: parent, data: b"", acl, mode: stays },
+            Operation::Create { path: breadcrumb, data: &data, acl, mode: stays },
+            Operation::Create { path: lock, data: &data, acl, mode },
+        ];
+        match client.multi(&operations).await {
+            Err(LockError::NodeExists) => self.create_lock(data).await,
+            created => created,
         }
     }
 
-    fn delete_breadcrumb(&self, version: i32) -> BoxFuture<'_, Result<(), LockError>> {
-        Box::pin(self.znodes.delete(&self.paths().breadcrumb, Some(version)))
+    /// Returns the lock's owner, if any. The next change to the lock is reported as an event.
+    pub async fn stat_lock(&self) -> Result<Option<LockOwner>, LockError> {
+        self.read_lock_owner().await
     }
 
-    fn mark_lock(&self, data: Bytes) -> BoxFuture<'_, Result<(), LockError>> {
-        Box::pin(self.znodes.write(&self.paths().lock, data, Some(0)))
+    /// Returns the data that the holder wrote into the lock.
+    pub async fn read_lock(&self) -> Result<Option<Bytes>, LockError> {
+        Ok(self.znodes.read(&self.paths().lock).await?.map(|lock| lock.data))
     }
 
-    fn take_over(
+    /// Returns the breadcrumb, if there is one.
+    pub async fn read_breadcrumb(&self) -> Result<Option<Breadcrumb>, LockError> {
+        let read = self.znodes.read(&self.paths().breadcrumb).await?;
+        Ok(read.map(|znode| Breadcrumb { data: znode.data, version: znode.version }))
+    }
+
+    /// Creates the breadcrumb if `expected` is `None`, else replaces that version of it.
+    pub async fn write_breadcrumb(
         &self,
         data: Bytes,
-        breadcrumb_version: i32,
-    ) -> BoxFuture<'_, Result<(), LockError>> {
-        Box::pin(async move {
-            let ElectionPaths { lock, breadcrumb, .. } = self.paths();
-            let data = &data[..];
-            let acl = &self.znodes.acl;
-            let mode = CreateMode::Ephemeral;
-            let version = Some(breadcrumb_version);
-            let operations = [
-                Operation::SetData { path: breadcrumb, data, version },
-                Operation::Delete { path: lock, version: Some(LockOwner::MARKED) },
-                Operation::Create { path: lock, data, acl, mode },
-            ];
-            self.client().multi(&operations).await
-        })
+        expected: Option<i32>,
+    ) -> Result<(), LockError> {
+        let path = &self.paths().breadcrumb;
+        match expected {
+            None => self.znodes.create(path, data).await,
+            Some(_) => self.znodes.write(path, data, expected).await,
+        }
     }
 
-    fn events(&self) -> mpsc::UnboundedReceiver<SessionEvent> {
+    /// Deletes the breadcrumb if it has this version.
+    pub async fn delete_breadcrumb(&self, version: i32) -> Result<(), LockError> {
+        self.znodes.delete(&self.paths().breadcrumb, Some(version)).await
+    }
+
+    /// Marks this session's lock by writing the same data again. [`ZooKeeperSession::take_over`] accepts
+    /// only a marked lock, which distinguishes it from a newly created lock.
+    pub async fn mark_lock(&self, data: Bytes) -> Result<(), LockError> {
+        self.znodes.write(&self.paths().lock, data, Some(0)).await
+    }
+
+    /// Takes a marked lock from another session and writes the breadcrumb in one transaction, so
+    /// that the lock is never free. Fails with `BadVersion` or `NoNode` if the lock is not marked
+    /// or the breadcrumb has changed. This call does not set a watch on the new lock.
+    pub async fn take_over(&self, data: Bytes, breadcrumb_version: i32) -> Result<(), LockError> {
+        let ElectionPaths { lock, breadcrumb, .. } = self.paths();
+        let data = &data[..];
+        let acl = &self.znodes.acl;
+        let mode = CreateMode::Ephemeral;
+        let version = Some(breadcrumb_version);
+        let operations = [
+            Operation::SetData { path: breadcrumb, data, version },
+            Operation::Delete { path: lock, version: Some(LockOwner::MARKED) },
+            Operation::Create { path: lock, data, acl, mode },
+        ];
+        self.client().multi(&operations).await
+    }
+
+    /// Returns a receiver for the session's events. Receivers returned by later calls get no
+    /// events.
+    pub fn events(&self) -> mpsc::UnboundedReceiver<SessionEvent> {
         let events = locked(&self.events).take();
         events.unwrap_or_else(|| mpsc::unbounded_channel().1)
     }
 
-    fn ledger(&self) -> Arc<dyn Ledger> {
-        Arc::new(ZooKeeperLedger::new(self.znodes()))
+    /// Returns the ledger of the nameservice. The ledger uses this session, and is unusable after
+    /// the session ends.
+    pub fn ledger(&self) -> ZooKeeperLedger {
+        ZooKeeperLedger::new(self.znodes())
     }
 
-    fn lease_store(&self) -> Option<LeaseStore> {
-        Some(LeaseStore::new(self.znodes()))
+    /// Returns the self-fencing znodes.
+    pub fn lease_store(&self) -> LeaseStore {
+        LeaseStore::new(self.znodes())
     }
 
-    fn close(&self) -> BoxFuture<'_, ()> {
-        Box::pin(self.client().close())
+    /// Ends the session and releases the lock at once, if the ensemble can be reached.
+    pub async fn close(&self) {
+        self.client().close().await
     }
 }
 

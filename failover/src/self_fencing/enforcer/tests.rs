@@ -1,12 +1,10 @@
 //! Tests which signals the enforcer sends to a real process.
 
 use super::*;
-use crate::coordination::LockService;
-use crate::coordination::memory::MemoryEnsemble;
 use crate::self_fencing::tests::ProcessState::{Exited, Running, Suspended};
 use crate::self_fencing::tests::{
-    ChildNameNode, HIGHER_EPOCH, HOUR, OWN_EPOCH, ThreadLog, active_holder, epochs, expired_lease,
-    valid_lease,
+    ChildNameNode, HIGHER_EPOCH, HOUR, OWN_EPOCH, TestZooKeeper, ThreadLog, active_holder, epochs,
+    expired_lease, valid_lease,
 };
 
 impl LeaseEnforcer {
@@ -34,12 +32,16 @@ fn journal_nodes() -> Vec<String> {
 
 /// Returns the state of a controller whose session stays valid during the test.
 async fn election(role: LocalRole) -> ElectionState {
-    ElectionState { role, ..active_holder(MemoryEnsemble::new(HOUR).open().await.unwrap()) }
+    let zookeeper = TestZooKeeper::start().await;
+    zookeeper.ensemble.put(&zookeeper.paths.lock, b"");
+    let session = zookeeper.session().await;
+    session.lease_store().confirm_session().await;
+    ElectionState { role, ..active_holder(session) }
 }
 
-/// Returns the state of a controller that has taken the lock, but whose session may have expired.
+/// Returns the state of a controller that has taken the lock, but has no committed write to prove it.
 async fn unconfirmed_holder() -> ElectionState {
-    active_holder(MemoryEnsemble::new(Duration::ZERO).open().await.unwrap())
+    active_holder(TestZooKeeper::start().await.session().await)
 }
 
 struct Fixture {

@@ -151,9 +151,9 @@ struct Fixture {
     namenode: ChildNameNode,
     journal: FakeJournal,
     zookeeper: TestZooKeeper,
-    session: Arc<dyn LockSession>,
+    session: Arc<ZooKeeperSession>,
     /// The session of the standby's controller, which is registered as a candidate.
-    peer: Arc<dyn LockSession>,
+    peer: Arc<ZooKeeperSession>,
     conf_dir: TempDir,
     failed_renewals: Cell<u32>,
     log: ThreadLog,
@@ -173,7 +173,7 @@ impl Fixture {
         zookeeper.promote(&keeper.own);
         keeper.enforcer.update(active_holder(Arc::clone(&session)));
         let peer = zookeeper.session().await;
-        peer.lease_store().unwrap().register_candidate(&keeper.settings.peers[0].id).await.unwrap();
+        peer.lease_store().register_candidate(&keeper.settings.peers[0].id).await.unwrap();
         let failed_renewals = Cell::new(0);
         Self { keeper, namenode, journal, zookeeper, session, peer, conf_dir, failed_renewals, log }
     }
@@ -187,7 +187,7 @@ impl Fixture {
     }
 
     fn store(&self) -> LeaseStore {
-        self.session.lease_store().unwrap()
+        self.session.lease_store()
     }
 
     /// Runs one round of the renewal loop.
@@ -224,7 +224,7 @@ impl Fixture {
 
     /// Makes the standby's controller rely on the lease record.
     async fn rely(&self) {
-        let store = self.peer.lease_store().unwrap();
+        let store = self.peer.lease_store();
         store.rely(&self.keeper.own, since_boot(), Duration::ZERO).await.unwrap().unwrap();
     }
 

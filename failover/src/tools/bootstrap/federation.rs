@@ -19,8 +19,8 @@ use super::plan::{
 };
 use super::survey::{Survey, read_lock};
 use crate::cluster::TOOL_REQUEST_TIMEOUT;
+use crate::coordination::LockError;
 use crate::coordination::zookeeper::{ElectionPaths, Znodes};
-use crate::coordination::{LockError, LockSession};
 use crate::evidence::namespace_info;
 use crate::namenode::{FaultKind, NameNode, rpc_target};
 use crate::tools::Context;

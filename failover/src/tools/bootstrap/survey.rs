@@ -10,10 +10,10 @@ use hadoop_ipc::client::ClientError;
 
 use super::plan::{FormatLock, Journals};
 use crate::cluster::TOOL_REQUEST_TIMEOUT;
+use crate::coordination::LockError;
 use crate::coordination::zookeeper::{
     AncestorAcls, ElectionPaths, Znodes, ZooKeeperLock, ZooKeeperSession,
 };
-use crate::coordination::{LockError, LockSession};
 use crate::namenode::{CallOptions, NameNode, rpc_target};
 use crate::settings::ControllerSettings;
 

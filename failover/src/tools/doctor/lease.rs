@@ -17,7 +17,6 @@ use hadoop_process::tools::time::now_ms;
 use tokio::time::timeout;
 
 use crate::cluster::{NameserviceSnapshot, TOOL_REQUEST_TIMEOUT, open};
-use crate::coordination::LockSession;
 use crate::coordination::zookeeper::lease_store::LeaseStore;
 use crate::evidence::{JournalQuorum, journal_of_lease, namespace_info};
 use crate::fence::Fencer;
@@ -83,7 +82,7 @@ pub(super) async fn predict(
         view.election.as_ref().map_err(unchecked)?;
         let calls = context.calls().map_err(unchecked)?;
         let session = open(settings).await.map_err(unchecked)?;
-        let store = session.lease_store().ok_or_else(|| unchecked("the session has ended"))?;
+        let store = session.lease_store();
         let prediction = DryRun { context, settings, view, active, calls, store }.run().await;
         session.close().await;
         prediction

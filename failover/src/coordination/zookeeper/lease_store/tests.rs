@@ -6,7 +6,7 @@ use std::sync::Arc;
 use futures_util::FutureExt;
 
 use super::*;
-use crate::coordination::LockSession;
+use crate::coordination::zookeeper::ZooKeeperSession;
 use crate::self_fencing::tests::{HOUR, TestZooKeeper};
 
 const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
@@ -47,7 +47,7 @@ fn other_nodes() -> [ActiveNode; 2] {
 /// session, so that ZooKeeper executes their requests in a known order.
 struct Fixture {
     zookeeper: TestZooKeeper,
-    session: Arc<dyn LockSession>,
+    session: Arc<ZooKeeperSession>,
     store: LeaseStore,
     active: ActiveNode,
 }
@@ -56,7 +56,7 @@ impl Fixture {
     async fn new() -> Self {
         let zookeeper = TestZooKeeper::start().await;
         let session = zookeeper.session().await;
-        let store = session.lease_store().unwrap();
+        let store = session.lease_store();
         let active = node("nn1", "host1");
         zookeeper.promote(&active);
         store.offer(&active, None).await.unwrap();
@@ -209,7 +209,7 @@ async fn a_candidate_must_register_again_after_its_earlier_session_has_ended() {
     let test = Fixture::new().await;
     let id = &test.active.id;
     let restarted = test.zookeeper.session().await;
-    let store = restarted.lease_store().unwrap();
+    let store = restarted.lease_store();
     test.store.register_candidate(id).await.unwrap();
     store.register_candidate(id).await.unwrap();
     test.session.close().await;

@@ -9,7 +9,7 @@ impl Fixture {
             advance(HOUR * 2 / 5).await;
             self.session.stat_lock().await.unwrap();
         }
-        assert!(!self.session.lease_left().is_zero());
+        assert!(!self.session.validity_left().is_zero());
     }
 }
 

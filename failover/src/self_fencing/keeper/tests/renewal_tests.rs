@@ -78,7 +78,7 @@ async fn a_standby_measures_the_age_of_the_record_with_its_own_clock() {
     let active = ActiveNode { id, ..test.keeper.own.clone() };
     test.lose_lock();
     test.zookeeper.promote(&active);
-    test.peer.lease_store().unwrap().offer(&active, None).await.unwrap();
+    test.peer.lease_store().offer(&active, None).await.unwrap();
     test.maintain().await;
     // The record was seen before now, so it is just too old. ZooKeeper's clock has not advanced.
     let max_age = HOUR * 3 / 2 + Duration::from_secs(20);

@@ -3,7 +3,6 @@
 use std::error::Error;
 use std::time::Duration;
 
-use failover::coordination::LockSession;
 use failover::coordination::ledger::{Confirmation, Pause};
 use failover::coordination::zookeeper::{ZooKeeperLock, ZooKeeperSession};
 use failover::namenode::{CallOptions, FaultKind};

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use failover::coordination::zookeeper::{ZooKeeperLock, ZooKeeperSession};
-use failover::coordination::{LockError, LockSession, SessionEvent};
+use failover::coordination::{LockError, SessionEvent};
 use failover::settings::ControllerSettings;
 use failover::types::{ActiveNode, ServiceState};
 use tokio::sync::{mpsc, oneshot, watch};

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use failover::coordination::LockSession;
 use failover::coordination::ledger::{Confirmation, Pause};
+use failover::coordination::zookeeper::ZooKeeperSession;
 use failover::types::{ActiveNode, Health, NameNodeId};
 
 use super::*;
@@ -43,7 +43,7 @@ fn a_controller_started_while_paused_does_not_join() {
 }
 
 /// Records a confirmation that the NameNode in the breadcrumb is fenced.
-async fn record_confirmation(world: &World, namenode: NameNodeId) -> Arc<dyn LockSession> {
+async fn record_confirmation(world: &World, namenode: NameNodeId) -> Arc<ZooKeeperSession> {
     let session = world.open_session().await;
     let record = Confirmation {
         by: "ann".to_owned(),

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use failover::controller::ControllerHandle;
-use failover::coordination::LockService;
 use failover::coordination::ledger::FailoverRecord;
 use failover::coordination::zookeeper::ZooKeeperLock;
 use failover::daemon::{Daemon, Exit};

@@ -2,8 +2,7 @@
 
 use std::sync::{Arc, LazyLock};
 
-use failover::coordination::zookeeper::ZooKeeperLock;
-use failover::coordination::{LockService, LockSession};
+use failover::coordination::zookeeper::{ZooKeeperLock, ZooKeeperSession};
 use failover::settings::ControllerSettings;
 use failover::types::ActiveNode;
 use test_support::fault::{Fault, Packets, Peers, Shutdown};
@@ -81,7 +80,7 @@ impl World {
         controller
     }
 
-    pub(super) async fn open_session(&self) -> Arc<dyn LockSession> {
+    pub(super) async fn open_session(&self) -> Arc<ZooKeeperSession> {
         ZooKeeperLock::new(&self.settings(NN1).zookeeper).unwrap().open().await.unwrap()
     }
 
