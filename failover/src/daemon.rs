@@ -24,25 +24,25 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout, timeout_at};
 use tracing::{error, info, warn};
 
-use crate::controller::{
-    ControllerExit, ControllerHandle, EventLoop, EventLoopParts, NameNodes, Peers,
-    keep_lock_of_silent_namenode,
-};
-use crate::coordination::zookeeper::{ZooKeeperLock, ZooKeeperSession};
 use crate::daemon_settings::{DaemonSettings, HTTP_PART};
-use crate::engine::{self, EvidencePolicy, Stop};
-use crate::http::StatusServer;
+use crate::election::{self as engine, EvidencePolicy, Stop};
+use crate::monitor::http::StatusServer;
+use crate::monitor::overview::{FencingTests, Reporter, credentials};
 use crate::namenode::{
     CallOptions, HealthMonitor, HealthReport, HealthSettings, NameNode, ThreadDump, rpc_target,
 };
-use crate::overview::{FencingTests, Reporter, credentials};
 use crate::rpc::{Admins, PROTOCOL, Reports, ZkfcProtocol, closed_port, server_options};
+use crate::runtime::{
+    ControllerExit, ControllerHandle, EventLoop, EventLoopParts, NameNodes, Peers,
+    keep_lock_of_silent_namenode,
+};
 use crate::self_fencing::{LeaseEnforcer, LeaseKeeper, RunningKeeper, watchdog};
 use crate::settings::{
     ControllerSettings, LOCAL_PAGES, STATUS_HTTP_ADDRESS, StartFailure, ZKFC_PORT,
     ZooKeeperSettings, pages_for_local_users, pages_for_others,
 };
 use crate::types::ServiceState;
+use crate::zookeeper::{ZooKeeperLock, ZooKeeperSession};
 
 /// The reason why the process exits. The exit statuses match those of Hadoop's ZKFC.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

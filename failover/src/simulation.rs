@@ -9,7 +9,7 @@ use futures_util::future::BoxFuture;
 use rustix::process::Signal;
 use tokio::sync::mpsc;
 
-use crate::engine::Reason;
+use crate::election::Reason;
 
 /// A step of the controller that a simulation cannot see from the outside.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use bytes::Bytes;
-use failover::coordination::zookeeper::{
-    AncestorAcls, Client, CreateMode, Ensemble, ZooKeeperLock, ZooKeeperSession,
-};
-use failover::coordination::{AclEntry, AuthEntry, LockError, SessionEvent};
 use failover::settings::ZooKeeperSettings;
 use failover::types::{ActiveNode, NameNodeId};
+use failover::zookeeper::{
+    AclEntry, AncestorAcls, AuthEntry, Client, CreateMode, Ensemble, LockError, SessionEvent,
+    ZooKeeperLock, ZooKeeperSession,
+};
 use system_tests::process::WorkDir;
 use system_tests::zookeeper::{Chroot, TICK, start_proxy};
 use test_support::zookeeper::SimulatedEnsemble;

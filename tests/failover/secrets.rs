@@ -293,7 +293,7 @@ impl Leaks {
             while let Some(path) = paths.pop() {
                 let read = tokio::try_join!(client.get_data(&path), client.get_children(&path));
                 // The lock comes and goes while fencing fails.
-                if matches!(read, Err(failover::coordination::LockError::NoNode)) {
+                if matches!(read, Err(failover::zookeeper::LockError::NoNode)) {
                     continue;
                 }
                 let ((data, _), children) = read?;

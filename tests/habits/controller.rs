@@ -5,9 +5,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use failover::coordination::AclEntry;
-use failover::coordination::zookeeper::{Client, CreateMode, Ensemble};
 use failover::settings::ZooKeeperSettings;
+use failover::zookeeper::{AclEntry, Client, CreateMode, Ensemble};
 use hadoop_process::host::ports::ZKFC;
 use hadoop_proto::Message;
 use hadoop_proto::common::HaServiceStateProto;

@@ -12,10 +12,11 @@ use hadoop_ipc::kerberos::Service;
 use hadoop_process::command_line::BUILD;
 use tracing::{error, info, warn};
 
-use crate::coordination::zookeeper::{Administration, AncestorAcls, Refusals, ZooKeeperLock};
-use crate::coordination::{LockError, LockOwner};
 use crate::daemon::{Daemon, Exit, run_watchdog, stop_signal};
 use crate::settings::{ControllerSettings, NameNodeSettings, StartFailure};
+use crate::zookeeper::{
+    Administration, AncestorAcls, LockError, LockOwner, Refusals, ZooKeeperLock,
+};
 
 pub use arguments::{Action, Arguments, FormatRequest, USAGE, confirm};
 pub(crate) use arguments::{FORMAT, JAVA_ARGUMENTS, format_command};

@@ -59,6 +59,7 @@ mod methods;
 mod options;
 mod process;
 mod report;
+pub(crate) mod sequence;
 mod shell;
 mod shell_check;
 mod ssh;

@@ -13,11 +13,11 @@ use tracing::{error, info, warn};
 
 use super::lease::{Epochs, Lease, LeaseAction};
 use crate::clock::{self, since_boot};
-use crate::coordination::zookeeper::ZooKeeperSession;
-use crate::engine::LocalRole;
-use crate::engine::time::validity_left;
+use crate::election::LocalRole;
+use crate::election::time::validity_left;
 use crate::namenode::{NameNodeProcess, Suspension};
 use crate::types::locked;
+use crate::zookeeper::ZooKeeperSession;
 
 /// The time within which SIGSTOP must take effect.
 const SIGNAL_TIMEOUT: Duration = Duration::from_secs(1);

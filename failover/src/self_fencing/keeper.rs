@@ -30,15 +30,14 @@ use super::enforcer::LeasedNameNode;
 use super::lease::{Epochs, Lease, is_majority, is_no_weaker};
 use super::{ElectionState, LeaseEnforcer};
 use crate::clock::since_boot;
-use crate::coordination::LockError;
-use crate::coordination::ledger::LedgerError;
-use crate::coordination::zookeeper::ZooKeeperSession;
-use crate::coordination::zookeeper::lease_store::{LeaseStore, LeaseTerms};
 use crate::daemon_settings::DaemonSettings;
-use crate::evidence::{JournalQuorum, journal_of_lease};
+use crate::journals::{JournalQuorum, journal_of_lease};
 use crate::namenode::{CallOptions, NameNode, NameNodeProcess, rpc_target};
 use crate::simulation;
 use crate::types::{ActiveNode, ServiceState, locked};
+use crate::zookeeper::lease_store::{LeaseStore, LeaseTerms};
+use crate::zookeeper::ledger::LedgerError;
+use crate::zookeeper::{LockError, ZooKeeperSession};
 
 /// The maximum delay in detecting an expired lease.
 const TICK_INTERVAL: Duration = Duration::from_millis(250);

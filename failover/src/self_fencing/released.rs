@@ -6,8 +6,8 @@ use std::fs;
 use test_support::fixtures::{assert_has_values, fixture, json_fixture, record};
 
 use super::tests::TestZooKeeper;
-use crate::coordination::zookeeper::lease_store::LeaseTerms;
 use crate::types::{ActiveNode, NameNodeId};
+use crate::zookeeper::lease_store::LeaseTerms;
 
 const FIXTURE: &str = "znodes/zkfc-rs/self-fencing";
 const RECORD_PATH: &str = "/hadoop-ha/ns/zkfc-rs/self-fencing";

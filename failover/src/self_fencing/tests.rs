@@ -21,11 +21,11 @@ use tokio::time::Instant;
 use super::ElectionState;
 use super::lease::{Epochs, Lease};
 use crate::clock::since_boot;
-use crate::coordination::zookeeper::{ElectionPaths, ZooKeeperLock, ZooKeeperSession};
-use crate::engine::LocalRole;
+use crate::election::LocalRole;
 use crate::namenode::NameNodeProcess;
 use crate::settings::ZooKeeperSettings;
 use crate::types::ActiveNode;
+use crate::zookeeper::{ElectionPaths, ZooKeeperLock, ZooKeeperSession};
 
 /// The real time after which a test stops waiting and fails.
 const TEST_TIMEOUT: Duration = Duration::from_secs(120);

@@ -28,8 +28,8 @@ use super::enforcer::LeasedNameNode;
 use super::keeper::start_ticker;
 use super::lease::LEASE_TTL;
 use super::{LeaseEnforcer, LeaseKeeper};
-use crate::coordination::zookeeper::ZooKeeperLock;
 use crate::simulation;
+use crate::zookeeper::ZooKeeperLock;
 
 /// The process name of the watchdog. It does not overlap with the controller's name, so that
 /// `pkill` and process monitors match only the controller.

@@ -10,12 +10,12 @@ use hadoop_ipc::kerberos::{KerberosError, Login};
 use hadoop_process::logging::without_error_codes;
 use hadoop_security::{Authentication, simple_user};
 
-use crate::cluster::{Members, NameserviceSnapshot, TOOL_REQUEST_TIMEOUT, open};
-use crate::coordination::ledger::{LedgerError, ZooKeeperLedger};
+use crate::monitor::cluster::{Members, NameserviceSnapshot, TOOL_REQUEST_TIMEOUT, open};
+use crate::monitor::overview::{ClusterSnapshot, Collector, Reader, credentials};
 use crate::namenode::CallOptions;
-use crate::overview::{ClusterSnapshot, Collector, Reader, credentials};
 use crate::settings::{NameserviceSettings, local_kerberos_options, local_namenode};
 use crate::types::NameNodeId;
+use crate::zookeeper::ledger::{LedgerError, ZooKeeperLedger};
 
 /// The context that all tools share.
 #[derive(Debug)]

@@ -14,7 +14,7 @@ use serde_json::json;
 use tokio::time::sleep;
 
 use super::Context;
-use crate::cluster::TOOL_REQUEST_TIMEOUT;
+use crate::monitor::cluster::TOOL_REQUEST_TIMEOUT;
 use crate::namenode::{CallOptions, longest_transition, rpc_target};
 use crate::rpc::PeerController;
 use crate::settings::{NameNodeSettings, timing};
@@ -274,7 +274,7 @@ mod tests {
     use hadoop_health::model::{JournalNodeInfo, PollError, PollErrorKind};
 
     use super::*;
-    use crate::cluster::tests::{healthy, nn1_down};
+    use crate::monitor::cluster::tests::{healthy, nn1_down};
 
     #[test]
     fn a_busy_standby_is_ready_after_its_first_pass_that_includes_a_roll() {

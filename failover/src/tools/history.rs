@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::Context;
 use super::context::{with_ledger, write_output};
-use crate::coordination::ledger::{FailoverRecord, Outcome};
+use crate::zookeeper::ledger::{FailoverRecord, Outcome};
 
 /// Show the recorded failovers, newest first.
 ///
@@ -142,8 +142,8 @@ fn time(ms: Option<u64>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::coordination::ledger::Phases;
     use crate::types::NameNodeId;
+    use crate::zookeeper::ledger::Phases;
 
     #[test]
     fn each_failover_is_a_row_and_its_reasons_follow() {

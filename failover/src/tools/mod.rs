@@ -27,8 +27,8 @@ pub use context::Context;
 /// The state of a cluster, for the tools.
 pub mod cluster {
     #[cfg(test)]
-    pub(super) use crate::cluster::tests;
-    pub use crate::cluster::{
+    pub(super) use crate::monitor::cluster::tests;
+    pub use crate::monitor::cluster::{
         ElectionView, Member, MemberFault, Members, NodeRecord, Role, Version, servers_of,
     };
 }

@@ -10,8 +10,8 @@ use tokio::net::lookup_host;
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::Context;
-use crate::http::StatusServer;
-use crate::overview::{Observer, Reader};
+use crate::monitor::http::StatusServer;
+use crate::monitor::overview::{Observer, Reader};
 use crate::settings::{LOCAL_PAGES, NameserviceSettings, pages_for_others};
 
 /// Serve the overview page and metrics for any running HA cluster.

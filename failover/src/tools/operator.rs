@@ -15,10 +15,10 @@ use super::Context;
 use super::cluster::{ElectionView, NodeRecord};
 use super::context::with_ledger;
 use crate::cli::confirm;
-use crate::cluster::TOOL_REQUEST_TIMEOUT;
-use crate::coordination::ledger::{Confirmation, Pause};
+use crate::monitor::cluster::TOOL_REQUEST_TIMEOUT;
 use crate::namenode::{NameNode, ServiceStatus};
 use crate::types::{NameNodeId, ServiceState};
+use crate::zookeeper::ledger::{Confirmation, Pause};
 
 /// Pause automatic failover until `resume` is run.
 ///

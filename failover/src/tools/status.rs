@@ -16,8 +16,8 @@ use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use super::Context;
-use crate::cluster::{ElectionView, Member, Members, NameserviceSnapshot, NodeRecord};
-use crate::overview::{ClusterSnapshot, Reader};
+use crate::monitor::cluster::{ElectionView, Member, Members, NameserviceSnapshot, NodeRecord};
+use crate::monitor::overview::{ClusterSnapshot, Reader};
 use crate::settings::NameserviceSettings;
 
 const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";

@@ -1,8 +1,8 @@
 use std::fs;
 use std::time::Duration;
 
-use failover::coordination::ledger::Outcome;
-use failover::engine::Stop;
+use failover::election::Stop;
+use failover::zookeeper::ledger::Outcome;
 use tempfile::TempDir;
 
 use crate::{LOCK, LONG_SESSION_TIMEOUT, Node, World, until};

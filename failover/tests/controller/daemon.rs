@@ -1,9 +1,9 @@
 use std::sync::Arc;
 
-use failover::coordination::zookeeper::ZooKeeperLock;
 use failover::daemon::Daemon;
-use failover::http::StatusSource;
+use failover::runtime::status::StatusSource;
 use failover::types::ActiveNode;
+use failover::zookeeper::ZooKeeperLock;
 
 use crate::{BREADCRUMB, LOCK, LONG_SESSION_TIMEOUT, World, until};
 

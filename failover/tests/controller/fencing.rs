@@ -1,7 +1,7 @@
 use std::path::Path;
 
-use failover::coordination::ledger::Outcome;
 use failover::types::{ActiveNode, NameNodeId};
+use failover::zookeeper::ledger::Outcome;
 
 use crate::{BREADCRUMB, GRACEFUL_TIMEOUT, LONG_SESSION_TIMEOUT, World};
 

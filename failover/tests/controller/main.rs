@@ -12,17 +12,15 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use failover::controller::{
-    ControllerExit, ControllerHandle, EventLoop, EventLoopParts, NameNodes,
-};
-use failover::coordination::ledger::FailoverRecord;
-use failover::coordination::zookeeper::ZooKeeperLock;
-use failover::engine;
-use failover::http::{ControllerStatus, StatusSource};
+use failover::election as engine;
 use failover::namenode::{CallOptions, HealthMonitor, HealthSettings, NameNode};
 use failover::rpc::{Admins, ZkfcProtocol, server_options};
+use failover::runtime::status::{ControllerStatus, StatusSource};
+use failover::runtime::{ControllerExit, ControllerHandle, EventLoop, EventLoopParts, NameNodes};
 use failover::settings::ControllerSettings;
 use failover::types::{ActiveNode, NameNodeId};
+use failover::zookeeper::ZooKeeperLock;
+use failover::zookeeper::ledger::FailoverRecord;
 use hadoop_conf::{Configuration, Environment};
 use hadoop_ipc::client::Target;
 use hadoop_ipc::server::Server;

@@ -2,9 +2,10 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use failover::http::{ControllerStatus, Counters, StatusServer, StatusSource};
+use failover::monitor::http::StatusServer;
 use failover::namenode::{ThreadDump, ThreadDumpError};
 use failover::rpc::Reports;
+use failover::runtime::status::{ControllerStatus, Counters, StatusSource};
 use failover::types::{Health, NameNodeId, ServiceState};
 use futures_util::future::BoxFuture;
 use hadoop_health::model::{ClusterInfo, ControllerReport};

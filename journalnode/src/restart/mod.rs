@@ -29,7 +29,7 @@ mod model_tests;
 mod namenodes;
 mod probe;
 mod quorum;
-mod reach_test;
+mod reach_check;
 mod resumption;
 mod roll_requester;
 mod schedule;

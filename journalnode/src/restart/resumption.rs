@@ -10,7 +10,7 @@ use tracing::info;
 use super::namenodes::NameNodes;
 use super::probe::QuorumProbe;
 use super::quorum::{ClaimVerdict, QuorumState};
-use super::reach_test::{Purpose, REACH_TIMEOUT};
+use super::reach_check::{Purpose, REACH_TIMEOUT};
 use super::writer_reach::WriterReach;
 use crate::journal::Journal;
 

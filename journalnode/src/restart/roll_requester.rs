@@ -11,7 +11,7 @@ use tracing::{debug, info, warn};
 use super::namenodes::{NameNodes, RollError};
 use super::probe::QuorumProbe;
 use super::quorum::{Member, MemberState, QuorumState, WriterState};
-use super::reach_test::Purpose;
+use super::reach_check::Purpose;
 use super::schedule::{RollCheck, RollSchedule};
 use super::writer_reach::WriterReach;
 use crate::journal::Journal;

@@ -7,7 +7,7 @@ use tokio::time::sleep;
 use super::namenodes::{NameNodes, RollError};
 use super::probe::QuorumProbe;
 use super::quorum::{Member, QuorumState, WriterState};
-use super::reach_test::Purpose;
+use super::reach_check::Purpose;
 use super::writer_reach::WriterReach;
 
 /// The time within which a NameNode normally completes an edit log roll.

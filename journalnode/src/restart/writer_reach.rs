@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 use super::namenodes::{NameNodes, RollError};
 use super::probe::QuorumProbe;
 use super::quorum::{Member, QuorumState};
-use super::reach_test::{Purpose, ReachStep, ReachTest};
+use super::reach_check::{Purpose, ReachStep, ReachTest};
 
 const FIRST_POLL_INTERVAL: Duration = Duration::from_millis(25);
 const MAX_POLL_INTERVAL: Duration = Duration::from_millis(250);

@@ -4,9 +4,8 @@ use std::path::Path;
 
 use anyhow::{Result, ensure};
 use bytes::Bytes;
-use failover::coordination::LockError;
-use failover::coordination::zookeeper::{Client, Stat};
 use failover::settings::{SaslLogin, ZooKeeperSettings};
+use failover::zookeeper::{Client, LockError, Stat};
 use system_tests::process::WorkDir;
 use system_tests::zookeeper::{Logins, ZooKeeperServer};
 

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
-use failover::coordination::zookeeper::CreateMode;
+use failover::zookeeper::CreateMode;
 use system_tests::hadoop::FailoverControllerKind::{self, Java, Rust};
 use system_tests::hadoop::Site;
 use system_tests::process::{WorkDir, wait_until};

@@ -3,8 +3,7 @@
 use std::process::Command;
 
 use anyhow::{Result, ensure};
-use failover::coordination::AclEntry;
-use failover::coordination::zookeeper::{Client, CreateMode};
+use failover::zookeeper::{AclEntry, Client, CreateMode};
 use system_tests::process::{PortLease, built_binary};
 
 use crate::fixture::{

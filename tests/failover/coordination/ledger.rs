@@ -1,12 +1,11 @@
 //! The ledger in ZooKeeper: failover history, pauses and fencing confirmations.
 
 use anyhow::{Context, Result, ensure};
-use failover::coordination::LockError;
-use failover::coordination::ledger::{
+use failover::types::NameNodeId;
+use failover::zookeeper::ledger::{
     Confirmation, FailoverRecord, History, LedgerError, Outcome, Paused, Phases, Standing,
 };
-use failover::coordination::zookeeper::{ZooKeeperLock, ZooKeeperSession};
-use failover::types::NameNodeId;
+use failover::zookeeper::{LockError, ZooKeeperLock, ZooKeeperSession};
 use system_tests::zookeeper::ZooKeeperEnsemble;
 use tokio::time::timeout;
 

@@ -4,9 +4,8 @@ use std::time::Instant;
 
 use anyhow::{Result, ensure};
 use bytes::Bytes;
-use failover::coordination::zookeeper::{CreateMode, Operation};
-use failover::coordination::{LockError, SessionEvent};
 use failover::types::ActiveNode;
+use failover::zookeeper::{CreateMode, LockError, Operation, SessionEvent};
 use system_tests::process::PortLease;
 use system_tests::zookeeper::start_proxy;
 

@@ -5,8 +5,8 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use failover::coordination::{LockError, SessionEvent};
 use failover::settings::ZooKeeperSettings;
+use failover::zookeeper::{LockError, SessionEvent};
 use system_tests::process::WorkDir;
 use system_tests::zookeeper::{ZooKeeperEnsemble, ZooKeeperServer, start_proxy};
 

@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use failover::coordination::zookeeper::Ensemble;
 use failover::settings::{TlsFiles, ZooKeeperSettings};
+use failover::zookeeper::Ensemble;
 use system_tests::process::WorkDir;
 use system_tests::zookeeper::{Authority, ZooKeeperServer};
 use tokio::sync::mpsc::unbounded_channel;

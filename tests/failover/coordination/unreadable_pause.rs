@@ -1,8 +1,7 @@
 //! The ACL of the pause znode denies access to the controller.
 
 use anyhow::ensure;
-use failover::coordination::AclEntry;
-use failover::coordination::zookeeper::CreateMode;
+use failover::zookeeper::{AclEntry, CreateMode};
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::Site;
 use system_tests::process::{WorkDir, wait_until};

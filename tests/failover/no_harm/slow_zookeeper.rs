@@ -5,7 +5,7 @@ use std::fs;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use failover::coordination::ledger::FailoverRecord;
+use failover::zookeeper::ledger::FailoverRecord;
 use serde_json::Value;
 use system_tests::compare::Daemons;
 use system_tests::ha::{QUORUM, UserHosts};

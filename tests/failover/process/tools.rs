@@ -1,7 +1,7 @@
 //! `zkfc-rs status`, `history`, `pause`, `resume` and `confirm-fenced` beside a real ensemble.
 
 use anyhow::{Context, Result, ensure};
-use failover::coordination::ledger::{FailoverRecord, Outcome};
+use failover::zookeeper::ledger::{FailoverRecord, Outcome};
 use serde_json::Value;
 use system_tests::process::WorkDir;
 use system_tests::zookeeper::ZooKeeperEnsemble;
@@ -94,10 +94,7 @@ async fn one_member_down(ensemble: &mut ZooKeeperEnsemble, tool: &Zkfc) -> Resul
     ensemble.heal()
 }
 
-async fn dead_host(
-    tool: &Zkfc,
-    winner: &failover::coordination::zookeeper::ZooKeeperSession,
-) -> Result<()> {
+async fn dead_host(tool: &Zkfc, winner: &failover::zookeeper::ZooKeeperSession) -> Result<()> {
     let text = tool.stdout(1, &["status"]).await?;
     ensure!(
         text.contains("No NameNode is active") && text.contains("must be fenced before another"),

@@ -4,9 +4,9 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
-use failover::coordination::LockError;
 use failover::fence::{FenceOptions, FenceTarget, Fencer};
 use failover::types::{ActiveNode, NameNodeId};
+use failover::zookeeper::LockError;
 use hadoop_conf::{Configuration, Environment};
 use system_tests::cluster::Cluster;
 use system_tests::hadoop::http_body;

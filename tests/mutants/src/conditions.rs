@@ -15,12 +15,12 @@ use crate::edit::{self, Edit};
 
 /// The prefixes of the paths of the decision code.
 const DECISION_CODE: [&str; 8] = [
-    "failover/src/engine/controller/",
+    "failover/src/election/controller/",
     "failover/src/self_fencing/",
-    "failover/src/coordination/zookeeper/lease_",
-    "failover/src/controller/takeover_delay.rs",
-    "failover/src/controller/fencing",
-    "failover/src/controller/peer/mod.rs",
+    "failover/src/zookeeper/lease_",
+    "failover/src/runtime/takeover_delay.rs",
+    "failover/src/runtime/fence_attempt",
+    "failover/src/runtime/peer/mod.rs",
     "failover/src/fence/fencer.rs",
     "journalnode/src/restart/",
 ];
@@ -79,7 +79,7 @@ impl Condition {
 
 /// Returns the file and the edit that run each step of the election engine as a pure step.
 pub(crate) fn engine_edit() -> Result<(String, Edit)> {
-    const FILE: &str = "failover/src/engine/controller/mod.rs";
+    const FILE: &str = "failover/src/election/controller/mod.rs";
     const SIGNATURE: &str = "(&mut self, now: Time, event: Event) -> Step {";
     let found = edit::find(&copy::read(FILE)?, &format!("fn handle{SIGNATURE}")).pop();
     let range =

@@ -1,7 +1,7 @@
 use std::time::UNIX_EPOCH;
 
-use failover::coordination::ledger::History;
 use failover::types::ActiveNode;
+use failover::zookeeper::ledger::History;
 use journalnode_log::editlog::{
     Checkpoint, HEADER_BYTES, Record, Records, Scan, ScanError, scan, scan_from, verify,
 };

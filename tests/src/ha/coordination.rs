@@ -2,10 +2,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use failover::coordination::zookeeper::{Client, ElectionPaths, Ensemble};
-use failover::coordination::{AuthEntry, LockError};
 use failover::settings::ZooKeeperSettings;
 use failover::types::ActiveNode;
+use failover::zookeeper::{AuthEntry, Client, ElectionPaths, Ensemble, LockError};
 use tokio::runtime::Runtime;
 use tokio::sync::mpsc::unbounded_channel;
 

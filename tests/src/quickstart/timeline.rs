@@ -1,7 +1,7 @@
 use std::fmt;
 
 use anyhow::{Context, Result, ensure};
-use failover::coordination::ledger::FailoverRecord;
+use failover::zookeeper::ledger::FailoverRecord;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
@@ -90,8 +90,8 @@ impl fmt::Display for Timeline {
 
 #[cfg(test)]
 mod tests {
-    use failover::coordination::ledger::{Outcome, Phases};
     use failover::types::NameNodeId;
+    use failover::zookeeper::ledger::{Outcome, Phases};
 
     use super::*;
 

@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, ensure};
-use failover::coordination::ledger::FailoverRecord;
 use failover::settings::STATUS_HTTP_ADDRESS;
+use failover::zookeeper::ledger::FailoverRecord;
 
 use super::{Commands, Front, Timeline};
 use crate::cluster::Load;

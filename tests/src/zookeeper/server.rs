@@ -8,9 +8,8 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use failover::coordination::AclEntry;
-use failover::coordination::zookeeper::{CreateMode, Ensemble};
 use failover::settings::ZooKeeperSettings;
+use failover::zookeeper::{AclEntry, CreateMode, Ensemble};
 use rustix::process::Signal;
 use tokio::sync::mpsc::unbounded_channel;
 

@@ -27,14 +27,14 @@ use tokio::sync::watch;
 use tokio::time::advance;
 
 use super::*;
-use crate::coordination::zookeeper::lease_store::LeaseRecord;
-use crate::engine::LocalRole;
+use crate::election::LocalRole;
 use crate::self_fencing::tests::ProcessState::{Exited, Running, Suspended};
 use crate::self_fencing::tests::{
     ChildNameNode, HIGHER_EPOCH, HOUR, OWN_EPOCH, TestZooKeeper, ThreadLog, active_holder, epochs,
     expired_lease, until, valid_lease,
 };
 use crate::settings::ControllerSettings;
+use crate::zookeeper::lease_store::LeaseRecord;
 
 /// The JournalNodes with which the controller starts.
 const CONFIGURED: Range<usize> = 0..3;

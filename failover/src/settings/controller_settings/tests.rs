@@ -5,8 +5,8 @@ use hadoop_conf::{Environment, GenericOptions};
 
 use super::super::host::tests::Table;
 use super::*;
-use crate::coordination::AclEntry;
 use crate::settings::SaslLogin;
+use crate::zookeeper::AclEntry;
 
 const NN1: &str = "10.0.0.1";
 const NN2: &str = "10.0.0.2";

@@ -14,17 +14,16 @@ use hadoop_health::web::HttpClient;
 use http_body_util::{BodyExt, Limited};
 use tokio::time::timeout;
 
+use super::inventory::{Survey, read_lock};
 use super::plan::{
     FederationFacts, FormatLock, OtherJournal, OtherNameservice, OtherZnodes, Proposal, Servers,
 };
-use super::survey::{Survey, read_lock};
-use crate::cluster::TOOL_REQUEST_TIMEOUT;
-use crate::coordination::LockError;
-use crate::coordination::zookeeper::{ElectionPaths, Znodes};
-use crate::evidence::namespace_info;
+use crate::journals::namespace_info;
+use crate::monitor::cluster::TOOL_REQUEST_TIMEOUT;
 use crate::namenode::{FaultKind, NameNode, rpc_target};
 use crate::tools::Context;
 use crate::types::NameNodeId;
+use crate::zookeeper::{ElectionPaths, LockError, Znodes};
 
 const MAX_ERROR_PAGE_BYTES: usize = 64 << 10;
 

@@ -6,9 +6,9 @@
 
 mod directories;
 mod federation;
+mod inventory;
 mod plan;
 mod start_check;
-mod survey;
 
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
@@ -23,14 +23,14 @@ use hadoop_conf::journal_nodes::SharedJournal;
 use hadoop_conf::keys::SHARED_EDITS_DIR;
 use hadoop_conf::nameservices::{shared_journal, suffixed_key};
 use hadoop_process::tools::{ToolExit, report};
+use inventory::{LockChange, Survey};
 use plan::{ClusterIdStep, Facts, Step, choose_cluster_id, next_step};
-use survey::{LockChange, Survey};
 use tokio::time::sleep;
 
 use super::Context;
-use crate::coordination::zookeeper::ZooKeeperLock;
 use crate::settings::{ControllerSettings, StartFailure};
 use crate::types::NameNodeId;
+use crate::zookeeper::ZooKeeperLock;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 

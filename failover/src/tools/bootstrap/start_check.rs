@@ -6,8 +6,8 @@ use hadoop_health::model::{AccessResult, Sources, StartObstacle};
 use hadoop_health::poll::{ClusterAccess, JournalPoller, Reader};
 use hadoop_health::web::Credentials;
 
-use super::survey::Survey;
-use crate::cluster::{LocalHost, NameDirectories};
+use super::inventory::Survey;
+use crate::monitor::cluster::{LocalHost, NameDirectories};
 
 /// Fails if the NameNode is known to be unable to start. Otherwise returns whether every
 /// JournalNode could be checked; an outage of the journal must not prevent a start.

@@ -7,7 +7,7 @@ use hadoop_process::tools::time;
 use tokio::time::timeout;
 
 use super::Finding;
-use crate::cluster::TOOL_REQUEST_TIMEOUT;
+use crate::monitor::cluster::TOOL_REQUEST_TIMEOUT;
 use crate::settings::NameserviceSettings;
 
 const AREA: &str = "clocks";

@@ -6,7 +6,7 @@ use hadoop_health::model::NameserviceInfo;
 use tokio::task::spawn_blocking;
 
 use super::Finding;
-use crate::cluster::TOOL_REQUEST_TIMEOUT;
+use crate::monitor::cluster::TOOL_REQUEST_TIMEOUT;
 use crate::settings::keys::AUTOMATIC_FAILOVER;
 use crate::settings::{NameNodeSettings, NameserviceSettings, ZooKeeperSettings};
 use crate::tools::Context;

@@ -16,13 +16,13 @@ use hadoop_ipc::net::resolve;
 use hadoop_process::tools::time::now_ms;
 use tokio::time::timeout;
 
-use crate::cluster::{NameserviceSnapshot, TOOL_REQUEST_TIMEOUT, open};
-use crate::coordination::zookeeper::lease_store::LeaseStore;
-use crate::evidence::{JournalQuorum, journal_of_lease, namespace_info};
 use crate::fence::Fencer;
+use crate::journals::{JournalQuorum, journal_of_lease, namespace_info};
+use crate::monitor::cluster::{NameserviceSnapshot, TOOL_REQUEST_TIMEOUT, open};
 use crate::namenode::CallOptions;
 use crate::settings::{NameNodeSettings, NameserviceSettings};
 use crate::tools::Context;
+use crate::zookeeper::lease_store::LeaseStore;
 
 /// A record that is this old has missed many renewals, unless the clocks differ.
 const RECORD_TTL: Duration = Duration::from_secs(20);

@@ -31,18 +31,18 @@ use hadoop_security::{
 };
 
 use super::Context;
-use crate::cluster::NameserviceSnapshot;
-use crate::coordination::zookeeper::ZooKeeperLock;
 use crate::daemon::listen_address;
 use crate::daemon_settings::is_self_fencing_enabled;
 use crate::fence::Fencer;
-use crate::overview::Reader;
+use crate::monitor::cluster::NameserviceSnapshot;
+use crate::monitor::overview::Reader;
 use crate::rpc::Admins;
 use crate::settings::{
     ControllerSettings, NameserviceSettings, STATUS_HTTP_ADDRESS, StartFailure, StorePasswords,
     ZKFC_PORT, ZooKeeperSettings,
 };
 use crate::types::NameNodeId;
+use crate::zookeeper::ZooKeeperLock;
 
 pub use hadoop_health::checks::finding::{Finding, Verdict};
 

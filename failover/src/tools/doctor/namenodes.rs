@@ -105,7 +105,7 @@ mod tests {
     #[test]
     fn only_a_standby_that_lags_far_behind_is_reported() {
         let findings = |state, lag| {
-            let mut overview = crate::cluster::tests::healthy().info;
+            let mut overview = crate::monitor::cluster::tests::healthy().info;
             overview.namenodes[1].role = Ok(state);
             overview.namenodes[1].progress.as_mut().unwrap().lag_txns = Some(lag);
             check_lag(&overview).collect::<Vec<_>>()

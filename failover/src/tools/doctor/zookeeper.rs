@@ -8,14 +8,13 @@ use hadoop_conf::HostPort;
 use hadoop_health::model::{NameserviceInfo, PollErrorKind, Step};
 
 use super::Finding;
-use crate::cluster::{
+use crate::monitor::cluster::{
     ElectionView, Member, MemberFault, Members, NameserviceSnapshot, NodeRecord, Version, data_dir,
 };
-use crate::coordination::zookeeper::Ensemble;
-use crate::coordination::{AclEntry, redact_acl};
 use crate::settings::NameserviceSettings;
 use crate::settings::keys::SESSION_TIMEOUT;
 use crate::types::ActiveNode;
+use crate::zookeeper::{AclEntry, Ensemble, redact_acl};
 
 const ENSEMBLE: &str = "zookeeper";
 

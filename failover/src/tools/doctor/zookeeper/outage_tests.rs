@@ -9,8 +9,8 @@ use hadoop_health::model::{
 };
 
 use super::check_znodes;
-use crate::cluster::tests::healthy;
-use crate::cluster::{NameserviceSnapshot, NodeRecord};
+use crate::monitor::cluster::tests::healthy;
+use crate::monitor::cluster::{NameserviceSnapshot, NodeRecord};
 use crate::tools::doctor::tests::healthy_cluster;
 
 const HOSTS: [&str; 4] = ["nn01", "nn02", "nn03", "client"];

@@ -4,7 +4,7 @@
 use std::mem::discriminant;
 use std::time::Duration;
 
-use failover::engine::Reason;
+use failover::election::Reason;
 use failover::simulation::ControllerEvent::Other;
 use test_support::fault::{Fault, Role, Shutdown};
 use test_support::fencing::Fencing;

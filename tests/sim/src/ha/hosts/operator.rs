@@ -3,12 +3,12 @@
 use std::error::Error;
 use std::time::Duration;
 
-use failover::coordination::ledger::{Confirmation, Pause};
-use failover::coordination::zookeeper::{ZooKeeperLock, ZooKeeperSession};
 use failover::namenode::{CallOptions, FaultKind};
 use failover::rpc::PeerController;
 use failover::settings::ControllerSettings;
 use failover::types::NameNodeId;
+use failover::zookeeper::ledger::{Confirmation, Pause};
+use failover::zookeeper::{ZooKeeperLock, ZooKeeperSession};
 use hadoop_conf::Configuration;
 use hadoop_ipc::client::Target;
 use hadoop_process::tools::time::now_ms;

@@ -3,8 +3,8 @@
 use std::cell::RefCell;
 use std::time::Duration;
 
-use failover::coordination::ledger::History;
 use failover::types::ActiveNode;
+use failover::zookeeper::ledger::History;
 use hadoop_ipc::net::listen;
 use test_support::fault::{Fault, Outage, Role, Server};
 use test_support::zookeeper::SimulatedEnsemble;

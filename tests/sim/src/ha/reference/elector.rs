@@ -5,10 +5,9 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use bytes::Bytes;
-use failover::coordination::zookeeper::{ZooKeeperLock, ZooKeeperSession};
-use failover::coordination::{LockError, SessionEvent};
 use failover::settings::ControllerSettings;
 use failover::types::{ActiveNode, ServiceState};
+use failover::zookeeper::{LockError, SessionEvent, ZooKeeperLock, ZooKeeperSession};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 

@@ -1,7 +1,7 @@
 //! Tests of becoming active.
 
-use failover::coordination::ledger::{FailoverRecord, Outcome};
 use failover::types::ActiveNode;
+use failover::zookeeper::ledger::{FailoverRecord, Outcome};
 
 use super::*;
 

@@ -1,6 +1,6 @@
 //! Tests of ZooKeeper outages and data loss.
 
-use failover::coordination::ledger::Outcome;
+use failover::zookeeper::ledger::Outcome;
 
 use super::*;
 use crate::ha::kernel::Freeze;

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
-use failover::coordination::ledger::Outcome;
+use failover::zookeeper::ledger::Outcome;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use hadoop_ipc::call::class_name;

@@ -1,7 +1,7 @@
 //! Tests of fencing an old active NameNode.
 
-use failover::coordination::ledger::Outcome;
 use failover::types::{ActiveNode, NameNodeId};
+use failover::zookeeper::ledger::Outcome;
 use test_support::fault::Peers;
 
 use super::*;

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use failover::coordination::ledger::{Confirmation, Pause};
-use failover::coordination::zookeeper::ZooKeeperSession;
 use failover::types::{ActiveNode, Health, NameNodeId};
+use failover::zookeeper::ZooKeeperSession;
+use failover::zookeeper::ledger::{Confirmation, Pause};
 
 use super::*;
 

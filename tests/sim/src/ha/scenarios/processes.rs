@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use failover::controller::ControllerHandle;
-use failover::coordination::ledger::FailoverRecord;
-use failover::coordination::zookeeper::ZooKeeperLock;
 use failover::daemon::{Daemon, Exit};
-use failover::http::{ControllerStatus, StatusSource};
+use failover::runtime::ControllerHandle;
+use failover::runtime::status::{ControllerStatus, StatusSource};
 use failover::settings::ControllerSettings;
 use failover::types::ActiveNode;
+use failover::zookeeper::ZooKeeperLock;
+use failover::zookeeper::ledger::FailoverRecord;
 use tokio::sync::{mpsc, oneshot};
 
 use super::*;

@@ -2,9 +2,9 @@
 
 use std::sync::{Arc, LazyLock};
 
-use failover::coordination::zookeeper::{ZooKeeperLock, ZooKeeperSession};
 use failover::settings::ControllerSettings;
 use failover::types::ActiveNode;
+use failover::zookeeper::{ZooKeeperLock, ZooKeeperSession};
 use test_support::fault::{Fault, Packets, Peers, Shutdown};
 use test_support::schedule::{Schedule, TimedFault};
 use test_support::zookeeper::{SimulatedEnsemble, ZnodeSnapshot};

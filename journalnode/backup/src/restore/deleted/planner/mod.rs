@@ -4,7 +4,7 @@
 //! 1. [`removal`] finds the operations that removed something.
 //! 2. [`window`] collects the edits that concern their paths, and [`history`] replays those edits.
 //!    The history knows where each file was at any transaction, and therefore in any snapshot.
-//! 3. [`survey`] lists what was removed, and finds a source for each entry.
+//! 3. [`sources`] lists what was removed, and finds a source for each entry.
 //! 4. [`losses`] presents the result, so that the operator can choose.
 //! 5. [`newer`] lists the files that could mix with the old files.
 //! 6. [`placement`] chooses targets that mix nothing, and [`steps`] fills them.
@@ -27,8 +27,8 @@ mod pattern;
 mod placement;
 mod removal;
 mod renames;
+mod sources;
 mod steps;
-mod survey;
 #[cfg(test)]
 mod tests;
 mod window;
@@ -56,7 +56,7 @@ pub(crate) use self::steps::{Action, Entry, Step};
 use journalnode_log::editlog::operation::Change;
 use journalnode_log::types::TxId;
 
-use self::survey::Surveyor;
+use self::sources::Surveyor;
 use self::window::{LOOKBACK_MS, Reach, Window};
 use crate::archive::{Edit, PathMap};
 

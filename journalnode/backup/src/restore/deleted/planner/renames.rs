@@ -5,7 +5,7 @@ use journalnode_log::types::TxId;
 
 use super::files::Files;
 use super::history::{AssumedRename, Origin};
-use super::survey::Surveyor;
+use super::sources::Surveyor;
 
 /// Returns the last rename whose target has turned out to be an existing directory. Marks the
 /// inodes of the later renames that cannot be decided.

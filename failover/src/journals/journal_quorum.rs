@@ -1,0 +1,419 @@
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures_util::StreamExt;
+use futures_util::future::try_join_all;
+use futures_util::stream::FuturesUnordered;
+use hadoop_conf::journal_nodes::SharedJournal;
+use hadoop_conf::{HostPort, QuorumJournalUri};
+use hadoop_health::model::TEST_DISK_METHOD;
+use hadoop_health::overview::JournalReport;
+use hadoop_ipc::net::resolve;
+use hadoop_proto::hdfs::{NamespaceInfoProto, VersionRequestProto, VersionResponseProto};
+use hadoop_proto::qjournal::{
+    GetEditLogManifestRequestProto, GetEditLogManifestResponseProto, GetJournalStateRequestProto,
+    GetJournalStateResponseProto, JournalIdProto, NewEpochRequestProto, NewEpochResponseProto,
+};
+use hadoop_proto::{JsonProto, Required};
+use tokio::time::{Instant, sleep, timeout_at};
+
+use super::node_report::{HadoopNodes, NodeReport};
+use crate::election::JournalNodeCount;
+use crate::namenode::{BoundedClient, CallOptions, Fault, FaultKind, rpc_target};
+use crate::settings::{Host, SystemHost};
+
+const PROTOCOL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtocol";
+
+/// The timeout of each call.
+/// If the epoch cannot be raised in time, the attempt uses neither the lease nor evidence. The
+/// configured fencing methods still run.
+const CALL_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The pause before an unavailable JournalNode is called again, while the quorum is undecided.
+const RETRY_INTERVAL: Duration = Duration::from_millis(500);
+
+/// The substring of an error message that indicates that the JournalNode has already promised the
+/// requested epoch or a higher one (`Journal.newEpoch`).
+const STALE_EPOCH_ERROR: &str = "<= last promise";
+
+/// The maximum number of attempts to obtain a higher epoch when racing with another writer.
+const MAX_EPOCH_ATTEMPTS: usize = 3;
+
+/// The JournalNodes of a shared journal, used to fence the journal's writer.
+pub(crate) struct JournalQuorum {
+    uri: SharedJournal,
+    options: CallOptions,
+    clients: Vec<BoundedClient>,
+    journal: JournalIdProto,
+    nameservice: String,
+}
+
+impl JournalQuorum {
+    /// Creates a quorum that has no clients yet. `moved` resolves the JournalNodes and creates the
+    /// clients.
+    pub(crate) fn new(uri: &SharedJournal, nameservice: &str, options: &CallOptions) -> Self {
+        Self {
+            uri: uri.clone(),
+            options: options.clone().without_retries().for_journalnodes(),
+            clients: Vec::new(),
+            journal: JournalIdProto { identifier: uri.written.journal_id.clone() },
+            nameservice: nameservice.to_owned(),
+        }
+    }
+
+    /// Returns a quorum with clients for the same journal on other JournalNodes.
+    pub(crate) async fn relocated(&self, uri: SharedJournal) -> Option<Self> {
+        let options = self.options.clone();
+        let journal = self.journal.clone();
+        let nameservice = self.nameservice.clone();
+        Self { uri, options, clients: Vec::new(), journal, nameservice }.moved().await.ok()?
+    }
+
+    /// Resolves the JournalNodes again, and returns a quorum with clients for the current nodes.
+    /// Returns `None` if the nodes have not changed.
+    pub(crate) async fn moved(&self) -> Result<Option<Self>, String> {
+        let uri = self.uri.resolve_apart().await.map_err(|why| why.to_string())?;
+        let targets: Vec<_> = uri.journal_nodes.iter().map(rpc_target).collect();
+        if self.clients.iter().map(BoundedClient::target).eq(&targets) {
+            return Ok(None);
+        }
+        let client = |target| BoundedClient::new(PROTOCOL, target, &self.options);
+        Ok(Some(Self {
+            clients: targets.into_iter().map(client).collect(),
+            uri: self.uri.clone(),
+            options: self.options.clone(),
+            journal: self.journal.clone(),
+            nameservice: self.nameservice.clone(),
+        }))
+    }
+
+    /// Returns the address of the journal, as it was configured.
+    pub(crate) fn uri(&self) -> &QuorumJournalUri {
+        &self.uri.written
+    }
+
+    /// Returns the addresses of the JournalNodes, in the order in which their epochs are returned.
+    pub(crate) fn nodes(&self) -> Vec<String> {
+        self.clients.iter().map(|client| client.target().to_string()).collect()
+    }
+
+    /// Fails if so many JournalNodes are definitely unavailable that no majority remains. Such a node
+    /// is unreachable, or reports that it cannot write or is shutting down. A JournalNode counts as
+    /// available if it denies access to this caller or its name does not resolve, because the
+    /// NameNode may have different credentials or may still have the address.
+    pub(crate) async fn check_available(
+        self,
+        limit: Duration,
+        hadoop_nodes: &HadoopNodes,
+    ) -> Result<(), String> {
+        let this = self.moved().await.ok().flatten().unwrap_or(self);
+        let call = async |index: usize, delay: Option<Duration>| {
+            if let Some(delay) = delay {
+                sleep(delay).await;
+            }
+            let node = &this.clients[index];
+            let obstacle = match this.report(node, limit, hadoop_nodes).await {
+                Ok(report) => report.obstacle.map(|why| format!("{}: {why}", node.target())),
+                Err(fault) => is_unreachable(&fault).then(|| fault.to_string()),
+            };
+            (index, obstacle)
+        };
+        let total = this.clients.len();
+        let mut calls: FuturesUnordered<_> = (0..total).map(|index| call(index, None)).collect();
+        let mut available = 0;
+        let mut faults = BTreeMap::new();
+        while let Some((index, obstacle)) = calls.next().await {
+            match obstacle {
+                Some(obstacle) => {
+                    faults.insert(index, obstacle);
+                    // This node may return long before the call to a hung node times out.
+                    calls.push(call(index, Some(RETRY_INTERVAL)));
+                }
+                None => {
+                    faults.remove(&index);
+                    available += 1;
+                }
+            }
+            if available > total / 2 {
+                break;
+            } else if total - faults.len() <= total / 2 {
+                let count = faults.len();
+                let faults = faults.into_values().collect::<Vec<_>>().join("; ");
+                return Err(format!("{count} of {total} JournalNodes are unavailable ({faults})"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Counts the JournalNodes that show in time that they can write, until the count allows a
+    /// failover at a stop. A node that denies access to this caller counts too.
+    pub(crate) async fn count_available(self, limit: Duration) -> JournalNodeCount {
+        let deadline = Instant::now() + limit;
+        let Ok(Ok(Some(this))) = timeout_at(deadline, self.moved()).await else {
+            let configured = self.uri().journal_nodes.len();
+            return JournalNodeCount { configured, ..JournalNodeCount::default() };
+        };
+        let addresses_if_available = async |node: &BoundedClient| {
+            let target = node.target();
+            match tokio::join!(this.can_write(node, limit), resolve(&target.host, target.port)) {
+                (Ok(false), _) => None,
+                (Err(fault), _) if fault.kind != FaultKind::AccessDenied => None,
+                (_, addresses) => addresses.ok(),
+            }
+        };
+        let mut calls = FuturesUnordered::new();
+        for node in &this.clients {
+            calls.push(addresses_if_available(node));
+        }
+        let mut count = JournalNodeCount { configured: calls.len(), ..JournalNodeCount::default() };
+        let host = SystemHost::default();
+        while !count.allows_failover_at_stop()
+            && let Ok(Some(addresses)) = timeout_at(deadline, calls.next()).await
+        {
+            match addresses {
+                Some(all) if all.iter().any(|it| host.is_local(it.ip())) => count.on_this_host += 1,
+                Some(_) => count.on_other_hosts += 1,
+                None => {}
+            }
+        }
+        count
+    }
+
+    /// Whether the node can write the journal. A node with a hung disk still reports its state, so
+    /// the node is asked for a test write too.
+    async fn can_write(&self, node: &BoundedClient, limit: Duration) -> Result<bool, Fault> {
+        let report = self.report(node, limit, &HadoopNodes::default()).await?;
+        if report.obstacle.is_some() || report.lacks_journal {
+            return Ok(false);
+        }
+        if report.is_from_hadoop {
+            return Ok(true);
+        }
+        match self.probe::<JsonProto>(node, limit, TEST_DISK_METHOD).await {
+            Err(fault) if !is_unknown_method(&fault) => Err(fault),
+            _ => Ok(true),
+        }
+    }
+
+    /// Returns what the node reports about itself. Hadoop's JournalNode shows only that it responds
+    /// and has the journal.
+    async fn report(
+        &self,
+        node: &BoundedClient,
+        limit: Duration,
+        hadoop_nodes: &HadoopNodes,
+    ) -> Result<NodeReport, Fault> {
+        if !hadoop_nodes.contains(node.target()) {
+            match self.probe(node, limit, JournalReport::METHOD).await {
+                Ok(JsonProto { json }) => return Ok(NodeReport::parse(&json)),
+                Err(fault) if is_unknown_method(&fault) => hadoop_nodes.insert(node.target()),
+                Err(fault) => return Err(fault),
+            }
+        }
+        self.probe::<GetJournalStateResponseProto>(node, limit, "getJournalState").await?;
+        Ok(NodeReport { is_from_hadoop: true, ..NodeReport::default() })
+    }
+
+    async fn probe<Resp: Required>(
+        &self,
+        node: &BoundedClient,
+        limit: Duration,
+        method: &str,
+    ) -> Result<Resp, Fault> {
+        let request = self.state_request();
+        let call_once = async || {
+            // Connecting has its own short timeout, so that a healed partition is noticed soon.
+            // A late ticket counts as denied access, so a slow KDC does not block a failover.
+            node.connect_with_sasl_timeouts(limit, self.options.connect_timeout).await?;
+            node.call(limit, method, &request).await
+        };
+        // A node that closes the connection may have denied access or crashed. A second call shows
+        // which.
+        match call_once().await {
+            Err(Fault { kind: FaultKind::Broken(_), .. }) => call_once().await,
+            result => result,
+        }
+    }
+
+    /// Whether every JournalNode confirms that its log ends before `txid`. The first node that has the
+    /// transaction or fails decides, so a silent node causes no delay for a healthy standby.
+    pub(crate) async fn ends_before(self, txid: u64) -> bool {
+        let Ok(Some(this)) = self.moved().await else { return false };
+        let confirm = async |node| this.node_ends_before(node, txid).await.then_some(()).ok_or(());
+        try_join_all(this.clients.iter().map(confirm)).await.is_ok()
+    }
+
+    /// A node without edits confirms nothing, because a new journal continues from any fsimage.
+    async fn node_ends_before(&self, node: &BoundedClient, txid: u64) -> bool {
+        let mut end = 0;
+        // The cheapest list comes first. Hadoop's JournalNode reads its in-progress segment in order
+        // to list it. Only the last list shows where the log ends.
+        for (since_tx_id, in_progress_ok) in [(txid, false), (txid, true), (0, true)] {
+            let request = GetEditLogManifestRequestProto {
+                jid: self.journal.clone(),
+                since_tx_id,
+                in_progress_ok: Some(in_progress_ok),
+                name_service_id: Some(self.nameservice.clone()),
+            };
+            let listed = node.call(CALL_TIMEOUT, "getEditLogManifest", &request).await;
+            let Ok(GetEditLogManifestResponseProto { manifest, .. }) = listed else { return false };
+            let logs = manifest.logs.iter();
+            let ends = logs.map(|log| log.end_tx_id.max(log.start_tx_id.saturating_sub(1)));
+            end = ends.max().unwrap_or(0);
+            if end >= txid {
+                return false;
+            }
+        }
+        end > 0
+    }
+
+    /// Returns the epoch that each JournalNode has promised, if the node responds in time. Calls
+    /// `on_response` with the epochs so far whenever a call completes.
+    pub(crate) async fn promised_epochs(
+        &self,
+        limit: Duration,
+        on_response: impl Fn(&Vec<Option<u64>>),
+    ) -> Vec<Option<u64>> {
+        let request = self.state_request();
+        let ask = async |(index, node): (usize, &BoundedClient)| {
+            let state = node.call(limit, "getJournalState", &request).await;
+            (index, state.ok().map(|state: GetJournalStateResponseProto| state.last_promised_epoch))
+        };
+        let mut calls: FuturesUnordered<_> = self.clients.iter().enumerate().map(ask).collect();
+        let mut epochs = vec![None; self.clients.len()];
+        while let Some((index, epoch)) = calls.next().await {
+            epochs[index] = epoch;
+            on_response(&epochs);
+        }
+        epochs
+    }
+
+    /// Makes a majority of JournalNodes promise an epoch that no writer uses
+    /// (`QuorumJournalManager.createNewUniqueEpoch`). From then on, no earlier writer can reach a
+    /// majority. The next active NameNode chooses an even higher epoch. `check_lease` is called in
+    /// each round, immediately before the promises are requested.
+    pub(crate) async fn promise<F: Future<Output = Result<(), String>>>(
+        self,
+        namespace: &NamespaceInfoProto,
+        check_lease: impl Fn() -> F,
+    ) -> Result<EpochPromise, String> {
+        let this = self.moved().await?.unwrap_or(self);
+        let mut failure = String::new();
+        for _ in 0..MAX_EPOCH_ATTEMPTS {
+            let before = this.highest_promise().await?;
+            let epoch = before.checked_add(1).ok_or("the epoch has reached its maximum value")?;
+            check_lease().await?;
+            match this.new_epoch(namespace, epoch).await {
+                Ok(()) => return Ok(EpochPromise { before, epoch }),
+                Err(why) if why.contains(STALE_EPOCH_ERROR) => failure = why,
+                Err(why) => return Err(why),
+            }
+        }
+        Err(failure)
+    }
+
+    async fn highest_promise(&self) -> Result<i64, String> {
+        let request = self.state_request();
+        let states: Vec<GetJournalStateResponseProto> =
+            self.majority("getJournalState", &request).await?;
+        let highest = states.iter().map(|state| state.last_promised_epoch).max();
+        i64::try_from(highest.unwrap_or(0))
+            .map_err(|_| "the epoch has reached its maximum value".to_owned())
+    }
+
+    fn state_request(&self) -> GetJournalStateRequestProto {
+        GetJournalStateRequestProto {
+            jid: self.journal.clone(),
+            name_service_id: Some(self.nameservice.clone()),
+        }
+    }
+
+    async fn new_epoch(&self, namespace: &NamespaceInfoProto, epoch: i64) -> Result<(), String> {
+        let request = NewEpochRequestProto {
+            jid: self.journal.clone(),
+            ns_info: namespace.clone(),
+            epoch: epoch.unsigned_abs(),
+            name_service_id: Some(self.nameservice.clone()),
+        };
+        self.majority::<_, NewEpochResponseProto>("newEpoch", &request).await.map(drop)
+    }
+
+    /// Returns the responses of a majority as soon as they have arrived.
+    async fn majority<Req: hadoop_proto::Message, Resp: Required>(
+        &self,
+        method: &str,
+        request: &Req,
+    ) -> Result<Vec<Resp>, String> {
+        let needed = self.clients.len() / 2 + 1;
+        let calls = self.clients.iter().map(|node| node.call(CALL_TIMEOUT, method, request));
+        let mut calls: FuturesUnordered<_> = calls.collect();
+        let mut answers = Vec::new();
+        let mut faults = Vec::<Fault>::new();
+        while let Some(answer) = calls.next().await {
+            match answer {
+                Ok(answer) => answers.push(answer),
+                Err(fault) => faults.push(fault),
+            }
+            if answers.len() == needed {
+                return Ok(answers);
+            }
+        }
+        let faults: Vec<_> = faults.iter().map(Fault::to_string).collect();
+        Err(format!(
+            "{method} succeeded on {} of {} JournalNodes, but a quorum requires {needed}: {}",
+            answers.len(),
+            self.clients.len(),
+            faults.join("; ")
+        ))
+    }
+}
+
+/// Returns the journal on the JournalNodes that a lease lists; `None` if it lists no valid nodes.
+pub(crate) fn journal_of_lease(
+    configured: &QuorumJournalUri,
+    nodes: &[String],
+) -> Option<SharedJournal> {
+    let parse = |node: &String| {
+        let (host, port) = node.rsplit_once(':')?;
+        Some(HostPort { host: host.to_owned(), port: port.parse().ok()? })
+    };
+    let journal_nodes: Vec<_> = nodes.iter().map(parse).collect::<Option<_>>()?;
+    let written = QuorumJournalUri { journal_nodes, ..configured.clone() };
+    (!nodes.is_empty()).then_some(SharedJournal { written, has_group_names: false })
+}
+
+fn is_unknown_method(fault: &Fault) -> bool {
+    fault.kind == FaultKind::Remote && fault.message.contains("RpcNoSuchMethodException")
+}
+
+fn is_unreachable(fault: &Fault) -> bool {
+    fault.is_silence() || fault.kind == FaultKind::Refused
+}
+
+/// An epoch that a majority of JournalNodes has promised.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct EpochPromise {
+    /// The highest epoch that the JournalNodes had previously promised.
+    pub(crate) before: i64,
+    /// The promised epoch.
+    pub(crate) epoch: i64,
+}
+
+pub(crate) const NAMENODE_PROTOCOL: &str =
+    "org.apache.hadoop.hdfs.server.protocol.NamenodeProtocol";
+
+/// Reads the namespace information from a NameNode, which may be a standby. It is needed because
+/// JournalNodes reject requests for another namespace.
+pub(crate) async fn namespace_info(
+    namenode: &HostPort,
+    options: &CallOptions,
+    limit: Duration,
+) -> Result<NamespaceInfoProto, Fault> {
+    let client = BoundedClient::new(NAMENODE_PROTOCOL, rpc_target(namenode), options);
+    let answer: VersionResponseProto =
+        client.call(limit, "versionRequest", &VersionRequestProto {}).await?;
+    Ok(answer.info)
+}
+
+#[cfg(test)]
+mod tests;

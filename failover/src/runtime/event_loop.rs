@@ -1,0 +1,536 @@
+mod operator_requests;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use hadoop_process::plural::counted;
+use hadoop_process::task;
+use hadoop_process::tools::time::now_ms;
+use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep_until, timeout};
+use tracing::{debug, info, warn};
+
+use self::operator_requests::caller_of;
+use super::Mailbox;
+use super::commands::Executor;
+use super::decision_log::log_decision;
+use super::handle::Input;
+use super::ledger_writer::LedgerWriter;
+use super::namenodes::NameNodes;
+use super::outage::{Observation, OutageTracker};
+use super::recorder::Recorder;
+use super::snapshot::SharedSnapshot;
+use super::timers::Timers;
+use crate::election::{
+    Answer, Call, CallId, Command, Controller, Event, LockError, Reason, SessionSeq, Settings, Time,
+};
+use crate::namenode::{HealthReport, TimedOutCheck};
+use crate::self_fencing::ElectionState;
+use crate::types::{ActiveNode, Health, ServiceState};
+use crate::zookeeper::ledger::{FailoverRecord, NameNodeFailure, Pause};
+use crate::zookeeper::{ZooKeeperLock, ZooKeeperSession};
+
+/// The timeout for closing sessions and replying to callers at shutdown.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(1500);
+
+/// The event loop around the engine. The loop owns the engine, passes events to it one at a time
+/// and executes its commands. The loop never blocks: calls run in their own tasks, and their
+/// results come back as events.
+pub struct EventLoop {
+    engine: Controller,
+    own: ActiveNode,
+    received: mpsc::UnboundedReceiver<Input>,
+    health: Option<mpsc::Receiver<HealthReport>>,
+    executor: Executor,
+    recorder: Recorder,
+    outage: OutageTracker,
+    latest: SharedSnapshot,
+    ledger: LedgerWriter,
+    timers: Timers,
+    /// See [`EventLoopParts::session_tries`].
+    session_tries: Option<u32>,
+    /// The number of consecutive failures to open a session.
+    failed_sessions: u32,
+    /// Whether a health check has timed out since the last health report, and the engine has
+    /// counted that as a failure.
+    has_timed_out: bool,
+    /// The holder of the lock, as last read.
+    lock_holder: Option<ActiveNode>,
+    /// The time at which the last `transitionToActive` was requested.
+    promoted_at: Option<Instant>,
+    is_stopping: bool,
+    ended: Option<ControllerExit>,
+}
+
+impl EventLoop {
+    /// Creates a controller without starting it.
+    pub fn new(parts: EventLoopParts, mailbox: Mailbox) -> Self {
+        let Mailbox { inputs, received, latest } = mailbox;
+        let own = parts.settings.own.clone();
+        let engine = Controller::new(parts.settings);
+        let start = Instant::now().min(parts.session.last_contact().into());
+        // The send cannot fail, because this function owns the receiver. The queue is still empty,
+        // so this input is handled first.
+        let _ = inputs.send(Input::Opened(SessionSeq::FIRST, Ok(parts.session)));
+        let suspensions = inputs.clone();
+        parts.namenodes.enforcer.on_suspension(move |is_suspended| {
+            let input = if is_suspended { Event::Suspended } else { Event::SuspensionEnded };
+            let _ = suspensions.send(Input::Event(input));
+        });
+        // A hung NameNode loses the lock when a health check times out. A lost host loses the lock
+        // when its session expires.
+        let detection_timeout =
+            parts.namenodes.settings.health.rpc_timeout + parts.session_timeout * 2;
+        Self {
+            engine,
+            outage: OutageTracker::new(own.clone(), detection_timeout),
+            received,
+            health: Some(parts.health),
+            executor: Executor::new(
+                parts.lock,
+                parts.namenodes,
+                inputs.clone(),
+                own.encode().into(),
+            ),
+            recorder: Recorder::new(own.id.clone(), own.hostname.clone()),
+            latest,
+            ledger: LedgerWriter::new(inputs, parts.paused),
+            timers: Timers::new(start, parts.session_timeout, parts.longest_turn),
+            session_tries: parts.session_tries,
+            failed_sessions: 0,
+            has_timed_out: false,
+            lock_holder: None,
+            promoted_at: None,
+            is_stopping: false,
+            own,
+            ended: None,
+        }
+    }
+
+    /// Runs until the controller is stopped or fails. `turned` is called on each iteration.
+    pub async fn run(mut self, mut turned: impl FnMut()) -> ControllerExit {
+        let _watch = self.executor.namenodes.watch_peers();
+        if let Some(paused) = self.ledger.operator_requests.paused.clone() {
+            self.handle(Event::Pause { caller: caller_of(&paused.by, &paused.why) });
+        }
+        loop {
+            if let Some(ended) = self.ended.take() {
+                return self.shut_down(ended).await;
+            }
+            let input = self.next_input().await;
+            turned();
+            self.take(input);
+        }
+    }
+
+    async fn next_input(&mut self) -> Input {
+        let wake = self.timers.next_wake();
+        let health = async {
+            match &mut self.health {
+                Some(health) => health.recv().await,
+                None => std::future::pending().await,
+            }
+        };
+        tokio::select! {
+            biased;
+            Some(input) = self.received.recv() => input,
+            report = health => Input::Health(report),
+            () = sleep_until(wake) => Input::Woken,
+        }
+    }
+
+    fn take(&mut self, input: Input) {
+        while let Some(request) = self.executor.requests.take_abandoned() {
+            self.handle(Event::CallerGone(request));
+        }
+        match input {
+            Input::Opened(no, result) => self.session_opened(no, result),
+            Input::Event(input) => {
+                if let Event::PromotionTimedOut(call, _)
+                | Event::PromotionNotSent(call, _)
+                | Event::ActiveUnknown(call) = &input
+                {
+                    self.executor.calls.remove(call);
+                }
+                if matches!(input, Event::Suspended | Event::SuspensionEnded) {
+                    self.outage.note_suspension(Instant::now(), input == Event::Suspended);
+                }
+                self.handle(input);
+            }
+            Input::ScriptStarting(reply) => {
+                self.handle(Event::ScriptRunning(true));
+                let _ = reply.send(());
+            }
+            Input::CheckTimedOut(check) => self.check_timed_out(check),
+            Input::Request(event, reply) => {
+                let request = self.executor.requests.add(reply);
+                self.handle(event(request));
+            }
+            Input::Answered(call, answer, tried) => self.answered(call, answer, tried),
+            Input::LockRead(holder) => self.set_lock_holder(holder),
+            Input::OperatorRequests(requests) => self.apply_operator_requests(requests),
+            Input::Confirmed(confirmation) => self.confirmed(confirmation),
+            Input::Unwritten(record) => self.ledger.keep(record),
+            Input::Amended(record) => self.amend(record),
+            Input::Health(report) => self.health_reported(report),
+            Input::Woken => self.woken(),
+        }
+    }
+
+    /// Passes an input to the engine, after reporting any new contact with the ensemble.
+    fn handle(&mut self, input: Event) {
+        if let Some((session, at)) = self.executor.sessions.new_contact() {
+            self.note_contact(at);
+            let at = self.timers.at(at);
+            self.run_engine(Event::Contact { session, at });
+        }
+        self.run_engine(input);
+        self.report_active_lock_holder();
+        self.publish();
+        if self.engine.status().connected
+            && let Some(session) = self.executor.sessions.current()
+        {
+            self.ledger.write(session.as_ref());
+        }
+        self.use_confirmation();
+    }
+
+    /// While fencing is stuck, reports to the engine when the lock holder's NameNode was last
+    /// active.
+    fn report_active_lock_holder(&mut self) {
+        if self.engine.status().stuck.is_none() {
+            return;
+        }
+        let Some(holder) = &self.lock_holder else { return };
+        let peers = self.executor.namenodes.activities();
+        let polled = peers.iter().find(|(id, _)| **id == holder.id);
+        if let Some(at) = polled.and_then(|(_, activity)| activity.last_active) {
+            self.run_engine(Event::LockHolderActive { at: self.timers.at(at) });
+        }
+    }
+
+    fn note_contact(&mut self, at: Instant) {
+        if let Some(session) = self.executor.sessions.current() {
+            self.executor.takeover_delay.note_contact(at, session.timeout());
+        }
+    }
+
+    fn run_engine(&mut self, input: Event) {
+        let call = match &input {
+            Event::Answered(call, _) => Some(*call),
+            _ => None,
+        };
+        let now = self.timers.turn();
+        let was_connected = self.engine.status().connected;
+        let output = self.engine.handle(now, input);
+        for reason in &output.reasons {
+            self.note(now, call, reason);
+        }
+        let is_promotion = |it: &Command| matches!(it, Command::Call(_, Call::TransitionToActive));
+        if output.commands.iter().any(is_promotion) {
+            self.promoted_at = Some(Instant::now());
+        }
+        // Update self-fencing before running the commands, so that it never relies on a lock that
+        // is being released. A detached session keeps its lock, and is still needed to withdraw the
+        // lease.
+        if !output.commands.iter().any(|command| matches!(command, Command::DetachSession(_))) {
+            self.update_self_fencing();
+        } else if was_connected && let Some(session) = self.executor.sessions.current() {
+            self.ledger.write(session.as_ref());
+        }
+        for command in output.commands {
+            self.carry_out(command);
+        }
+    }
+
+    fn update_self_fencing(&self) {
+        let status = self.engine.status();
+        self.executor.namenodes.enforcer.update(ElectionState {
+            role: self.engine.local_role(),
+            is_paused: status.paused,
+            is_in_election: status.in_election,
+            session: self
+                .executor
+                .sessions
+                .current()
+                .filter(|one| Some(one.id()) == status.session),
+            promoted_at: self.promoted_at,
+        });
+    }
+
+    fn session_name(&self) -> String {
+        let session = self.executor.sessions.current();
+        session.map_or_else(|| "none".to_owned(), |session| session.id().to_string())
+    }
+
+    fn note(&mut self, now: Time, call: Option<CallId>, reason: &Reason) {
+        log_decision(&self.own.id, &self.session_name(), call, reason);
+        match reason {
+            Reason::NoJournalQuorum(_) => self.outage.note_missing_quorum(),
+            Reason::UnreportedLockChange => {
+                self.latest.change(|snapshot| snapshot.unreported_lock_changes += 1);
+            }
+            _ => {}
+        }
+        if let Reason::NotFenced { why, .. }
+        | Reason::BadBreadcrumb { mismatch: why, .. }
+        | Reason::UnreadableBreadcrumb { why, .. } = reason
+        {
+            self.latest.change(|snapshot| snapshot.stuck_reason.clone_from(why));
+        }
+        self.is_stopping |= matches!(reason, Reason::Stopping { .. });
+        // The outage begins only if the NameNode really steps down.
+        if self.is_stopping && matches!(reason, Reason::Demoting) {
+            let why = format!("the controller of {} was stopped", self.own.id.namenode);
+            self.note_failure(Some((why, Duration::ZERO)));
+        }
+        let instant = Instant::now();
+        self.outage.note_decision(instant, reason);
+        let unix_time_ms = now_ms();
+        let complete = |record: &mut FailoverRecord| {
+            let age = Duration::from_millis(unix_time_ms.saturating_sub(record.at_ms));
+            let ended = instant.checked_sub(age).unwrap_or(instant);
+            self.outage.complete(ended, &self.executor.namenodes.activities(), record);
+        };
+        let Some(timeline) = self.recorder.note_with(now, unix_time_ms, reason, complete) else {
+            return;
+        };
+        info!(namenode = %self.own.id, "{timeline}");
+        self.ledger.add(&timeline);
+    }
+
+    fn amend(&mut self, record: FailoverRecord) {
+        if let Some(timeline) = self.recorder.amend(record) {
+            info!(
+                namenode = %self.own.id,
+                "updated the failover record with the report from the old active NameNode's \
+                 controller: {timeline}"
+            );
+            self.latest.change(|snapshot| snapshot.copy_failovers(&self.recorder));
+        }
+    }
+
+    /// Records a failure of the local NameNode in ZooKeeper, or clears the record if `failure` is
+    /// `None`. Does nothing unless the NameNode is active.
+    fn note_failure(&self, failure: Option<(String, Duration)>) {
+        let is_active = self.engine.status().service_state == ServiceState::Active;
+        let Some(session) = self.executor.sessions.current().filter(|_| is_active) else {
+            return;
+        };
+        let failure = failure.map(|(why, noticed)| NameNodeFailure {
+            namenode: self.own.id.clone(),
+            why,
+            noticed_ms: noticed.as_millis() as u64,
+        });
+        task::spawn(async move {
+            if let Err(problem) = session.ledger().note_failure(failure).await {
+                debug!(
+                    "cannot record the state of the NameNode for the failover history: {problem}"
+                );
+            }
+        });
+    }
+
+    fn publish(&self) {
+        let now = self.timers.at(Instant::now());
+        let ongoing = self.recorder.ongoing(now, now_ms());
+        let peers = self.executor.namenodes.activities();
+        let no_active_since = self.outage.start(Instant::now(), &peers);
+        self.latest.change(|snapshot| {
+            snapshot.ongoing = ongoing;
+            snapshot.breadcrumb_written = self.promoted_at;
+            snapshot.no_active_since = no_active_since;
+            snapshot.status = self.engine.status();
+            snapshot.session = self.executor.sessions.current_with_start();
+            snapshot.has_lost_session = self.engine.has_lost_session();
+            snapshot.note_failovers(&self.recorder);
+        });
+    }
+
+    fn carry_out(&mut self, command: Command) {
+        match command {
+            Command::SetTimer(timer, at) => self.timers.set(timer, at),
+            Command::Exit { code, text } => self.ended = Some(ControllerExit { code, text }),
+            command => self.executor.carry_out(command, &self.engine.status()),
+        }
+    }
+
+    async fn shut_down(mut self, ended: ControllerExit) -> ControllerExit {
+        debug!("exiting: {}", ended.text);
+        // Dropping the calls cancels fencing and transitions, and terminates their child processes.
+        self.executor.calls.clear();
+        let closed = timeout(SHUTDOWN_TIMEOUT, self.executor.sessions.closed());
+        if let (Err(_), ()) = tokio::join!(closed, self.ledger.flush()) {
+            warn!("timed out waiting for ZooKeeper to confirm that the session is closed");
+        }
+        ended
+    }
+}
+
+/// Converts the loop's inputs to engine events.
+impl EventLoop {
+    fn session_opened(&mut self, no: SessionSeq, result: Result<Arc<ZooKeeperSession>, LockError>) {
+        match result {
+            Ok(session) => {
+                self.failed_sessions = 0;
+                let owner = session.id();
+                let timeout = session.timeout();
+                let contact = self.timers.at(session.last_contact().into());
+                self.ledger.follow(session.ledger());
+                self.executor.takeover_delay.note_contact(session.last_contact().into(), timeout);
+                self.executor.sessions.opened(no, session);
+                self.timers.set_session_timeout(timeout);
+                self.handle(Event::SessionOpened { session: no, owner, timeout, contact });
+            }
+            Err(fault) => {
+                self.executor.sessions.not_opened(no);
+                self.failed_sessions += 1;
+                self.handle(Event::SessionNotOpened { session: no, fault });
+                self.give_up_on_ensemble();
+            }
+        }
+    }
+
+    /// Makes the process exit after too many failures to open a session, if this is configured.
+    fn give_up_on_ensemble(&mut self) {
+        let failed = self.failed_sessions;
+        if self.session_tries.is_some_and(|tries| failed >= tries.max(1)) {
+            let attempts = counted(failed, "attempt");
+            let text = format!("cannot open a ZooKeeper session; giving up after {attempts}");
+            self.ended = Some(ControllerExit { code: 1, text });
+        }
+    }
+
+    fn health_reported(&mut self, report: Option<HealthReport>) {
+        let Some(report) = report else {
+            self.health = None;
+            let why = "the health monitor has terminated".to_owned();
+            return self.handle(Event::HealthMonitorFailed(why));
+        };
+        // The health monitor has no record of which timeouts the engine counted as failures.
+        if report.changed || self.has_timed_out {
+            let what = format!("{} failed: {}", self.own.id.namenode, report.why);
+            let is_well = report.health == Health::Healthy;
+            self.note_failure((!is_well).then_some((what, report.detected_after)));
+        }
+        self.has_timed_out = false;
+        self.observe_own(&report);
+        self.latest.change(|snapshot| {
+            (snapshot.health_reason, snapshot.health_reported_at) = (report.why, Instant::now());
+        });
+        self.executor.divergence.note_report(report.state);
+        if let Some(state) = report.state {
+            self.handle(Event::Reported(state));
+        }
+        self.handle(Event::Health(report.health));
+    }
+
+    fn observe_own(&mut self, report: &HealthReport) {
+        let now = Instant::now();
+        if let Some(state) = report.state {
+            self.outage.observe_own(now, Observation::of_state(state));
+        } else if report.health == Health::NotResponding {
+            let failed_at = now.checked_sub(report.detected_after).unwrap_or(now);
+            self.outage.observe_own(failed_at, Observation::Down);
+        }
+    }
+
+    fn check_timed_out(&mut self, check: TimedOutCheck) {
+        let since = self.timers.at(check.since);
+        if self.engine.counts_timeout(since) {
+            self.outage.observe_own(check.since, Observation::Down);
+            // The failure must be recorded before the engine closes the session.
+            if !std::mem::replace(&mut self.has_timed_out, true) {
+                let what = format!("{} failed: {}", self.own.id.namenode, check.why);
+                warn!(namenode = %self.own.id, "{what}");
+                self.note_failure(Some((what, check.since.elapsed())));
+            }
+            self.latest.change(|snapshot| snapshot.health_reason = check.why);
+        }
+        self.handle(Event::HealthCheckTimedOut { since });
+    }
+
+    fn woken(&mut self) {
+        match self.timers.take_due() {
+            Some(timer) => self.handle(Event::Timer(timer)),
+            None if self.timers.take_lock_check() => self.handle(Event::LockCheckDue),
+            None => self.handle(Event::Tick),
+        }
+    }
+
+    fn answered(&mut self, call: CallId, answer: Answer, tried: Option<String>) {
+        self.executor.calls.remove(&call);
+        if let Some(tried) = tried {
+            self.recorder.note_fencing(tried);
+        }
+        match &answer {
+            Answer::LockOwner(Ok(owner)) => {
+                let own = self.executor.sessions.current().map(|session| session.id());
+                if owner.is_some() && *owner != own {
+                    self.outage.note_other_holder();
+                }
+                self.read_holder(owner.is_some());
+            }
+            Answer::Breadcrumb(Ok(read)) => {
+                self.ledger.breadcrumb = read.as_ref().map(|breadcrumb| breadcrumb.version);
+                if self.outage.note_breadcrumb(Instant::now(), read.as_ref()) {
+                    self.ledger.forget_last();
+                }
+            }
+            _ => {}
+        }
+        self.handle(Event::Answered(call, answer));
+    }
+
+    fn set_lock_holder(&mut self, holder: Option<ActiveNode>) {
+        self.latest.change(|snapshot| snapshot.lock_owner.clone_from(&holder));
+        self.lock_holder = holder;
+    }
+
+    /// Reads the lock to learn which NameNode its holder has.
+    fn read_holder(&mut self, is_held: bool) {
+        let inputs = self.executor.inputs.clone();
+        let Some(session) = self.executor.sessions.current().filter(|_| is_held) else {
+            return self.set_lock_holder(None);
+        };
+        task::spawn(async move {
+            if let Ok(data) = session.read_lock().await {
+                let owner = data.and_then(|data| ActiveNode::decode(&data).ok());
+                let _ = inputs.send(Input::LockRead(owner));
+            }
+        });
+    }
+}
+
+/// The components from which an [`EventLoop`] is built.
+pub struct EventLoopParts {
+    /// The engine's configuration.
+    pub settings: Settings,
+    /// The service that opens sessions.
+    pub lock: Arc<ZooKeeperLock>,
+    /// The session that was opened at start-up.
+    pub session: Arc<ZooKeeperSession>,
+    /// The requested session timeout. It determines the tick interval while there is no session.
+    pub session_timeout: Duration,
+    /// The maximum interval between two iterations of the event loop, if systemd's watchdog
+    /// requires one.
+    pub longest_turn: Option<Duration>,
+    /// The NameNodes and their controllers.
+    pub namenodes: NameNodes,
+    /// Health reports of the local NameNode.
+    pub health: mpsc::Receiver<HealthReport>,
+    /// The pause that was in effect when this process started, if any.
+    pub paused: Option<Pause>,
+    /// The number of consecutive failures to open a session after which the controller exits, as
+    /// Hadoop's ZKFC does. With `None`, the controller keeps trying.
+    pub session_tries: Option<u32>,
+}
+
+/// The exit status of a controller.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ControllerExit {
+    /// The exit code; 0 if the controller was asked to stop.
+    pub code: u8,
+    /// The reason, for the log.
+    pub text: String,
+}

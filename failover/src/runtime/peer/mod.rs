@@ -1,0 +1,393 @@
+mod login;
+
+use std::io::ErrorKind;
+use std::pin::pin;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use hadoop_conf::HostPort;
+use hadoop_ipc::client::{ClientError, HowClosed};
+use hadoop_ipc::net;
+use login::PeerLogin;
+use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
+
+use super::outage::{Activity, MAX_POLL_GAP, Observation};
+use crate::daemon_settings::DaemonSettings;
+use crate::fence::{FenceTarget, Fencer, PreparedLogin};
+use crate::journals::{HostWatch, is_host_silent};
+use crate::namenode::{self, CallOptions, FaultKind, NameNode, ServiceStatus, rpc_target};
+use crate::settings::NameNodeSettings;
+use crate::types::locked;
+
+/// The number of polls that a NameNode gets from all other controllers per response timeout.
+const POLLS_PER_TIMEOUT: u32 = 10;
+
+/// The minimum interval between two polls, however short the response timeout is.
+const MIN_POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The interval between two DNS lookups of the NameNode's host. The request to step down uses the
+/// resolved address, even while DNS does not respond.
+const LOOKUP_INTERVAL: Duration = Duration::from_secs(60);
+
+/// The time within which a running host is expected to accept or refuse a connection.
+const HOST_PROBE_TIMEOUT: Duration = Duration::from_millis(250);
+
+/// The port of sshd. A response on this port shows that the host is up, even if no fencing method
+/// uses SSH.
+const SSH_PORT: u16 = 22;
+
+/// Another NameNode: its last known state, and the resources prepared in advance for fencing it.
+///
+/// The NameNode's state is polled continuously. If the active NameNode hangs, the hang is therefore
+/// already known when the failover begins.
+pub(crate) struct Peer {
+    settings: Arc<DaemonSettings>,
+    namenode: NameNodeSettings,
+    options: CallOptions,
+    /// The time since which the NameNode has not responded.
+    silent_since: Mutex<Option<Instant>>,
+    /// The last time at which neither the NameNode nor its controller responded to a probe.
+    host_silent_at: Mutex<Option<Instant>>,
+    /// Whether the NameNode has closed the connection of the polls since its last response.
+    has_hung_up: AtomicBool,
+    activity: Mutex<Activity>,
+    login: PeerLogin,
+    /// The watch that probes the NameNode's host. If evidence is enabled, the watch starts when the
+    /// NameNode stops responding or fails to step down. It runs until it expires or the NameNode
+    /// is fenced.
+    host: Mutex<Option<Arc<HostWatch>>>,
+}
+
+impl Peer {
+    pub(super) fn new(
+        settings: &Arc<DaemonSettings>,
+        namenode: NameNodeSettings,
+        options: &CallOptions,
+    ) -> Arc<Self> {
+        let mut options = options.clone().without_retries();
+        options.connect_timeout = settings.transitions.graceful_connect_timeout;
+        Arc::new(Self {
+            settings: Arc::clone(settings),
+            namenode,
+            options,
+            silent_since: Mutex::default(),
+            host_silent_at: Mutex::default(),
+            has_hung_up: AtomicBool::new(false),
+            activity: Mutex::default(),
+            login: PeerLogin::default(),
+            host: Mutex::default(),
+        })
+    }
+
+    pub(super) fn namenode(&self) -> &NameNodeSettings {
+        &self.namenode
+    }
+
+    /// Creates a client for the NameNode at this address.
+    pub(super) fn client_at(&self, address: &HostPort) -> NameNode {
+        NameNode::new(self.namenode.id.clone(), rpc_target(address), &self.options)
+    }
+
+    /// Returns how long the NameNode has been unresponsive.
+    pub(super) fn silence(&self) -> Option<Duration> {
+        locked(&self.silent_since).map(|at| at.elapsed())
+    }
+
+    /// Whether the NameNode has closed the connection of the polls since its last response, as
+    /// happens when its process exits. A firewall resets a connection or drops its packets instead.
+    pub(super) fn has_hung_up(&self) -> bool {
+        self.has_hung_up.load(Relaxed)
+    }
+
+    /// Returns the summary of this NameNode's polls.
+    pub(super) fn activity(&self) -> Activity {
+        *locked(&self.activity)
+    }
+
+    /// Returns the state of the NameNode at the configured address.
+    ///
+    /// If the NameNode has already been unresponsive for `limit` and its host does not respond
+    /// either, this fails immediately with [`FaultKind::ConnectTimedOut`]. On a running host, the
+    /// NameNode gets the full timeout, as with Hadoop's ZKFC: a GC pause may be about to end, or
+    /// its controller may be about to resume it.
+    pub(super) async fn state(
+        &self,
+        client: &NameNode,
+        limit: Duration,
+    ) -> Result<ServiceStatus, namenode::Fault> {
+        tokio::select! {
+            biased;
+            answer = self.request_state(client, limit) => answer,
+            silence = self.host_silent_for(limit) => Err(namenode::Fault {
+                target: client.address().to_string(),
+                kind: FaultKind::ConnectTimedOut,
+                message: format!("no response for {:.1} s", silence.as_secs_f32()),
+            }),
+        }
+    }
+
+    /// Waits until the NameNode has been unresponsive for `limit` and its host does not respond
+    /// either.
+    async fn host_silent_for(&self, limit: Duration) -> Duration {
+        let ports = [self.namenode.service_address.clone(), self.namenode.zkfc_address()];
+        let ports: Vec<_> = ports.into_iter().filter(|address| address.port != 0).collect();
+        loop {
+            let silence = self.silent_for(limit).await;
+            if is_host_silent(&ports, HOST_PROBE_TIMEOUT).await {
+                *locked(&self.host_silent_at) = Some(Instant::now());
+                return silence;
+            }
+            sleep(HOST_PROBE_TIMEOUT * 4).await;
+        }
+    }
+
+    pub(super) async fn port_state(&self, address: &HostPort, limit: Duration) -> PortState {
+        if address.port == 0 {
+            return PortState::Unknown;
+        }
+        match self.options.probe(address, limit).await {
+            Ok(()) => PortState::Open,
+            Err(error) if error.kind() == ErrorKind::ConnectionRefused => PortState::Refused,
+            Err(error) if error.kind() == ErrorKind::NotFound => PortState::Unknown,
+            Err(_) => PortState::Silent,
+        }
+    }
+
+    /// Connects to the NameNode's controller, at the given port or else at the configured port.
+    pub(super) async fn controller_state(&self, port: Option<u16>, limit: Duration) -> PortState {
+        let configured = self.namenode.zkfc_address();
+        self.port_state(&HostPort { port: port.unwrap_or(configured.port), ..configured }, limit)
+            .await
+    }
+
+    /// Whether the host refuses connections to the controller, but not to the NameNode. If the host
+    /// refuses both, then either neither process is running or a firewall rejects all connections.
+    pub(super) async fn has_dead_controller(&self, port: Option<u16>) -> bool {
+        // Repeating the probe would delay every failover after a power loss.
+        if locked(&self.host_silent_at).is_some_and(|at| at.elapsed() < HOST_PROBE_TIMEOUT) {
+            return false;
+        }
+        let (controller, namenode) = tokio::join!(
+            self.controller_state(port, HOST_PROBE_TIMEOUT),
+            self.port_state(&self.namenode.service_address, HOST_PROBE_TIMEOUT)
+        );
+        controller == PortState::Refused && namenode != PortState::Refused
+    }
+
+    /// Tries to connect until Hadoop's ZKFC would give up a graceful step that began at `begun`.
+    /// Returns true on success. Hadoop's RPC client counts timeouts and other errors separately.
+    /// If more than one retry is configured, the other errors get more retries than in Hadoop.
+    pub(super) async fn connect_like_hadoop(&self, address: &HostPort, begun: Instant) -> bool {
+        let transitions = &self.settings.transitions;
+        let limit = self.settings.connect_timeout_before_script;
+        let (mut timeouts, mut errors) = (0, 0);
+        let mut attempt_limit = limit.saturating_sub(begun.elapsed());
+        while let Err(error) = self.options.probe(address, attempt_limit).await {
+            let is_timeout = error.kind() == ErrorKind::TimedOut;
+            let retries = if is_timeout { &mut timeouts } else { &mut errors };
+            if *retries == self.retry_limit(is_timeout) {
+                return false;
+            }
+            *retries += 1;
+            attempt_limit = limit;
+            if !is_timeout {
+                sleep(transitions.connect_retry_pause).await;
+            }
+        }
+        true
+    }
+
+    /// Requests the NameNode's state. Connection attempts that get no response are repeated, and
+    /// the response has a separate timeout.
+    pub(super) async fn request_state(
+        &self,
+        client: &NameNode,
+        limit: Duration,
+    ) -> Result<ServiceStatus, namenode::Fault> {
+        let transitions = &self.settings.transitions;
+        let mut retries = 0;
+        let sasl_timeout = limit.max(self.options.connect_timeout);
+        while let Err(fault) = client.connect_with_sasl_timeout(sasl_timeout).await {
+            let is_timeout = fault.kind != FaultKind::Unreachable;
+            if !fault.is_silence() || retries >= self.retry_limit(is_timeout) {
+                return Err(fault);
+            }
+            retries += 1;
+            sleep(transitions.connect_retry_pause).await;
+        }
+        client.get_service_status(limit).await
+    }
+
+    /// Returns how often a failed connection attempt is retried. Hadoop retries an error other than
+    /// a timeout once, even if the configured number is 0.
+    fn retry_limit(&self, is_timeout: bool) -> u32 {
+        let configured = self.settings.transitions.graceful_fence_retries;
+        if is_timeout { configured } else { configured.max(1) }
+    }
+
+    /// Waits until the NameNode has been unresponsive for `limit`.
+    async fn silent_for(&self, limit: Duration) -> Duration {
+        loop {
+            let silence = self.silence().unwrap_or_default();
+            if silence >= limit {
+                return silence;
+            }
+            sleep(MIN_POLL_INTERVAL.min(limit)).await;
+        }
+    }
+
+    /// Polls the NameNode for its state until the future is dropped.
+    pub(super) async fn watch(&self) {
+        let address = &self.namenode.service_address;
+        let limit = self.settings.transitions.graceful_fence_timeout;
+        let pollers = self.settings.peers.len() as u32;
+        let period = (limit * pollers / POLLS_PER_TIMEOUT).max(MIN_POLL_INTERVAL);
+        let client = self.client_at(address);
+        let mut answers = true;
+        let mut looked_up = None::<Instant>;
+        let mut suspected = None;
+        let mut last_poll = Instant::now();
+        loop {
+            if !answers || looked_up.is_none_or(|at| at.elapsed() >= LOOKUP_INTERVAL) {
+                // If the lookup fails, the call below fails too.
+                let _ = net::resolve(&address.host, address.port).await;
+                looked_up = Some(Instant::now());
+            }
+            let poll_start = Instant::now();
+            let answer = if answers {
+                // This poll may fail because this process stalled or because the connection is
+                // stale. The next poll uses a new connection.
+                client.get_service_status(period).await
+            } else {
+                let mut answer = pin!(client.get_service_status(limit));
+                match timeout(period, answer.as_mut()).await {
+                    Ok(answer) => answer,
+                    Err(_) => {
+                        self.note_silence(suspected.unwrap_or(poll_start));
+                        answer.await
+                    }
+                }
+            };
+            self.note_poll(&answer, poll_start, period, &mut last_poll);
+            let was_silent = !answers;
+            answers = !answer.is_err_and(|fault| fault.is_silence());
+            if answers {
+                *locked(&self.silent_since) = None;
+            } else if was_silent {
+                self.note_silence(suspected.unwrap_or(poll_start));
+            } else {
+                // This timeout counts only if the next poll confirms it and this process was not
+                // stalled.
+                suspected = (poll_start.elapsed() < period * 2).then_some(poll_start);
+            }
+            self.await_next_poll(&client, poll_start + period).await;
+        }
+    }
+
+    /// Waits until `due`, and records it if the NameNode closes the connection in the meantime.
+    async fn await_next_poll(&self, client: &NameNode, due: Instant) {
+        if let Ok(Some(ended)) = timeout_at(due, client.disconnected()).await
+            && matches!(ended.error, ClientError::Closed(closed) if closed.how == HowClosed::HungUp)
+        {
+            self.has_hung_up.store(true, Relaxed);
+        }
+        sleep_until(due).await;
+    }
+
+    /// Records the result of a poll that began at `poll_start`, and sets `last_poll` to the current
+    /// time.
+    fn note_poll(
+        &self,
+        answer: &Result<ServiceStatus, namenode::Fault>,
+        poll_start: Instant,
+        period: Duration,
+        last_poll: &mut Instant,
+    ) {
+        let now = Instant::now();
+        if answer.is_ok() {
+            self.has_hung_up.store(false, Relaxed);
+        }
+        let observation = match answer {
+            Ok(status) => Observation::of_state(status.state),
+            Err(fault) => Observation::of_fault(fault),
+        };
+        let mut activity = locked(&self.activity);
+        if now.duration_since(std::mem::replace(last_poll, now)) > period + MAX_POLL_GAP {
+            activity.note_gap();
+        }
+        // A timeout is backdated to the start of the call, unless this process stalled during the
+        // call.
+        let is_timeout = observation == Observation::Silent && poll_start.elapsed() < period * 2;
+        let at = if is_timeout || observation == Observation::Active { poll_start } else { now };
+        activity.observe(at, observation);
+    }
+
+    /// Records that the NameNode is unresponsive, and starts the probing that evidence requires.
+    fn note_silence(&self, since: Instant) {
+        let mut silent_since = locked(&self.silent_since);
+        if silent_since.is_some() {
+            return;
+        }
+        *silent_since = Some(since);
+        drop(silent_since);
+        self.watch_host(&self.namenode);
+    }
+
+    /// Takes the SSH login that was kept open, if it leads to this target.
+    pub(super) fn take_login(&self, target: &FenceTarget) -> Option<PreparedLogin> {
+        self.login.take_open(target)
+    }
+
+    /// Keeps an SSH login open on the NameNode's host while it is needed. Runs until the future is
+    /// dropped.
+    pub(super) async fn keep_login(&self, is_needed: impl Fn() -> bool) {
+        if self.settings.keeps_logins {
+            self.login.keep_open(&self.settings, &self.namenode, is_needed).await;
+        }
+    }
+
+    /// Probes the NameNode's host at the addresses in `at`, if evidence is enabled. A running watch
+    /// is reused if it already probes those addresses.
+    pub(super) fn watch_host(&self, at: &NameNodeSettings) -> Option<Arc<HostWatch>> {
+        self.settings.evidence.as_ref()?;
+        let endpoints = endpoints(at, &self.settings.fencer(at).ok()?);
+        let mut host = locked(&self.host);
+        match host.as_ref().filter(|watch| watch.is_running() && watch.watches(&endpoints)) {
+            Some(watch) => watch.renew(),
+            None => *host = Some(Arc::new(HostWatch::start(endpoints))),
+        }
+        host.clone()
+    }
+
+    /// Stops probing the host, because the NameNode is fenced or has stepped down.
+    pub(super) fn stop_watching_host(&self) {
+        *locked(&self.host) = None;
+    }
+}
+
+/// The result of connecting to a port.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum PortState {
+    Open,
+    Refused,
+    Silent,
+    /// The port or the address is not known.
+    Unknown,
+}
+
+/// Returns all ports on which the host may respond, without duplicates.
+fn endpoints(namenode: &NameNodeSettings, fencer: &Fencer) -> Vec<HostPort> {
+    let host = &namenode.service_address.host;
+    let at_host = |port| HostPort { host: host.clone(), port };
+    let ports = fencer.ssh_ports().into_iter().chain([SSH_PORT, namenode.zkfc_port]);
+    let mut endpoints = Vec::new();
+    for endpoint in namenode.addresses.iter().cloned().chain(ports.map(at_host)) {
+        // Port 0 means any port and cannot be probed.
+        if endpoint.port != 0 && !endpoints.contains(&endpoint) {
+            endpoints.push(endpoint);
+        }
+    }
+    endpoints
+}
