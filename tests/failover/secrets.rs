@@ -66,7 +66,7 @@ fn reports_of_the_latest_release_are_redacted_and_its_history_can_be_cleared() {
         cluster.journalnodes[0].start()?;
         leaks.search_daemons(&cluster, &[])?;
 
-        // This is the procedure of docs/changelog.md.
+        // This is the procedure of docs/security.md.
         let conf_dir = cluster.controllers[1].conf_dir();
         let mut shell = java(&Launcher::here(), &conf_dir, "org.apache.zookeeper.ZooKeeperMain")?;
         shell.args(["-server", &cluster.coordination.quorum()]);

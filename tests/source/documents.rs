@@ -205,7 +205,7 @@ fn only_the_changelog_names_old_versions() {
     let is_old = |version: &str| {
         version != env!("CARGO_PKG_VERSION") && history.contains(&format!("\n## {version}"))
     };
-    assert!(is_old("0.1.5"), "the changelog needs a heading for each version");
+    assert!(is_old("0.1.6"), "the changelog needs a heading for each version");
     let number = Regex::new(r"\d+(?:\.\d+){2,}").unwrap();
     let mut pages = files_below(&root().join("docs"), ".md");
     pages.retain(|page| *page != changelog);

@@ -64,7 +64,6 @@ impl ShutdownCause {
                 (Ok(successor), _) => return Self::Replaced(successor),
                 (Err(_), Some(exit)) => return Self::Stopped(exit),
                 (Err(error), None) => {
-                    // The hadoop-daemon.sh of earlier releases searches the log for this text.
                     error!("hand-over failed, this process continues to serve: {error}");
                 }
             }

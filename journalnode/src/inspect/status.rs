@@ -152,7 +152,6 @@ fn damaged(status: &JournalStatus) -> Vec<v1::DamagedSegment> {
         first_txid: segment.first.0,
         last_txid: segment.last.unwrap_or(segment.first).0,
         what: damage.what.clone(),
-        withheld: false,
     })
     .collect()
 }

@@ -12,7 +12,7 @@ const MAX_BACKOFF: Duration = Duration::from_secs(120);
 const FIRST_RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Half of the default shutdown wait. A stopping peer depends on this node's next check if that
-/// peer cannot request the roll itself, for example because it runs version 0.1.3.
+/// peer cannot request the roll itself.
 const MAX_RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
 /// A stopping node's first back-off is its shutdown wait divided by this number.

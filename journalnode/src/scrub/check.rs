@@ -106,7 +106,7 @@ fn compare(
 /// A damaged segment is served until a peer's copy replaces it, as Hadoop's JournalNode would serve
 /// it. Every node may have reached the same verdict, and a NameNode can read up to the damage.
 fn damaged(what: String, content: Option<Content>) -> ScrubVerdict {
-    ScrubVerdict::Damaged(SegmentDamage { what, withheld: false }, content)
+    ScrubVerdict::Damaged(SegmentDamage { what }, content)
 }
 
 /// Classifies a failed read. A missing file or a disk error counts as damage. A resource or

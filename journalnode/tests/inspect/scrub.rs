@@ -74,7 +74,7 @@ async fn a_flipped_bit_is_found_and_shown_in_the_status() {
     let Some(Event::Summary(summary)) = events.last() else { panic!("{events:?}") };
     assert_eq!((summary.segments, summary.damaged, summary.healed), (2, 1, 0));
     let damaged = inspected.journal().await.damaged_segments;
-    assert_eq!((damaged.len(), damaged[0].first_txid, damaged[0].withheld), (1, 1, false));
+    assert_eq!((damaged.len(), damaged[0].first_txid), (1, 1));
 }
 
 /// At this pace a segment takes minutes.

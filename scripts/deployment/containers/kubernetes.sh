@@ -2,8 +2,6 @@
 # The scenarios for docs/examples/kubernetes.yaml.
 . scripts/deployment/containers/kubernetes-cluster.sh
 MANIFEST=docs/examples/kubernetes.yaml
-# Version 0.1.1, the last release whose example reaches the JournalNodes at their pod addresses.
-POD_ADDRESS_RELEASE=8e7b478c4243
 # A replaced pod must be in sync well within the default shutdown wait of 20 s.
 REPLACEMENT_TIMEOUT=15
 # A slower write has waited for fencing or for a DNS cache, which no planned operation should require.
@@ -226,25 +224,4 @@ test_kubernetes() {
   [ "$(slowest_write_millis)" -le $((WRITE_TIMEOUT * 1000)) ] || fail "a write took more than $WRITE_TIMEOUT s"
   roll_out_after_node_loss
   correct_faulty_templates
-}
-
-# Follows the procedure in docs/changelog.md. The old manifest runs with the current images.
-test_kubernetes_upgrade() {
-  git archive "$POD_ADDRESS_RELEASE" docs/examples | tar --extract --directory "$WORK"
-  sed -i -e "s/image: journalnode:.*/image: $(example_image journalnode)/" \
-    -e "s/image: zkfc-rs:.*/image: $(example_image zkfc-rs)/" "$WORK/$MANIFEST"
-  start_kubernetes
-  deploy "$WORK/docs/examples"
-  step "moving the NameNodes to the JournalNodes' Services"
-  kubectl apply --filename $MANIFEST --selector component=journalnode-address
-  kubectl create configmap hadoop-conf --from-file docs/examples/conf --dry-run=client --output yaml |
-    kubectl replace --filename -
-  kubectl apply --filename $MANIFEST --selector component=namenode
-  await_new_namenodes
-  step "moving the JournalNodes to their Services"
-  kubectl apply --filename $MANIFEST >/dev/null
-  replace_pods journalnode
-  assert_healthy
-  drain_and_fail_over
-  verify_writes
 }

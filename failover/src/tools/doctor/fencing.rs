@@ -90,13 +90,6 @@ pub(super) fn check_all(
                     test.remedy.as_deref().unwrap_or(SEE_STATUS),
                 )
             }
-            // Up to version 0.1.4, a controller's test passes because of a final `shell(true)`.
-            Some(test)
-                if check.false_success().is_some()
-                    && test.method.as_deref().is_some_and(always_succeeds) =>
-            {
-                own
-            }
             Some(test) if test.ok == Some(true) && !check.works() => Finding::doubtful(
                 AREA,
                 &check.id,

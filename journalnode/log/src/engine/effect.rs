@@ -258,9 +258,6 @@ pub struct Fault {
 pub struct SegmentDamage {
     /// A description of the damage and its location.
     pub what: String,
-    /// Has no effect, because a damaged segment is served until it is replaced. The daemon always
-    /// sets this field to false.
-    pub withheld: bool,
 }
 
 /// The state of the open segment after a failed append or close.

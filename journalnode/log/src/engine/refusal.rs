@@ -144,24 +144,6 @@ pub enum Refusal {
     /// Two files start with the same transaction.
     #[error("More than one log segment found starting at txid {0}")]
     MoreThanOneSegment(TxId),
-    /// `startLogSegment` was called while the disk is nearly full. Only versions before 0.1.4
-    /// refuse that call.
-    #[error(
-        "Can't start segment {segment}: only {free_bytes} bytes are free in {directory}, but \
-         dfs.journalnode.free-space.reserve.bytes requires {reserve_bytes}. Free some disk space; \
-         the JournalNode does not need to be restarted",
-        directory = directory.display()
-    )]
-    NoSpace {
-        /// The first transaction of the requested segment.
-        segment: TxId,
-        /// The journal's directory.
-        directory: PathBuf,
-        /// Free space of the file system.
-        free_bytes: u64,
-        /// The space that must stay free.
-        reserve_bytes: u64,
-    },
     /// `finalizeLogSegment` was called for the open segment, but the requested end differs from the
     /// last transaction written.
     #[error(
@@ -416,7 +398,6 @@ impl Refusal {
             | ProposedEpoch { .. }
             | NamespaceId { .. }
             | ClusterId { .. }
-            | NoSpace { .. }
             | OutOfService { .. }
             | SegmentDamaged { .. }
             | TemporaryDirectory { .. }

@@ -228,7 +228,7 @@ pub(super) struct WireJournal {
     state: SavedState,
     out_of_step: bool,
     left_whole: bool,
-    /// Versions before 0.1.3 neither send nor read this field.
+    /// Release 0.1.6 omits this field for a plain connection.
     pub(super) writer: Option<WriterHandOver>,
 }
 

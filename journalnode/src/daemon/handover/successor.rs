@@ -165,7 +165,6 @@ impl Candidate {
         frozen.into_iter().for_each(FrozenJournal::leave);
         offer.control.leave();
         super::pid_file::pass_to(self.child.id());
-        // The hadoop-daemon.sh of 0.1.2 reads the PID from "handed over to process PID: ".
         info!(
             "handed over to process {}: transferred {counts}; requests were paused for {:?}, \
              including {halted:?} spent waiting for calls in flight",

@@ -6,7 +6,7 @@ use super::parts::PartFailure;
 use super::text::Text;
 
 /// The faults that would prevent a start or a takeover, and that are visible only on the NameNode's
-/// own host. Version 0.1.2 sends and reads only the first four fields.
+/// own host.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct HostFaults {

@@ -49,18 +49,6 @@ fn a_nameservice_is_left_only_to_a_regularly_scraped_peer() {
     });
 }
 
-#[test]
-fn an_upgrade_from_0_1_5_loses_no_series() {
-    let old_binary = binary_of_commit("zkfc-rs", Some(RELEASE_0_1_5)).unwrap();
-    run("failover.no_harm.partial_scrapes_upgrade", |[new, old, _]| {
-        old.start(&old_binary)?;
-        old.await_exports(&ALL, &[]).context("the new peers are not scraped")?;
-        new.await_exports(&ALL, &[]).context("the peer is old")?;
-        new.check_keeps_all(old, &["/metrics"]).context("the old peer is scraped")?;
-        old.await_exports(&["ns2", "ns3"], &[new]).context("a new peer is scraped")
-    });
-}
-
 /// Runs a scenario with one controller and one fake NameNode for each nameservice.
 fn run(name: &str, scenario: impl FnOnce(&mut [Controller; 3]) -> Result<()>) {
     WorkDir::run(name, |root| {

@@ -301,7 +301,7 @@ mod tests {
 
     #[test]
     fn a_damaged_segment_is_still_read() {
-        let damage = SegmentDamage { what: "another digest".into(), withheld: false };
+        let damage = SegmentDamage { what: "another digest".into() };
         let state = three_segments().damaged(file(5, 9), damage).state();
         assert_eq!(query(&state, 5, 2).segments, [file(5, 9)]);
     }

@@ -60,8 +60,6 @@ fn jn_048_070_072_078_080_out_of_sync_refusals_match_hadoop() {
 fn jn_046_057_058_068_100_io_refusals_match_hadoop() {
     let (epoch, promised) = (Epoch(1), Epoch(3));
     let cluster = |name: &str| format!("CID-{name}");
-    let segment = TxId(1);
-    let full = NoSpace { segment, directory: directory(), free_bytes: 1, reserve_bytes: 2 };
     let (theirs, ours) = (cluster("y"), cluster("x"));
     all_are(
         IO,
@@ -74,7 +72,6 @@ fn jn_046_057_058_068_100_io_refusals_match_hadoop() {
                 "Incompatible namespaceID",
             ),
             (ClusterId { directory: directory(), theirs, ours }, "Incompatible clusterID"),
-            (full, "dfs.journalnode.free-space.reserve.bytes"),
             (OutOfService { reason: "EIO".into() }, "out of service"),
             (SegmentDamaged { segment: file(1, 4), what: "EIO".into() }, "damaged on this"),
             (CacheDisabled, "dfs.ha.tail-edits.in-progress"),

@@ -265,7 +265,7 @@ mod tests {
 
     #[test]
     fn a_damaged_segment_is_still_listed() {
-        let damage = SegmentDamage { what: "at byte 81".into(), withheld: false };
+        let damage = SegmentDamage { what: "at byte 81".into() };
         let state = Given::written_by(1)
             .files([file(1, 4), file(5, 9), file(10, 12)])
             .damaged(file(5, 9), damage)

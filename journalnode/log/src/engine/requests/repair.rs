@@ -93,7 +93,7 @@ mod tests {
     use crate::types::{Epoch, StorageInfo, TxId};
 
     fn damage() -> SegmentDamage {
-        SegmentDamage { what: "at byte 81".into(), withheld: false }
+        SegmentDamage { what: "at byte 81".into() }
     }
 
     fn given() -> Given {
