@@ -28,9 +28,7 @@ use crate::daemon_settings::{DaemonSettings, HTTP_PART};
 use crate::election::{self as engine, EvidencePolicy, Stop};
 use crate::monitor::http::StatusServer;
 use crate::monitor::overview::{FencingTests, Reporter, credentials};
-use crate::namenode::{
-    CallOptions, HealthMonitor, HealthReport, HealthSettings, NameNode, ThreadDump, rpc_target,
-};
+use crate::namenode::{CallOptions, HealthMonitor, HealthReport, NameNode, ThreadDump, rpc_target};
 use crate::rpc::{Admins, PROTOCOL, Reports, ZkfcProtocol, closed_port, server_options};
 use crate::runtime::{
     ControllerExit, ControllerHandle, EventLoop, EventLoopParts, NameNodes, Peers,
@@ -38,7 +36,7 @@ use crate::runtime::{
 };
 use crate::self_fencing::{LeaseEnforcer, LeaseKeeper, RunningKeeper, watchdog};
 use crate::settings::{
-    ControllerSettings, LOCAL_PAGES, STATUS_HTTP_ADDRESS, StartFailure, ZKFC_PORT,
+    ControllerSettings, HealthSettings, LOCAL_PAGES, STATUS_HTTP_ADDRESS, StartFailure, ZKFC_PORT,
     ZooKeeperSettings, pages_for_local_users, pages_for_others,
 };
 use crate::types::ServiceState;
@@ -481,8 +479,7 @@ fn health_monitor(
     let target = rpc_target(settings.local.health_address());
     let once = options.clone().without_retries();
     let namenode = NameNode::new(settings.local.id.clone(), target, &once);
-    let (monitor, reports) =
-        HealthMonitor::new(namenode, HealthSettings::from_conf(&settings.conf)?);
+    let (monitor, reports) = HealthMonitor::new(namenode, settings.health);
     let monitor = monitor.with_web_servers(ThreadDump::of_local(settings));
     Ok((monitor.beside(settings.local.service_address.clone()), reports))
 }

@@ -1,5 +1,4 @@
-//! The daemon's private settings. The released [`ControllerSettings`] cannot gain fields, so newer
-//! settings belong here.
+//! The settings that only the running controller reads, apart from those that Hadoop validates.
 //!
 //! To add a key, define and parse the key in this file, and describe it in `docs/reference/configuration.md`.
 

@@ -11,7 +11,7 @@ use journalnode_client::configured::ConfiguredJournal;
 
 use crate::node::JournalNode;
 use crate::restart::{NameNodes, QuorumProbe, RestartCoordinator, StopCheck};
-use crate::settings::daemon_settings::restart_options;
+use crate::settings::restarts::restart_options;
 use crate::settings::{node_access, user_access};
 
 /// Keeps a node in sync until `signal` completes, and then shuts the node down as the daemon does.

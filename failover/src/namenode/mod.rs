@@ -16,7 +16,7 @@ pub(crate) use client::{BoundedClient, rpc_target};
 pub use fault::{Fault, FaultKind};
 pub(crate) use hadoop_health::model::Suspension;
 pub(crate) use health::TimedOutCheck;
-pub use health::{HealthMonitor, HealthReport, HealthSettings};
+pub use health::{HealthMonitor, HealthReport};
 pub(crate) use process::NameNodeProcess;
 pub use protocol::{NameNode, ServiceStatus};
 pub use thread_dump::{ThreadDump, ThreadDumpError};

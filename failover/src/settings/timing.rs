@@ -7,14 +7,29 @@ use super::keys;
 /// The substitute for a timeout of 0, which Hadoop treats as unlimited. It is about 24 days.
 const NO_TIMEOUT: Duration = Duration::from_millis(i32::MAX as u64);
 
+impl Default for HealthSettings {
+    fn default() -> Self {
+        Self {
+            check_interval: Duration::from_secs(1),
+            sleep_after_disconnect: Duration::from_secs(1),
+            connect_retry_interval: Duration::from_secs(1),
+            connect_retries: 1,
+            rpc_timeout: Duration::from_secs(45),
+            thread_dump_timeout: Some(Duration::from_secs(20)),
+        }
+    }
+}
+
 /// Reads the settings of the health checks.
 pub(crate) fn health(conf: &Configuration) -> Result<HealthSettings, ConfError> {
     let tolerant = |key, default| conf.defaulting(|conf| millis(conf, key, default));
     let dump = tolerant(keys::THREAD_DUMP_TIMEOUT, 20_000)?;
+    // Hadoop pauses this long before it creates another RPC proxy. `zkfc-rs` only validates the key.
+    tolerant(keys::CONNECT_RETRY_INTERVAL, 1000)?;
     Ok(HealthSettings {
         check_interval: tolerant(keys::CHECK_INTERVAL, 1000)?,
         sleep_after_disconnect: tolerant(keys::SLEEP_AFTER_DISCONNECT, 1000)?,
-        connect_retry_interval: tolerant(keys::CONNECT_RETRY_INTERVAL, 1000)?,
+        connect_retry_interval: tolerant(keys::CONNECT_RETRY_PAUSE, 1000)?,
         connect_retries: count(conf, keys::HEALTH_CONNECT_RETRIES, 1)?,
         rpc_timeout: limit(conf, keys::HEALTH_RPC_TIMEOUT, 45_000)?,
         thread_dump_timeout: (!dump.is_zero()).then_some(dump),
@@ -79,8 +94,7 @@ pub struct HealthSettings {
     pub check_interval: Duration,
     /// The delay before the next health check after the NameNode has failed to respond.
     pub sleep_after_disconnect: Duration,
-    /// The pause between two attempts of Hadoop's ZKFC to create an RPC proxy. The value is
-    /// validated, but has no effect in `zkfc-rs`.
+    /// The delay before each retry of a connection (`ipc.client.connect.retry.interval`).
     pub connect_retry_interval: Duration,
     /// The number of retries after a refused connection.
     pub connect_retries: u32,

@@ -13,11 +13,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use failover::election as engine;
-use failover::namenode::{CallOptions, HealthMonitor, HealthSettings, NameNode};
+use failover::namenode::{CallOptions, HealthMonitor, NameNode};
 use failover::rpc::{Admins, ZkfcProtocol, server_options};
 use failover::runtime::status::{ControllerStatus, StatusSource};
 use failover::runtime::{ControllerExit, ControllerHandle, EventLoop, EventLoopParts, NameNodes};
-use failover::settings::ControllerSettings;
+use failover::settings::{ControllerSettings, HealthSettings};
 use failover::types::{ActiveNode, NameNodeId};
 use failover::zookeeper::ZooKeeperLock;
 use failover::zookeeper::ledger::FailoverRecord;
@@ -219,7 +219,7 @@ fn monitor(
     let address = settings.local.health_address();
     let target = Target::new(address.host.clone(), address.port);
     let namenode = NameNode::new(settings.local.id.clone(), target, options);
-    HealthMonitor::new(namenode, HealthSettings::from_conf(&settings.conf).unwrap())
+    HealthMonitor::new(namenode, settings.health)
 }
 
 fn engine_settings(settings: &ControllerSettings, own: ActiveNode) -> engine::Settings {

@@ -1,9 +1,11 @@
 use std::time::Duration;
 
-use failover::namenode::{CallOptions, HealthMonitor, HealthReport, HealthSettings, NameNode};
+use failover::namenode::{CallOptions, HealthMonitor, HealthReport, NameNode};
+use failover::settings::HealthSettings;
 use failover::types::{Health, NameNodeId, ServiceState};
 use hadoop_ipc::call::class_name;
 use hadoop_ipc::client::Target;
+use test_support::namenode::{Answer, FakeNameNode};
 use test_support::proxy::{Cut, Proxy};
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream};
@@ -12,7 +14,6 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use crate::{name_node, soon};
-use test_support::namenode::{Answer, FakeNameNode};
 
 /// An interval far longer than these tests, so that no result comes from a repeated check.
 const LONG_INTERVAL: Duration = Duration::from_secs(3600);

@@ -40,7 +40,7 @@ use crate::restart::{ClusterAccess, RestartCoordinator};
 use crate::rpc::{HttpAddress, SERVED_PROTOCOLS};
 use crate::scrub::Scrubber;
 use crate::settings::{
-    DaemonSettings, HTTP_ADDRESS, HTTPS_ADDRESS, Settings, access, introduced, node_access,
+    HTTP_ADDRESS, HTTPS_ADDRESS, Settings, access, introduced, node_access,
     why_downloads_are_closed,
 };
 use crate::slow_disk::SlowDiskWatch;
@@ -110,7 +110,7 @@ impl Daemon {
         logging: Arc<LogLevels>,
         mut sockets: Sockets,
     ) -> Result<Self, StartError> {
-        let settings = DaemonSettings::from_conf(&conf)?;
+        let settings = Settings::from_conf(&conf)?;
         let directories = edits_directories(&settings)?;
         let secure = match settings.kerberos.clone() {
             Some(kerberos) => Some(Service::log_in(kerberos).await?),

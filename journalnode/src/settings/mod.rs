@@ -2,11 +2,11 @@
 //! component starts.
 
 mod access;
-pub(crate) mod daemon_settings;
 mod journals;
 mod keys;
 mod login;
 mod permission;
+pub(crate) mod restarts;
 mod servers;
 mod ssl;
 
@@ -33,18 +33,19 @@ use crate::index::IndexOptions;
 use crate::inspect::InspectOptions;
 use crate::journal::{Blocking, JournalOptions};
 use crate::node::EditsDirectories;
+use crate::restart::RestartOptions;
 use crate::scrub::ScrubOptions;
 use crate::sync::SyncOptions;
 
 pub use access::access;
 pub(crate) use access::why_downloads_are_closed;
-pub(crate) use daemon_settings::{DaemonSettings, REQUEST_ROLL};
 pub use keys::{
     EDITS_DIR, HTTP_ADDRESS, HTTP_BIND_HOST, HTTP_POLICY, HTTPS_ADDRESS, HTTPS_BIND_HOST,
     INSPECT_ADDRESS, INSPECT_TLS_CERTIFICATE, KEYTAB, PRINCIPAL, RPC_ADDRESS, RPC_BIND_HOST,
 };
 pub use login::{credentials, introduced, user_credentials};
 pub(crate) use login::{node_access, user_access};
+pub(crate) use restarts::REQUEST_ROLL;
 pub use servers::{HttpsOptions, WebOptions, inspect_host_port, inspect_tls};
 pub(crate) use servers::{INSPECT_NEEDS_TLS, restricts_access};
 pub use ssl::server_store;
@@ -92,15 +93,12 @@ pub struct Settings {
     pub index: IndexOptions,
     /// Options of the inspection service.
     pub inspect: InspectOptions,
+    pub(crate) restart: RestartOptions,
 }
 
 impl Settings {
     /// Reads and checks the configuration.
     pub fn from_conf(conf: &Configuration) -> Result<Self, SettingsError> {
-        DaemonSettings::from_conf(conf).map(|settings| settings.base)
-    }
-
-    fn read_fields(conf: &Configuration) -> Result<Self, SettingsError> {
         let kerberos = kerberos_options(conf, &SystemHostNames::new())?;
         let edits_dirs_by_nameservice = suffixed_edits_dirs(conf)?;
         let edits_dir = PathBuf::from(conf.required(keys::EDITS_DIR)?);
@@ -135,6 +133,7 @@ impl Settings {
             scrub: conf.defaulting(scrub_options)?,
             index: index.unwrap_or(IndexOptions { directory: None, bandwidth: None }),
             inspect: inspect_options(conf).unwrap_or_else(|error| without_inspection(conf, &error)),
+            restart: conf.defaulting(restarts::restart_options)?,
             kerberos,
         })
     }

@@ -38,9 +38,8 @@ use crate::http::{HttpOptions, shows_text_attributes};
 use crate::inspect::{InspectAddress, InspectOptions};
 use crate::node::{DirectoryError, check_edits_directory};
 use crate::settings::{
-    DaemonSettings, EDITS_DIR, HTTP_ADDRESS, HTTP_POLICY, HTTPS_ADDRESS, INSPECT_ADDRESS,
-    INSPECT_TLS_CERTIFICATE, KEYTAB, PRINCIPAL, RPC_ADDRESS, Settings, SettingsError, access,
-    introduced,
+    EDITS_DIR, HTTP_ADDRESS, HTTP_POLICY, HTTPS_ADDRESS, INSPECT_ADDRESS, INSPECT_TLS_CERTIFICATE,
+    KEYTAB, PRINCIPAL, RPC_ADDRESS, Settings, SettingsError, access, introduced,
 };
 use crate::tls::ServerTls;
 
@@ -176,7 +175,7 @@ struct Checked {
     /// The configuration without the invalid values.
     conf: Configuration,
     /// The parsed settings; `None` if parsing still fails after invalid values are removed.
-    settings: Option<DaemonSettings>,
+    settings: Option<Settings>,
     findings: Vec<Finding>,
     wrong: BTreeSet<String>,
 }
@@ -199,7 +198,7 @@ fn read_settings(conf: &Configuration) -> Checked {
         wrong: BTreeSet::new(),
     };
     loop {
-        let error = match DaemonSettings::from_conf(&checked.conf) {
+        let error = match Settings::from_conf(&checked.conf) {
             Ok(settings) => {
                 checked.settings = Some(settings);
                 return checked;
@@ -232,7 +231,7 @@ fn bad(area: &'static str, conf: &Configuration, error: &StartError) -> Finding 
 
 /// Logs in and reads the certificates and access rules, in the same order as the daemon. Then
 /// checks the permission to roll the edit log.
-async fn check_security(checked: &Checked, settings: &DaemonSettings) -> Vec<Finding> {
+async fn check_security(checked: &Checked, settings: &Settings) -> Vec<Finding> {
     let (conf, mut findings) = (&checked.conf, Vec::new());
     if checked.is_wrong(PRINCIPAL) || checked.is_wrong(KEYTAB) {
         return findings;

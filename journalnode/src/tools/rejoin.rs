@@ -15,7 +15,7 @@ use journalnode_log::engine::Refusal;
 use journalnode_log::storage::rejoin_files::RejoinRequest;
 use journalnode_log::types::JournalId;
 
-use crate::settings::{DaemonSettings, EDITS_DIR};
+use crate::settings::{EDITS_DIR, Settings};
 
 /// How long the daemon may take to accept the request. It checks at least every 10 s.
 const ACCEPT_TIMEOUT: Duration = Duration::from_secs(20);
@@ -60,7 +60,7 @@ pub(super) fn run(options: &RejoinArgs) -> ToolExit {
 
 fn rejoin(options: &RejoinArgs) -> anyhow::Result<String> {
     let conf = load_conf(&options.generic, "rejoin")?;
-    let settings = DaemonSettings::from_conf(&conf)?;
+    let settings = Settings::from_conf(&conf)?;
     let journal = select(&conf, options.journal.as_deref())?;
     let own =
         journal.nameservice.as_ref().and_then(|it| settings.edits_dirs_by_nameservice.get(it));

@@ -4,9 +4,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use failover::namenode::{
-    CallOptions, FaultKind, HealthMonitor, HealthReport, HealthSettings, NameNode as Watched,
-    ThreadDump,
+    CallOptions, FaultKind, HealthMonitor, HealthReport, NameNode as Watched, ThreadDump,
 };
+use failover::settings::HealthSettings;
 use failover::types::{Health, NameNodeId, ServiceState};
 use hadoop_ipc::client::Target;
 use rustix::process::Signal;

@@ -25,8 +25,8 @@ use tokio::time::sleep;
 
 use super::election::{self, KeptSession, SessionPool};
 use crate::monitor::cluster::{ElectionView, Members, NameserviceSnapshot};
-use crate::namenode::{CallOptions, HealthSettings, NameNodeProcess};
-use crate::settings::NameserviceSettings;
+use crate::namenode::{CallOptions, NameNodeProcess};
+use crate::settings::{HealthSettings, NameserviceSettings, timing};
 
 /// A health check timeout above this value is treated as unlimited.
 const MAX_HEALTH_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
@@ -84,7 +84,7 @@ impl Collector {
             to_namenodes: calls.identity.clone(),
             credentials: credentials.clone(),
         };
-        let health_timeout = HealthSettings::from_conf(&conf).ok().map(|health| health.rpc_timeout);
+        let health_timeout = timing::health(&conf).ok().map(|health| health.rpc_timeout);
         let health_timeout = health_timeout.filter(|timeout| *timeout < MAX_HEALTH_TIMEOUT);
         let mut sessions = SessionPool::default();
         let client = |settings: NameserviceSettings| NameserviceClient {

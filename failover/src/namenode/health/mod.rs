@@ -25,7 +25,7 @@ use tracing::{debug, info};
 use watch::{Failure, HealthConclusion, HealthWatch, NextCheck, Observation, Probe};
 
 use super::{Fault, FaultKind, NameNode, ServiceStatus, ThreadDump};
-use crate::settings::timing;
+use crate::settings::HealthSettings;
 use crate::types::{Health, ServiceState, locked};
 
 /// The capacity of the report channel. The controller normally reads reports at once. If the
@@ -296,49 +296,6 @@ pub struct HealthReport {
     pub detected_after: Duration,
 }
 
-/// The intervals and timeouts of the health checks. The defaults are Hadoop's.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct HealthSettings {
-    /// The pause between two checks (`ha.health-monitor.check-interval.ms`).
-    pub check_interval: Duration,
-    /// The pause after a failed check (`ha.health-monitor.sleep-after-disconnect.ms`).
-    pub sleep_after_disconnect: Duration,
-    /// The RPC timeout, including connecting (`ha.health-monitor.rpc-timeout.ms`). A slower
-    /// NameNode counts as not responding, so keep this above the longest GC pause.
-    pub rpc_timeout: Duration,
-    /// The number of retries after a connection attempt has failed for no known reason
-    /// (`ha.health-monitor.rpc.connect.max.retries`).
-    pub connect_retries: u32,
-    /// The delay before each retry (`ipc.client.connect.retry.interval`).
-    pub connect_retry_interval: Duration,
-}
-
-impl Default for HealthSettings {
-    fn default() -> Self {
-        Self {
-            check_interval: Duration::from_secs(1),
-            sleep_after_disconnect: Duration::from_secs(1),
-            rpc_timeout: Duration::from_secs(45),
-            connect_retries: 1,
-            connect_retry_interval: Duration::from_secs(1),
-        }
-    }
-}
-
-impl HealthSettings {
-    /// Reads the settings from the configuration.
-    pub fn from_conf(conf: &Configuration) -> Result<Self, ConfError> {
-        let health = timing::health(conf)?;
-        Ok(Self {
-            check_interval: health.check_interval,
-            sleep_after_disconnect: health.sleep_after_disconnect,
-            rpc_timeout: health.rpc_timeout,
-            connect_retries: health.connect_retries,
-            connect_retry_interval: timing::transitions(conf)?.connect_retry_pause,
-        })
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use hadoop_conf::Environment;
@@ -348,9 +305,9 @@ mod tests {
     #[test]
     fn fc_085_check_intervals_default_to_hadoops_values() {
         let mut conf = Configuration::empty(Environment::empty());
-        assert_eq!(HealthSettings::from_conf(&conf).unwrap(), HealthSettings::default());
+        assert_eq!(crate::settings::timing::health(&conf).unwrap(), HealthSettings::default());
         conf.set("ha.health-monitor.rpc-timeout.ms", "5000", "test");
-        let read = HealthSettings::from_conf(&conf).unwrap();
+        let read = crate::settings::timing::health(&conf).unwrap();
         assert_eq!(read.rpc_timeout, Duration::from_secs(5));
     }
 
@@ -359,7 +316,7 @@ mod tests {
     fn a_timeout_of_0_means_no_limit() {
         let mut conf = Configuration::empty(Environment::empty());
         conf.set("ha.health-monitor.rpc-timeout.ms", "0", "test");
-        let read = HealthSettings::from_conf(&conf).unwrap();
+        let read = crate::settings::timing::health(&conf).unwrap();
         assert!(read.rpc_timeout > Duration::from_secs(24 * 3600), "{:?}", read.rpc_timeout);
     }
 }

@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use hadoop_ipc::client::HowClosed;
 
-use super::HealthSettings;
+use crate::settings::HealthSettings;
 use crate::types::Health;
 
 /// After a connection reset, two connection attempts must be refused, this far apart. A firewall

@@ -13,7 +13,7 @@ use hadoop_process::host::ports::{JOURNALNODE, Kind, PortOwner};
 use journalnode_client::configured::ConfiguredJournal;
 use tokio::time::timeout;
 
-use crate::settings::{DaemonSettings, node_access};
+use crate::settings::{Settings, node_access};
 use crate::sync::is_self;
 
 const AREA: &str = "daemon";
@@ -23,7 +23,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 /// Returns one row for each failed part, or nothing if `journalnode` is not running.
 pub(super) async fn check(
     conf: &Configuration,
-    settings: &DaemonSettings,
+    settings: &Settings,
     login: Option<&Login>,
 ) -> Vec<Finding> {
     let mut findings = Vec::new();

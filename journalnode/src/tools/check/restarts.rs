@@ -6,14 +6,14 @@ use hadoop_ipc::kerberos::Login;
 use journalnode_client::configured::ConfiguredJournal;
 
 use crate::restart::{NameNodes, RestartOptions, RollError, WriterState};
-use crate::settings::{DaemonSettings, REQUEST_ROLL, node_access};
+use crate::settings::{REQUEST_ROLL, Settings, node_access};
 
 const AREA: &str = "restarts";
 
 /// Returns one row for each journal, unless safe restarts are turned off. No roll is requested.
 pub(super) async fn check(
     conf: &Configuration,
-    settings: &DaemonSettings,
+    settings: &Settings,
     login: Option<&Login>,
 ) -> Vec<Finding> {
     let RestartOptions { requests_rolls, shutdown_wait, .. } = settings.restart;

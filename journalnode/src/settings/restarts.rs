@@ -1,15 +1,11 @@
-//! The daemon's private settings. The released [`Settings`] cannot gain fields, so newer settings
-//! belong here.
-//!
-//! To add a key, define and parse the key in this file, and describe it in `docs/reference/configuration.md`.
+//! The settings of safe restarts.
 
 use std::os::unix::process::parent_id;
 use std::time::Duration;
 use std::{fs, process};
 
-use hadoop_conf::{ConfError, Configuration, Environment, Fallbacks, TimeUnit};
+use hadoop_conf::{ConfError, Configuration, Environment, TimeUnit};
 
-use super::{Settings, SettingsError};
 use crate::restart::RestartOptions;
 
 /// Whether a node that the writer has excluded requests a roll of the edit log.
@@ -27,22 +23,6 @@ const DEFAULT_SHUTDOWN_WAIT: Duration = Duration::from_secs(20);
 const DOCKER_SHUTDOWN_WAIT: Duration = Duration::from_secs(8);
 /// The programs that `docker run --init` and `podman run --init` start as PID 1.
 const CONTAINER_INITS: [&str; 2] = ["docker-init", "podman-init"];
-
-/// All settings of the daemon, parsed once at startup.
-#[derive(derive_more::Debug, derive_more::Deref)]
-pub(crate) struct DaemonSettings {
-    #[debug(skip)]
-    #[deref]
-    pub(super) base: Settings,
-    pub(crate) restart: RestartOptions,
-}
-
-impl DaemonSettings {
-    /// Reads and checks the configuration.
-    pub(crate) fn from_conf(conf: &Configuration) -> Result<Self, SettingsError> {
-        Ok(Self { base: Settings::read_fields(conf)?, restart: conf.defaulting(restart_options)? })
-    }
-}
 
 pub(crate) fn restart_options(conf: &Configuration) -> Result<RestartOptions, ConfError> {
     Ok(RestartOptions {
@@ -78,14 +58,14 @@ mod tests {
     use super::*;
     use crate::http::{HttpOptions, shows_text_attributes};
     use crate::settings::access::admits_known_callers;
-    use crate::settings::keys;
+    use crate::settings::{Settings, keys};
 
     fn describe(pairs: Pairs<'_>) -> anyhow::Result<String> {
         let mut conf = GenericOptions::parse([])?.load(Environment::empty())?;
         pairs.iter().for_each(|(key, value)| conf.set(key, value, "test"));
-        let settings = DaemonSettings::from_conf(&conf)?;
-        let Settings { journals, sync, scrub, index, inspect, .. } = &settings.base;
-        let settings = (&settings, admits_known_callers(&conf)?);
+        let settings = Settings::from_conf(&conf)?;
+        let Settings { journals, sync, scrub, index, inspect, .. } = &settings;
+        let settings = (&settings.restart, admits_known_callers(&conf)?);
         let web = (HttpOptions::from_conf(&conf)?, pem_identity(&conf)?, pem_authorities(&conf)?);
         let jmx = shows_text_attributes(&conf)?;
         Ok(format!("{:?}", (&settings, journals, sync, scrub, index, inspect, web, jmx)))
