@@ -36,7 +36,7 @@ use crate::runtime::{
 };
 use crate::self_fencing::{LeaseEnforcer, LeaseKeeper, RunningKeeper, watchdog};
 use crate::settings::{
-    ControllerSettings, HealthSettings, LOCAL_PAGES, STATUS_HTTP_ADDRESS, StartFailure, ZKFC_PORT,
+    ControllerSettings, LOCAL_PAGES, STATUS_HTTP_ADDRESS, StartFailure, ZKFC_PORT,
     ZooKeeperSettings, pages_for_local_users, pages_for_others,
 };
 use crate::types::ServiceState;

@@ -1,6 +1,7 @@
 //! What the engine learns about the other servers before a failover.
 
 use crate::types::NameNodeId;
+use hadoop_conf::majority;
 
 /// The result of a query to another server.
 ///
@@ -78,7 +79,7 @@ impl JournalNodeCount {
     /// active NameNode would abort. If no JournalNode is missing, the failover takes place even
     /// if the quorum depends on this host, because such a cluster never survives a reboot.
     pub fn allows_failover_at_stop(self) -> bool {
-        self.on_other_hosts > self.configured / 2
+        self.on_other_hosts >= majority(self.configured)
             || self.on_this_host + self.on_other_hosts == self.configured
     }
 }

@@ -5,7 +5,7 @@ use futures_util::StreamExt;
 use futures_util::future::try_join_all;
 use futures_util::stream::FuturesUnordered;
 use hadoop_conf::journal_nodes::SharedJournal;
-use hadoop_conf::{HostPort, QuorumJournalUri};
+use hadoop_conf::{HostPort, QuorumJournalUri, majority};
 use hadoop_health::model::TEST_DISK_METHOD;
 use hadoop_health::overview::JournalReport;
 use hadoop_ipc::net::resolve;
@@ -134,9 +134,9 @@ impl JournalQuorum {
                     available += 1;
                 }
             }
-            if available > total / 2 {
+            if available >= majority(total) {
                 break;
-            } else if total - faults.len() <= total / 2 {
+            } else if total - faults.len() < majority(total) {
                 let count = faults.len();
                 let faults = faults.into_values().collect::<Vec<_>>().join("; ");
                 return Err(format!("{count} of {total} JournalNodes are unavailable ({faults})"));
@@ -344,7 +344,7 @@ impl JournalQuorum {
         method: &str,
         request: &Req,
     ) -> Result<Vec<Resp>, String> {
-        let needed = self.clients.len() / 2 + 1;
+        let needed = majority(self.clients.len());
         let calls = self.clients.iter().map(|node| node.call(CALL_TIMEOUT, method, request));
         let mut calls: FuturesUnordered<_> = calls.collect();
         let mut answers = Vec::new();

@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use hadoop_conf::majority;
 use serde::{Deserialize, Serialize};
 
 /// The time for which a NameNode may serve after the last renewal.
@@ -116,15 +117,15 @@ impl Lease {
 
     /// Compares `epochs` with the lease's own epochs. Some JournalNodes may not have responded yet.
     pub(super) fn judge(&self, epochs: &Epochs) -> EpochVerdict {
-        let majority = self.own_epochs.len() / 2 + 1;
+        let needed = majority(self.own_epochs.len());
         let pairs = || self.own_epochs.iter().zip(epochs).filter_map(|(own, new)| own.zip(*new));
         // A node that was down may catch up with the NameNode's own epoch.
         let has_higher_epoch = epochs.iter().max() > self.own_epochs.iter().max();
-        if pairs().filter(|(own, new)| new > own).count() >= majority {
+        if pairs().filter(|(own, new)| new > own).count() >= needed {
             EpochVerdict::Superseded
         } else if has_higher_epoch || self.is_contested {
             EpochVerdict::Contested
-        } else if pairs().filter(|(own, new)| own == new).count() >= majority {
+        } else if pairs().filter(|(own, new)| own == new).count() >= needed {
             EpochVerdict::Unchanged
         } else {
             EpochVerdict::Unknown
@@ -183,13 +184,15 @@ impl Lease {
 
 /// Whether a majority of JournalNodes has responded.
 pub(super) fn is_majority(epochs: &Epochs) -> bool {
-    epochs.iter().flatten().count() > epochs.len() / 2
+    epochs.iter().flatten().count() >= majority(epochs.len())
 }
 
 /// Whether a new list of JournalNodes keeps its majority after as many further failures as the old
 /// list does, given the responses of both lists.
 pub(super) fn is_no_weaker(new: &Epochs, old: &Epochs) -> bool {
-    let margin = |epochs: &Epochs| epochs.iter().flatten().count().saturating_sub(epochs.len() / 2);
+    let margin = |epochs: &Epochs| {
+        epochs.iter().flatten().count().saturating_sub(majority(epochs.len()) - 1)
+    };
     margin(new) >= margin(old).max(1)
 }
 
@@ -200,7 +203,7 @@ pub(super) fn is_no_weaker(new: &Epochs, old: &Epochs) -> bool {
 fn fill_in_missing(epochs: Epochs) -> Epochs {
     let mut descending: Vec<u64> = epochs.iter().flatten().copied().collect();
     descending.sort_unstable_by(|one, other| other.cmp(one));
-    let reached_by_majority = descending.get(epochs.len() / 2).copied();
+    let reached_by_majority = descending.get(majority(epochs.len()) - 1).copied();
     epochs.into_iter().map(|epoch| epoch.or(reached_by_majority)).collect()
 }
 

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use hadoop_conf::HostPort;
+use hadoop_conf::{HostPort, majority};
 use hadoop_health::model::{JournalNodeInfo, PollErrorKind, ShutdownPhase, SyncState};
 use journalnode_log::engine::{CommitVerdict, LastBatch};
 
@@ -227,7 +227,7 @@ impl WriterEvidence {
 
 impl QuorumState {
     pub(crate) fn majority(&self) -> usize {
-        self.size / 2 + 1
+        majority(self.size)
     }
 
     /// Whether a majority is in sync and will remain in sync. Nodes that are about to exit,

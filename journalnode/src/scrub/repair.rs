@@ -1,5 +1,6 @@
 use std::sync::Arc;
 
+use hadoop_conf::majority;
 use journalnode_client::fetch::SegmentFetcher;
 use journalnode_log::storage::JournalFiles;
 use journalnode_log::storage::paced_file::Content;
@@ -159,7 +160,7 @@ pub(super) fn choose(
     let same = |identity| candidates.iter().filter(move |other| other.identity == identity).count();
     let agree = |one: &&Candidate| {
         let count = same(one.identity);
-        count > nodes / 2 || (count == candidates.len() && !has_record)
+        count >= majority(nodes) || (count == candidates.len() && !has_record)
     };
     match candidates.iter().find(agree) {
         Some(one) => Choice::Take(one.peer),

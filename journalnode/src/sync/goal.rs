@@ -1,5 +1,6 @@
 use std::collections::BTreeSet;
 
+use hadoop_conf::majority;
 use journalnode_log::engine::{ManifestEntry, Rejoin};
 use journalnode_log::types::{Epoch, SegmentFile, StorageInfo, TxId};
 use thiserror::Error;
@@ -76,7 +77,7 @@ pub enum RejoinBlocked {
 /// node, but the peers alone must form a majority of `nodes`. This ensures that any writer that won
 /// an epoch with this node's vote also had the vote of at least one peer in the majority.
 pub fn agreed(nodes: usize, reports: &[PeerReport]) -> Result<Agreement, RejoinBlocked> {
-    let needed = nodes / 2 + 1;
+    let needed = majority(nodes);
     let group = largest_group(reports);
     let Some(one) = group.first().filter(|_| group.len() >= needed) else {
         return Err(RejoinBlocked::NoMajority { agreeing: group.len(), nodes, needed });

@@ -27,6 +27,7 @@ pub mod keys;
 pub mod keystore;
 pub mod nameservices;
 mod own_journal;
+mod quorum;
 pub mod storage_directories;
 
 pub use address::{HostPort, HostPortError, QuorumJournalUri, QuorumJournalUriError};
@@ -40,5 +41,6 @@ pub use error::{
 };
 pub use generic_options::GenericOptions;
 pub use own_journal::{JournalLookupError, own_journal};
+pub use quorum::majority;
 pub use redaction::{redact_command, redact_old_report, secret_keys};
 pub use values::{TimeUnit, java_trim, trimmed_strings};

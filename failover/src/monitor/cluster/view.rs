@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use hadoop_conf::HostPort;
+use hadoop_conf::{HostPort, majority};
 use hadoop_health::model::NameserviceInfo;
 
 use crate::settings::{ZOOKEEPER_PORT, parse_server};
@@ -125,7 +125,7 @@ impl Members {
 
     /// Returns the number of servers needed for a majority.
     pub fn majority(&self) -> usize {
-        self.voters() / 2 + 1
+        majority(self.voters())
     }
 }
 

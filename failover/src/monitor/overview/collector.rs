@@ -26,7 +26,7 @@ use tokio::time::sleep;
 use super::election::{self, KeptSession, SessionPool};
 use crate::monitor::cluster::{ElectionView, Members, NameserviceSnapshot};
 use crate::namenode::{CallOptions, NameNodeProcess};
-use crate::settings::{HealthSettings, NameserviceSettings, timing};
+use crate::settings::{NameserviceSettings, timing};
 
 /// A health check timeout above this value is treated as unlimited.
 const MAX_HEALTH_TIMEOUT: Duration = Duration::from_secs(24 * 3600);

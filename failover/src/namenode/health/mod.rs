@@ -298,7 +298,7 @@ pub struct HealthReport {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_conf::Environment;
+    use hadoop_conf::{Configuration, Environment};
 
     use super::*;
 

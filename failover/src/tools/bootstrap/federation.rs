@@ -7,7 +7,7 @@ use hadoop_conf::keys::INTERNAL_NAMESERVICES;
 use hadoop_conf::nameservices::{
     NameNodeAddress, internal_nameservices, namenode_rpc_addresses, shared_journal,
 };
-use hadoop_conf::{HostPort, QuorumJournalUri};
+use hadoop_conf::{HostPort, QuorumJournalUri, majority};
 use hadoop_health::journal_client::{Caller, JournalNodeClient};
 use hadoop_health::reason;
 use hadoop_health::web::HttpClient;
@@ -244,7 +244,7 @@ fn journal_of_quorum(responses: &[Result<Option<String>, String>]) -> OtherJourn
     if let Some(id) = responses.iter().flatten().flatten().next() {
         return OtherJournal::Formatted(id.clone());
     }
-    let has_majority = responses.iter().flatten().count() * 2 > responses.len();
+    let has_majority = responses.iter().flatten().count() >= majority(responses.len());
     match responses.iter().find_map(|response| response.as_ref().err()) {
         Some(why) if !has_majority => OtherJournal::Unknown(why.clone()),
         _ => OtherJournal::Unformatted,

@@ -7,7 +7,7 @@ use hadoop_ipc::net::{is_local_address, resolve};
 use tokio::time::timeout;
 
 use super::{Finding, SEE_STATUS, Verdict};
-use crate::fence::{CheckDepth, CheckResult, CheckState, SKIPPED_COMMANDS, always_succeeds};
+use crate::fence::{CheckDepth, CheckResult, CheckState, SKIPPED_COMMANDS};
 use crate::monitor::cluster::{TargetCheck, check_target, fencing_targets};
 use crate::settings::NameserviceSettings;
 use crate::settings::keys::EVIDENCE_SILENCE;

@@ -131,7 +131,7 @@ fn majority(name: &str, journal: &JournalInfo) -> Finding {
     let answers = |node: &&JournalNodeInfo| node.state.is_ok() && !node.is(SyncState::NotFormatted);
     let all = nodes.len();
     let up = nodes.iter().filter(answers).count();
-    let needed = all / 2 + 1;
+    let needed = hadoop_conf::majority(all);
     let empty = journal.count(SyncState::NotFormatted);
     let formatted = if empty > 0 { format!(", {up} with the journal") } else { String::new() };
     let subject = majority_of(name);

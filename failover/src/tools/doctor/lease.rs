@@ -220,7 +220,7 @@ impl Standby<'_> {
     fn check(&self, nodes: &[LeasedJournalNode], is_host_lost: bool) -> LeaseCheck {
         let checks = nodes.iter().map(|node| self.check_access(node, is_host_lost));
         let obstacles: Vec<_> = checks.filter_map(Result::err).collect();
-        let tolerated = nodes.len().saturating_sub(1) / 2;
+        let tolerated = nodes.len().saturating_sub(hadoop_conf::majority(nodes.len()));
         if obstacles.len() <= tolerated {
             return self.readiness.clone();
         }

@@ -1,5 +1,6 @@
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use hadoop_conf::majority;
 use hadoop_health::model::{
     Implementation, IndexProgress, JournalInfo, JournalNodeDetails, JournalNodeInfo, PollError,
     Standing, SyncState,
@@ -39,7 +40,7 @@ pub(super) struct QuorumStatus {
 
 impl QuorumStatus {
     fn majority(&self) -> usize {
-        self.journal.nodes.len() / 2 + 1
+        majority(self.journal.nodes.len())
     }
 
     fn has_quorum(&self) -> bool {

@@ -1,5 +1,6 @@
 //! What a controller finds on its own host: whether its NameNode could start and take over.
 
+use hadoop_conf::majority;
 use serde::{Deserialize, Serialize};
 
 use super::parts::PartFailure;
@@ -130,7 +131,7 @@ impl HostFaults {
 
     /// Whether a majority of the JournalNodes has this result.
     pub fn has_majority(&self, result: AccessResult) -> bool {
-        self.with_result(result).count() > self.journalnodes.len() / 2
+        self.with_result(result).count() >= majority(self.journalnodes.len())
     }
 
     /// Returns the result for the JournalNode with this RPC address.

@@ -5,6 +5,7 @@ pub(super) mod restart;
 
 use std::ops::RangeInclusive;
 
+use hadoop_conf::majority;
 use serde::{Deserialize, Serialize};
 
 use self::restart::RestartReport;
@@ -384,7 +385,7 @@ impl JournalInfo {
         for node in &mut nodes {
             node.compare(committed_txid.unwrap_or(0), newest, has_writer);
         }
-        let needed = (!nodes.is_empty()).then_some(nodes.len() as u64 / 2 + 1);
+        let needed = (!nodes.is_empty()).then_some(majority(nodes.len()) as u64);
         Self {
             needed,
             committed_txid,
@@ -445,7 +446,7 @@ impl JournalInfo {
         segments.sort_unstable();
         starts.sort_unstable();
         // A node that has missed a purge keeps older segments than the majority.
-        let mut next = *starts.get(self.nodes.len() / 2)?;
+        let mut next = *starts.get(majority(self.nodes.len()) - 1)?;
         let mut gap = None;
         for (first, last) in segments {
             if first > next {
@@ -488,7 +489,7 @@ impl JournalInfo {
                 && node.details.as_ref().is_some_and(|details| !details.refusals.is_empty())
         };
         let ends = self.nodes.iter().filter(|node| !may_be_stale(node)).filter_map(exact_last_txid);
-        ends.filter(|end| (1..txid).contains(end)).count() > self.nodes.len() / 2
+        ends.filter(|end| (1..txid).contains(end)).count() >= majority(self.nodes.len())
     }
 
     /// Returns the newest finalized segment of any node.
@@ -507,7 +508,8 @@ impl JournalInfo {
 /// transactions are dropped, because they cannot be compared with those of the other nodes.
 pub fn set_aside_foreign_nodes(nodes: &mut [JournalNodeInfo]) {
     let ids: Vec<_> = nodes.iter().filter_map(|node| node.namespace_id).collect();
-    let has_majority = |id: &&i64| ids.iter().filter(|other| other == id).count() > nodes.len() / 2;
+    let has_majority =
+        |id: &&i64| ids.iter().filter(|other| other == id).count() >= majority(nodes.len());
     let Some(common) = ids.iter().find(has_majority) else { return };
     for node in nodes.iter_mut().filter(|node| node.namespace_id.is_some_and(|id| id != *common)) {
         *node = JournalNodeInfo {
@@ -532,7 +534,7 @@ fn exact_last_txid(node: &JournalNodeInfo) -> Option<u64> {
 fn majority_txid(nodes: &[JournalNodeInfo]) -> Option<u64> {
     let mut last_txids: Vec<_> = nodes.iter().map(exact_last_txid).collect();
     last_txids.sort_unstable_by(|one, other| other.cmp(one));
-    last_txids.get(last_txids.len() / 2).copied().flatten()
+    last_txids.get(majority(last_txids.len()) - 1).copied().flatten()
 }
 
 /// The end of the latest writer's in-progress segment.

@@ -4,6 +4,7 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use futures_util::StreamExt;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
+use hadoop_conf::majority;
 use hadoop_health::journal_client::JournalNodeClient;
 use hadoop_health::model::ArchiverStatus;
 use hadoop_health::poll::HadoopDaemonCache;
@@ -115,7 +116,7 @@ impl JournalSource {
     }
 
     pub(crate) fn majority(&self) -> usize {
-        self.nodes.len() / 2 + 1
+        majority(self.nodes.len())
     }
 
     /// Reports the state of the archive to the JournalNodes, which show it on the overview page.

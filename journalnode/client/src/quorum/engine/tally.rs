@@ -1,3 +1,4 @@
+use hadoop_conf::majority;
 use thiserror::Error;
 
 /// The responses of the nodes to one request, which may arrive in any order.
@@ -23,7 +24,7 @@ pub enum Verdict {
 impl<T> Tally<T> {
     /// Creates a tally that requires a majority of `nodes` to succeed.
     pub fn majority_of(nodes: usize) -> Self {
-        Self::needing(nodes / 2 + 1, nodes)
+        Self::needing(majority(nodes), nodes)
     }
 
     /// Creates a tally that requires all `nodes` to succeed.

@@ -1,6 +1,7 @@
 //! Compares what the running NameNodes report about the same things. Either side may be wrong.
 
 use hadoop_conf::keys::{AUTOMATIC_FAILOVER, SHARED_EDITS_DIR};
+use hadoop_conf::majority;
 
 use super::Situation;
 use super::names::{advice, brief, host, step};
@@ -58,6 +59,6 @@ fn datanodes(node: &NameNodeInfo, other: &NameNodeInfo) -> Option<Difference> {
          that site files, DNS and firewalls let the DataNodes reach {}.",
         brief(&node.address)
     ));
-    let prevents_takeover = node.is(NameNodeState::Standby) && count * 2 > total;
+    let prevents_takeover = node.is(NameNodeState::Standby) && count >= majority(total);
     Some(Difference { found, step, prevents_takeover })
 }

@@ -5,6 +5,7 @@ use super::{HostFault, Situation, agreement, edit_log, namespace};
 use crate::model::host::{AccessResult, JournalAccess, StartObstacle};
 use crate::model::namenode::{Health, NameNodeInfo, NameNodeState};
 use crate::model::verdict::Step;
+use hadoop_conf::majority;
 
 impl HostFault {
     fn new(node: &NameNodeInfo, why: String, remedy: &str, command: impl Into<String>) -> Self {
@@ -75,16 +76,16 @@ fn journal(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<HostFault> 
         matches!(result, Some(AccessResult::NoRpc | AccessResult::OtherNamespace))
     };
     let lost: Vec<_> = available().filter(|one| is_lost(&one.address)).collect();
-    let majority = journal.nodes.len() / 2 + 1;
+    let needed = majority(journal.nodes.len());
     let has_lost_majority = match faults.journalnodes.is_empty() {
         true => faults.lacks_journalnodes,
         false => {
             let may_work =
                 journal.nodes.iter().filter(|one| one.is_available() || one.state.is_err());
-            may_work.filter(|one| !is_lost(&one.address)).count() < majority
+            may_work.filter(|one| !is_lost(&one.address)).count() < needed
         }
     };
-    if has_lost_majority && available().count() >= majority && !namespace::is_refused(node) {
+    if has_lost_majority && available().count() >= needed && !namespace::is_refused(node) {
         let lost: Vec<_> = lost.iter().map(|one| brief(&one.address)).collect();
         let which =
             if lost.is_empty() { String::new() } else { format!(" ({})", list(&lost, "and")) };

@@ -6,6 +6,7 @@ mod missing_journal;
 use std::time::Duration;
 
 use hadoop_conf::keys::{HA_ZKFC_PORT, HA_ZOOKEEPER_QUORUM};
+use hadoop_conf::majority;
 use hadoop_process::tools::shell::quote;
 use hadoop_process::tools::time::{span, utc};
 
@@ -158,7 +159,7 @@ fn excluded(situation: &Situation<'_>, active: &NameNodeInfo, names: &[String]) 
     });
     let others: Vec<_> = others.into_iter().map(|(_, name)| name.clone()).collect();
     // A roll without a quorum would abort the NameNode.
-    let has_quorum = journal.in_sync() > journal.nodes.len() / 2;
+    let has_quorum = journal.in_sync() >= majority(journal.nodes.len());
     let roll = (!others.is_empty() && has_quorum).then(|| {
         let text = format!(
             "The active NameNode has excluded {} from writes until the next segment. If \
