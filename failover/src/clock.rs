@@ -2,14 +2,13 @@
 //! system suspend, so a session or a lease that is timed only with [`Instant`] would still look
 //! valid after the host resumes.
 
-use std::sync::Mutex;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use rustix::time::{ClockId, clock_gettime};
 use tokio::time::Instant;
 
 use crate::simulation;
-use crate::types::locked;
 
 /// The shortest system suspend that is detected. Smaller changes in the offset between the
 /// boot-time clock and the monotonic clock are noise from reading the clocks separately.
@@ -30,7 +29,7 @@ pub(crate) fn elapsed(earlier: Instant) -> Duration {
     // Read the clocks in this order, so that a delay between the reads is not mistaken for a
     // suspend.
     let total = since_boot().saturating_sub(read(ClockId::Monotonic));
-    locked(&SUSPENDS).elapsed(earlier, Instant::now(), total)
+    SUSPENDS.lock().elapsed(earlier, Instant::now(), total)
 }
 
 fn read(clock: ClockId) -> Duration {

@@ -1,7 +1,5 @@
 //! The names and states that all parts of the controller share.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
-
 use hadoop_proto::common::HaServiceStateProto;
 use hadoop_proto::hdfs::ActiveNodeInfo;
 use hadoop_proto::{DecodeError, Message, decode};
@@ -168,11 +166,6 @@ pub(crate) mod as_text {
             Option::<String>::deserialize(from)?.map(|text| parse(&text)).transpose()
         }
     }
-}
-
-/// Locks a mutex, ignoring poisoning by a task that panicked.
-pub(crate) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 
 use hadoop_process::daemon::LogOutput;
 use hadoop_process::logging::{LogFormat, OneLine};
 use hadoop_process::tools::terminal::has_colours;
+use parking_lot::Mutex;
 use thiserror::Error;
 use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::filter::{LevelFilter, Targets};
@@ -110,7 +111,7 @@ impl LogLevels {
 
     /// Returns the effective level of a logger, given a Hadoop class name or a module path.
     pub fn effective(&self, logger: &str) -> LevelName {
-        let levels = self.levels.lock().unwrap_or_else(PoisonError::into_inner);
+        let levels = self.levels.lock();
         // No module has this name, so the lookup returns the default level.
         let target = target_of(logger).unwrap_or("\u{0}");
         LevelName(levels.effective(target))
@@ -118,7 +119,7 @@ impl LogLevels {
 
     /// Sets the level of a logger and its descendants.
     pub fn set(&self, logger: &str, level: LevelName) -> Result<(), LoggingError> {
-        let mut levels = self.levels.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut levels = self.levels.lock();
         match target_of(logger) {
             None => levels.root = Some(level.0),
             Some(target) => {

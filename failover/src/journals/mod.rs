@@ -10,7 +10,7 @@ mod node_report;
 
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -18,12 +18,11 @@ use hadoop_conf::HostPort;
 use hadoop_ipc::net::{TcpStream, resolve};
 use hadoop_process::logging::without_error_codes;
 use hadoop_process::task;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::info;
-
-use crate::types::locked;
 
 pub(crate) use journal_quorum::{
     EpochPromise, JournalQuorum, NAMENODE_PROTOCOL, journal_of_lease, namespace_info,
@@ -76,7 +75,7 @@ impl HostWatch {
 
     /// Extends the lifetime of the watch.
     pub(crate) fn renew(&self) {
-        *locked(&self.renewed_at) = Instant::now();
+        *self.renewed_at.lock() = Instant::now();
     }
 
     /// Waits up to a minute until the host has been unresponsive for `needed`, or until the probes
@@ -102,7 +101,7 @@ async fn keep_probing(
     reports: watch::Sender<Silence>,
 ) {
     let mut is_silent = false;
-    while locked(&renewed_at).elapsed() < WATCH_TTL {
+    while renewed_at.lock().elapsed() < WATCH_TTL {
         let begun = Instant::now();
         let probe = probe_all(&endpoints, CONNECT_TIMEOUT).await;
         if is_silent != (probe == ProbeResult::Silent) {

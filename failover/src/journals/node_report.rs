@@ -1,15 +1,13 @@
 //! What a JournalNode reports about its ability to serve a new writer.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
 use std::time::Duration;
 
 use hadoop_health::model::ShutdownPhase;
 use hadoop_health::overview::{JournalNodeState, JournalReport};
 use hadoop_ipc::client::Target;
+use parking_lot::Mutex;
 use tokio::time::Instant;
-
-use crate::types::locked;
 
 /// How long a node is assumed to remain Hadoop's JournalNode.
 const HADOOP_NODE_TTL: Duration = Duration::from_secs(60);
@@ -49,11 +47,11 @@ pub(crate) struct HadoopNodes(Mutex<BTreeMap<String, Instant>>);
 
 impl HadoopNodes {
     pub(super) fn contains(&self, node: &Target) -> bool {
-        locked(&self.0).get(&node.to_string()).is_some_and(|at| at.elapsed() < HADOOP_NODE_TTL)
+        self.0.lock().get(&node.to_string()).is_some_and(|at| at.elapsed() < HADOOP_NODE_TTL)
     }
 
     pub(super) fn insert(&self, node: &Target) {
-        let mut nodes = locked(&self.0);
+        let mut nodes = self.0.lock();
         nodes.retain(|_, at| at.elapsed() < HADOOP_NODE_TTL);
         nodes.insert(node.to_string(), Instant::now());
     }

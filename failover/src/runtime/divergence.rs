@@ -9,15 +9,16 @@
 use std::fs::{self, File};
 use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use hadoop_conf::journal_nodes::SharedJournal;
 use hadoop_process::host::ports::listener_inode;
 use hadoop_process::task;
 use hadoop_proto::client_protocol::{EmptyProto, TxIdResponse};
+use parking_lot::Mutex;
 use rustix::process::geteuid;
 use tokio::sync::OnceCell;
 use tokio::time::{Instant, timeout};
@@ -30,7 +31,7 @@ use crate::election::{Event, SurveyPurpose};
 use crate::journals::{JournalQuorum, NAMENODE_PROTOCOL};
 use crate::namenode::{BoundedClient, CallOptions, NameNode, rpc_target};
 use crate::simulation;
-use crate::types::{ServiceState, locked};
+use crate::types::ServiceState;
 
 /// The interval between two checks. A check costs the NameNode and each JournalNode one call.
 const CHECK_INTERVAL: Duration = Duration::from_secs(15);
@@ -77,7 +78,7 @@ impl DivergenceWatch {
     pub(super) fn note_report(&mut self, state: Option<ServiceState>) {
         let Some(check) = self.check.clone() else { return };
         let Some(state) = state else { return check.may_have_restarted.store(true, Relaxed) };
-        let has_finding = locked(&check.finding).is_some();
+        let has_finding = check.finding.lock().is_some();
         let (is_running, is_due) = self.latest.as_ref().map_or((false, true), |(task, begun)| {
             (!task.is_finished(), begun.elapsed() >= CHECK_INTERVAL)
         });
@@ -121,7 +122,7 @@ struct DivergenceCheck {
 impl DivergenceCheck {
     async fn run(&self) {
         self.restored.get_or_init(|| self.restore()).await;
-        let earlier = *locked(&self.finding);
+        let earlier = *self.finding.lock();
         let is_same_process = match earlier {
             Some(Finding { socket: Some(socket) }) => {
                 self.socket().await.is_none_or(|current| current == socket)
@@ -132,7 +133,7 @@ impl DivergenceCheck {
         if is_same_process {
             if self.state().await == Some(ServiceState::Active) {
                 self.replace(earlier, None);
-            } else if let Some(Finding { socket: Some(socket) }) = *locked(&self.finding) {
+            } else if let Some(Finding { socket: Some(socket) }) = *self.finding.lock() {
                 // systemd may have deleted the marker (`RemoveIPC=`). An error was logged earlier.
                 let _ = File::create_new(marker(socket));
             }
@@ -204,7 +205,7 @@ impl DivergenceCheck {
 
     /// Stores the result of a check, unless a concurrent check has already replaced `earlier`.
     fn replace(&self, earlier: Option<Finding>, found: Option<Finding>) {
-        let mut finding = locked(&self.finding);
+        let mut finding = self.finding.lock();
         if *finding != earlier || found == earlier {
             return;
         }

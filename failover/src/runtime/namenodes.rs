@@ -1,10 +1,11 @@
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use hadoop_ipc::call::class_name;
 use hadoop_ipc::client::Target;
 use hadoop_process::task;
+use parking_lot::Mutex;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::outage::Activity;
@@ -19,7 +20,7 @@ use crate::namenode::{
 use crate::rpc::{CallFailure, PeerController};
 use crate::self_fencing::LeaseEnforcer;
 use crate::settings::{ControllerSettings, NameNodeSettings};
-use crate::types::{NameNodeId, ServiceState, locked};
+use crate::types::{NameNodeId, ServiceState};
 use crate::zookeeper::{ZooKeeperSession, confirm_session};
 
 /// The upper limit on the timeout for another NameNode to report its state. It applies even if the
@@ -149,7 +150,7 @@ impl NameNodes {
     /// created when it is first fenced, and is kept from then on.
     pub(super) fn peer(&self, namenode: &NameNodeSettings) -> Arc<Peer> {
         let is_it = |peer: &&Arc<Peer>| peer.namenode().id == namenode.id;
-        let mut former = locked(&self.former);
+        let mut former = self.former.lock();
         if let Some(known) = self.peers.0.iter().chain(&*former).find(is_it) {
             return Arc::clone(known);
         }

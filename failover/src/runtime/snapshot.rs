@@ -1,8 +1,9 @@
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hadoop_health::model::{OngoingFailover, Phases};
 use hadoop_process::tools::time::now_ms;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
 use super::recorder::{Recorder, Timeline};
@@ -10,7 +11,7 @@ use crate::election::{ElectorState, Status};
 use crate::runtime::status::{
     ControllerStatus, Counters, FailoverSummary, SessionStatus, StuckFencing,
 };
-use crate::types::{ActiveNode, Health, NameNodeId, ServiceState, locked};
+use crate::types::{ActiveNode, Health, NameNodeId, ServiceState};
 use crate::zookeeper::ZooKeeperSession;
 
 /// The state of the controller after its last step.
@@ -63,13 +64,13 @@ impl SharedSnapshot {
     }
 
     pub(super) fn change(&self, change: impl FnOnce(&mut Snapshot)) {
-        let mut snapshot = locked(&self.0);
+        let mut snapshot = self.0.lock();
         snapshot.taken = Instant::now();
         change(&mut snapshot);
     }
 
     pub(super) fn read(&self) -> MutexGuard<'_, Snapshot> {
-        locked(&self.0)
+        self.0.lock()
     }
 }
 

@@ -1,13 +1,14 @@
 //! Runs the surveys of the JournalNodes, ZooKeeper and the NameNodes that the engine requests
 //! before a failover.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::{join_all, try_join_all};
 use hadoop_conf::QuorumJournalUri;
 use hadoop_conf::journal_nodes::SharedJournal;
 use hadoop_ipc::net::resolve;
+use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 use tracing::warn;
 
@@ -17,7 +18,7 @@ use crate::election::{JournalNodeCount, Observed, Standby, Survey, SurveyPurpose
 use crate::journals::{HadoopNodes, JournalQuorum};
 use crate::namenode::{CallOptions, NameNode};
 use crate::settings::SiteFiles;
-use crate::types::{ServiceState, locked};
+use crate::types::ServiceState;
 use crate::zookeeper::ZooKeeperSession;
 
 /// The timeout for connecting to a JournalNode.
@@ -62,7 +63,7 @@ impl QuorumCheck {
 
     /// Checks the quorum before the next step of a takeover.
     pub(super) async fn before_takeover(&self) -> Result<(), String> {
-        match *locked(&self.last_success) {
+        match *self.last_success.lock() {
             Some(at) if at.elapsed() < QUORUM_CHECK_TTL => return Ok(()),
             _ => {}
         }
@@ -70,7 +71,7 @@ impl QuorumCheck {
     }
 
     pub(super) fn forget(&self) {
-        *locked(&self.last_success) = None;
+        *self.last_success.lock() = None;
     }
 
     /// Checks the quorum and all host names before a planned failover.
@@ -120,7 +121,7 @@ impl QuorumCheck {
             let moved = self.site_files.moved_journal().await.ok_or(why)?;
             check(SharedJournal { written: moved, ..self.journal.clone() }).await?;
         }
-        *locked(&self.last_success) = Some(Instant::now());
+        *self.last_success.lock() = Some(Instant::now());
         Ok(())
     }
 }

@@ -1,10 +1,11 @@
 //! Enforces the lease by sending signals to the local NameNode.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hadoop_health::model::{FailedParts, PartFailure};
 use hadoop_process::tools::time::now_ms;
+use parking_lot::Mutex;
 use rustix::process::Signal;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -16,7 +17,6 @@ use crate::clock::{self, since_boot};
 use crate::election::LocalRole;
 use crate::election::time::validity_left;
 use crate::namenode::{NameNodeProcess, Suspension};
-use crate::types::locked;
 use crate::zookeeper::ZooKeeperSession;
 
 /// The time within which SIGSTOP must take effect.
@@ -108,7 +108,7 @@ impl LeaseEnforcer {
     /// Calls `listener` with true before each suspension and with false after it. The listener is
     /// called at once if the NameNode is suspended now.
     pub(crate) fn on_suspension(&self, listener: impl Fn(bool) + Send + 'static) {
-        let mut state = locked(&self.state);
+        let mut state = self.state.lock();
         if state.suspension.is_some() {
             listener(true);
         }
@@ -116,7 +116,7 @@ impl LeaseEnforcer {
     }
 
     pub(super) fn on_heartbeat(&self, sink: HeartbeatSink) {
-        locked(&self.state).on_heartbeat = Some(sink);
+        self.state.lock().on_heartbeat = Some(sink);
     }
 
     /// Updates the election state after an engine step.
@@ -125,7 +125,7 @@ impl LeaseEnforcer {
             let session = state.session.as_ref().map(|session| session.id());
             (state.role, state.is_paused, state.is_in_election, session)
         };
-        let mut state = locked(&self.state);
+        let mut state = self.state.lock();
         let has_changed = summary(&state.election) != summary(&election);
         state.election = election;
         if has_changed {
@@ -135,7 +135,7 @@ impl LeaseEnforcer {
     }
 
     pub(super) fn election(&self) -> ElectionState {
-        locked(&self.state).election.clone()
+        self.state.lock().election.clone()
     }
 
     pub(super) fn election_changes(&self) -> watch::Receiver<()> {
@@ -144,7 +144,7 @@ impl LeaseEnforcer {
 
     /// Sends the signal that is due, if any.
     pub(super) fn tick(&self) {
-        let mut state = locked(&self.state);
+        let mut state = self.state.lock();
         state.enforce();
         state.send_heartbeat();
     }
@@ -159,7 +159,7 @@ impl LeaseEnforcer {
         journal_nodes: Vec<String>,
         epochs: Epochs,
     ) -> bool {
-        let mut state = locked(&self.state);
+        let mut state = self.state.lock();
         let current = &state.election;
         if current.role != LocalRole::Active
             || !current.holds_lock()
@@ -189,7 +189,7 @@ impl LeaseEnforcer {
 
     /// Continues the lease of a previous process.
     pub(super) fn adopt(&self, leased: LeasedNameNode) {
-        let mut state = locked(&self.state);
+        let mut state = self.state.lock();
         if leased.lease.is_suspended() {
             warn!(
                 "the previous controller suspended the NameNode; checking whether the NameNode can \
@@ -203,17 +203,17 @@ impl LeaseEnforcer {
 
     /// Ends the lease, and resumes the NameNode if it is suspended.
     pub(super) fn end(&self, why: &str) {
-        locked(&self.state).end(why);
+        self.state.lock().end(why);
     }
 
     /// Whether a lease exists but is not currently being renewed by holding the lock.
     pub(super) fn needs_epochs(&self) -> bool {
-        let state = locked(&self.state);
+        let state = self.state.lock();
         state.leased.is_some() && !state.election.holds_lock()
     }
 
     pub(super) fn record_epochs(&self, requested_at: Duration, nodes: &[String], epochs: &Epochs) {
-        let mut state = locked(&self.state);
+        let mut state = self.state.lock();
         if let Some(leased) = state.leased.as_mut().filter(|one| one.journal_nodes == nodes) {
             leased.lease.record_epochs(requested_at, epochs);
             state.enforce();
@@ -221,7 +221,7 @@ impl LeaseEnforcer {
     }
 
     pub(super) fn record_active(&self) {
-        let mut state = locked(&self.state);
+        let mut state = self.state.lock();
         if let Some(leased) = &mut state.leased {
             leased.lease.record_active();
             state.enforce();
@@ -230,33 +230,33 @@ impl LeaseEnforcer {
 
     /// Returns the process that holds the lease.
     pub(super) fn process(&self) -> Option<NameNodeProcess> {
-        locked(&self.state).leased.as_ref().map(|leased| leased.process)
+        self.state.lock().leased.as_ref().map(|leased| leased.process)
     }
 
     /// Returns the JournalNodes that can renew the lease.
     pub(super) fn journal_nodes(&self) -> Option<Vec<String>> {
-        locked(&self.state).leased.as_ref().map(|leased| leased.journal_nodes.clone())
+        self.state.lock().leased.as_ref().map(|leased| leased.journal_nodes.clone())
     }
 
     pub(super) fn has_ignored_sigstop(&self, process: NameNodeProcess) -> bool {
-        locked(&self.state).unsuspendable == Some(process)
+        self.state.lock().unsuspendable == Some(process)
     }
 
     /// Stores the reason why no lease is offered, and returns whether it is a new reason.
     pub(super) fn set_obstacle(&self, why: &str) -> bool {
-        locked(&self.state).obstacle.replace(why.to_owned()).is_none_or(|before| before != why)
+        self.state.lock().obstacle.replace(why.to_owned()).is_none_or(|before| before != why)
     }
 
     /// Records that the keeper has failed to start.
     pub(crate) fn record_start_failure(&self, why: String) {
         self.failed_parts.set(PartFailure::SELF_FENCING, &why);
-        locked(&self.state).start_failure = Some(why);
+        self.state.lock().start_failure = Some(why);
     }
 
     /// Returns `Ok` if the NameNode has a lease, an error that explains why it has none, or `None`
     /// if it needs no lease.
     pub(crate) fn status(&self) -> Option<Result<(), String>> {
-        let state = locked(&self.state);
+        let state = self.state.lock();
         match state.leased {
             _ if state.start_failure.is_some() => state.start_failure.clone().map(Err),
             Some(_) => Some(Ok(())),
@@ -266,7 +266,7 @@ impl LeaseEnforcer {
 
     /// Returns the current suspension by self-fencing.
     pub(crate) fn suspension(&self) -> Option<Suspension> {
-        let state = locked(&self.state);
+        let state = self.state.lock();
         let age = since_boot().saturating_sub(state.suspension.as_ref()?.at);
         let since_ms = now_ms().saturating_sub(age.as_millis() as u64);
         Some(Suspension::by_controller(state.leased.as_ref()?.process.identity().0, since_ms))

@@ -7,7 +7,7 @@
 //! starts a lease on those nodes. The lease does not follow the site files if the command line
 //! named a different list at startup.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
@@ -17,6 +17,7 @@ use hadoop_conf::QuorumJournalUri;
 use hadoop_conf::journal_nodes::SharedJournal;
 use hadoop_health::model::PartFailure;
 use hadoop_process::task;
+use parking_lot::Mutex;
 use rustix::io::Errno;
 use rustix::time::{
     Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec, timerfd_create,
@@ -34,7 +35,7 @@ use crate::daemon_settings::DaemonSettings;
 use crate::journals::{JournalQuorum, journal_of_lease};
 use crate::namenode::{CallOptions, NameNode, NameNodeProcess, rpc_target};
 use crate::simulation;
-use crate::types::{ActiveNode, ServiceState, locked};
+use crate::types::{ActiveNode, ServiceState};
 use crate::zookeeper::lease_store::{LeaseStore, LeaseTerms};
 use crate::zookeeper::ledger::LedgerError;
 use crate::zookeeper::{LockError, ZooKeeperSession};
@@ -295,8 +296,8 @@ impl LeaseKeeper {
         if !self.enforcer.grant(election, process, journal.nodes(), epochs.clone()) {
             return Ok(());
         }
-        *locked(&self.journal) = Arc::clone(&journal);
-        *locked(&self.last_grant) = Some((process, election.promoted_at));
+        *self.journal.lock() = Arc::clone(&journal);
+        *self.last_grant.lock() = Some((process, election.promoted_at));
         let terms = LeaseTerms {
             renewal_interval_ms: RENEWAL_INTERVAL.as_millis() as u64,
             process: process.identity(),
@@ -339,7 +340,7 @@ impl LeaseKeeper {
 
     /// Whether the process that had the lease for the current promotion has exited.
     fn has_leased_process_exited(&self, election: &ElectionState) -> bool {
-        locked(&self.last_grant).is_some_and(|(process, promoted_at)| {
+        self.last_grant.lock().is_some_and(|(process, promoted_at)| {
             promoted_at == election.promoted_at && !process.is_running()
         })
     }
@@ -410,14 +411,14 @@ impl LeaseKeeper {
         adopted: &Mutex<Option<Arc<JournalQuorum>>>,
     ) -> Option<Arc<JournalQuorum>> {
         let nodes = self.enforcer.journal_nodes()?;
-        let own = Arc::clone(&locked(&self.journal));
-        let known = [Some(Arc::clone(&own)), locked(adopted).clone()];
+        let own = Arc::clone(&self.journal.lock());
+        let known = [Some(Arc::clone(&own)), adopted.lock().clone()];
         if let Some(journal) = known.into_iter().flatten().find(|journal| journal.nodes() == nodes)
         {
             return Some(journal);
         }
         let journal = own.relocated(journal_of_lease(&self.configured_journal, &nodes)?).await?;
-        Some(Arc::clone(locked(adopted).insert(Arc::new(journal))))
+        Some(Arc::clone(adopted.lock().insert(Arc::new(journal))))
     }
 
     async fn whenever_needed<F: Future<Output = ()>>(&self, poll: impl Fn() -> F) {
@@ -433,7 +434,7 @@ impl LeaseKeeper {
     /// Returns clients for the JournalNodes to which the journal's address currently resolves. If
     /// DNS is slow, the previously resolved addresses are used.
     async fn current_journal(&self) -> Arc<JournalQuorum> {
-        let known = Arc::clone(&locked(&self.journal));
+        let known = Arc::clone(&self.journal.lock());
         match timeout(CALL_TIMEOUT, known.moved()).await {
             Ok(Ok(Some(moved))) => Arc::new(moved),
             _ => known,

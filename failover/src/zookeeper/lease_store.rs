@@ -17,7 +17,7 @@ use tracing::debug;
 use super::client::ANY_VERSION;
 use super::{CreateMode, Operation, Znode, Znodes};
 use crate::clock::since_boot;
-use crate::types::{ActiveNode, NameNodeId, as_text, locked};
+use crate::types::{ActiveNode, NameNodeId, as_text};
 use crate::zookeeper::LockError;
 use crate::zookeeper::ledger::LedgerError;
 
@@ -173,7 +173,7 @@ impl LeaseStore {
         }
         let Some(lock) = self.read(&self.znodes.paths().lock).await? else { return Ok(None) };
         let by_stamps = Duration::from_millis(lock.mtime_ms.saturating_sub(znode.mtime_ms));
-        let age = locked(&self.znodes.sightings).age_at(locked_at, by_stamps);
+        let age = self.znodes.sightings.lock().age_at(locked_at, by_stamps);
         if age.saturating_sub(delay) > record.max_age(self.znodes.session_timeout()) {
             return Ok(None);
         }
@@ -217,7 +217,7 @@ impl LeaseStore {
         let begun = since_boot();
         let znode = self.read(&self.path).await?;
         let mzxid = znode.as_ref().map(|znode| znode.mzxid);
-        locked(&self.znodes.sightings).record(mzxid, begun..since_boot());
+        self.znodes.sightings.lock().record(mzxid, begun..since_boot());
         Ok(znode)
     }
 

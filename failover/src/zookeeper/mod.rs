@@ -16,19 +16,19 @@ mod tls;
 mod znodes;
 
 use std::io;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use client::Transport;
 use hadoop_ipc::net::{self, TcpStream};
 use lease_age::RecordSightings;
+use parking_lot::Mutex;
 use sasl::Sasl;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::mpsc;
 use tracing::{debug, warn};
 
 use crate::settings::{ControllerSettings, StartFailure, StorePasswords, ZooKeeperSettings};
-use crate::types::locked;
 
 pub use crate::election::{Breadcrumb, LockError, SessionEvent, SessionId};
 pub use crate::settings::acl::{AclEntry, AuthEntry, BadAcl, BadAuth};
@@ -60,12 +60,12 @@ pub struct Refusals(Arc<Mutex<Vec<String>>>);
 
 impl Refusals {
     fn add(&self, refusal: String) {
-        locked(&self.0).push(refusal);
+        self.0.lock().push(refusal);
     }
 
     /// Returns all refusals in chronological order.
     pub fn text(&self) -> String {
-        locked(&self.0).join("; ")
+        self.0.lock().join("; ")
     }
 }
 

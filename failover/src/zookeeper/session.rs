@@ -1,15 +1,15 @@
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use hadoop_process::task;
+use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::{Client, CreateMode, ElectionPaths, Ensemble, Operation, Znodes};
 use crate::clock;
 use crate::election::time;
-use crate::types::locked;
 use crate::zookeeper::lease_store::LeaseStore;
 use crate::zookeeper::ledger::ZooKeeperLedger;
 use crate::zookeeper::{AclEntry, Breadcrumb, LockError, SessionEvent, SessionId};
@@ -210,7 +210,7 @@ impl ZooKeeperSession {
     /// Returns a receiver for the session's events. Receivers returned by later calls get no
     /// events.
     pub fn events(&self) -> mpsc::UnboundedReceiver<SessionEvent> {
-        let events = locked(&self.events).take();
+        let events = self.events.lock().take();
         events.unwrap_or_else(|| mpsc::unbounded_channel().1)
     }
 

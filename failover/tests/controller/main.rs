@@ -17,7 +17,7 @@ use failover::namenode::{CallOptions, HealthMonitor, NameNode};
 use failover::rpc::{Admins, ZkfcProtocol, server_options};
 use failover::runtime::status::{ControllerStatus, StatusSource};
 use failover::runtime::{ControllerExit, ControllerHandle, EventLoop, EventLoopParts, NameNodes};
-use failover::settings::{ControllerSettings, HealthSettings};
+use failover::settings::ControllerSettings;
 use failover::types::{ActiveNode, NameNodeId};
 use failover::zookeeper::ZooKeeperLock;
 use failover::zookeeper::ledger::FailoverRecord;

@@ -1,5 +1,7 @@
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
 
 /// Counters of the HTTP server for the `HttpServer2-<port>` bean.
 #[derive(Debug)]
@@ -46,7 +48,7 @@ impl Activity {
     }
 
     pub(super) fn stats(&self) -> RequestStats {
-        *self.stats.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.stats.lock()
     }
 
     /// Returns the time since counting began.
@@ -55,7 +57,7 @@ impl Activity {
     }
 
     fn update(&self, change: impl FnOnce(&mut RequestStats)) {
-        change(&mut self.stats.lock().unwrap_or_else(PoisonError::into_inner));
+        change(&mut self.stats.lock());
     }
 }
 
@@ -129,7 +131,7 @@ impl RequestRate {
 
     /// Returns the rate, given the current value of the counter.
     pub(super) fn per_second(&self, total: u64, now: Instant) -> u64 {
-        let mut sample = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut sample = self.0.lock();
         let elapsed = now.saturating_duration_since(sample.at);
         if elapsed >= MIN_SAMPLE_INTERVAL {
             let grown = total.saturating_sub(sample.total) as f64;

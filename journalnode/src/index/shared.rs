@@ -1,11 +1,11 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::Duration;
 
 use journalnode_log::editlog::Checkpoint;
 use journalnode_log::types::{JournalId, TxId};
+use parking_lot::{Mutex, MutexGuard, RwLock};
 use tokio::sync::{Notify, watch};
 
 use super::entries::Entries;
@@ -63,16 +63,16 @@ impl Shared {
     }
 
     pub(super) fn rebuild_left(&self) -> Option<Duration> {
-        *self.rebuild_left.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.rebuild_left.lock()
     }
 
     pub(super) fn set_rebuild_left(&self, left: Option<Duration>) {
-        *self.rebuild_left.lock().unwrap_or_else(PoisonError::into_inner) = left;
+        *self.rebuild_left.lock() = left;
     }
 
     /// Returns the entries. Hold the result only for the duration of one lookup.
     pub(super) fn entries(&self) -> Option<Entries> {
-        self.entries.read().unwrap_or_else(PoisonError::into_inner).clone()
+        self.entries.read().clone()
     }
 
     pub(super) fn available(&self) -> Result<Entries, IndexError> {
@@ -87,34 +87,34 @@ impl Shared {
     /// Replaces the entries. Returns the previous entries, so that their store can be closed once
     /// it is no longer in use.
     pub(super) fn replace_entries(&self, entries: Option<Entries>) -> Option<Entries> {
-        let mut now = self.entries.write().unwrap_or_else(PoisonError::into_inner);
+        let mut now = self.entries.write();
         std::mem::replace(&mut now, entries)
     }
 
     pub(super) fn checkpoint(&self, journal: &JournalId, first: TxId) -> Option<Checkpoint> {
-        let all = self.checkpoints.read().unwrap_or_else(PoisonError::into_inner);
+        let all = self.checkpoints.read();
         all.get(journal)?.get(&first).copied()
     }
 
     pub(super) fn set_checkpoints(&self, journal: &JournalId, now: BTreeMap<TxId, Checkpoint>) {
-        let mut all = self.checkpoints.write().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.checkpoints.write();
         all.insert(journal.clone(), now);
     }
 
     pub(super) fn set_checkpoint(&self, journal: &JournalId, first: TxId, now: Checkpoint) {
-        let mut all = self.checkpoints.write().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.checkpoints.write();
         all.entry(journal.clone()).or_default().insert(first, now);
     }
 
     pub(super) fn forget_checkpoint(&self, journal: &JournalId, first: TxId) {
-        let mut all = self.checkpoints.write().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.checkpoints.write();
         if let Some(of_journal) = all.get_mut(journal) {
             of_journal.remove(&first);
         }
     }
 
     pub(super) fn forget_checkpoints(&self) {
-        self.checkpoints.write().unwrap_or_else(PoisonError::into_inner).clear();
+        self.checkpoints.write().clear();
     }
 
     /// Queues an event, or counts it as dropped if the queue is full.
@@ -137,6 +137,6 @@ impl Shared {
     }
 
     fn waiting(&self) -> MutexGuard<'_, Vec<HistoryEvent>> {
-        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+        self.waiting.lock()
     }
 }

@@ -2,11 +2,11 @@
 //! that is preserved before a restore.
 
 use std::path::PathBuf;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use hadoop_health::model::{ArchiverStatus, PartFailure};
 use journalnode_log::storage::StorageError;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
 use tracing::{debug, warn};
 
@@ -36,7 +36,7 @@ struct Reports {
 
 impl BackupReports {
     fn lock(&self) -> MutexGuard<'_, Reports> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -4,11 +4,12 @@
 //! rejoined on the mount point, the real disk would later hide the edits that it has acknowledged
 //! there. A rejoin therefore needs an operator's permit, unless the site has made it automatic.
 
-use std::sync::{Arc, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use journalnode_log::engine::Refusal;
 use journalnode_log::storage::StorageError;
 use journalnode_log::storage::disk::HeldLock;
+use parking_lot::MutexGuard;
 use tracing::{info, warn};
 
 use super::{Blocking, Journal};
@@ -56,6 +57,6 @@ impl Journal {
     }
 
     fn rejoin_permit(&self) -> MutexGuard<'_, Option<Arc<dyn HeldLock>>> {
-        self.rejoin_permit.lock().unwrap_or_else(PoisonError::into_inner)
+        self.rejoin_permit.lock()
     }
 }

@@ -1,6 +1,6 @@
 use std::collections::VecDeque;
 use std::fmt::Debug;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use journalnode_log::editlog::{Checkpoint, Defect, Position};
@@ -11,6 +11,7 @@ use journalnode_log::engine::{
 };
 use journalnode_log::storage::StorageError;
 use journalnode_log::types::{JournalId, TxId};
+use parking_lot::{Mutex, MutexGuard};
 use tracing::{error, warn};
 
 use super::Journal;
@@ -142,7 +143,7 @@ impl Journal {
     }
 
     fn commit_verdict(&self) -> MutexGuard<'_, Option<(LastBatch, CommitVerdict)>> {
-        self.commit_verdict.lock().unwrap_or_else(PoisonError::into_inner)
+        self.commit_verdict.lock()
     }
 }
 
@@ -157,7 +158,7 @@ pub(super) struct Positions(Mutex<VecDeque<Position>>);
 impl Positions {
     /// Caches the position of the next transaction to read.
     pub(super) fn remember(&self, position: Position) {
-        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.0.lock();
         known.retain(|other| *other != position);
         if known.len() >= MAX_POSITIONS {
             known.pop_front();
@@ -168,7 +169,7 @@ impl Positions {
     /// Returns the nearest known position at or before `txid` in the segment that starts with
     /// `first`.
     pub(super) fn nearest(&self, first: TxId, txid: TxId) -> Option<Position> {
-        let known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = self.0.lock();
         let here = |known: &&Position| known.segment_first == first && known.txid <= txid;
         known.iter().filter(here).max_by_key(|known| known.txid).copied()
     }

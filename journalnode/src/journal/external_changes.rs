@@ -1,7 +1,7 @@
 use std::fmt::Display;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use hadoop_process::plural::counted;
@@ -27,7 +27,7 @@ impl Journal {
     /// writer starts a segment only after a majority has finalized the recovered segment, so the
     /// records in `paxos/` are obsolete by then.
     pub(super) fn was_changed(&self) -> bool {
-        let known = *self.known_changes.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = *self.known_changes.lock();
         let is_writing = self.state().open.is_some();
         if is_writing { self.files.changed_at() != known[0] } else { self.files.changes() != known }
     }
@@ -66,7 +66,7 @@ impl Journal {
     }
 
     fn note_changes(&self, changes: [Option<SystemTime>; 2]) {
-        *self.known_changes.lock().unwrap_or_else(PoisonError::into_inner) = changes;
+        *self.known_changes.lock() = changes;
         self.directory_watch.request_check();
     }
 

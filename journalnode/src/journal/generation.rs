@@ -1,6 +1,5 @@
 //! Lets the syncer detect that a journal was formatted or replaced while the syncer was working.
 
-use std::sync::PoisonError;
 use std::sync::atomic::Ordering::SeqCst;
 
 use journalnode_log::engine::{Decision, Failure, Fault, State};
@@ -30,7 +29,7 @@ impl Journal {
 
     /// Clears the reason for which a rejoin was waiting, and withdraws its need for a roll.
     pub(crate) fn clear_rejoin_status(&self) {
-        *self.rejoin.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        *self.rejoin.lock() = None;
         self.catch_up.is_rejoin_awaiting_roll.store(false, SeqCst);
     }
 

@@ -20,9 +20,9 @@ mod writer_watch;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU64};
-use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::time::{Duration, Instant, SystemTime};
 
 use backup::BackupReports;
@@ -42,6 +42,7 @@ use journalnode_log::storage::{
     AppendFault, JournalFiles, JournalStorage, OpenedSegment, StorageError, StorageOptions,
 };
 use journalnode_log::types::{JournalId, SegmentFile, TxId};
+use parking_lot::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 use tokio::sync::{Mutex, MutexGuard, watch};
 use tracing::error;
 use waiting::Waiting;
@@ -75,15 +76,15 @@ pub struct Journal {
     /// The number of the current [`Generation`].
     generation: AtomicU64,
     /// The last known change times of `current/` and `paxos/`.
-    known_changes: std::sync::Mutex<[Option<SystemTime>; 2]>,
+    known_changes: parking_lot::Mutex<[Option<SystemTime>; 2]>,
     directory_watch: DirectoryWatch,
     /// The background tasks of this journal that do not work.
     pub(crate) failed_parts: FailedParts,
     owner: Mutex<Owner>,
     waiting: Waiting,
-    writer_watch: std::sync::Mutex<WriterWatch>,
+    writer_watch: parking_lot::Mutex<WriterWatch>,
     /// What the peers have reported about the last batch.
-    commit_verdict: std::sync::Mutex<Option<(LastBatch, CommitVerdict)>>,
+    commit_verdict: parking_lot::Mutex<Option<(LastBatch, CommitVerdict)>>,
     /// Whether the writer has excluded this node.
     out_of_step: AtomicBool,
     /// The segment that the previous process left open, until it is reopened or abandoned.
@@ -97,9 +98,9 @@ pub struct Journal {
     /// Whether a background task is deleting purged segments.
     is_deleting: AtomicBool,
     /// The reason why an empty journal cannot rejoin yet.
-    rejoin: std::sync::Mutex<Option<String>>,
+    rejoin: parking_lot::Mutex<Option<String>>,
     /// Held from `journalnode rejoin` until the journal is formatted.
-    rejoin_permit: std::sync::Mutex<Option<Arc<dyn HeldLock>>>,
+    rejoin_permit: parking_lot::Mutex<Option<Arc<dyn HeldLock>>>,
     hints: Arc<HintsCell>,
     positions: Positions,
     progress: watch::Sender<Progress>,
@@ -171,13 +172,13 @@ impl Journal {
             disk,
             state: RwLock::new(State::new(directory, Contents::default(), 0, None)),
             generation: AtomicU64::new(0),
-            known_changes: std::sync::Mutex::default(),
+            known_changes: parking_lot::Mutex::default(),
             directory_watch: DirectoryWatch::default(),
             failed_parts: FailedParts::default(),
             owner: Mutex::new(Owner::Unread),
             waiting: Waiting::default(),
-            writer_watch: std::sync::Mutex::new(WriterWatch::new(tokio::time::Instant::now())),
-            commit_verdict: std::sync::Mutex::default(),
+            writer_watch: parking_lot::Mutex::new(WriterWatch::new(tokio::time::Instant::now())),
+            commit_verdict: parking_lot::Mutex::default(),
             out_of_step: AtomicBool::new(false),
             claim: watch::Sender::default(),
             catch_up: CatchUpSignals::default(),
@@ -187,8 +188,8 @@ impl Journal {
             options: options.clone(),
             scrub_metrics: ScrubMetrics::default(),
             is_deleting: AtomicBool::new(false),
-            rejoin: std::sync::Mutex::default(),
-            rejoin_permit: std::sync::Mutex::default(),
+            rejoin: parking_lot::Mutex::default(),
+            rejoin_permit: parking_lot::Mutex::default(),
             hints,
             positions: Positions::default(),
             progress: watch::Sender::default(),
@@ -494,11 +495,11 @@ impl Journal {
     /// Locks the state for reading. Poisoning is ignored, because a panic under the lock has
     /// already taken the journal out of service.
     fn state(&self) -> RwLockReadGuard<'_, State> {
-        self.state.read().unwrap_or_else(PoisonError::into_inner)
+        self.state.read()
     }
 
     fn state_mut(&self) -> RwLockWriteGuard<'_, State> {
-        self.state.write().unwrap_or_else(PoisonError::into_inner)
+        self.state.write()
     }
 }
 

@@ -1,5 +1,4 @@
 use std::path::PathBuf;
-use std::sync::PoisonError;
 use std::time::{Duration, Instant, SystemTime};
 
 use hadoop_health::model::FinalizedSegment;
@@ -243,11 +242,11 @@ impl Journal {
 
     /// Sets the reason why an empty journal cannot rejoin yet.
     pub(crate) fn note_rejoin(&self, waiting_for: String) {
-        *self.rejoin.lock().unwrap_or_else(PoisonError::into_inner) = Some(waiting_for);
+        *self.rejoin.lock() = Some(waiting_for);
     }
 
     pub(super) fn rejoin_progress(&self) -> Option<RejoinProgress> {
-        let waiting_for = self.rejoin.lock().unwrap_or_else(PoisonError::into_inner).clone()?;
+        let waiting_for = self.rejoin.lock().clone()?;
         let [segments, needed] = self.metrics.back_fill();
         Some(RejoinProgress { waiting_for, segments, needed })
     }

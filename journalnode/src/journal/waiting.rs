@@ -1,7 +1,8 @@
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 /// Tracks a journal's pending work: the disk operation in progress, and the requests that are
@@ -65,11 +66,11 @@ impl InFlight {
     }
 
     pub(super) fn now(&self) -> Option<Running> {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.0.lock()
     }
 
     fn set(&self, running: Option<Running>) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = running;
+        *self.0.lock() = running;
     }
 }
 
@@ -108,7 +109,7 @@ impl Queue {
     }
 
     fn waiting(&self) -> MutexGuard<'_, QueueEntries> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 
@@ -142,7 +143,7 @@ impl RateLimitedLog {
     /// Returns `None` if the message must be suppressed now. Otherwise returns how often the
     /// message was suppressed since it was last logged.
     pub(super) fn report(&self, now: Instant) -> Option<u64> {
-        let mut last_report = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last_report = self.0.lock();
         if last_report.last.is_some_and(|last| now.saturating_duration_since(last) < LOG_INTERVAL) {
             last_report.unreported += 1;
             return None;

@@ -2,11 +2,11 @@ mod reach;
 
 use std::net::SocketAddr;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use journalnode_log::engine::{Effect, Failure, Refusal};
 use journalnode_log::types::Epoch;
+use parking_lot::MutexGuard;
 use tokio::time::Instant;
 use tracing::{info, warn};
 
@@ -83,7 +83,7 @@ impl Journal {
     }
 
     pub(crate) fn writer_watch(&self) -> MutexGuard<'_, WriterWatch> {
-        self.writer_watch.lock().unwrap_or_else(PoisonError::into_inner)
+        self.writer_watch.lock()
     }
 }
 

@@ -1,7 +1,8 @@
 //! Recent CPU utilization, as a JVM reports it.
 
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 use super::process::read;
 
@@ -26,7 +27,7 @@ impl CpuLoad {
         let Some(sample) = Ticks::parse(&read("/proc/stat"), ticks.round() as u64) else {
             return Self::UNKNOWN;
         };
-        METER.lock().unwrap_or_else(PoisonError::into_inner).record(sample)
+        METER.lock().record(sample)
     }
 }
 

@@ -1,12 +1,12 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use hadoop_health::model::{Hours, JournalNodeHours};
 use hadoop_process::tools::time::now_ms;
 use journalnode_log::engine::EditsSource;
+use parking_lot::Mutex;
 
 use super::{LatencyHistogram, LatencyQuantiles, LatencyWindow};
 
@@ -87,7 +87,7 @@ impl JournalMetrics {
         }
         self.times.syncs.record(sync);
         let now = Instant::now();
-        let mut windows = self.syncs.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut windows = self.syncs.lock();
         windows.0.iter_mut().for_each(|window| window.record(sync, now));
     }
 
@@ -178,7 +178,7 @@ impl JournalMetrics {
     /// batch. Batches that were written without a sync are not included.
     pub fn sync_quantiles(&self) -> [(u64, LatencyQuantiles); 3] {
         let now = Instant::now();
-        let mut windows = self.syncs.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut windows = self.syncs.lock();
         windows.0.each_mut().map(|window| (window.seconds(), window.quantiles(now)))
     }
 
@@ -187,13 +187,13 @@ impl JournalMetrics {
         let [(_, last_minute), ..] = self.sync_quantiles();
         let sync_p99 = Some(last_minute.p99).filter(|_| last_minute.count > 0);
         let txns = self.counters().txns_written;
-        let mut samples = self.samples.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut samples = self.samples.lock();
         samples.take(now_ms, txns, sync_p99, lag_txns);
     }
 
     /// Returns the samples from recent hours, if there are any.
     pub(crate) fn hours(&self) -> Option<Hours> {
-        self.samples.lock().unwrap_or_else(PoisonError::into_inner).hours()
+        self.samples.lock().hours()
     }
 }
 
@@ -345,7 +345,7 @@ mod tests {
                 metrics.batch_written(1, 100, true, Duration::from_micros(40));
             }
         }
-        for window in &mut metrics.syncs.lock().unwrap().0 {
+        for window in &mut metrics.syncs.lock().0 {
             let window_end = Instant::now() + Duration::from_secs(window.seconds());
             let quantiles = window.quantiles(window_end);
             assert_eq!(quantiles.count, 40);

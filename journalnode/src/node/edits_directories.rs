@@ -1,11 +1,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
 
 use hadoop_process::host::files::{self, existing_parent};
 use hadoop_process::logging::without_error_codes;
 use journalnode_log::types::JournalId;
+use parking_lot::Mutex;
 use rustix::fs::{Access, access};
 use rustix::io::Errno;
 use thiserror::Error;
@@ -80,12 +80,12 @@ impl EditsDirectories {
 
     /// Returns every directory that was used so far.
     pub fn used(&self) -> BTreeSet<PathBuf> {
-        self.used.lock().unwrap_or_else(PoisonError::into_inner).keys().cloned().collect()
+        self.used.lock().keys().cloned().collect()
     }
 
     /// Returns the write permits that the journals of an edits directory share.
     pub(crate) fn turns(&self, base: &Path) -> DiskTurns {
-        let mut used = self.used.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut used = self.used.lock();
         used.entry(base.to_owned()).or_default().clone()
     }
 

@@ -4,9 +4,9 @@ mod edits_directories;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -15,6 +15,7 @@ use journalnode_client::fetch::SegmentFetcher;
 use journalnode_log::engine::Failure;
 use journalnode_log::storage::disk::Disk;
 use journalnode_log::types::{BadJournalId, JournalId};
+use parking_lot::{Mutex, MutexGuard};
 use thiserror::Error;
 use tokio::sync::OnceCell;
 use tokio::time::Instant;
@@ -192,11 +193,11 @@ impl JournalNode {
     }
 
     pub(crate) fn shutdown_phase(&self) -> ShutdownPhase {
-        *self.shutdown_phase.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.shutdown_phase.lock()
     }
 
     pub(crate) fn set_shutdown_phase(&self, phase: ShutdownPhase) {
-        *self.shutdown_phase.lock().unwrap_or_else(PoisonError::into_inner) = phase;
+        *self.shutdown_phase.lock() = phase;
     }
 
     /// Returns the journals that failed to load on their last request, with the reasons.
@@ -309,7 +310,7 @@ impl JournalNode {
     }
 
     fn slots(&self) -> MutexGuard<'_, BTreeMap<JournalId, Arc<JournalSlot>>> {
-        self.journals.lock().unwrap_or_else(PoisonError::into_inner)
+        self.journals.lock()
     }
 
     fn loaded_journal(&self, id: &JournalId) -> Option<Arc<Journal>> {
@@ -388,14 +389,14 @@ impl Journals for JournalNode {
 
 impl JournalSlot {
     fn failure(&self) -> Option<String> {
-        self.failure.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.failure.lock().clone()
     }
 
     /// Logs a load failure if it differs from the previous failure, and logs a success after a
     /// failure.
     fn note(&self, id: &JournalId, failure: Option<&Failure>) {
         let failure = failure.map(ToString::to_string);
-        let mut last = self.failure.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last = self.failure.lock();
         match &failure {
             _ if *last == failure => {}
             Some(failure) => error!(journal = %id, "cannot load the journal: {failure}"),

@@ -1,9 +1,8 @@
 //! Detects that this node has lost a journal that its peers still have. Used by the `/ready` check.
 
-use std::sync::{Mutex, PoisonError};
-
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
+use parking_lot::Mutex;
 
 use super::probe::QuorumProbe;
 use super::quorum::MemberState;
@@ -56,14 +55,14 @@ impl MissingJournal {
         if are_all_empty {
             return self.remember(None);
         }
-        let known = self.0.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let known = self.0.lock().clone();
         let describe =
             |doubt: String| format!("journal {journal} is not formatted on this node, and {doubt}");
         known.or(doubt.map(describe))
     }
 
     fn remember(&self, reason: Option<String>) -> Option<String> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone_from(&reason);
+        self.0.lock().clone_from(&reason);
         reason
     }
 }

@@ -1,5 +1,5 @@
 use std::net::{IpAddr, SocketAddr};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hadoop_conf::Configuration;
@@ -13,6 +13,7 @@ use journalnode_client::fetch::segment_url::peer_segment_url;
 use journalnode_log::engine::Manifest;
 use journalnode_log::types::{Epoch, JournalId, StorageInfo, TxId};
 use journalnode_log::wire;
+use parking_lot::Mutex;
 use tracing::{info, warn};
 
 /// The timeout for an RPC call to a peer. These calls never delay a NameNode's request.
@@ -56,7 +57,7 @@ impl Peer {
 
     /// Logs when the peer starts failing and when it recovers, once per change.
     pub(super) fn note(&self, fault: Option<&ClientError>) {
-        let mut is_failing = self.is_failing.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut is_failing = self.is_failing.lock();
         let (journal, peer) = (&self.journal, self.target());
         match fault {
             Some(error) if !*is_failing => {

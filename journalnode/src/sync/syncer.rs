@@ -3,7 +3,7 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU8};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use hadoop_conf::Configuration;
@@ -15,6 +15,7 @@ use journalnode_client::fetch::{FetchError, SegmentFetcher};
 use journalnode_log::engine::{self, Failure, ManifestEntry, Refusal};
 use journalnode_log::storage::StorageError;
 use journalnode_log::types::{JournalId, SegmentFile, StorageInfo, TxId};
+use parking_lot::Mutex;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -279,13 +280,13 @@ impl Syncers {
 
     /// Returns the other nodes of a journal, once its syncer has started.
     pub(crate) fn peers(&self, journal: &Arc<Journal>) -> Option<Arc<Peers>> {
-        self.synced(journal).peers.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.synced(journal).peers.lock().clone()
     }
 
     /// Returns the syncer state of a journal. A journal that was unloaded and loaded again gets a
     /// new state.
     fn synced(&self, journal: &Arc<Journal>) -> Arc<SyncedJournal> {
-        let mut journals = self.journals.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut journals = self.journals.lock();
         if let Some(known) = journals.get(journal.id())
             && std::ptr::eq(known.journal.as_ptr(), Arc::as_ptr(journal))
         {
@@ -329,7 +330,7 @@ impl Syncers {
                 (&membership.id, counted(members.others.len(), "other JournalNode"));
             info!(%journal, "syncing with {others}");
             let peers = Arc::new(self.peers_of(&membership, members));
-            *synced.peers.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::clone(&peers));
+            *synced.peers.lock() = Some(Arc::clone(&peers));
             Syncer { peers: &peers, options: &self.options }.run(&membership).await;
         }
         synced.is_alone.store(true, Relaxed);

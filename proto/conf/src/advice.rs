@@ -3,7 +3,8 @@ mod look_alikes;
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
-use std::sync::{MutexGuard, PoisonError};
+
+use parking_lot::MutexGuard;
 
 pub(super) use look_alikes::look_alike;
 use strsim::osa_distance;
@@ -83,7 +84,7 @@ impl Configuration {
     }
 
     fn noted(&self) -> MutexGuard<'_, Noted> {
-        self.noted.lock().unwrap_or_else(PoisonError::into_inner)
+        self.noted.lock()
     }
 
     /// Returns the keys that an operator has set but that have not been read.

@@ -8,9 +8,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
-use std::sync::{LazyLock, Mutex, PoisonError};
+use std::sync::LazyLock;
 
 use hadoop_process::host::names::{HostNames, SystemHostNames};
+use parking_lot::Mutex;
 use tokio::task::spawn_blocking;
 use tracing::warn;
 
@@ -79,7 +80,7 @@ fn resolve_with(
     let mut nodes = BTreeMap::new();
     for group in &journal.journal_nodes {
         let found = members(group, names);
-        let mut known = known.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = known.lock();
         let members = known.update(group, found);
         if members.is_empty() {
             return Err(NoAddress(group.host.clone()));

@@ -1,8 +1,9 @@
 //! Shares one poll among all readers of a page.
 
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use parking_lot::RwLock;
 use tokio::sync::Mutex;
 
 /// The TTL of a cached result. The page reloads its data every 2 s.
@@ -31,13 +32,13 @@ impl<T> PollCache<T> {
         }
         let result = Arc::new(poll.await);
         let latest = Some((Arc::clone(&result), Instant::now()));
-        *self.latest.write().unwrap_or_else(PoisonError::into_inner) = latest;
+        *self.latest.write() = latest;
         result
     }
 
     /// Returns the latest result with its age, without waiting.
     pub fn latest(&self) -> Option<(Arc<T>, Duration)> {
-        let latest = self.latest.read().unwrap_or_else(PoisonError::into_inner);
+        let latest = self.latest.read();
         latest.as_ref().map(|(result, at)| (Arc::clone(result), at.elapsed()))
     }
 }

@@ -1,8 +1,9 @@
 //! A small cache for the results of slow lookups.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
 
 /// A cache of at most `limit` entries, each with a TTL. When it is full, the expired entries are
 /// evicted. If that frees no room, all entries are evicted.
@@ -33,7 +34,7 @@ impl<K: Ord + Clone, V: Clone> ExpiringCache<K, V> {
             kept => kept.map(|(_, value)| value),
         };
         let (value, ttl) = ask(expired);
-        let mut entries = self.entries.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut entries = self.entries.lock();
         if entries.len() >= self.limit {
             entries.retain(|_, (until, _)| *until > now);
         }
@@ -45,7 +46,7 @@ impl<K: Ord + Clone, V: Clone> ExpiringCache<K, V> {
     }
 
     fn kept(&self, key: &K) -> Option<(Instant, V)> {
-        self.entries.lock().unwrap_or_else(PoisonError::into_inner).get(key).cloned()
+        self.entries.lock().get(key).cloned()
     }
 }
 
@@ -73,7 +74,7 @@ mod tests {
         let cache = ExpiringCache::new(4);
         for i in 0..100 {
             cache.find_or_ask(&i, Instant::now(), |_| (i, Duration::from_secs(60)));
-            assert!(cache.entries.lock().unwrap().len() <= 4);
+            assert!(cache.entries.lock().len() <= 4);
         }
     }
 }

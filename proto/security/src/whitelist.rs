@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr};
-use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
+use std::sync::Arc;
 
 use hadoop_conf::{Configuration, Fallbacks};
 use hadoop_process::host::names::HostNames;
 use ipnet::IpNet;
+use parking_lot::{RwLock, RwLockReadGuard};
 
 pub(super) const FIXED_FILE: &str = "hadoop.security.sasl.fixedwhitelist.file";
 const DEFAULT_FIXED_FILE: &str = "/etc/hadoop/fixedwhitelist";
@@ -68,8 +69,7 @@ impl SaslWhitelist {
         for host in self.hosts.iter().filter(|host| !self.resolved().contains_key(*host)) {
             match preferred_address(host, names) {
                 Some(address) => {
-                    let mut resolved =
-                        self.resolved.write().unwrap_or_else(PoisonError::into_inner);
+                    let mut resolved = self.resolved.write();
                     resolved.insert(host.clone(), address);
                 }
                 None => unresolved.push(host.clone()),
@@ -79,7 +79,7 @@ impl SaslWhitelist {
     }
 
     fn resolved(&self) -> RwLockReadGuard<'_, BTreeMap<String, IpAddr>> {
-        self.resolved.read().unwrap_or_else(PoisonError::into_inner)
+        self.resolved.read()
     }
 
     /// Whether the client is listed. As in Hadoop, 127.0.0.1 always is, but no other loopback address.

@@ -1,6 +1,6 @@
 use std::future::pending;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
@@ -11,6 +11,7 @@ use hadoop_ipc::server::{
 };
 use hadoop_proto::Message;
 use hadoop_proto::hdfs::RemoteEditLogProto;
+use parking_lot::Mutex;
 
 use super::*;
 
@@ -119,7 +120,7 @@ impl Protocol for FakeNode {
     }
 
     fn call(self: Arc<Self>, call: Call) -> BoxFuture<'static, Result<Bytes, CallError>> {
-        self.methods.lock().unwrap().push(call.method.clone());
+        self.methods.lock().push(call.method.clone());
         Box::pin(async move {
             let response = match (self.condition, call.method.as_str()) {
                 (Condition::Silent, _) | (Condition::HungDisk, TEST_DISK_METHOD) => pending().await,
@@ -180,7 +181,7 @@ async fn hadoops_journalnode_is_not_asked_for_a_report_at_every_check() {
         client(&journal).check_available(CALL_TIMEOUT, &hadoop_nodes).await.unwrap();
     }
     let expected = [JournalReport::METHOD, "getJournalState", "getJournalState"];
-    assert_eq!(*node.methods.lock().unwrap(), expected);
+    assert_eq!(*node.methods.lock(), expected);
 }
 
 #[tokio::test]

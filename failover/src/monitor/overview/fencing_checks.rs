@@ -1,10 +1,11 @@
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hadoop_health::model::{FailedParts, FencingTest, Text};
 use hadoop_process::logging::without_error_codes;
 use hadoop_process::tools::time::now_ms;
+use parking_lot::Mutex;
 use rand::Rng;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
@@ -15,7 +16,6 @@ use crate::fence::CheckState;
 use crate::monitor::cluster::{TargetCheck, check_fencing, fencing_targets};
 use crate::runtime::ControllerHandle;
 use crate::settings::{ControllerSettings, NameserviceSettings};
-use crate::types::locked;
 
 /// The delay before the first fencing test, which gives the controller time to join the election.
 const FIRST_TEST_DELAY: Duration = Duration::from_secs(10);
@@ -57,13 +57,13 @@ struct LatestTest {
 impl FencingTests {
     /// Returns the latest results, keyed by NameNode name.
     pub(crate) fn latest(&self) -> BTreeMap<Text, FencingTest> {
-        let tests = locked(&self.0.latest);
+        let tests = self.0.latest.lock();
         tests.iter().map(|(name, latest)| (name.clone(), latest.test.clone())).collect()
     }
 
     /// Returns the NameNodes that cannot be fenced, but for which `shell(true)` reports success.
     pub(crate) fn unfenced_namenodes(&self) -> Vec<Text> {
-        let tests = locked(&self.0.latest);
+        let tests = self.0.latest.lock();
         let unfenced = tests.iter().filter(|(_, latest)| latest.is_failure_ignored);
         unfenced.map(|(name, _)| name.clone()).collect()
     }
@@ -131,13 +131,13 @@ impl FencingTests {
     fn note_turned_off(&self, namenode: Text) {
         let found = Some("the periodic test of fencing is turned off".into());
         let test = FencingTest { found, ..FencingTest::default() };
-        locked(&self.0.latest).insert(namenode, LatestTest { test, is_failure_ignored: false });
+        self.0.latest.lock().insert(namenode, LatestTest { test, is_failure_ignored: false });
     }
 
     fn note(&self, check: &TargetCheck) {
         let test = result(check, now_ms());
         let name: Text = check.id.namenode.as_str().into();
-        let mut tests = locked(&self.0.latest);
+        let mut tests = self.0.latest.lock();
         let is_failure_ignored = check.false_success().is_some();
         let latest = LatestTest { test: test.clone(), is_failure_ignored };
         if tests.insert(name, latest).is_some_and(|was| was.test.ok == test.ok) {

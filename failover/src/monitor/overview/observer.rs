@@ -1,6 +1,6 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -10,11 +10,11 @@ use hadoop_health::model::{
 };
 use hadoop_health::overview::{Overview, Response};
 use hadoop_health::poll_cache::PollCache;
+use parking_lot::Mutex;
 use tokio::time::sleep;
 
 use super::collector::Collector;
 use crate::rpc::Reports;
-use crate::types::locked;
 
 /// The interval between polls of the cluster. Detecting a failover can take one interval plus the
 /// duration of a poll.
@@ -64,7 +64,7 @@ impl Observer {
 
     async fn poll(&self) -> ClusterInfo {
         let mut cluster = self.collector.poll().await.cluster;
-        let mut seen = locked(&self.seen);
+        let mut seen = self.seen.lock();
         for nameservice in &mut cluster.nameservices {
             let seen = seen.entry(nameservice.name.clone()).or_default();
             seen.note(nameservice, cluster.at_ms, &cluster.by);

@@ -1,6 +1,6 @@
 //! The reports of a running controller.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
@@ -14,6 +14,7 @@ use hadoop_health::poll::{NameNodeAddresses, Reader, ServiceProbe};
 use hadoop_health::poll_cache::PollCache;
 use hadoop_health::web::Credentials;
 use hadoop_process::tools::time::now_ms;
+use parking_lot::Mutex;
 use tokio::time::timeout;
 
 use super::collector::Collector;
@@ -27,7 +28,7 @@ use crate::runtime::ControllerHandle;
 use crate::runtime::status::StatusSource;
 use crate::self_fencing::LeaseEnforcer;
 use crate::settings::SiteFiles;
-use crate::types::{Health, NameNodeId, ServiceState, locked};
+use crate::types::{Health, NameNodeId, ServiceState};
 
 /// The age above which an overview is not used for metrics.
 const METRICS_TTL: Duration = Duration::from_secs(180);
@@ -202,12 +203,12 @@ impl Reports for Reporter {
     }
 
     fn exportable_nameservices(&self) -> &[String] {
-        let is_scraped = locked(&self.scrapes).is_regular(Instant::now());
+        let is_scraped = self.scrapes.lock().is_regular(Instant::now());
         if is_scraped { &self.nameservice_names } else { &[] }
     }
 
     fn record_scrape(&self) {
-        locked(&self.scrapes).record(Instant::now());
+        self.scrapes.lock().record(Instant::now());
     }
 
     fn poll_for_metrics(&self) -> BoxFuture<'_, ()> {

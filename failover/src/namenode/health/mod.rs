@@ -12,12 +12,12 @@ mod watch;
 
 use std::io::ErrorKind;
 use std::net::SocketAddr;
-use std::sync::Mutex;
 use std::time::Duration;
 
-use hadoop_conf::{ConfError, Configuration, HostPort};
+use hadoop_conf::HostPort;
 use hadoop_ipc::client::{ClientError, HowClosed};
 use hadoop_ipc::net::TcpStream;
+use parking_lot::Mutex;
 use safepoint::{completes_transition, recovers_after_timeout};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
@@ -26,7 +26,7 @@ use watch::{Failure, HealthConclusion, HealthWatch, NextCheck, Observation, Prob
 
 use super::{Fault, FaultKind, NameNode, ServiceStatus, ThreadDump};
 use crate::settings::HealthSettings;
-use crate::types::{Health, ServiceState, locked};
+use crate::types::{Health, ServiceState};
 
 /// The capacity of the report channel. The controller normally reads reports at once. If the
 /// channel fills up, the health checks wait, as they do in Hadoop.
@@ -201,7 +201,7 @@ impl HealthMonitor {
     }
 
     async fn pass_on_timeout(&mut self, fault: &Fault) {
-        let since = *locked(&self.last_call);
+        let since = *self.last_call.lock();
         let check = TimedOutCheck { since, why: fault.to_string() };
         let namenode = &self.namenode;
         let process = self.process.as_ref();
@@ -231,7 +231,7 @@ impl HealthMonitor {
     }
 
     async fn call<T>(&self, call: impl Future<Output = Result<T, Fault>>) -> Result<T, Fault> {
-        *locked(&self.last_call) = Instant::now();
+        *self.last_call.lock() = Instant::now();
         call.await
     }
 

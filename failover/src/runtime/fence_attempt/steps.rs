@@ -1,10 +1,11 @@
 //! Executes the graceful step and the fencing methods.
 
 use std::future::pending;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hadoop_process::task;
+use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 use tracing::{info, warn};
@@ -18,7 +19,7 @@ use crate::fence::{FenceConfigError, FenceTarget, Fencer, MethodAttempt, Prepare
 use crate::namenode::{Fault, FaultKind};
 use crate::runtime::handle::{Input, Inputs};
 use crate::runtime::peer::{Peer, PortState};
-use crate::types::{ServiceState, locked};
+use crate::types::ServiceState;
 
 /// The interval between two probes of a NameNode that the graceful step has not reached.
 const PROBE_INTERVAL: Duration = Duration::from_millis(200);
@@ -61,20 +62,20 @@ impl<'a> Attempt<'a> {
     }
 
     pub(super) fn note(&self, result: String) {
-        locked(&self.results).note(result);
+        self.results.lock().note(result);
     }
 
     pub(super) fn begin_step(&self, name: &str) {
-        locked(&self.results).begin(name.to_owned());
+        self.results.lock().begin(name.to_owned());
     }
 
     /// Records the result of the running step, if there is one, and returns the recorded text.
     pub(super) fn end_step(&self, result: &str) -> String {
-        locked(&self.results).end(result).unwrap_or_default()
+        self.results.lock().end(result).unwrap_or_default()
     }
 
     pub(super) fn report(&self) -> String {
-        locked(&self.results).report()
+        self.results.lock().report()
     }
 
     pub(super) async fn run_step(&self, step: Step, contact: Contact) -> Progress {
@@ -111,7 +112,7 @@ impl<'a> Attempt<'a> {
         if step == Step::DelayedGraceful {
             sleep_until(self.retry_time()).await;
         }
-        *locked(&self.graceful_start) = Instant::now();
+        *self.graceful_start.lock() = Instant::now();
         let result = match self.request_step_down(step).await {
             // A NameNode that is still starting cannot be active, and killing it would only make it
             // start again.
@@ -120,7 +121,7 @@ impl<'a> Attempt<'a> {
             }
             result => result,
         };
-        *locked(&self.graceful_end) = Instant::now();
+        *self.graceful_end.lock() = Instant::now();
         let text = result.as_ref().map_or_else(Fault::to_string, describe);
         let text = self.end_step(&text);
         let contact = match result.map_err(|fault| fault.kind) {
@@ -151,7 +152,7 @@ impl<'a> Attempt<'a> {
     /// Returns the time at which Hadoop's ZKFC retries a refused connection. It retries once,
     /// whatever `ha.failover-controller.graceful-fence.connection.retries` says.
     fn retry_time(&self) -> Instant {
-        *locked(&self.graceful_end) + self.namenodes.settings.transitions.connect_retry_pause
+        *self.graceful_end.lock() + self.namenodes.settings.transitions.connect_retry_pause
     }
 
     /// Waits for the host only until Hadoop's retry is due.
@@ -171,7 +172,7 @@ impl<'a> Attempt<'a> {
             return Progress::PortMayBeInUse;
         };
         let is_free = timeout_at(self.retry_time(), login.shows_free_port(&target)).await;
-        *locked(&self.checked_login) = Some(login);
+        *self.checked_login.lock() = Some(login);
         if is_free.is_err() {
             self.note("the check of the port got no response before the retry was due".to_owned());
         }
@@ -207,8 +208,8 @@ impl<'a> Attempt<'a> {
     async fn await_connection(&self) -> Progress {
         info!("fencing {}: trying to connect before a fencing script may run", self.node);
         // These connection attempts belong to the graceful step, as they do in Hadoop's ZKFC.
-        locked(&self.results).resume();
-        let begun = *locked(&self.graceful_start);
+        self.results.lock().resume();
+        let begun = *self.graceful_start.lock();
         let address = &self.old.namenode.service_address;
         if self.peer.connect_like_hadoop(address, begun).await {
             return Progress::Reachable;
@@ -220,7 +221,7 @@ impl<'a> Attempt<'a> {
     async fn run_ssh(&self, fencer: &Fencer, index: usize, contact: Contact) -> Progress {
         self.begin_step(&fencer.label(index));
         let target = FenceTarget::look_up(self.node.clone(), &self.old.namenode).await;
-        let checked = locked(&self.checked_login).take().filter(|login| login.leads_to(&target));
+        let checked = self.checked_login.lock().take().filter(|login| login.leads_to(&target));
         let mut open =
             if index == 0 { checked.or_else(|| self.peer.take_login(&target)) } else { None };
         // A firewall may allow only established connections. But a kill command in a login that

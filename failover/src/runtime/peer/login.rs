@@ -1,13 +1,12 @@
-use std::sync::Mutex;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 use tracing::debug;
 
 use crate::daemon_settings::DaemonSettings;
 use crate::fence::{FenceTarget, PreparedLogin};
 use crate::settings::NameNodeSettings;
-use crate::types::locked;
 
 /// The interval at which an open login is checked.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -54,12 +53,12 @@ impl PeerLogin {
             // If the login has failed, the fencing test reports the reason, and a failover tries
             // again.
             let has_failed = !is_open || {
-                *locked(&self.open) = Some(login);
+                *self.open.lock() = Some(login);
                 while self.is_open() && is_needed() && began.elapsed() < MAX_LOGIN_AGE {
                     sleep(CHECK_INTERVAL).await;
                 }
                 // The login is missing if a failover has taken it.
-                let closed = locked(&self.open).take().is_some_and(|mut old| !old.is_open());
+                let closed = self.open.lock().take().is_some_and(|mut old| !old.is_open());
                 closed && began.elapsed() < STABLE_LOGIN_AGE
             };
             pause = if has_failed { MAX_RETRY_INTERVAL.min(pause * 2) } else { MIN_RETRY_INTERVAL };
@@ -67,12 +66,12 @@ impl PeerLogin {
     }
 
     fn is_open(&self) -> bool {
-        locked(&self.open).as_mut().is_some_and(PreparedLogin::is_open)
+        self.open.lock().as_mut().is_some_and(PreparedLogin::is_open)
     }
 
     /// Takes the open login for this target, if it is still connected.
     pub(super) fn take_open(&self, target: &FenceTarget) -> Option<PreparedLogin> {
-        let mut login = locked(&self.open).take()?;
+        let mut login = self.open.lock().take()?;
         (login.is_open() && login.leads_to(target)).then_some(login)
     }
 }

@@ -2,15 +2,16 @@ mod login;
 
 use std::io::ErrorKind;
 use std::pin::pin;
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use hadoop_conf::HostPort;
 use hadoop_ipc::client::{ClientError, HowClosed};
 use hadoop_ipc::net;
 use login::PeerLogin;
+use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
 use super::outage::{Activity, MAX_POLL_GAP, Observation};
@@ -19,7 +20,6 @@ use crate::fence::{FenceTarget, Fencer, PreparedLogin};
 use crate::journals::{HostWatch, is_host_silent};
 use crate::namenode::{self, CallOptions, FaultKind, NameNode, ServiceStatus, rpc_target};
 use crate::settings::NameNodeSettings;
-use crate::types::locked;
 
 /// The number of polls that a NameNode gets from all other controllers per response timeout.
 const POLLS_PER_TIMEOUT: u32 = 10;
@@ -92,7 +92,7 @@ impl Peer {
 
     /// Returns how long the NameNode has been unresponsive.
     pub(super) fn silence(&self) -> Option<Duration> {
-        locked(&self.silent_since).map(|at| at.elapsed())
+        self.silent_since.lock().map(|at| at.elapsed())
     }
 
     /// Whether the NameNode has closed the connection of the polls since its last response, as
@@ -103,7 +103,7 @@ impl Peer {
 
     /// Returns the summary of this NameNode's polls.
     pub(super) fn activity(&self) -> Activity {
-        *locked(&self.activity)
+        *self.activity.lock()
     }
 
     /// Returns the state of the NameNode at the configured address.
@@ -136,7 +136,7 @@ impl Peer {
         loop {
             let silence = self.silent_for(limit).await;
             if is_host_silent(&ports, HOST_PROBE_TIMEOUT).await {
-                *locked(&self.host_silent_at) = Some(Instant::now());
+                *self.host_silent_at.lock() = Some(Instant::now());
                 return silence;
             }
             sleep(HOST_PROBE_TIMEOUT * 4).await;
@@ -166,7 +166,7 @@ impl Peer {
     /// refuses both, then either neither process is running or a firewall rejects all connections.
     pub(super) async fn has_dead_controller(&self, port: Option<u16>) -> bool {
         // Repeating the probe would delay every failover after a power loss.
-        if locked(&self.host_silent_at).is_some_and(|at| at.elapsed() < HOST_PROBE_TIMEOUT) {
+        if self.host_silent_at.lock().is_some_and(|at| at.elapsed() < HOST_PROBE_TIMEOUT) {
             return false;
         }
         let (controller, namenode) = tokio::join!(
@@ -274,7 +274,7 @@ impl Peer {
             let was_silent = !answers;
             answers = !answer.is_err_and(|fault| fault.is_silence());
             if answers {
-                *locked(&self.silent_since) = None;
+                *self.silent_since.lock() = None;
             } else if was_silent {
                 self.note_silence(suspected.unwrap_or(poll_start));
             } else {
@@ -313,7 +313,7 @@ impl Peer {
             Ok(status) => Observation::of_state(status.state),
             Err(fault) => Observation::of_fault(fault),
         };
-        let mut activity = locked(&self.activity);
+        let mut activity = self.activity.lock();
         if now.duration_since(std::mem::replace(last_poll, now)) > period + MAX_POLL_GAP {
             activity.note_gap();
         }
@@ -326,7 +326,7 @@ impl Peer {
 
     /// Records that the NameNode is unresponsive, and starts the probing that evidence requires.
     fn note_silence(&self, since: Instant) {
-        let mut silent_since = locked(&self.silent_since);
+        let mut silent_since = self.silent_since.lock();
         if silent_since.is_some() {
             return;
         }
@@ -353,7 +353,7 @@ impl Peer {
     pub(super) fn watch_host(&self, at: &NameNodeSettings) -> Option<Arc<HostWatch>> {
         self.settings.evidence.as_ref()?;
         let endpoints = endpoints(at, &self.settings.fencer(at).ok()?);
-        let mut host = locked(&self.host);
+        let mut host = self.host.lock();
         match host.as_ref().filter(|watch| watch.is_running() && watch.watches(&endpoints)) {
             Some(watch) => watch.renew(),
             None => *host = Some(Arc::new(HostWatch::start(endpoints))),
@@ -363,7 +363,7 @@ impl Peer {
 
     /// Stops probing the host, because the NameNode is fenced or has stepped down.
     pub(super) fn stop_watching_host(&self) {
-        *locked(&self.host) = None;
+        *self.host.lock() = None;
     }
 }
 

@@ -9,7 +9,7 @@ use crate::self_fencing::tests::{
 
 impl LeaseEnforcer {
     pub(in crate::self_fencing) fn lease(&self) -> Option<Lease> {
-        locked(&self.state).leased.as_ref().map(|leased| leased.lease.clone())
+        self.state.lock().leased.as_ref().map(|leased| leased.lease.clone())
     }
 
     /// Makes the enforcer find that a process still runs at the given time after SIGSTOP.
@@ -20,7 +20,7 @@ impl LeaseEnforcer {
     ) {
         let lease = Lease::of_suspended(epochs(OWN_EPOCH));
         self.adopt(LeasedNameNode { process, journal_nodes: journal_nodes(), lease });
-        let mut state = locked(&self.state);
+        let mut state = self.state.lock();
         let sent_at = state.suspension.as_ref().unwrap().at;
         state.verify_suspension(process, sent_at + elapsed);
     }
@@ -70,7 +70,7 @@ impl Fixture {
 
     fn listen(&self) {
         let notifications = Arc::clone(&self.notifications);
-        self.enforcer.on_suspension(move |is_suspended| locked(&notifications).push(is_suspended));
+        self.enforcer.on_suspension(move |is_suspended| notifications.lock().push(is_suspended));
     }
 
     fn with_lease(self, lease: Lease) -> Self {
@@ -98,7 +98,7 @@ impl Fixture {
     }
 
     fn notifications(&self) -> Vec<bool> {
-        locked(&self.notifications).clone()
+        self.notifications.lock().clone()
     }
 }
 

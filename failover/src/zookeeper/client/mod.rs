@@ -40,12 +40,13 @@ mod tests;
 mod worker;
 
 use std::io;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use hadoop_process::task;
 use operation::{code, is_write, outcome, transaction};
+use parking_lot::Mutex;
 use record::{Fields, Record};
 use session::Session;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -55,7 +56,6 @@ use tracing::warn;
 use worker::{Link, Request, Shared, Watch, Watcher, Worker};
 
 use super::Ensemble;
-use crate::types::locked;
 use crate::zookeeper::{AclEntry, LockError, SessionEvent, SessionId};
 
 pub(super) use connection::{Connection, ServerRefusal, Transport};
@@ -121,12 +121,12 @@ impl Client {
 
     /// Returns the send time of the last request that the ZooKeeper leader acknowledged.
     pub fn last_contact(&self) -> std::time::Instant {
-        locked(&self.shared.contact).into_std()
+        self.shared.contact.lock().into_std()
     }
 
     /// Returns the send time of the last write that a quorum of servers committed.
     pub fn last_commit(&self) -> Option<std::time::Instant> {
-        locked(&self.shared.commit).map(Instant::into_std)
+        self.shared.commit.lock().map(Instant::into_std)
     }
 
     /// Creates a znode.

@@ -1,8 +1,9 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
@@ -14,7 +15,6 @@ use super::record::{Fields, Record};
 use super::servers::{read_timeout, short_timeout};
 use super::session::Session;
 use super::{Connection, ServerRefusal};
-use crate::types::locked;
 use crate::zookeeper::{LockError, SessionEvent};
 
 /// The timeout for the ensemble to confirm that a session is closed. It is short because Hadoop's
@@ -260,12 +260,12 @@ impl Worker {
         let is_outcome =
             matches!(answer.error, 0 | fault::NODE_EXISTS | fault::NO_NODE | fault::BAD_VERSION);
         if is_outcome && is_answered_by_leader(request.operation) {
-            let mut contact = locked(&self.shared.contact);
+            let mut contact = self.shared.contact.lock();
             *contact = (*contact).max(at);
         }
         // A server can reject a write without the other servers, so an error proves no commit.
         if answer.error == 0 && is_write(request.operation) {
-            *locked(&self.shared.commit) = Some(at);
+            *self.shared.commit.lock() = Some(at);
         }
         if let Some((path, watcher)) = request.watch.filter(|_| is_outcome) {
             self.watches.add(path, answer.error == 0, watcher);

@@ -3,9 +3,9 @@ mod download;
 
 use std::collections::HashMap;
 use std::path::Path as LocalPath;
+use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use std::{fs, io};
 
@@ -16,6 +16,7 @@ use hadoop_health::web::root_cause;
 use object_store::buffered::BufWriter;
 use object_store::path::Path;
 use object_store::{ObjectStore, ObjectStoreExt, PutPayload};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::io::AsyncWriteExt;
 use tracing::info;
 
@@ -211,7 +212,7 @@ impl Store {
     }
 
     fn backend(&self) -> MutexGuard<'_, Backend> {
-        self.location.backend.lock().unwrap_or_else(PoisonError::into_inner)
+        self.location.backend.lock()
     }
 
     fn client(&self) -> Arc<dyn ObjectStore> {

@@ -1,4 +1,3 @@
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use hadoop_health::web::{Credentials, HttpClient, causes};
@@ -13,6 +12,7 @@ use journalnode_log::storage::{DownloadFile, JournalFiles, StorageError};
 use journalnode_log::throttle::Throttle;
 use journalnode_log::types::{SegmentFile, TxId};
 use md5::{Digest, Md5};
+use parking_lot::Mutex;
 use thiserror::Error;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -236,7 +236,7 @@ impl SegmentFetcher {
     async fn wait(&self, bytes: usize) {
         let Some(throttle) = &self.throttle else { return };
         let wait = {
-            let mut throttle = throttle.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut throttle = throttle.lock();
             throttle.sent(bytes, Instant::now())
         };
         sleep(wait).await;

@@ -3,10 +3,10 @@
 use std::cell::RefCell;
 use std::num::NonZeroU64;
 use std::ops::Range;
-use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 use md5::{Digest as _, Md5};
+use parking_lot::{Condvar, Mutex};
 use rustix::fs::{Advice, fadvise};
 use thiserror::Error;
 
@@ -203,18 +203,18 @@ impl ReadPace {
 
     /// Records that `bytes` were read, and blocks the thread until the rate limit allows more.
     pub fn took(&self, bytes: usize) -> Result<(), Stopped> {
-        let wait = self.throttle.as_ref().map_or(Duration::ZERO, |throttle| {
-            throttle.lock().unwrap_or_else(PoisonError::into_inner).sent(bytes, Instant::now())
-        });
-        let stopped = self.stopped.lock().unwrap_or_else(PoisonError::into_inner);
-        let waited = self.wake.wait_timeout_while(stopped, wait, |stopped| !*stopped);
-        let (stopped, _) = waited.unwrap_or_else(PoisonError::into_inner);
+        let wait = self
+            .throttle
+            .as_ref()
+            .map_or(Duration::ZERO, |throttle| throttle.lock().sent(bytes, Instant::now()));
+        let mut stopped = self.stopped.lock();
+        self.wake.wait_while_for(&mut stopped, |stopped| !*stopped, wait);
         if *stopped { Err(Stopped) } else { Ok(()) }
     }
 
     /// Interrupts all current and future waits.
     pub fn stop(&self) {
-        *self.stopped.lock().unwrap_or_else(PoisonError::into_inner) = true;
+        *self.stopped.lock() = true;
         self.wake.notify_all();
     }
 }

@@ -10,11 +10,12 @@ use std::collections::HashMap;
 use std::fmt;
 use std::net::IpAddr;
 use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use hadoop_ipc::kerberos::{Acceptor, KerberosError, Login, Mech};
 use hadoop_security::AuthToLocal;
+use parking_lot::Mutex;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use tracing::warn;
@@ -124,7 +125,7 @@ impl KnownCallers {
     /// Remembers that a caller of the RPC server has authenticated as `principal`.
     pub fn remember(&self, address: IpAddr, principal: &str) {
         let now = Instant::now();
-        let mut known = self.by_address.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.by_address.lock();
         known.retain(|_, (since, _)| now.duration_since(*since) < KNOWN_CALLER_TTL);
         known.insert(address.to_canonical(), (now, principal.to_owned()));
     }
@@ -146,7 +147,7 @@ impl KnownCallers {
     }
 
     fn principal_at(&self, address: IpAddr) -> Option<String> {
-        let known = self.by_address.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = self.by_address.lock();
         let (since, principal) = known.get(&address.to_canonical())?;
         (since.elapsed() < KNOWN_CALLER_TTL).then(|| principal.clone())
     }

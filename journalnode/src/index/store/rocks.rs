@@ -1,7 +1,7 @@
 use std::path::Path;
-use std::sync::RwLock;
 use std::{io, thread};
 
+use parking_lot::RwLock;
 use rocksdb::properties::{CUR_SIZE_ALL_MEM_TABLES, ESTIMATE_NUM_KEYS, TOTAL_SST_FILES_SIZE};
 use rocksdb::{
     BlockBasedOptions, Cache, DB, DBCompressionType, Direction, Error, ErrorKind, IteratorMode,

@@ -3,9 +3,10 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use hadoop_process::logging::without_error_codes;
+use parking_lot::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
 
 use super::text::Text;
@@ -91,6 +92,6 @@ impl FailedParts {
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<&'static str, PartFailure>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }

@@ -1,9 +1,9 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use hadoop_process::logging::without_code;
 use hadoop_process::tools::time::now_ms;
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use super::poll_error::Polled;
@@ -31,7 +31,7 @@ pub struct Sources {
 impl Sources {
     /// Records the result of a request to a server.
     pub fn note<T, E: Display>(&self, source: String, answer: &Result<T, E>) {
-        let mut silent = lock(&self.silent);
+        let mut silent = self.silent.lock();
         match answer {
             Ok(_) => drop(silent.remove(&source)),
             Err(error) => {
@@ -48,17 +48,17 @@ impl Sources {
     /// Records the clock of a server that was polled at `asked_ms` and has just responded.
     pub fn note_clock(&self, server: &str, its_ms: u64, asked_ms: u64) {
         let ahead_ms = ahead_ms(its_ms, asked_ms, now_ms());
-        lock(&self.clocks_ahead_ms).insert(server.into(), ahead_ms);
+        self.clocks_ahead_ms.lock().insert(server.into(), ahead_ms);
     }
 
     /// Returns how far each server's clock is ahead of the local clock, in milliseconds.
     pub fn clocks_ahead_ms(&self) -> BTreeMap<Text, i64> {
-        lock(&self.clocks_ahead_ms).clone()
+        self.clocks_ahead_ms.lock().clone()
     }
 
     /// Returns the servers whose latest poll failed.
     pub fn silent(&self) -> Vec<SilentSource> {
-        lock(&self.silent).values().cloned().collect()
+        self.silent.lock().values().cloned().collect()
     }
 }
 
@@ -72,10 +72,6 @@ pub fn record_poll<T>(sources: &Sources, source: String, result: &Polled<T>) {
 fn ahead_ms(its_ms: u64, asked_ms: u64, answered_ms: u64) -> i64 {
     let signed = |ms: u64| i64::try_from(ms).unwrap_or(i64::MAX);
     signed(its_ms) - signed(asked_ms + answered_ms.saturating_sub(asked_ms) / 2)
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

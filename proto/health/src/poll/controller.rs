@@ -1,6 +1,6 @@
 //! Polls the failover controller of one NameNode.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hadoop_conf::HostPort;
@@ -8,9 +8,10 @@ use hadoop_ipc::client::{Client, ClientError, Identity};
 use hadoop_ipc::net::connect_within;
 use hadoop_process::tools::time::now_ms;
 use hadoop_proto::JsonProto;
+use parking_lot::Mutex;
 
 use super::denial::DenialCache;
-use super::{HadoopDaemonCache, Reader, locked, rpc_client};
+use super::{HadoopDaemonCache, Reader, rpc_client};
 use crate::is_unknown_method;
 use crate::model::{
     ControllerInfo, ControllerReport, Health, Implementation, PollError, PollErrorKind, Polled,
@@ -120,7 +121,7 @@ impl ControllerPoller {
         record_poll(sources, format!("controller of {namenode}, {address}"), &listens);
         let implementation = self.implementation(&result);
         let report = result.ok().flatten();
-        let mut last_report = locked(&self.last_report);
+        let mut last_report = self.last_report.lock();
         if let Some(report) = &report {
             sources.note_clock(&address.to_string(), report.at_ms, sent_ms);
             *last_report = Some(report.clone());
@@ -155,7 +156,7 @@ impl ControllerPoller {
     /// Returns the controller's implementation. For a controller that is down, returns the last
     /// known implementation, which determines the advice on how to start it.
     fn implementation(&self, report: &Polled<Option<ControllerReport>>) -> Polled<Implementation> {
-        let mut last = locked(&self.last_implementation);
+        let mut last = self.last_implementation.lock();
         match report {
             Ok(Some(_)) => Ok(*last.insert(Implementation::Rust)),
             Ok(None) => Ok(*last.insert(Implementation::Hadoop)),
@@ -170,7 +171,7 @@ impl ControllerPoller {
                  controller does not hold the election lock";
             return Err(PollError::new(PollErrorKind::Failed, why));
         }
-        let wants_test = self.reader == Reader::Tool && locked(&self.last_report).is_none();
+        let wants_test = self.reader == Reader::Tool && self.last_report.lock().is_none();
         let request = if wants_test { ControllerReport::TEST_FENCING } else { "" };
         let client = self.client(address.port);
         let json =
@@ -206,7 +207,7 @@ impl ControllerPoller {
     }
 
     fn client(&self, port: u16) -> Arc<Client> {
-        let mut kept = locked(&self.client);
+        let mut kept = self.client.lock();
         kept.take_if(|client| client.target().port != port);
         let address = HostPort { port, ..self.address.clone() };
         let create =

@@ -1,9 +1,9 @@
 //! Avoids repeating calls that a server has denied. Hadoop logs each denial with a stack trace.
 
-use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use super::locked;
+use parking_lot::Mutex;
+
 use crate::model::{PollError, PollErrorKind, Polled};
 
 /// The time after which a denied call is made again, in case an operator has granted access.
@@ -17,7 +17,7 @@ impl DenialCache {
     /// Runs `call`, unless a recent denial is cached.
     pub async fn call<T>(&self, call: impl Future<Output = Polled<T>>) -> Polled<T> {
         if let Some((denial, _)) =
-            locked(&self.0).as_ref().filter(|(_, at)| at.elapsed() < DENIAL_TTL)
+            self.0.lock().as_ref().filter(|(_, at)| at.elapsed() < DENIAL_TTL)
         {
             return Err(denial.clone());
         }
@@ -29,7 +29,7 @@ impl DenialCache {
             kind => [PollErrorKind::Denied, PollErrorKind::UnknownProtocol].contains(&kind),
         };
         let denial = result.as_ref().err().filter(is_final);
-        *locked(&self.0) = denial.map(|denial| (denial.clone(), Instant::now()));
+        *self.0.lock() = denial.map(|denial| (denial.clone(), Instant::now()));
         result
     }
 }

@@ -1,14 +1,13 @@
 //! Caches the fact that a server is a Hadoop daemon until the server process exits.
 
-use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
 use hadoop_ipc::client::Target;
 use hadoop_ipc::net::{TcpStream, connect_within};
+use parking_lot::Mutex;
 use tokio::io::AsyncReadExt;
 
-use super::locked;
 use crate::JAVA_LASTS;
 
 /// Records that a server is a Hadoop daemon, to avoid repeated calls to unknown methods, which
@@ -21,7 +20,7 @@ pub struct HadoopDaemonCache(Mutex<Option<(TcpStream, Instant)>>);
 impl HadoopDaemonCache {
     /// Whether the process that was identified as Hadoop's daemon is still running.
     pub fn is_hadoop(&self) -> bool {
-        locked(&self.0).as_mut().is_some_and(|(connection, since)| {
+        self.0.lock().as_mut().is_some_and(|(connection, since)| {
             since.elapsed() < JAVA_LASTS && connection.read(&mut [0]).now_or_never().is_none()
         })
     }
@@ -29,12 +28,12 @@ impl HadoopDaemonCache {
     /// Records that the server has just been identified as a Hadoop daemon.
     pub async fn remember(&self, server: &Target, timeout: Duration) {
         let connection = connect_within(timeout, &server.host, server.port).await;
-        *locked(&self.0) = connection.ok().map(|connection| (connection, Instant::now()));
+        *self.0.lock() = connection.ok().map(|connection| (connection, Instant::now()));
     }
 
     /// Clears the cache entry after the server has failed to respond.
     pub(super) fn forget(&self) {
-        *locked(&self.0) = None;
+        *self.0.lock() = None;
     }
 }
 

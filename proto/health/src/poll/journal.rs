@@ -1,6 +1,6 @@
 //! Polls the JournalNodes of one journal.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -11,10 +11,11 @@ use hadoop_conf::{Configuration, HostPort};
 use hadoop_ipc::client::{ClientError, Identity, Target};
 use hadoop_ipc::net::resolve;
 use hadoop_process::tools::time::now_ms;
+use parking_lot::Mutex;
 use tokio::time::sleep;
 
 use super::journal_node::{Detail, JournalNodePoller};
-use super::{ClusterAccess, Reader, locked};
+use super::{ClusterAccess, Reader};
 use crate::journal_client::{Caller, JournalNodeClient, NEEDS_LOGIN, test_access};
 use crate::model::{
     ExpectedTxids, JournalAccess, JournalInfo, JournalNodeInfo, LogEnd, PollError, PollErrorKind,
@@ -177,7 +178,7 @@ impl JournalPoller {
         let resolved = self.journal.resolve_apart().await;
         // A name that does not resolve is shown as an unresponsive node.
         let addresses = resolved.unwrap_or_else(|_| self.journal.written.clone()).journal_nodes;
-        let mut known = locked(&self.nodes);
+        let mut known = self.nodes.lock();
         if !known.iter().map(|node| &node.address).eq(&addresses) {
             let pollers = addresses.into_iter().map(|address| {
                 let client = JournalNodeClient::new(

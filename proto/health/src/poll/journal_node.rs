@@ -1,16 +1,17 @@
 //! Polls one JournalNode. `journalnode` returns its state in a single report. For Hadoop's
 //! JournalNode, the state is assembled from RPC responses and JMX beans.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use hadoop_conf::HostPort;
 use hadoop_ipc::client::ClientError;
 use hadoop_process::tools::time::now_ms;
 use hadoop_proto::qjournal::GetEditLogManifestResponseProto;
+use parking_lot::Mutex;
 
+use super::HadoopDaemonCache;
 use super::denial::DenialCache;
-use super::{HadoopDaemonCache, locked};
 use crate::journal_client::{JournalBeans, JournalNodeClient};
 use crate::model::{
     FinalizedSegment, Implementation, JournalNodeInfo, JournalPartFailures, PollError,
@@ -89,7 +90,7 @@ impl JournalNodePoller {
         let result = self.call_denials.call(self.read(detail, sources)).await;
         record_poll(sources, format!("JournalNode {}", self.address), &result);
         let address = self.address.to_string().into();
-        let mut history = locked(&self.history);
+        let mut history = self.history.lock();
         match result {
             Ok(node) => {
                 history.last.insert((JournalNodeInfo { address, ..node }, now_ms())).0.clone()
@@ -217,7 +218,7 @@ impl JournalNodePoller {
         }
         if beans.is_err() || detail != Detail::Summary && !node.is_txid_cached {
             // Limits the list to recent segments, because there may be many old ones.
-            let earlier = locked(&self.history).last.as_ref().and_then(|(last, _)| last.last_txid);
+            let earlier = self.history.lock().last.as_ref().and_then(|(last, _)| last.last_txid);
             match self.client.manifest(node.last_txid.or(earlier).unwrap_or(0), true).await {
                 Ok(manifest) => add_manifest(&mut node, &manifest),
                 Err(error) => refusals.push(refusal("getEditLogManifest", &error)),
@@ -273,7 +274,7 @@ impl JournalNodePoller {
 
     /// Records the last transaction ID in the beans, and returns whether it has increased recently.
     fn is_advancing(&self, cached_txid: Option<u64>) -> bool {
-        let mut history = locked(&self.history);
+        let mut history = self.history.lock();
         if history.cached_txid.is_some() && cached_txid > history.cached_txid {
             history.advanced = Some(Instant::now());
         }

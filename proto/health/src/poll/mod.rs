@@ -17,7 +17,6 @@ mod service_probe;
 mod tailing;
 mod unsynced_edits;
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use hadoop_conf::HostPort;
@@ -85,8 +84,4 @@ fn rpc_client(
         ..ClientOptions::new(protocol, 1, identity.clone())
     };
     Client::new(Target::new(address.host.clone(), address.port), options)
-}
-
-fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,6 +1,5 @@
 //! Polls one NameNode and its controller.
 
-use std::sync::Mutex;
 use std::time::Duration;
 
 use hadoop_conf::keys::{
@@ -16,11 +15,12 @@ use hadoop_proto::common::{
     GetServiceStatusRequestProto, GetServiceStatusResponseProto, HaServiceStateProto,
     MonitorHealthRequestProto, MonitorHealthResponseProto,
 };
+use parking_lot::Mutex;
 
 use super::controller::{ControllerPoller, PolledController};
 use super::denial::DenialCache;
 use super::role_probe::RoleProbe;
-use super::{ClusterAccess, HA_PROTOCOL, Reader, ServiceProbe, facts, locked, rpc_client};
+use super::{ClusterAccess, HA_PROTOCOL, Reader, ServiceProbe, facts, rpc_client};
 use crate::file_system::FileSystemClient;
 use crate::model::{
     Condition, ControllerReport, Health, LateRole, MIN_TOLERANCE_MS, NameNodeFacts, NameNodeInfo,
@@ -214,18 +214,18 @@ impl NameNodePoller {
 
     /// Makes the next poll read the DataNodes and the settings again.
     pub(super) fn forget_facts(&self) {
-        *locked(&self.facts) = None;
+        *self.facts.lock() = None;
     }
 
     async fn progress(&self, web: Polled<PolledPages>) -> Polled<NameNodeProgress> {
         let facts = async {
-            let earlier = locked(&self.facts).take();
+            let earlier = self.facts.lock().take();
             if web.is_ok() && self.reader == Reader::Tool {
                 let facts = match earlier {
                     Some(facts) => facts,
                     None => facts::read(&self.pages, &self.address).await,
                 };
-                return locked(&self.facts).insert(facts).clone();
+                return self.facts.lock().insert(facts).clone();
             }
             let why = "To compare them, run `zkfc-rs status`.";
             let error = Some(PollError::new(PollErrorKind::Unavailable, why));
@@ -391,12 +391,12 @@ impl NameNodePoller {
     }
 
     async fn identity(&self, has_web_server: bool) -> Option<NameNodeIdentity> {
-        let known = locked(&self.identity).take().filter(|_| has_web_server);
+        let known = self.identity.lock().take().filter(|_| has_web_server);
         let identity = match known {
             None if has_web_server => self.pages.identity().await,
             known => known,
         };
-        locked(&self.identity).clone_from(&identity);
+        self.identity.lock().clone_from(&identity);
         identity
     }
 }

@@ -1,19 +1,18 @@
 //! Polls the NameNodes, controllers and JournalNodes of one nameservice, and combines their
 //! responses.
 
-use std::sync::Mutex;
-
 use futures_util::future::join_all;
 use hadoop_conf::journal_nodes::SharedJournal;
 use hadoop_conf::keys::{INTERNAL_NAMESERVICES, SHARED_EDITS_DIR};
 use hadoop_conf::nameservices::namenode_ids;
 use hadoop_conf::{Configuration, own_journal};
 use hadoop_process::tools::time::now_ms;
+use parking_lot::Mutex;
 
 use super::namenode::{NameNodeAddresses, NameNodePoller, PolledNameNode};
 use super::tailing::tailing_policy;
 use super::unsynced_edits::{SyncPolicy, UnsyncedEditsWatch};
-use super::{ClusterAccess, ControllerPoller, JournalPoller, PolledJournal, Reader, locked};
+use super::{ClusterAccess, ControllerPoller, JournalPoller, PolledJournal, Reader};
 use crate::model::{
     ClusterInfo, EnsembleInfo, Fact, FencingTest, JournalInfo, NameNodeInfo, NameNodeState,
     NameserviceInfo, PollError, ServiceCheck, Sources, Stall, TailingPolicy, Text,
@@ -129,7 +128,7 @@ impl NameservicePoller {
         };
         match active {
             Some(index) => self.check_active(&mut nameservice, index, &polled[index]).await,
-            None => locked(&self.history).unsynced_edits = UnsyncedEditsWatch::default(),
+            None => self.history.lock().unsynced_edits = UnsyncedEditsWatch::default(),
         }
         self.check_divergence(&mut nameservice, active).await;
         self.add_refused_downloads(&mut nameservice).await;
@@ -161,7 +160,7 @@ impl NameservicePoller {
         let active = &mut nameservice.namenodes[index];
         let own_txid = active.known_progress().last_txid;
         let threshold_ms = self.sync_policy.threshold_ms(active.known_progress().major_version);
-        let earlier = locked(&self.history).unsynced_edits;
+        let earlier = self.history.lock().unsynced_edits;
         let observe = |journal: &JournalInfo| {
             let mut watch = earlier;
             let stall = watch.observe(
@@ -170,7 +169,7 @@ impl NameservicePoller {
                 now_ms(),
                 threshold_ms,
             );
-            locked(&self.history).unsynced_edits = watch;
+            self.history.lock().unsynced_edits = watch;
             stall
         };
         active.unsynced_edits = observe(&nameservice.journal);
@@ -253,7 +252,7 @@ impl NameservicePoller {
     /// outage may have begun earlier.
     fn add_down_since(&self, nameservice: &mut NameserviceInfo, polled: &[PolledNameNode]) {
         let now_ms = now_ms();
-        let mut history = locked(&self.history);
+        let mut history = self.history.lock();
         if now_ms.saturating_sub(std::mem::replace(&mut history.last_poll_ms, now_ms))
             > MAX_POLL_GAP_MS
         {
@@ -290,7 +289,7 @@ impl NameservicePoller {
     /// Whether the root directory contains hold files. A restored namespace starts in safe mode, so
     /// a web page starts listing the root directory only once it has seen safe mode.
     async fn has_hold_files(&self, active: &NameNodePoller, info: &NameNodeInfo) -> bool {
-        let had_files = locked(&self.history).had_unfinished_restore;
+        let had_files = self.history.lock().had_unfinished_restore;
         let is_suspected =
             had_files || self.reader == Reader::Tool || info.known_safe_mode().is_some();
         if !is_suspected || info.service_check != Ok(ServiceCheck::Replied) {
@@ -300,7 +299,7 @@ impl NameservicePoller {
             async { active.file_system.hold_files().await.map_err(|error| of_call(&error)) };
         let has_files =
             active.denials.listing.call(listing).await.map_or(had_files, |files| !files.is_empty());
-        locked(&self.history).had_unfinished_restore = has_files;
+        self.history.lock().had_unfinished_restore = has_files;
         has_files
     }
 }

@@ -1,15 +1,15 @@
 //! Tells a slow NameNode from a hung NameNode, with one call at a time that outlasts the polls.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
 use hadoop_conf::HostPort;
 use hadoop_ipc::client::Identity;
+use parking_lot::Mutex;
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
-use super::locked;
 use crate::file_system::FileSystemClient;
 use crate::model::LateRole;
 use crate::poll_error::of_call;
@@ -39,7 +39,7 @@ impl RoleProbe {
     /// Sends a call unless one is in flight. Returns the result of the last completed call, which is
     /// `None` if that call has failed.
     pub(super) fn poll(&self) -> Option<LateRole> {
-        let mut call = locked(&self.call);
+        let mut call = self.call.lock();
         let call = call.get_or_insert_with(|| self.send(Some(LateRole::Unknown)));
         if let Some(result) = (&mut call.task).now_or_never() {
             *call = self.send(result.ok().flatten());
@@ -49,7 +49,7 @@ impl RoleProbe {
 
     /// Discards the pending call and the last result.
     pub(super) fn reset(&self) {
-        if let Some(call) = locked(&self.call).take() {
+        if let Some(call) = self.call.lock().take() {
             call.task.abort();
         }
     }

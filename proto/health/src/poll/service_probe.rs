@@ -5,16 +5,16 @@
 //! calls would exhaust the handlers, block health checks and cause a failover. A probe therefore
 //! has at most one call in flight, with a very long timeout.
 
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use hadoop_conf::HostPort;
 use hadoop_ipc::client::{ClientError, Identity};
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
 use super::denial::DenialCache;
-use super::locked;
 use crate::file_system::FileSystemClient;
 use crate::model::{Polled, ServiceCheck, Stall};
 use crate::poll_error::{is_access_denied, of_call};
@@ -73,16 +73,16 @@ impl ServiceProbe {
 
     /// Returns the last synced transaction, as of the latest [`Self::check`].
     pub fn synced_txid(&self) -> Option<u64> {
-        locked(&self.latest).as_ref()?.result.borrow().clone()?.ok()?
+        self.latest.lock().as_ref()?.result.borrow().clone()?.ok()?
     }
 
     /// Discards the pending call. Use this once the NameNode is known not to be active.
     pub fn reset(&self) {
-        *locked(&self.latest) = None;
+        *self.latest.lock() = None;
     }
 
     fn current_call(&self) -> ProbeCall {
-        let mut latest = locked(&self.latest);
+        let mut latest = self.latest.lock();
         latest.take_if(|call| call.result.borrow().is_some() && call.sent.elapsed() >= REPLY_TTL);
         latest.get_or_insert_with(|| self.send()).clone()
     }

@@ -1,14 +1,10 @@
-use std::{
-    collections::BTreeMap,
-    sync::{Mutex, MutexGuard, PoisonError},
-    time::Duration,
-};
+use std::collections::BTreeMap;
+use std::time::Duration;
 
 use bytes::Bytes;
-use tokio::{
-    sync::{oneshot, watch},
-    time::Instant,
-};
+use parking_lot::{Mutex, MutexGuard};
+use tokio::sync::{oneshot, watch};
+use tokio::time::Instant;
 
 use super::ClientError;
 use crate::call::CallId;
@@ -103,7 +99,7 @@ impl Pending {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 }
 

@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -17,6 +17,7 @@ use libgssapi::oid::{
     GSS_MECH_KRB5, GSS_MECH_SPNEGO, GSS_NT_HOSTBASED_SERVICE, GSS_NT_KRB5_PRINCIPAL, OidSet,
 };
 use libgssapi::util::Buf;
+use parking_lot::{Mutex, MutexGuard};
 use tracing::{debug, warn};
 
 use super::library::{LIBRARY_FAILED, replay_cache_name};
@@ -96,7 +97,7 @@ impl SpnegoKeys {
     /// Processes a client's first token. Returns the context and the reply token.
     fn accept(&self, token: &[u8]) -> Result<(ServerContext, Vec<u8>), Error> {
         // The lock is held throughout, because two open caches would overwrite each other's file.
-        let mut opened = self.opened.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut opened = self.opened.lock();
         let keys = match &*opened {
             Some(keys) => keys,
             None => opened.insert(Arc::new(self.open()?)),
@@ -182,7 +183,7 @@ impl Context {
 }
 
 fn lock(context: &Mutex<Context>) -> MutexGuard<'_, Context> {
-    context.lock().unwrap_or_else(PoisonError::into_inner)
+    context.lock()
 }
 
 impl GssContext for Mutex<Context> {

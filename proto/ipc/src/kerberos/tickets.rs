@@ -4,13 +4,14 @@
 //! thread that is reading the cache. A lock would make all threads wait for a slow KDC. Each login
 //! therefore fills a new cache, and a cache that threads share is never cleared.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
+use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use gss_credentials::{MemoryCache, Source, acquire, unique_memory_name};
 use libgssapi::credential::Cred;
 use libgssapi::error::Error;
+use parking_lot::Mutex;
 use tracing::debug;
 
 /// How long the caller that starts a renewal waits before it uses the old tickets.
@@ -42,7 +43,7 @@ impl Tickets {
 
     /// Records an attempt to renew the tickets. Returns false if there has been a recent attempt.
     fn claim_renewal(&self) -> bool {
-        let mut last = lock(&self.last_renewal);
+        let mut last = self.last_renewal.lock();
         let is_due = last.is_none_or(|last| last.elapsed() >= RENEWAL_INTERVAL);
         if is_due {
             *last = Some(Instant::now());
@@ -68,7 +69,7 @@ impl KeytabLogin {
     /// Returns valid tickets, and renews them after half their lifetime. Blocks on the KDC only if
     /// there are no valid tickets.
     pub(super) fn ensure_tickets(self: &Arc<Self>) -> Result<Arc<Tickets>, Error> {
-        let Some(tickets) = lock(&self.latest).clone() else { return self.replace(None) };
+        let Some(tickets) = self.latest.lock().clone() else { return self.replace(None) };
         let remaining = tickets.remaining_lifetime();
         if remaining.is_zero() {
             return self.replace(Some(&tickets));
@@ -92,7 +93,7 @@ impl KeytabLogin {
     /// kept, because they may already include service tickets.
     fn replace(&self, old: Option<&Arc<Tickets>>) -> Result<Arc<Tickets>, Error> {
         let new = Arc::new(self.log_in()?);
-        let mut latest = lock(&self.latest);
+        let mut latest = self.latest.lock();
         latest.take_if(|latest| old.is_some_and(|old| Arc::ptr_eq(latest, old)));
         Ok(Arc::clone(latest.get_or_insert_with(|| Arc::clone(&new))))
     }
@@ -108,8 +109,4 @@ impl KeytabLogin {
         thread::Builder::new().name("ticket-renewal".to_owned()).spawn(renew).ok()?;
         receiver.recv_timeout(RENEWAL_TIMEOUT).ok()
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

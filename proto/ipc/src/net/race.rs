@@ -82,8 +82,7 @@ pub(super) fn interleave(addresses: Vec<SocketAddr>) -> Vec<SocketAddr> {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Mutex;
-
+    use parking_lot::Mutex;
     use tokio::time::sleep;
 
     use super::*;
@@ -104,7 +103,7 @@ mod tests {
         let addresses = addresses(hosts.len().try_into().unwrap());
         let (begun, starts) = (Instant::now(), Mutex::new(Vec::new()));
         let race = race(&addresses, served, CONNECT_TIMEOUT, |address| {
-            starts.lock().unwrap().push(begun.elapsed().as_millis());
+            starts.lock().push(begun.elapsed().as_millis());
             let index = addresses.iter().position(|other| *other == address).unwrap();
             async move {
                 match hosts[index] {
@@ -118,7 +117,7 @@ mod tests {
             }
         });
         let race = race.await;
-        (race, begun.elapsed(), starts.into_inner().unwrap())
+        (race, begun.elapsed(), starts.into_inner())
     }
 
     #[tokio::test(start_paused = true)]

@@ -18,7 +18,7 @@
 
 use std::collections::HashMap;
 use std::net::SocketAddr;
-use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 use std::{io, thread};
 
@@ -26,6 +26,7 @@ use LookupFailure::{NoSuchName, TryAgain};
 use dns_lookup::{AddrInfoHints, LookupErrorKind, SockType, getaddrinfo};
 use hadoop_process::host::dns::is_name_absent;
 use itertools::Itertools;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 use tracing::{info, warn};
@@ -248,7 +249,7 @@ impl Resolver {
     }
 
     fn names(&self) -> MutexGuard<'_, HashMap<String, Name>> {
-        self.names.lock().unwrap_or_else(PoisonError::into_inner)
+        self.names.lock()
     }
 }
 
@@ -367,7 +368,7 @@ mod tests {
             let found = Arc::clone(&found);
             tokio::spawn(async move {
                 sleep(delay).await;
-                let found = found.lock().unwrap().clone().map(at);
+                let found = found.lock().clone().map(at);
                 answer.give(found);
             });
         }))
@@ -385,7 +386,7 @@ mod tests {
         let found = Arc::new(Mutex::new(Ok(1)));
         let resolver = delayed(Duration::from_millis(5), &found);
         assert_eq!(last(&resolver).await, 1);
-        *found.lock().unwrap() = Ok(2);
+        *found.lock() = Ok(2);
         assert_eq!(last(&resolver).await, 2);
     }
 
@@ -396,7 +397,7 @@ mod tests {
         let begun = Instant::now();
         assert_eq!(last(&resolver).await, 1);
         assert_eq!(begun.elapsed().as_secs(), 5);
-        *found.lock().unwrap() = Ok(2);
+        *found.lock() = Ok(2);
         let begun = Instant::now();
         assert_eq!(last(&resolver).await, 1);
         assert!(begun.elapsed() <= REFRESH_TIMEOUT, "{:?}", begun.elapsed());
@@ -410,12 +411,12 @@ mod tests {
         let found = Arc::new(Mutex::new(Ok(1)));
         let resolver = delayed(Duration::from_millis(5), &found);
         assert_eq!(last(&resolver).await, 1);
-        *found.lock().unwrap() = Err(TryAgain("timed out".into()));
+        *found.lock() = Err(TryAgain("timed out".into()));
         for _ in 0..3 {
             assert_eq!(last(&resolver).await, 1);
             sleep(Duration::from_secs(3600)).await;
         }
-        *found.lock().unwrap() = Ok(2);
+        *found.lock() = Ok(2);
         last(&resolver).await;
         sleep(Duration::from_secs(1)).await;
         assert_eq!(last(&resolver).await, 2);
@@ -427,12 +428,12 @@ mod tests {
         let resolver = delayed(Duration::from_secs(5), &found);
         let current = async || resolver.resolve("nn1", 0, Current).await.map(|found| found.0);
         assert_eq!(last(&resolver).await, 1);
-        *found.lock().unwrap() = Ok(2);
+        *found.lock() = Ok(2);
         sleep(CURRENT_RESULT_TTL).await;
         let begun = Instant::now();
         assert_eq!((current().await.unwrap(), current().await.unwrap()), (at(2), at(2)));
         assert_eq!(begun.elapsed().as_secs(), 5, "the second caller has waited again");
-        *found.lock().unwrap() = Err(TryAgain("timed out".into()));
+        *found.lock() = Err(TryAgain("timed out".into()));
         sleep(CURRENT_RESULT_TTL).await;
         assert_eq!(current().await.unwrap_err().kind(), io::ErrorKind::NotFound);
         assert_eq!(last(&resolver).await, 2);
@@ -445,11 +446,11 @@ mod tests {
         assert_eq!(last(&resolver).await, 1);
         // A DNS outage after the deletion must not bring the address back.
         for failure in [NoSuchName("deleted".into()), TryAgain("timed out".into())] {
-            *found.lock().unwrap() = Err(failure);
+            *found.lock() = Err(failure);
             let error = resolver.resolve("nn1", 8020, LastKnown).await.unwrap_err();
             assert_eq!(error.kind(), io::ErrorKind::NotFound);
         }
-        *found.lock().unwrap() = Ok(2);
+        *found.lock() = Ok(2);
         assert_eq!(last(&resolver).await, 2);
     }
 
@@ -458,7 +459,7 @@ mod tests {
         let found = Arc::new(Mutex::new(Ok(1)));
         let resolver = delayed(Duration::from_secs(5), &found);
         assert_eq!(last(&resolver).await, 1);
-        *found.lock().unwrap() = Err(NoSuchName("deleted".into()));
+        *found.lock() = Err(NoSuchName("deleted".into()));
         assert_eq!(last(&resolver).await, 1);
         sleep(Duration::from_secs(6)).await;
         assert!(resolver.resolve("nn1", 8020, LastKnown).await.is_err());

@@ -6,25 +6,20 @@
 //! their calls arrive. A thread then finds its next call without sleeping, and no connection is
 //! starved.
 
-use std::{
-    collections::HashMap,
-    io,
-    os::fd::OwnedFd,
-    sync::{
-        Arc, Mutex, MutexGuard, OnceLock, PoisonError,
-        atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
-    },
-    time::Duration,
-};
+use std::collections::HashMap;
+use std::io;
+use std::os::fd::OwnedFd;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
-use rustix::{
-    event::{
-        Timespec,
-        epoll::{self, CreateFlags, Event, EventData, EventFlags},
-    },
-    io::Errno,
-};
-use tokio::{runtime::Handle, task::spawn_blocking};
+use parking_lot::{Mutex, MutexGuard};
+use rustix::event::Timespec;
+use rustix::event::epoll::{self, CreateFlags, Event, EventData, EventFlags};
+use rustix::io::Errno;
+use tokio::runtime::Handle;
+use tokio::task::spawn_blocking;
 
 /// The number of threads, excluding threads that are stuck in a call. Additional threads would
 /// compete for the CPU, and some connections would then wait several times as long as others.
@@ -173,7 +168,7 @@ impl CallThreads {
     }
 
     fn state(&self) -> MutexGuard<'_, PoolState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 }
 

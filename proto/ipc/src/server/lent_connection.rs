@@ -2,28 +2,24 @@
 //! takes the connection back when the client pauses or sends anything other than a call, when a
 //! call is slow, or when the server stops or hands over.
 
-use std::{
-    io, mem,
-    net::TcpStream,
-    os::fd::OwnedFd,
-    sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::Ordering::Relaxed},
-    time::{Duration, Instant},
-};
+use std::net::TcpStream;
+use std::os::fd::OwnedFd;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::{Duration, Instant};
+use std::{io, mem};
 
-use tokio::{
-    runtime::{Handle, RuntimeFlavor},
-    sync::{Notify, OwnedSemaphorePermit},
-    time::sleep,
-};
+use parking_lot::{Mutex, MutexGuard};
+use tokio::runtime::{Handle, RuntimeFlavor};
+use tokio::sync::{Notify, OwnedSemaphorePermit};
+use tokio::time::sleep;
 
-use super::{
-    Connection, IncomingCall,
-    call_threads::{BusyConnection, CallThreads},
-    execute::Answered,
-    gate::Mode,
-    session::{Loan, Session, SessionState, Shared},
-    writer::{Writer, is_timeout, write_blocking},
-};
+use super::call_threads::{BusyConnection, CallThreads};
+use super::execute::Answered;
+use super::gate::Mode;
+use super::session::{Loan, Session, SessionState, Shared};
+use super::writer::{Writer, is_timeout, write_blocking};
+use super::{Connection, IncomingCall};
 use crate::net::{Passed, adopt};
 
 /// The time after which a session takes back a connection that is idle or whose call is still
@@ -204,7 +200,7 @@ impl LentConnection {
     }
 
     fn slot(&self) -> MutexGuard<'_, Slot> {
-        self.slot.lock().unwrap_or_else(PoisonError::into_inner)
+        self.slot.lock()
     }
 }
 

@@ -3,13 +3,14 @@ use std::io;
 use std::net::SocketAddr;
 use std::os::fd::OwnedFd;
 use std::pin::pin;
+use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use hadoop_process::host::descriptors::{AcceptFailures, Episode, RPC_PART, connections_in};
 use hadoop_process::task;
+use parking_lot::Mutex;
 use tokio::sync::{Notify, Semaphore};
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 use tokio_util::sync::CancellationToken;
@@ -271,7 +272,7 @@ impl Server {
             // Evicted connections may not have finished closing yet.
             return sessions.len() < limit.saturating_mul(2);
         }
-        if self.crowded.lock().unwrap_or_else(PoisonError::into_inner).begins() {
+        if self.crowded.lock().begins() {
             warn!(
                 "reached the connection limit of {limit}, which is determined by \
                  ipc.server.max.connections and the open file limit (LimitNOFILE); closing unused \

@@ -1,13 +1,12 @@
 //! The server counters behind Hadoop's `RpcActivityForPort` and `RpcDetailedActivityForPort` beans.
 
-use std::{
-    collections::BTreeMap,
-    sync::{
-        Arc, Mutex, PoisonError, RwLock,
-        atomic::{AtomicU64, Ordering::Relaxed},
-    },
-    time::Duration,
-};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
+
+use parking_lot::{Mutex, RwLock};
 
 /// Counts a connection for its user until this value is dropped.
 pub(super) struct CountedUser {
@@ -90,7 +89,7 @@ impl RateMap {
 
     /// Returns the current values, by name.
     pub fn snapshot(&self) -> BTreeMap<String, DetailedRate> {
-        let rates = self.rates.read().unwrap_or_else(PoisonError::into_inner);
+        let rates = self.rates.read();
         let values = |pair: &Pair| DetailedRate {
             processing: pair.processing.snapshot(),
             overall: pair.overall.snapshot(),
@@ -99,11 +98,11 @@ impl RateMap {
     }
 
     fn pair(&self, name: &str) -> Option<Arc<Pair>> {
-        let known = self.rates.read().unwrap_or_else(PoisonError::into_inner).get(name).cloned();
+        let known = self.rates.read().get(name).cloned();
         if known.is_some() {
             return known;
         }
-        let mut rates = self.rates.write().unwrap_or_else(PoisonError::into_inner);
+        let mut rates = self.rates.write();
         if rates.len() >= MAX_NAMES && !rates.contains_key(name) {
             return None;
         }
@@ -186,8 +185,8 @@ impl RpcMetrics {
         self.detailed.add(name, times.processing, overall);
     }
 
-    fn lock_users(&self) -> std::sync::MutexGuard<'_, BTreeMap<String, u64>> {
-        self.users.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock_users(&self) -> parking_lot::MutexGuard<'_, BTreeMap<String, u64>> {
+        self.users.lock()
     }
 }
 

@@ -1,15 +1,13 @@
 //! In-memory ticket caches. GSSAPI creates such a cache on first use, but only libkrb5 can free it.
 
-use std::{
-    ffi::{CStr, CString, c_char, c_void},
-    ptr,
-    sync::{
-        LazyLock, Mutex, PoisonError, RwLock,
-        atomic::{AtomicU64, Ordering::Relaxed},
-    },
-};
+use std::ffi::{CStr, CString, c_char, c_void};
+use std::ptr;
+use std::sync::LazyLock;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 
 use libloading::Library;
+use parking_lot::{Mutex, RwLock};
 
 /// A shared lock means that the library may be searching the list of all caches. Old versions do
 /// not notice if a cache is destroyed during the search.
@@ -17,7 +15,7 @@ static CACHE_LIST: RwLock<()> = RwLock::new(());
 
 /// Runs a function that uses the user's default credentials, which the library seeks in all caches.
 pub fn with_default_credentials<T>(run: impl FnOnce() -> T) -> T {
-    let _searching = CACHE_LIST.read().unwrap_or_else(PoisonError::into_inner);
+    let _searching = CACHE_LIST.read();
     run()
 }
 
@@ -46,9 +44,9 @@ impl MemoryCache {
 impl Drop for MemoryCache {
     fn drop(&mut self) {
         static DESTROYING: Mutex<()> = Mutex::new(());
-        let _one_at_a_time = DESTROYING.lock().unwrap_or_else(PoisonError::into_inner);
+        let _one_at_a_time = DESTROYING.lock();
         // A search may wait for the KDC. Leaking a few kilobytes is better than blocking.
-        let Ok(_exclusive) = CACHE_LIST.try_write() else { return };
+        let Some(_exclusive) = CACHE_LIST.try_write() else { return };
         if let Ok(name) = CString::new(self.name()) {
             destroy(&name);
         }

@@ -7,10 +7,11 @@ use std::backtrace::{Backtrace, BacktraceStatus};
 use std::collections::VecDeque;
 use std::io::{self, Write};
 use std::os::fd::{AsFd, BorrowedFd};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 use std::{mem, panic, thread};
 
+use parking_lot::{Condvar, Mutex, MutexGuard};
 use rustix::event::{PollFd, PollFlags, poll};
 use rustix::io::Errno;
 use serde_json::json;
@@ -145,11 +146,11 @@ impl LogQueue {
     }
 
     fn flush(&self, timeout: Duration) {
-        let state = self.state();
+        let mut state = self.state();
         let stalled_for = state.writing_since.map(|since| since.elapsed()).unwrap_or_default();
         let is_busy =
             |state: &mut QueueState| state.writing_since.is_some() || !state.lines.is_empty();
-        drop(self.emptied.wait_timeout_while(state, timeout.saturating_sub(stalled_for), is_busy));
+        self.emptied.wait_while_for(&mut state, is_busy, timeout.saturating_sub(stalled_for));
     }
 
     fn write_forever(&self, output: BorrowedFd<'_>, format: LogFormat) {
@@ -177,12 +178,12 @@ impl LogQueue {
             }
             state.writing_since = None;
             self.emptied.notify_all();
-            state = self.filled.wait(state).unwrap_or_else(PoisonError::into_inner);
+            self.filled.wait(&mut state);
         }
     }
 
     fn state(&self) -> MutexGuard<'_, QueueState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 }
 

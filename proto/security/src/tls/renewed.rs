@@ -1,14 +1,13 @@
 //! Reloads certificate files when they change.
 
-use std::{
-    collections::BTreeMap,
-    fs,
-    os::unix::fs::MetadataExt,
-    path::{Path, PathBuf},
-    sync::{Arc, Mutex, MutexGuard, PoisonError, TryLockError},
-    time::{Duration, Instant},
-};
+use std::collections::BTreeMap;
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::task::spawn_blocking;
 use tracing::{error, info};
 
@@ -47,7 +46,7 @@ struct FailedReload {
 /// Locks the failed reloads of this process, which are keyed by their files.
 fn failed_reloads() -> MutexGuard<'static, BTreeMap<Vec<PathBuf>, FailedReload>> {
     static FAILED: Mutex<BTreeMap<Vec<PathBuf>, FailedReload>> = Mutex::new(BTreeMap::new());
-    FAILED.lock().unwrap_or_else(PoisonError::into_inner)
+    FAILED.lock()
 }
 
 /// Returns the causes of the failed reloads. Files that have changed again are omitted, because
@@ -88,7 +87,7 @@ impl<T: Send + Sync + 'static> Renewed<T> {
     /// unusable, the previous value is kept.
     pub fn refresh(&self) -> Result<Arc<T>, TlsError> {
         let versions = versions(&self.files);
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = self.state.lock();
         if let Some(state) = state.as_mut() {
             state.checked = Instant::now();
             if state.versions == versions {
@@ -118,12 +117,8 @@ impl<T: Send + Sync + 'static> Renewed<T> {
     }
 
     fn fresh(&self) -> Option<Arc<T>> {
-        let state = match self.state.try_lock() {
-            Ok(state) => state,
-            Err(TryLockError::Poisoned(state)) => state.into_inner(),
-            // Another thread is reading the files. The caller must wait on a thread that may block.
-            Err(TryLockError::WouldBlock) => return None,
-        };
+        // If another thread is reading the files, the caller must wait on a thread that may block.
+        let state = self.state.try_lock()?;
         let state = state.as_ref()?;
         let is_fresh = self.interval.is_none_or(|interval| state.checked.elapsed() < interval);
         is_fresh.then(|| Arc::clone(&state.value))

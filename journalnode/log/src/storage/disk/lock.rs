@@ -15,11 +15,11 @@ use std::io;
 use std::os::fd::OwnedFd;
 use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use nix::errno::Errno;
 use nix::fcntl::{FcntlArg, fcntl};
 use nix::libc;
+use parking_lot::{Mutex, MutexGuard};
 use tracing::warn;
 
 use super::{DiskError, HeldLock, LockAttempt};
@@ -221,7 +221,7 @@ fn busy(file: &File) -> LockAttempt {
 }
 
 fn guard(locks: &Mutex<ProcessLocks>) -> MutexGuard<'_, ProcessLocks> {
-    locks.lock().unwrap_or_else(PoisonError::into_inner)
+    locks.lock()
 }
 
 #[cfg(test)]

@@ -1,6 +1,8 @@
 use std::io;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 use super::Lie;
 use super::state::{NodeId, PlannedResult, State, failed, off};
@@ -22,7 +24,7 @@ impl FaultyFile {
         operation: &'static str,
         body: impl FnOnce(&mut State) -> io::Result<T>,
     ) -> Result<T, DiskError> {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = self.state.lock();
         let result = if state.generation == self.generation && !state.plan.is_off {
             body(&mut state)
         } else {
@@ -130,7 +132,7 @@ impl HeldLock for FaultyLock {}
 
 impl Drop for FaultyLock {
     fn drop(&mut self) {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = self.state.lock();
         if state.generation == self.generation && !state.plan.is_off {
             let _ = state.unlink(&self.path);
             state.locked.remove(&self.path);

@@ -17,9 +17,10 @@ mod state;
 
 use std::io;
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use file::{FaultyFile, FaultyLock};
+use parking_lot::{Mutex, MutexGuard};
 use state::{DirNode, FileNode, Node, PlannedResult, State, failed, off};
 
 use super::{Disk, DiskError, DiskFile, Entry, EntryKind, LockAttempt, OpenMode};
@@ -116,7 +117,7 @@ impl FaultyDisk {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     fn change<T>(
