@@ -235,31 +235,17 @@ impl State {
             }
             Effect::DeletePaxos(_) | Effect::WritePaxos(_) | Effect::FinalizeUpgrade => {}
             Effect::Purge { .. } | Effect::PreUpgrade => {
-                if let Outcome::Reloaded(contents) = outcome {
-                    self.relist(contents.segments.into());
-                }
+                self.relist(reloaded(outcome).segments.into())
             }
             Effect::Discard { from } => {
-                if let Outcome::Reloaded(contents) = outcome {
-                    self.relist(contents.segments.into());
-                }
+                self.relist(reloaded(outcome).segments.into());
                 self.cut_before(*from);
             }
-            Effect::Format { .. } | Effect::Rejoin(_) => {
-                if let Outcome::Reloaded(contents) = outcome {
-                    self.reset(contents);
-                }
-            }
-            Effect::Upgrade(_) => {
-                if let Outcome::Reloaded(contents) = outcome {
-                    self.exchange(contents);
-                }
-            }
+            Effect::Format { .. } | Effect::Rejoin(_) => self.reset(reloaded(outcome)),
+            Effect::Upgrade(_) => self.exchange(reloaded(outcome)),
             Effect::Rollback => {
-                if let Outcome::Reloaded(contents) = outcome {
-                    self.exchange(contents);
-                    self.rewind();
-                }
+                self.exchange(reloaded(outcome));
+                self.rewind();
             }
         }
     }
@@ -402,6 +388,14 @@ impl State {
         self.damaged_segments.clear();
         self.relist(contents.segments.into());
     }
+}
+
+/// Returns the directory as it is after an effect that changes all of it.
+fn reloaded(outcome: Outcome) -> Contents {
+    let Outcome::Reloaded(contents) = outcome else {
+        unreachable!("the directory was not read again after it had changed")
+    };
+    contents
 }
 
 #[cfg(test)]
@@ -566,6 +560,12 @@ mod tests {
         state.commit(&Effect::Upgrade(storage(-68, 77)), Outcome::Reloaded(contents));
         let upgraded = given().with(|state| state.info = Some(storage(-68, 77)));
         assert_eq!(state, upgraded.state());
+    }
+
+    #[test]
+    #[should_panic = "was not read again"]
+    fn a_rollback_must_report_the_new_contents() {
+        commit(&mut Given::formatted().state(), &Effect::Rollback);
     }
 
     #[test]
