@@ -111,8 +111,9 @@ impl Pem {
     }
 }
 
-fn content(path: &Path) -> Result<Vec<u8>, InspectError> {
-    std::fs::read(path).map_err(|error| {
+fn content(path: &Path) -> Result<String, InspectError> {
+    let text = |content: Vec<u8>| encoding_rs::UTF_8.decode(&content).0.into_owned();
+    std::fs::read(path).map(text).map_err(|error| {
         let source = files::explain(path, error);
         InspectError::Read { path: path.to_owned(), source }
     })

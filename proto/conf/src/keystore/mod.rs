@@ -8,6 +8,7 @@ mod serialized;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use encoding_rs::UTF_8;
 use hadoop_process::host::files;
 use java::completed;
 use p12_keystore::error::Error as Pkcs12Error;
@@ -59,11 +60,13 @@ impl KeyStore {
     /// Reads an identity from two PEM files.
     pub fn read_pem_pair(certificate: &Path, key: &Path) -> Result<Self, KeyStoreError> {
         let failed = |path: &Path, problem| KeyStoreError { path: path.to_owned(), problem };
-        let mut both = read(certificate).map_err(|problem| failed(certificate, problem))?;
+        let text = |path| {
+            let content = read(path).map_err(|problem| failed(path, problem))?;
+            Ok(UTF_8.decode(&content).0.into_owned())
+        };
         // The certificate file may lack a final newline.
-        both.push(b'\n');
-        both.extend(read(key).map_err(|problem| failed(key, problem))?);
-        parse_pem(&both).map_err(|problem| failed(key, problem))
+        parse_pem(format!("{}\n{}", text(certificate)?, text(key)?).as_bytes())
+            .map_err(|problem| failed(key, problem))
     }
 
     fn parse(content: &[u8], passwords: &Passwords) -> Result<Self, Problem> {
@@ -72,7 +75,10 @@ impl KeyStore {
                 java::parse(content, passwords)
             }
             [DER_SEQUENCE, ..] => parse_pkcs12(content, passwords),
-            _ if content.windows(PEM.len()).any(|window| window == PEM) => parse_pem(content),
+            _ if content.windows(PEM.len()).any(|window| window == PEM) => {
+                // A byte order mark would hide the first block.
+                parse_pem(UTF_8.decode(content).0.as_bytes())
+            }
             _ => Err(Problem::Unknown),
         }
     }
@@ -329,6 +335,7 @@ mod tests {
     fn pem_files_are_read_alike() {
         use rustls_pki_types::CertificateDer;
         const BODY: &str = "AAAA";
+        let folder = tempfile::tempdir().unwrap();
         let block = |kind: &str| format!("-----BEGIN {kind}-----\n{BODY}\n-----END {kind}-----\n");
         let certificate = block("CERTIFICATE");
         let read = |text: &str| KeyStore::parse(text.as_bytes(), &Passwords::default());
@@ -337,6 +344,14 @@ mod tests {
         assert_eq!(trust.trusted().collect::<Vec<_>>(), [&expected]);
         let whole = read(&(block("PRIVATE KEY") + &certificate + &certificate)).unwrap();
         assert_eq!(whole.identities[0].chain, [expected.clone(), expected]);
+        let marked = |name, text: &str| {
+            let path = folder.path().join(name);
+            std::fs::write(&path, format!("\u{feff}{text}")).unwrap();
+            path
+        };
+        let (chain, key) = (marked("chain", &certificate), marked("key", &block("PRIVATE KEY")));
+        assert_eq!(KeyStore::read_pem_pair(&chain, &key).unwrap().identities[0].chain.len(), 1);
+        assert_eq!(read(&format!("\u{feff}{certificate}")).unwrap().trusted().count(), 1);
         let encrypted = read(&(block("ENCRYPTED PRIVATE KEY") + &certificate)).unwrap_err();
         assert!(matches!(encrypted, Problem::EncryptedPem));
     }
