@@ -308,8 +308,8 @@ mod tests {
 
     #[test]
     fn addresses_keep_their_order_and_default_to_8485() {
-        let text = " qjournal://node1;node2:18485; node3:8485 /nsd1907 ";
-        let uri = QuorumJournalUri::parse(&text.replace(" /", "/")).unwrap();
+        let text = " qjournal://node1;node2:18485; node3:8485/nsd1907 ";
+        let uri = QuorumJournalUri::parse(text).unwrap();
         assert_eq!(uri.to_string(), "qjournal://node1:8485;node2:18485;node3:8485/nsd1907");
         assert_eq!(uri.journal_nodes[1], HostPort { host: "node2".to_owned(), port: 18485 });
     }

@@ -84,7 +84,9 @@ fn concurrent_history_writes_lose_no_record() {
             let (a, b) = tokio::join!(one.record(a), other.record(b));
             a.and(b)?;
         }
-        ensure!(one.history().await?.len() == 20);
+        let mut recorded = one.history().await?;
+        recorded.sort_by_key(|record| record.at_ms);
+        ensure!(recorded == (0..20).map(failover).collect::<Vec<_>>(), "{recorded:?}");
         Ok(())
     });
 }

@@ -364,6 +364,7 @@ mod tests {
         let info = cluster.judge().nameservices.remove(0);
         let finding = after_crash(&info, &info.namenodes[0], false);
         assert!(finding.found.starts_with("nn1 is active. However,"), "{finding:?}");
+        assert!(finding.found.starts_with(&*info.verdict.headline), "{finding:?}");
     }
 
     #[test]
