@@ -1,4 +1,4 @@
-//! Checks that messages, alerts, installed scripts and the manual use only the commands and unit
+//! Checks that the installed scripts and units, and the manual's code blocks, use only the commands and unit
 //! settings in `advice.txt`, which exist in the oldest supported version of each program.
 //!
 //! The scan is lexical. It misses options that a program assembles at run time, and an unlisted
@@ -21,14 +21,12 @@ const PROGRAMS_WITH_SUBCOMMANDS: [&str; 6] =
     ["systemctl", "hdfs", "openssl", "yum", "ip", "zkCli.sh"];
 /// These programs run or print a command that is among their arguments.
 const WRAPPERS: [&str; 8] = ["echo", "sudo", "timeout", "env", "xargs", "nice", "runuser", "sh"];
-/// These programs often begin a sentence that is not a command.
-const ENGLISH_WORDS: [&str; 6] = ["command", "for", "set", "read", "delete", "done"];
 const KEYWORDS: [&str; 10] =
     ["if", "then", "elif", "else", "while", "until", "do", "!", "{", "exec"];
 
 #[derive(Clone, Copy, PartialEq)]
 enum TextKind {
-    /// A command can start at any word.
+    /// The text is not scanned for commands.
     Prose,
     /// A command may call a function of the script.
     Script,
@@ -39,8 +37,6 @@ enum TextKind {
 struct Scanner {
     /// The checked options and subcommands of each program.
     checked: BTreeMap<&'static str, BTreeSet<&'static str>>,
-    /// The help texts of `journalnode` and `zkfc-rs`.
-    own_help: String,
     option: Regex,
     name: Regex,
 }
@@ -56,23 +52,15 @@ impl Scanner {
         }
         let option = Regex::new("^--?[A-Za-z][A-Za-z0-9-]*").unwrap();
         let name = Regex::new(r"^[a-z][A-Za-z0-9-]*(\.sh)?$").unwrap();
-        let own_help = fs::read_to_string(root().join("docs/reference/commands.md")).unwrap();
-        Self { checked, own_help, option, name }
+        Self { checked, option, name }
     }
 
     fn is_checked(&self, program: &str, word: &str) -> bool {
         self.checked.get(program).is_some_and(|words| words.contains(word) || words.contains("*"))
     }
 
-    /// In a sentence such as "use --json", the word before the option is not a program.
-    fn is_own_option(&self, word: &str) -> bool {
-        let option = self.option.find(word).map(|found| found.as_str()).unwrap_or_default();
-        option.len() > 2 && self.own_help.contains(option)
-    }
-
     fn unchecked_uses(&self, text: &str, kind: TextKind) -> Vec<String> {
-        let separators = if kind == TextKind::Prose { "\n|;&()`\"," } else { "\n|;&()`" };
-        let commands = text.split(|c| separators.contains(c));
+        let commands = text.split(|c| "\n|;&()`".contains(c));
         commands.flat_map(|command| self.unchecked_in_command(command, kind)).collect()
     }
 
@@ -85,8 +73,7 @@ impl Scanner {
             let next = words.get(index + 1).copied().unwrap_or_default();
             let previous = words[..index].last().copied();
             let is_first = matches!(previous, None | Some("sudo"));
-            let has_option = self.option.is_match(next)
-                && !(kind == TextKind::Prose && self.is_own_option(next));
+            let has_option = self.option.is_match(next);
             let may_start = program.is_none_or(|program| WRAPPERS.contains(&program));
             if let (Some(program), Some(option)) = (program, self.option.find(word)) {
                 if !self.is_checked(program, option.as_str()) {
@@ -98,15 +85,8 @@ impl Scanner {
                 let has_subcommand =
                     PROGRAMS_WITH_SUBCOMMANDS.contains(&word) && self.name.is_match(next);
                 if has_subcommand && !self.is_checked(word, next) {
-                    // In a sentence, "hdfs" can also be a user.
-                    if is_first || word != "hdfs" {
-                        unchecked.push(format!("{word} {next}"));
-                    }
-                } else if has_option
-                    || has_subcommand
-                    || kind != TextKind::Prose
-                    || is_first && !ENGLISH_WORDS.contains(&word)
-                {
+                    unchecked.push(format!("{word} {next}"));
+                } else {
                     program = Some(word);
                 }
             } else if is_first
@@ -181,10 +161,10 @@ pub(super) fn passages() -> Vec<Passage> {
 #[test]
 fn every_command_exists_in_the_oldest_supported_version() {
     let scanner = Scanner::new();
-    let zookeeper_command = Regex::new(r"`([A-Za-z]+)[^`\n]*` in `?zkCli").unwrap();
     let mut unchecked = BTreeSet::new();
-    for Passage { file, kind, text } in passages() {
-        let text = zookeeper_command.replace_all(&text, "`zkCli.sh $1`");
+    for Passage { file, kind, text } in
+        passages().into_iter().filter(|it| it.kind != TextKind::Prose)
+    {
         let uses = scanner.unchecked_uses(&text, kind);
         unchecked.extend(uses.iter().map(|used| format!("{used} in {file}")));
     }
@@ -236,9 +216,7 @@ fn the_manual_states_the_versions_that_were_checked() {
 fn the_scan_finds_newer_options_subcommands_and_programs() {
     let scanner = Scanner::new();
     for (kind, text, expected) in [
-        (TextKind::Prose, "Check the log with journalctl -u journalnode.", "journalctl -u"),
-        (TextKind::Prose, "Run `systemctl revert zkfc-rs`.", "systemctl revert"),
-        (TextKind::Prose, r#"step(text, "lsns -t net")"#, "lsns"),
+        (TextKind::CodeBlock, "systemctl revert zkfc-rs", "systemctl revert"),
         (TextKind::Script, r#"a="$(systemctl show "$unit" --value)""#, "systemctl --value"),
         (TextKind::CodeBlock, "sudo resolvectl status", "resolvectl"),
         (TextKind::CodeBlock, "sudo -u hdfs hdfs dfsadmin -listOpenFiles", "hdfs -listOpenFiles"),

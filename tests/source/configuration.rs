@@ -8,9 +8,6 @@ use regex::Regex;
 
 use super::{files_below, root, shown};
 
-const SOURCES: [&str; 5] =
-    ["journalnode/src", "failover/src", "proto/common/src", "proto/ipc/src", "proto/cluster/src"];
-
 /// These files name keys that they do not read: tables of defaults, older names, examples, what
 /// only gets the name of a NameNode appended, and properties of a JVM.
 const NOT_READ: [&str; 5] = [

@@ -9,11 +9,12 @@ use regex::Regex;
 use super::{files_below, root, shown};
 
 /// The short names that `tests/behaviours.md` explains.
-const SHORT: [(&str, &str); 12] = [
+const SHORT: [(&str, &str); 13] = [
     ("rpc/", "proto/ipc/tests/rpc/"),
     ("ipc/", "proto/ipc/src/"),
-    ("common/", "proto/common/src/"),
-    ("cluster/", "proto/cluster/src/"),
+    ("conf/", "proto/conf/src/"),
+    ("security/", "proto/security/src/"),
+    ("log/", "journalnode/log/src/"),
     ("jn/", "journalnode/src/"),
     ("compat/", "tests/compat/"),
     ("zk/", "failover/src/"),
@@ -266,7 +267,7 @@ fn full_path(file: &str) -> String {
 
 /// Returns all sources of the product, with strings that continue on the next line put together.
 fn sources() -> String {
-    let folders = ["journalnode/src", "failover/src", "proto"].map(|folder| root().join(folder));
+    let folders = ["journalnode", "failover/src", "proto"].map(|folder| root().join(folder));
     let files = folders.iter().flat_map(|folder| files_below(folder, ".rs"));
     let text: String = files.map(|file| fs::read_to_string(file).unwrap()).collect();
     Regex::new(r"\\\n\s*").unwrap().replace_all(&text, "").into_owned()

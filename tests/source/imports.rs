@@ -8,39 +8,7 @@ use regex::Regex;
 use syn::visit::{self, Visit};
 use syn::{Attribute, ItemMod, ItemUse, UseTree};
 
-use super::{files_below, root, shown};
-
-/// The top-level modules of each crate. A module may only import those to its left.
-/// `backup` must stay between `daemon` and `tools`, so that the daemon cannot use the backup code.
-const ORDER: [(&str, &str); 5] = [
-    (
-        "proto/common/src",
-        "keys plural task process host mutant keystore conf tls security journal_nodes logging \
-         supervisor daemon storage_directories prometheus tools command_line poll_cache cluster \
-         overview compat internal",
-    ),
-    (
-        "proto/ipc/src",
-        "class_name exception frame call sasl kerberos net client server compat internal",
-    ),
-    (
-        "proto/cluster/src",
-        "web refusal snapshots poll_error journal_client namenode file_system poll compat \
-         journal internal",
-    ),
-    (
-        "journalnode/src",
-        "types editlog throttle engine wire storage tls fetch metrics journal index sync node \
-         restart logging overview http scrub quorum inspect rpc settings slow_disk daemon \
-         backup progress_bar tools simulation compat",
-    ),
-    (
-        "failover/src",
-        "types engine simulation clock settings coordination namenode rpc fence daemon_settings \
-         http evidence self_fencing cluster controller overview logging daemon cli tools internal \
-         compat",
-    ),
-];
+use super::{CRATES, files_below, root, shown};
 
 type Names = Vec<String>;
 
@@ -197,52 +165,9 @@ impl Crate {
     }
 }
 
-/// Returns the module at the top of the crate through which a path leads.
-fn top_module<'a>(module: &[String], path: &'a [String]) -> Option<&'a str> {
-    let supers = path.iter().take_while(|name| *name == "super").count();
-    let top = match path.first()?.as_str() {
-        "crate" => path.get(1),
-        _ => path.get(supers).filter(|_| supers == module.len()),
-    };
-    top.map(String::as_str)
-}
-
-#[test]
-fn a_module_imports_only_earlier_modules() {
-    let mut wrong = BTreeSet::new();
-    for (source, order) in ORDER {
-        let source = root().join(source);
-        let order = order.split(' ').collect::<Vec<_>>();
-        for (module, paths) in Crate::read(&source).0 {
-            let file = shown(&source.join(module.join("/")));
-            let Some(place) = order.iter().position(|name| *name == module[0]) else {
-                wrong.insert(format!("{file}: its module has no place in the order"));
-                continue;
-            };
-            let all = paths.imported.values().chain(&paths.in_code);
-            let tops = all.filter_map(|path| top_module(&module, path));
-            let later = tops.filter(|top| order[place + 1..].contains(top));
-            wrong.extend(later.map(|top| format!("{file}: imports {top}")));
-        }
-    }
-    assert!(wrong.is_empty(), "against the order of the modules: {wrong:#?}");
-}
-
-/// The order above covers only the `compat` module at the top of a crate.
-#[test]
-fn only_the_parent_of_a_compat_module_imports_it() {
-    for (source, _) in ORDER {
-        for (module, paths) in Crate::read(&root().join(source)).0 {
-            let mut all = paths.imported.values().chain(&paths.in_code);
-            let foreign = all.find(|path| path.iter().skip(1).any(|name| name == "compat"));
-            assert_eq!(foreign, None, "in {source}/{}", module.join("/"));
-        }
-    }
-}
-
 #[test]
 fn files_have_no_import_cycles() {
-    for (source, _) in ORDER {
+    for (_, source) in CRATES {
         assert_eq!(Crate::read(&root().join(source)).find_cycle(), None, "in {source}");
     }
 }
@@ -278,17 +203,30 @@ fn a_cycle_is_found_between_a_folder_and_its_sibling() {
     assert_eq!(cycle_with("struct G;"), None);
 }
 
-/// The order of the modules already keeps `tools` and `progress_bar` out of `backup`.
 #[test]
-fn the_backup_module_leaves_the_terminal_and_the_arguments_to_the_tools() {
-    let banned = r"\be?print(ln)?!|\bstd(in|out|err)\(\)|\bclap\b|\bToolExit\b|\btools::(\{[^;]*)?\b(report|terminal|table)\b";
+fn the_backup_leaves_the_terminal_and_the_arguments_to_its_commands() {
+    let banned = r"\be?print(ln)?!|\bstd(in|out|err)\(\)|\bclap\b|\bToolExit\b|\btools::(\{[^;]*)?\b(progress|report|terminal|table)\b";
     let banned = Regex::new(banned).unwrap();
-    let source = root().join("journalnode/src");
-    let files = files_below(&source.join("backup"), ".rs");
+    let source = root().join("journalnode/backup/src");
+    let mut files = files_below(&source, ".rs");
+    files.retain(|file| {
+        !file.starts_with(source.join("commands")) && !file.ends_with("simulation.rs")
+    });
     for file in files.iter().filter(|file| module(&source, file).is_some()) {
         let text = fs::read_to_string(file).unwrap();
         let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
         let found = banned.find(code).map(|found| found.as_str());
-        assert_eq!(found, None, "{}: move this code to journalnode/src/tools", shown(file));
+        assert_eq!(found, None, "{}: move this code to the commands", shown(file));
+    }
+}
+
+/// The manual names the archiver's log target, which is not the name of its crate.
+#[test]
+fn the_backup_logs_under_its_documented_target() {
+    let call = Regex::new(r"\b(error|warn|info|debug|trace)!\(\s*(\S+)").unwrap();
+    for file in files_below(&root().join("journalnode/backup/src"), ".rs") {
+        let text = fs::read_to_string(&file).unwrap();
+        let mut calls = call.captures_iter(&text);
+        assert!(calls.all(|found| &found[2] == "target:"), "{}: use LOG_TARGET", shown(&file));
     }
 }

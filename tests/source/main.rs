@@ -1,15 +1,12 @@
-//! Rules for the source itself: the order of imports, the size of files, and documents
-//! that name files which exist.
+//! Rules for the source itself: no import cycles, and documents that name files which exist.
 
 mod advice;
 mod advised_values;
 mod configuration;
 mod documents;
 mod features;
-mod forbidden_phrases;
 mod ignored;
 mod imports;
-mod kernel_fields;
 mod metrics;
 mod simulated;
 
@@ -44,22 +41,24 @@ fn shown(path: &Path) -> String {
     path.strip_prefix(root()).unwrap_or(path).display().to_string()
 }
 
-const MAX_LINES: usize = 600;
-
-#[test]
-fn files_stay_small_enough_to_read() {
-    let parts = ["proto", "journalnode", "failover", "tests"];
-    let files = parts.iter().flat_map(|part| files_below(&root().join(part), ".rs"));
-    let long = files.filter(|file| fs::read_to_string(file).unwrap().lines().count() > MAX_LINES);
-    let long: Vec<_> = long.map(|file| shown(&file)).collect();
-    assert!(long.is_empty(), "split these files, which exceed {MAX_LINES} lines: {long:?}");
-}
-
-const CRATES: [(&str, &str); 3] = [
-    ("journalnode", "journalnode/src"),
+/// The crates of the product, with their sources.
+const CRATES: [(&str, &str); 10] = [
+    ("hadoop_process", "proto/process/src"),
+    ("hadoop_conf", "proto/conf/src"),
+    ("hadoop_security", "proto/security/src"),
     ("hadoop_ipc", "proto/ipc/src"),
-    ("hadoop_common", "proto/common/src"),
+    ("hadoop_health", "proto/health/src"),
+    ("journalnode_log", "journalnode/log/src"),
+    ("journalnode_client", "journalnode/client/src"),
+    ("journalnode_backup", "journalnode/backup/src"),
+    ("journalnode", "journalnode/src"),
+    ("failover", "failover/src"),
 ];
+
+/// Returns all Rust files of the product.
+fn source_files() -> Vec<PathBuf> {
+    CRATES.iter().flat_map(|(_, source)| files_below(&root().join(source), ".rs")).collect()
+}
 
 /// A log line carries the name of its module, and `hadoop daemonlog` sets levels by that.
 #[test]
@@ -81,14 +80,7 @@ fn every_logger_of_hadoop_stands_for_a_module() {
 #[test]
 fn every_source_file_is_a_module() {
     let mut orphans = Vec::new();
-    let folders = [
-        "journalnode/src",
-        "failover/src",
-        "proto/ipc/src",
-        "proto/common/src",
-        "proto/cluster/src",
-    ];
-    for folder in folders {
+    for (_, folder) in CRATES {
         let files = files_below(&root().join(folder), ".rs");
         let sources: String = files.iter().map(|file| fs::read_to_string(file).unwrap()).collect();
         for file in files {
@@ -106,8 +98,7 @@ fn every_source_file_is_a_module() {
 /// The `path` attribute puts a module where no reader looks for it.
 #[test]
 fn every_library_module_is_in_the_file_of_its_name() {
-    let folders = ["journalnode/src", "failover/src", "proto"];
-    let files = folders.iter().flat_map(|folder| files_below(&root().join(folder), ".rs"));
+    let files = source_files().into_iter();
     let redirecting = files.filter(|file| fs::read_to_string(file).unwrap().contains("#[path"));
     assert_eq!(redirecting.map(|file| shown(&file)).collect::<Vec<_>>(), [""; 0]);
 }

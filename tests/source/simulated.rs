@@ -8,7 +8,7 @@ use regex::Regex;
 use super::{files_below, root, shown};
 
 const SIMULATED_FOLDERS: [&str; 6] =
-    ["controller", "coordination/zookeeper/client", "evidence", "namenode", "rpc", "self_fencing"];
+    ["runtime", "zookeeper/client", "journals", "namenode", "rpc", "self_fencing"];
 
 #[test]
 fn simulated_code_does_not_bypass_the_simulation() {
