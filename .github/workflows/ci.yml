@@ -16,7 +16,7 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  # This job needs no privileges. The long jobs start only if it passes.
+  # This job needs no privileges. The job `test` starts only if it passes.
   quick:
     if: github.event_name != 'schedule'
     runs-on: ubuntu-24.04
@@ -39,12 +39,8 @@ jobs:
 
   test:
     needs: quick
-    strategy:
-      fail-fast: false
-      matrix:
-        suites: [all ops lint sim, long, packages]
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 60
     # The tests need Debian 12 and root. They create network namespaces and loop devices.
     container:
       image: rust:1.95-bookworm
@@ -64,9 +60,9 @@ jobs:
           path: |
             /opt/hdfs-ha-quorum
             /usr/local/cargo/registry
-          key: tools-${{ strategy.job-index }}-${{ hashFiles('Cargo.lock', 'scripts/lib/*', 'tests/java/*.xml') }}
-          restore-keys: tools-${{ strategy.job-index }}-
-      - run: CARGO_TARGET_DIR="$PWD/target" .ci/run ${{ matrix.suites }}
+          key: tools-${{ hashFiles('Cargo.lock', 'scripts/lib/*', 'tests/java/*.xml') }}
+          restore-keys: tools-
+      - run: CARGO_TARGET_DIR="$PWD/target" .ci/run
         env:
           HDFS_HA_QUORUM_CACHE: /opt/hdfs-ha-quorum
       - name: Pack the logs of failed scenarios, which include sparse disk images
@@ -75,7 +71,7 @@ jobs:
       - uses: actions/upload-artifact@v4
         if: failure()
         with:
-          name: failures-${{ strategy.job-index }}
+          name: failures
           path: failures.tar.gz
           retention-days: 14
 
