@@ -6,15 +6,15 @@ use std::fs;
 use hadoop_conf::{Environment, GenericOptions};
 use regex::Regex;
 
-use super::{files_below, root, shown};
+use super::{root, shown, source_files};
 
 /// These files name keys that they do not read: tables of defaults, older names, examples, what
 /// only gets the name of a NameNode appended, and properties of a JVM.
 const NOT_READ: [&str; 5] = [
-    "conf/defaults.rs",
-    "conf/configuration.rs",
-    "conf/advice.rs",
-    "conf/environment.rs",
+    "conf/src/defaults.rs",
+    "conf/src/configuration.rs",
+    "conf/src/advice.rs",
+    "conf/src/environment.rs",
     "settings/namenodes.rs",
 ];
 
@@ -31,7 +31,7 @@ const KEY: &str = r"(?:dfs|ha|hadoop|ipc|fs|ssl|security)\.[\w{}.*-]+";
 fn strings_by_file() -> impl Iterator<Item = (String, BTreeSet<String>)> {
     let string = Regex::new(r#""([\w{}.-]+)""#).unwrap();
     let comment = Regex::new("//.*").unwrap();
-    let files = SOURCES.iter().flat_map(|folder| files_below(&root().join(folder), ".rs"));
+    let files = source_files().into_iter();
     files.filter(|file| !shown(file).contains("tests")).map(move |file| {
         let text = fs::read_to_string(&file).unwrap();
         let product = text.split("#[cfg(test)]\nmod tests").next().unwrap();
@@ -43,8 +43,12 @@ fn strings_by_file() -> impl Iterator<Item = (String, BTreeSet<String>)> {
 #[test]
 fn no_key_is_spelled_out_in_two_files() {
     // The tables of Hadoop's similar keys, defaults and deprecated names, and a test.
-    const EXEMPT: [&str; 4] =
-        ["conf/advice.rs", "conf/defaults.rs", "conf/configuration.rs", "tests/alerts.rs"];
+    const EXEMPT: [&str; 4] = [
+        "conf/src/advice.rs",
+        "conf/src/defaults.rs",
+        "conf/src/configuration.rs",
+        "tests/alerts.rs",
+    ];
     let (key, mut seen) = (Regex::new(&format!(r"^{KEY}\w$")).unwrap(), BTreeSet::new());
     let files =
         strings_by_file().filter(|(file, _)| !EXEMPT.iter().any(|name| file.ends_with(name)));

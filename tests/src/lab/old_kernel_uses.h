@@ -120,8 +120,7 @@ static const struct rule RULES[] = {
 #endif
 };
 
-/* The checked files in /proc and /sys, as patterns for fnmatch(3). N stands for a number or for `self`.
- * tests/source/kernel_fields.rs lists the checked fields. */
+/* The checked files in /proc and /sys, as patterns for fnmatch(3). N stands for a number or for `self`. */
 static const char *const CHECKED_FILES[] = {
     "/proc/N",
     "/proc/N/@(cgroup|cmdline|comm|exe|fd|maps|mountinfo|stat|status|task)",

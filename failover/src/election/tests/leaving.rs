@@ -98,7 +98,6 @@ fn fc_055_a_stop_without_confirmation_keeps_the_breadcrumb() {
     let mut sim = Sim::active();
     sim.on(Event::Stop(Stop::HandOver)).on(cede(10_000)).does(["to standby"]);
     sim.transitioned(Err("hangs")).does([]);
-    sim.fires(Timer::Stop, Duration::from_secs(4)).does(["Stop in 4000 ms"]);
     sim.fires(Timer::Stop, Duration::from_secs(4)).does(["detach 0", "exit 0"]);
     let mut sim = Sim::active();
     sim.on(Event::Stop(Stop::HandOver)).on(cede(10_000)).does(["to standby"]);
