@@ -9,10 +9,11 @@ use hadoop_conf::nameservices::shared_journal;
 use hadoop_conf::{ConfError, Configuration, Environment, QuorumJournalUri};
 use hadoop_health::model::{FailedParts, PartFailure};
 
-use crate::fence::{FenceConfigError, FenceOptions, Fencer};
+use crate::fence::Fencer;
 use crate::settings::{
     ControllerSettings, NameNodeSettings, SiteFiles, are_pages_local, fencing_test_interval, timing,
 };
+use crate::settings::{FenceConfigError, FenceOptions};
 
 /// Whether the controller suspends its active NameNode in a network partition, so that another
 /// controller can take over without fencing it.

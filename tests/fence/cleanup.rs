@@ -5,7 +5,8 @@ use std::net::TcpListener;
 use std::path::Path;
 use std::time::Duration;
 
-use failover::fence::{FenceOptions, Fencer};
+use failover::fence::Fencer;
+use failover::settings::FenceOptions;
 use system_tests::ssh::Victim;
 
 use crate::fixture::{Case, proof, target, wait_until};

@@ -1,7 +1,8 @@
 use std::path::Path;
 use std::time::Duration;
 
-use failover::fence::{FenceOptions, FenceReport, FenceTarget, Fencer, Outcome};
+use failover::fence::{FenceReport, FenceTarget, Fencer, Outcome};
+use failover::settings::FenceOptions;
 use failover::types::{ActiveNode, NameNodeId};
 use system_tests::process;
 use system_tests::ssh::{KeyKind, KeyPair, Sshd};

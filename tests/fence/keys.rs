@@ -6,7 +6,7 @@ use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
 use std::time::{Duration, Instant};
 
-use failover::fence::{FenceOptions, KnownHosts};
+use failover::settings::{FenceOptions, KnownHosts};
 use system_tests::ssh::{KeyKind, KeyPair, Sshd, Victim};
 
 use crate::fixture::{Case, fence, options, proof, reason, target};

@@ -3,7 +3,8 @@
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use failover::fence::{FenceOptions, FenceReport, FenceTarget, Fencer};
+use failover::fence::{FenceReport, FenceTarget, Fencer};
+use failover::settings::FenceOptions;
 use tracing::Dispatch;
 use tracing::instrument::WithSubscriber as _;
 

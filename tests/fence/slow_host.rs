@@ -2,7 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use failover::fence::{FenceReport, SshOptions};
+use failover::fence::FenceReport;
+use failover::settings::SshOptions;
 use system_tests::ssh::{Sshd, Victim};
 
 use crate::fixture::{Case, fence, proof, reason};

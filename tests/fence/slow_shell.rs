@@ -4,7 +4,8 @@ use std::fs;
 use std::time::Duration;
 
 use failover::fence::CheckDepth::Commands;
-use failover::fence::{CheckState, FenceOptions};
+use failover::fence::CheckState;
+use failover::settings::FenceOptions;
 use system_tests::ssh::{Sshd, Victim};
 use tokio::task::spawn_blocking;
 

@@ -3,7 +3,7 @@
 use std::fs;
 
 use failover::fence::CheckDepth::Commands;
-use failover::fence::{FenceOptions, KnownHosts};
+use failover::settings::{FenceOptions, KnownHosts};
 use system_tests::ssh::Victim;
 
 use crate::fixture::{Case, fence, proof, reason, sshfence, target};

@@ -9,11 +9,9 @@ use tracing::{info, warn};
 use super::methods::{Method, Methods, SshLogin};
 use super::shell::ShellMethod;
 use super::ssh::{ControlDir, Login, SshMethod};
-use super::{
-    CheckDepth, CheckResult, FenceConfigError, FenceOptions, FenceReport, FenceTarget,
-    MethodAttempt, Outcome,
-};
+use super::{CheckDepth, CheckResult, FenceReport, FenceTarget, MethodAttempt, Outcome};
 use crate::settings::NameNodeSettings;
+use crate::settings::{FenceConfigError, FenceOptions};
 use crate::simulation;
 
 /// The properties of a fencing method that decide when it may run.

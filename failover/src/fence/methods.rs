@@ -4,7 +4,7 @@ use std::fmt;
 
 use hadoop_conf::redact_command;
 
-use super::FenceConfigError;
+use crate::settings::FenceConfigError;
 
 /// The characters that Java's `trim` removes.
 const BLANK: fn(char) -> bool = |c| c <= ' ';

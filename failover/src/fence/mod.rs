@@ -56,7 +56,6 @@
 
 mod fencer;
 mod methods;
-mod options;
 mod process;
 mod report;
 pub(crate) mod sequence;
@@ -66,10 +65,7 @@ mod ssh;
 
 pub use fencer::{Fencer, PreparedLogin};
 pub(crate) use fencer::{MethodKind, always_succeeds};
-pub use options::{FenceConfigError, FenceOptions};
 pub use report::{
     CheckDepth, CheckResult, CheckState, FenceReport, FenceTarget, MethodAttempt, Outcome,
 };
-pub use shell::{CommaRule, ShellOptions};
-pub use ssh::{KnownHosts, SshOptions};
 pub(crate) use ssh::{OPTIONAL_TOOL, SKIPPED_COMMANDS, is_plain_host};

@@ -15,6 +15,7 @@ use tokio::time::timeout;
 use super::process::{LogLevel, OutputLog, ProcessGroup};
 use super::shell_check::CommandCheck;
 use super::{CheckResult, FenceTarget, Outcome};
+use crate::settings::{CommaRule, ShellOptions};
 use crate::simulation;
 
 /// How long output is still read after the command has exited. A background child may hold the
@@ -133,24 +134,6 @@ async fn drive<T>(main: impl Future<Output = T>, mut side: impl Future + Unpin) 
         }
         _ = &mut side => main.await,
     }
-}
-
-/// The meaning of a comma in `shell(…)`.
-///
-/// Up to Hadoop 2.9, a comma is part of the command. Since 2.10, Hadoop reads `shell(A,B)` as two
-/// commands: A if the node is to become active, and B if it is to become standby. Hadoop's ZKFC
-/// never sets that target state, so in those releases every method with a comma fails.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum CommaRule {
-    /// A comma is part of the command, but the method fails if the argument could be read as two
-    /// commands.
-    #[default]
-    Unambiguous,
-    /// A command with a comma fails, as in Hadoop 2.10 and later.
-    Java,
-    /// The comma is part of the command. Only an argument of the form `word,word` fails, because it
-    /// is almost certainly two commands.
-    WholeText,
 }
 
 impl CommaRule {
@@ -303,33 +286,6 @@ fn is_secret(key: &str) -> bool {
             || is_of_file_system && matches!(part, "key" | "token" | "sas")
             || SECRET_WORDS.iter().any(|word| part.contains(word))
     })
-}
-
-/// The options of `shell(…)`.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ShellOptions {
-    /// The timeout for a command; `None` means no timeout. A command that runs longer is killed
-    /// with its whole process group, and counts as failed. Hadoop waits indefinitely.
-    pub deadline: Option<Duration>,
-    /// The meaning of a comma.
-    pub comma: CommaRule,
-    /// Whether properties that look like secrets are passed to the command, as they are in Hadoop.
-    pub export_secrets: bool,
-}
-
-impl ShellOptions {
-    /// The default timeout, which is longer than a remote power switch needs.
-    pub const DEFAULT_DEADLINE: Duration = Duration::from_secs(300);
-}
-
-impl Default for ShellOptions {
-    fn default() -> Self {
-        Self {
-            deadline: Some(Self::DEFAULT_DEADLINE),
-            comma: CommaRule::default(),
-            export_secrets: true,
-        }
-    }
 }
 
 #[cfg(test)]

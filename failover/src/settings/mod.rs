@@ -6,6 +6,7 @@
 
 pub(crate) mod acl;
 mod controller_settings;
+pub(crate) mod fence_options;
 mod host;
 mod jaas;
 mod kerberos;
@@ -21,6 +22,9 @@ mod zookeeper;
 use hadoop_conf::{ConfError, Configuration};
 
 pub use controller_settings::{ControllerSettings, UnknownNode};
+pub use fence_options::{
+    CommaRule, FenceConfigError, FenceOptions, KnownHosts, ShellOptions, SshOptions,
+};
 pub use host::{Host, SystemHost, local_namenode};
 pub use kerberos::local_kerberos_options;
 pub use keys::{ACL, AUTH, KERBEROS_PRINCIPAL, STATUS_HTTP_ADDRESS, ZKFC_PORT};

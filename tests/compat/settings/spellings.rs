@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use failover::fence::FenceOptions;
 use failover::namenode::CallOptions;
+use failover::settings::FenceOptions;
 use failover::settings::{ControllerSettings, pages_for_others};
 use hadoop_conf::{Configuration, Environment, GenericOptions};
 use hadoop_ipc::server::ServiceLevel;

@@ -5,7 +5,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use failover::fence::{FenceOptions, FenceTarget, Fencer};
+use failover::fence::{FenceTarget, Fencer};
+use failover::settings::FenceOptions;
 use failover::types::{ActiveNode, NameNodeId};
 use system_tests::hadoop::{Site, java};
 use system_tests::process::{Daemon, Launcher, WorkDir};

@@ -4,7 +4,8 @@ use std::fs;
 use std::time::Duration;
 
 use anyhow::ensure;
-use failover::fence::{FenceOptions, FenceTarget, Fencer};
+use failover::fence::{FenceTarget, Fencer};
+use failover::settings::FenceOptions;
 use failover::types::{ActiveNode, NameNodeId};
 use system_tests::process::WorkDir;
 use system_tests::ssh::{KeyKind, KeyPair, Sshd, Victim};

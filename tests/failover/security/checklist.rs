@@ -4,7 +4,8 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
-use failover::fence::{FenceOptions, FenceTarget, Fencer};
+use failover::fence::{FenceTarget, Fencer};
+use failover::settings::FenceOptions;
 use failover::types::{ActiveNode, NameNodeId};
 use failover::zookeeper::LockError;
 use hadoop_conf::{Configuration, Environment};

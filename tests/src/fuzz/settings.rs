@@ -1,7 +1,8 @@
 use std::fs;
 use std::sync::LazyLock;
 
-use failover::fence::{CommaRule, FenceConfigError, FenceOptions, Fencer};
+use failover::fence::Fencer;
+use failover::settings::{CommaRule, FenceConfigError, FenceOptions};
 use hadoop_conf::{Configuration, Environment, HostPort, MAX_FILE_BYTES, TimeUnit, java_trim};
 use regex::Regex;
 use tempfile::TempDir;

@@ -7,11 +7,11 @@ use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::time::{Instant, sleep, timeout};
 use tracing::debug;
 
-use super::SshOptions;
 use super::control_master::{ControlMaster, MIN_SILENCE_TIMEOUT, NO_SUCH_COMMAND, Remarks};
 use super::place::SshTarget;
 use super::private_key::public_key;
 use crate::fence::methods::SshLogin;
+use crate::settings::SshOptions;
 
 /// The maximum number of bytes that are read from a command's output.
 const MAX_OUTPUT_BYTES: u64 = 1 << 20;

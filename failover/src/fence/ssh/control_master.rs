@@ -13,11 +13,11 @@ use tokio::net::UnixStream;
 use tokio::process::Command;
 use tokio::time::{sleep, timeout};
 
-use super::SshOptions;
 use super::place::{KnownAs, SshTarget};
 use super::private_key::{SPARE_DIRECTORIES, UsableKey};
-use crate::fence::options::{DEFAULT_RUN_DIR, RUN_DIR, is_unknown_host};
 use crate::fence::process::ProcessGroup;
+use crate::settings::SshOptions;
+use crate::settings::fence_options::{DEFAULT_RUN_DIR, RUN_DIR, is_unknown_host};
 
 /// The exit status of a shell that cannot find a command.
 pub(super) const NO_SUCH_COMMAND: i32 = 127;
@@ -379,7 +379,7 @@ mod tests {
     use hadoop_ipc::net::Destination;
 
     use super::*;
-    use crate::fence::options::KnownHosts;
+    use crate::settings::KnownHosts;
 
     /// The flags and settings that OpenSSH 6.4 (CentOS 7.0) accepts, as do 6.6, 7.4, 8.0 (RHEL 8)
     /// and 8.7 (RHEL 9). A setting without a value takes a name, a path or a number. Before you

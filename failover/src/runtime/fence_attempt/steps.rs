@@ -15,10 +15,11 @@ use super::old_active::OldActive;
 use super::step_log::StepLog;
 use crate::election::{Event, FenceOutcome};
 use crate::fence::sequence::{Contact, Progress, Step};
-use crate::fence::{FenceConfigError, FenceTarget, Fencer, MethodAttempt, PreparedLogin};
+use crate::fence::{FenceTarget, Fencer, MethodAttempt, PreparedLogin};
 use crate::namenode::{Fault, FaultKind};
 use crate::runtime::handle::{Input, Inputs};
 use crate::runtime::peer::{Peer, PortState};
+use crate::settings::FenceConfigError;
 use crate::types::ServiceState;
 
 /// The interval between two probes of a NameNode that the graceful step has not reached.

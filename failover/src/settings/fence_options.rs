@@ -4,8 +4,7 @@ use std::time::Duration;
 use hadoop_conf::{ConfError, Configuration, Fallbacks, TimeUnit};
 use thiserror::Error;
 
-use super::shell::{CommaRule, ShellOptions};
-use crate::settings::non_empty;
+use super::non_empty;
 
 /// The options of the fencing methods.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -37,8 +36,8 @@ const KNOWN_HOSTS_FILE: &str = "dfs.ha.zkfc.rs.fencing.ssh.known-hosts-file";
 const CLIENT_CONFIG: &str = "dfs.ha.zkfc.rs.fencing.ssh.config-file";
 
 /// The key for the directory of ssh's control sockets. Each open login has one socket.
-pub(super) const RUN_DIR: &str = "dfs.ha.zkfc.rs.run-dir";
-pub(super) const DEFAULT_RUN_DIR: &str = "/tmp";
+pub(crate) const RUN_DIR: &str = "dfs.ha.zkfc.rs.run-dir";
+pub(crate) const DEFAULT_RUN_DIR: &str = "/tmp";
 
 /// The key for the timeout of a `shell` method; 0 disables the timeout.
 const SHELL_TIMEOUT: &str = "dfs.ha.zkfc.rs.fencing.shell.timeout";
@@ -283,6 +282,51 @@ impl KnownHosts {
 /// Whether ssh refused a host only because its host key is unknown.
 pub(crate) fn is_unknown_host(message: &str) -> bool {
     message.contains("host key is known for") && message.contains("strict checking")
+}
+
+/// The options of `shell(…)`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ShellOptions {
+    /// The timeout for a command; `None` means no timeout. A command that runs longer is killed
+    /// with its whole process group, and counts as failed. Hadoop waits indefinitely.
+    pub deadline: Option<Duration>,
+    /// The meaning of a comma.
+    pub comma: CommaRule,
+    /// Whether properties that look like secrets are passed to the command, as they are in Hadoop.
+    pub export_secrets: bool,
+}
+
+impl ShellOptions {
+    /// The default timeout, which is longer than a remote power switch needs.
+    pub const DEFAULT_DEADLINE: Duration = Duration::from_secs(300);
+}
+
+impl Default for ShellOptions {
+    fn default() -> Self {
+        Self {
+            deadline: Some(Self::DEFAULT_DEADLINE),
+            comma: CommaRule::default(),
+            export_secrets: true,
+        }
+    }
+}
+
+/// The meaning of a comma in `shell(…)`.
+///
+/// Up to Hadoop 2.9, a comma is part of the command. Since 2.10, Hadoop reads `shell(A,B)` as two
+/// commands: A if the node is to become active, and B if it is to become standby. Hadoop's ZKFC
+/// never sets that target state, so in those releases every method with a comma fails.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum CommaRule {
+    /// A comma is part of the command, but the method fails if the argument could be read as two
+    /// commands.
+    #[default]
+    Unambiguous,
+    /// A command with a comma fails, as in Hadoop 2.10 and later.
+    Java,
+    /// The comma is part of the command. Only an argument of the form `word,word` fails, because it
+    /// is almost certainly two commands.
+    WholeText,
 }
 
 #[cfg(test)]
