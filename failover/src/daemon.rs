@@ -24,8 +24,8 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout, timeout_at};
 use tracing::{error, info, warn};
 
-use crate::daemon_settings::{DaemonSettings, HTTP_PART};
 use crate::election::{self as engine, EvidencePolicy, Stop};
+use crate::fence::Fencer;
 use crate::monitor::http::StatusServer;
 use crate::monitor::overview::{FencingTests, Reporter, credentials};
 use crate::namenode::{CallOptions, HealthMonitor, HealthReport, NameNode, ThreadDump, rpc_target};
@@ -36,7 +36,7 @@ use crate::runtime::{
 };
 use crate::self_fencing::{LeaseEnforcer, LeaseKeeper, RunningKeeper, watchdog};
 use crate::settings::{
-    ControllerSettings, LOCAL_PAGES, STATUS_HTTP_ADDRESS, StartFailure, ZKFC_PORT,
+    ControllerSettings, LOCAL_PAGES, PagesAddress, STATUS_HTTP_ADDRESS, StartFailure, ZKFC_PORT,
     ZooKeeperSettings, pages_for_local_users, pages_for_others,
 };
 use crate::types::ServiceState;
@@ -113,11 +113,12 @@ const STOP_TIMEOUT: Duration = Duration::from_millis(3500);
 /// How long calls in progress may take to finish at shutdown.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
 
+/// The name under which a failure of the HTTP server is reported.
+const HTTP_PART: &str = "the HTTP server";
+
 /// A controller that is bound to its port and has a session, but has not joined the election.
 pub struct Daemon {
-    settings: Arc<DaemonSettings>,
-    /// The warnings about the settings. They are logged only after a successful start.
-    warnings: Vec<String>,
+    settings: Arc<ControllerSettings>,
     failed_parts: FailedParts,
     event_loop: EventLoop,
     handle: ControllerHandle,
@@ -142,27 +143,28 @@ impl Daemon {
         session: Arc<ZooKeeperSession>,
     ) -> Result<Self, StartFailure> {
         check_parent(&settings, session.as_ref()).await?;
-        let (settings, invalid) = DaemonSettings::parse(settings);
         check_fencing(&settings).await?;
+        let failed_parts = FailedParts::default();
+        settings.disabled.iter().for_each(|feature| failed_parts.set(feature.part, &feature.cause));
         let (handle, mailbox) = ControllerHandle::new(settings.local.id.clone());
         let options = call_options(&settings, secure.as_ref())?;
         let fencing_tests = FencingTests::default();
         let login = secure.as_ref().map(|secure| secure.login().clone());
         let pages = credentials(&settings.conf, login.clone());
-        let namenodes = NameNodes::with_settings(Arc::clone(&settings), options.clone());
+        let namenodes = NameNodes::new(Arc::clone(&settings), options.clone());
         let enforcer = namenodes.enforcer.clone();
         let peers = namenodes.peers();
         let reports = Arc::new(Reporter::new(
             handle.clone(),
             fencing_tests.clone(),
             enforcer.clone(),
-            invalid.failed_parts.clone(),
+            failed_parts.clone(),
             &settings,
             &options,
             &pages,
         ));
         let rpc = bind_rpc(&settings, secure.as_ref(), &handle, &reports).await?;
-        let http = bind_http(&settings, &invalid.failed_parts).await;
+        let http = bind_http(&settings, &failed_parts).await;
         let http = http.map(|http| http.showing(reports).logged_in(login));
         let (monitor, health) = health_monitor(&settings, &options)?;
         let controller = handle.clone();
@@ -199,8 +201,7 @@ impl Daemon {
         let event_loop = EventLoop::new(parts, mailbox);
         Ok(Self {
             settings,
-            warnings: invalid.warnings,
-            failed_parts: invalid.failed_parts,
+            failed_parts,
             event_loop,
             handle,
             monitor,
@@ -235,7 +236,9 @@ impl Daemon {
         let Self { event_loop, handle, mut watchdog, rpc, .. } = self;
         let (stopping, stopped) = watch::channel(false);
         info!("serving {} on {}", self.settings.local.id, rpc.local_addr());
-        self.warnings.iter().for_each(|warning| warn!("{warning}"));
+        for feature in &self.settings.disabled {
+            warn!("{}: {}", feature.consequence, feature.cause);
+        }
         let monitor = task::spawn(self.monitor.run());
         // The controller of an active NameNode never fences, so it needs no SSH logins.
         let controller = handle.clone();
@@ -310,7 +313,7 @@ pub(crate) async fn run_watchdog(
     secure: Option<Service>,
     lock: Arc<ZooKeeperLock>,
 ) -> anyhow::Result<()> {
-    let (settings, _) = DaemonSettings::parse(Arc::new(settings));
+    let settings = Arc::new(settings);
     let journal =
         settings.self_fencing_journal().context("self-fencing is disabled in the site files")?;
     let options = call_options(&settings, secure.as_ref())?;
@@ -353,10 +356,9 @@ async fn check_parent(
 }
 
 /// Checks that a fencing method is configured. Like Hadoop's ZKFC, the controller requires one.
-async fn check_fencing(settings: &DaemonSettings) -> Result<(), StartFailure> {
+async fn check_fencing(settings: &ControllerSettings) -> Result<(), StartFailure> {
     let namenode = settings.local.id.namenode.clone();
-    let fencer = settings
-        .fencer(&settings.local)
+    let fencer = Fencer::for_namenode(&settings.local, &settings.fence_options)
         .map_err(|problem| StartFailure::NoFencer { namenode, reason: problem.to_string() })?;
     fencer.warnings().iter().for_each(|warning| warn!("{warning}"));
     fencer.delete_abandoned_files().await;
@@ -394,9 +396,14 @@ async fn bind_rpc(
 }
 
 /// Binds the port of the status pages. Hadoop's ZKFC has no such port, so a failure is not fatal.
-async fn bind_http(settings: &DaemonSettings, failed_parts: &FailedParts) -> Option<StatusServer> {
-    let Some(address) = &settings.http_address else {
-        return if settings.are_pages_local { bind_local_pages(settings) } else { None };
+async fn bind_http(
+    settings: &ControllerSettings,
+    failed_parts: &FailedParts,
+) -> Option<StatusServer> {
+    let address = match &settings.http_address {
+        PagesAddress::Off => return None,
+        PagesAddress::Default => return bind_local_pages(settings),
+        PagesAddress::Configured(address) => address,
     };
     let bound = bind_configured_pages(settings, address).await;
     bound
@@ -409,7 +416,7 @@ async fn bind_http(settings: &DaemonSettings, failed_parts: &FailedParts) -> Opt
 }
 
 async fn bind_configured_pages(
-    settings: &DaemonSettings,
+    settings: &ControllerSettings,
     address: &HostPort,
 ) -> Result<StatusServer, StartFailure> {
     let address = resolve(address, STATUS_HTTP_ADDRESS).await?;
@@ -423,7 +430,7 @@ async fn bind_configured_pages(
 
 /// Binds the default loopback port of the status pages. Failure is not fatal, because another
 /// program, such as the controller of another nameservice, may be using the port.
-fn bind_local_pages(settings: &DaemonSettings) -> Option<StatusServer> {
+fn bind_local_pages(settings: &ControllerSettings) -> Option<StatusServer> {
     let bound = StatusServer::bind(LOCAL_PAGES);
     let bound = bound.map(|server| match pages_for_local_users(&settings.conf) {
         Some(pages) => server.serving_only(pages),

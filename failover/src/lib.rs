@@ -6,13 +6,11 @@
 //! - [`zookeeper`], [`namenode`] and `journals` are the clients of the three kinds of servers.
 //! - [`rpc`] serves other controllers and `hdfs haadmin`.
 //! - [`monitor`] serves the status and the metrics, and [`tools`] are the operator commands.
-//! - [`settings`] and `daemon_settings` are the typed configuration, and [`cli`] handles the
-//!   command line.
+//! - [`settings`] is the typed configuration, and [`cli`] handles the command line.
 
 pub mod cli;
 mod clock;
 pub mod daemon;
-mod daemon_settings;
 pub mod election;
 pub mod fence;
 mod journals;

@@ -117,7 +117,7 @@ fn every_key_in_the_manual_is_in_the_sources() {
 }
 
 /// Hadoop's defaults are in a table of the sources; those that the manual puts in backticks are the
-/// same. The tests of each daemon's `DaemonSettings` check the defaults of the keys marked †.
+/// same. The tests of each daemon's settings check the defaults of the keys marked †.
 #[test]
 fn the_defaults_in_the_manual_are_those_of_the_daemons() {
     let empty = tempfile::tempdir().unwrap();
@@ -138,7 +138,7 @@ fn the_defaults_in_the_manual_are_those_of_the_daemons() {
     assert!(found > 50, "{found}");
 }
 
-/// The tests of each daemon's `DaemonSettings` check the same for the configuration keys.
+/// The tests of each daemon's settings check the same for the configuration keys.
 #[test]
 fn the_manual_says_what_zero_means_for_each_duration_flag() {
     let flags_in = |page: &str, pattern: &str| -> BTreeSet<String> {

@@ -32,7 +32,7 @@ pub async fn run(
     let settings = ControllerSettings::from_conf(conf)?;
     settings.warning().iter().for_each(|warning| warn!("{warning}"));
     let secure = log_in(&settings).await?;
-    let lock = ZooKeeperLock::of_controller(&settings)?;
+    let lock = ZooKeeperLock::new(&settings.zookeeper)?;
     match arguments.action() {
         Ok(Action::Serve) => {
             serve(conf, settings, secure, lock, Some(generic_options), stop_signal).await
@@ -66,7 +66,7 @@ pub async fn run_simulated<S: Future<Output = crate::daemon::Exit>>(
 pub async fn watch_lease(conf: &Configuration) -> anyhow::Result<()> {
     let settings = ControllerSettings::from_conf(conf)?;
     let secure = log_in(&settings).await?;
-    let lock = Arc::new(ZooKeeperLock::of_controller(&settings)?);
+    let lock = Arc::new(ZooKeeperLock::new(&settings.zookeeper)?);
     run_watchdog(settings, secure, lock).await
 }
 

@@ -10,8 +10,7 @@ use super::methods::{Method, Methods, SshLogin};
 use super::shell::ShellMethod;
 use super::ssh::{ControlDir, Login, SshMethod};
 use super::{CheckDepth, CheckResult, FenceReport, FenceTarget, MethodAttempt, Outcome};
-use crate::settings::NameNodeSettings;
-use crate::settings::{FenceConfigError, FenceOptions};
+use crate::settings::{FenceConfigError, FenceOptions, NameNodeSettings};
 use crate::simulation;
 
 /// The properties of a fencing method that decide when it may run.
@@ -79,14 +78,15 @@ impl Fencer {
         conf: &Configuration,
         namenode: &NameNodeSettings,
     ) -> Result<Self, FenceConfigError> {
-        Self::for_namenode(namenode, FenceOptions::from_conf(conf)?)
+        Self::for_namenode(namenode, &FenceOptions::from_conf(conf))
     }
 
     /// Like [`Fencer::configured`], for options that are already parsed.
     pub(crate) fn for_namenode(
         namenode: &NameNodeSettings,
-        options: FenceOptions,
+        options: &Result<FenceOptions, FenceConfigError>,
     ) -> Result<Self, FenceConfigError> {
+        let options = options.clone()?;
         let methods = namenode.fencing_methods.as_deref().ok_or(FenceConfigError::NoMethods)?;
         Ok(Self::new(Methods::parse_like_hadoop(methods)?, options))
     }

@@ -26,10 +26,10 @@ use tokio_util::task::AbortOnDropHandle;
 use tracing::warn;
 
 use super::handle::{Input, Inputs};
-use crate::daemon_settings::DaemonSettings;
 use crate::election::{Event, SurveyPurpose};
 use crate::journals::{JournalQuorum, NAMENODE_PROTOCOL};
 use crate::namenode::{BoundedClient, CallOptions, NameNode, rpc_target};
+use crate::settings::ControllerSettings;
 use crate::simulation;
 use crate::types::ServiceState;
 
@@ -57,7 +57,7 @@ pub(super) struct DivergenceWatch {
 
 impl DivergenceWatch {
     pub(super) fn new(
-        settings: &Arc<DaemonSettings>,
+        settings: &Arc<ControllerSettings>,
         options: &CallOptions,
         inputs: &Inputs,
     ) -> Self {
@@ -108,7 +108,7 @@ struct Finding {
 }
 
 struct DivergenceCheck {
-    settings: Arc<DaemonSettings>,
+    settings: Arc<ControllerSettings>,
     journal: SharedJournal,
     options: CallOptions,
     inputs: Inputs,

@@ -11,7 +11,6 @@ use tokio_util::task::AbortOnDropHandle;
 use super::outage::Activity;
 use super::peer::Peer;
 use super::surveyor::{QuorumCheck, survey};
-use crate::daemon_settings::DaemonSettings;
 use crate::election::{Answer, Fault, Observed, Survey, SurveyPurpose};
 use crate::namenode::{
     self, CallOptions, NameNode, NameNodeProcess, ThreadDump, longest_transition, rpc_target,
@@ -32,7 +31,7 @@ const SILENCE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The clients for the NameNodes of the nameservice and for their controllers.
 pub struct NameNodes {
-    pub(super) settings: Arc<DaemonSettings>,
+    pub(super) settings: Arc<ControllerSettings>,
     pub(super) options: CallOptions,
     own: NameNode,
     /// A second client for the local NameNode. A call that times out closes its connection, so a
@@ -84,10 +83,6 @@ impl Peers {
 impl NameNodes {
     /// Creates the clients without calling any NameNode. `options` apply to every call.
     pub fn new(settings: Arc<ControllerSettings>, options: CallOptions) -> Self {
-        Self::with_settings(DaemonSettings::parse(settings).0, options)
-    }
-
-    pub(crate) fn with_settings(settings: Arc<DaemonSettings>, options: CallOptions) -> Self {
         let local = &settings.local;
         // Refused connections are not retried: a NameNode that refuses connections is not active,
         // and the health monitor checks it again.

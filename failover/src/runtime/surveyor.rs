@@ -13,11 +13,10 @@ use tokio::time::{Instant, timeout};
 use tracing::warn;
 
 use super::peer::{Peer, PortState};
-use crate::daemon_settings::DaemonSettings;
 use crate::election::{JournalNodeCount, Observed, Standby, Survey, SurveyPurpose};
 use crate::journals::{HadoopNodes, JournalQuorum};
 use crate::namenode::{CallOptions, NameNode};
-use crate::settings::SiteFiles;
+use crate::settings::{ControllerSettings, SiteFiles};
 use crate::types::ServiceState;
 use crate::zookeeper::ZooKeeperSession;
 
@@ -49,7 +48,7 @@ pub(super) struct QuorumCheck {
 
 impl QuorumCheck {
     /// Returns `None` if the edits are not shared through JournalNodes.
-    pub(super) fn new(settings: &DaemonSettings, options: &CallOptions) -> Option<Self> {
+    pub(super) fn new(settings: &ControllerSettings, options: &CallOptions) -> Option<Self> {
         Some(Self {
             journal: SharedJournal::new(&settings.conf, settings.journal.clone()?),
             nameservice: settings.local.id.nameservice.clone(),

@@ -31,9 +31,9 @@ use super::enforcer::LeasedNameNode;
 use super::lease::{Epochs, Lease, is_majority, is_no_weaker};
 use super::{ElectionState, LeaseEnforcer};
 use crate::clock::since_boot;
-use crate::daemon_settings::DaemonSettings;
 use crate::journals::{JournalQuorum, journal_of_lease};
 use crate::namenode::{CallOptions, NameNode, NameNodeProcess, rpc_target};
+use crate::settings::ControllerSettings;
 use crate::simulation;
 use crate::types::{ActiveNode, ServiceState};
 use crate::zookeeper::lease_store::{LeaseStore, LeaseTerms};
@@ -71,7 +71,7 @@ const WITHDRAWAL_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Maintains the lease of the local NameNode while the NameNode is active.
 pub(crate) struct LeaseKeeper {
-    settings: Arc<DaemonSettings>,
+    settings: Arc<ControllerSettings>,
     own: ActiveNode,
     namenode: NameNode,
     configured_journal: QuorumJournalUri,
@@ -102,7 +102,7 @@ fn refusal(error: &LedgerError) -> Option<String> {
 impl LeaseKeeper {
     /// Creates the keeper without calling any server.
     pub(crate) fn new(
-        settings: Arc<DaemonSettings>,
+        settings: Arc<ControllerSettings>,
         own: ActiveNode,
         configured_journal: QuorumJournalUri,
         options: &CallOptions,

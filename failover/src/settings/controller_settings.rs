@@ -1,21 +1,31 @@
 use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
 
-use hadoop_conf::nameservices::namenode_ids;
-use hadoop_conf::{Configuration, Fallbacks, HostPort};
+use hadoop_conf::nameservices::{namenode_ids, shared_journal};
+use hadoop_conf::{ConfError, Configuration, Environment, Fallbacks, HostPort, QuorumJournalUri};
+use hadoop_health::model::PartFailure;
 use hadoop_ipc::kerberos::KerberosOptions;
 use hadoop_security::{ADMINISTRATORS, RpcService, note_group_mapping};
 use thiserror::Error;
 
 use super::kerberos::{kerberos_options, port_protections};
 use super::{
-    EvidenceSettings, HealthSettings, Host, NameNodeSettings, NameserviceSettings, StartFailure,
-    SystemHost, TransitionSettings, ZooKeeperSettings, host, keys, namenodes, nameservice,
-    non_empty, timing, zookeeper,
+    EvidenceSettings, FenceConfigError, FenceOptions, HealthSettings, Host, NameNodeSettings,
+    NameserviceSettings, PagesAddress, SiteFiles, StartFailure, SystemHost, TransitionSettings,
+    ZooKeeperSettings, fencing_test_interval, host, keys, namenodes, nameservice, non_empty,
+    timing, zookeeper,
 };
 use crate::types::{ActiveNode, NameNodeId};
 
-/// All settings that the controller reads from its configuration.
-#[derive(Clone, Debug)]
+/// Hadoop's default for [`keys::START_SEGMENT_TIMEOUT`].
+const MIN_JOURNAL_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// The name under which a failure to run the fencing test is reported.
+pub(crate) const FENCING_TEST_PART: &str = "the periodic fencing test";
+
+/// All settings of a controller, parsed once at startup, so that a failover parses nothing.
+#[derive(Clone, derive_more::Debug)]
 pub struct ControllerSettings {
     /// The NameNode of this controller.
     pub local: NameNodeSettings,
@@ -25,9 +35,8 @@ pub struct ControllerSettings {
     pub peers: Vec<NameNodeSettings>,
     /// The address of the RPC server; port 0 for any port.
     pub rpc_bind: HostPort,
-    /// The configured address of the status pages. It is `None` if the key is `off`, and also if
-    /// the key is not set, in which case the pages are served on the loopback interface.
-    pub http_address: Option<HostPort>,
+    /// The address of the status pages.
+    pub http_address: PagesAddress,
     /// The controller's identity in a secure cluster.
     pub kerberos: Option<KerberosOptions>,
     /// The settings of the ZooKeeper client.
@@ -46,6 +55,38 @@ pub struct ControllerSettings {
     pub format_ancestor_acls: bool,
     /// The effective configuration of the local NameNode.
     pub conf: Configuration,
+    /// The JournalNodes; `None` if the edits are shared in another way.
+    pub(crate) journal: Option<QuorumJournalUri>,
+    /// The timeout for a JournalNode's response before a takeover.
+    pub(crate) journal_timeout: Duration,
+    /// The timeout for connecting to the old active NameNode if a fencing script may follow.
+    // Setting the key changes this timeout even if the value is the key's documented default.
+    #[debug(skip)]
+    pub(crate) connect_timeout_before_script: Duration,
+    is_self_fencing_enabled: bool,
+    /// The options of the fencing methods. As in Hadoop, an error fails the start only after the
+    /// checks in ZooKeeper.
+    pub(crate) fence_options: Result<FenceOptions, FenceConfigError>,
+    /// Whether logins are kept open for `sshfence`.
+    pub(crate) keeps_logins: bool,
+    /// The interval between fencing tests; `None` if the tests are disabled.
+    pub(crate) fencing_test_interval: Option<Duration>,
+    /// The optional features that an invalid value has disabled.
+    pub(crate) disabled: Vec<DisabledFeature>,
+    /// The files from which the settings were read.
+    #[debug(skip)]
+    pub(crate) site_files: Arc<SiteFiles>,
+}
+
+/// An optional feature that an invalid value has disabled.
+#[derive(Clone, Debug)]
+pub(crate) struct DisabledFeature {
+    /// The name of the feature in the controller's report.
+    pub(crate) part: &'static str,
+    /// What no longer works.
+    pub(crate) consequence: &'static str,
+    /// Why the value is invalid.
+    pub(crate) cause: String,
 }
 
 impl ControllerSettings {
@@ -71,7 +112,7 @@ impl ControllerSettings {
             conf.note_broken(keys::EVIDENCE_SILENCE, message);
             None
         });
-        let http_address = status_address(&promoted);
+        let http_address = PagesAddress::from_conf(&promoted);
         let http_address =
             conf.tolerate(keys::STATUS_HTTP_ADDRESS, http_address, "the HTTP server is off");
         let peers = namenodes::others(conf, &id)?;
@@ -80,16 +121,46 @@ impl ControllerSettings {
             kerberos.protections = port_protections(&promoted, rpc_bind.port)?;
         }
         note_group_mapping(&promoted, RpcService::Controller);
+        let health = timing::health(&promoted)?;
+        let transitions = timing::transitions(&promoted)?;
+        let mut disabled = Vec::new();
         Ok(Self {
+            // Ignore invalid settings of the journal here, because the NameNode reports them.
+            journal: shared_journal(&promoted, Some(&id.nameservice)).ok().flatten(),
+            journal_timeout: timing::millis(&promoted, keys::START_SEGMENT_TIMEOUT, 0)
+                .unwrap_or_default()
+                .max(MIN_JOURNAL_TIMEOUT),
+            connect_timeout_before_script: transitions.connect_timeout_before_script(&promoted),
+            is_self_fencing_enabled: or_disabled(
+                promoted.boolean_or(keys::SELF_FENCING, false),
+                PartFailure::SELF_FENCING,
+                "self-fencing is off",
+                &mut disabled,
+            ),
+            fence_options: FenceOptions::from_conf(&promoted),
+            keeps_logins: or_disabled(
+                promoted.boolean_or(keys::KEEP_LOGIN, true),
+                "the kept SSH login",
+                "cannot keep an SSH connection open for fencing",
+                &mut disabled,
+            ),
+            fencing_test_interval: or_disabled(
+                fencing_test_interval(&promoted),
+                FENCING_TEST_PART,
+                "periodic fencing tests are disabled",
+                &mut disabled,
+            ),
+            disabled,
+            site_files: Arc::new(SiteFiles::new(&promoted, &id.nameservice)),
             local_host_name: host_name(&local.service_address.host, host),
             peers,
             rpc_bind,
-            http_address: http_address.flatten(),
+            http_address: http_address.unwrap_or(PagesAddress::Off),
             evidence,
             kerberos,
             zookeeper,
-            health: timing::health(&promoted)?,
-            transitions: timing::transitions(&promoted)?,
+            health,
+            transitions,
             // Hadoop's default is a single space, which means no user.
             administrators: promoted.string(ADMINISTRATORS)?.unwrap_or_default(),
             exit_without_zookeeper: promoted.boolean_or(keys::EXIT_WITHOUT_ZOOKEEPER, false)?,
@@ -97,6 +168,12 @@ impl ControllerSettings {
             conf: promoted,
             local,
         })
+    }
+
+    /// Returns the JournalNodes that show whether an active NameNode is partitioned. Returns `None`
+    /// if self-fencing is disabled, or if the shared edits are not on JournalNodes.
+    pub(crate) fn self_fencing_journal(&self) -> Option<QuorumJournalUri> {
+        self.journal.clone().filter(|_| self.is_self_fencing_enabled)
     }
 
     /// Returns this controller's nameservice, in the form that the tools use. The fields
@@ -279,12 +356,24 @@ fn rpc_bind(conf: &Configuration, local: &NameNodeSettings) -> Result<HostPort, 
     Ok(HostPort { host, port: local.zkfc_port })
 }
 
-fn status_address(conf: &Configuration) -> Result<Option<HostPort>, StartFailure> {
-    let value = conf.trimmed(keys::STATUS_HTTP_ADDRESS)?.unwrap_or_default();
-    if value.is_empty() || value.eq_ignore_ascii_case("off") {
-        return Ok(None);
-    }
-    Ok(conf.optional_address(keys::STATUS_HTTP_ADDRESS, 0)?)
+/// Returns the value of an optional feature. If the value is invalid, the feature is disabled.
+fn or_disabled<T: Default>(
+    value: Result<T, ConfError>,
+    part: &'static str,
+    consequence: &'static str,
+    disabled: &mut Vec<DisabledFeature>,
+) -> T {
+    value.unwrap_or_else(|error| {
+        disabled.push(DisabledFeature { part, consequence, cause: error.to_string() });
+        T::default()
+    })
+}
+
+/// Whether the site files turn self-fencing on for the controller of this NameNode.
+pub(crate) fn is_self_fencing_enabled(namenode: &NameNodeSettings) -> bool {
+    let mut conf = Configuration::empty(Environment::empty());
+    namenode.properties.iter().for_each(|(key, value)| conf.set(key, value, "the site files"));
+    matches!(conf.boolean_or(keys::SELF_FENCING, false), Ok(true))
 }
 
 /// A NameNode in ZooKeeper that does not match the configuration.
@@ -306,5 +395,7 @@ pub enum UnknownNode {
     },
 }
 
+#[cfg(test)]
+mod default_tests;
 #[cfg(test)]
 mod tests;

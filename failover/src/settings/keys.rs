@@ -86,3 +86,10 @@ pub(super) const ZOOKEEPER_KERBEROS: &str = "dfs.ha.zkfc.rs.zookeeper.kerberos";
 /// The principal of the ZooKeeper servers, in which `_HOST` stands for each server's host name
 /// (Java: `zookeeper.sasl.client.username`, `zookeeper.server.principal`).
 pub(super) const ZOOKEEPER_PRINCIPAL: &str = "dfs.ha.zkfc.rs.zookeeper.principal";
+/// Whether the controller suspends its active NameNode in a network partition, so that another
+/// controller can take over without fencing it.
+pub(crate) const SELF_FENCING: &str = "dfs.ha.zkfc.rs.self-fencing";
+/// Whether a standby's controller keeps SSH connections open to the other NameNode hosts.
+pub(super) const KEEP_LOGIN: &str = "dfs.ha.zkfc.rs.fencing.ssh.keep-login";
+/// The time after which a NameNode that is becoming active gives up on the JournalNodes.
+pub(super) const START_SEGMENT_TIMEOUT: &str = "dfs.qjournal.start-segment.timeout.ms";

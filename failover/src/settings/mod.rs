@@ -3,6 +3,9 @@
 //!
 //! [`ControllerSettings::from_conf`] reads the settings. A [`StartFailure`] maps to the exit status
 //! that Hadoop's ZKFC would return.
+//!
+//! To add a key, define it in `keys`, parse it in [`ControllerSettings::from_conf_on`], and describe
+//! it in `docs/reference/configuration.md`.
 
 pub(crate) mod acl;
 mod controller_settings;
@@ -22,23 +25,25 @@ mod zookeeper;
 use hadoop_conf::{ConfError, Configuration};
 
 pub use controller_settings::{ControllerSettings, UnknownNode};
+pub(crate) use controller_settings::{FENCING_TEST_PART, is_self_fencing_enabled};
 pub use fence_options::{
     CommaRule, FenceConfigError, FenceOptions, KnownHosts, ShellOptions, SshOptions,
 };
 pub use host::{Host, SystemHost, local_namenode};
 pub use kerberos::local_kerberos_options;
+pub(crate) use keys::SELF_FENCING;
 pub use keys::{ACL, AUTH, KERBEROS_PRINCIPAL, STATUS_HTTP_ADDRESS, ZKFC_PORT};
 pub use namenodes::NameNodeSettings;
 pub use nameservice::{EvidenceSettings, NameserviceSettings};
 pub(crate) use site_files::SiteFiles;
 pub use start_failure::StartFailure;
 pub use status_pages::{
-    LOCAL_PAGES, OPEN_PAGES, are_pages_local, fencing_test_interval, pages_for_others,
+    LOCAL_PAGES, OPEN_PAGES, PagesAddress, fencing_test_interval, pages_for_others,
 };
 pub(crate) use status_pages::{are_reports_restricted, pages_for_local_users};
 pub use timing::{HealthSettings, TransitionSettings};
 pub use zookeeper::{SaslLogin, TlsFiles, ZooKeeperSettings};
-pub(crate) use zookeeper::{StorePasswords, ZOOKEEPER_PORT, parse_server};
+pub(crate) use zookeeper::{ZOOKEEPER_PORT, parse_server};
 
 /// Returns the trimmed value of a key. An empty value counts as not set.
 pub(crate) fn non_empty(conf: &Configuration, key: &str) -> Result<Option<String>, ConfError> {

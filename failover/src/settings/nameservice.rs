@@ -4,9 +4,7 @@ use hadoop_conf::journal_nodes::SharedJournal;
 use hadoop_conf::nameservices::{internal_nameservices, namenode_ids, shared_journal};
 use hadoop_conf::{ConfError, Configuration, QuorumJournalUri, TimeUnit};
 
-use super::{
-    NameNodeSettings, StartFailure, StorePasswords, ZooKeeperSettings, keys, namenodes, zookeeper,
-};
+use super::{NameNodeSettings, StartFailure, ZooKeeperSettings, keys, namenodes, zookeeper};
 use crate::types::NameNodeId;
 
 /// The host-independent configuration of a nameservice. It is used by the tools, which may run on
@@ -55,13 +53,6 @@ impl NameserviceSettings {
             }
         }
         Err(failure)
-    }
-
-    /// Returns the passwords for TLS connections to ZooKeeper.
-    pub(crate) fn store_passwords(&self) -> StorePasswords {
-        let has_tls = self.first_zookeeper().is_ok_and(|zookeeper| zookeeper.tls.is_some());
-        let namenode = self.good_namenodes().next().filter(|_| has_tls);
-        namenode.map(StorePasswords::of_namenode).unwrap_or_default()
     }
 
     fn read(conf: &Configuration, name: String, ids: Vec<String>) -> Self {

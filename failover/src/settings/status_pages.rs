@@ -5,10 +5,10 @@ use hadoop_conf::keys::{
     self as shared, SECURITY_AUTHORIZATION, SECURITY_INSTRUMENTATION_REQUIRES_ADMIN,
 };
 use hadoop_conf::nameservices::is_https_only;
-use hadoop_conf::{ConfError, Configuration, TimeUnit, trimmed_strings};
+use hadoop_conf::{ConfError, Configuration, HostPort, TimeUnit, trimmed_strings};
 use hadoop_security::pages_need_credentials;
 
-use super::{keys, non_empty};
+use super::{StartFailure, keys, non_empty};
 
 /// Hadoop's key for the pages that probes and scrapers can read without a Kerberos ticket.
 pub const OPEN_PAGES: &str = shared::HTTP_AUTHENTICATION_KERBEROS_ENDPOINT_WHITELIST;
@@ -41,9 +41,27 @@ pub(crate) fn are_reports_restricted(conf: &Configuration) -> Result<bool, ConfE
 /// The default address of the controller's pages, which only this host can read.
 pub const LOCAL_PAGES: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 8029);
 
-/// Whether the controller's pages have their default address.
-pub fn are_pages_local(conf: &Configuration) -> Result<bool, ConfError> {
-    Ok(non_empty(conf, keys::STATUS_HTTP_ADDRESS)?.is_none())
+/// Where the controller serves its pages.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum PagesAddress {
+    /// The pages are not served.
+    Off,
+    /// No address is configured, so the pages are served at [`LOCAL_PAGES`].
+    Default,
+    /// The pages are served at the configured address.
+    Configured(HostPort),
+}
+
+impl PagesAddress {
+    pub(super) fn from_conf(conf: &Configuration) -> Result<Self, StartFailure> {
+        Ok(match non_empty(conf, keys::STATUS_HTTP_ADDRESS)? {
+            None => Self::Default,
+            Some(value) if value.eq_ignore_ascii_case("off") => Self::Off,
+            Some(_) => conf
+                .optional_address(keys::STATUS_HTTP_ADDRESS, 0)?
+                .map_or(Self::Off, Self::Configured),
+        })
+    }
 }
 
 /// The default interval between fencing tests.
@@ -93,7 +111,7 @@ mod tests {
             let mut conf = Configuration::empty(Environment::empty());
             let key = keys::STATUS_HTTP_ADDRESS;
             address.iter().for_each(|address| conf.set(key, address, "test"));
-            are_pages_local(&conf).unwrap()
+            PagesAddress::from_conf(&conf).unwrap() == PagesAddress::Default
         };
         assert!(is_local(None) && is_local(Some(" ")));
         assert!(!is_local(Some("off")) && !is_local(Some("0.0.0.0:8029")));

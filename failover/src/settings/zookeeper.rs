@@ -1,16 +1,15 @@
 use std::path::{Path, PathBuf};
-use std::sync::LazyLock;
 use std::time::Duration;
 use std::{fmt, fs};
 
 use hadoop_conf::keystore::Passwords;
-use hadoop_conf::{ConfError, Configuration, Environment, Fallbacks, HostPort};
+use hadoop_conf::{ConfError, Configuration, Fallbacks, HostPort};
 use hadoop_process::host::files;
 
 use super::acl::{AclEntry, AuthEntry, DIGEST};
 use super::jaas::LoginModule;
 use super::kerberos::kerberos_options;
-use super::{NameNodeSettings, StartFailure, keys, non_empty, required, timing};
+use super::{StartFailure, keys, non_empty, required, timing};
 
 const PARENT: &str = "/hadoop-ha";
 
@@ -203,33 +202,13 @@ fn tls(conf: &Configuration) -> Result<Option<TlsFiles>, StartFailure> {
     required(conf, keys::KEYSTORE_PASSWORD, why)?;
     let truststore = required(conf, keys::TRUSTSTORE, why)?;
     required(conf, keys::TRUSTSTORE_PASSWORD, why)?;
-    Ok(Some(TlsFiles { keystore: keystore.into(), truststore: truststore.into() }))
-}
-
-/// The passwords of the [`TlsFiles`], which cannot gain fields.
-#[derive(Clone, Debug, Default)]
-#[cfg_attr(not(feature = "tls"), allow(dead_code))]
-pub(crate) struct StorePasswords {
-    pub(crate) keystore: Passwords,
-    pub(crate) truststore: Passwords,
-}
-
-impl StorePasswords {
-    pub(crate) fn from_conf(conf: &Configuration) -> Self {
-        let read = |key| Passwords { store: conf.string(key).ok().flatten(), key: None };
-        Self {
-            keystore: read(keys::KEYSTORE_PASSWORD),
-            truststore: read(keys::TRUSTSTORE_PASSWORD),
-        }
-    }
-
-    pub(super) fn of_namenode(namenode: &NameNodeSettings) -> Self {
-        // Building the environment looks up the user, which may block.
-        static ENVIRONMENT: LazyLock<Environment> = LazyLock::new(Environment::of_process);
-        let mut conf = Configuration::empty(ENVIRONMENT.clone());
-        namenode.properties.iter().for_each(|(key, value)| conf.set(key, value, "the site files"));
-        Self::from_conf(&conf)
-    }
+    let passwords = |key| conf.string(key).map(|store| Passwords { store, key: None });
+    Ok(Some(TlsFiles {
+        keystore: keystore.into(),
+        keystore_passwords: passwords(keys::KEYSTORE_PASSWORD)?,
+        truststore: truststore.into(),
+        truststore_passwords: passwords(keys::TRUSTSTORE_PASSWORD)?,
+    }))
 }
 
 /// The settings of the ZooKeeper client.
@@ -337,10 +316,14 @@ impl fmt::Debug for SaslLogin {
 }
 
 /// The keystores or PEM files for mutual TLS with ZooKeeper.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TlsFiles {
     /// The client certificate, followed by its chain, and its private key.
     pub keystore: PathBuf,
+    /// The passwords of the keystore.
+    pub keystore_passwords: Passwords,
     /// The CA certificates that sign the servers' certificates.
     pub truststore: PathBuf,
+    /// The passwords of the truststore.
+    pub truststore_passwords: Passwords,
 }

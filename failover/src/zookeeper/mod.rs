@@ -28,7 +28,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::mpsc;
 use tracing::{debug, warn};
 
-use crate::settings::{ControllerSettings, StartFailure, StorePasswords, ZooKeeperSettings};
+use crate::settings::{StartFailure, ZooKeeperSettings};
 
 pub use crate::election::{Breadcrumb, LockError, SessionEvent, SessionId};
 pub use crate::settings::acl::{AclEntry, AuthEntry, BadAcl, BadAuth};
@@ -73,15 +73,6 @@ impl Ensemble {
     /// Returns the configured ensemble. Reads the certificates and the keytab, if they are
     /// configured.
     pub fn new(settings: &ZooKeeperSettings) -> Result<Self, StartFailure> {
-        Self::with_passwords(settings, &StorePasswords::default())
-    }
-
-    /// Like [`Ensemble::new`], for keystores that need passwords.
-    #[cfg_attr(not(feature = "tls"), allow(unused_variables))]
-    pub(crate) fn with_passwords(
-        settings: &ZooKeeperSettings,
-        passwords: &StorePasswords,
-    ) -> Result<Self, StartFailure> {
         #[cfg(not(feature = "tls"))]
         if let Some(files) = &settings.tls {
             return Err(StartFailure::File {
@@ -98,7 +89,7 @@ impl Ensemble {
             auth: settings.auth.clone(),
             sasl: settings.sasl.as_ref().map(Sasl::new).transpose()?,
             #[cfg(feature = "tls")]
-            tls: settings.tls.as_ref().map(|files| tls::Tls::read(files, passwords)).transpose()?,
+            tls: settings.tls.as_ref().map(tls::Tls::read).transpose()?,
             refusals: None,
             sightings: Arc::default(),
         })
@@ -173,20 +164,8 @@ pub struct ZooKeeperLock {
 impl ZooKeeperLock {
     /// Returns the lock of the configured nameservice, without connecting.
     pub fn new(settings: &ZooKeeperSettings) -> Result<Self, StartFailure> {
-        Self::with_passwords(settings, &StorePasswords::default())
-    }
-
-    pub(crate) fn of_controller(settings: &ControllerSettings) -> Result<Self, StartFailure> {
-        Self::with_passwords(&settings.zookeeper, &StorePasswords::from_conf(&settings.conf))
-    }
-
-    /// Like [`ZooKeeperLock::new`], for keystores that need passwords.
-    pub(crate) fn with_passwords(
-        settings: &ZooKeeperSettings,
-        passwords: &StorePasswords,
-    ) -> Result<Self, StartFailure> {
         Ok(Self {
-            ensemble: Ensemble::with_passwords(settings, passwords)?,
+            ensemble: Ensemble::new(settings)?,
             paths: ElectionPaths::below(&settings.parent),
             acl: settings.acl.clone(),
             operation_retries: settings.operation_retries,

@@ -17,7 +17,7 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
 use crate::settings::keys::{KEYSTORE, TRUSTSTORE};
-use crate::settings::{StartFailure, StorePasswords, TlsFiles};
+use crate::settings::{StartFailure, TlsFiles};
 
 /// The TLS settings for connections to ZooKeeper. Each new connection uses the certificates that
 /// are currently on disk.
@@ -28,14 +28,12 @@ pub(super) struct Tls(Arc<Renewed<ClientConfig>>);
 impl Tls {
     /// Reads the certificates. Authentication is mutual, and the server's certificate must name its
     /// host, as with Hadoop's ZKFC.
-    pub(super) fn read(files: &TlsFiles, passwords: &StorePasswords) -> Result<Self, StartFailure> {
-        let TlsFiles { keystore, truststore } = files.clone();
-        let trust =
-            TrustSource { path: truststore.clone(), passwords: passwords.truststore.clone() };
-        let identity = IdentitySource::KeyStore {
-            path: keystore.clone(),
-            passwords: passwords.keystore.clone(),
-        };
+    pub(super) fn read(files: &TlsFiles) -> Result<Self, StartFailure> {
+        let TlsFiles { keystore, keystore_passwords, truststore, truststore_passwords } =
+            files.clone();
+        let trust = TrustSource { path: truststore.clone(), passwords: truststore_passwords };
+        let identity =
+            IdentitySource::KeyStore { path: keystore.clone(), passwords: keystore_passwords };
         let is_trust_readable = {
             let trust = trust.clone();
             move || trust.read().is_ok()

@@ -24,8 +24,11 @@ impl Secure {
         let authority = Authority::new(&root.join("tls"), "authority")?;
         let mut server = ZooKeeperServer::with_tls(root, &authority)?;
         server.start()?;
-        let files =
-            TlsFiles { keystore: authority.issue("nn01")?, truststore: authority.certificate() };
+        let files = TlsFiles {
+            keystore: authority.issue("nn01")?,
+            truststore: authority.certificate(),
+            ..TlsFiles::default()
+        };
         // The first connection initializes the server's TLS stack, which takes longer than the
         // short session timeout of these tests.
         let patient = ZooKeeperSettings {
@@ -82,7 +85,7 @@ async fn fc_016_a_session_over_tls_takes_the_lock(secure: &Secure) -> Result<()>
 }
 
 async fn the_role_of_a_server_is_asked_over_tls(secure: &Secure, other: &Authority) -> Result<()> {
-    let TlsFiles { keystore, truststore } = secure.files.clone();
+    let TlsFiles { keystore, truststore, .. } = secure.files.clone();
     let address = secure.server.secure_address()?.to_string();
     let missing = truststore.with_file_name("missing.pem");
     let tool = secure.controller(keystore.clone(), truststore)?;
@@ -108,7 +111,7 @@ async fn fc_016_an_untrusted_caller_is_named_and_changes_nothing(
     secure: &Secure,
     other: &Authority,
 ) -> Result<()> {
-    let TlsFiles { keystore, truststore } = secure.files.clone();
+    let TlsFiles { keystore, truststore, .. } = secure.files.clone();
     let known = secure.controller(keystore.clone(), truststore.clone())?;
     known.stderr(3, &[], "").await?;
     let distrusting = secure.controller(keystore, other.certificate())?;

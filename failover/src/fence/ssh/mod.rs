@@ -24,7 +24,7 @@ use super::methods::SshLogin;
 use super::{CheckDepth, CheckResult, FenceTarget, Outcome};
 use crate::simulation::{self, SimulatedLogin};
 
-use crate::settings::{KnownHosts, SshOptions};
+use crate::settings::SshOptions;
 pub(crate) use check::{OPTIONAL_TOOL, SKIPPED_COMMANDS};
 pub(super) use control_master::ControlDir;
 

@@ -42,7 +42,7 @@ pub(crate) async fn open(settings: &NameserviceSettings) -> Polled<ZooKeeperSess
             why,
         )
     })?;
-    let lock = ZooKeeperLock::with_passwords(zookeeper, &settings.store_passwords());
+    let lock = ZooKeeperLock::new(zookeeper);
     let lock =
         lock.map_err(|error| PollError::new(PollErrorKind::Unavailable, error.to_string()))?;
     lock.session().await.map_err(|error| {

@@ -162,7 +162,7 @@ pub(super) async fn servers(
 ) -> (Vec<Member>, Vec<ZooKeeperServerInfo>) {
     let Ok(zookeeper) = settings.first_zookeeper() else { return Default::default() };
     let addresses = servers_of(&zookeeper.quorum);
-    let mut answers = match Ensemble::with_passwords(zookeeper, &settings.store_passwords()) {
+    let mut answers = match Ensemble::new(zookeeper) {
         Ok(ensemble) => {
             let asked =
                 addresses.iter().map(|address| query_member(&ensemble, address, request_timeout));

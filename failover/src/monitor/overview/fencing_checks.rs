@@ -11,11 +11,10 @@ use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tracing::{info, warn};
 
-use crate::daemon_settings::{DaemonSettings, FENCING_TEST_PART};
 use crate::fence::CheckState;
 use crate::monitor::cluster::{TargetCheck, check_fencing, fencing_targets};
 use crate::runtime::ControllerHandle;
-use crate::settings::{ControllerSettings, NameserviceSettings};
+use crate::settings::{ControllerSettings, FENCING_TEST_PART, NameserviceSettings};
 
 /// The delay before the first fencing test, which gives the controller time to join the election.
 const FIRST_TEST_DELAY: Duration = Duration::from_secs(10);
@@ -85,7 +84,7 @@ impl FencingTests {
     /// Runs fencing tests at the configured interval, but never during a failover.
     pub(crate) async fn run(
         self,
-        settings: Arc<DaemonSettings>,
+        settings: Arc<ControllerSettings>,
         controller: ControllerHandle,
         failed_parts: FailedParts,
     ) {

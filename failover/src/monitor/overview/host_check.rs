@@ -11,12 +11,11 @@ use hadoop_process::task;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
-use crate::daemon_settings::DaemonSettings;
 use crate::monitor::cluster::{LocalHost, NameDirectories};
 use crate::namenode::CallOptions;
 use crate::runtime::ControllerHandle;
 use crate::runtime::status::{ControllerStatus, StatusSource};
-use crate::settings::SiteFiles;
+use crate::settings::{ControllerSettings, SiteFiles};
 use crate::types::{Health, ServiceState};
 
 /// How long a report waits for a check. An overview page waits 2 s for the whole report.
@@ -60,7 +59,7 @@ impl FinishedCheck {
 
 impl HostCheck {
     pub(super) fn new(
-        settings: &DaemonSettings,
+        settings: &ControllerSettings,
         calls: &CallOptions,
         credentials: &Credentials,
     ) -> Self {

@@ -21,13 +21,12 @@ use super::collector::Collector;
 use super::fencing_checks::FencingTests;
 use super::host_check::HostCheck;
 use super::scrapes::ScrapeHistory;
-use crate::daemon_settings::DaemonSettings;
 use crate::namenode::{CallOptions, NameNodeProcess, Suspension};
 use crate::rpc::Reports;
 use crate::runtime::ControllerHandle;
 use crate::runtime::status::StatusSource;
 use crate::self_fencing::LeaseEnforcer;
-use crate::settings::SiteFiles;
+use crate::settings::{ControllerSettings, SiteFiles};
 use crate::types::{Health, NameNodeId, ServiceState};
 
 /// The age above which an overview is not used for metrics.
@@ -65,7 +64,7 @@ impl Reporter {
         fencing: FencingTests,
         enforcer: LeaseEnforcer,
         failed_parts: FailedParts,
-        settings: &DaemonSettings,
+        settings: &ControllerSettings,
         calls: &CallOptions,
         credentials: &Credentials,
     ) -> Self {

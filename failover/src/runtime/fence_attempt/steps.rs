@@ -56,7 +56,7 @@ pub(super) struct Attempt<'a> {
 impl<'a> Attempt<'a> {
     pub(super) fn new(fencing: &'a Fencing, old: &'a OldActive) -> Self {
         let peer = fencing.namenodes.peer(&old.namenode);
-        let fencer = fencing.namenodes.settings.fencer(&old.namenode);
+        let fencer = Fencer::for_namenode(&old.namenode, &fencing.namenodes.settings.fence_options);
         let [graceful_start, graceful_end] = [Instant::now(); 2].map(Mutex::new);
         let (checked_login, results) = Default::default();
         Self { fencing, old, peer, fencer, graceful_start, graceful_end, checked_login, results }

@@ -4,9 +4,8 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 use tracing::debug;
 
-use crate::daemon_settings::DaemonSettings;
-use crate::fence::{FenceTarget, PreparedLogin};
-use crate::settings::NameNodeSettings;
+use crate::fence::{FenceTarget, Fencer, PreparedLogin};
+use crate::settings::{ControllerSettings, NameNodeSettings};
 
 /// The interval at which an open login is checked.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -35,7 +34,7 @@ impl PeerLogin {
     /// Keeps a login open while it is needed. Runs until the future is dropped.
     pub(super) async fn keep_open(
         &self,
-        settings: &DaemonSettings,
+        settings: &ControllerSettings,
         peer: &NameNodeSettings,
         is_needed: impl Fn() -> bool,
     ) {
@@ -77,8 +76,8 @@ impl PeerLogin {
 }
 
 /// Logs in to the host of another NameNode. No command runs on that host.
-async fn log_in(settings: &DaemonSettings, peer: &NameNodeSettings) -> PreparedLogin {
-    match settings.fencer(peer) {
+async fn log_in(settings: &ControllerSettings, peer: &NameNodeSettings) -> PreparedLogin {
+    match Fencer::for_namenode(peer, &settings.fence_options) {
         Ok(fencer) => fencer.begin_ahead(&FenceTarget::configured(peer).await).await,
         Err(_) => PreparedLogin::default(),
     }

@@ -15,11 +15,10 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
 use super::outage::{Activity, MAX_POLL_GAP, Observation};
-use crate::daemon_settings::DaemonSettings;
 use crate::fence::{FenceTarget, Fencer, PreparedLogin};
 use crate::journals::{HostWatch, is_host_silent};
 use crate::namenode::{self, CallOptions, FaultKind, NameNode, ServiceStatus, rpc_target};
-use crate::settings::NameNodeSettings;
+use crate::settings::{ControllerSettings, NameNodeSettings};
 
 /// The number of polls that a NameNode gets from all other controllers per response timeout.
 const POLLS_PER_TIMEOUT: u32 = 10;
@@ -43,7 +42,7 @@ const SSH_PORT: u16 = 22;
 /// The NameNode's state is polled continuously. If the active NameNode hangs, the hang is therefore
 /// already known when the failover begins.
 pub(crate) struct Peer {
-    settings: Arc<DaemonSettings>,
+    settings: Arc<ControllerSettings>,
     namenode: NameNodeSettings,
     options: CallOptions,
     /// The time since which the NameNode has not responded.
@@ -62,7 +61,7 @@ pub(crate) struct Peer {
 
 impl Peer {
     pub(super) fn new(
-        settings: &Arc<DaemonSettings>,
+        settings: &Arc<ControllerSettings>,
         namenode: NameNodeSettings,
         options: &CallOptions,
     ) -> Arc<Self> {
@@ -352,7 +351,8 @@ impl Peer {
     /// is reused if it already probes those addresses.
     pub(super) fn watch_host(&self, at: &NameNodeSettings) -> Option<Arc<HostWatch>> {
         self.settings.evidence.as_ref()?;
-        let endpoints = endpoints(at, &self.settings.fencer(at).ok()?);
+        let endpoints =
+            endpoints(at, &Fencer::for_namenode(at, &self.settings.fence_options).ok()?);
         let mut host = self.host.lock();
         match host.as_ref().filter(|watch| watch.is_running() && watch.watches(&endpoints)) {
             Some(watch) => watch.renew(),

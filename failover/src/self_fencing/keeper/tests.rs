@@ -135,12 +135,12 @@ fn new_keeper(conf_dir: &Path, zookeeper: &TestZooKeeper, namenode: &ChildNameNo
         ("dfs.namenode.rpc-address.ns.nn1", &namenode.address.to_string()),
         ("dfs.namenode.rpc-address.ns.nn2", "127.0.0.1:1"),
         ("dfs.ha.automatic-failover.enabled", "true"),
-        (crate::daemon_settings::SELF_FENCING, "true"),
+        (crate::settings::SELF_FENCING, "true"),
         ("ha.zookeeper.quorum", &zookeeper.settings.quorum),
     ] {
         conf.set(key, value, "test");
     }
-    let (settings, _) = DaemonSettings::parse(ControllerSettings::from_conf(&conf).unwrap().into());
+    let settings = Arc::new(ControllerSettings::from_conf(&conf).unwrap());
     let own = settings.active_node(settings.local.zkfc_port);
     let journal = settings.self_fencing_journal().unwrap();
     LeaseKeeper::new(settings, own, journal, &CallOptions::new(None), LeaseEnforcer::default())

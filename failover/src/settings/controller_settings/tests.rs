@@ -70,7 +70,7 @@ fn site_files_of_a_real_cluster_give_hadoops_defaults() {
     assert_eq!(local.fencing_methods.as_deref().map(str::trim), Some("sshfence"));
     assert_eq!(settings.peers[0].zkfc_address(), address("nn02:8019"));
     assert_eq!(settings.rpc_bind, address("nn01:8019"));
-    assert_eq!(settings.http_address, None);
+    assert_eq!(settings.http_address, PagesAddress::Default);
     let zookeeper = &settings.zookeeper;
     assert_eq!(zookeeper.quorum, "node1:2181,node2:2181,node3:2181");
     assert_eq!(zookeeper.parent, "/hadoop-ha/nsd1907");
@@ -274,10 +274,12 @@ fn fc_016_tls_needs_four_keys_and_its_own_switch_wins() {
         .iter()
         .flat_map(|what| [store(what, "location"), store(what, "password")])
         .collect();
-    let values = ["/k.pem", "p", "/t.PEM", "p"];
+    let values = ["/k.pem", "p", "/t.PEM", "q"];
     let all: Vec<_> = keys.iter().map(String::as_str).zip(values).collect();
     let on_for_zkfc = ("dfs.ha.zkfc.client.ssl.enabled", "true");
     let tls = settings(&both(&all, &[on_for_zkfc])).zookeeper.tls.unwrap();
+    let passwords = [tls.keystore_passwords.store, tls.truststore_passwords.store];
+    assert_eq!(passwords.map(Option::unwrap), ["p", "q"]);
     assert_eq!((tls.keystore, tls.truststore), (PathBuf::from("/k.pem"), PathBuf::from("/t.PEM")));
     assert_eq!(
         settings(&both(&all, &[on_for_zkfc, ("hadoop.zk.ssl.enabled", "false")])).zookeeper.tls,
@@ -332,9 +334,9 @@ fn fc_012_an_acl_with_a_password_is_refused_and_not_shown() {
 #[test]
 fn fc_109_status_is_served_only_at_the_configured_address() {
     let at = |value| settings(&[(keys::STATUS_HTTP_ADDRESS, value)]).http_address;
-    assert_eq!(at("127.0.0.1:8029"), Some(address("127.0.0.1:8029")));
-    assert_eq!(at("OFF"), None);
-    assert_eq!(at(""), None);
+    assert_eq!(at("127.0.0.1:8029"), PagesAddress::Configured(address("127.0.0.1:8029")));
+    assert_eq!(at("OFF"), PagesAddress::Off);
+    assert_eq!(at(""), PagesAddress::Default);
 }
 
 fn node(namenode: &str, hostname: &str, port: i32) -> ActiveNode {

@@ -104,7 +104,7 @@ pub(super) async fn run(
         journal.with_context(|| format!("{SHARED_EDITS_DIR} does not list any JournalNodes"))?;
     let survey = Survey {
         settings: &settings,
-        zookeeper: ZooKeeperLock::of_controller(&settings).map_err(explain)?,
+        zookeeper: ZooKeeperLock::new(&settings.zookeeper).map_err(explain)?,
         journal: SharedJournal::new(&settings.conf, journal),
         calls: context.calls().map_err(|why| anyhow!(why))?,
     };

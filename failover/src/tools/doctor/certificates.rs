@@ -3,19 +3,17 @@ use std::path::Path;
 use hadoop_security::tls::{IdentitySource, TrustSource, Weakness};
 
 use super::Finding;
-use crate::settings::{ControllerSettings, StorePasswords, TlsFiles};
+use crate::settings::{ControllerSettings, TlsFiles};
 
 /// Checks the TLS certificates for ZooKeeper. Java accepts many certificates that other TLS
 /// libraries reject as too weak. Unusable certificates are reported by the check of the ZooKeeper
 /// servers.
 pub(super) fn check(settings: &ControllerSettings) -> Vec<Finding> {
-    let Some(TlsFiles { keystore, truststore }) = &settings.zookeeper.tls else {
-        return Vec::new();
-    };
-    let passwords = StorePasswords::from_conf(&settings.conf);
+    let Some(files) = &settings.zookeeper.tls else { return Vec::new() };
+    let TlsFiles { keystore, keystore_passwords, truststore, truststore_passwords } = files;
     let identity =
-        IdentitySource::KeyStore { path: keystore.clone(), passwords: passwords.keystore };
-    let trust = TrustSource { path: truststore.clone(), passwords: passwords.truststore };
+        IdentitySource::KeyStore { path: keystore.clone(), passwords: keystore_passwords.clone() };
+    let trust = TrustSource { path: truststore.clone(), passwords: truststore_passwords.clone() };
     let identity = identity.weakness().map(|weakness| finding(keystore, weakness));
     let trust = trust.weakness().map(|weakness| finding(truststore, weakness));
     identity.into_iter().chain(trust).collect()

@@ -32,14 +32,13 @@ use hadoop_security::{
 
 use super::Context;
 use crate::daemon::listen_address;
-use crate::daemon_settings::is_self_fencing_enabled;
 use crate::fence::Fencer;
 use crate::monitor::cluster::NameserviceSnapshot;
 use crate::monitor::overview::Reader;
 use crate::rpc::Admins;
 use crate::settings::{
-    ControllerSettings, NameserviceSettings, STATUS_HTTP_ADDRESS, StartFailure, StorePasswords,
-    ZKFC_PORT, ZooKeeperSettings,
+    ControllerSettings, NameserviceSettings, PagesAddress, STATUS_HTTP_ADDRESS, StartFailure,
+    ZKFC_PORT, ZooKeeperSettings, is_self_fencing_enabled,
 };
 use crate::types::NameNodeId;
 use crate::zookeeper::ZooKeeperLock;
@@ -176,7 +175,7 @@ async fn check_start(context: &Context) -> Vec<Finding> {
         let remedy = "correct the fencing settings, without which the controller does not start";
         findings.push(Finding::bad(site_files::AREA, "fencing", problem, remedy));
     }
-    if let Some(address) = &settings.http_address {
+    if let PagesAddress::Configured(address) = &settings.http_address {
         // The controller also runs without its HTTP server.
         let port = check_port(context, STATUS_HTTP_ADDRESS, address).await;
         findings.push(port.at_most(Verdict::Doubtful));
@@ -222,8 +221,7 @@ fn check_zookeeper_stores(context: &Context, settings: &ControllerSettings) -> O
         return None;
     }
     let without_login = ZooKeeperSettings { sasl: None, ..settings.zookeeper.clone() };
-    let passwords = StorePasswords::from_conf(&settings.conf);
-    let error = ZooKeeperLock::with_passwords(&without_login, &passwords).err()?;
+    let error = ZooKeeperLock::new(&without_login).err()?;
     let remedy = remedy(context, &error);
     Some(Finding::bad(site_files::AREA, "TLS to ZooKeeper", error, remedy))
 }

@@ -10,9 +10,8 @@ use hadoop_health::model::{
 use super::fencing::AREA;
 use super::lease::{LeaseCheck, LeaseObstacle, LeasePrediction, standbys};
 use super::{Finding, SEE_STATUS, Verdict};
-use crate::daemon_settings::{SELF_FENCING, is_self_fencing_enabled};
 use crate::fence::MethodKind;
-use crate::settings::NameserviceSettings;
+use crate::settings::{NameserviceSettings, SELF_FENCING, is_self_fencing_enabled};
 use crate::types::NameNodeId;
 
 const SUCCESSFUL_SCRIPT: &str = "a successful fencing script, which starts only after the attempts \

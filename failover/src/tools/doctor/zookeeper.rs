@@ -71,7 +71,7 @@ pub(super) async fn data_dirs(
     settings: &NameserviceSettings,
     view: &NameserviceSnapshot,
 ) -> Vec<DataDir> {
-    let open = |zookeeper| Ensemble::with_passwords(zookeeper, &settings.store_passwords()).ok();
+    let open = |zookeeper| Ensemble::new(zookeeper).ok();
     let ensemble = settings.first_zookeeper().ok().and_then(open);
     let Some(ensemble) = &ensemble else { return Vec::new() };
     let up = view.members.seen.iter().filter(|member| member.role.is_ok());

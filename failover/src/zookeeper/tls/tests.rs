@@ -5,7 +5,6 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
 
-use hadoop_conf::{Configuration, Environment};
 use hadoop_ipc::net::{self, TcpStream};
 use hadoop_security::tls::{CallerVerifier, IdentitySource, TrustSource, crypto_provider};
 use rustls::ServerConfig;
@@ -17,7 +16,7 @@ use tokio_rustls::TlsAcceptor;
 use tokio_rustls::client::TlsStream;
 
 use super::{Tls, explain};
-use crate::settings::{StorePasswords, TlsFiles};
+use crate::settings::TlsFiles;
 
 const SIGNED: &str = "
     openssl req -x509 $KEY -keyout ca.key -out ca.pem -subj /CN=authority -days 9
@@ -44,12 +43,16 @@ fn make(directory: &Path, script: &str, name: &str, extension: &str) {
 }
 
 fn files(directory: &Path) -> TlsFiles {
-    TlsFiles { keystore: directory.join("both.pem"), truststore: directory.join("ca.pem") }
+    TlsFiles {
+        keystore: directory.join("both.pem"),
+        truststore: directory.join("ca.pem"),
+        ..TlsFiles::default()
+    }
 }
 
 /// Connects to an echo server that uses the certificates currently in `directory`.
 async fn connect(tls: &Tls, directory: &Path, host: &str) -> Result<TlsStream<TcpStream>, String> {
-    let TlsFiles { keystore, truststore } = files(directory);
+    let TlsFiles { keystore, truststore, .. } = files(directory);
     let passwords = Default::default;
     let trust = TrustSource { path: truststore, passwords: passwords() }.read().unwrap();
     let identity = IdentitySource::KeyStore { path: keystore, passwords: passwords() };
@@ -92,13 +95,13 @@ async fn server_names_are_verified_as_in_the_java_client() {
     ] {
         let directory = TempDir::new().unwrap();
         make(directory.path(), script, name, extension);
-        let tls = Tls::read(&files(directory.path()), &StorePasswords::default()).unwrap();
+        let tls = Tls::read(&files(directory.path())).unwrap();
         let connected = connect(&tls, directory.path(), host).await;
         assert!(connected.is_ok(), "{name} {extension} as {host}: {connected:?}");
     }
     let directory = TempDir::new().unwrap();
     make(directory.path(), SIGNED, "localhost", "subjectAltName=DNS:zk1");
-    let tls = Tls::read(&files(directory.path()), &StorePasswords::default()).unwrap();
+    let tls = Tls::read(&files(directory.path())).unwrap();
     let refusal = connect(&tls, directory.path(), "localhost").await.unwrap_err();
     assert!(refusal.contains("not valid for name") && refusal.contains("zk1"), "{refusal}");
 }
@@ -107,7 +110,7 @@ async fn server_names_are_verified_as_in_the_java_client() {
 async fn renewed_ca_is_used_without_a_restart_and_keeps_sessions() {
     let directory = TempDir::new().unwrap();
     make(directory.path(), SIGNED, "localhost", "");
-    let tls = Tls::read(&files(directory.path()), &StorePasswords::default()).unwrap();
+    let tls = Tls::read(&files(directory.path())).unwrap();
     let mut session = connect(&tls, directory.path(), "localhost").await.unwrap();
     make(directory.path(), SIGNED, "localhost", "");
     connect(&tls, directory.path(), "localhost").await.unwrap();
@@ -120,10 +123,10 @@ async fn a_keystore_is_opened_with_the_configured_password() {
     let export =
         "openssl pkcs12 -export -in cert.pem -inkey key.pem -out zk.p12 -passout pass:hush";
     make(directory.path(), &format!("{SIGNED}\n{export}"), "localhost", "");
-    let files = TlsFiles { keystore: directory.path().join("zk.p12"), ..files(directory.path()) };
-    let mut conf = Configuration::empty(Environment::empty());
-    assert!(Tls::read(&files, &StorePasswords::from_conf(&conf)).is_err());
-    conf.set("hadoop.zk.ssl.keystore.password", "hush", "test");
-    let tls = Tls::read(&files, &StorePasswords::from_conf(&conf)).unwrap();
+    let mut files =
+        TlsFiles { keystore: directory.path().join("zk.p12"), ..files(directory.path()) };
+    assert!(Tls::read(&files).is_err());
+    files.keystore_passwords.store = Some("hush".to_owned());
+    let tls = Tls::read(&files).unwrap();
     connect(&tls, directory.path(), "localhost").await.unwrap();
 }

@@ -40,7 +40,7 @@ pub struct KeyStore {
 }
 
 /// The passwords of a keystore.
-#[derive(Clone, Default, derive_more::Debug)]
+#[derive(Clone, Default, derive_more::Debug, PartialEq, Eq)]
 #[debug("Passwords {{ .. }}")]
 pub struct Passwords {
     /// The password of the keystore.
