@@ -22,12 +22,13 @@ impl Controller {
         let is_active = self.namenode.service_state == ServiceState::Active
             && self.namenode.health == Health::Healthy;
         if let Some(session) = self.elector.open_no()
+            && let Some(open) = self.elector.open_mut()
             && is_active
-            && !self.elector.restoring
+            && !open.is_restoring
         {
             self.out.explain(Reason::RestoringLock);
             let call = self.out.call(Call::ListActives(session));
-            (self.elector.create, self.elector.restoring) = (Some(call), true);
+            (open.create, open.is_restoring) = (Some(call), true);
             return;
         }
         let again_in = self.elector.parent_retry.next();

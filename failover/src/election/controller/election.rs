@@ -24,21 +24,12 @@ pub(super) struct Elector {
     /// healthy.
     pub(super) joined_before: bool,
     pub(super) session: Option<Session>,
-    pub(super) create: Option<CallId>,
     pub(super) create_retries: u32,
-    /// Whether `create` also restores the znodes that ZooKeeper has lost.
-    pub(super) restoring: bool,
     /// The backoff between retries while the nameservice's znode is missing.
     pub(super) parent_retry: BackOff,
-    pub(super) stat: Option<CallId>,
-    /// Whether the lock has changed while `stat` was pending. If the event arrives before the
-    /// response, the response may be outdated and its watch may already have fired.
-    pub(super) is_stat_outdated: bool,
     /// Whether the process has stalled since the last check of the lock.
     pub(super) has_stalled: bool,
     pub(super) stat_retries: u32,
-    /// The lock's owner at the last check, unless a change has been reported since.
-    pub(super) watched_owner: Observed<Option<SessionId>>,
     /// A session that was found to hold the lock for this controller's own NameNode.
     pub(super) earlier_session: Option<SessionId>,
     /// The backoff before another session is opened.
@@ -68,6 +59,17 @@ pub(super) struct OpenSession {
     pub(super) timeout: Duration,
     pub(super) contact: Time,
     pub(super) connected: bool,
+    /// The pending call of a request for the lock.
+    pub(super) create: Option<CallId>,
+    /// Whether the request also restores the znodes that ZooKeeper has lost.
+    pub(super) is_restoring: bool,
+    /// The pending check of the lock.
+    pub(super) stat: Option<CallId>,
+    /// Whether the lock has changed while `stat` was pending. If the event arrives before the
+    /// response, the response may be outdated and its watch may already have fired.
+    pub(super) is_stat_outdated: bool,
+    /// The lock's owner at the last check, unless a change has been reported since.
+    pub(super) watched_owner: Observed<Option<SessionId>>,
 }
 
 impl Elector {
@@ -77,15 +79,10 @@ impl Elector {
             want: false,
             joined_before: false,
             session: Some(Session { no: SessionSeq::FIRST, open: None }),
-            create: None,
             create_retries: 0,
-            restoring: false,
             parent_retry: BackOff::new(),
-            stat: None,
-            is_stat_outdated: false,
             has_stalled: false,
             stat_retries: 0,
-            watched_owner: Observed::Unknown,
             earlier_session: None,
             reopen: BackOff::new(),
             lock_retry: BackOff::new(),
@@ -108,9 +105,17 @@ impl Elector {
     pub(super) fn open_no(&self) -> Option<SessionSeq> {
         self.session.as_ref().filter(|session| session.open.is_some()).map(|session| session.no)
     }
-}
 
-impl Elector {
+    /// Returns the pending call of a request for the lock.
+    pub(super) fn create(&self) -> Option<CallId> {
+        self.open()?.create
+    }
+
+    /// Returns the pending check of the lock.
+    pub(super) fn stat(&self) -> Option<CallId> {
+        self.open()?.stat
+    }
+
     /// Sets whether the session is connected, and returns the previous value.
     fn set_connected(&mut self, connected: bool) -> bool {
         let Some(open) = self.open_mut() else { return false };
@@ -126,6 +131,20 @@ impl OpenSession {
     /// The process counts as stalled if the gap between two events exceeds the session timeout
     /// divided by this number.
     const STALL_DIVISOR: u32 = 3;
+
+    pub(super) fn new(owner: SessionId, timeout: Duration, contact: Time) -> Self {
+        Self {
+            owner,
+            timeout,
+            contact,
+            connected: true,
+            create: None,
+            is_restoring: false,
+            stat: None,
+            is_stat_outdated: false,
+            watched_owner: Observed::Unknown,
+        }
+    }
 
     /// Whether the session is still valid, which means that the ensemble cannot have given the lock
     /// to another node yet.
@@ -190,17 +209,22 @@ impl Controller {
     /// Requests the lock, unless a request is pending.
     pub(super) fn create_lock(&mut self) {
         let Some(session) = self.elector.open_no() else { return };
-        if self.elector.want && self.elector.create.is_none() {
+        let is_wanted = self.elector.want;
+        if let Some(open) = self.elector.open_mut()
+            && is_wanted
+            && open.create.is_none()
+        {
             let call = self.out.call(Call::CreateLock(session, self.data.clone()));
-            (self.elector.create, self.elector.restoring) = (Some(call), false);
+            (open.create, open.is_restoring) = (Some(call), false);
         }
     }
 
     /// Sends the second call of a request for the lock. A check of the lock that is pending now
     /// precedes that call, so its result does not count.
     pub(super) fn continue_request(&mut self, call: Call) {
-        self.elector.is_stat_outdated |= self.elector.stat.is_some();
-        self.elector.create = Some(self.out.call(call));
+        let Some(open) = self.elector.open_mut() else { return };
+        open.is_stat_outdated |= open.stat.is_some();
+        open.create = Some(self.out.call(call));
     }
 
     /// Checks the owner of the lock and watches the lock (MONITOR in Hadoop's ZKFC).
@@ -211,14 +235,14 @@ impl Controller {
 
     fn stat_lock(&mut self) {
         let Some(session) = self.elector.open_no() else { return };
-        if self.elector.stat.is_none() {
-            let call = self.out.call(Call::StatLock(session));
-            self.elector.stat = Some(call);
+        if let Some(open) = self.elector.open_mut() {
+            open.stat.get_or_insert_with(|| self.out.call(Call::StatLock(session)));
         }
     }
 
     pub(super) fn lock_created(&mut self, result: Result<(), LockError>) {
-        self.elector.create = None;
+        let Some(open) = self.elector.open_mut() else { return };
+        open.create = None;
         self.elector.checks = TakeoverChecks::default();
         match result {
             Ok(()) => {
@@ -260,8 +284,9 @@ impl Controller {
         &mut self,
         result: Result<Option<crate::election::SessionId>, LockError>,
     ) {
-        self.elector.stat = None;
-        let is_outdated = std::mem::take(&mut self.elector.is_stat_outdated);
+        let Some(open) = self.elector.open_mut() else { return };
+        open.stat = None;
+        let is_outdated = std::mem::take(&mut open.is_stat_outdated);
         match result {
             Ok(_) if is_outdated => self.monitor(),
             Ok(owner) => {
@@ -361,9 +386,6 @@ impl Controller {
             self.out.cancel_timer(timer);
         }
         self.elector.want = false;
-        self.elector.create = None;
-        (self.elector.stat, self.elector.is_stat_outdated) = (None, false);
-        self.elector.watched_owner = Observed::Unknown;
         self.elector.outage.active_query = None;
         self.elector.checks = TakeoverChecks::default();
         self.failover_reads_again();
@@ -427,12 +449,13 @@ impl Controller {
     }
 
     pub(super) fn session_event(&mut self, session: SessionSeq, event: SessionEvent) {
-        if self.elector.open_no() != Some(session) {
+        let is_current = self.elector.open_no() == Some(session);
+        let Some(open) = self.elector.open_mut().filter(|_| is_current) else {
             return self.out.explain(Reason::StaleSession(session));
-        }
-        self.elector.watched_owner = Observed::Unknown;
+        };
+        open.watched_owner = Observed::Unknown;
         if matches!(event, SessionEvent::LockDeleted | SessionEvent::LockChanged) {
-            self.elector.is_stat_outdated = self.elector.stat.is_some();
+            open.is_stat_outdated = open.stat.is_some();
         }
         match event {
             SessionEvent::Connected => self.connected(),
@@ -460,7 +483,7 @@ impl Controller {
             self.out.explain(Reason::Reconnected);
             self.outage_ended();
         }
-        if self.elector.want && (!was_connected || self.elector.create.is_none()) {
+        if self.elector.want && (!was_connected || self.elector.create().is_none()) {
             self.monitor();
         }
     }

@@ -12,7 +12,7 @@ const TAKEOVER_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 impl Controller {
     /// Checks the lock, unless the controller is about to do so for another reason.
     pub(super) fn check_lock_if_idle(&mut self) {
-        let is_idle = self.work.task.is_none() && self.elector.create.is_none();
+        let is_idle = self.work.task.is_none() && self.elector.create().is_none();
         let is_decided = matches!(self.elector.state, ElectorState::Active | ElectorState::Standby);
         let is_connected = self.elector.open().is_some_and(|open| open.connected);
         // Without a decision, a timer or a pending call leads to the next check, except in a pause.
@@ -24,7 +24,8 @@ impl Controller {
 
     /// Records the result of a check, and reports a change for which no notification has arrived.
     pub(super) fn record_lock_owner(&mut self, owner: Option<SessionId>) {
-        let before = std::mem::replace(&mut self.elector.watched_owner, Observed::Known(owner));
+        let Some(open) = self.elector.open_mut() else { return };
+        let before = std::mem::replace(&mut open.watched_owner, Observed::Known(owner));
         if matches!(before, Observed::Known(before) if before != owner) {
             self.out.explain(Reason::UnreportedLockChange);
         }

@@ -177,7 +177,7 @@ impl Controller {
         }
         match event {
             Event::SessionOpened { session, owner, timeout, contact } => {
-                let open = OpenSession { owner, timeout, contact, connected: true };
+                let open = OpenSession::new(owner, timeout, contact);
                 self.session_opened(session, open);
             }
             Event::SessionNotOpened { session, fault } => self.session_not_opened(session, fault),
@@ -246,15 +246,17 @@ impl Controller {
             return;
         }
         match answer {
-            Answer::LockCreated(result) if self.elector.create == Some(call) => {
+            Answer::LockCreated(result) if self.elector.create() == Some(call) => {
                 self.lock_created(result);
             }
-            Answer::LockHeld(held) if self.elector.create == Some(call) => self.lock_held(held),
-            Answer::LockTakenOver(result) if self.elector.create == Some(call) => {
+            Answer::LockHeld(held) if self.elector.create() == Some(call) => self.lock_held(held),
+            Answer::LockTakenOver(result) if self.elector.create() == Some(call) => {
                 self.lock_taken_over(result);
             }
-            Answer::Actives(found) if self.elector.create == Some(call) => self.restore_lock(found),
-            Answer::LockOwner(result) if self.elector.stat == Some(call) => {
+            Answer::Actives(found) if self.elector.create() == Some(call) => {
+                self.restore_lock(found)
+            }
+            Answer::LockOwner(result) if self.elector.stat() == Some(call) => {
                 self.lock_owner(result);
             }
             Answer::OtherActive(found) if self.elector.outage.active_query == Some(call) => {
@@ -386,7 +388,7 @@ impl Work {
             Event::Session(_, event) => {
                 matches!(event, SessionEvent::LockDeleted | SessionEvent::LockChanged)
             }
-            Event::Answered(call, _) => [elector.create, elector.stat].contains(&Some(*call)),
+            Event::Answered(call, _) => [elector.create(), elector.stat()].contains(&Some(*call)),
             Event::Timer(timer) => matches!(
                 timer,
                 Timer::Recheck | Timer::Rejoin | Timer::RetryLock | Timer::HeadStart

@@ -21,7 +21,7 @@ impl Controller {
         self.namenode.is_suspended = false;
         self.namenode.responsive_from = self.out.now;
         // If another controller holds the lock, the NameNode can be demoted now.
-        if self.elector.want && self.work.task.is_none() && self.elector.create.is_none() {
+        if self.elector.want && self.work.task.is_none() && self.elector.create().is_none() {
             self.monitor();
         }
     }

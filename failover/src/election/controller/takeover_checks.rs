@@ -41,7 +41,7 @@ impl Controller {
             return self.create_lock();
         }
         let elector = &mut self.elector;
-        if elector.want && elector.create.is_none() && elector.checks.survey.is_none() {
+        if elector.want && elector.create().is_none() && elector.checks.survey.is_none() {
             elector.checks.survey = Some(self.out.call(Call::Survey(SurveyPurpose::Takeover)));
         }
     }
