@@ -1,5 +1,6 @@
 //! `sshfence`: logs in to the target host and kills the process that owns the port.
 
+mod channel;
 mod check;
 mod connection;
 mod control_master;
@@ -13,17 +14,15 @@ mod restricted;
 use std::pin::pin;
 use std::time::Duration;
 
+use channel::Channel;
 use check::Check;
 use connection::Connection;
 use control_master::Remarks;
-use kill::Kill;
 use probe::Probe;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::methods::SshLogin;
 use super::{CheckDepth, CheckResult, FenceTarget, Outcome};
-use crate::simulation::{self, SimulatedLogin};
-
 use crate::settings::SshOptions;
 pub(crate) use check::{OPTIONAL_TOOL, SKIPPED_COMMANDS};
 pub(super) use control_master::ControlDir;
@@ -56,20 +55,13 @@ impl SshMethod<'_> {
 
     /// Logs in. This changes nothing on the target.
     pub(super) async fn log_in(self, target: &FenceTarget) -> Login {
-        if let Some(host) = simulation::host() {
-            let login = host.log_in(bare_host(target), self.options.connect_timeout).await;
-            return Login(login.map(Channel::Simulated));
-        }
-        Login::over_ssh(self.connect(target, Remarks::Ignored).await)
+        Login(channel::open(self, target, Remarks::Ignored).await)
     }
 
     /// Like [`log_in`](Self::log_in), for a login that is kept open until a failover. Such a
     /// login also finds out whether the key has a forced command.
     pub(super) async fn log_in_ahead(self, target: &FenceTarget) -> Login {
-        if simulation::host().is_some() {
-            return self.log_in(target).await;
-        }
-        Login::over_ssh(self.connect(target, Remarks::Kept).await)
+        Login(channel::open(self, target, Remarks::Kept).await)
     }
 
     /// Kills the owner of the port through an existing login.
@@ -77,13 +69,7 @@ impl SshMethod<'_> {
         let kill = async {
             match login.0.and_then(|channel| Ok((channel, port_of(target)?))) {
                 Err(why) => Outcome::NotFenced(why),
-                Ok((Channel::Ssh(connection), port)) => {
-                    let probe = Probe::of(target, port);
-                    Kill { connection: &connection, probe: &probe, user: self.user() }.run().await
-                }
-                Ok((Channel::Simulated(login), port)) => {
-                    login.kill(port).await.map_or_else(Outcome::NotFenced, Outcome::Fenced)
-                }
+                Ok((channel, port)) => channel.kill(target, port, self.user()).await,
             }
         };
         if self.options.command_deadline.is_zero() {
@@ -252,36 +238,18 @@ fn bare_host(target: &FenceTarget) -> &str {
 /// The result of logging in on the target: a connection, or the reason for the failure. Dropping it
 /// closes the connection.
 #[derive(Debug)]
-pub(super) struct Login(Result<Channel, String>);
-
-#[derive(Debug)]
-enum Channel {
-    Ssh(Box<Connection>),
-    Simulated(Box<dyn SimulatedLogin>),
-}
+pub(super) struct Login(Result<Box<dyn Channel>, String>);
 
 impl Login {
-    fn over_ssh(connection: Result<Connection, String>) -> Self {
-        Self(connection.map(|connection| Channel::Ssh(Box::new(connection))))
-    }
-
     /// Whether the connection appears to be open. The target is not contacted.
     pub(super) fn is_open(&mut self) -> bool {
-        match &mut self.0 {
-            Ok(Channel::Ssh(connection)) => connection.is_open(),
-            Ok(Channel::Simulated(login)) => login.is_open(),
-            Err(_) => false,
-        }
+        self.0.as_mut().is_ok_and(|channel| channel.is_open())
     }
 
     /// Waits until the target responds or the connection closes.
     pub(super) async fn ping(&self) {
-        match &self.0 {
-            Ok(Channel::Ssh(connection)) => {
-                connection.ping().await;
-            }
-            Ok(Channel::Simulated(login)) => login.ping().await,
-            Err(_) => {}
+        if let Ok(channel) = &self.0 {
+            channel.ping().await;
         }
     }
 
@@ -289,11 +257,7 @@ impl Login {
     /// have a forced command.
     pub(super) async fn shows_free_port(&self, target: &FenceTarget) -> bool {
         match (&self.0, port_of(target)) {
-            (Ok(Channel::Ssh(connection)), Ok(port)) => {
-                connection.has_forced_command() == Some(false)
-                    && Probe::of(target, port).is_free_by_ss(connection).await
-            }
-            (Ok(Channel::Simulated(login)), Ok(port)) => login.shows_free_port(port).await,
+            (Ok(channel), Ok(port)) => channel.shows_free_port(target, port).await,
             _ => false,
         }
     }
