@@ -51,7 +51,7 @@ impl Played {
 
     fn greet(&self, version: u32) {
         let asked = "127.0.0.1:0";
-        let hello = json!({"version": version, "rpc": asked, "http": asked, "inspect": null});
+        let hello = json!({"version": version, "rpc": asked, "http": asked, "inspect": null, "protected": true});
         let http = TcpListener::bind("127.0.0.1:0").unwrap();
         self.say(&json!({"Hello": hello}), &[self.listener.as_fd(), http.as_fd()]);
     }
@@ -120,7 +120,7 @@ impl Played {
 fn the_successor_takes_over_if_the_old_process_dies_before_its_last_message() {
     let mut played = Played::begin();
     played.greet(1);
-    assert_eq!(played.receive_message(), json!("Ready"));
+    assert_eq!(played.receive_message(), json!("ReadyForProtected"));
     played.tell(&played.journal());
     assert_eq!(played.receive_message(), json!("Verified"));
     // The descriptors of a killed process are closed.
@@ -138,7 +138,7 @@ fn the_successor_takes_over_if_the_old_process_dies_before_its_last_message() {
 fn a_process_killed_before_it_sent_everything_has_no_successor() {
     let mut played = Played::begin();
     played.greet(1);
-    assert_eq!(played.receive_message(), json!("Ready"));
+    assert_eq!(played.receive_message(), json!("ReadyForProtected"));
     played.say(&json!({"Journal": played.journal()}), &[played.lock.as_fd()]);
     let (gone, _) = UnixStream::pair().unwrap();
     drop(std::mem::replace(&mut played.channel, gone));
@@ -186,7 +186,7 @@ fn a_journal_that_differs_from_its_description_is_refused() {
     for (why, lie) in lies {
         let played = Played::begin();
         played.greet(1);
-        assert_eq!(played.receive_message(), json!("Ready"));
+        assert_eq!(played.receive_message(), json!("ReadyForProtected"));
         let mut journal = played.journal();
         lie(&mut journal);
         played.tell(&journal);
@@ -198,7 +198,7 @@ fn a_journal_that_differs_from_its_description_is_refused() {
 fn a_lock_that_is_not_held_is_not_taken() {
     let mut played = Played::begin();
     played.greet(1);
-    assert_eq!(played.receive_message(), json!("Ready"));
+    assert_eq!(played.receive_message(), json!("ReadyForProtected"));
     let held = std::mem::replace(&mut played.lock, File::open("/dev/null").unwrap());
     let path = played.config.edits().join(J).join("in_use.lock");
     played.lock = OpenOptions::new().read(true).write(true).open(path).unwrap();

@@ -153,19 +153,15 @@ pub(super) enum Message {
         http: Option<SocketAddr>,
         /// The configured address of the inspection service, if it is served.
         inspect: Option<SocketAddr>,
-        /// The configured HTTPS address, if HTTPS is served. The first releases did not send this
-        /// field.
-        #[serde(default)]
+        /// The configured HTTPS address, if HTTPS is served.
         https: Option<SocketAddr>,
-        /// Whether the old process can hand over SASL-protected connections. Early releases could
-        /// not.
-        #[serde(default)]
+        /// Always true. Without this key, version 0.1.6 sends a reply that this version lacks.
         protected: bool,
     },
-    /// New to old: the new process is ready to receive the journals and connections.
+    /// New to old: the new process is ready to receive the journals and connections. Version 0.1.6
+    /// hands over SASL-protected connections only if the message has this name.
+    #[serde(rename = "ReadyForProtected")]
     Ready,
-    /// New to old: like `Ready`, but the new process also accepts SASL-protected connections.
-    ReadyForProtected,
     /// New to old: the new process is exiting, for the given reason.
     Refused(String),
     /// Old to new: a journal, sent with its lock.

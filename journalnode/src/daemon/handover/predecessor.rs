@@ -25,8 +25,6 @@ pub struct Predecessor(Channel);
 #[derive(Debug)]
 pub(crate) struct GreetedPredecessor {
     channel: Channel,
-    /// Whether the previous process can hand over SASL-protected connections.
-    passes_protected: bool,
 }
 
 impl Predecessor {
@@ -50,7 +48,7 @@ impl Predecessor {
     pub(crate) async fn greeted(self) -> Result<(GreetedPredecessor, Sockets), HandOverError> {
         let (channel, incoming) = receive(self.0).await?;
         let ReceivedMessage { message, descriptors, .. } = incoming;
-        let Message::Hello { version, rpc, http, inspect, https, protected } = message else {
+        let Message::Hello { version, rpc, http, inspect, https, .. } = message else {
             let why = "the first message from the running process was not Hello";
             return Err(refuse(channel, why.to_owned()).await);
         };
@@ -63,7 +61,7 @@ impl Predecessor {
             return Err(refuse(channel, why).await);
         }
         let addresses = Addresses { rpc, http, inspect, https };
-        let standby = GreetedPredecessor { channel, passes_protected: protected };
+        let standby = GreetedPredecessor { channel };
         Ok((standby, Sockets::new(&addresses, descriptors)))
     }
 }
@@ -85,11 +83,7 @@ impl GreetedPredecessor {
         node: &JournalNode,
         server: &Server,
     ) -> Result<UnixStream, HandOverError> {
-        let ready = match self.passes_protected {
-            true => Message::ReadyForProtected,
-            false => Message::Ready,
-        };
-        let channel = send_plain(self.channel, ready).await?;
+        let channel = send_plain(self.channel, Message::Ready).await?;
         let (channel, connections) = match take_all(channel, node).await? {
             Ok(taken) => taken,
             Err((channel, why)) => return Err(refuse(channel, why).await),

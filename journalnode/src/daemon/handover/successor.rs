@@ -46,8 +46,6 @@ struct Candidate {
     /// even after a failed step, because the new process treats a closed channel as the exit of
     /// this process.
     channel: Arc<Channel>,
-    /// Whether the new process accepts SASL-protected connections.
-    takes_protected: bool,
     killed: bool,
 }
 
@@ -65,7 +63,7 @@ impl Successor {
         let (child, channel) = program.start()?;
         info!("starting process {} for the hand-over", child.id());
         let channel = Arc::new(channel);
-        let mut candidate = Candidate { child, channel, takes_protected: false, killed: false };
+        let mut candidate = Candidate { child, channel, killed: false };
         let ready = tokio::select! {
             biased;
             () = stopped => Err(HandOverError::Stopped),
@@ -116,10 +114,8 @@ impl Candidate {
             channel.send(&hello, &[], &sockets, READY_TIMEOUT)
         });
         let sent = sent.await;
-        let is_ready =
-            |message: &Message| matches!(message, Message::Ready | Message::ReadyForProtected);
-        let ready = self.expect("become ready", READY_TIMEOUT, is_ready).await?;
-        self.takes_protected = matches!(ready, Message::ReadyForProtected);
+        let is_ready = |message: &Message| matches!(message, Message::Ready);
+        self.expect("become ready", READY_TIMEOUT, is_ready).await?;
         sent
     }
 
@@ -138,12 +134,11 @@ impl Candidate {
 
     async fn pass(&mut self, offer: &HandOverState) -> Result<(), HandOverError> {
         let began = Instant::now();
-        let mut connections =
+        let connections =
             offer.control.halt_all(DRAIN_TIMEOUT).await.map_err(|error| match error {
                 HaltError::Busy => HandOverError::Busy(DRAIN_TIMEOUT),
                 HaltError::Socket(error) => HandOverError::Channel(error),
             })?;
-        connections.retain(|(_, protection)| self.takes_protected || protection.is_none());
         let halted = began.elapsed();
         // A journal that is being loaded already holds its directory lock.
         let loaded = timeout(DRAIN_TIMEOUT, offer.node.await_loading()).await;

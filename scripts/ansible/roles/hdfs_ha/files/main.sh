@@ -4,10 +4,10 @@ set -euo pipefail
 
 fail() { echo "$*" >&2; exit 1; }
 
-# After a hand-over on systemd 219, only the identifier finds the daemon's lines. The other matches find systemd's own
-# messages, and those of the reload scripts in the units of version 0.1.5 and earlier.
+# After a hand-over on systemd 219, only the identifier finds the daemon's lines. The other match finds systemd's own
+# messages.
 fail_with_log() {
-  local matches=("SYSLOG_IDENTIFIER=$DAEMON" + "UNIT=$DAEMON.service" + "_SYSTEMD_UNIT=$DAEMON.service")
+  local matches=("SYSLOG_IDENTIFIER=$DAEMON" + "UNIT=$DAEMON.service")
   fail "$1 Its log ends with:"$'\n'"$(journalctl --lines 15 --output cat --no-pager "${matches[@]}")"
 }
 

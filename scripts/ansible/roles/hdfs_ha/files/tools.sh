@@ -113,7 +113,7 @@ step_check_unit() {
     : "${RUN_USER:=root}" "${RUN_GROUP:=$(id -gn "$RUN_USER")}"
     step_check | sed -E 's/"remedy":"/&run the unit zkfc-rs as the user of the previous controller instead of '"$RUN_USER, or /g"
   else
-    # zkfc-rs and the packages up to 0.1.1 have no check that runs inside the unit's sandbox.
+    # zkfc-rs has no check that runs inside the unit's sandbox.
     echo '{"findings":[]}'
   fi
 }
