@@ -128,8 +128,7 @@ impl FencingTests {
 
     /// Reports that no test will run, so that the tools do not wait for a first result.
     fn note_turned_off(&self, namenode: Text) {
-        let found = Some("the periodic test of fencing is turned off".into());
-        let test = FencingTest { found, ..FencingTest::default() };
+        let test = FencingTest::turned_off("the periodic test of fencing is turned off".into());
         self.0.latest.lock().insert(namenode, LatestTest { test, is_failure_ignored: false });
     }
 

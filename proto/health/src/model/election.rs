@@ -52,6 +52,38 @@ pub struct FencingTest {
     pub remedy: Option<Text>,
 }
 
+/// What a [`FencingTest`] says. The JSON format has no key for it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum FencingVerdict {
+    /// The controller's periodic test is turned off.
+    TurnedOff,
+    /// No method would work.
+    Failed,
+    /// A method would work. The test is partial if it has left one of its checks out.
+    Passed { is_partial: bool },
+    /// The test has found no fault, but does not show that a method would work.
+    Inconclusive { is_partial: bool },
+}
+
+impl FencingTest {
+    /// Returns what a controller reports instead of a result if its periodic test is turned off.
+    pub fn turned_off(why: Text) -> Self {
+        Self { found: Some(why), ..Self::default() }
+    }
+
+    pub(crate) fn verdict(&self) -> FencingVerdict {
+        let is_partial = self.method.is_some() && self.found.is_some();
+        match self.ok {
+            Some(false) => FencingVerdict::Failed,
+            Some(true) => FencingVerdict::Passed { is_partial },
+            None if self.tested_ms.is_none() && self.found.is_some() && !is_partial => {
+                FencingVerdict::TurnedOff
+            }
+            None => FencingVerdict::Inconclusive { is_partial },
+        }
+    }
+}
+
 /// A failover that is under way.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OngoingFailover {

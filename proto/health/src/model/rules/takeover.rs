@@ -4,6 +4,7 @@ use super::margins::{self, summary};
 use super::names::{brief, host, list};
 use super::{Obstacle, Situation, edit_log, following};
 use crate::model::election::FencingTest;
+use crate::model::election::FencingVerdict;
 use crate::model::host::AccessResult;
 use crate::model::namenode::{Health, NameNodeInfo, NameNodeState, Readiness, SelfFencing};
 use crate::model::poll_error::{PollErrorKind, Polled, error_kind, is_restricted};
@@ -246,16 +247,6 @@ pub(super) fn is_fencing_unchecked(node: &NameNodeInfo) -> bool {
     node.controller.is_hadoop() || is_restricted(&node.controller.implementation)
 }
 
-/// Whether a test has found no fault in a method, but has left one of its checks out.
-pub(super) fn is_partial(test: &FencingTest) -> bool {
-    test.ok != Some(false) && test.method.is_some() && test.found.is_some()
-}
-
-/// Whether a controller reports, instead of a result, that its periodic test is turned off.
-pub(super) fn is_turned_off(test: &FencingTest) -> bool {
-    test.ok.is_none() && test.tested_ms.is_none() && test.method.is_none() && test.found.is_some()
-}
-
 /// Returns the obstacle that keeps the controller of `other` from fencing `active`.
 pub(super) fn fencing(
     situation: &Situation<'_>,
@@ -272,15 +263,15 @@ pub(super) fn fencing(
     };
     let limit_ms = situation.cluster.at_ms.saturating_sub(FENCING_TEST_TTL_MS);
     let is_recent = test.tested_ms.is_some_and(|tested_ms| tested_ms >= limit_ms);
-    match test.ok {
-        Some(false) => Some(Obstacle::known(format!("{id} cannot fence {active_id}"))),
-        Some(true) if is_recent => None,
-        Some(true) => Some(Obstacle::missing(format!(
+    match test.verdict() {
+        FencingVerdict::Failed => Some(Obstacle::known(format!("{id} cannot fence {active_id}"))),
+        FencingVerdict::Passed { .. } if is_recent => None,
+        FencingVerdict::Passed { .. } => Some(Obstacle::missing(format!(
             "{id} has not recently tested whether it can fence {active_id}"
         ))),
         // The method has no known fault, and is listed as not checked.
-        None if is_partial(test) || is_turned_off(test) => None,
-        None => {
+        FencingVerdict::Inconclusive { is_partial: true } | FencingVerdict::TurnedOff => None,
+        FencingVerdict::Inconclusive { is_partial: false } => {
             Some(Obstacle::missing(format!("{id} could not test whether it can fence {active_id}")))
         }
     }

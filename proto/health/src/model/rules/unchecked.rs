@@ -2,6 +2,7 @@
 
 use super::names::{brief, distinct, host, list};
 use super::takeover;
+use crate::model::election::FencingVerdict;
 use crate::model::host::AccessResult;
 use crate::model::namenode::{Implementation, NameNodeInfo, NameNodeState};
 use crate::model::nameservice::{ClusterInfo, NameserviceInfo};
@@ -97,7 +98,7 @@ fn disabled_fencing_tests(ns: &NameserviceInfo) -> Option<String> {
     // `zkfc-rs status` prints only the first sentence.
     let why = ", because the test of fencing is turned off (dfs.ha.zkfc.rs.fencing.test-interval)";
     untested_fencing(ns, why, |node| {
-        tests.iter().any(|test| test.by == node.id && takeover::is_turned_off(test))
+        tests.iter().any(|test| test.by == node.id && test.verdict() == FencingVerdict::TurnedOff)
     })
 }
 
@@ -142,7 +143,13 @@ fn hosts(ns: &NameserviceInfo) -> impl Iterator<Item = String> {
 /// Lists a fencing method that a controller could test only in part.
 fn fencing_methods(ns: &NameserviceInfo) -> Option<String> {
     let active = ns.active()?;
-    let test = active.fencing.iter().find(|test| takeover::is_partial(test))?;
+    let test = active.fencing.iter().find(|test| {
+        matches!(
+            test.verdict(),
+            FencingVerdict::Passed { is_partial: true }
+                | FencingVerdict::Inconclusive { is_partial: true }
+        )
+    })?;
     let found = test.found.as_deref()?;
     Some(format!(
         "Whether {} can fence {}. The test has found: {found}.",
