@@ -1,5 +1,6 @@
 use std::error::Error;
 use std::io;
+use std::iter::successors;
 use std::time::Duration;
 
 use hadoop_conf::HostPort;
@@ -108,20 +109,6 @@ fn endpoint(node: &HostPort, tls: Option<&TlsFiles>) -> Result<Endpoint, Inspect
     endpoint.tls_config(tls).map_err(failed)
 }
 
-/// Substrings that identify a TLS error on either side.
-const TLS_WORDS: [&str; 5] = ["alert", "certificate", "TLS", "handshake", "InvalidContentType"];
-
-/// Substrings of the errors that occur when a node closes the connection because it requires TLS,
-/// rejects the certificate, or is shutting down.
-const HUNG_UP_WORDS: [&str; 6] = [
-    "FRAME_SIZE_ERROR",
-    "invalid size",
-    "broken pipe",
-    "onnection reset",
-    "connection closed",
-    "channel closed",
-];
-
 /// An error of the inspection client, with advice for the operator.
 #[derive(Debug, Error)]
 pub enum InspectClientError {
@@ -192,15 +179,17 @@ impl InspectClientError {
     pub(super) fn of_connection(node: &HostPort, error: &(dyn Error + 'static)) -> Self {
         let node = node.clone();
         let reason = root_cause(error).to_string();
-        let is_any = |words: &[&str]| words.iter().any(|word| reason.contains(word));
-        if is_refused_connection(error) {
-            Self::NobodyListens { node }
-        } else if is_any(&HUNG_UP_WORDS) {
-            Self::HungUp { node, reason }
-        } else if is_any(&TLS_WORDS) {
-            Self::Tls { node, reason }
-        } else {
-            Self::Unreachable { node, reason }
+        let causes = || successors(Some(error), |&error| error.source());
+        let kind = causes().find_map(|cause| Some(cause.downcast_ref::<io::Error>()?.kind()));
+        match kind {
+            Some(io::ErrorKind::ConnectionRefused) => Self::NobodyListens { node },
+            Some(io::ErrorKind::BrokenPipe | io::ErrorKind::ConnectionReset) => {
+                Self::HungUp { node, reason }
+            }
+            // `tokio-rustls` gives this kind to every TLS error, and `h2` keeps only the kind.
+            Some(io::ErrorKind::InvalidData) => Self::Tls { node, reason },
+            _ if causes().any(is_hang_up) => Self::HungUp { node, reason },
+            _ => Self::Unreachable { node, reason },
         }
     }
 
@@ -217,10 +206,13 @@ impl InspectClientError {
     }
 }
 
-fn is_refused_connection(error: &(dyn Error + 'static)) -> bool {
-    let io = error.downcast_ref::<io::Error>();
-    io.is_some_and(|error| error.kind() == io::ErrorKind::ConnectionRefused)
-        || error.source().is_some_and(is_refused_connection)
+/// Whether the node has closed the connection. If it requires TLS, its alert reads as an HTTP/2 frame
+/// that is too large.
+fn is_hang_up(error: &(dyn Error + 'static)) -> bool {
+    let reason = error.downcast_ref::<h2::Error>().and_then(h2::Error::reason);
+    let http = error.downcast_ref::<hyper::Error>();
+    reason == Some(h2::Reason::FRAME_SIZE_ERROR)
+        || http.is_some_and(|error| error.is_canceled() || error.is_closed())
 }
 
 #[cfg(test)]
@@ -239,9 +231,15 @@ mod tests {
     fn each_failure_says_what_to_do() {
         let refused = of(io::ErrorKind::ConnectionRefused.into());
         assert!(refused.contains("jn1:8486") && refused.contains("inspect-address"), "{refused}");
-        let alert = of(io::Error::other("received fatal alert: CertificateRequired"));
+        let alert = of(io::Error::new(
+            io::ErrorKind::InvalidData,
+            "received fatal alert: CertificateRequired",
+        ));
         assert!(alert.contains("CertificateRequired") && alert.contains("client-ca"), "{alert}");
-        assert!(of(io::Error::other("FRAME_SIZE_ERROR")).contains("it requires TLS"));
+        let frame = h2::Error::from(h2::Reason::FRAME_SIZE_ERROR);
+        let frame = InspectClientError::of_connection(&node(), &frame).to_string();
+        assert!(frame.contains("it requires TLS"), "{frame}");
+        assert!(of(io::Error::other("no host TLS-certificates")).starts_with("cannot reach"));
         assert!(of(io::Error::other("no route")).starts_with("cannot reach jn1:8486: no route"));
     }
 

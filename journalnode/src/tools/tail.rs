@@ -6,11 +6,14 @@ use std::time::Duration;
 
 use clap::Args;
 use hadoop_conf::Configuration;
+use hadoop_ipc::class_name::AUTHORIZATION;
 use hadoop_ipc::client::{Identity, Target};
 use hadoop_process::tools::{ToolExit, report};
 use hadoop_proto::inspect::v1::{TailRequest, Transaction};
 use journalnode_client::command::{block_on, failed, load_conf};
-use journalnode_client::quorum::{CommittedEdits, QuorumOptions, QuorumReader, ReadError};
+use journalnode_client::quorum::{
+    CommittedEdits, QuorumError, QuorumOptions, QuorumReader, ReadError,
+};
 use journalnode_client::quorums::{chosen, quorums};
 use journalnode_log::editlog::{Op, opcode_name};
 use journalnode_log::types::{JournalId, TxId};
@@ -247,7 +250,7 @@ impl QuorumTail {
     }
 
     /// Returns the last transaction known to be committed.
-    async fn end(&self) -> anyhow::Result<TxId> {
+    async fn end(&self) -> Result<TxId, ReadError> {
         // Only the committed transaction ID is needed. The highest possible `since` leaves out the
         // finalized segments, of which there may be many.
         let manifests = self.reader.manifest(TxId(i64::MAX), true).await?;
@@ -272,12 +275,12 @@ impl QuorumTail {
 
 /// Adds an explanation to an authorization error. If service authorization is enabled, a
 /// JournalNode accepts only the NameNode's principal.
-fn explain(error: impl Into<anyhow::Error>) -> anyhow::Error {
-    let error = error.into();
-    if !format!("{error:#}").contains("is not authorized for protocol") {
-        return error;
+fn explain(error: ReadError) -> anyhow::Error {
+    match &error {
+        ReadError::Quorum(QuorumError::NoQuorum(lost)) if lost.is_refused_with(AUTHORIZATION) => {}
+        _ => return error.into(),
     }
-    error.context(
+    anyhow::Error::from(error).context(
         "the JournalNodes send edits only to the NameNode's principal. Run this command on a \
          NameNode host after logging in with kinit -kt, using the keytab in \
          dfs.namenode.keytab.file and the principal in dfs.namenode.kerberos.principal. \
