@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use hadoop_process::host::mounts::Mounts;
 use journalnode_log::types::JournalId;
 use tokio::time::sleep;
 use tracing::{error, info, warn};
@@ -175,29 +176,10 @@ struct Mount {
 impl Mount {
     /// Looks up the mount point in this process's current mount table.
     fn containing(directory: &Path) -> Option<Self> {
-        Self::find(&std::fs::read_to_string("/proc/self/mountinfo").ok()?, directory)
+        let mount = Mounts::of_process().containing(directory)?.clone();
+        let source = mount.mount_source.unwrap_or_else(|| "none".to_owned());
+        Some(Self { point: mount.mount_point, source })
     }
-
-    /// Returns the deepest mount point that contains the directory. If several mounts share that
-    /// point, returns the last, which hides the others (proc(5), `mountinfo`).
-    fn find(mountinfo: &str, directory: &Path) -> Option<Self> {
-        let mounts = mountinfo.lines().filter_map(Self::parse);
-        let above = mounts.filter(|mount| directory.starts_with(&mount.point));
-        above.max_by_key(|mount| mount.point.components().count())
-    }
-
-    fn parse(line: &str) -> Option<Self> {
-        let (place, device) = line.split_once(" - ")?;
-        let point = unescape(place.split(' ').nth(4)?);
-        Some(Self { point: point.into(), source: unescape(device.split(' ').nth(1)?) })
-    }
-}
-
-/// Decodes the octal escapes that the kernel uses for whitespace and backslashes.
-fn unescape(field: &str) -> String {
-    [("\\040", " "), ("\\011", "\t"), ("\\012", "\n"), ("\\134", "\\")]
-        .iter()
-        .fold(field.to_owned(), |text, (code, character)| text.replace(code, character))
 }
 
 #[cfg(test)]
@@ -248,26 +230,5 @@ mod tests {
             let running = Some(Running { since: now, what: "appending a batch" });
             assert_eq!(alarm.check(running, now + Duration::from_millis(900)), None);
         }
-    }
-
-    const MOUNTINFO: &str = "\
-22 1 254:0 / / rw,relatime shared:1 - ext4 /dev/vda rw
-30 22 0:26 / /var/hadoop rw shared:7 - tmpfs old rw
-31 22 254:16 / /var/hadoop rw,noatime shared:9 - xfs /dev/vdb1 rw
-32 22 254:32 / /var/hadoop\\040two rw - ext4 /dev/vdc rw
-";
-
-    #[test]
-    fn the_deepest_and_newest_mount_is_named() {
-        let named = |path: &str| Mount::find(MOUNTINFO, Path::new(path)).unwrap().to_string();
-        assert_eq!(named("/var/hadoop/journal/ns1"), "/dev/vdb1 mounted at /var/hadoop");
-        assert_eq!(named("/var/hadoop two/x"), "/dev/vdc mounted at /var/hadoop two");
-        assert_eq!(named("/var/hadoops"), "/dev/vda mounted at /");
-    }
-
-    #[test]
-    fn malformed_mountinfo_yields_no_mount() {
-        assert_eq!(Mount::find("a b c\n\n1 2 3 - 4", Path::new("/var")), None);
-        assert!(Mount::containing(Path::new("/")).is_some());
     }
 }

@@ -4,8 +4,6 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
-use super::process::read;
-
 /// A shorter interval would give a result that consists mostly of rounding errors.
 const MIN_INTERVAL_TICKS: u64 = 100;
 
@@ -24,7 +22,8 @@ impl CpuLoad {
     pub(crate) fn sample(process_time: Duration) -> Self {
         static METER: Mutex<Meter> = Mutex::new(Meter::NEW);
         let ticks = process_time.as_secs_f64() * rustix::param::clock_ticks_per_second() as f64;
-        let Some(sample) = Ticks::parse(&read("/proc/stat"), ticks.round() as u64) else {
+        let stat = std::fs::read_to_string("/proc/stat").unwrap_or_default();
+        let Some(sample) = Ticks::parse(&stat, ticks.round() as u64) else {
             return Self::UNKNOWN;
         };
         METER.lock().record(sample)

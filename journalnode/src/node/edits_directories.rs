@@ -3,6 +3,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use hadoop_process::host::files::{self, existing_parent};
+use hadoop_process::host::mounts::Mounts;
 use hadoop_process::logging::without_error_codes;
 use journalnode_log::types::JournalId;
 use parking_lot::Mutex;
@@ -160,20 +161,11 @@ const PRIVATE_TMP_MARKER: &str = "/systemd-private-";
 /// Whether a directory is in a private `/tmp`, and so is deleted when this service stops.
 pub(super) fn is_in_private_tmp(directory: &Path) -> bool {
     // Without mount information, Hadoop's default directory is treated like any other.
-    std::fs::read_to_string("/proc/self/mountinfo")
-        .is_ok_and(|mounts| is_private(directory, &mounts))
+    is_private(directory, &Mounts::of_process())
 }
 
-/// Checks the innermost mount that contains the directory. In a line of `mountinfo`, the fourth
-/// field is the mounted directory and the fifth is the mount point.
-fn is_private(directory: &Path, mounts: &str) -> bool {
-    let mounts = mounts.lines().filter_map(|line| {
-        let mut words = line.split(' ').skip(3);
-        Some((words.next()?, Path::new(words.next()?)))
-    });
-    let holding = mounts.filter(|(_, point)| directory.starts_with(point));
-    let innermost = holding.max_by_key(|(_, point)| point.components().count());
-    innermost.is_some_and(|(root, _)| root.contains(PRIVATE_TMP_MARKER))
+fn is_private(directory: &Path, mounts: &Mounts) -> bool {
+    mounts.containing(directory).is_some_and(|mount| mount.root.contains(PRIVATE_TMP_MARKER))
 }
 
 #[cfg(test)]
@@ -233,7 +225,7 @@ mod tests {
 
     #[test]
     fn only_systemd_private_tmp_is_detected_as_private() {
-        let is_gone = |directory: &str| is_private(Path::new(directory), MOUNTS);
+        let is_gone = |directory: &str| is_private(Path::new(directory), &Mounts::parse(MOUNTS));
         for directory in ["/tmp/hadoop/dfs/journalnode", "/tmp", "/var/tmp/edits"] {
             assert!(is_gone(directory), "{directory}");
         }
@@ -241,7 +233,7 @@ mod tests {
             assert!(!is_gone(directory), "{directory}");
         }
         let shared = MOUNTS.lines().next().unwrap();
-        assert!(!is_private(Path::new("/tmp/edits"), shared));
-        assert!(!is_private(Path::new("/tmp/edits"), "nonsense"));
+        assert!(!is_private(Path::new("/tmp/edits"), &Mounts::parse(shared)));
+        assert!(!is_private(Path::new("/tmp/edits"), &Mounts::parse("nonsense")));
     }
 }

@@ -27,6 +27,7 @@ pub mod keys;
 pub mod keystore;
 pub mod nameservices;
 mod own_journal;
+pub mod properties;
 mod quorum;
 pub mod storage_directories;
 

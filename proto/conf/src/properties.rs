@@ -11,7 +11,7 @@ use thiserror::Error;
 pub struct BadEscape;
 
 /// Reads properties (`Properties.load`). If a key occurs more than once, the last value wins.
-pub(super) fn parse(content: &[u8]) -> Result<BTreeMap<String, String>, BadEscape> {
+pub fn parse(content: &[u8]) -> Result<BTreeMap<String, String>, BadEscape> {
     entries(content).map(BTreeMap::from_iter)
 }
 
@@ -22,7 +22,7 @@ pub fn entries(content: &[u8]) -> Result<Vec<(String, String)>, BadEscape> {
 }
 
 /// Encodes one property as `Properties.store` does, including the trailing newline.
-pub(super) fn encode(key: &str, value: &str) -> String {
+pub fn encode(key: &str, value: &str) -> String {
     let mut line = String::new();
     escape(key, true, &mut line);
     line.push('=');

@@ -5,11 +5,12 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use hadoop_conf::Configuration;
 use hadoop_conf::keys::{NAMENODE_EDITS_DIR, NAMENODE_NAME_DIR};
 use hadoop_conf::storage_directories::storage_directories;
+use hadoop_conf::{Configuration, properties};
 use hadoop_health::model::{HostFaults, StoredNamespace};
 use hadoop_process::host::inodes::is_out_of_inodes;
+use hadoop_process::host::mounts::Mounts;
 use rustix::fs::{Access, access, major, minor};
 use rustix::io::Errno;
 use rustix::process::geteuid;
@@ -104,23 +105,18 @@ impl NameDirectories {
 /// Whether the file system itself is read-only, and not just this process's mount of it.
 fn is_on_read_only_file_system(path: &Path) -> bool {
     let Ok(device) = path.metadata().map(|metadata| metadata.dev()) else { return false };
-    let mounts = fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
-    has_read_only_superblock(&mounts, &format!("{}:{}", major(device), minor(device)))
-}
-
-fn has_read_only_superblock(mountinfo: &str, device: &str) -> bool {
-    let mut mounts = mountinfo.lines().filter(|line| line.split(' ').nth(2) == Some(device));
-    let options = mounts.next().and_then(|line| line.rsplit(' ').next()).unwrap_or_default();
-    options.split(',').any(|option| option == "ro")
+    Mounts::of_process().is_read_only(major(device), minor(device))
 }
 
 fn read_namespace(current: &Path) -> Option<(StoredNamespace, Option<String>)> {
-    let version = String::from_utf8_lossy(&fs::read(current.join("VERSION")).ok()?).into_owned();
-    // A value with an escape sequence is left out, so that it cannot be misread.
+    let version = properties::parse(&fs::read(current.join("VERSION")).ok()?).unwrap_or_default();
+    // The values are joined with colons, and compared with a text that a JournalNode reports.
+    let is_plain = |c: char| c.is_ascii_graphic() && c != ':';
     let value = |key: &str| {
-        let mut values =
-            version.lines().filter_map(|line| line.strip_prefix(key)?.strip_prefix('='));
-        values.next_back().filter(|value| !value.is_empty() && !value.contains(['\\', ' ', ':']))
+        version
+            .get(key)
+            .map(String::as_str)
+            .filter(|value| !value.is_empty() && value.chars().all(is_plain))
     };
     let names = fs::read_dir(current).ok()?.flatten().map(|entry| entry.file_name());
     let image_txid = names.filter_map(|name| name.to_str()?.strip_prefix("fsimage_")?.parse().ok());
@@ -178,13 +174,5 @@ mod tests {
         for version in ["", "namespaceID=7", &VERSION.replace("CID-1", "caf\\u00e9")] {
             assert_eq!(read(version).0.storage_info, None);
         }
-    }
-
-    #[test]
-    fn a_read_only_mount_of_a_writable_file_system_is_no_fault() {
-        let mounts = "30 1 8:1 /home /home ro,relatime - ext4 /dev/sda1 rw,errors=remount-ro\n\
-                      31 1 8:2 / /data rw,relatime - ext4 /dev/sda2 ro,errors=remount-ro\n";
-        let found = ["8:1", "8:2", "8:3"].map(|device| has_read_only_superblock(mounts, device));
-        assert_eq!(found, [false, true, false]);
     }
 }

@@ -10,8 +10,9 @@ use hadoop_process::tools::time::java_date;
 use super::disk::{Disk, DiskError, OpenMode};
 use super::error::StorageError;
 use super::layout::Layout;
-use super::{properties, small_files};
+use super::small_files;
 use crate::types::{LayoutVersion, StorageInfo};
+use hadoop_conf::properties;
 
 /// The maximum number of bytes read from a VERSION file.
 const VERSION_LIMIT_BYTES: usize = 64 * 1024;

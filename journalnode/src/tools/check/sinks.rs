@@ -6,11 +6,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use hadoop_conf::Configuration;
+use hadoop_conf::{Configuration, properties};
 use hadoop_health::checks::finding::Finding;
 use hadoop_health::checks::site_files::AREA;
 use itertools::Itertools;
-use journalnode_log::storage::properties;
 
 /// Hadoop reads only the first of these files that exists.
 const FILES: [&str; 2] = ["hadoop-metrics2-journalnode.properties", "hadoop-metrics2.properties"];

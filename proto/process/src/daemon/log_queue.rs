@@ -11,11 +11,11 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 use std::{mem, panic, thread};
 
+use chrono::Utc;
 use parking_lot::{Condvar, Mutex, MutexGuard};
 use rustix::event::{PollFd, PollFlags, poll};
 use rustix::io::Errno;
 use serde_json::json;
-use time::OffsetDateTime;
 
 use crate::logging::{LogFormat, OneLine};
 use crate::plural::counted;
@@ -94,9 +94,7 @@ fn log_panic(format: LogFormat, panic: &panic::PanicHookInfo<'_>) {
 
 /// Formats a line as `tracing` does. Log levels do not suppress such a line.
 fn format_line(format: LogFormat, level: &str, message: &str) -> String {
-    let now = OffsetDateTime::now_utc();
-    let (hour, minute, second, micros) = now.to_hms_micro();
-    let time = format!("{}T{hour:02}:{minute:02}:{second:02}.{micros:06}Z", now.date());
+    let time = Utc::now().format("%FT%T%.6fZ").to_string();
     let target = module_path!();
     match format {
         LogFormat::Text => format!("{time} {level:>5} {target}: {message}\n"),

@@ -76,14 +76,11 @@ impl ResolverConf {
     /// Parses `resolv.conf`. The name server defaults to the local host, and the search domain
     /// defaults to the domain of `own_name`.
     fn parse(text: &str, own_name: &str) -> Self {
-        let mut servers = Vec::new();
-        let mut domains = Vec::from_iter(own_name.split_once('.').map(|(_, domain)| domain));
-        for line in lines(text) {
-            match &line.split_whitespace().collect::<Vec<_>>()[..] {
-                ["nameserver", address, ..] => servers.extend(address.parse::<IpAddr>()),
-                ["search" | "domain", listed @ ..] => domains = listed.to_vec(),
-                _ => {}
-            }
+        let (conf, _) = resolv_conf::Config::parse_with_errors(text.as_bytes());
+        let mut servers: Vec<IpAddr> = conf.nameservers.iter().map(Into::into).collect();
+        let mut domains: Vec<_> = conf.get_last_search_or_domain().map(String::as_str).collect();
+        if domains.is_empty() {
+            domains.extend(own_name.split_once('.').map(|(_, domain)| domain));
         }
         if servers.is_empty() {
             servers.push(Ipv4Addr::LOCALHOST.into());

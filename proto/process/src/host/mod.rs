@@ -6,6 +6,7 @@ pub mod descriptors;
 pub mod dns;
 pub mod files;
 pub mod inodes;
+pub mod mounts;
 pub mod names;
 pub mod ports;
 

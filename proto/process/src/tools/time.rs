@@ -3,10 +3,11 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use ::time::{Date, OffsetDateTime};
+use chrono::{DateTime, Utc};
+use itertools::iproduct;
 
-/// The last second of the year 9999, as Unix time.
-const LAST_SECOND: u64 = 253_402_300_799;
+/// The last millisecond of the year 9999, as Unix time.
+const LAST_MS: u64 = 253_402_300_799_999;
 
 /// Returns the current time of the local clock, in milliseconds since 1970.
 pub fn now_ms() -> u64 {
@@ -16,54 +17,30 @@ pub fn now_ms() -> u64 {
 
 /// Formats milliseconds since 1970 as `2026-11-25 04:16:07Z`.
 pub fn utc(at_ms: u64) -> String {
-    let at = calendar(at_ms / 1000);
-    format!("{} {}Z", at.date(), clock(at))
+    calendar(at_ms).format("%F %TZ").to_string()
 }
 
 /// Formats milliseconds since 1970 as `2026-11-23 01:32:26.541Z`.
 pub fn utc_with_ms(at_ms: u64) -> String {
-    let at = calendar(at_ms / 1000);
-    format!("{} {}.{:03}Z", at.date(), clock(at), at_ms % 1000)
+    calendar(at_ms).format("%F %T%.3fZ").to_string()
 }
 
 /// Reads `2026-12-24 09:11` or `2026-12-24T09:11:30Z`, in UTC or with an offset such as `+02:00`,
 /// as milliseconds since 1970.
 pub fn parse_utc(text: &str) -> Option<u64> {
-    let text = text.trim();
-    let (date, time) = text.split_once(['T', ' '])?;
-    let (time, offset) = match time.find(['+', '-', 'Z']) {
-        Some(at) => time.split_at(at),
-        None => (time, "Z"),
-    };
-    let numbers = |text: &str, separator: char| -> Option<Vec<u8>> {
-        text.split(separator).map(|part| part.parse().ok()).collect()
-    };
-    let (year, month_and_day) = date.split_once('-')?;
-    let [month, day] = numbers(month_and_day, '-')?[..] else { return None };
-    let date = Date::from_calendar_date(year.parse().ok()?, month.try_into().ok()?, day).ok()?;
-    let (hour, minute, second) = match numbers(time.trim_end(), ':')?[..] {
-        [hour, minute] => (hour, minute, 0),
-        [hour, minute, second] => (hour, minute, second),
-        _ => return None,
-    };
-    let offset = match offset {
-        "Z" => 0,
-        offset => {
-            let [hours, minutes] = numbers(&offset[1..], ':')?[..] else { return None };
-            let seconds = i64::from(hours) * 3600 + i64::from(minutes) * 60;
-            if offset.starts_with('-') { -seconds } else { seconds }
-        }
-    };
-    let at = date.with_hms(hour, minute, second).ok()?.assume_utc().unix_timestamp() - offset;
-    u64::try_from(at).ok()?.checked_mul(1000)
+    let text = text.trim().replacen('T', " ", 1);
+    let zoned = [text.clone(), format!("{text}Z")];
+    let formats = ["%F %T %#z", "%F %R %#z"];
+    let at = iproduct!(&zoned, formats)
+        .find_map(|(text, format)| DateTime::parse_from_str(text, format).ok())?;
+    at.timestamp_millis().try_into().ok()
 }
 
 /// `java.util.Date.toString()` in UTC: `Mon Nov 23 01:32:26 UTC 2026`. A time before 1970 counts
 /// as 1970.
 pub fn java_date(time: SystemTime) -> String {
-    let at = calendar(time.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs());
-    let (weekday, month) = (at.weekday().to_string(), at.month().to_string());
-    format!("{weekday:.3} {month:.3} {:02} {} UTC {}", at.day(), clock(at), at.year())
+    let seconds = time.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
+    calendar(seconds.saturating_mul(1000)).format("%a %b %d %T UTC %Y").to_string()
 }
 
 /// Formats the time since `then_ms` in its two largest units.
@@ -88,17 +65,13 @@ pub fn remaining(done: u64, of: u64, elapsed: Duration) -> Option<Duration> {
     Duration::try_from_secs_f64(elapsed.as_secs_f64() * rest).ok()
 }
 
-fn calendar(seconds: u64) -> OffsetDateTime {
-    OffsetDateTime::UNIX_EPOCH + Duration::from_secs(seconds.min(LAST_SECOND))
-}
-
-fn clock(at: OffsetDateTime) -> String {
-    format!("{:02}:{:02}:{:02}", at.hour(), at.minute(), at.second())
+fn calendar(at_ms: u64) -> DateTime<Utc> {
+    DateTime::UNIX_EPOCH + Duration::from_millis(at_ms.min(LAST_MS))
 }
 
 /// Formats milliseconds since 1970 for use in a name, as `20261224T091500Z`.
 pub fn compact_utc(at_ms: u64) -> String {
-    utc(at_ms).replace(['-', ':'], "").replace(' ', "T")
+    calendar(at_ms).format("%Y%m%dT%H%M%SZ").to_string()
 }
 
 #[cfg(test)]

@@ -13,6 +13,7 @@ use std::io::ErrorKind;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
+use hadoop_conf::properties;
 use hadoop_ipc::client::Target;
 use hadoop_ipc::net::connect_within;
 use hadoop_process::tools::report;
@@ -302,7 +303,8 @@ impl InPlaceRestore<'_> {
     fn ensure_same_namespace(&self, restorer: &Restorer) -> Result<()> {
         let id = restorer.name.rsplit('.').next().unwrap_or_default();
         let is_same = |version: String| {
-            version.lines().any(|line| line.trim() == format!("namespaceID={id}"))
+            let version = properties::parse(version.as_bytes()).unwrap_or_default();
+            version.get("namespaceID").is_some_and(|found| found.trim() == id)
         };
         let (name, title, own) = (&self.local.name, restorer.title(), self.local.cluster.owner());
         let matches: Vec<_> = self.local.read_current("VERSION").map(is_same).collect();

@@ -61,11 +61,12 @@ fn relative(text: &str, now_ms: u64) -> Option<GivenTime> {
 fn absolute(text: &str, now_ms: u64) -> Option<GivenTime> {
     let parts = Regex::new(&format!(r"(?i-u)^{DATE}{CLOCK}\s*{ZONE}$")).ok()?.captures(text)?;
     let part = |name: &str| parts.name(name).map(|part| part.as_str());
-    let offset = part("hours").map(|hours| format!("{hours}:{}", part("minutes").unwrap_or("00")));
-    let is_zone_assumed = offset.is_none() && part("zone").is_none();
+    let is_zone_assumed = part("hours").is_none() && part("zone").is_none();
+    let (sign, hours) = part("hours").unwrap_or("+0").split_at(1);
+    let offset = format!("{sign}{hours:0>2}:{}", part("minutes").unwrap_or("00"));
     let (date, clock) = (part("date").unwrap_or("2000-01-01"), part("clock")?);
     let millis: u64 = format!("{:0<3.3}", part("fraction").unwrap_or_default()).parse().ok()?;
-    let at_ms = parse_utc(&format!("{date} {clock}{}", offset.unwrap_or_default()))? + millis;
+    let at_ms = parse_utc(&format!("{date} {clock}{offset}"))? + millis;
     // A time without a date means its most recent occurrence.
     let at_ms = match part("date") {
         Some(_) => at_ms,

@@ -3,7 +3,6 @@
 use super::margins::{self, summary};
 use super::names::{brief, host, list};
 use super::{Obstacle, Situation, edit_log, following};
-use crate::model::election::FencingTest;
 use crate::model::election::FencingVerdict;
 use crate::model::host::AccessResult;
 use crate::model::namenode::{Health, NameNodeInfo, NameNodeState, Readiness, SelfFencing};

@@ -1,7 +1,6 @@
 //! Lists the skipped checks and the users who can run them, grouped by kind of server.
 
 use super::names::{brief, distinct, host, list};
-use super::takeover;
 use crate::model::election::FencingVerdict;
 use crate::model::host::AccessResult;
 use crate::model::namenode::{Implementation, NameNodeInfo, NameNodeState};
