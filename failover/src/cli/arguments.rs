@@ -69,7 +69,7 @@ pub struct Arguments(pub Vec<String>);
 
 impl Arguments {
     /// Whether the only argument is a help option. Hadoop's ZKFC checks this first.
-    pub fn ask_for_help(arguments: &[String]) -> bool {
+    pub(crate) fn ask_for_help(arguments: &[String]) -> bool {
         matches!(arguments, [only] if only == "-h" || only == "--help")
     }
 

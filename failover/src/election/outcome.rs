@@ -21,7 +21,7 @@ pub struct HeldLock {
 
 impl HeldLock {
     /// Returns the version of the breadcrumb, if both the lock and the breadcrumb contain `own`.
-    pub fn own_breadcrumb_version(&self, own: &Bytes) -> Option<i32> {
+    pub(crate) fn own_breadcrumb_version(&self, own: &Bytes) -> Option<i32> {
         let breadcrumb = self.breadcrumb.as_ref()?;
         (self.data.as_ref() == Some(own) && breadcrumb.data == *own).then_some(breadcrumb.version)
     }
@@ -224,11 +224,4 @@ pub enum LockError {
     /// Any other error.
     #[error("{0}")]
     Other(String),
-}
-
-impl LockError {
-    /// Whether the request may succeed if it is retried shortly.
-    pub fn is_worth_a_retry(&self) -> bool {
-        matches!(self, Self::ConnectionLoss)
-    }
 }

@@ -76,7 +76,7 @@ impl Settings {
     /// Returns the period for which other controllers are asked to cede. They rejoin after this
     /// period even if the request to rejoin never reaches them, so the period is capped even if
     /// graceful fencing has no timeout.
-    pub fn cede_period(&self) -> Duration {
+    pub(crate) fn cede_period(&self) -> Duration {
         self.graceful_fence_timeout.min(Duration::from_secs(60)) * 2
     }
 }

@@ -78,7 +78,7 @@ impl JournalNodeCount {
     /// The whole host may be shutting down. If its JournalNode then took the quorum away, the new
     /// active NameNode would abort. If no JournalNode is missing, the failover takes place even
     /// if the quorum depends on this host, because such a cluster never survives a reboot.
-    pub fn allows_failover_at_stop(self) -> bool {
+    pub(crate) fn allows_failover_at_stop(self) -> bool {
         self.on_other_hosts >= majority(self.configured)
             || self.on_this_host + self.on_other_hosts == self.configured
     }

@@ -97,7 +97,7 @@ impl Fencer {
     }
 
     /// Deletes the control sockets that killed controller processes have left behind.
-    pub async fn delete_abandoned_files(&self) {
+    pub(crate) async fn delete_abandoned_files(&self) {
         if self.ssh_at(0).is_some() && simulation::host().is_none() {
             ControlDir::delete_abandoned(&self.options.ssh.run_dir).await;
         }
@@ -114,7 +114,7 @@ impl Fencer {
     }
 
     /// Returns the SSH ports that the methods connect to.
-    pub fn ssh_ports(&self) -> Vec<u16> {
+    pub(crate) fn ssh_ports(&self) -> Vec<u16> {
         let port = |method: &Method| match method {
             Method::Ssh { login, .. } => Some(login.port),
             Method::Shell { .. } | Method::Unusable { .. } => None,

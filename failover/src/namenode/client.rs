@@ -153,7 +153,7 @@ impl CallOptions {
     }
 
     /// Returns these options adapted for calls to JournalNodes.
-    pub fn for_journalnodes(self) -> Self {
+    pub(crate) fn for_journalnodes(self) -> Self {
         Self { identity: self.to_journalnodes.clone(), ..self }
     }
 

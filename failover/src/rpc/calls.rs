@@ -72,7 +72,7 @@ pub enum CallFailure {
 impl CallFailure {
     /// Converts the error from a call to another controller into an error for this controller's
     /// caller.
-    pub fn of_peer(fault: &Fault) -> Self {
+    pub(crate) fn of_peer(fault: &Fault) -> Self {
         let text = fault.to_string();
         match fault.kind {
             FaultKind::ServiceFailed => Self::ServiceFailed(text),

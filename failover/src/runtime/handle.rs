@@ -100,7 +100,7 @@ impl ControllerHandle {
     }
 
     /// Returns the failover to the local NameNode, if one is in progress.
-    pub fn ongoing_failover(&self) -> Option<OngoingFailover> {
+    pub(crate) fn ongoing_failover(&self) -> Option<OngoingFailover> {
         self.latest.read().ongoing()
     }
 

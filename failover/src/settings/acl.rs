@@ -61,7 +61,7 @@ impl AclEntry {
     }
 
     /// Returns an entry that grants all permissions to the creator of the znode.
-    pub fn creator_all() -> Self {
+    pub(crate) fn creator_all() -> Self {
         Self { scheme: "auth".to_owned(), id: String::new(), permissions: ALL }
     }
 

@@ -261,7 +261,7 @@ impl ControllerSettings {
     }
 
     /// Whether a name belongs to the host of the local NameNode. This blocks on DNS lookups.
-    pub fn is_this_host(&self, name: &str, host: &dyn Host) -> bool {
+    pub(crate) fn is_this_host(&self, name: &str, host: &dyn Host) -> bool {
         let is_local = |address: &IpAddr| host.is_local(*address);
         resolves_alike(&self.local.service_address.host, name, host)
             || host.addresses_of(name).iter().any(is_local)
@@ -274,7 +274,7 @@ impl ControllerSettings {
     }
 
     /// Returns a note about an unset key whose default was different in Hadoop 2.7.
-    pub fn changed_default(&self) -> Option<String> {
+    pub(crate) fn changed_default(&self) -> Option<String> {
         self.conf.is_default(keys::SESSION_TIMEOUT).then(|| {
             format!(
                 "{} is not set; using the default, {} ms. The default in Hadoop 2.7 was 5000 ms, \

@@ -218,7 +218,7 @@ impl SshOptions {
     pub const DEFAULT_CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
     /// The default timeout of the commands. It equals the timeout of a script, because a login
     /// shell may wait for minutes for a directory service or a network home directory.
-    pub const DEFAULT_COMMAND_DEADLINE: Duration = ShellOptions::DEFAULT_DEADLINE;
+    pub(crate) const DEFAULT_COMMAND_DEADLINE: Duration = ShellOptions::DEFAULT_DEADLINE;
 }
 
 impl Default for SshOptions {
@@ -298,7 +298,7 @@ pub struct ShellOptions {
 
 impl ShellOptions {
     /// The default timeout, which is longer than a remote power switch needs.
-    pub const DEFAULT_DEADLINE: Duration = Duration::from_secs(300);
+    pub(crate) const DEFAULT_DEADLINE: Duration = Duration::from_secs(300);
 }
 
 impl Default for ShellOptions {

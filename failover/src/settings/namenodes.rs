@@ -206,7 +206,7 @@ impl NameNodeSettings {
 
     /// Returns the configured address of the NameNode's controller. ZooKeeper may record another
     /// port.
-    pub fn zkfc_address(&self) -> HostPort {
+    pub(crate) fn zkfc_address(&self) -> HostPort {
         HostPort { host: self.service_address.host.clone(), port: self.zkfc_port }
     }
 }

@@ -38,12 +38,12 @@ impl NameserviceSettings {
     }
 
     /// Returns the NameNodes whose settings are valid.
-    pub fn good_namenodes(&self) -> impl Iterator<Item = &NameNodeSettings> {
+    pub(crate) fn good_namenodes(&self) -> impl Iterator<Item = &NameNodeSettings> {
         self.namenodes.iter().filter_map(|(_, settings)| settings.as_ref().ok())
     }
 
     /// Returns the first valid ZooKeeper settings of a controller.
-    pub fn first_zookeeper(&self) -> Result<&ZooKeeperSettings, String> {
+    pub(crate) fn first_zookeeper(&self) -> Result<&ZooKeeperSettings, String> {
         let read = self.zookeeper.iter().map(|(_, settings)| settings.as_ref());
         let mut failure = "dfs.ha.namenodes is empty".to_owned();
         for settings in read {

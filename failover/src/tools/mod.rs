@@ -156,7 +156,7 @@ impl Tools {
     }
 
     /// Returns the valid argument that `unknown` most resembles, if it looks like a misspelling.
-    pub fn suggestion(unknown: &str) -> Option<&'static str> {
+    pub(crate) fn suggestion(unknown: &str) -> Option<&'static str> {
         similar_name(unknown, NAMES.into_iter().chain(JAVA_ARGUMENTS))
     }
 

@@ -69,7 +69,7 @@ impl LeaseRecord {
 
 /// Accesses the self-fencing znodes through one session.
 #[derive(Clone, Debug)]
-pub struct LeaseStore {
+pub(crate) struct LeaseStore {
     znodes: Znodes,
     path: String,
 }

@@ -174,7 +174,7 @@ impl ZooKeeperLock {
 
     /// Returns a copy of this lock for opening the first session of the process. The returned
     /// handle collects the servers' refusals until the session is open.
-    pub fn with_refusals(&self) -> (Self, Refusals) {
+    pub(crate) fn with_refusals(&self) -> (Self, Refusals) {
         let refusals = Refusals::default();
         let ensemble = Ensemble { refusals: Some(refusals.clone()), ..self.ensemble.clone() };
         (Self { ensemble, ..self.clone() }, refusals)

@@ -99,13 +99,13 @@ impl ZooKeeperSession {
     ///
     /// This is stronger evidence than [`ZooKeeperSession::last_contact`]. A leader that has been replaced
     /// responds to `sync` until it notices that (ZOOKEEPER-1675), but cannot commit a write.
-    pub fn last_commit(&self) -> Option<Instant> {
+    pub(crate) fn last_commit(&self) -> Option<Instant> {
         self.client().last_commit()
     }
 
     /// Returns how long the session is guaranteed to stay valid. During that time, no other session
     /// can take a lock that this session holds.
-    pub fn validity_left(&self) -> Duration {
+    pub(crate) fn validity_left(&self) -> Duration {
         time::validity_left(self.timeout(), clock::elapsed(self.last_contact().into()))
     }
 
@@ -125,7 +125,7 @@ impl ZooKeeperSession {
     /// Recreates the parent znode after the ensemble has lost it. The lock and the breadcrumb are
     /// created in the same transaction, so that there is never a free lock without a breadcrumb. If
     /// the parent znode exists, this only takes the lock.
-    pub async fn restore_lock(&self, data: Bytes) -> Result<(), LockError> {
+    pub(crate) async fn restore_lock(&self, data: Bytes) -> Result<(), LockError> {
         let ElectionPaths { parent, lock, breadcrumb } = self.paths();
         let client = self.client();
         let acl = &self.znodes.acl;
@@ -221,7 +221,7 @@ impl ZooKeeperSession {
     }
 
     /// Returns the self-fencing znodes.
-    pub fn lease_store(&self) -> LeaseStore {
+    pub(crate) fn lease_store(&self) -> LeaseStore {
         LeaseStore::new(self.znodes())
     }
 

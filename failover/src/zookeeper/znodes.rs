@@ -97,7 +97,7 @@ impl Znodes {
 
     /// Deletes a znode, provided that it and a second znode both have the given versions. The
     /// version checks and the deletion are atomic.
-    pub async fn delete_if(
+    pub(crate) async fn delete_if(
         &self,
         path: &str,
         version: i32,

@@ -40,7 +40,7 @@ impl TxId {
     }
 
     /// Writes a Java `long`.
-    pub fn to_java(txid: Option<Self>) -> i64 {
+    pub(crate) fn to_java(txid: Option<Self>) -> i64 {
         txid.map_or(NONE_ON_THE_WIRE, |txid| txid.0)
     }
 
@@ -95,11 +95,11 @@ impl LayoutVersion {
     /// The version that Hadoop 3.4 writes (`NameNodeLayoutVersion.CURRENT_LAYOUT_VERSION`).
     pub const CURRENT: Self = Self(-67);
     /// The oldest version with a flags word after the version (`ADD_LAYOUT_FLAGS`).
-    pub const ADD_LAYOUT_FLAGS: Self = Self(-50);
+    pub(crate) const ADD_LAYOUT_FLAGS: Self = Self(-50);
     /// The oldest version whose operations are prefixed with their length (`EDITLOG_LENGTH`).
     pub const EDITLOG_LENGTH: Self = Self(-56);
     /// The oldest version that Hadoop can read (`Storage.LAST_UPGRADABLE_LAYOUT_VERSION`).
-    pub const OLDEST_READABLE: Self = Self(-16);
+    pub(crate) const OLDEST_READABLE: Self = Self(-16);
 
     /// Whether this version has a feature that was introduced in `since`.
     pub fn supports(self, since: Self) -> bool {

@@ -189,7 +189,7 @@ impl StartError {
 
     /// Returns the configuration key that caused the error, and the configuration that contains the
     /// key. The HTTPS port has a separate configuration.
-    pub fn culprit(&self, conf: &Configuration) -> Option<(Configuration, String)> {
+    pub(crate) fn culprit(&self, conf: &Configuration) -> Option<(Configuration, String)> {
         if let Self::Tls(error) = self
             && let Some(path) = path_of(error)
             && let Some(store) = server_store(conf)

@@ -81,7 +81,7 @@ impl HttpServer {
     }
 
     /// Returns the listener whose address is advertised to peers.
-    pub fn main_listener(&self) -> &HttpListener {
+    pub(crate) fn main_listener(&self) -> &HttpListener {
         &self.first
     }
 

@@ -135,18 +135,18 @@ impl Index {
     }
 
     /// Returns the scrub records of all finalized segments of a journal. Blocks the thread.
-    pub fn segment_records(&self, journal: &JournalId) -> Vec<SegmentRecord> {
+    pub(crate) fn segment_records(&self, journal: &JournalId) -> Vec<SegmentRecord> {
         self.with_entries(|entries| entries.records(journal)).unwrap_or_default()
     }
 
     /// Writes the scrub record of a finalized segment. Blocks the thread.
-    pub fn put_segment_record(&self, journal: &JournalId, record: &SegmentRecord) {
+    pub(crate) fn put_segment_record(&self, journal: &JournalId, record: &SegmentRecord) {
         // If this fails, the segment is read again later.
         let _ = self.with_entries(|entries| entries.write_record(journal, record));
     }
 
     /// Removes the entries for a finalized segment whose file was replaced. Blocks the thread.
-    pub fn forget_segment(&self, journal: &JournalId, file: SegmentFile) {
+    pub(crate) fn forget_segment(&self, journal: &JournalId, file: SegmentFile) {
         let _ = self.with_entries(|entries| entries.forget_finished(journal, &[file]));
         self.0.generation.fetch_add(1, Relaxed);
     }

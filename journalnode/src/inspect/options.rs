@@ -60,7 +60,7 @@ impl InspectOptions {
 
 impl InspectAddress {
     /// Whether any host in the network can read the status and start a scrub.
-    pub fn is_open_to_all(&self) -> bool {
+    pub(crate) fn is_open_to_all(&self) -> bool {
         self.tls.is_none() && !self.address.ip().is_loopback()
     }
 }

@@ -223,7 +223,7 @@ impl Journal {
     }
 
     /// Returns the time at which the oldest waiting request joined the queue.
-    pub fn queued_since(&self) -> Option<Instant> {
+    pub(crate) fn queued_since(&self) -> Option<Instant> {
         self.waiting.queue.oldest()
     }
 

@@ -49,7 +49,7 @@ impl Journal {
 
     /// Returns whether the journal is in sync with its writer, idle, waiting for a writer, or
     /// excluded.
-    pub fn writer_relation(&self) -> WriterRelation {
+    pub(crate) fn writer_relation(&self) -> WriterRelation {
         let (had_writer, segment_open) = {
             let state = self.state();
             (state.last_promised_epoch > Epoch(0), state.open.is_some())
@@ -157,7 +157,7 @@ impl WriterRelation {
     }
 
     /// All values that [`word`](Self::word) can return.
-    pub const WORDS: [&str; 4] = ["in-step", "idle", "awaiting-writer", "out-of-step"];
+    pub(crate) const WORDS: [&str; 4] = ["in-step", "idle", "awaiting-writer", "out-of-step"];
 
     /// Whether the journal is ready, meaning that it is neither excluded nor waiting for a writer.
     pub fn is_ready(self) -> bool {

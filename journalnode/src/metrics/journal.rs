@@ -76,7 +76,7 @@ impl JournalMetrics {
     /// Only synced batches count towards the sync latency, unlike in Hadoop's JournalNode. A node
     /// with a slow disk catches up through hundreds of unsynced batches after each sync, so
     /// counting those batches would make the slowest disk look the fastest.
-    pub fn batch_written(&self, txns: u64, bytes: u64, lagging: bool, sync: Duration) {
+    pub(crate) fn batch_written(&self, txns: u64, bytes: u64, lagging: bool, sync: Duration) {
         self.counters.batches.fetch_add(1, Relaxed);
         self.counters.txns.fetch_add(txns, Relaxed);
         self.counters.bytes.fetch_add(bytes, Relaxed);
@@ -92,31 +92,31 @@ impl JournalMetrics {
     }
 
     /// Counts edits that `getJournaledEdits` returned.
-    pub fn edits_served(&self, txns: u64, bytes: u64) {
+    pub(crate) fn edits_served(&self, txns: u64, bytes: u64) {
         self.counters.served_txns.fetch_add(txns, Relaxed);
         self.counters.served_bytes.fetch_add(bytes, Relaxed);
     }
 
     /// Counts a `getJournaledEdits` that had nothing to return.
-    pub fn empty_response(&self) {
+    pub(crate) fn empty_response(&self) {
         self.counters.empty_responses.fetch_add(1, Relaxed);
     }
 
     /// Counts a missing segment that was fetched from a peer.
-    pub fn edit_log_synced(&self) {
+    pub(crate) fn edit_log_synced(&self) {
         self.counters.synced_logs.fetch_add(1, Relaxed);
     }
 
     /// Records the progress of an empty node that is rejoining: the segments fetched, and the
     /// total.
-    pub fn back_filled(&self, segments: u64, of: u64) {
+    pub(crate) fn back_filled(&self, segments: u64, of: u64) {
         self.back_fill[0].store(segments, Relaxed);
         self.back_fill[1].store(of, Relaxed);
     }
 
     /// Returns the number of segments that a rejoining node has fetched, and the number that it
     /// needs. Both are 0 if the node has never had to rejoin.
-    pub fn back_fill(&self) -> [u64; 2] {
+    pub(crate) fn back_fill(&self) -> [u64; 2] {
         [self.back_fill[0].load(Relaxed), self.back_fill[1].load(Relaxed)]
     }
 
@@ -126,7 +126,7 @@ impl JournalMetrics {
     }
 
     /// Counts a `getJournaledEdits` response that contained edits.
-    pub fn edits_answered(&self, source: EditsSource) {
+    pub(crate) fn edits_answered(&self, source: EditsSource) {
         let [cache, disk] = &self.edits_answers;
         match source {
             EditsSource::Nowhere => {}
@@ -149,7 +149,7 @@ impl JournalMetrics {
 
     /// Returns the time of the last batch, in milliseconds since the Unix epoch; 0 if there was
     /// none.
-    pub fn last_journal_timestamp_ms(&self) -> u64 {
+    pub(crate) fn last_journal_timestamp_ms(&self) -> u64 {
         self.last_journal_timestamp_ms.load(Relaxed)
     }
 
@@ -176,7 +176,7 @@ impl JournalMetrics {
 
     /// Returns each window's length in seconds, and the quantiles of the time to write and sync a
     /// batch. Batches that were written without a sync are not included.
-    pub fn sync_quantiles(&self) -> [(u64, LatencyQuantiles); 3] {
+    pub(crate) fn sync_quantiles(&self) -> [(u64, LatencyQuantiles); 3] {
         let now = Instant::now();
         let mut windows = self.syncs.lock();
         windows.0.each_mut().map(|window| (window.seconds(), window.quantiles(now)))
@@ -217,7 +217,7 @@ impl CacheMissStat {
     }
 
     /// Returns the average size of a cache miss in transactions, or 0 if there were no misses.
-    pub fn average_txns(&self) -> f64 {
+    pub(crate) fn average_txns(&self) -> f64 {
         match self.misses() {
             0 => 0.0,
             misses => self.missed_txns.load(Relaxed) as f64 / misses as f64,
@@ -263,12 +263,12 @@ impl ScrubMetrics {
     }
 
     /// Returns the number of bytes that the scrub has read.
-    pub fn bytes_checked(&self) -> u64 {
+    pub(crate) fn bytes_checked(&self) -> u64 {
         self.bytes.load(Relaxed)
     }
 
     /// Returns the number of damaged segments that were replaced.
-    pub fn segments_healed(&self) -> u64 {
+    pub(crate) fn segments_healed(&self) -> u64 {
         self.healed.load(Relaxed)
     }
 }

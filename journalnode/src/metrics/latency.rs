@@ -108,7 +108,7 @@ impl LatencyWindow {
     }
 
     /// Returns the quantiles of the last complete window.
-    pub fn quantiles(&mut self, now: Instant) -> LatencyQuantiles {
+    pub(crate) fn quantiles(&mut self, now: Instant) -> LatencyQuantiles {
         self.roll(now);
         self.shown
     }

@@ -164,7 +164,7 @@ impl JournalNode {
 
     /// Like [`journal`](Self::journal), for callers that cannot specify a nameservice. All edits
     /// directories are searched for an existing journal.
-    pub async fn find_journal(&self, name: &str) -> Result<Arc<Journal>, NodeError> {
+    pub(crate) async fn find_journal(&self, name: &str) -> Result<Arc<Journal>, NodeError> {
         let id = JournalId::new(name)?;
         if let Some(journal) = self.loaded_journal(&id) {
             return Ok(journal);
@@ -207,7 +207,7 @@ impl JournalNode {
 
     /// Returns the writer status to report for a journal that is not loaded yet. Such a journal had
     /// a writer before, but has received no request since this process started.
-    pub fn relation_of_unloaded(&self) -> WriterRelation {
+    pub(crate) fn relation_of_unloaded(&self) -> WriterRelation {
         let signs = WriterSigns {
             had_writer: true,
             segment_open: false,
@@ -220,7 +220,7 @@ impl JournalNode {
 
     /// Cancels all segment downloads and prevents new ones, so that a hanging peer cannot keep a
     /// journal from being closed.
-    pub fn stop_fetching(&self) {
+    pub(crate) fn stop_fetching(&self) {
         self.fetcher.stop();
     }
 
@@ -287,7 +287,7 @@ impl JournalNode {
 
     /// Stops loading journals, because another process has taken over. Passing `false` allows
     /// loading again after a failed handover.
-    pub fn set_handed_over(&self, left: bool) {
+    pub(crate) fn set_handed_over(&self, left: bool) {
         self.left.store(left, Relaxed);
     }
 

@@ -93,7 +93,7 @@ impl QJournalProtocol {
     /// Records each client that receives a list of segments in `callers`. Clients must be
     /// authenticated.
     #[must_use]
-    pub fn with_known_callers(self, callers: Option<Arc<KnownCallers>>) -> Self {
+    pub(crate) fn with_known_callers(self, callers: Option<Arc<KnownCallers>>) -> Self {
         Self { known_callers: callers, ..self }
     }
 

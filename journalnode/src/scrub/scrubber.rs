@@ -457,7 +457,7 @@ impl Scrubber {
     }
 
     /// Whether an on-demand check is running.
-    pub fn is_checking_now(&self) -> bool {
+    pub(crate) fn is_checking_now(&self) -> bool {
         self.requested.available_permits() == 0
     }
 }

@@ -54,7 +54,7 @@ fn https_options(conf: &Configuration) -> Result<HttpsOptions, SettingsError> {
 
 impl WebOptions {
     /// Returns the HTTPS address, if there is one.
-    pub fn https_address(&self) -> Option<SocketAddr> {
+    pub(crate) fn https_address(&self) -> Option<SocketAddr> {
         self.https.as_ref().map(|https| https.address)
     }
 }

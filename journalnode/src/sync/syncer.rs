@@ -388,7 +388,7 @@ pub struct SyncTrigger(AtomicU8);
 
 impl SyncTrigger {
     /// Records a request, and returns whether that request should start the syncer.
-    pub fn should_start(&self, names_nameservice: bool) -> bool {
+    pub(crate) fn should_start(&self, names_nameservice: bool) -> bool {
         let now = self.0.load(Relaxed);
         let next = if names_nameservice { DONE } else { TRIED };
         next > now && self.0.compare_exchange(now, next, Relaxed, Relaxed).is_ok()

@@ -25,7 +25,7 @@ use hadoop_process::logging::without_error_codes;
 /// How long a server stays cached as a Hadoop daemon. Until the entry expires, this project's
 /// additional RPC methods are not called on the server, because Hadoop logs every call to an
 /// unknown method.
-pub const JAVA_LASTS: Duration = Duration::from_secs(600);
+pub(crate) const JAVA_LASTS: Duration = Duration::from_secs(600);
 
 /// Describes an error in one human-readable line.
 pub fn reason(error: &ClientError) -> String {

@@ -85,7 +85,7 @@ impl RequestHeader {
     }
 
     /// Checks the RPC kind. This applies only to calls; a connection context may have any kind.
-    pub fn check_kind(&self) -> Result<(), HeaderError> {
+    pub(crate) fn check_kind(&self) -> Result<(), HeaderError> {
         match self.kind {
             Some(RpcKindProto::RpcProtocolBuffer) => Ok(()),
             Some(other) => Err(HeaderError::Kind(other)),
@@ -241,7 +241,7 @@ impl Response {
     }
 
     /// Returns the bytes as a buffer for a vectored write.
-    pub fn into_buf(self) -> impl Buf {
+    pub(crate) fn into_buf(self) -> impl Buf {
         self.head.chain(self.body)
     }
 

@@ -2,13 +2,13 @@
 //! classes by reflection, so each class must exist in Hadoop or in the JDK.
 
 /// The client uses a different version of a protocol, or of RPC itself.
-pub const RPC_VERSION_MISMATCH: &str = "org.apache.hadoop.ipc.RPC$VersionMismatch";
+pub(crate) const RPC_VERSION_MISMATCH: &str = "org.apache.hadoop.ipc.RPC$VersionMismatch";
 
 /// A connection-level failure in the RPC layer.
-pub const IPC_EXCEPTION: &str = "org.apache.hadoop.ipc.IpcException";
+pub(crate) const IPC_EXCEPTION: &str = "org.apache.hadoop.ipc.IpcException";
 
 /// A packet violates the RPC protocol.
-pub const RPC_SERVER_EXCEPTION: &str = "org.apache.hadoop.ipc.RpcServerException";
+pub(crate) const RPC_SERVER_EXCEPTION: &str = "org.apache.hadoop.ipc.RpcServerException";
 
 /// The server does not implement the requested protocol.
 pub const RPC_NO_SUCH_PROTOCOL: &str = "org.apache.hadoop.ipc.RpcNoSuchProtocolException";
@@ -17,7 +17,7 @@ pub const RPC_NO_SUCH_PROTOCOL: &str = "org.apache.hadoop.ipc.RpcNoSuchProtocolE
 pub const RPC_NO_SUCH_METHOD: &str = "org.apache.hadoop.ipc.RpcNoSuchMethodException";
 
 /// A message that cannot be decoded as its declared type.
-pub const INVALID_PROTOCOL_BUFFER: &str =
+pub(crate) const INVALID_PROTOCOL_BUFFER: &str =
     "org.apache.hadoop.thirdparty.protobuf.InvalidProtocolBufferException";
 
 /// An authentication method that is not enabled.
@@ -50,14 +50,8 @@ pub const SOCKET_TIMEOUT: &str = "java.net.SocketTimeoutException";
 /// Any IO failure.
 pub const IO: &str = "java.io.IOException";
 
-/// A missing file.
-pub const FILE_NOT_FOUND: &str = "java.io.FileNotFoundException";
-
 /// A bad argument.
 pub const ILLEGAL_ARGUMENT: &str = "java.lang.IllegalArgumentException";
-
-/// The request is invalid in the current state.
-pub const ILLEGAL_STATE: &str = "java.lang.IllegalStateException";
 
 /// A bug: an unexpected failure of the handler.
 pub const RUNTIME: &str = "java.lang.RuntimeException";
@@ -66,4 +60,4 @@ pub const RUNTIME: &str = "java.lang.RuntimeException";
 pub const ASSERTION: &str = "java.lang.AssertionError";
 
 /// An unknown class name.
-pub const CLASS_NOT_FOUND: &str = "java.lang.ClassNotFoundException";
+pub(crate) const CLASS_NOT_FOUND: &str = "java.lang.ClassNotFoundException";

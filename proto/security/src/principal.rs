@@ -83,7 +83,7 @@ impl PrincipalPattern {
     }
 
     /// Whether the pattern contains the `_HOST` placeholder.
-    pub fn has_host_variable(&self) -> bool {
+    pub(crate) fn has_host_variable(&self) -> bool {
         self.parts().is_some()
     }
 
@@ -103,7 +103,7 @@ impl PrincipalPattern {
 
     /// Returns the principal of a service at this address. The reverse lookup is made only if
     /// needed.
-    pub fn at_address(&self, address: IpAddr, names: &dyn HostNames) -> String {
+    pub(crate) fn at_address(&self, address: IpAddr, names: &dyn HostNames) -> String {
         match self.has_host_variable() {
             true => self.on_host(&names.name_of(address), names),
             false => self.text.clone(),

@@ -224,7 +224,7 @@ impl Role {
     }
 
     /// Whether a server in this role counts towards the quorum.
-    pub fn has_vote(&self) -> bool {
+    pub(crate) fn has_vote(&self) -> bool {
         matches!(self, Self::Leader | Self::Follower | Self::Standalone)
     }
 }

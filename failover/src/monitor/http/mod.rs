@@ -98,7 +98,7 @@ impl StatusServer {
 
     /// Restricts other hosts to the given pages.
     #[must_use]
-    pub fn open_to_others(self, pages: Vec<String>) -> Self {
+    pub(crate) fn open_to_others(self, pages: Vec<String>) -> Self {
         Self { for_others: Some(pages), ..self }
     }
 

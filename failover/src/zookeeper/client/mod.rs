@@ -125,7 +125,7 @@ impl Client {
     }
 
     /// Returns the send time of the last write that a quorum of servers committed.
-    pub fn last_commit(&self) -> Option<std::time::Instant> {
+    pub(crate) fn last_commit(&self) -> Option<std::time::Instant> {
         self.shared.commit.lock().map(Instant::into_std)
     }
 
@@ -170,7 +170,7 @@ impl Client {
 
     /// Returns the server list that the ensemble reports. Fails with `NoNode` on ZooKeeper 3.4,
     /// which does not report a list.
-    pub async fn get_config(&self) -> Result<Bytes, LockError> {
+    pub(crate) async fn get_config(&self) -> Result<Bytes, LockError> {
         self.get_data_at("/zookeeper/config").await.map(|(data, _)| data)
     }
 

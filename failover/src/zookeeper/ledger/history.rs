@@ -31,7 +31,7 @@ impl History {
     /// The maximum size of all records, in bytes: half of ZooKeeper's default limit for a znode.
     pub const MAX_BYTES: usize = 512 << 10;
     /// The maximum length of a text field in a record, in bytes.
-    pub const MAX_TEXT_BYTES: usize = 2 << 10;
+    pub(crate) const MAX_TEXT_BYTES: usize = 2 << 10;
 
     /// Parses the data of the znode. Lines that cannot be parsed are kept, because a newer release
     /// may have written them.

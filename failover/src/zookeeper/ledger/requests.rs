@@ -46,7 +46,7 @@ impl LedgerError {
 
     /// Whether ZooKeeper was unreachable, in which case the request can be retried in a later
     /// session.
-    pub fn is_lost_contact(&self) -> bool {
+    pub(crate) fn is_lost_contact(&self) -> bool {
         use LockError::{ConnectionLoss, SessionExpired};
         matches!(self, Self::Znode { source: ConnectionLoss | SessionExpired, .. })
     }

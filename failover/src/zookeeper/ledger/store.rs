@@ -264,7 +264,10 @@ impl ZooKeeperLedger {
 
     /// Records why and when the active NameNode failed, for the record of the next failover. `None`
     /// means that the NameNode is healthy again.
-    pub async fn note_failure(&self, failure: Option<NameNodeFailure>) -> Result<(), LedgerError> {
+    pub(crate) async fn note_failure(
+        &self,
+        failure: Option<NameNodeFailure>,
+    ) -> Result<(), LedgerError> {
         match failure {
             Some(failure) => self.put(&self.failed_path, &failure).await,
             None => self.remove(&self.failed_path).await.map(drop),

@@ -68,7 +68,7 @@ impl EditsReader {
 
     /// Returns the number of transactions and the edit log, which is a header followed by the
     /// operations. The log is empty if no transaction was read.
-    pub fn into_log(self) -> (u32, Vec<u8>) {
+    pub(crate) fn into_log(self) -> (u32, Vec<u8>) {
         (self.count, self.log)
     }
 

@@ -73,7 +73,7 @@ impl OpenSegment {
 
     /// Returns the last transaction written or, if the segment is empty, the transaction before the
     /// segment.
-    pub fn written_up_to(&self) -> TxId {
+    pub(crate) fn written_up_to(&self) -> TxId {
         self.next_txid().previous()
     }
 }

@@ -144,7 +144,7 @@ impl Filter {
     }
 
     /// Returns the callers admitted while the KDC is unavailable.
-    pub fn known_callers(&self) -> Option<&Arc<KnownCallers>> {
+    pub(crate) fn known_callers(&self) -> Option<&Arc<KnownCallers>> {
         self.known.as_ref()
     }
 

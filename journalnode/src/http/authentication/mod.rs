@@ -59,7 +59,7 @@ impl Spnego {
 
     /// Accepts tickets for every `HTTP/` principal in the keytab, whichever name a client uses for
     /// this host. Fails if the keytab has no such principal.
-    pub fn with_all_keys(keytab: &Path, names: AuthToLocal) -> Result<Self, KerberosError> {
+    pub(crate) fn with_all_keys(keytab: &Path, names: AuthToLocal) -> Result<Self, KerberosError> {
         Ok(Self { acceptor: Acceptor::of_service(WEB_SERVICE, keytab, Mech::Spnego)?, names })
     }
 }

@@ -259,7 +259,7 @@ impl Problem {
     }
 
     /// Whether a write in progress could explain this problem.
-    pub fn is_explained_by_writer(&self) -> bool {
+    pub(crate) fn is_explained_by_writer(&self) -> bool {
         matches!(self, Self::NothingWritten | Self::TornTail { .. } | Self::StrayPadding { .. })
     }
 
@@ -447,7 +447,7 @@ impl Finding {
 
     /// Lowers the severity if a process may be writing to the end of the file.
     #[must_use]
-    pub fn while_written(mut self, written: bool) -> Self {
+    pub(crate) fn while_written(mut self, written: bool) -> Self {
         if written && self.problem.is_explained_by_writer() {
             self.severity = Severity::Note;
         }

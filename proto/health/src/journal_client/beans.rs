@@ -18,7 +18,7 @@ impl JournalBeans {
     pub(super) const PATH: &str = "/jmx?qry=Hadoop:service=JournalNode,name=Journal*";
 
     /// Returns the beans of a journal; `None` if the page has none.
-    pub fn in_page(page: &[u8], journal: &str) -> Option<Self> {
+    pub(crate) fn in_page(page: &[u8], journal: &str) -> Option<Self> {
         let page: Value = serde_json::from_slice(page).ok()?;
         let beans = page.get("beans")?.as_array()?;
         let named = |name: &str| {
@@ -51,7 +51,7 @@ impl JournalBeans {
 
     /// Returns a percentile of the sync latency, in microseconds; `None` if nothing was synced in
     /// the last minute.
-    pub fn sync_micros(&self, percentile: u8) -> Option<u64> {
+    pub(crate) fn sync_micros(&self, percentile: u8) -> Option<u64> {
         let has_synced = self.number("Syncs60sNumOps") != Some(0);
         let time = self.number(&format!("Syncs60s{percentile}thPercentileLatencyMicros"));
         time.filter(|_| has_synced)

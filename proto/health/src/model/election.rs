@@ -108,7 +108,7 @@ pub struct OngoingFailover {
 impl OngoingFailover {
     /// Returns the time at which `transitionToActive` was sent, or `None` if it has not been sent
     /// yet.
-    pub fn transition_began_ms(&self) -> Option<u64> {
+    pub(crate) fn transition_began_ms(&self) -> Option<u64> {
         let Phases { lock_ms, fence_ms, breadcrumb_ms, .. } = self.phases;
         Some(
             [lock_ms?, fence_ms?, breadcrumb_ms?]

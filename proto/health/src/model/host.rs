@@ -164,7 +164,7 @@ impl HostFaults {
 
     /// Returns an error if a majority of the web servers is unreachable. A NameNode downloads a
     /// segment only from the first majority that lists it.
-    pub fn download_error(&self) -> Option<&Text> {
+    pub(crate) fn download_error(&self) -> Option<&Text> {
         let first = self.with_result(AccessResult::NoDownload).next()?;
         self.has_majority(AccessResult::NoDownload).then_some(&first.error)
     }

@@ -166,7 +166,7 @@ pub enum Standing {
 
 impl Standing {
     /// Parses the name that is used in reports and JMX beans.
-    pub fn from_name(name: &str) -> Option<Self> {
+    pub(crate) fn from_name(name: &str) -> Option<Self> {
         let all = [Self::InSync, Self::Idle, Self::AwaitingWriter, Self::Excluded];
         all.into_iter().find(|standing| standing.to_string() == name)
     }
@@ -364,7 +364,7 @@ impl JournalInfo {
     }
 
     /// Like [`Self::compare`], for nodes that were polled again after `newest` had been determined.
-    pub fn compare_with(
+    pub(crate) fn compare_with(
         mut nodes: Vec<JournalNodeInfo>,
         committed_txid: Option<u64>,
         newest: LogEnd,
@@ -475,7 +475,7 @@ impl JournalInfo {
     }
 
     /// Returns the highest transaction that is currently stored on a majority of the nodes.
-    pub fn majority_txid(&self) -> Option<u64> {
+    pub(crate) fn majority_txid(&self) -> Option<u64> {
         majority_txid(&self.nodes)
     }
 
@@ -555,7 +555,7 @@ impl LogEnd {
     }
 
     /// Whether a node has the latest writer's last edit. Values that are unknown are not compared.
-    pub fn is_reached_by(self, node: &JournalNodeInfo) -> bool {
+    pub(crate) fn is_reached_by(self, node: &JournalNodeInfo) -> bool {
         let is_behind = |own: Option<u64>, newest| own.is_some() && own < newest;
         !is_behind(node.promised_epoch, self.epoch)
             && !is_behind(node.last_txid.filter(|_| !node.is_txid_cached), self.txid)

@@ -155,13 +155,13 @@ impl NameNodeInfo {
     }
 
     /// Whether the DataNodes may not have found the NameNode yet.
-    pub fn has_just_started(&self) -> bool {
+    pub(crate) fn has_just_started(&self) -> bool {
         self.known_progress().uptime_ms.is_some_and(|ms| ms < REGISTRATION_TIMEOUT_MS)
     }
 
     /// Returns the DataNodes that report to `other`, but not to this NameNode. A NameNode in safe
     /// mode is known to wait for its DataNodes.
-    pub fn missing_datanodes<'a>(&self, other: &'a Self) -> Vec<&'a Text> {
+    pub(crate) fn missing_datanodes<'a>(&self, other: &'a Self) -> Vec<&'a Text> {
         let datanodes = |node: &'a Self| node.facts()?.datanodes.as_ref();
         let own = self.facts().and_then(|facts| facts.datanodes.as_ref());
         let Some(own) = own.filter(|_| self.known_safe_mode().is_none()) else { return Vec::new() };
@@ -174,14 +174,14 @@ impl NameNodeInfo {
 
     /// Whether the directory that the controller sees has another namespace than the running
     /// process.
-    pub fn has_replaced_directory(&self) -> bool {
+    pub(crate) fn has_replaced_directory(&self) -> bool {
         let stored = self.controller.host_faults.namespace.as_ref();
         let stored = stored.and_then(|stored| stored.block_pool_id.as_ref());
         stored.zip(self.known_progress().block_pool_id).is_some_and(|(stored, own)| *stored != own)
     }
 
     /// Drops the refusals of a namespace that the running NameNode does not use.
-    pub fn discount_replaced_directory(&mut self) {
+    pub(crate) fn discount_replaced_directory(&mut self) {
         if self.has_replaced_directory() {
             let results = self.controller.host_faults.journalnodes.iter_mut();
             for access in results.filter(|access| access.result == AccessResult::OtherNamespace) {
@@ -191,7 +191,7 @@ impl NameNodeInfo {
     }
 
     /// Returns all symptoms of a NameNode stall, including unconfirmed ones.
-    pub fn stall_signs(&self) -> impl Iterator<Item = Stall> {
+    pub(crate) fn stall_signs(&self) -> impl Iterator<Item = Stall> {
         let no_reply = match self.service_check {
             Ok(ServiceCheck::Waiting { for_ms }) => Some(Stall::no_reply(for_ms)),
             _ => None,
@@ -327,11 +327,11 @@ pub enum StallSign {
 
 impl Stall {
     /// Five seconds, which is also Hadoop's threshold for warning about a long-held lock.
-    pub const NO_REPLY_THRESHOLD_MS: u64 = 5000;
+    pub(crate) const NO_REPLY_THRESHOLD_MS: u64 = 5000;
 
     /// The longest response time of a NameNode that is merely slow. This is Hadoop's default
     /// timeout for a health check.
-    pub const SLOW_REPLY_TIMEOUT_MS: u64 = 45_000;
+    pub(crate) const SLOW_REPLY_TIMEOUT_MS: u64 = 45_000;
 
     fn no_reply(duration_ms: u64) -> Self {
         Self { sign: StallSign::NoReply, duration_ms, threshold_ms: Self::NO_REPLY_THRESHOLD_MS }
@@ -492,7 +492,7 @@ pub enum SelfFencing {
 impl SelfFencing {
     /// Builds the state from the `self_fencing` and `self_fencing_error` fields of a controller's
     /// report.
-    pub fn from_report(works: Option<bool>, error: Option<Text>) -> Option<Self> {
+    pub(crate) fn from_report(works: Option<bool>, error: Option<Text>) -> Option<Self> {
         works.map(|works| if works { Self::On } else { Self::Off(error) })
     }
 }

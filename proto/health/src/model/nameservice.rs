@@ -100,7 +100,7 @@ impl NameserviceInfo {
     }
 
     /// Whether there is at least one standby, and every standby fails its health check.
-    pub fn is_every_standby_unhealthy(&self) -> bool {
+    pub(crate) fn is_every_standby_unhealthy(&self) -> bool {
         let mut standbys =
             self.namenodes.iter().filter(|node| node.is(NameNodeState::Standby)).peekable();
         standbys.peek().is_some()
@@ -136,7 +136,7 @@ impl NameserviceInfo {
     }
 
     /// Returns the last transaction of the newest fsimage, if every NameNode's fsimage is known.
-    pub fn newest_image_txid(&self) -> Option<u64> {
+    pub(crate) fn newest_image_txid(&self) -> Option<u64> {
         let images = self.namenodes.iter().map(|node| node.controller.host_faults.image_txid());
         images.collect::<Option<Vec<_>>>()?.into_iter().max()
     }
@@ -150,7 +150,7 @@ impl NameserviceInfo {
     }
 
     /// Returns the delay of a standby or an observer that does not follow the edit log.
-    pub fn tailing_delay(&self, node: &NameNodeInfo, now_ms: u64) -> Option<TailingDelay> {
+    pub(crate) fn tailing_delay(&self, node: &NameNodeInfo, now_ms: u64) -> Option<TailingDelay> {
         if !node.is(NameNodeState::Standby) && !node.is(NameNodeState::Observer) {
             return None;
         }
@@ -178,7 +178,7 @@ impl NameserviceInfo {
     }
 
     /// Whether a NameNode has been active for long enough to have served a request for a roll.
-    pub fn could_roll(&self, now_ms: u64) -> bool {
+    pub(crate) fn could_roll(&self, now_ms: u64) -> bool {
         self.active().is_some_and(|active| {
             let since_ms = active.known_progress().since_ms.unwrap_or(0);
             active.known_safe_mode().is_none()

@@ -68,7 +68,7 @@ impl TailingPolicy {
 
     /// Whether a NameNode has loaded nothing for so long that it must have missed one of the rolls
     /// that it requests itself.
-    pub fn has_missed_roll(self, progress: &NameNodeProgress) -> bool {
+    pub(crate) fn has_missed_roll(self, progress: &NameNodeProgress) -> bool {
         let limit_ms = self.roll_period_ms.map(|period| period.saturating_add(self.tolerance_ms()));
         limit_ms.is_some() && progress.idle_ms > limit_ms
     }

@@ -48,11 +48,6 @@ impl JournalReport {
     /// The method of `QJournalProtocol` and `InterQJournalProtocol` that returns the report.
     /// Hadoop's JournalNode does not have it.
     pub const METHOD: &'static str = "getJournalReport";
-
-    /// Whether the last transaction of the node is lower than `committed_txid`.
-    pub fn is_behind(&self, committed_txid: u64) -> bool {
-        self.node.last_txid.is_some_and(|last| last < committed_txid)
-    }
 }
 
 #[cfg(test)]

@@ -50,7 +50,7 @@ pub(super) struct PolledController {
 impl ControllerPoller {
     /// The request for the nameservices whose metrics a controller can export, beginning with its
     /// own. The controller calls no other server for the reply.
-    pub const EXPORTS_REQUEST: &str = "exports";
+    pub(crate) const EXPORTS_REQUEST: &str = "exports";
 
     /// A second name for `EXPORTS_REQUEST`. Release 0.1.6 sends both names.
     const SCRAPED_EXPORTS_REQUEST: &str = "scraped-exports";

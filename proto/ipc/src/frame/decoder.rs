@@ -96,7 +96,7 @@ impl FrameDecoder {
     }
 
     /// Reads once from a blocking source, and returns the number of bytes read.
-    pub fn read_from(&mut self, source: &mut impl Read) -> io::Result<usize> {
+    pub(crate) fn read_from(&mut self, source: &mut impl Read) -> io::Result<usize> {
         let mut room = self.room();
         let most = room.remaining_mut().min(READ_BYTES);
         let buffer = room.get_mut();
@@ -117,7 +117,7 @@ impl FrameDecoder {
 
     /// Takes the connection preamble once all seven bytes have arrived. Call this only before the
     /// first frame.
-    pub fn take_preamble<const N: usize>(&mut self) -> Option<[u8; N]> {
+    pub(crate) fn take_preamble<const N: usize>(&mut self) -> Option<[u8; N]> {
         let bytes = *self.inbox.first_chunk::<N>()?;
         self.inbox.advance(N);
         Some(bytes)

@@ -13,7 +13,7 @@ pub use decoder::{FIRST_RESERVE_BYTES, FrameDecoder, FrameError, INBOX_BYTES};
 pub use preamble::{AuthProtocol, PREAMBLE_BYTES, Preamble, http_refusal, old_version_refusal};
 
 /// The RPC version this crate speaks.
-pub const RPC_VERSION: u8 = 9;
+pub(crate) const RPC_VERSION: u8 = 9;
 
 /// Longest varint that can hold a 32-bit length.
 const MAX_LENGTH_VARINT_BYTES: usize = 5;
@@ -40,7 +40,7 @@ pub fn split_delimited(packet: &mut Bytes) -> Option<Bytes> {
 }
 
 /// Returns the encoded length of a message, including its delimiter.
-pub fn delimited_len(message: &impl Message) -> usize {
+pub(crate) fn delimited_len(message: &impl Message) -> usize {
     let length = message.encoded_len();
     prost::length_delimiter_len(length) + length
 }

@@ -57,12 +57,12 @@ impl Preamble {
 
     /// Returns the preamble for SIMPLE authentication: service class 0 and no authentication
     /// protocol.
-    pub fn simple_client() -> [u8; PREAMBLE_BYTES] {
+    pub(crate) fn simple_client() -> [u8; PREAMBLE_BYTES] {
         Self::client(AUTH_NONE)
     }
 
     /// The preamble of a client that authenticates with SASL.
-    pub fn sasl_client() -> [u8; PREAMBLE_BYTES] {
+    pub(crate) fn sasl_client() -> [u8; PREAMBLE_BYTES] {
         Self::client(AUTH_SASL)
     }
 

@@ -58,13 +58,6 @@ pub async fn connect_within(limit: Duration, host: &str, port: u16) -> io::Resul
     Destination::look_up(host, port).await?.connect(limit).await
 }
 
-/// Like [`connect`], but uses an address of `own_name` as the source if this host has one. Servers
-/// in a secure cluster compare a client's address with the host in its principal. Source:
-/// `Client.setupConnection`.
-pub async fn connect_as(own_name: &str, host: &str, port: u16) -> io::Result<TcpStream> {
-    Destination::look_up_as(own_name, host, port).await?.connect(NO_TIMEOUT).await
-}
-
 /// Returns the addresses of `host`, at least one.
 pub async fn resolve(host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
     Ok(Destination::look_up(host, port).await?.addresses().to_vec())

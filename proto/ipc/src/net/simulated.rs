@@ -196,7 +196,7 @@ impl TcpStream {
     }
 
     /// Splits the connection into a read half and a write half.
-    pub fn into_split(self) -> (OwnedReadHalf, OwnedWriteHalf) {
+    pub(crate) fn into_split(self) -> (OwnedReadHalf, OwnedWriteHalf) {
         match self.socket {
             Either::Left(stream) => {
                 let (reader, writer) = stream.into_split();

@@ -44,8 +44,9 @@ async fn a_connection_binds_to_the_address_of_its_principals_host() {
         ("no-such-host.invalid", "127.0.0.1"),
     ];
     for (own_name, expected) in rows {
-        let (stream, accepted) =
-            tokio::join!(connect_as(own_name, "127.0.0.1", address.port()), listener.accept());
+        let destination =
+            Destination::look_up_as(own_name, "127.0.0.1", address.port()).await.unwrap();
+        let (stream, accepted) = tokio::join!(destination.connect(NO_TIMEOUT), listener.accept());
         let from = accepted.unwrap().1.ip().to_string();
         assert_eq!((from.as_str(), stream.is_ok()), (expected, true), "{own_name}");
     }

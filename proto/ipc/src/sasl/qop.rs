@@ -148,7 +148,7 @@ impl SecurityLayerChoice {
     }
 
     /// Checks that the client asks to act only as itself.
-    pub fn check_authorization_id(&self, user: &str) -> Result<(), SaslError> {
+    pub(crate) fn check_authorization_id(&self, user: &str) -> Result<(), SaslError> {
         match &self.authorization_id {
             Some(wanted) if wanted != user => {
                 Err(SaslError::sasl(format!("{user} is not authorized to connect as {wanted}")))

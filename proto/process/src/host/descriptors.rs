@@ -13,7 +13,7 @@ use tracing::warn;
 pub const RPC_PART: u64 = 4;
 
 /// Each non-RPC port may use a sixteenth of the file descriptors for its connections.
-pub const OTHER_PART: u64 = 16;
+pub(crate) const OTHER_PART: u64 = 16;
 
 /// Returns the connection limit: the file descriptor limit divided by `parts`.
 pub fn connections_in(parts: u64) -> usize {

@@ -25,7 +25,7 @@ impl Deadline {
     }
 
     /// Returns the latest time at which the deadline must be checked again.
-    pub fn wake_at(&self) -> Duration {
+    pub(crate) fn wake_at(&self) -> Duration {
         self.wake_at
     }
 

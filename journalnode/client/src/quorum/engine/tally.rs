@@ -28,7 +28,7 @@ impl<T> Tally<T> {
     }
 
     /// Creates a tally that requires all `nodes` to succeed.
-    pub fn all_of(nodes: usize) -> Self {
+    pub(crate) fn all_of(nodes: usize) -> Self {
         Self::needing(nodes, nodes)
     }
 
@@ -160,7 +160,7 @@ impl NodeFailure {
     }
 
     /// Whether the node detected a violated invariant.
-    pub fn is_assertion(&self) -> bool {
+    pub(crate) fn is_assertion(&self) -> bool {
         matches!(self, Self::Refused { class, .. } if class == ASSERTION)
     }
 }

@@ -103,14 +103,14 @@ impl EditsCache {
 
     /// Clears the cache if it holds `txid` or a later transaction, which the log no longer
     /// contains.
-    pub fn forget_from(&mut self, txid: TxId) {
+    pub(crate) fn forget_from(&mut self, txid: TxId) {
         if self.blocks.back().is_some_and(|newest| newest.last >= txid) {
             self.clear(None);
         }
     }
 
     /// Returns a header followed by at most `max` transactions, starting exactly at `since`.
-    pub fn retrieve(&self, since: TxId, max: u32) -> Result<CachedEdits, CacheMiss> {
+    pub(crate) fn retrieve(&self, since: TxId, max: u32) -> Result<CachedEdits, CacheMiss> {
         let (Some(oldest), Some(newest), Some(version)) =
             (self.blocks.front(), self.blocks.back(), self.layout_version)
         else {

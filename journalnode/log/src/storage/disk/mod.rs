@@ -118,7 +118,7 @@ impl DiskError {
     }
 
     /// Whether the target exists already.
-    pub fn is_already_exists(&self) -> bool {
+    pub(crate) fn is_already_exists(&self) -> bool {
         self.source.kind() == io::ErrorKind::AlreadyExists
     }
 }

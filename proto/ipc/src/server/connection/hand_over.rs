@@ -48,7 +48,7 @@ impl Connection {
     }
 
     /// Like `carry`, but also exports the SASL protection of the connection, if any.
-    pub fn carry_all(&self) -> Option<(ConnectionState, Option<CarriedProtection>)> {
+    pub(crate) fn carry_all(&self) -> Option<(ConnectionState, Option<CarriedProtection>)> {
         let carried = self.carry_plain()?;
         let Some(unwrapper) = &self.unwrapper else { return Some((carried, None)) };
         match unwrapper.carry() {

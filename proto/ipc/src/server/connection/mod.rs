@@ -95,7 +95,7 @@ impl Connection {
     }
 
     /// Reads once from a blocking source, and returns the number of bytes read.
-    pub fn read_from(&mut self, source: &mut impl Read) -> io::Result<usize> {
+    pub(crate) fn read_from(&mut self, source: &mut impl Read) -> io::Result<usize> {
         self.packets.read_from(source)
     }
 
@@ -137,7 +137,7 @@ impl Connection {
     }
 
     /// Whether any actions are queued.
-    pub fn has_actions(&self) -> bool {
+    pub(crate) fn has_actions(&self) -> bool {
         !self.actions.is_empty()
     }
 
