@@ -227,7 +227,7 @@ impl ZooKeeperSession {
 
     /// Ends the session and releases the lock at once, if the ensemble can be reached.
     pub async fn close(&self) {
-        self.client().close().await
+        self.client().close().await;
     }
 }
 

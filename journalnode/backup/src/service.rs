@@ -197,7 +197,7 @@ async fn keep_taking_snapshots(
                 warn!(target: crate::LOG_TARGET, "{failure}; retrying");
             }
             None if earlier_failure.is_some() => {
-                info!(target: crate::LOG_TARGET, "snapshots are being created again")
+                info!(target: crate::LOG_TARGET, "snapshots are being created again");
             }
             _ => {}
         }

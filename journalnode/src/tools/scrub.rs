@@ -71,7 +71,7 @@ impl ScrubArgs {
         while let Some(answer) = events.message().await.map_err(interrupted)? {
             match answer.event {
                 Some(Event::Progress(so_far)) => {
-                    progress.scrubbed(so_far.segments, so_far.segments_to_check, so_far.bytes)
+                    progress.scrubbed(so_far.segments, so_far.segments_to_check, so_far.bytes);
                 }
                 Some(Event::Finding(finding)) => {
                     progress.clear();

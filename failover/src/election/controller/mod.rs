@@ -254,7 +254,7 @@ impl Controller {
                 self.lock_taken_over(result);
             }
             Answer::Actives(found) if self.elector.create() == Some(call) => {
-                self.restore_lock(found)
+                self.restore_lock(found);
             }
             Answer::LockOwner(result) if self.elector.stat() == Some(call) => {
                 self.lock_owner(result);

@@ -203,7 +203,7 @@ impl Sim {
         for command in output.commands {
             match command {
                 Command::Call(call, Call::Survey(_)) if !self.has_manual_surveys => {
-                    surveys.push(call)
+                    surveys.push(call);
                 }
                 command => self.note(command),
             }

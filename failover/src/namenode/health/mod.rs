@@ -76,7 +76,7 @@ impl HealthMonitor {
         settings: HealthSettings,
     ) -> (Self, mpsc::Receiver<HealthReport>) {
         let (reports, receiver) = mpsc::channel(MAX_WAITING_REPORTS);
-        let watch = HealthWatch::new(settings.clone());
+        let watch = HealthWatch::new(settings);
         let monitor = Self {
             namenode,
             settings,

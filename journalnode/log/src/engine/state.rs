@@ -235,7 +235,7 @@ impl State {
             }
             Effect::DeletePaxos(_) | Effect::WritePaxos(_) | Effect::FinalizeUpgrade => {}
             Effect::Purge { .. } | Effect::PreUpgrade => {
-                self.relist(reloaded(outcome).segments.into())
+                self.relist(reloaded(outcome).segments.into());
             }
             Effect::Discard { from } => {
                 self.relist(reloaded(outcome).segments.into());

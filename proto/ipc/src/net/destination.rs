@@ -45,7 +45,8 @@ impl Destination {
     }
 
     /// Like `look_up`, but connections use an address of `own_name` as their source, if this host
-    /// has such an address.
+    /// has such an address. Servers in a secure cluster compare a client's address with the host in
+    /// its principal. Source: `Client.setupConnection`.
     pub(crate) async fn look_up_as(own_name: &str, host: &str, port: u16) -> io::Result<Self> {
         let (own, there) = tokio::join!(Self::look_up(own_name, 0), Self::look_up(host, port));
         let own = own.map(|own| own.addresses.iter().map(SocketAddr::ip).collect());

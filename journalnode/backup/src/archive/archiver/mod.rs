@@ -167,7 +167,7 @@ impl Archiver {
             match cleaned {
                 Err(error) if self.options.is_once && copied.is_ok() => return Err(error),
                 Err(error) => {
-                    warn!(target: crate::LOG_TARGET, "cannot delete old backups: {error:#}")
+                    warn!(target: crate::LOG_TARGET, "cannot delete old backups: {error:#}");
                 }
                 Ok(()) => {}
             }
