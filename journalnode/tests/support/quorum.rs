@@ -28,6 +28,14 @@ impl Quorum {
         quorum
     }
 
+    /// Starts a stopped node again at the RPC address that it had.
+    pub fn start_again(&mut self, node: usize, rpc: std::net::SocketAddr) {
+        let mut command = self.configs[node].command();
+        command.args(["-D", &format!("dfs.journalnode.rpc-address={rpc}")]);
+        self.nodes[node] = Some(Node::start(command));
+        self.writers[node] = RpcWriter::connect(rpc, "j");
+    }
+
     /// Formats the given nodes, and then obtains their promises of epoch 1.
     pub fn format(&mut self, which: &[usize]) {
         self.on_nodes(which, RpcWriter::format);

@@ -3,6 +3,7 @@ use serde_json::{Value, json};
 
 use super::live::{LiveTool, Ran, tool};
 use super::quorum::{ALL, Quorum};
+use super::support::{ConfigDir, Node};
 
 fn txids(ran: &Ran) -> Vec<i64> {
     ran.json_lines().iter().map(|line| line["txid"].as_i64().unwrap()).collect()
@@ -101,12 +102,30 @@ fn a_quorum_that_is_lost_is_waited_for() {
     let (config, uri) = (quorum.config(), quorum.uri());
     let mut tail = LiveTool::start(["tail", "--config", &config, "-D", &uri, "--since", "3"]);
     assert_eq!(tail.next()["txid"], 3);
+    let rpc = quorum.nodes[1].as_ref().unwrap().rpc;
     for node in [1, 2] {
         quorum.nodes[node].take().unwrap().stop(Signal::KILL);
     }
     assert!(tail.next_output().contains("retrying"));
+    quorum.start_again(1, rpc);
+    quorum.segment(&[0, 1], 4, 6);
+    assert_eq!([tail.next(), tail.next(), tail.next()].map(|line| line["txid"].clone()), [4, 5, 6]);
     tail.signal(Signal::INT);
     assert_eq!(tail.end().0, Some(0));
+}
+
+#[test]
+fn a_refused_user_is_told_which_principal_is_needed() {
+    let config = ConfigDir::new(&[("hadoop.security.authorization", "true")]);
+    let acl = "<name>security.qjournal.service.protocol.acl</name><value>another</value>";
+    let policy = format!("<configuration><property>{acl}</property></configuration>");
+    std::fs::write(config.path().join("hadoop-policy.xml"), policy).unwrap();
+    let node = Node::start(config.command());
+    let uri = format!("dfs.namenode.shared.edits.dir=qjournal://{}/j", node.rpc);
+    for arguments in [vec!["tail", "-D", &uri], vec!["tail", "-D", &uri, "--from-start"]] {
+        let ran = tool(arguments);
+        assert!(ran.status == 2 && ran.err.contains("only to the NameNode's principal"), "{ran:?}");
+    }
 }
 
 #[test]

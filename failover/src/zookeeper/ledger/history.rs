@@ -279,6 +279,19 @@ mod tests {
     }
 
     #[test]
+    fn a_stored_fencing_command_is_not_shown() {
+        let command = "shell(/off -P hush) (2 ms)".to_owned();
+        let old = FailoverRecord {
+            outcome: Outcome::Failed(command.clone()),
+            fencing: Some(command),
+            ..record(1)
+        };
+        let read = History::read(&serde_json::to_vec(&old).unwrap()).latest_first();
+        assert_eq!(read[0].fencing.as_deref(), Some("shell(/off …)"));
+        assert_eq!(read[0].outcome, Outcome::Failed("shell(/off …)".to_owned()));
+    }
+
+    #[test]
     fn an_attempt_is_stored_once_even_if_a_retry_knows_its_cause() {
         let mut history = History::default();
         assert!(history.add(record(1)));
