@@ -375,6 +375,8 @@ impl Controller {
 
 impl Controller {
     pub(super) fn open_session(&mut self) {
+        // A second session would replace this session, which could then hold the lock for ever.
+        self.out.cancel_timer(Timer::Reopen);
         let no = self.out.open_session();
         self.elector.session = Some(Session { no, open: None });
     }

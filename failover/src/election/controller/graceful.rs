@@ -54,7 +54,6 @@ impl Controller {
         self.graceful = Some(Graceful { requests: vec![request], phase, asked, attempt: None });
         self.out.set_timer(Timer::Graceful, self.out.now.after(self.failover_phase_timeout()));
         if self.elector.session.is_none() {
-            self.out.cancel_timer(Timer::Reopen);
             self.open_session();
         }
         self.failover_may_read();

@@ -348,6 +348,15 @@ fn a_namenode_that_stayed_active_gets_its_lock_back_at_once_however_often_zookee
 }
 
 #[test]
+fn a_paused_active_that_joins_again_opens_only_one_session() {
+    let mut sim = Sim::active();
+    sim.pauses().on(Event::Health(Health::Unhealthy));
+    sim.session(SessionEvent::Expired).not_opened();
+    sim.on(Event::Health(Health::Healthy)).opened();
+    sim.fires(Timer::Reopen, seconds(1)).does([]);
+}
+
+#[test]
 fn a_paused_node_that_loses_its_session_reads_when_the_pause_ends() {
     let pause = || Event::Pause { caller: "root".to_owned() };
     let mut sim = Sim::standby();
