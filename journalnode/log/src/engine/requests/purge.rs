@@ -35,7 +35,7 @@ pub fn discard_segments(state: &State, from: TxId) -> Decision<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::engine::fixture::{Given, decided, file, info, tail};
+    use crate::engine::fixture::{Given, decided, file, info};
     use crate::types::TxId;
 
     fn purge(min_to_keep: i64) -> PurgeLogs {
@@ -130,7 +130,7 @@ mod tests {
             .answers(())
             .leaves(|state| {
                 state.open = None;
-                state.remember_tail(file(5, None), tail(9));
+                state.relist(state.segments.clone());
                 state.committed_txid = Some(TxId(4));
                 state.highest_written = TxId(4);
             });

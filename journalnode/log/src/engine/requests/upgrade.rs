@@ -117,7 +117,7 @@ fn not_empty(draft: &Draft<'_>) -> Refusal {
 mod tests {
     use super::*;
     use crate::engine::Answer;
-    use crate::engine::fixture::{Given, decided, file, namespace, storage, tail};
+    use crate::engine::fixture::{Given, decided, file, namespace, storage};
     use crate::types::{Epoch, LayoutVersion, StorageInfo, TxId};
 
     fn versions(previous: Option<StorageInfo>, current: Option<StorageInfo>) -> Facts {
@@ -144,7 +144,7 @@ mod tests {
             .answers(())
             .leaves(|state| {
                 state.open = None;
-                state.remember_tail(file(5, None), tail(9));
+                state.relist(state.segments.clone());
             });
     }
 
@@ -195,7 +195,8 @@ mod tests {
             .answers(())
             .leaves(|state| {
                 state.open = None;
-                state.remember_tail(file(5, None), tail(9));
+                state.relist(state.segments.clone());
+                state.highest_written = TxId(0);
             });
     }
 
