@@ -106,7 +106,10 @@ fn endpoint(node: &HostPort, tls: Option<&TlsFiles>) -> Result<Endpoint, Inspect
     let Some(files) = tls else { return Ok(endpoint) };
     let Pem { identity, authorities } = Pem::read(files)?;
     let tls = ClientTlsConfig::new().identity(identity).ca_certificate(authorities);
-    endpoint.tls_config(tls).map_err(failed)
+    endpoint.tls_config(tls).map_err(|error| InspectClientError::Tls {
+        node: node.clone(),
+        reason: root_cause(&error).to_string(),
+    })
 }
 
 /// An error of the inspection client, with advice for the operator.
@@ -180,8 +183,7 @@ impl InspectClientError {
         let node = node.clone();
         let reason = root_cause(error).to_string();
         let causes = || successors(Some(error), |&error| error.source());
-        let kind = causes().find_map(|cause| Some(cause.downcast_ref::<io::Error>()?.kind()));
-        match kind {
+        match causes().find_map(io_kind) {
             Some(io::ErrorKind::ConnectionRefused) => Self::NobodyListens { node },
             Some(io::ErrorKind::BrokenPipe | io::ErrorKind::ConnectionReset) => {
                 Self::HungUp { node, reason }
@@ -204,6 +206,12 @@ impl InspectClientError {
             _ => Self::Refused { node, reason: status.message().to_owned() },
         }
     }
+}
+
+/// An `h2::Error` does not name its I/O error as its source.
+fn io_kind(error: &(dyn Error + 'static)) -> Option<io::ErrorKind> {
+    let inner = error.downcast_ref::<h2::Error>().and_then(h2::Error::get_io);
+    inner.or_else(|| error.downcast_ref()).map(io::Error::kind)
 }
 
 /// Whether the node has closed the connection. If it requires TLS, its alert reads as an HTTP/2 frame

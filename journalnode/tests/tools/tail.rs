@@ -115,6 +115,20 @@ fn a_quorum_that_is_lost_is_waited_for() {
 }
 
 #[test]
+fn a_node_that_dies_is_reported_as_having_closed_the_connection() {
+    let mut quorum = Quorum::formatted(&[]);
+    quorum.segment(&ALL, 1, 3);
+    let (config, node) = (quorum.config(), quorum.inspect(0));
+    let mut tail = LiveTool::start(["tail", "--config", &config, "--node", &node, "--since", "3"]);
+    assert_eq!(tail.next()["txid"], 3);
+    quorum.nodes[0].take().unwrap().stop(Signal::KILL);
+    let message = tail.next_output();
+    assert!(message.contains("closed the connection"), "{message}");
+    tail.signal(Signal::INT);
+    tail.end();
+}
+
+#[test]
 fn a_refused_user_is_told_which_principal_is_needed() {
     let config = ConfigDir::new(&[("hadoop.security.authorization", "true")]);
     let acl = "<name>security.qjournal.service.protocol.acl</name><value>another</value>";
