@@ -3,7 +3,7 @@
 use anyhow::{Context, Result, ensure};
 use failover::types::NameNodeId;
 use failover::zookeeper::ledger::{
-    Confirmation, FailoverRecord, History, LedgerError, Outcome, Paused, Phases, Standing,
+    Confirmation, FailoverRecord, History, LedgerError, OperatorRequests, Outcome, Pause, Phases,
 };
 use failover::zookeeper::{LockError, ZooKeeperLock, ZooKeeperSession};
 use system_tests::zookeeper::ZooKeeperEnsemble;
@@ -27,8 +27,8 @@ pub(crate) fn failover(at_ms: u64) -> FailoverRecord {
     }
 }
 
-fn paused(why: &str) -> Paused {
-    Paused { by: "ann@nn01".to_owned(), at_ms: 1, why: why.to_owned() }
+fn paused(why: &str) -> Pause {
+    Pause { by: "ann@nn01".to_owned(), at_ms: 1, why: why.to_owned() }
 }
 
 /// Retries a request for as long as it fails with a connection loss.
@@ -98,7 +98,7 @@ pub(super) async fn a_pause_reaches_a_second_client_and_outlives_the_first(
 ) -> Result<()> {
     let controller = lock.open().await?;
     let ledger = controller.ledger();
-    let waiting = tokio::spawn(async move { ledger.changed(Standing::default()).await });
+    let waiting = tokio::spawn(async move { ledger.changed(OperatorRequests::default()).await });
     let tool = lock.open().await?;
     tool.ledger().pause(paused("disks")).await?;
     tool.close().await;
@@ -117,7 +117,7 @@ pub(super) async fn a_pause_reaches_a_second_client_and_outlives_the_first(
     ensure!(persist(resume).await? && !persist(resume).await?);
     let change = async || controller.ledger().changed(standing.clone()).await;
     let seen = timeout(EVENT_TIMEOUT, persist(change)).await??;
-    ensure!(seen == Standing::default(), "{seen:?}");
+    ensure!(seen == OperatorRequests::default(), "{seen:?}");
     Ok(())
 }
 

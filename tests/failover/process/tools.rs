@@ -1,6 +1,7 @@
 //! `zkfc-rs status`, `history`, `pause`, `resume` and `confirm-fenced` beside a real ensemble.
 
 use anyhow::{Context, Result, ensure};
+use failover::zookeeper::ZooKeeperSession;
 use failover::zookeeper::ledger::{FailoverRecord, Outcome};
 use serde_json::Value;
 use system_tests::process::WorkDir;

@@ -10,6 +10,4 @@ pub(crate) use compiler::compile_c;
 pub use daemon::{Daemon, run_to_end};
 pub use shared::{PortLease, Shared};
 pub use wait::{Launcher, start_time, wait_until};
-pub use work_dir::{
-    WorkDir, binary_of_commit, built_binary, cache_dir, released_binary, target_dir,
-};
+pub use work_dir::{WorkDir, built_binary, cache_dir, released_binary, target_dir};

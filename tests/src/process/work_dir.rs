@@ -91,14 +91,8 @@ pub fn built_binary(name: &str) -> Result<PathBuf> {
 
 /// Returns a binary of the latest release, which is built once per machine.
 pub fn released_binary(name: &str) -> Result<PathBuf> {
-    binary_of_commit(name, None)
-}
-
-/// Returns a binary of the release with the given commit; `None` selects the latest release.
-pub fn binary_of_commit(name: &str, commit: Option<&str>) -> Result<PathBuf> {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scripts/lib/release");
-    let output =
-        Command::new(script).arg("packages").args(commit).stderr(Stdio::inherit()).output()?;
+    let output = Command::new(script).arg("packages").stderr(Stdio::inherit()).output()?;
     ensure!(output.status.success(), "scripts/lib/release packages: {}", output.status);
     Ok(Path::new(String::from_utf8(output.stdout)?.trim()).join("root/usr/bin").join(name))
 }

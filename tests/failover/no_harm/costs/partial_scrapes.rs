@@ -8,9 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use rustix::process::Signal;
 use system_tests::hadoop::{Site, http_body};
-use system_tests::process::{
-    Daemon, PortLease, WorkDir, binary_of_commit, built_binary, wait_until,
-};
+use system_tests::process::{Daemon, PortLease, WorkDir, built_binary, wait_until};
 use system_tests::zookeeper::ZooKeeperServer;
 use test_support::namenode::FakeNameNode;
 use tokio::runtime::Runtime;
