@@ -40,7 +40,7 @@ documentation:
 # Compiles the crates' tests and the test targets that match TESTS. A single build keeps all cores busy.
 TESTS ?= *
 compile:
-	$(CARGO) test $(CRATES) --no-run --quiet --tests --test '$(TESTS)'
+	$(CARGO) test $(CRATES) --no-run --quiet --lib --bins --test '$(TESTS)'
 
 crates:
 	$(CARGO) test $(CRATES) --tests --quiet
