@@ -17,9 +17,6 @@ use crate::no_harm::fixture::WAIT_TIMEOUT;
 
 const ALL: [&str; 3] = ["ns1", "ns2", "ns3"];
 
-/// The only release whose controllers offer to export metrics even if nobody scrapes them.
-const RELEASE_0_1_5: &str = "84a3f39a";
-
 /// The time after which frequent scrapes have certainly begun to count.
 const SETTLING_TIME: Duration = Duration::from_secs(35);
 
