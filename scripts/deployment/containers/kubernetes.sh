@@ -1,7 +1,6 @@
 # shellcheck shell=bash
 # The scenarios for docs/examples/kubernetes.yaml.
 . scripts/deployment/containers/kubernetes-cluster.sh
-MANIFEST=docs/examples/kubernetes.yaml
 # A replaced pod must be in sync well within the default shutdown wait of 20 s.
 REPLACEMENT_TIMEOUT=15
 # A slower write has waited for fencing or for a DNS cache, which no planned operation should require.
