@@ -42,7 +42,7 @@ pub struct CarriedProtection {
 
 impl Connection {
     /// Returns the state that a successor process needs. Returns `None` if the connection is
-    /// closing, is in the middle of a negotiation, or has [wrapped](Self::carry_all) packets.
+    /// closing, is in the middle of a negotiation, or has wrapped packets.
     pub fn carry(&self) -> Option<ConnectionState> {
         self.carry_plain().filter(|_| self.unwrapper.is_none())
     }
