@@ -82,7 +82,9 @@ fn check(name: &str, faults: Faults) {
 }
 
 fn check_from(name: &str, start: World) {
-    let checker = Election { start }.checker().spawn_bfs().join();
+    // A bug can make the number of states infinite, so the search stops at the first violation.
+    let checker = Election { start }.checker().finish_when(stateright::HasDiscoveries::AnyFailures);
+    let checker = checker.spawn_bfs().join();
     println!(
         "{name}: {} states, {} unique, depth {}",
         checker.state_count(),
