@@ -41,13 +41,8 @@ pub struct CarriedProtection {
 }
 
 impl Connection {
-    /// Returns the state that a successor process needs. Returns `None` if the connection is
-    /// closing, is in the middle of a negotiation, or has wrapped packets.
-    pub fn carry(&self) -> Option<ConnectionState> {
-        self.carry_plain().filter(|_| self.unwrapper.is_none())
-    }
-
-    /// Like `carry`, but also exports the SASL protection of the connection, if any.
+    /// Returns the state that a successor process needs, with the SASL protection, if any. Returns
+    /// `None` if the connection is closing or negotiating, or if its protection cannot be exported.
     pub(crate) fn carry_all(&self) -> Option<(ConnectionState, Option<CarriedProtection>)> {
         let carried = self.carry_plain()?;
         let Some(unwrapper) = &self.unwrapper else { return Some((carried, None)) };
