@@ -89,7 +89,6 @@ pub use interface::{
 pub use outcome::{
     ActiveNameNodes, Breadcrumb, Evidence, Fault, FenceOutcome, HeldLock, LockError, Refusal,
 };
-pub(crate) use reason::BY_CONFIRMATION;
 pub use reason::{LeaveReason, Reason};
 pub use settings::{EvidencePolicy, Settings};
 pub use survey::{JournalNodeCount, Observed, Standby, Survey, SurveyPurpose};

@@ -6,9 +6,6 @@ use hadoop_process::plural::counted;
 use super::{CallId, LockError, SessionId, SessionSeq};
 use crate::types::{ActiveNode, Health, NameNodeId, ServiceState};
 
-/// The method in [`Reason::Fenced`] if an operator has confirmed the fencing.
-pub(crate) const BY_CONFIRMATION: &str = "confirmation";
-
 /// A decision and its reason. Its text is the log line for the operator.
 ///
 /// Only reports read a reason: the log, the history, the metrics and `/status`. Those depend on the
@@ -139,6 +136,8 @@ pub enum Reason {
         /// The successful step or method.
         by: String,
     },
+    /// The old active NameNode counts as fenced, because an operator has confirmed that it is down.
+    FencedByConfirmation(ActiveNode),
     /// The old active NameNode is no longer active.
     Harmless {
         /// The NameNode.
@@ -458,6 +457,7 @@ impl fmt::Display for Reason {
                 ms(*again_in)
             ),
             Self::Fenced { node, by } => write!(f, "fenced {node} using {by}"),
+            Self::FencedByConfirmation(node) => write!(f, "fenced {node} using confirmation"),
             Self::Harmless { node, state } => {
                 write!(f, "{node} is {state} and does not need to be fenced")
             }

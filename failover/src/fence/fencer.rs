@@ -354,6 +354,37 @@ mod tests {
         assert!(!leads("unresolved", "unresolved"));
     }
 
+    /// The test runs itself in a second process, which exits as soon as its script has started.
+    #[tokio::test]
+    async fn a_script_outlives_the_controller() {
+        const DIRECTORY: &str = "SCRIPT_DIRECTORY";
+        let appearance = async |path: std::path::PathBuf| {
+            while !path.exists() {
+                tokio::time::sleep(std::time::Duration::from_millis(10)).await;
+            }
+        };
+        if let Ok(directory) = std::env::var(DIRECTORY) {
+            // The last delay gives a wrong kill the time to arrive.
+            let methods = format!(
+                "shell(cd {directory}; touch started; until test -e exited; do sleep 0.01; done; \
+                 sleep 0.3; touch finished)"
+            );
+            let fencer = Fencer::parse(&methods, FenceOptions::default()).unwrap();
+            let target = target();
+            tokio::select! {
+                attempt = fencer.run_script(0, &target) => panic!("{attempt:?}"),
+                () = appearance(format!("{directory}/started").into()) => std::process::exit(0),
+            }
+        }
+        let directory = tempfile::tempdir().unwrap();
+        let mut controller = std::process::Command::new(std::env::current_exe().unwrap());
+        controller.arg("a_script_outlives_the_controller").env(DIRECTORY, directory.path());
+        assert!(controller.stdout(std::process::Stdio::null()).status().unwrap().success());
+        std::fs::write(directory.path().join("exited"), "").unwrap();
+        let finished = appearance(directory.path().join("finished"));
+        tokio::time::timeout(std::time::Duration::from_secs(10), finished).await.unwrap();
+    }
+
     #[test]
     fn every_command_except_a_literal_true_is_a_script() {
         use MethodKind::*;

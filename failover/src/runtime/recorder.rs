@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use hadoop_health::model::{self as cluster, OngoingFailover};
 
-use crate::election::{BY_CONFIRMATION, Reason, Time};
+use crate::election::{Reason, Time};
 use crate::runtime::status::Counters;
 use crate::types::NameNodeId;
 use crate::zookeeper::ledger::{FailoverRecord, Outcome, Phases};
@@ -174,13 +174,14 @@ impl Recorder {
                 running.from = Some(node.id.clone());
             }
             Reason::Fenced { node, by } => {
-                // If an operator's confirmation is used, no other decision names the old active
-                // NameNode.
                 running.from.get_or_insert_with(|| node.id.clone());
                 running.fenced_by.get_or_insert_with(|| by.clone());
-                if by == BY_CONFIRMATION {
-                    running.confirmed_by.clone_from(&self.confirmed_by);
-                }
+            }
+            Reason::FencedByConfirmation(node) => {
+                // No other decision names the old active NameNode in this case.
+                running.from.get_or_insert_with(|| node.id.clone());
+                running.fenced_by.get_or_insert_with(|| "confirmation".to_owned());
+                running.confirmed_by.clone_from(&self.confirmed_by);
             }
             Reason::Harmless { state, .. } => running.fenced_by = Some(format!("being {state}")),
             Reason::Confirmed { node, caller } => {
@@ -245,7 +246,7 @@ impl Recorder {
         let counter = match reason {
             Reason::Activated { .. } => &mut counters.activations,
             Reason::ActivationFailed(_) => &mut counters.failed_activations,
-            Reason::Fenced { .. } => &mut counters.fencings,
+            Reason::Fenced { .. } | Reason::FencedByConfirmation(_) => &mut counters.fencings,
             Reason::NotFenced { .. } => &mut counters.failed_fencings,
             Reason::CedeAsked { .. } => &mut counters.cedes,
             Reason::FailoverAsked { .. } => &mut counters.graceful_failovers,
@@ -409,7 +410,7 @@ mod tests {
         let timelines = timelines_of(&[
             (0, Reason::LockTaken),
             (10, Reason::Confirmed { node: node.clone(), caller }),
-            (10, Reason::Fenced { node: nn2(), by: "confirmation".to_owned() }),
+            (10, Reason::FencedByConfirmation(nn2())),
             (11, Reason::WritingBreadcrumb),
             (12, Reason::Activated { took: Duration::ZERO }),
         ]);
@@ -423,7 +424,7 @@ mod tests {
         let fenced = |by: &str| Reason::Fenced { node: nn2(), by: by.to_owned() };
         let activated = Reason::Activated { took: Duration::ZERO };
         let during_attempt = vec![Reason::LockTaken, confirmed.clone()];
-        let between_attempts = vec![confirmed, Reason::LockTaken, fenced(BY_CONFIRMATION)];
+        let between_attempts = vec![confirmed, Reason::LockTaken, Reason::FencedByConfirmation(nn2())];
         for mut reasons in [during_attempt, between_attempts] {
             reasons.extend([activated.clone(), Reason::LockTaken, fenced("sshfence")]);
             reasons.push(activated.clone());

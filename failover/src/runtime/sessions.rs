@@ -188,6 +188,7 @@ pub(super) async fn read_held_lock(
 /// would expire during a GC pause or a slow transition, and the NameNode would be killed. The
 /// health monitor still releases the lock if the NameNode stays silent. The transaction is safe for
 /// the reasons given in the engine's `lock_takeover`, which do not depend on the NameNode's state.
+/// The engine's model checks this takeover for every state of the NameNode.
 ///
 /// The new lock stays unmarked until the NameNode responds and is reactivated. Otherwise a
 /// controller that always crashes before its health check times out would hold the lock of a hung

@@ -184,6 +184,14 @@ mod tests {
         }
     }
 
+    /// CI runs only a few scenarios on real Hadoop.
+    #[test]
+    fn every_known_bug_has_a_test_without_hadoop() {
+        for bug in all().unwrap() {
+            assert!(bug.test.iter().any(|test| test.target != "failover"), "{}", bug.name);
+        }
+    }
+
     #[test]
     fn a_failure_beside_other_tests_decides_nothing() {
         let bugs = all().unwrap();

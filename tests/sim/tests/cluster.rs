@@ -289,6 +289,13 @@ schedules! {
         "busy; Slow(ZooKeeperDisks, 4751) 0..98; FailoverTo(Standby) 19.523..20",
     standby_responds_slowly:
         "idle; Slow(NameNode(Standby), 35000) 0..300; ActiveKilled 10..11",
+    zookeeper_fails_while_the_journalnodes_respond:
+        "idle; ZooKeeperDown(Killed) 0..30",
+    zookeeper_and_the_journalnodes_hang_next_to_hadoops_zkfc:
+        "idle; HadoopController(Standby) 0..70; ZooKeeperDown(Frozen) 30..50; \
+         JournalNodesDown(Frozen) 30..50",
+    host_is_partitioned_after_its_controller_crashed:
+        "idle; ControllerDown(Active, Crash) 0..60; Partitioned(Active, All, Dropped) 2..60",
     script_outlasts_the_lease:
         "idle; shell(PowerOff 15); ActiveKilled 0..1",
     lock_is_lost_during_a_script:

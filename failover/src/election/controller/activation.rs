@@ -1,7 +1,7 @@
 use super::health::transition_result;
 use super::{Controller, Task};
 use crate::election::{
-    Answer, BY_CONFIRMATION, BackOff, Breadcrumb, Call, CallId, Command, ElectorState,
+    Answer, BackOff, Breadcrumb, Call, CallId, Command, ElectorState,
     FenceOutcome, LockError, LockWait, Reason, SessionSeq, Time, Timer,
 };
 use crate::types::{ActiveNode, ServiceState};
@@ -435,7 +435,7 @@ impl Controller {
                 self.is_own(activation, &breadcrumb);
             }
             Ok(node) if self.fencing.is_confirmed_down(&breadcrumb) => {
-                self.out.explain(Reason::Fenced { node, by: BY_CONFIRMATION.to_owned() });
+                self.out.explain(Reason::FencedByConfirmation(node));
                 self.fencing.succeeded();
                 self.write_breadcrumb(activation, version);
             }

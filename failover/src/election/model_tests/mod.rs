@@ -249,6 +249,8 @@ struct Node {
     is_suspended: bool,
     /// Whether a notification was lost, and no periodic check has followed yet.
     needs_lock_check: bool,
+    /// The breadcrumb version with which a new process is about to take over the lock.
+    startup_takeover: Option<i32>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -286,6 +288,7 @@ impl Node {
             namenode: is,
             is_suspended: false,
             needs_lock_check: false,
+            startup_takeover: None,
         }
     }
 

@@ -65,6 +65,9 @@ pub(super) enum Action {
     ExpireOrphan,
     LoseAnswer(usize),
     Crash(usize),
+    /// A controller restarts while its NameNode, in whichever state, does not respond.
+    CrashWhileSilent(usize),
+    TakeOverAtStartup(usize),
     Cede(usize),
     Wipe,
     Format,
@@ -205,6 +208,11 @@ impl World {
                 }
             };
             let unhit = node.fencing.is_some_and(|fencing| !fencing.hit);
+            // The engine runs only after this transaction.
+            if node.startup_takeover.is_some() {
+                may(true, Action::TakeOverAtStartup(n));
+                continue;
+            }
             may(!node.from_lock.is_empty(), Action::FromLock(n));
             may(!node.from_namenode.is_empty(), Action::FromNameNode(n));
             may(node.report().is_some(), Action::Report(n));
@@ -217,7 +225,9 @@ impl World {
             may(node.may_expire(), Action::Expire(n));
             let answer = matches!(node.from_lock.front(), Some((_, Event::Answered(..))));
             may(answer && self.faults.losses > 0, Action::LoseAnswer(n));
-            may(self.orphan.is_none() && self.faults.crashes > 0, Action::Crash(n));
+            let may_crash = self.orphan.is_none() && self.faults.crashes > 0;
+            may(may_crash, Action::Crash(n));
+            may(may_crash && !node.is_suspended, Action::CrashWhileSilent(n));
             may(self.faults.cedes > 0, Action::Cede(n));
             for index in 0..node.surveys.len() {
                 may(true, Action::Surveyed(n, index));
@@ -292,6 +302,8 @@ impl World {
             }
             Action::LoseAnswer(n) => self.lose_answer(n),
             Action::Crash(n) => self.crash(n),
+            Action::CrashWhileSilent(n) => self.crash_while_silent(n),
+            Action::TakeOverAtStartup(n) => self.take_over_at_startup(n),
             Action::Cede(n) => {
                 self.faults.cedes -= 1;
                 let request = RequestId(0);
@@ -401,11 +413,7 @@ impl World {
                 }))
             }
             Call::CreateLock(_, data) => match alive.map(|id| self.create_lock(id, data)) {
-                Some(Err(LockError::NodeExists)) => Answer::LockHeld(Ok(HeldLock {
-                    data: self.lock.as_ref().map(|(_, data)| data.clone()),
-                    breadcrumb: self.read_breadcrumb(),
-                    is_namenode_active: self.is_active(n),
-                })),
+                Some(Err(LockError::NodeExists)) => Answer::LockHeld(Ok(self.held_lock(n))),
                 created => Answer::LockCreated(created.unwrap_or(Err(expired))),
             },
             Call::TakeOverLock { data, breadcrumb_version, .. } => Answer::LockTakenOver(
@@ -448,6 +456,14 @@ impl World {
             self.nodes[n].last_contact = clock;
         }
         self.nodes[n].from_lock.push_back((clock, Event::Answered(call, answer)));
+    }
+
+    fn held_lock(&self, n: usize) -> HeldLock {
+        HeldLock {
+            data: self.lock.as_ref().map(|(_, data)| data.clone()),
+            breadcrumb: self.read_breadcrumb(),
+            is_namenode_active: self.is_active(n),
+        }
     }
 
     fn read_breadcrumb(&self) -> Option<Breadcrumb> {
@@ -594,6 +610,20 @@ impl World {
         };
         self.contact(n, at);
         self.handle(n, Event::Answered(call, answer));
+    }
+
+    fn crash_while_silent(&mut self, n: usize) {
+        self.crash(n);
+        let data = own(n).encode().into();
+        self.nodes[n].startup_takeover = self.held_lock(n).own_breadcrumb_version(&data);
+    }
+
+    fn take_over_at_startup(&mut self, n: usize) {
+        let node = &mut self.nodes[n];
+        if let Some((version, (_, id))) = node.startup_takeover.take().zip(node.session) {
+            // After a failed transaction, the controller starts as it does without a lock.
+            let _ = self.take_over(id, own(n).encode().into(), version);
+        }
     }
 
     fn crash(&mut self, n: usize) {

@@ -135,7 +135,7 @@ impl Candidate {
     async fn pass(&mut self, offer: &HandOverState) -> Result<(), HandOverError> {
         let began = Instant::now();
         let connections =
-            offer.control.halt_all(DRAIN_TIMEOUT).await.map_err(|error| match error {
+            offer.control.halt(DRAIN_TIMEOUT).await.map_err(|error| match error {
                 HaltError::Busy => HandOverError::Busy(DRAIN_TIMEOUT),
                 HaltError::Socket(error) => HandOverError::Channel(error),
             })?;

@@ -7,7 +7,7 @@ use tokio::time::timeout;
 use tracing::warn;
 
 use super::CarriedProtection;
-use super::gate::{ExportedConnection, ExportedWithProtection};
+use super::gate::ExportedConnection;
 use super::session::Shared;
 
 /// The reason why a server did not halt. It continues to serve.
@@ -29,22 +29,11 @@ pub struct HandOverControl {
 
 impl HandOverControl {
     /// Stops accepting connections and reading requests, and waits until all responses have been
-    /// sent. Returns the connections to hand over. Connections with SASL integrity or privacy are
-    /// not returned. If a call is still running after the timeout, the server resumes serving.
+    /// sent. Returns the connections to hand over, each with its SASL protection. If a call is still
+    /// running after the timeout, the server resumes serving.
     ///
     /// If a client has not read its replies by the timeout, its connection is closed.
     pub async fn halt(
-        &self,
-        drain_timeout: Duration,
-    ) -> Result<Vec<ExportedConnection>, HaltError> {
-        let all = self.halt_all(drain_timeout).await?;
-        let plain =
-            |(passed, protection): ExportedWithProtection| protection.is_none().then_some(passed);
-        Ok(all.into_iter().filter_map(plain).collect())
-    }
-
-    /// Like `halt`, but also returns SASL-protected connections, each with its protection.
-    pub async fn halt_all(
         &self,
         drain_timeout: Duration,
     ) -> Result<Vec<(ExportedConnection, Option<CarriedProtection>)>, HaltError> {

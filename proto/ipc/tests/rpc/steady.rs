@@ -150,7 +150,7 @@ async fn a_busy_connection_can_be_handed_over_at_any_time() {
     stream.write_all(&call(1, "echo", b"z")).await.unwrap();
     server.control.leave();
     server.task.await.unwrap();
-    let [passed] = <[_; 1]>::try_from(connections).ok().unwrap();
+    let [(passed, _)] = <[_; 1]>::try_from(connections).ok().unwrap();
     let _next = start_resuming(passed).await;
     expect(&mut stream, 1, b"z").await;
 }

@@ -72,7 +72,7 @@ async fn what_is_sent_meanwhile_waits_for_the_next_process() {
     server.control.leave();
     server.task.await.unwrap();
     // The socket stays open and keeps the data that was sent.
-    let [passed] = <[_; 1]>::try_from(connections).ok().unwrap();
+    let [(passed, _)] = <[_; 1]>::try_from(connections).ok().unwrap();
     let next = start_resuming(passed).await;
     assert_eq!(read_frame(&mut stream).await.unwrap(), success((1, CLIENT_ID, 0), b""));
     assert_eq!(next.stub.calls.lock().unwrap().len(), 1);
