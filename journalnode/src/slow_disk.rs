@@ -21,18 +21,18 @@ const WAITING: &str = "a queued request for this journal";
 
 /// Watches the pending disk operations of a node's journals.
 #[derive(Debug)]
-pub struct SlowDiskWatch {
+pub(crate) struct SlowDiskWatch {
     node: Arc<JournalNode>,
 }
 
 impl SlowDiskWatch {
     /// Creates a watcher that does nothing until [`run`](Self::run) is called.
-    pub fn new(node: Arc<JournalNode>) -> Self {
+    pub(crate) fn new(node: Arc<JournalNode>) -> Self {
         Self { node }
     }
 
     /// Watches the disks until the future is dropped.
-    pub async fn run(self) {
+    pub(crate) async fn run(self) {
         let mut alarms = BTreeMap::<JournalId, Alarms>::new();
         loop {
             let journals = self.node.loaded();

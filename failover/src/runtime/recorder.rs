@@ -424,7 +424,8 @@ mod tests {
         let fenced = |by: &str| Reason::Fenced { node: nn2(), by: by.to_owned() };
         let activated = Reason::Activated { took: Duration::ZERO };
         let during_attempt = vec![Reason::LockTaken, confirmed.clone()];
-        let between_attempts = vec![confirmed, Reason::LockTaken, Reason::FencedByConfirmation(nn2())];
+        let between_attempts =
+            vec![confirmed, Reason::LockTaken, Reason::FencedByConfirmation(nn2())];
         for mut reasons in [during_attempt, between_attempts] {
             reasons.extend([activated.clone(), Reason::LockTaken, fenced("sshfence")]);
             reasons.push(activated.clone());

@@ -27,7 +27,7 @@ pub trait Host: fmt::Debug {
 
 /// The real host, which gets names and addresses from the operating system.
 #[derive(Debug, Default)]
-pub struct SystemHost {
+pub(crate) struct SystemHost {
     names: SystemHostNames,
 }
 

@@ -29,7 +29,8 @@ pub(crate) use controller_settings::{FENCING_TEST_PART, is_self_fencing_enabled}
 pub use fence_options::{
     CommaRule, FenceConfigError, FenceOptions, KnownHosts, ShellOptions, SshOptions,
 };
-pub use host::{Host, SystemHost, local_namenode};
+pub(crate) use host::SystemHost;
+pub use host::{Host, local_namenode};
 pub use kerberos::local_kerberos_options;
 pub(crate) use keys::SELF_FENCING;
 pub use keys::{ACL, AUTH, KERBEROS_PRINCIPAL, STATUS_HTTP_ADDRESS, ZKFC_PORT};

@@ -37,7 +37,7 @@ use crate::types::ServiceState;
 #[command(after_help = "\
 Example:
   sudo -u hdfs zkfc-rs check-fence")]
-pub struct CheckFenceArgs {
+pub(crate) struct CheckFenceArgs {
     /// Print one JSON object instead of a table.
     #[arg(long)]
     json: bool,

@@ -27,7 +27,7 @@ use crate::settings::{LOCAL_PAGES, NameserviceSettings, pages_for_others};
 Examples:
   zkfc-rs observe --config /etc/hadoop/conf
   zkfc-rs observe --listen 0.0.0.0:8030")]
-pub struct ObserveArgs {
+pub(crate) struct ObserveArgs {
     /// The address to listen on. To allow access from other hosts, use an external address of this
     /// host or 0.0.0.0. On a NameNode's host, choose another port than 8029, which zkfc-rs needs.
     #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:8029")]

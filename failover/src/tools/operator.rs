@@ -30,7 +30,7 @@ use crate::zookeeper::ledger::{Confirmation, Pause};
 #[command(after_help = "\
 Example:
   zkfc-rs pause --reason 'new disks'")]
-pub struct PauseOptions {
+pub(crate) struct PauseOptions {
     /// The reason for the pause, shown to other operators.
     #[arg(long, value_name = "TEXT", default_value = "")]
     reason: String,
@@ -112,7 +112,7 @@ fn print(as_json: bool, value: serde_json::Value, text: &str) {
 #[command(after_help = "\
 Example:
   zkfc-rs confirm-fenced nn1 --reason 'power is off'")]
-pub struct ConfirmOptions {
+pub(crate) struct ConfirmOptions {
     /// The NameNode: nn1, or nameservice/nn1.
     namenode: String,
     /// How you know that the NameNode is down, shown to other operators.

@@ -16,7 +16,7 @@ use crate::scrub::Scrubber;
 
 /// The state that the service reads.
 #[derive(Debug)]
-pub struct InspectContext {
+pub(crate) struct InspectContext {
     /// The journals.
     pub node: Arc<JournalNode>,
     /// The scrubber of finalized segments.

@@ -15,7 +15,7 @@ mod tail;
 
 pub use crate::http::site::InspectState;
 pub use client::{InspectClient, InspectClientError};
-pub use context::InspectContext;
+pub(crate) use context::InspectContext;
 pub use options::{InspectAddress, InspectError, InspectOptions, TlsFiles};
-pub use server::InspectServer;
+pub(crate) use server::InspectServer;
 pub use tail::TransactionDescriber;

@@ -32,7 +32,7 @@ use super::{InspectAddress, InspectContext, InspectError};
 
 /// The inspection service, bound to its address.
 #[derive(Debug)]
-pub struct InspectServer {
+pub(crate) struct InspectServer {
     listener: TcpListener,
     local: SocketAddr,
     server: Server,
@@ -40,7 +40,7 @@ pub struct InspectServer {
 
 impl InspectServer {
     /// Binds the address and reads the certificates, if configured.
-    pub async fn bind(wanted: &InspectAddress) -> Result<Self, InspectError> {
+    pub(crate) async fn bind(wanted: &InspectAddress) -> Result<Self, InspectError> {
         let address = wanted.address;
         let listener = TcpListener::bind(address).await.map_err(|error| {
             let source = ports::explain(JOURNALNODE, address, &error);
@@ -50,7 +50,7 @@ impl InspectServer {
     }
 
     /// Uses a socket opened by another process.
-    pub fn resume(
+    pub(crate) fn resume(
         listener: std::net::TcpListener,
         wanted: &InspectAddress,
     ) -> Result<Self, InspectError> {
@@ -71,17 +71,17 @@ impl InspectServer {
     }
 
     /// Returns a duplicate of the listening socket's descriptor.
-    pub fn listener(&self) -> io::Result<OwnedFd> {
+    pub(crate) fn listener(&self) -> io::Result<OwnedFd> {
         self.listener.as_fd().try_clone_to_owned()
     }
 
     /// Returns the listening address.
-    pub fn local_addr(&self) -> SocketAddr {
+    pub(crate) fn local_addr(&self) -> SocketAddr {
         self.local
     }
 
     /// Serves until stopped, then briefly waits for callers to receive pending responses.
-    pub async fn serve(
+    pub(crate) async fn serve(
         mut self,
         inspected: Arc<InspectContext>,
         stop: impl Future<Output = ()> + Send,

@@ -63,7 +63,7 @@ const PRECISION_DIGITS: u8 = 2;
 /// Latency quantiles over a time window. Like Hadoop's `MutableQuantiles`, this type always reports
 /// the last complete window.
 #[derive(Debug)]
-pub struct LatencyWindow {
+pub(crate) struct LatencyWindow {
     length: Duration,
     started: Instant,
     filling: Option<Histogram<u64>>,
@@ -89,18 +89,18 @@ pub struct LatencyQuantiles {
 
 impl LatencyWindow {
     /// Creates a window that starts now.
-    pub fn new(length: Duration, now: Instant) -> Self {
+    pub(crate) fn new(length: Duration, now: Instant) -> Self {
         let filling = Histogram::new_with_bounds(1, MAX_MICROS, PRECISION_DIGITS).ok();
         Self { length, started: now, filling, shown: LatencyQuantiles::default() }
     }
 
     /// Returns the window's length in seconds, which is part of the metric's name.
-    pub fn seconds(&self) -> u64 {
+    pub(crate) fn seconds(&self) -> u64 {
         self.length.as_secs()
     }
 
     /// Records the latency of one event.
-    pub fn record(&mut self, latency: Duration, now: Instant) {
+    pub(crate) fn record(&mut self, latency: Duration, now: Instant) {
         self.roll(now);
         if let Some(histogram) = &mut self.filling {
             histogram.saturating_record(latency.as_micros().min(u128::from(MAX_MICROS)) as u64);

@@ -8,5 +8,7 @@ mod process;
 
 pub(crate) use cpu_load::CpuLoad;
 pub use journal::{CacheMissStat, JournalCounters, JournalMetrics, RequestTimes, ScrubMetrics};
-pub use latency::{HistogramFigures, LatencyHistogram, LatencyQuantiles, LatencyWindow};
-pub use process::{MachineStatistics, ProcessStatistics, ThreadStates};
+pub(crate) use latency::LatencyWindow;
+pub use latency::{HistogramFigures, LatencyHistogram, LatencyQuantiles};
+pub(crate) use process::MachineStatistics;
+pub(crate) use process::ProcessStatistics;

@@ -7,7 +7,7 @@ use rustix::process::{Resource, getrlimit};
 
 /// Kernel statistics of this process. Values that cannot be read are 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct ProcessStatistics {
+pub(crate) struct ProcessStatistics {
     /// Resident memory, in bytes.
     pub resident_bytes: u64,
     /// Peak resident memory, in bytes.
@@ -28,7 +28,7 @@ pub struct ProcessStatistics {
 
 impl ProcessStatistics {
     /// Reads the current statistics from `/proc/self`.
-    pub fn now() -> Self {
+    pub(crate) fn now() -> Self {
         let status = Status::from_file("/proc/self/status").ok();
         let bytes =
             |kib: fn(&Status) -> Option<u64>| status.as_ref().and_then(kib).unwrap_or(0) << 10;
@@ -48,7 +48,7 @@ impl ProcessStatistics {
 
 /// Kernel statistics of this machine. Values that cannot be read are 0 or empty.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct MachineStatistics {
+pub(crate) struct MachineStatistics {
     /// The host name as reported by the kernel, which may or may not include a domain.
     pub hostname: String,
     /// The kernel's version.
@@ -69,7 +69,7 @@ pub struct MachineStatistics {
 
 impl MachineStatistics {
     /// Reads the current statistics from `/proc`.
-    pub fn now() -> Self {
+    pub(crate) fn now() -> Self {
         let memory = Meminfo::from_file("/proc/meminfo").ok();
         let bytes = |field: fn(&Meminfo) -> u64| memory.as_ref().map_or(0, field);
         let load = fs::read_to_string("/proc/loadavg").unwrap_or_default();
@@ -90,7 +90,7 @@ impl MachineStatistics {
 
 /// The number of threads in each kernel state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct ThreadStates {
+pub(crate) struct ThreadStates {
     /// Running or runnable threads.
     pub running: u64,
     /// Threads waiting for disk I/O.

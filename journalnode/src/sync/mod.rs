@@ -14,8 +14,8 @@ mod syncer;
 
 pub use crate::journal::RejoinProgress;
 pub use goal::{Agreement, Goal, PeerReport, RejoinBlocked, agreed};
-pub use peer::QuorumMembers;
+pub(crate) use peer::QuorumMembers;
 pub(crate) use peer::{Peer, Peers, is_self};
 pub(crate) use rejoin::RejoinMode;
 pub use rejoin::namespace_of_node;
-pub use syncer::{SyncOptions, SyncTrigger, Syncers, missing};
+pub use syncer::{SyncOptions, Syncers, missing};

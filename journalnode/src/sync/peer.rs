@@ -145,7 +145,7 @@ pub(crate) struct Peers {
 
 /// The configured peers of a journal. Host names stay unresolved until each connection is opened.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct QuorumMembers {
+pub(crate) struct QuorumMembers {
     /// The number of nodes that host the journal, including this node.
     pub nodes: usize,
     /// The addresses of the other nodes.
@@ -156,7 +156,7 @@ impl QuorumMembers {
     /// Reads the peers from `dfs.namenode.shared.edits.dir`; `None` if the setting does not list
     /// the nodes of this journal. `own` is the address at which this node listens. Entries that
     /// resolve to `own` are not counted as peers.
-    pub async fn of(
+    pub(crate) async fn of(
         conf: &Configuration,
         journal: &str,
         nameservice: Option<&str>,

@@ -384,7 +384,7 @@ const RUNNING: u8 = 3;
 /// the syncer. The first request that names the nameservice tries again, because the peers may be
 /// configured only for that nameservice (`JournalNode.getOrCreateJournal`).
 #[derive(Debug, Default)]
-pub struct SyncTrigger(AtomicU8);
+pub(crate) struct SyncTrigger(AtomicU8);
 
 impl SyncTrigger {
     /// Records a request, and returns whether that request should start the syncer.
@@ -395,17 +395,17 @@ impl SyncTrigger {
     }
 
     /// Records that the syncer is running, so that no request starts a second syncer.
-    pub fn started(&self) {
+    pub(crate) fn started(&self) {
         self.0.store(RUNNING, Relaxed);
     }
 
     /// Whether the syncer is running. If so, the syncer owns the files in `edits.sync`.
-    pub fn is_running(&self) -> bool {
+    pub(crate) fn is_running(&self) -> bool {
         self.0.load(Relaxed) == RUNNING
     }
 
     /// Whether a later request could still start the syncer.
-    pub fn is_open(&self) -> bool {
+    pub(crate) fn is_open(&self) -> bool {
         self.0.load(Relaxed) < DONE
     }
 }

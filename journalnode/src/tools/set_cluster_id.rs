@@ -20,7 +20,7 @@ use journalnode_log::storage::disk::RealDisk;
 #[command(after_help = "\
 Example:
   journalnode set-cluster-id /var/hadoop/journal/nsd1907 /var/hadoop/dfs/name/current")]
-pub struct SetClusterIdArgs {
+pub(crate) struct SetClusterIdArgs {
     /// The journal directory (the parent of `current`).
     directory: PathBuf,
     /// Another VERSION file of the same namespace, from the `current` directory of a NameNode

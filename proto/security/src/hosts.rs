@@ -12,14 +12,14 @@ use super::error::SecurityError;
 /// Names are resolved once, when the list is parsed. A name that does not resolve is skipped with a
 /// warning. Java: `MachineList`. Unlike in Hadoop, IPv6 ranges are supported.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct MachineList {
+pub(crate) struct MachineList {
     all: bool,
     ranges: Vec<IpNet>,
 }
 
 impl MachineList {
     /// Reads the comma-separated list that `key` holds.
-    pub fn parse(
+    pub(crate) fn parse(
         key: &str,
         text: &str,
         names: &dyn HostNames,
@@ -46,7 +46,7 @@ impl MachineList {
     }
 
     /// Whether the host of this address is in the list.
-    pub fn includes(&self, address: IpAddr) -> bool {
+    pub(crate) fn includes(&self, address: IpAddr) -> bool {
         self.all || self.ranges.iter().any(|range| range.contains(&address.to_canonical()))
     }
 }

@@ -31,7 +31,6 @@ pub use error::{
 };
 pub use group_check::{check_daemon_groups, note_group_mapping};
 pub use groups::{GroupMapping, NoGroups, SystemGroups};
-pub use hosts::MachineList;
 pub use principal::{KerberosName, PrincipalPattern, ServerPrincipal, default_realm, simple_user};
 pub use restrictions::{
     PortProtection, RpcService, check_sasl_whitelist, custom_filters, pages_need_credentials,

@@ -1,8 +1,8 @@
 use super::health::transition_result;
 use super::{Controller, Task};
 use crate::election::{
-    Answer, BackOff, Breadcrumb, Call, CallId, Command, ElectorState,
-    FenceOutcome, LockError, LockWait, Reason, SessionSeq, Time, Timer,
+    Answer, BackOff, Breadcrumb, Call, CallId, Command, ElectorState, FenceOutcome, LockError,
+    LockWait, Reason, SessionSeq, Time, Timer,
 };
 use crate::types::{ActiveNode, ServiceState};
 

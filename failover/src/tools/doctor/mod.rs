@@ -62,7 +62,7 @@ const SEE_STATUS: &str = "run `zkfc-rs status` to see the next steps";
 #[command(after_help = "\
 Example:
   sudo -u hdfs zkfc-rs doctor")]
-pub struct DoctorArgs {
+pub(crate) struct DoctorArgs {
     /// Print one JSON object instead of a table.
     #[arg(long)]
     json: bool,

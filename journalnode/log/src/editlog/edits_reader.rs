@@ -12,7 +12,7 @@ use crate::types::{LayoutVersion, TxId};
 /// output therefore contains only edits as they were written, even if a file changes during the
 /// read.
 #[derive(Debug)]
-pub struct EditsReader {
+pub(crate) struct EditsReader {
     next: TxId,
     max: u32,
     max_bytes: usize,
@@ -51,18 +51,13 @@ struct Walk<'a, S: ReadAt + ?Sized> {
 impl EditsReader {
     /// Creates a reader for at most `max` transactions, starting at `since`. The result is limited
     /// to `max_bytes`, unless a single transaction is larger.
-    pub fn new(since: TxId, max: u32, max_bytes: usize) -> Self {
+    pub(crate) fn new(since: TxId, max: u32, max_bytes: usize) -> Self {
         let log = Vec::new();
         Self { next: since, max, max_bytes, layout_version: None, count: 0, log, full: false }
     }
 
-    /// Returns the transaction that comes next.
-    pub fn next_txid(&self) -> TxId {
-        self.next
-    }
-
     /// Whether the reader has reached a limit and accepts no more transactions.
-    pub fn is_full(&self) -> bool {
+    pub(crate) fn is_full(&self) -> bool {
         self.full || self.count >= self.max
     }
 
@@ -78,7 +73,7 @@ impl EditsReader {
     ///
     /// Reading stops at a segment with a different layout version, because a log has only one
     /// header.
-    pub fn read<S: ReadAt + ?Sized>(
+    pub(crate) fn read<S: ReadAt + ?Sized>(
         &mut self,
         source: &S,
         first: TxId,
@@ -311,7 +306,7 @@ mod tests {
     fn reading_spans_segments_with_the_same_layout_version() {
         let mut reader = EditsReader::new(TxId(2), 9, MANY);
         read(&mut reader, &segment(1..=3), (1, 3), None).unwrap();
-        assert!(!reader.is_full() && reader.next_txid() == TxId(4));
+        assert!(!reader.is_full() && reader.next == TxId(4));
         read(&mut reader, &segment(4..=5), (4, 5), None).unwrap();
         let older = [&encode_header(LayoutVersion(-66))[..], &ops(6..=7)].concat();
         read(&mut reader, &older, (6, 7), None).unwrap();

@@ -13,7 +13,8 @@ mod survey;
 mod tests;
 mod verify;
 
-pub use edits_reader::{EditsError, EditsReader, Position};
+pub(crate) use edits_reader::EditsReader;
+pub use edits_reader::{EditsError, Position};
 pub use format::{
     HEADER_BYTES, Header, MAX_OP_BYTES, MIN_OP_BYTES, MalformedRecords, OP_INVALID, OpFrame, Split,
     count, encode_header, encode_op, opcode_name, read_header, split,

@@ -134,11 +134,10 @@ impl Candidate {
 
     async fn pass(&mut self, offer: &HandOverState) -> Result<(), HandOverError> {
         let began = Instant::now();
-        let connections =
-            offer.control.halt(DRAIN_TIMEOUT).await.map_err(|error| match error {
-                HaltError::Busy => HandOverError::Busy(DRAIN_TIMEOUT),
-                HaltError::Socket(error) => HandOverError::Channel(error),
-            })?;
+        let connections = offer.control.halt(DRAIN_TIMEOUT).await.map_err(|error| match error {
+            HaltError::Busy => HandOverError::Busy(DRAIN_TIMEOUT),
+            HaltError::Socket(error) => HandOverError::Channel(error),
+        })?;
         let halted = began.elapsed();
         // A journal that is being loaded already holds its directory lock.
         let loaded = timeout(DRAIN_TIMEOUT, offer.node.await_loading()).await;

@@ -99,14 +99,14 @@ impl Mechanism for GssMechanism {
 }
 
 /// Protects packets with an established security context.
-pub struct GssWrapper {
+pub(crate) struct GssWrapper {
     context: Arc<dyn GssContext>,
     confidential: bool,
 }
 
 impl GssWrapper {
     /// Signs packets, and encrypts them too if `confidential`.
-    pub fn new(context: Arc<dyn GssContext>, confidential: bool) -> Self {
+    pub(crate) fn new(context: Arc<dyn GssContext>, confidential: bool) -> Self {
         Self { context, confidential }
     }
 }

@@ -11,11 +11,13 @@ mod negotiation;
 mod qop;
 
 pub use error::SaslError;
-pub use gssapi::{GssContext, GssMechanism, GssStep, GssWrapper};
+pub(crate) use gssapi::GssWrapper;
+pub use gssapi::{GssContext, GssMechanism, GssStep};
 pub use hadoop_security::UnknownProtection;
 pub use mechanism::{
     Auth, Established, ExportedContext, Mechanism, MechanismFactory, Offer, Step, Unwrapper,
     Wrapper,
 };
 pub use negotiation::{SaslClient, SaslProgress, SaslReply, SaslServer};
-pub use qop::{Qop, QopMask, SecurityLayerChoice, security_layer_offer};
+pub(crate) use qop::SecurityLayerChoice;
+pub use qop::{Qop, QopMask, security_layer_offer};

@@ -91,7 +91,7 @@ pub fn security_layer_offer(mask: QopMask) -> [u8; 4] {
 
 /// The client's answer to the offer, before it is wrapped.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SecurityLayerChoice {
+pub(crate) struct SecurityLayerChoice {
     /// The chosen protection.
     pub qop: Qop,
     /// The size of the largest wrapped token that the client accepts, in bytes.
@@ -102,7 +102,7 @@ pub struct SecurityLayerChoice {
 
 impl SecurityLayerChoice {
     /// Chooses a protection level from the server's unwrapped offer.
-    pub fn of_client(offer: &[u8], protections: QopMask) -> Result<Self, SaslError> {
+    pub(crate) fn of_client(offer: &[u8], protections: QopMask) -> Result<Self, SaslError> {
         let [offered, _, _, _] = *offer else {
             return Err(SaslError::sasl("the server's security layer offer is malformed"));
         };
@@ -120,14 +120,14 @@ impl SecurityLayerChoice {
     }
 
     /// Encodes the client's response in its wire format.
-    pub fn to_bytes(&self) -> Vec<u8> {
+    pub(crate) fn to_bytes(&self) -> Vec<u8> {
         let [_, high, middle, low] = self.max_buffer_bytes.to_be_bytes();
         let name = self.authorization_id.as_deref().unwrap_or_default();
         [&[self.qop as u8, high, middle, low], name.as_bytes()].concat()
     }
 
     /// Parses and validates the client's response as specified in RFC 4752.
-    pub fn parse(bytes: &[u8], offered: QopMask) -> Result<Self, SaslError> {
+    pub(crate) fn parse(bytes: &[u8], offered: QopMask) -> Result<Self, SaslError> {
         let Some(([bits, high, middle, low], authorization_id)) = bytes.split_first_chunk::<4>()
         else {
             return Err(SaslError::sasl("the client's security layer message is too short"));

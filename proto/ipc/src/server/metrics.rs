@@ -35,7 +35,7 @@ impl Drop for CountedUser {
 
 /// The number of times an event happened, and their total duration.
 #[derive(Debug, Default)]
-pub struct Rate {
+pub(crate) struct Rate {
     count: AtomicU64,
     total_ns: AtomicU64,
 }
@@ -51,13 +51,13 @@ pub struct RateSnapshot {
 
 impl Rate {
     /// Records one event.
-    pub fn add(&self, took: Duration) {
+    pub(crate) fn add(&self, took: Duration) {
         self.count.fetch_add(1, Relaxed);
         self.total_ns.fetch_add(u64::try_from(took.as_nanos()).unwrap_or(u64::MAX), Relaxed);
     }
 
     /// Returns the current values.
-    pub fn snapshot(&self) -> RateSnapshot {
+    pub(crate) fn snapshot(&self) -> RateSnapshot {
         RateSnapshot { count: self.count.load(Relaxed), total_ns: self.total_ns.load(Relaxed) }
     }
 }
@@ -68,7 +68,7 @@ const MAX_NAMES: usize = 512;
 
 /// Rates by method name or exception class.
 #[derive(Debug, Default)]
-pub struct RateMap {
+pub(crate) struct RateMap {
     rates: RwLock<BTreeMap<String, Arc<Pair>>>,
 }
 
@@ -80,7 +80,7 @@ struct Pair {
 
 impl RateMap {
     /// Counts one call under `name`: its handler's time, and the time from arrival to reply.
-    pub fn add(&self, name: &str, processing: Duration, overall: Duration) {
+    pub(crate) fn add(&self, name: &str, processing: Duration, overall: Duration) {
         if let Some(pair) = self.pair(name) {
             pair.processing.add(processing);
             pair.overall.add(overall);
@@ -88,7 +88,7 @@ impl RateMap {
     }
 
     /// Returns the current values, by name.
-    pub fn snapshot(&self) -> BTreeMap<String, DetailedRate> {
+    pub(crate) fn snapshot(&self) -> BTreeMap<String, DetailedRate> {
         let rates = self.rates.read();
         let values = |pair: &Pair| DetailedRate {
             processing: pair.processing.snapshot(),

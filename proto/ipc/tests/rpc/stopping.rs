@@ -27,7 +27,7 @@ async fn a_call_in_flight_is_answered_before_its_connection_is_handed_over() {
     assert_eq!(read_frame(&mut stream).await.unwrap(), success((0, CLIENT_ID, 0), b"x"));
     let connections = halt.await.unwrap().unwrap();
     assert_eq!(connections.len(), 1);
-    assert!(connections[0].carried.greeted && connections[0].carried.caller.is_some());
+    assert!(connections[0].0.carried.greeted && connections[0].0.carried.caller.is_some());
 }
 
 #[tokio::test]

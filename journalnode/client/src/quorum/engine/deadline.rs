@@ -11,7 +11,7 @@ const WAKE_UPS: u32 = 10;
 
 /// The deadline of a round. Times are measured from an arbitrary fixed origin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Deadline {
+pub(crate) struct Deadline {
     limit: Duration,
     end: Duration,
     wake_at: Duration,
@@ -19,7 +19,7 @@ pub struct Deadline {
 
 impl Deadline {
     /// Creates a deadline that expires `limit` after `now`.
-    pub fn new(now: Duration, limit: Duration) -> Self {
+    pub(crate) fn new(now: Duration, limit: Duration) -> Self {
         let end = now.saturating_add(limit);
         Self { limit, end, wake_at: (now + limit / WAKE_UPS).min(end) }
     }
@@ -31,7 +31,7 @@ impl Deadline {
 
     /// Advances to `now`, and returns whether the deadline has passed. A long pause of this process
     /// extends the deadline.
-    pub fn is_over(&mut self, now: Duration) -> bool {
+    pub(crate) fn is_over(&mut self, now: Duration) -> bool {
         let pause = now.saturating_sub(self.wake_at);
         if pause > self.limit.mul_f64(PAUSE_SHARE) {
             self.end = self.end.saturating_add(pause);

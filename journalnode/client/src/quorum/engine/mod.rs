@@ -19,7 +19,7 @@ mod writer_tests;
 
 pub use call::{Answer, Batch, Call, Command, Event, Order, Outgoing, RoundId};
 pub use channel::NodeStatus;
-pub use deadline::Deadline;
+pub(crate) use deadline::Deadline;
 pub use error::{NodeVote, Operation, QuorumError, QuorumLost};
 pub use error_details::{Phase, RecoveryContradiction};
 pub use recover::{Choice, choose, newest_segment, next_epoch};
