@@ -7,6 +7,7 @@
 
 mod archive;
 pub mod commands;
+pub mod input;
 mod restore;
 mod service;
 #[cfg(feature = "testing")]

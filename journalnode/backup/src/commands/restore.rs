@@ -8,7 +8,6 @@ mod join;
 mod point;
 mod rehearsal;
 mod statement;
-mod time_input;
 
 use std::ffi::{OsStr, OsString};
 use std::ops::RangeInclusive;

@@ -12,7 +12,7 @@ use journalnode_log::types::TxId;
 
 use super::console::say;
 use super::statement::describe;
-use super::time_input::parse_time;
+use crate::input::time::parse_time;
 use crate::archive::{RestorePlan, RestoreRequest, Restorer, Store, Target, UndoRequest};
 use crate::restore::site::Site;
 

@@ -21,7 +21,7 @@ struct GivenTime {
 
 /// Parses the value of `--to-time`. A time without a zone is refused unless it means the same moment
 /// in UTC, which this tool prints, and in the `local` zone, which Hadoop's logs use.
-pub(super) fn parse_time(text: &str, now_ms: u64, local: &impl TimeZone) -> Result<u64> {
+pub fn parse_time(text: &str, now_ms: u64, local: &impl TimeZone) -> Result<u64> {
     let text = text.trim();
     let time = read(text, now_ms).with_context(|| {
         format!(

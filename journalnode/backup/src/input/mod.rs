@@ -1,0 +1,3 @@
+//! Parses what operators type, for `restore` and `changes`.
+
+pub mod time;
