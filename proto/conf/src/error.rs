@@ -5,6 +5,9 @@ use crate::keystore::KeyStoreError;
 /// The maximum size of a configuration file, in bytes. Hadoop's own hdfs-default.xml is 0.25 MB.
 pub const MAX_FILE_BYTES: u64 = 16 << 20;
 
+/// The maximum size of a site file together with all that it includes, in bytes.
+pub(crate) const MAX_TOTAL_BYTES: usize = 64 << 20;
+
 /// The maximum depth of nested `xi:include` elements.
 pub const MAX_INCLUDE_DEPTH: usize = 16;
 
@@ -181,6 +184,16 @@ pub enum ConfError {
         path: PathBuf,
         /// The value of `href`.
         href: String,
+    },
+    /// A site file and its includes are too large together.
+    #[error(
+        "configuration file {} and its includes are larger than {MAX_TOTAL_BYTES} bytes together; \
+         check that it includes the right files",
+        path.display()
+    )]
+    IncludesTooLarge {
+        /// The site file.
+        path: PathBuf,
     },
     /// There are too many includes, or they are nested too deeply.
     #[error(

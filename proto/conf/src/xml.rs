@@ -7,7 +7,7 @@ use roxmltree::{Document, Node, ParsingOptions};
 use url::Url;
 
 use super::encoding::{Entities, decode};
-use super::error::{ConfError, MAX_FILE_BYTES, MAX_INCLUDE_DEPTH, MAX_INCLUDES};
+use super::error::{ConfError, MAX_FILE_BYTES, MAX_INCLUDE_DEPTH, MAX_INCLUDES, MAX_TOTAL_BYTES};
 use super::values::java_trim;
 
 /// One `<property>` element. Properties are kept in file order. A property without a value only
@@ -22,6 +22,12 @@ pub(super) struct ParsedProperty {
     /// The file that contains the property, which may be an included file; `None` for built-in
     /// defaults.
     pub(super) file: Option<PathBuf>,
+}
+
+impl ParsedProperty {
+    fn bytes(&self) -> usize {
+        [&self.key].into_iter().chain(&self.value).chain(&self.sources).map(String::len).sum()
+    }
 }
 
 /// A reader for the files that a site file refers to. `None` means that a file does not exist.
@@ -198,20 +204,35 @@ pub(super) struct ResourceReader<'a> {
     /// Files being read, outermost first.
     open: Vec<PathBuf>,
     included: usize,
+    /// The size of all files so far. A file counts with its properties if entities make it larger.
+    total_bytes: usize,
 }
 
 impl<'a> ResourceReader<'a> {
     pub(super) fn new(conf_dir: Option<&'a Path>) -> ResourceReader<'a> {
-        ResourceReader { conf_dir, open: Vec::new(), included: 0 }
+        ResourceReader { conf_dir, open: Vec::new(), included: 0, total_bytes: 0 }
     }
 
     /// The properties of `path` and its includes; `None` if the file does not exist.
     pub(super) fn read(&mut self, path: &Path) -> Result<Option<Vec<ParsedProperty>>, ConfError> {
+        let before = self.total_bytes;
         let Some(text) = read_text(path)? else { return Ok(None) };
         self.open.push(path.to_owned());
-        let properties = parse_properties(&text, path, self);
+        let properties = self.count(before + text.len()).and_then(|()| {
+            let properties = parse_properties(&text, path, self)?;
+            self.count(before + properties.iter().map(ParsedProperty::bytes).sum::<usize>())?;
+            Ok(properties)
+        });
         self.open.pop();
         properties.map(Some)
+    }
+
+    fn count(&mut self, total_bytes: usize) -> Result<(), ConfError> {
+        self.total_bytes = self.total_bytes.max(total_bytes);
+        match self.open.first().filter(|_| self.total_bytes > MAX_TOTAL_BYTES) {
+            Some(path) => Err(ConfError::IncludesTooLarge { path: path.clone() }),
+            None => Ok(()),
+        }
     }
 
     fn locate(&self, href: &str) -> Option<PathBuf> {
@@ -256,7 +277,9 @@ impl Includes for ResourceReader<'_> {
     }
 
     fn entity(&mut self, href: &str) -> Result<Option<String>, ConfError> {
-        self.locate(href).map_or(Ok(None), |path| read_text(&path))
+        let text = self.locate(href).map_or(Ok(None), |path| read_text(&path))?;
+        self.count(self.total_bytes + text.as_ref().map_or(0, String::len))?;
+        Ok(text)
     }
 }
 
@@ -347,6 +370,23 @@ mod tests {
         let remote = "<xi:include href='http://127.0.0.1:1/x.xml'><xi:fallback/></xi:include>";
         let site = write(&dir, "remote.xml", remote);
         assert!(keys(ResourceReader::new(None).read(&site).unwrap()).is_empty());
+    }
+
+    #[test]
+    fn includes_and_their_entities_have_a_common_size_limit() {
+        let dir = TempDir::new().unwrap();
+        let text = "x".repeat(1 << 20);
+        let doctype = format!("<!DOCTYPE configuration [<!ENTITY x '{}'>]>", &text[..1 << 14]);
+        let property =
+            format!("<property><name>a</name><value>{}</value></property>", "&x;".repeat(64));
+        write(&dir, "large.xml", &format!("<property name='a' value='{text}'/>"));
+        let expanding = format!("{doctype}<configuration>{property}</configuration>");
+        fs::write(dir.path().join("expanding.xml"), expanding).unwrap();
+        for name in ["large.xml", "expanding.xml"] {
+            let site = write(&dir, "site.xml", &format!("<xi:include href='{name}'/>").repeat(65));
+            let refused = ResourceReader::new(None).read(&site).map(drop);
+            assert!(matches!(&refused, Err(ConfError::IncludesTooLarge { path }) if *path == site));
+        }
     }
 
     #[test]
