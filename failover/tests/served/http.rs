@@ -128,6 +128,20 @@ async fn idle_connections_do_not_delay_health_checks() {
 }
 
 #[tokio::test]
+async fn incomplete_requests_do_not_delay_health_checks() {
+    let server = StatusServer::bind(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
+    let address = server.local_addr();
+    tokio::spawn(server.serve(Arc::new(DisconnectedController), std::future::pending()));
+    let mut stalled = Vec::new();
+    for sent in ["GET /li", "GET /live HTTP/1.1\r\n\r\nGET /li"].repeat(70) {
+        let mut stream = TcpStream::connect(address).await.unwrap();
+        stream.write_all(sent.as_bytes()).await.unwrap();
+        stalled.push(stream);
+    }
+    assert_eq!(soon(http_get(address, "/live")).await.1, "ok");
+}
+
+#[tokio::test]
 async fn every_page_answers() {
     let server = StatusServer::bind(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
     let address = server.local_addr();

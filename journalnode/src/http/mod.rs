@@ -15,6 +15,7 @@ mod requestors;
 mod router;
 mod server;
 pub(crate) mod site;
+mod transfer_limits;
 mod ui;
 
 pub use authentication::{

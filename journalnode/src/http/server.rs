@@ -3,6 +3,8 @@ use std::net::SocketAddr;
 use std::os::fd::OwnedFd;
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use axum::http::uri::Scheme;
@@ -13,10 +15,10 @@ use hadoop_ipc::net::{Passed, TcpListener, TcpStream, listen};
 use hadoop_process::host::acceptor::{Acceptor, Overflow, Slot};
 use hadoop_process::plural::counted;
 use hyper::server::conn::http1;
+use hyper::service::{Service, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::sync::Semaphore;
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{sleep, timeout};
 use tokio_io_timeout::TimeoutWriter;
@@ -25,7 +27,7 @@ use tracing::{debug, info, warn};
 
 use super::activity::RequestRate;
 use super::authentication::PeerAddress;
-use super::get_journal::{FileQueue, FileSocket, MAX_TRANSFERS};
+use super::get_journal::{FileQueue, FileSocket};
 use super::site::Shared;
 use super::{HttpOptions, Site, router};
 use crate::journal::Blocking;
@@ -103,7 +105,7 @@ impl HttpServer {
             site,
             options: options.clone(),
             address: first.address(),
-            transfers: Arc::new(Semaphore::new(MAX_TRANSFERS)),
+            transfers: Arc::default(),
             readiness_check: Arc::default(),
             activity: Arc::default(),
             rpc_rate: RequestRate::new(std::time::Instant::now()),
@@ -216,10 +218,11 @@ struct End {
 }
 
 impl End {
-    async fn wait(&self) {
+    /// Returns whether the cause is that another connection needs the slot.
+    async fn wait(&self) -> bool {
         tokio::select! {
-            () = self.stop.cancelled() => {}
-            () = self.slot.wanted(self.request_time) => {}
+            () = self.stop.cancelled() => false,
+            () = self.slot.wanted(self.request_time) => true,
         }
     }
 }
@@ -246,7 +249,7 @@ async fn accept_connection(
     let handshake = timeout(options.idle_timeout, tls.accept(stream));
     let shaken = tokio::select! {
         shaken = handshake => shaken,
-        () = end.wait() => return,
+        _ = end.wait() => return,
     };
     match shaken {
         Ok(Ok(stream)) => serve(stream, router, options, end.wait()).await,
@@ -265,27 +268,37 @@ async fn drain(mut connections: JoinSet<()>) {
 }
 
 /// Serves the requests of one connection until it closes or times out. After `stop` completes, only
-/// the request in flight is finished.
+/// the request in flight is finished. If `stop` returns true, an incomplete request is not awaited.
 pub(super) async fn serve(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     router: Router,
     options: &HttpOptions,
-    stop: impl Future<Output = ()>,
+    stop: impl Future<Output = bool>,
 ) {
     // hyper has its own read timeout, but no timeout for writes to a peer that has stopped reading.
     let mut stream = TimeoutWriter::new(stream);
     stream.set_timeout(Some(options.idle_timeout));
     let io = TokioIo::new(Box::pin(stream));
+    let has_request = AtomicBool::new(false);
+    let router = TowerToHyperService::new(router);
+    let service = service_fn(|request| {
+        has_request.store(true, Relaxed);
+        router.call(request)
+    });
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
         .header_read_timeout(options.idle_timeout)
         .max_buf_size(options.max_header_bytes)
-        .serve_connection(io, TowerToHyperService::new(router));
+        .serve_connection(io, service);
     let mut connection = pin!(connection);
     let ended = tokio::select! {
         biased;
         ended = connection.as_mut() => ended,
-        () = stop => {
+        is_contended = stop => {
+            // A graceful shutdown waits for the rest of a connection's first request.
+            if is_contended && !has_request.load(Relaxed) {
+                return;
+            }
             connection.as_mut().graceful_shutdown();
             connection.await
         }

@@ -8,12 +8,12 @@ use hadoop_conf::{ConfError, Configuration, Fallbacks};
 use hadoop_ipc::kerberos::Login;
 use hadoop_ipc::server::RpcMetrics;
 use hadoop_security::GroupMapping;
-use tokio::sync::Semaphore;
 use tracing::warn;
 
 use super::activity::{Activity, RequestRate};
 use super::authentication::Filter;
 use super::requestors::Requestors;
+use super::transfer_limits::TransferLimits;
 use crate::logging::LogLevels;
 use crate::node::JournalNode;
 use crate::overview::OverviewRelay;
@@ -53,8 +53,7 @@ pub(super) struct Shared {
     pub(super) shows_text_attributes: bool,
     /// The address that is advertised to peers.
     pub(super) address: SocketAddr,
-    /// Limits the number of concurrent segment transfers.
-    pub(super) transfers: Arc<Semaphore>,
+    pub(super) transfers: Arc<TransferLimits>,
     /// Held while `/ready` reads the disks, so that probes of a hung disk occupy only one thread.
     pub(super) readiness_check: Arc<tokio::sync::Mutex<()>>,
     pub(super) activity: Arc<Activity>,

@@ -73,6 +73,19 @@ async fn connections_above_the_limit_wait_for_their_turn() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn an_incomplete_request_gives_up_its_slot() {
+    let options = HttpOptions { max_connections: 1, ..HttpOptions::default() };
+    let limit = options.idle_timeout / 2;
+    let daemon = Daemon::start_with(options, &[]).await;
+    for sent in ["GET /li", "GET /live HTTP/1.1\r\n\r\nGET /li"] {
+        let mut stalled = TcpStream::connect(daemon.address).await.unwrap();
+        stalled.write_all(sent.as_bytes()).await.unwrap();
+        let answer = timeout(limit, get(daemon.address, "/live")).await;
+        assert_eq!(answer.expect("never served").status, 200);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn shutdown_does_not_wait_for_silent_clients() {
     let mut daemon = Daemon::start().await;
     let mut silent = TcpStream::connect(daemon.address).await.unwrap();

@@ -198,8 +198,25 @@ async fn a_disconnected_client_does_not_keep_the_file_open() {
         let stream = send(daemon.address, "GET", &path("j1", "1", ""), "").await;
         stream.peek(&mut [0]).await.unwrap();
     }
-    // More transfers were abandoned than may run at once, so their slots must have been released.
     let answer = get(daemon.address, &path("j1", "1", "")).await;
     assert_eq!(answer.status, 200);
     writer.write_records(1, 2, 1, &[0x22; 10]).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn stalled_downloads_do_not_delay_another() {
+    let daemon = Daemon::start().await;
+    let mut writer = daemon.writer("j1").await;
+    writer.start(1).await.unwrap();
+    writer.write_records(1, 1, 1, &vec![0x11; 24 << 20]).await.unwrap();
+    let expected = get(daemon.address, &path("j1", "1", "")).await.body;
+    let mut stalled = Vec::new();
+    for _ in 0..70 {
+        let stream = send(daemon.address, "GET", &path("j1", "1", ""), "").await;
+        stream.peek(&mut [0]).await.unwrap();
+        stalled.push(stream);
+    }
+    let url = path("j1", "1", "");
+    let answer = tokio::time::timeout(Duration::from_secs(20), get(daemon.address, &url)).await;
+    assert!(answer.expect("never served").body == expected);
 }

@@ -9,6 +9,8 @@ mod role;
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 use std::{fmt, io};
 
@@ -28,6 +30,7 @@ use hadoop_process::host::acceptor::{Acceptor, Overflow, Slot};
 use hadoop_process::logging::without_error_codes;
 use hadoop_security::{is_whitelisted, whitelist_entry_for};
 use hyper::server::conn::http1;
+use hyper::service::{Service, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use readiness::Readiness;
@@ -161,17 +164,28 @@ impl StatusServer {
 }
 
 async fn serve_connection(stream: TcpStream, slot: Slot, router: Router) {
+    let has_request = AtomicBool::new(false);
+    let router = TowerToHyperService::new(router);
+    let service = service_fn(|request| {
+        has_request.store(true, Relaxed);
+        router.call(request)
+    });
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
         .header_read_timeout(IDLE_TIMEOUT)
         .max_buf_size(MAX_HEADER_BYTES)
-        .serve_connection(TokioIo::new(stream), TowerToHyperService::new(router));
+        .serve_connection(TokioIo::new(stream), service);
     let served = async {
         let mut connection = pin!(connection);
         tokio::select! {
             ended = connection.as_mut() => return ended,
-            () = slot.wanted(CONTENDED_SLOT_TIMEOUT) => connection.as_mut().graceful_shutdown(),
+            () = slot.wanted(CONTENDED_SLOT_TIMEOUT) => {}
         }
+        // A graceful shutdown would wait for the rest of a connection's first request.
+        if !has_request.load(Relaxed) {
+            return Ok(());
+        }
+        connection.as_mut().graceful_shutdown();
         connection.await
     };
     match timeout(CONNECTION_TTL, served).await {

@@ -24,7 +24,7 @@ use super::requestors::Requestors;
 use super::site::Shared;
 use crate::node::{DirectoryError, NodeError};
 
-pub(super) use transfer::{FileQueue, FileSocket, MAX_TRANSFERS};
+pub(super) use transfer::{FileQueue, FileSocket};
 
 /// The header in which Hadoop's clients expect the file name.
 const NAME_HEADER: HeaderName = HeaderName::from_static("x-image-edits-name");
@@ -102,9 +102,9 @@ fn send(
         (NAME_HEADER, segment.name.clone()),
         (CONTENT_DISPOSITION, format!("attachment; filename={}", segment.name)),
     ];
-    let turns = Arc::clone(&shared.transfers);
+    let limits = Arc::clone(&shared.transfers);
     let blocking = shared.site.node.blocking();
-    let transfer = Transfer::new(segment, offset, files, shared.site.bandwidth, turns, blocking);
+    let transfer = Transfer::new(segment, offset, files, shared.site.bandwidth, limits, blocking);
     let status = if range.is_some() { StatusCode::PARTIAL_CONTENT } else { StatusCode::OK };
     (status, range, headers, page(TEXT, transfer.into_body())).into_response()
 }

@@ -15,14 +15,15 @@ use journalnode_log::storage::disk::DiskFile;
 use journalnode_log::throttle::Throttle;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::sleep;
 use tracing::warn;
 
+use crate::http::transfer_limits::TransferLimits;
 use crate::journal::Blocking;
 
-/// The maximum number of concurrent segment transfers across all journals. Further requests wait.
-pub(in crate::http) const MAX_TRANSFERS: usize = 64;
+/// The buffer size for a transfer that has no permit to be fast.
+const SMALL_PIECE_BYTES: usize = 32 << 10;
 
 /// The buffer size for one transfer. Each chunk requires two thread switches, which dominated the
 /// transfer cost with 64 KiB chunks.
@@ -45,7 +46,8 @@ pub(super) struct Transfer {
     /// chunk.
     buffer: BytesMut,
     throttle: Option<Throttle>,
-    turns: Arc<Semaphore>,
+    limits: Arc<TransferLimits>,
+    /// The permit for a fast transfer.
     turn: Option<OwnedSemaphorePermit>,
     blocking: Blocking,
 }
@@ -58,7 +60,7 @@ impl Transfer {
         offset: u64,
         sent: Option<FileQueue>,
         bandwidth: Option<u64>,
-        turns: Arc<Semaphore>,
+        limits: Arc<TransferLimits>,
         blocking: Blocking,
     ) -> Self {
         Self {
@@ -70,7 +72,7 @@ impl Transfer {
             remaining: segment.len - offset,
             buffer: BytesMut::new(),
             throttle: bandwidth.map(|rate| Throttle::new(rate, Instant::now())),
-            turns,
+            limits,
             turn: None,
             blocking,
         }
@@ -85,10 +87,12 @@ impl Transfer {
             return Ok(None);
         }
         if self.turn.is_none() {
-            self.turn = Arc::clone(&self.turns).acquire_owned().await.ok();
+            self.turn = Arc::clone(&self.limits.fast).try_acquire_owned().ok();
         }
         let piece = match &self.sent {
-            Some(sent) if !self.padded && self.file.descriptor().is_some() => {
+            Some(sent)
+                if self.turn.is_some() && !self.padded && self.file.descriptor().is_some() =>
+            {
                 let length = self.piece_bytes(MAX_PIECE_BYTES);
                 sent.push(Arc::clone(&self.file), self.offset, length)
             }
@@ -111,10 +115,17 @@ impl Transfer {
     }
 
     async fn read_piece(&mut self) -> io::Result<Bytes> {
-        let wanted = self.piece_bytes(PIECE_BYTES);
+        let (wanted, permit) = match self.turn {
+            Some(_) => (self.piece_bytes(PIECE_BYTES), None),
+            None => {
+                let permit = Arc::clone(&self.limits.small_reads).acquire_owned().await.ok();
+                (self.piece_bytes(SMALL_PIECE_BYTES), permit)
+            }
+        };
         let (file, offset) = (Arc::clone(&self.file), self.offset);
         let mut buffer = mem::take(&mut self.buffer);
         let read = self.blocking.run_apart(move || {
+            let _permit = permit;
             buffer.resize(wanted, 0);
             let length = file.read_at(&mut buffer, offset).map_err(io::Error::other)?;
             buffer.truncate(length);
