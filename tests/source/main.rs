@@ -42,7 +42,7 @@ fn shown(path: &Path) -> String {
 }
 
 /// The crates of the product, with their sources.
-const CRATES: [(&str, &str); 10] = [
+const CRATES: [(&str, &str); 11] = [
     ("hadoop_process", "proto/process/src"),
     ("hadoop_conf", "proto/conf/src"),
     ("hadoop_security", "proto/security/src"),
@@ -51,6 +51,7 @@ const CRATES: [(&str, &str); 10] = [
     ("journalnode_log", "journalnode/log/src"),
     ("journalnode_client", "journalnode/client/src"),
     ("journalnode_backup", "journalnode/backup/src"),
+    ("journalnode_changes", "journalnode/changes/src"),
     ("journalnode", "journalnode/src"),
     ("failover", "failover/src"),
 ];

@@ -24,6 +24,9 @@ const NONE_ON_THE_WIRE: i64 = -12345;
 pub struct TxId(pub i64);
 
 impl TxId {
+    /// A bound that no transaction reaches.
+    pub const MAX: Self = Self(i64::MAX);
+
     /// Reads a protobuf `uint64` field.
     pub fn from_wire(value: u64) -> Option<Self> {
         Self::from_java(value as i64)

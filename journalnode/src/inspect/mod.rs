@@ -18,4 +18,3 @@ pub use client::{InspectClient, InspectClientError};
 pub(crate) use context::InspectContext;
 pub use options::{InspectAddress, InspectError, InspectOptions, TlsFiles};
 pub(crate) use server::InspectServer;
-pub use tail::TransactionDescriber;

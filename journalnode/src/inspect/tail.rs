@@ -2,7 +2,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hadoop_proto::inspect::v1::{self, TailRequest, TailResponse, Transaction};
-use journalnode_log::editlog::{Op, OpDecoder};
+use journalnode_log::editlog::opcodes::START_LOG_SEGMENT;
+use journalnode_log::editlog::{Op, OpDecoder, checksum};
 use journalnode_log::engine::{Failure, Refusal};
 use journalnode_log::types::TxId;
 use tokio::sync::watch;
@@ -158,35 +159,29 @@ fn damaged(what: impl std::fmt::Display) -> Status {
     Status::data_loss(format!("the edits are damaged: {what}"))
 }
 
-/// `OP_START_LOG_SEGMENT`: the first operation of every segment.
-const START_LOG_SEGMENT: u8 = 24;
-
-const CHECKSUM_BYTES: usize = 4;
-
 /// Describes consecutive operations and keeps track of their segment.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct TransactionDescriber {
+struct TransactionDescriber {
     segment: Option<TxId>,
 }
 
 impl TransactionDescriber {
     /// Creates a describer that starts in `segment`. Pass `None` if the segment is unknown.
-    pub fn within(segment: Option<TxId>) -> Self {
+    fn within(segment: Option<TxId>) -> Self {
         Self { segment }
     }
 
     /// Describes the next operation.
-    pub fn describe(&mut self, op: &Op, with_bytes: bool) -> v1::Transaction {
+    fn describe(&mut self, op: &Op, with_bytes: bool) -> v1::Transaction {
         let opcode = op.bytes.first().copied().unwrap_or_default();
         if opcode == START_LOG_SEGMENT {
             self.segment = Some(op.txid);
         }
-        let checksum = op.bytes.last_chunk::<CHECKSUM_BYTES>().copied().unwrap_or_default();
         v1::Transaction {
             txid: op.txid.0,
             opcode: u32::from(opcode),
             length_bytes: op.bytes.len() as u32,
-            checksum: u32::from_be_bytes(checksum),
+            checksum: checksum(&op.bytes),
             segment: self.segment.map(|first| first.0),
             operation: if with_bytes { op.bytes.clone() } else { Default::default() },
         }
@@ -210,7 +205,7 @@ mod tests {
         let bytes = op(3, 7).bytes;
         assert_eq!((reported.txid, reported.opcode, reported.segment), (7, 3, Some(3)));
         assert_eq!(reported.length_bytes as usize, bytes.len());
-        let content = bytes.len() - CHECKSUM_BYTES;
+        let content = bytes.len() - 4;
         assert_eq!(reported.checksum, crc32fast::hash(&bytes[..content]));
         assert!(reported.operation.is_empty());
         assert_eq!(describer.describe(&op(24, 8), true).segment, Some(8));

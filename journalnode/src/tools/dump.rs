@@ -9,8 +9,10 @@ use hadoop_process::plural::counted;
 use hadoop_process::tools::progress::Progress;
 use hadoop_process::tools::terminal::line;
 use hadoop_process::tools::{ToolExit, report};
+use journalnode_changes::{Change, Formatter};
 use journalnode_log::editlog::{Damage, Record, Records, opcode_name};
 use journalnode_log::storage::disk::{Disk, DiskError, DiskFile, OpenMode, RealDisk};
+use journalnode_log::types::TxId;
 use rustix::fs::{FileType, fstat};
 use serde_json::{Value, json};
 
@@ -40,8 +42,10 @@ pub fn run(options: &DumpArgs) -> ToolExit {
     };
     let progress = if is_into_file() { Progress::on_terminal() } else { Progress::hidden() };
     progress.expect(file.len_bytes().unwrap_or(0));
-    let out = BufWriter::new(io::stdout().lock());
-    let dump = Dump { options, out, progress: &progress, summary: Summary::default() };
+    let out = BufWriter::with_capacity(128 << 10, io::stdout().lock());
+    let (summary, formatter, line) = Default::default();
+    let dump =
+        Dump { options, out, progress: &progress, summary, formatter, latest_ms: None, line };
     let done = dump.run(file.as_ref());
     progress.clear();
     ToolExit::of("journalnode", done)
@@ -59,6 +63,10 @@ struct Dump<'a, W: Write> {
     out: W,
     progress: &'a Progress,
     summary: Summary,
+    formatter: Formatter,
+    /// The last timestamp since the last damage.
+    latest_ms: Option<u64>,
+    line: Vec<u8>,
 }
 
 impl<W: Write> Dump<'_, W> {
@@ -75,6 +83,13 @@ impl<W: Write> Dump<'_, W> {
         loop {
             self.progress.reached(records.offset());
             match records.next_record() {
+                Ok(Some(record @ Record::Op { offset, len_bytes, txid, .. })) => {
+                    self.summary.note(&record);
+                    match records.op_bytes(offset, len_bytes) {
+                        Ok(op) => self.show_op(TxId(txid), offset, &op)?,
+                        Err(error) => return self.out.flush().map(|()| self.failed(&error)),
+                    }
+                }
                 Ok(Some(record)) if self.show(&record)? => {}
                 Ok(_) => break,
                 Err(error) => return self.out.flush().map(|()| self.failed(&error)),
@@ -107,13 +122,29 @@ impl<W: Write> Dump<'_, W> {
         writeln!(self.out, "{:>19} {:>12} {:>9}  checksum  operation", "txid", "offset", "length")
     }
 
-    /// Prints a record. Returns whether to continue.
+    fn show_op(&mut self, txid: TxId, offset: u64, op: &[u8]) -> io::Result<()> {
+        let Self { formatter, line, .. } = self;
+        let change = Change::new(txid, op, &mut self.latest_ms);
+        let length = op.len();
+        line.clear();
+        if self.options.json {
+            formatter.open_json(line, &change);
+            write!(line, ",\"offset\":{offset},\"length\":{length},\"checksum_ok\":true}}")?;
+        } else {
+            let name = name(op.first().copied().unwrap_or_default());
+            write!(line, "{:>19} {offset:>12} {length:>9}  ok        {name}", txid.0)?;
+            formatter.text_fields(line, &change);
+        }
+        line.push(b'\n');
+        self.out.write_all(line)
+    }
+
+    /// Prints damage or the padding. Returns whether to continue.
     fn show(&mut self, record: &Record) -> io::Result<bool> {
         self.summary.note(record);
-        if self.options.json {
-            writeln!(self.out, "{}", json(record))?;
-        } else if let Some(text) = op_text(record) {
-            writeln!(self.out, "{text}")?;
+        self.latest_ms = None;
+        if let Some(json) = json(record).filter(|_| self.options.json) {
+            writeln!(self.out, "{json}")?;
         } else if let Record::Damage { offset, reason, resumes_at } = record {
             self.out.flush()?;
             let text = damage_text(*offset, reason, self.summary.last, *resumes_at);
@@ -141,12 +172,6 @@ fn name(opcode: u8) -> String {
     opcode_name(opcode).map_or_else(|| format!("opcode {opcode}"), str::to_owned)
 }
 
-/// Formats an operation as a line of text. Returns `None` for other records.
-fn op_text(record: &Record) -> Option<String> {
-    let Record::Op { offset, len_bytes, opcode, txid } = record else { return None };
-    Some(format!("{txid:>19} {offset:>12} {len_bytes:>9}  ok        {}", name(*opcode)))
-}
-
 /// Formats a damaged range as a line of text.
 fn damage_text(
     offset: u64,
@@ -165,17 +190,10 @@ fn damage_text(
     format!("invalid operation at byte {offset}, {after}: {reason}; {next}")
 }
 
-/// Formats a record as a line of JSON.
-fn json(record: &Record) -> Value {
-    match record {
-        Record::Op { offset, len_bytes, opcode, txid } => json!({
-            "txid": txid,
-            "offset": offset,
-            "length": len_bytes,
-            "opcode": opcode,
-            "operation": name(*opcode),
-            "checksum_ok": true,
-        }),
+/// Formats damage or the padding as a line of JSON.
+fn json(record: &Record) -> Option<Value> {
+    Some(match record {
+        Record::Op { .. } => return None,
         Record::Damage { offset, resumes_at, reason } => json!({
             "damage": reason.to_string(),
             "offset": offset,
@@ -188,7 +206,7 @@ fn json(record: &Record) -> Value {
             "padding": len_bytes,
             "stray_byte_at": stray,
         }),
-    }
+    })
 }
 
 /// The totals for an edits file.
@@ -229,15 +247,6 @@ impl fmt::Display for Summary {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn an_operation_is_named_as_hadoop_names_it() {
-        let op = Record::Op { offset: 8, len_bytes: 17, opcode: 24, txid: 1 };
-        assert_eq!(json(&op)["operation"], "OP_START_LOG_SEGMENT");
-        assert!(op_text(&op).unwrap().ends_with("ok        OP_START_LOG_SEGMENT"));
-        let unknown = Record::Op { offset: 8, len_bytes: 17, opcode: 99, txid: 1 };
-        assert_eq!(json(&unknown)["operation"], "opcode 99");
-    }
 
     #[test]
     fn damage_is_reported_with_the_surrounding_operations() {

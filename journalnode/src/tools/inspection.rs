@@ -1,6 +1,7 @@
 //! Code shared by the tools that use a node's inspection service.
 
 use std::ffi::OsString;
+use std::os::unix::ffi::OsStrExt;
 
 use anyhow::{Context, bail};
 use clap::Args;
@@ -92,12 +93,25 @@ impl NodeArguments {
 pub(super) fn sort_arguments(arguments: impl IntoIterator<Item = OsString>) -> Vec<OsString> {
     let mut arguments = arguments.into_iter();
     let mut sorted: Vec<OsString> = arguments.by_ref().take(1).collect();
-    let (generic, own) = GenericOptions::split(arguments);
-    sorted.extend(own);
+    let arguments: Vec<_> = arguments.collect();
+    let (mut generic, mut own) = GenericOptions::split(&arguments);
+    if own.first().is_some_and(|tool| *tool == "changes") {
+        // Hadoop reads `--files` as its option for jobs, but this tool has an option of that name.
+        let is_files =
+            |word: &OsString| word == "--files" || word.as_bytes().starts_with(b"--files=");
+        (generic, own) = (Vec::new(), Vec::new());
+        for part in arguments.chunk_by(|_, next| !is_files(next)) {
+            let (option, rest) = part.split_at(usize::from(is_files(&part[0])));
+            let (found, others) = GenericOptions::split(rest);
+            own.extend(option.iter().chain(others));
+            generic.extend(found);
+        }
+    }
+    sorted.extend(own.into_iter().cloned());
     if !generic.is_empty() && !sorted.iter().any(|argument| argument == "--") {
         sorted.push("--".into());
     }
-    sorted.extend(generic);
+    sorted.extend(generic.into_iter().cloned());
     sorted
 }
 

@@ -15,7 +15,7 @@ mod rejoin;
 pub mod scrub;
 pub mod set_cluster_id;
 pub mod status;
-pub mod tail;
+mod tail;
 pub mod verify;
 
 use std::ffi::{OsStr, OsString};
@@ -23,14 +23,17 @@ use std::ffi::{OsStr, OsString};
 use clap::error::ErrorKind;
 use clap::{Command, CommandFactory, FromArgMatches, Parser, Subcommand};
 use daemon_arguments::{after_ignored, is_from_start_script};
-use hadoop_conf::GenericOptions;
+use hadoop_conf::{Configuration, GenericOptions};
+use hadoop_health::web::Credentials;
 use hadoop_process::command_line::{Documents, generic_options, other_command};
 use hadoop_process::logging::LogFormat;
 use hadoop_process::tools::ToolExit;
 use inspection::sort_arguments;
 use journalnode_backup::commands::{archive, restore};
+use journalnode_changes::ChangesArgs;
 
 use crate::logging::LogLevels;
+use crate::settings::user_credentials;
 
 /// The command line of a tool.
 #[derive(Debug, Parser)]
@@ -91,6 +94,7 @@ enum Tool {
     OkToStop(ok_to_stop::OkToStopArgs),
     History(history::HistoryArgs),
     Scrub(scrub::ScrubArgs),
+    Changes(ChangesArgs),
     Tail(tail::TailArgs),
     Rejoin(rejoin::RejoinArgs),
     SetClusterId(set_cluster_id::SetClusterIdArgs),
@@ -101,7 +105,7 @@ enum Tool {
 }
 
 /// The names of the tools on the command line.
-const NAMES: [&str; 14] = [
+const NAMES: [&str; 15] = [
     "verify",
     "check",
     "dump",
@@ -109,6 +113,7 @@ const NAMES: [&str; 14] = [
     "ok-to-stop",
     "history",
     "scrub",
+    "changes",
     "tail",
     "rejoin",
     "set-cluster-id",
@@ -225,7 +230,8 @@ impl Tools {
             Tool::OkToStop(options) => ok_to_stop::run(&options),
             Tool::History(options) => history::run(&options),
             Tool::Scrub(options) => scrub::run(&options),
-            Tool::Tail(options) => tail::run(&options),
+            Tool::Changes(options) => journalnode_changes::run(&options, credentials),
+            Tool::Tail(options) => tail::run(&options, credentials),
             Tool::Rejoin(options) => rejoin::run(&options),
             Tool::SetClusterId(options) => set_cluster_id::run(&options),
             Tool::Archive(options) => archive::run(&options, install_log),
@@ -233,6 +239,10 @@ impl Tools {
             Tool::Documents(documents) => documents.write(definition()),
         }
     }
+}
+
+fn credentials(conf: &Configuration) -> anyhow::Result<Credentials> {
+    Ok(user_credentials(conf)?)
 }
 
 fn install_log() -> anyhow::Result<()> {

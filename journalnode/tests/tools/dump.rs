@@ -35,7 +35,7 @@ fn json_has_a_line_for_each_operation_and_the_end() {
     assert_eq!(lines.len(), 8);
     let expected = json!({
         "txid": 1, "offset": 8, "length": 17, "opcode": 24,
-        "operation": "OP_START_LOG_SEGMENT", "checksum_ok": true,
+        "operation": "OP_START_LOG_SEGMENT", "checksum_ok": true, "time": null, "time_exact": false,
     });
     assert_eq!(lines[0], expected);
     assert_eq!(lines[7], json!({"end": true, "offset": 394, "padding": 0, "stray_byte_at": null}));

@@ -1,5 +1,6 @@
 //! The tools, run as an operator runs them: the real binary, its output and its exit status.
 
+mod changes;
 mod check;
 mod dump;
 mod failed_parts;

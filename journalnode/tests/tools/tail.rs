@@ -167,7 +167,7 @@ fn a_source_that_cannot_be_followed_is_reported() {
     let uri = "dfs.namenode.shared.edits.dir=qjournal://127.0.0.1:1/j";
     for (arguments, text) in [
         (vec!["-D", "a=b"], "dfs.namenode.shared.edits.dir is not set"),
-        (vec!["-D", uri], "failed before 1 of 1 nodes succeeded; 127.0.0.1:1: cannot connect"),
+        (vec!["-D", uri], "cannot read from a majority of the JournalNodes: 127.0.0.1:1"),
         (vec!["-D", uri, "--journal", "k"], "no such journal"),
         (vec!["-D", "hadoop.security.authentication=kerberos", "-D", uri], "Kerberos"),
         (vec!["--node", "127.0.0.1:1"], "nothing is listening on 127.0.0.1:1"),
@@ -190,5 +190,6 @@ fn each_json_line_has_the_expected_keys() {
     let line = &ran.json_lines()[0];
     let Value::Object(object) = line else { panic!("{line}") };
     let keys: Vec<_> = object.keys().map(String::as_str).collect();
-    assert_eq!(keys, ["checksum", "length", "opcode", "operation", "segment", "txid"]);
+    let expected = "checksum length opcode operation segment time time_exact txid unknown";
+    assert_eq!(keys.join(" "), expected);
 }

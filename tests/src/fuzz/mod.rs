@@ -23,7 +23,7 @@ pub struct Target {
 }
 
 /// All of them; `tests/fuzz/targets` has a program for each.
-pub const TARGETS: [Target; 12] = [
+pub const TARGETS: [Target; 13] = [
     Target { name: "archive", check: journalnode_backup::check_archive_input },
     Target { name: "certificates", check: certificates::check_chain },
     Target { name: "configuration", check: settings::check_configuration },
@@ -32,6 +32,7 @@ pub const TARGETS: [Target; 12] = [
     Target { name: "fencing", check: settings::check_fencing },
     Target { name: "frames", check: connection::check_frames },
     Target { name: "keystore", check: certificates::check_keystore },
+    Target { name: "operation", check: journalnode_changes::check_operation },
     Target { name: "paxos", check: files::check_paxos },
     Target { name: "sasl", check: sasl::check },
     Target { name: "version", check: files::check_version },

@@ -3,6 +3,7 @@
 //! The tests on real Hadoop cannot depend on the simulation, because Cargo would then build the
 //! daemons under test with the simulation's features.
 
+pub mod edits;
 pub mod fault;
 pub mod fencing;
 pub mod fixtures;

@@ -195,6 +195,21 @@ impl Catalog {
         (!part.is_finished && part.last <= segment.last).then_some(segment)
     }
 
+    /// Returns each object with whether a finalized segment supersedes it. Calling
+    /// [`Self::replacement`] for each part would take quadratic time while no segment is finalized.
+    pub(crate) fn with_replaced(&self) -> impl Iterator<Item = (&Piece, bool)> {
+        let mut end = None;
+        self.pieces.chunk_by(|one, next| one.first == next.first).flat_map(move |pieces| {
+            end = pieces.iter().rfind(|one| one.is_finished).map(|segment| segment.last).or(end);
+            pieces.iter().map(move |piece| (piece, !piece.is_finished && Some(piece.last) <= end))
+        })
+    }
+
+    /// Returns the objects that no finalized segment supersedes.
+    pub(crate) fn current(&self) -> impl Iterator<Item = &Piece> {
+        self.with_replaced().filter(|(_, is_replaced)| !is_replaced).map(|(piece, _)| piece)
+    }
+
     /// Returns the newest fsimage from which `txid` can be reached, and the edits to replay up to
     /// `txid`. The fsimage contains no transaction after `before`.
     pub(crate) fn route_to(&self, txid: TxId, before: TxId) -> Result<(&Image, Vec<&Piece>)> {

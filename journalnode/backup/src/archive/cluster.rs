@@ -104,12 +104,7 @@ impl Cluster {
 
     /// Returns a client for each JournalNode.
     pub(crate) fn journalnodes(&self, timeout: Duration) -> Vec<JournalNodeClient> {
-        let clients = self.journal.journal_nodes.iter().map(|node| {
-            let caller = (Caller::NameNode, self.to_journalnodes.clone());
-            let (target, id) = (Target::new(&node.host, node.port), &self.journal.journal_id);
-            JournalNodeClient::new(target, id, self.nameservice.clone(), caller, timeout)
-        });
-        clients.collect()
+        journalnodes(&self.journal, self.nameservice.as_deref(), &self.to_journalnodes, timeout)
     }
 
     /// Returns a client of the active NameNode.
@@ -132,6 +127,22 @@ impl Cluster {
         });
         first_success(calls, "no NameNode is responding").await
     }
+}
+
+/// Returns a client for each JournalNode of a journal.
+pub(super) fn journalnodes(
+    uri: &QuorumJournalUri,
+    nameservice: Option<&str>,
+    identity: &Identity,
+    timeout: Duration,
+) -> Vec<JournalNodeClient> {
+    let clients = uri.journal_nodes.iter().map(|node| {
+        let caller = (Caller::NameNode, identity.clone());
+        let target = Target::new(&node.host, node.port);
+        let nameservice = nameservice.map(str::to_owned);
+        JournalNodeClient::new(target, &uri.journal_id, nameservice, caller, timeout)
+    });
+    clients.collect()
 }
 
 async fn first_success<T>(

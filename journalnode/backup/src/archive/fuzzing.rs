@@ -47,6 +47,9 @@ fn check_listing(names: &str) {
     let is_listed = |name: String| names.lines().any(|listed| listed == name);
     assert!(catalog.pieces.iter().all(|piece| is_listed(piece.name())));
     assert!(catalog.images.iter().all(|image| is_listed(image.name())));
+    for (piece, is_replaced) in catalog.with_replaced() {
+        assert_eq!(is_replaced, catalog.replacement(piece).is_some(), "{catalog:?}");
+    }
     for range in catalog.ranges() {
         let route = catalog.route_to(range.last, range.last);
         assert!(route.is_ok(), "{catalog:?}");

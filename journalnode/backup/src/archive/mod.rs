@@ -35,10 +35,15 @@ mod snapshots;
 mod store;
 #[cfg(test)]
 mod tests;
+mod time_search;
 mod timeline;
 
-pub(crate) use archiver::{Archiver, ArchiverOptions, JournalSource, Progress};
+pub(crate) use archiver::{
+    Archiver, ArchiverOptions, JournalSource, OpenSegment, Position, Progress, SegmentCopy, Wanted,
+};
+pub(crate) use catalog::Piece;
 pub(crate) use cluster::{Cluster, ClusterNameNode};
+pub(crate) use edits::{DamagedEdits, OpStream};
 #[cfg(feature = "testing")]
 pub use fuzzing::check_archive_input;
 pub(crate) use generation::{Generation, is_epoch_of_restore};
@@ -49,4 +54,6 @@ pub(crate) use restorer::{
     RestoreRequest, Restorer, RollingUpgrade, Target, UNFINISHED, UndoRequest, ensure_free,
 };
 pub(crate) use snapshots::{Releases, SnapshotFailures, SnapshotPolicy};
-pub(crate) use store::Store;
+pub(crate) use store::{Store, is_damage};
+pub(crate) use time_search::count_begun;
+pub(crate) use timeline::Timeline;

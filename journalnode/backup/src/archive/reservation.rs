@@ -6,10 +6,10 @@
 use std::ops::RangeInclusive;
 
 use hadoop_health::file_system::HOLD_FILE_PREFIX;
-use journalnode_log::editlog::operation::{
-    ALLOCATE_BLOCK_ID, Change, END_LOG_SEGMENT, Meaning, RENAME, SET_GENSTAMP_V2,
-    START_LOG_SEGMENT, opcode, required_path,
+use journalnode_log::editlog::opcodes::{
+    ALLOCATE_BLOCK_ID, END_LOG_SEGMENT, RENAME, SET_GENSTAMP_V2, START_LOG_SEGMENT,
 };
+use journalnode_log::editlog::operation::{Change, Meaning, opcode, required_path};
 use journalnode_log::editlog::{Op, encode_header, encode_op};
 use journalnode_log::types::{LayoutVersion, TxId};
 

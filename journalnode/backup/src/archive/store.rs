@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 use std::{fs, io};
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use bytes::Bytes;
 use futures_util::TryStreamExt;
 use hadoop_health::web::root_cause;
@@ -30,6 +30,9 @@ const ABANDONED_UPLOAD_AGE: Duration = Duration::from_secs(3600);
 
 /// The part size of a multipart upload, which is used for objects larger than this size.
 const PART_BYTES: usize = 8 << 20;
+
+/// The size limit for the metadata of an fsimage, which is usually below a kilobyte.
+const MAX_SMALL_OBJECT_BYTES: u64 = 16 << 20;
 
 /// A folder of objects, located in a local directory or in an S3, S3-compatible, GCS or Azure
 /// bucket.
@@ -70,7 +73,7 @@ pub(crate) struct StoreError(String);
 
 /// Whether the error is caused by the content of an object, rather than by the store or the local
 /// disk.
-pub(super) fn is_damage(error: &anyhow::Error) -> bool {
+pub(crate) fn is_damage(error: &anyhow::Error) -> bool {
     let of_disk = error.root_cause().downcast_ref::<io::Error>().and_then(io::Error::raw_os_error);
     !error.is::<StoreError>() && of_disk.is_none()
 }
@@ -199,8 +202,14 @@ impl Store {
 
     /// Reads a small object that is not compressed.
     pub(crate) async fn get(&self, name: &str) -> Result<Bytes> {
-        let found = async { self.client().get(&self.path(name)).await?.bytes().await };
-        found.await.map_err(|error| self.failed("read", name, &error))
+        let failed = |error| self.failed("read", name, &error);
+        let found = self.client().get(&self.path(name)).await.map_err(failed)?;
+        ensure!(
+            found.meta.size <= MAX_SMALL_OBJECT_BYTES,
+            "{self}/{name} is damaged: it is larger than {} MiB",
+            MAX_SMALL_OBJECT_BYTES >> 20
+        );
+        found.bytes().await.map_err(failed)
     }
 
     /// Deletes an object. It is not an error if another archiver has already deleted the object.

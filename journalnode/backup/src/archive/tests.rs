@@ -506,3 +506,44 @@ async fn a_timeline_with_only_part_of_a_restore_is_reported_as_mixed() {
         assert!(problems.iter().all(|problem| problem.contains("timeline-1000 mixes")));
     }
 }
+
+#[tokio::test]
+async fn a_segment_is_read_once_for_all_of_its_parts() {
+    let archive = Archive::new().await;
+    archive.add_image(0, b"empty").await;
+    archive.add_edits(1, 2000, true).await;
+    for first in (1..1990).step_by(10) {
+        archive.add_edits(first, first + 14, false).await;
+    }
+    let restorer = archive.restorer().await;
+    assert_eq!(restorer.verify().await.unwrap().problems, Vec::<String>::new());
+    assert!(restorer.store().unwrap().downloaded_bytes() < 3 * restorer.size().1);
+}
+
+#[tokio::test]
+async fn a_long_operation_opens_only_if_its_checksum_is_correct() {
+    let archive = Archive::new().await;
+    archive.add_image(0, b"empty").await;
+    archive.add_ops(1, &[(3, vec![]), (3, vec![7; 9 << 20]), (3, vec![])]).await;
+    assert_eq!(archive.restorer().await.verify().await.unwrap().problems, Vec::<String>::new());
+
+    let piece = Piece { first: TxId(4), last: TxId(4), is_finished: true, bytes: 0, written_ms: 0 };
+    let layout = LayoutVersion::CURRENT;
+    let mut writer = PieceWriter::begin(&archive.timeline, &piece, layout).await.unwrap();
+    writer.add(&[3, 0x7F, 0, 0, 0]).await.unwrap();
+    writer.add(&vec![0; 9 << 20]).await.unwrap();
+    writer.finish().await.unwrap();
+    let problems = archive.restorer().await.verify().await.unwrap().problems;
+    assert!(problems[0].ends_with("exceeds the rest of the file, at byte 8"), "{problems:?}");
+}
+
+#[tokio::test]
+async fn huge_metadata_is_damage() {
+    let archive = Archive::whole().await;
+    let restorer = archive.restorer().await;
+    let name = format!("images/{:020}-{}.json", 30, hex::encode(Md5::digest(b"thirty")));
+    let path = archive.directory.path().join("CID-a.7/timeline-1000").join(name);
+    fs::File::create(path).unwrap().set_len(4 << 30).unwrap();
+    let problems = restorer.verify().await.unwrap().problems;
+    assert!(problems[0].ends_with("is larger than 16 MiB"), "{problems:?}");
+}

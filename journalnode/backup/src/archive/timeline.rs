@@ -99,8 +99,8 @@ impl Timeline {
         mut visit: impl FnMut(&Op),
     ) -> Result<bool> {
         let ((mut next, last), mut is_complete) = (txids.into_inner(), true);
-        for piece in self.catalog.pieces.iter().take_while(|piece| piece.first <= last) {
-            if piece.last < next || next > last || self.catalog.replacement(piece).is_some() {
+        for piece in self.catalog.current().take_while(|piece| piece.first <= last) {
+            if piece.last < next || next > last {
                 continue;
             }
             is_complete &= piece.first <= next;
@@ -132,9 +132,8 @@ impl Timeline {
 
     /// Deletes up to `most` partial segments that have been superseded by finalized segments.
     pub(crate) async fn remove_replaced(&mut self, most: usize) -> Result<()> {
-        let parts = self.catalog.pieces.iter().filter(|piece| !piece.is_finished);
-        let replaced = parts.filter(|part| self.catalog.replacement(part).is_some());
-        self.remove(replaced.take(most).cloned().collect()).await
+        let replaced = self.catalog.with_replaced().filter(|(_, is_replaced)| *is_replaced);
+        self.remove(replaced.take(most).map(|(part, _)| part.clone()).collect()).await
     }
 
     /// Deletes the objects that are not needed for any restore point since `oldest_ms`. The newest

@@ -15,6 +15,7 @@ use rustix::process::umask;
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::archive::{Archiver, ArchiverOptions, Cluster, Restorer, SnapshotPolicy, Store};
+use crate::commands::progress::with_progress;
 use crate::service::ArchiveService;
 
 /// Back up the namespace continuously, for point-in-time restore.
@@ -182,7 +183,7 @@ async fn verify(store: &Store, repaired: Option<&str>) -> Result<ToolExit> {
     let (mut txns, mut exit) = (0, ToolExit::Clean);
     let namespaces = Restorer::open_all(store).await?;
     for namespace in namespaces.iter().filter(|one| repaired.is_none_or(|name| one.name == name)) {
-        let found = namespace.verify().await?;
+        let found = with_progress(store, Some(namespace.size().1), namespace.verify()).await?;
         txns += found.txns;
         for problem in found.problems {
             report("journalnode", problem);

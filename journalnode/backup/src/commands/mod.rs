@@ -1,4 +1,5 @@
 //! The arguments, output and prompts of `journalnode archive` and `journalnode restore`.
 
 pub mod archive;
+mod progress;
 pub mod restore;

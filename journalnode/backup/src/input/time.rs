@@ -1,7 +1,7 @@
 //! Parses times in the formats that operators commonly paste.
 
 use anyhow::{Context, Result, bail};
-use chrono::{DateTime, Offset, TimeZone};
+use chrono::{DateTime, Local, Offset, TimeZone};
 use hadoop_process::tools::time::{parse_utc, utc};
 use regex::Regex;
 
@@ -19,37 +19,41 @@ struct GivenTime {
     is_zone_assumed: bool,
 }
 
-/// Parses the value of `--to-time`. A time without a zone is refused unless it means the same moment
-/// in UTC, which this tool prints, and in the `local` zone, which Hadoop's logs use.
-pub fn parse_time(text: &str, now_ms: u64, local: &impl TimeZone) -> Result<u64> {
+/// Parses the value of `option`. A time without a date means its first occurrence after `after_ms`,
+/// or else its most recent occurrence.
+///
+/// A time without a zone is refused unless it means the same moment in UTC, which the tools print,
+/// and in the local zone, which Hadoop's logs use.
+pub fn parse_time(option: &str, text: &str, now_ms: u64, after_ms: Option<u64>) -> Result<u64> {
     let text = text.trim();
-    let time = read(text, now_ms).with_context(|| {
+    let latest_ms = after_ms.map_or(now_ms, |after_ms| after_ms + DAY_MS);
+    let time = read(text, now_ms, latest_ms).with_context(|| {
         format!(
-            "--to-time {text:?} is not a valid time. Use a format such as '2026-12-24 09:11:05 \
+            "{option} {text:?} is not a valid time. Use a format such as '2026-12-24 09:11:05 \
              UTC', '2026-12-24 09:11:05,123 +0800' or '10 minutes ago'"
         )
     })?;
     let clock = DateTime::from_timestamp_millis(time.at_ms.try_into()?).unwrap_or_default();
     // A clock time occurs twice or never when daylight saving time ends or begins.
-    let offsets = local.offset_from_local_datetime(&clock.naive_utc()).map(|it| it.fix());
+    let offsets = Local.offset_from_local_datetime(&clock.naive_utc()).map(|it| it.fix());
     let offsets = [offsets.earliest(), offsets.latest()].map(|offset| {
-        offset.unwrap_or_else(|| local.offset_from_utc_datetime(&clock.naive_utc()).fix())
+        offset.unwrap_or_else(|| Local.offset_from_utc_datetime(&clock.naive_utc()).fix())
     });
     let offset = offsets.into_iter().find(|offset| offset.local_minus_utc() != 0);
     if let Some(offset) = offset.filter(|_| time.is_zone_assumed) {
         let zoned = format!("{text} {offset}");
         bail!(
-            "--to-time has no time zone, and this host does not use UTC. For this host's time, \
-             which is {}, use --to-time '{zoned}'. For {}, use --to-time '{text} UTC'",
-            utc(parse_time(&zoned, now_ms, local)?),
+            "{option} has no time zone, and this host does not use UTC. For this host's time, \
+             which is {}, use {option} '{zoned}'. For {}, use {option} '{text} UTC'",
+            utc(parse_time(option, &zoned, now_ms, after_ms)?),
             utc(time.at_ms)
         );
     }
     Ok(time.at_ms)
 }
 
-fn read(text: &str, now_ms: u64) -> Option<GivenTime> {
-    relative(text, now_ms).or_else(|| absolute(text, now_ms))
+fn read(text: &str, now_ms: u64, latest_ms: u64) -> Option<GivenTime> {
+    relative(text, now_ms).or_else(|| absolute(text, latest_ms))
 }
 
 fn relative(text: &str, now_ms: u64) -> Option<GivenTime> {
@@ -58,7 +62,8 @@ fn relative(text: &str, now_ms: u64) -> Option<GivenTime> {
     Some(GivenTime { at_ms, is_zone_assumed: false })
 }
 
-fn absolute(text: &str, now_ms: u64) -> Option<GivenTime> {
+/// A time without a date means its last occurrence up to `latest_ms`.
+fn absolute(text: &str, latest_ms: u64) -> Option<GivenTime> {
     let parts = Regex::new(&format!(r"(?i-u)^{DATE}{CLOCK}\s*{ZONE}$")).ok()?.captures(text)?;
     let part = |name: &str| parts.name(name).map(|part| part.as_str());
     let is_zone_assumed = part("hours").is_none() && part("zone").is_none();
@@ -67,10 +72,9 @@ fn absolute(text: &str, now_ms: u64) -> Option<GivenTime> {
     let (date, clock) = (part("date").unwrap_or("2000-01-01"), part("clock")?);
     let millis: u64 = format!("{:0<3.3}", part("fraction").unwrap_or_default()).parse().ok()?;
     let at_ms = parse_utc(&format!("{date} {clock}{offset}"))? + millis;
-    // A time without a date means its most recent occurrence.
     let at_ms = match part("date") {
         Some(_) => at_ms,
-        None => now_ms - now_ms.checked_sub(at_ms)? % DAY_MS,
+        None => latest_ms - latest_ms.checked_sub(at_ms)? % DAY_MS,
     };
     Some(GivenTime { at_ms, is_zone_assumed })
 }
@@ -99,11 +103,13 @@ mod tests {
             ("9m 60s ago", 0, false),
         ] {
             let expected = GivenTime { at_ms: at_ms + millis, is_zone_assumed };
-            assert_eq!(read(text.trim(), now_ms).unwrap(), expected, "{text}");
+            assert_eq!(read(text.trim(), now_ms, now_ms).unwrap(), expected, "{text}");
         }
-        assert_eq!(read("10:11:05", now_ms).unwrap().at_ms, at_ms - 23 * 3_600_000);
+        assert_eq!(read("10:11:05", now_ms, now_ms).unwrap().at_ms, at_ms - 23 * 3_600_000);
+        let until = |text| parse_time("--until", text, now_ms, Some(at_ms)).unwrap() - at_ms;
+        assert_eq!(["10:11:05Z", "08:11:05Z"].map(until), [3_600_000, 23 * 3_600_000]);
         for text in ["", "ago", "yesterday", "2026-12-24", "2026-12-24 09:11 PST", "99 years ago"] {
-            assert!(read(text, now_ms).is_none(), "{text}");
+            assert!(read(text, now_ms, now_ms).is_none(), "{text}");
         }
     }
 }

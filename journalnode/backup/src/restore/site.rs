@@ -185,6 +185,37 @@ impl Site {
         Ok(all)
     }
 
+    /// Opens the only namespace that [`Self::namespaces`] finds, and selects a timeline.
+    pub(crate) async fn namespace(
+        &self,
+        store: &Store,
+        name: Option<&str>,
+        timeline: Option<u64>,
+    ) -> Result<Restorer> {
+        let all = self.namespaces(store, name).await?;
+        let [mut restorer] = match <[_; 1]>::try_from(all) {
+            Ok(only) => only,
+            Err(all)
+                if all.iter().all(|one| one.owner.is_some())
+                    && !all.iter().map(|one| &one.owner).all_equal() =>
+            {
+                bail!(
+                    "the archive contains several nameservices; select one with --journal: {}",
+                    all.iter().map(Restorer::nameservice).unique().join(", ")
+                )
+            }
+            Err(all) => bail!(
+                "--namespace must be one of {}; \
+                 `journalnode restore --list` shows when each namespace was archived",
+                all.iter().map(|one| &one.name).join(", ")
+            ),
+        };
+        if let Some(number) = timeline {
+            restorer.choose_timeline(number)?;
+        }
+        Ok(restorer)
+    }
+
     /// Returns the start of a command line for the same archive and nameservice on this host.
     pub(crate) fn restore_command(&self, store: &Store) -> String {
         format!("journalnode restore --from {}{}", quote(&store.to_string()), self.options())

@@ -2,8 +2,8 @@
 //! the NameNode's `QuorumJournalManager`, for use by tools and tests.
 //!
 //! [`engine`] makes the decisions, without I/O. [`QuorumWriter`] becomes the journal's only writer,
-//! [`QuorumReader`] reads committed edits without changing anything, and [`QuorumAdmin`] formats
-//! the journal.
+//! and [`QuorumAdmin`] formats the journal. For tests, `QuorumReader` reads as a standby NameNode
+//! does.
 
 mod admin;
 pub mod engine;
@@ -12,6 +12,7 @@ pub mod engine;
 mod model_tests;
 mod node_client;
 mod options;
+#[cfg(feature = "testing")]
 mod reader;
 #[cfg(feature = "testing")]
 pub mod simulated;
@@ -21,5 +22,6 @@ pub use admin::QuorumAdmin;
 pub use engine::{NodeFailure, NodeVote, Phase, QuorumError, QuorumLost, Vote, WriterStatus};
 pub use node_client::{NamespaceInfo, NodeManifest};
 pub use options::{QuorumOptions, Timeouts};
+#[cfg(feature = "testing")]
 pub use reader::{CommittedEdits, QuorumReader, ReadError, SegmentReadError};
 pub use writer::QuorumWriter;

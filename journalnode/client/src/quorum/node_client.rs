@@ -60,6 +60,7 @@ impl NamespaceInfo {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), expect(dead_code, reason = "only the reader lists edits"))]
 impl NodeClient {
     /// Creates one client per node, in order.
     pub(super) fn all(

@@ -1,3 +1,4 @@
+use std::borrow::Cow;
 use std::convert::Infallible;
 
 use super::format;
@@ -170,6 +171,21 @@ impl<'a, S: ReadAt + ?Sized> Window<'a, S> {
         let begin = (offset - self.start) as usize;
         let end = (begin + want).min(self.filled);
         Ok(&self.buffer[begin..end])
+    }
+
+    /// Like [`Self::bytes`], but without a maximum.
+    pub(super) fn all_bytes(
+        &mut self,
+        offset: u64,
+        want: usize,
+    ) -> Result<Cow<'_, [u8]>, S::Error> {
+        if want <= WINDOW_BYTES {
+            return self.bytes(offset, want).map(Cow::Borrowed);
+        }
+        let mut bytes = vec![0; want];
+        let read = self.source.read_at(&mut bytes, offset)?;
+        bytes.truncate(read);
+        Ok(bytes.into())
     }
 
     fn holds(&self, offset: u64, want: usize) -> bool {

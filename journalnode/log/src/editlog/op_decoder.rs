@@ -1,12 +1,9 @@
-use bytes::{Bytes, BytesMut};
+use bytes::{Buf, Bytes, BytesMut};
 use thiserror::Error;
 
-use crate::editlog::{HEADER_BYTES, Header, MIN_OP_BYTES, OP_INVALID, read_header};
+use super::format::{CHECKSUM_BYTES, OpPrefix, PREFIX_BYTES};
+use super::{Batch, HEADER_BYTES, Header, OP_INVALID, Op, read_header};
 use crate::types::{LayoutVersion, TxId};
-
-/// The length of the opcode and the checksum, which the length field does not count.
-const UNCOUNTED_BYTES: i64 = 5;
-const CHECKSUM_BYTES: usize = 4;
 
 /// Splits an edit log into operations as its bytes arrive, and verifies each operation
 /// (`FSEditLogOp.Reader`).
@@ -15,8 +12,22 @@ const CHECKSUM_BYTES: usize = 4;
 #[derive(Debug, Default)]
 pub struct OpDecoder {
     buffer: BytesMut,
-    header_read: bool,
+    /// The offset of the next operation; 0 until the header has been read.
+    offset: u64,
     ended: bool,
+    has_data_after_end: bool,
+    max_op_bytes: Option<usize>,
+    oversized: Option<OversizedOp>,
+}
+
+/// An operation whose checksum is computed without keeping its bytes.
+#[derive(Debug)]
+struct OversizedOp {
+    txid: TxId,
+    size: usize,
+    /// The number of bytes that remain before the checksum.
+    remaining: usize,
+    digest: crc32fast::Hasher,
 }
 
 /// The reason why the input is not a valid edit log. The operations before the error are valid.
@@ -31,42 +42,126 @@ pub enum BadOp {
     /// The checksum of an operation does not match.
     #[error("transaction {0} has a bad checksum")]
     Checksum(TxId),
+    /// The operation is valid, but longer than the limit of a [bounded](OpDecoder::bounded)
+    /// decoder.
+    #[error("an operation of {0} bytes is too long to be buffered")]
+    Oversized(usize),
 }
 
 impl OpDecoder {
+    /// Creates a decoder for the bytes from `offset` on, which is 0 or the offset of an operation.
+    /// The decoder buffers no operation above `max_op_bytes`, whose length field may be damaged.
+    pub fn bounded(offset: u64, max_op_bytes: usize) -> Self {
+        Self { offset, max_op_bytes: Some(max_op_bytes), ..Self::default() }
+    }
+
     /// Appends bytes to the input.
     pub fn feed(&mut self, bytes: &[u8]) {
-        if !self.ended {
+        if self.ended {
+            // The fold has no early exit, so that it is vectorized.
+            let is_data = |byte: &u8| !matches!(*byte, 0 | OP_INVALID);
+            self.has_data_after_end |=
+                bytes.iter().fold(false, |found, byte| found | is_data(byte));
+        } else {
             self.buffer.extend_from_slice(bytes);
         }
     }
 
     /// Returns the next operation; `None` if more bytes are needed, or the log ended.
     pub fn next_op(&mut self) -> Result<Option<Op>, BadOp> {
-        if !self.header_read && !self.skip_header()? {
-            return Ok(None);
+        Ok(self.verify_next()?.map(|(txid, size)| Op { txid, bytes: self.take(size) }))
+    }
+
+    /// Like [`Self::next_op`], but also returns all valid and consecutive operations that follow in
+    /// the buffer.
+    pub fn next_batch(&mut self) -> Result<Option<Batch>, BadOp> {
+        let Some((first, mut end)) = self.verify_next()? else { return Ok(None) };
+        let buffer = &self.buffer[..];
+        let mut bounds = Vec::with_capacity(buffer.len() / 64);
+        bounds.extend([0, end]);
+        let mut txid = first.0;
+        while let Some(prefix) = buffer[end..].first_chunk().map(OpPrefix::read)
+            && prefix.opcode != OP_INVALID
+            && txid.checked_add(1) == Some(prefix.txid)
+            && let Some(op) = prefix.size_bytes().and_then(|size| buffer[end..].get(..size))
+        {
+            txid = prefix.txid;
+            end += op.len();
+            bounds.push(end);
         }
-        if self.buffer.first() == Some(&OP_INVALID) {
-            self.ended = true;
-            self.buffer.clear();
+        if !are_intact(&mut self.buffer[..end], &bounds[1..]) {
+            let intact = bounds.windows(2).take_while(|at| is_intact(&self.buffer[at[0]..at[1]]));
+            bounds.truncate(intact.count() + 1);
         }
-        let Some(length) = self.buffer.get(1..).and_then(|rest| rest.first_chunk::<4>()) else {
-            return Ok(None);
-        };
-        let total = i64::from(i32::from_be_bytes(*length)) + UNCOUNTED_BYTES;
-        let size = usize::try_from(total).ok();
-        let size = size.filter(|size| (MIN_OP_BYTES..=i32::MAX as usize).contains(size));
-        let size = size.ok_or(BadOp::Length(total))?;
-        if self.buffer.len() < size {
-            return Ok(None);
-        }
-        check(self.buffer.split_to(size).freeze()).map(Some)
+        Ok(Some(Batch { first, bytes: self.take(bounds[bounds.len() - 1]), bounds }))
+    }
+
+    /// Returns the offset of the next operation in the edit log.
+    pub fn offset(&self) -> u64 {
+        self.offset
     }
 
     /// Whether the input so far ends between two operations, so that the last operation is
     /// complete.
     pub fn is_at_boundary(&self) -> bool {
-        self.header_read && self.buffer.is_empty()
+        self.offset > 0 && self.buffer.is_empty() && self.oversized.is_none()
+    }
+
+    /// Whether anything but padding follows the end of the log.
+    pub fn has_data_after_end(&self) -> bool {
+        self.has_data_after_end
+    }
+
+    fn take(&mut self, size: usize) -> Bytes {
+        self.offset += size as u64;
+        self.buffer.split_to(size).freeze()
+    }
+
+    /// Returns the ID and the size of the next operation, if it is buffered and valid.
+    fn verify_next(&mut self) -> Result<Option<(TxId, usize)>, BadOp> {
+        if self.oversized.is_some() {
+            return self.verify_oversized().map(|()| None);
+        }
+        if self.offset == 0 && !self.skip_header()? {
+            return Ok(None);
+        }
+        if self.buffer.first() == Some(&OP_INVALID) {
+            self.ended = true;
+            let padding = std::mem::take(&mut self.buffer);
+            self.feed(&padding);
+        }
+        let Some(prefix) = self.buffer.first_chunk::<PREFIX_BYTES>().map(OpPrefix::read) else {
+            return Ok(None);
+        };
+        let size = prefix.size_bytes().ok_or(BadOp::Length(prefix.total_bytes.into()))?;
+        let txid = TxId(prefix.txid);
+        match self.buffer.get(..size) {
+            Some(op) if is_intact(op) => Ok(Some((txid, size))),
+            Some(_) => Err(BadOp::Checksum(txid)),
+            None if self.max_op_bytes.is_some_and(|max| size > max) => {
+                let remaining = size - CHECKSUM_BYTES;
+                let digest = crc32fast::Hasher::new();
+                self.oversized = Some(OversizedOp { txid, size, remaining, digest });
+                self.verify_oversized().map(|()| None)
+            }
+            None => Ok(None),
+        }
+    }
+
+    /// Consumes the buffered part of an oversized operation, and fails at the end of the operation.
+    fn verify_oversized(&mut self) -> Result<(), BadOp> {
+        let Some(op) = &mut self.oversized else { return Ok(()) };
+        let length = op.remaining.min(self.buffer.len());
+        op.digest.update(&self.buffer[..length]);
+        op.remaining -= length;
+        self.buffer.advance(length);
+        match self.buffer.first_chunk().map(|stored| u32::from_be_bytes(*stored)) {
+            None => Ok(()),
+            Some(stored) if stored == op.digest.clone().finalize() => {
+                Err(BadOp::Oversized(op.size))
+            }
+            Some(_) => Err(BadOp::Checksum(op.txid)),
+        }
     }
 
     fn skip_header(&mut self) -> Result<bool, BadOp> {
@@ -76,29 +171,39 @@ impl OpDecoder {
                 if layout_version.supports(LayoutVersion::EDITLOG_LENGTH) => {}
             _ => return Err(BadOp::Header),
         }
-        let _ = self.buffer.split_to(HEADER_BYTES);
-        self.header_read = true;
+        self.take(HEADER_BYTES);
         Ok(true)
     }
 }
 
-fn check(bytes: Bytes) -> Result<Op, BadOp> {
-    let (content, checksum) = bytes.split_at(bytes.len() - CHECKSUM_BYTES);
-    let txid = content.get(5..).and_then(|rest| rest.first_chunk()).copied().unwrap_or_default();
-    let txid = TxId(i64::from_be_bytes(txid));
-    match crc32fast::hash(content).to_be_bytes() == checksum {
-        true => Ok(Op { txid, bytes }),
-        false => Err(BadOp::Checksum(txid)),
-    }
+#[inline]
+fn is_intact(op: &[u8]) -> bool {
+    crc32fast::hash(&op[..op.len() - CHECKSUM_BYTES]) == checksum(op)
 }
 
-/// One operation of an edit log, with a valid checksum.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Op {
-    /// The transaction ID.
-    pub txid: TxId,
-    /// The whole operation, including its checksum.
-    pub bytes: Bytes,
+/// Verifies consecutive operations with a single CRC, which the CPU computes several times as fast as
+/// many short ones. Each stored checksum is temporarily replaced with the four bytes that return the
+/// CRC to its initial state if the operation is intact.
+fn are_intact(ops: &mut [u8], ends: &[usize]) -> bool {
+    /// The CRC-32 of a message followed by `crc ^ RESET` in little-endian order is 0.
+    const RESET: u32 = 0x6DD9_0A9D;
+    let replace = |ops: &mut [u8], convert: fn([u8; CHECKSUM_BYTES]) -> [u8; CHECKSUM_BYTES]| {
+        for end in ends {
+            if let Some(stored) = ops[..*end].last_chunk_mut() {
+                *stored = convert(*stored);
+            }
+        }
+    };
+    replace(ops, |stored| (u32::from_be_bytes(stored) ^ RESET).to_le_bytes());
+    let crc = crc32fast::hash(ops);
+    replace(ops, |replaced| (u32::from_le_bytes(replaced) ^ RESET).to_be_bytes());
+    crc == 0
+}
+
+/// Returns the checksum that is stored at the end of a whole operation.
+#[inline]
+pub fn checksum(op: &[u8]) -> u32 {
+    op.last_chunk().copied().map_or(0, u32::from_be_bytes)
 }
 
 /// Returns the longest prefix of operations on which `majority` copies agree byte for byte. These
@@ -175,7 +280,53 @@ mod tests {
         assert_eq!(decode(&[&log(1)[..20]]).1, Ok(false), "cut inside an operation");
     }
 
+    #[test]
+    fn a_bounded_decoder_tells_a_long_operation_from_damage_without_buffering_it() {
+        let long = encode_op(3, TxId(2), &[7; 5000]);
+        let mut damaged = long.clone();
+        damaged[100] = 8;
+        for (op, expected) in [(long, BadOp::Oversized(5017)), (damaged, BadOp::Checksum(TxId(2)))]
+        {
+            let mut decoder = OpDecoder::bounded(0, 100);
+            decoder.feed(&log(1));
+            assert!(decoder.next_op().unwrap().is_some());
+            let error = op.chunks(7).find_map(|chunk| {
+                decoder.feed(chunk);
+                assert!(decoder.buffer.len() < 100);
+                decoder.next_op().err()
+            });
+            assert_eq!((error, decoder.offset()), (Some(expected), 29));
+        }
+    }
+
+    #[test]
+    fn one_checksum_verifies_intact_operations_and_leaves_them_unchanged() {
+        let ops = &log(3)[HEADER_BYTES..];
+        let mut verified = ops.to_vec();
+        assert!(are_intact(&mut verified, &[21, 42, 63]));
+        assert_eq!(verified, ops);
+    }
+
     proptest! {
+        #[test]
+        fn batches_contain_the_same_operations_for_any_damage(
+            at in 0_usize..200, bits: u8, chunk in 1_usize..200
+        ) {
+            let mut bytes = [log(8), vec![0xFF; 24]].concat();
+            bytes[at] ^= bits;
+            let chunks: Vec<_> = bytes.chunks(chunk).collect();
+            let mut decoder = OpDecoder::default();
+            let mut txids = Vec::new();
+            let read = chunks.iter().try_for_each(|chunk| {
+                decoder.feed(chunk);
+                while let Some(batch) = decoder.next_batch()? {
+                    txids.extend(batch.ops().map(|(txid, _)| txid.0));
+                }
+                Ok(())
+            });
+            prop_assert_eq!((txids, read.map(|()| decoder.is_at_boundary())), decode(&chunks));
+        }
+
         #[test]
         fn result_does_not_depend_on_chunk_boundaries(at in 0_usize..100, other in 0_usize..100) {
             let bytes = log(4);

@@ -1,11 +1,12 @@
-//! Decodes the fields of operations.
+//! The effects of operations that are relevant to a restore.
 
 use std::fmt;
 
-use hadoop_proto::client_protocol::{AclEntry, XAttr, ZoneInfo};
-use prost::Message;
+use hadoop_proto::client_protocol::{AclEntry, ZoneInfo};
 
-use crate::editlog::Op;
+use super::decode::field;
+use super::opcodes::*;
+use super::{Key, Op, Operation, Text, Value};
 
 /// The effect of an operation (`FSEditLogOp`) on paths. Only effects that can make files disappear
 /// are represented.
@@ -101,40 +102,31 @@ pub enum Bookkeeping {
     RollingUpgradeFinalized,
 }
 
-/// `XAttrEditLogProto`.
-#[derive(Clone, PartialEq, Message)]
-struct XAttrEdit {
-    #[prost(string, tag = "1")]
-    path: String,
-    #[prost(message, repeated, tag = "2")]
-    xattrs: Vec<XAttr>,
-}
-
 impl Bookkeeping {
     /// Returns `None` if the operation has no such effect.
     pub fn of(op: &Op) -> Option<Self> {
-        let mut fields = Fields(body(op)?);
+        let path = || text(op, Key::Path);
+        let number = |key| match field(&op.bytes, key)? {
+            Value::Number(number) => Some(number),
+            _ => None,
+        };
         Some(match opcode(op) {
             CLOSE => {
-                fields.skip(8)?;
-                fields.text()?;
-                // Skip the replication factor, two timestamps and the block size.
-                fields.skip(26)?;
-                let blocks = (0..fields.int()?).map(|_| {
-                    let block = (fields.long()?, fields.long()?.try_into().ok()?);
-                    fields.skip(8).map(|()| block)
-                });
+                let Value::Blocks(blocks) = field(&op.bytes, Key::Blocks)? else { return None };
+                let blocks = blocks.iter().map(|it| Some((it.id, it.size.try_into().ok()?)));
                 Self::FileClosed(blocks.collect::<Option<_>>()?)
             }
-            CREATE_SNAPSHOT => Self::SnapshotCreated(fields.snapshot_path()?),
-            ALLOW_SNAPSHOT => Self::SnapshottableSet(fields.text()?, true),
-            DISALLOW_SNAPSHOT => Self::SnapshottableSet(fields.text()?, false),
-            SET_XATTR => {
-                let XAttrEdit { path, xattrs } = Message::decode_length_delimited(fields.0).ok()?;
-                Self::ZoneSet(path, xattrs.iter().find_map(XAttr::zone)?)
+            CREATE_SNAPSHOT => {
+                Self::SnapshotCreated(snapshot_path(&path()?, &text(op, Key::Snapshot)?))
             }
-            SET_GENSTAMP_V2 => Self::GenerationStampSet(fields.long()?),
-            ALLOCATE_BLOCK_ID => Self::BlockAllocated(fields.long()?),
+            ALLOW_SNAPSHOT => Self::SnapshottableSet(path()?, true),
+            DISALLOW_SNAPSHOT => Self::SnapshottableSet(path()?, false),
+            SET_XATTR => {
+                let Value::XAttrs(xattrs) = field(&op.bytes, Key::XAttrs)? else { return None };
+                Self::ZoneSet(path()?, xattrs.zone()?)
+            }
+            SET_GENSTAMP_V2 => Self::GenerationStampSet(number(Key::GenerationStamp)?),
+            ALLOCATE_BLOCK_ID => Self::BlockAllocated(number(Key::BlockId)?),
             ROLLING_UPGRADE_START => Self::RollingUpgradeStarted,
             ROLLING_UPGRADE_FINALIZE => Self::RollingUpgradeFinalized,
             _ => return None,
@@ -153,86 +145,62 @@ pub enum AccessChange {
     Acl(Vec<AclEntry>),
 }
 
-/// `AclEditLogProto`.
-#[derive(Clone, PartialEq, Message)]
-struct AclEdit {
-    #[prost(string, tag = "1")]
-    path: String,
-    #[prost(message, repeated, tag = "2")]
-    entries: Vec<AclEntry>,
-}
-
 impl AccessChange {
     /// Returns the path and the change.
     pub fn of(op: &Op) -> Option<(String, Self)> {
-        let mut fields = Fields(body(op)?);
-        Some(match opcode(op) {
+        let name = |key| text(op, key).unwrap_or_default();
+        let change = match opcode(op) {
             SET_PERMISSIONS => {
-                (fields.text()?, Self::Mode(u16::from_be_bytes(fields.take()?).into()))
+                let Value::Mode(bits) = field(&op.bytes, Key::Mode)? else { return None };
+                Self::Mode(bits.into())
             }
-            SET_OWNER => (fields.text()?, Self::Owner(fields.text()?, fields.text()?)),
+            SET_OWNER => Self::Owner(name(Key::Owner), name(Key::Group)),
             SET_ACL => {
-                let AclEdit { path, entries } = Message::decode_length_delimited(fields.0).ok()?;
-                (path, Self::Acl(entries))
+                let Value::Acl(acl) = field(&op.bytes, Key::Acl)? else { return None };
+                Self::Acl(acl.entries())
             }
             _ => return None,
-        })
+        };
+        Some((text(op, Key::Path)?, change))
     }
 }
 
-// The values of `FSEditLogOpCodes`.
-/// Creates a file, or reopens it in old layouts.
-pub const ADD: u8 = 0;
-/// Deletes a path.
-pub const DELETE: u8 = 2;
-const SET_PERMISSIONS: u8 = 7;
-/// Changes the owner or the group.
-pub const SET_OWNER: u8 = 8;
-/// Closes a file.
-pub const CLOSE: u8 = 9;
-/// Renames a path, with options.
-pub const RENAME: u8 = 15;
-/// Ends a segment.
-pub const END_LOG_SEGMENT: u8 = 23;
-/// Begins a segment.
-pub const START_LOG_SEGMENT: u8 = 24;
-const CREATE_SNAPSHOT: u8 = 26;
-const RENAME_SNAPSHOT: u8 = 28;
-const ALLOW_SNAPSHOT: u8 = 29;
-const DISALLOW_SNAPSHOT: u8 = 30;
-/// Raises the generation stamp.
-pub const SET_GENSTAMP_V2: u8 = 31;
-/// Reserves a block ID.
-pub const ALLOCATE_BLOCK_ID: u8 = 32;
-const SET_ACL: u8 = 40;
-const ROLLING_UPGRADE_START: u8 = 41;
-const ROLLING_UPGRADE_FINALIZE: u8 = 42;
-const SET_XATTR: u8 = 43;
-const APPEND: u8 = 47;
+fn text(op: &Op, key: Key) -> Option<String> {
+    match field(&op.bytes, key)? {
+        Value::Text(text) => Some(owned(text)),
+        _ => None,
+    }
+}
+
+fn owned(text: Text<'_>) -> String {
+    text.to_str().into_owned()
+}
+
+/// Returns the path of a snapshot of the directory `root`.
+pub fn snapshot_path(root: &str, name: &str) -> String {
+    format!("{}/.snapshot/{name}", root.trim_end_matches('/'))
+}
 
 /// Returns the path of the file that an operation closed or opened for appending.
 pub fn written_path(op: &Op) -> Option<String> {
-    let mut fields = Fields(body(op)?);
-    match opcode(op) {
-        CLOSE => fields.skip(8)?,
-        APPEND => {}
-        _ => return None,
-    }
-    fields.text()
+    matches!(opcode(op), CLOSE | APPEND).then(|| text(op, Key::Path))?
 }
 
 /// Returns the old and the new path of a snapshot that an operation renamed.
 pub fn renamed_snapshot(op: &Op) -> Option<(String, String)> {
-    let mut fields = Fields(body(op).filter(|_| opcode(op) == RENAME_SNAPSHOT)?);
-    let old = fields.snapshot_path()?;
-    let new = format!("{}/{}", split_path(&old).0, fields.text()?);
-    Some((old, new))
+    let root = (opcode(op) == RENAME_SNAPSHOT).then(|| text(op, Key::Path))??;
+    let path = |key| Some(snapshot_path(&root, &text(op, key)?));
+    path(Key::Snapshot).zip(path(Key::NewSnapshot))
 }
 
 /// Returns the path of a `chown` that changes nothing. Only a restore writes such an operation.
 pub fn required_path(op: &Op) -> Option<String> {
-    let mut fields = Fields(body(op).filter(|_| opcode(op) == SET_OWNER)?);
-    fields.text().filter(|_| fields.0 == [0; 4])
+    match (opcode(op) == SET_OWNER).then(|| AccessChange::of(op))?? {
+        (path, AccessChange::Owner(user, group)) if user.is_empty() && group.is_empty() => {
+            Some(path)
+        }
+        _ => None,
+    }
 }
 
 /// Returns the code of an operation, as in `FSEditLogOpCodes`.
@@ -250,7 +218,7 @@ pub fn body(op: &Op) -> Option<&[u8]> {
 impl Meaning {
     /// Decodes an operation in layout version -56 or newer.
     pub fn of(op: &Op) -> Self {
-        body(op).and_then(|body| read(opcode(op), &mut Fields(body))).unwrap_or_default()
+        read(op).unwrap_or_default()
     }
 
     /// Chooses between `made` and `made_inside`, given the directories before the operation.
@@ -266,125 +234,48 @@ impl Meaning {
     }
 }
 
-/// `Options.Rename.OVERWRITE`.
-const OVERWRITE: u8 = 1;
-
-fn read(opcode: u8, fields: &mut Fields<'_>) -> Option<Meaning> {
-    let mut made = None;
-    let mut made_inside = None;
-    let (at, change) = match opcode {
-        // OP_ADD and OP_CLOSE
-        0 | 9 => {
-            fields.skip(8)?;
-            let path = fields.text()?;
-            fields.skip(2)?;
-            let at = fields.long()?;
-            made = (opcode == 0).then(|| path.clone());
-            (at, made.clone().map(Change::Created))
+fn read(op: &Op) -> Option<Meaning> {
+    let operation = Operation::of(&op.bytes);
+    let path = || operation.path.map(owned);
+    if opcode(op) == DELETE_SNAPSHOT {
+        // The timestamp is ignored, because only newer layouts include it.
+        let path = snapshot_path(&path()?, &operation.snapshot?.to_str());
+        return Some(Meaning { change: Some(Change::SnapshotDeleted(path)), ..Meaning::default() });
+    }
+    let mut meaning = Meaning { at_ms: operation.at_ms, ..Meaning::default() };
+    if operation.at_ms.is_none() {
+        // An operation that ends before its timestamp has no meaning. A timestamp of 0 is valid.
+        field(&op.bytes, Key::Time)?;
+    }
+    match opcode(op) {
+        ADD => {
+            meaning.made = path();
+            meaning.change = path().map(Change::Created);
         }
-        // OP_RENAME_OLD and OP_RENAME
-        1 | 15 => {
-            let from = fields.text()?;
-            let to = fields.text()?;
-            made = Some(to.clone());
-            let name = from.rsplit('/').next().filter(|_| opcode == 1);
-            made_inside = name.map(|name| format!("{}/{name}", to.trim_end_matches('/')));
-            let at = fields.long()?;
-            let overwrites = opcode == 15 && fields.bytes()?.contains(&OVERWRITE);
-            (
-                at,
-                Some(if overwrites {
-                    Change::Replaced(from, to)
-                } else {
-                    Change::Renamed(from, to)
-                }),
-            )
+        CLOSE => {}
+        MKDIR | SYMLINK => meaning.made = path(),
+        DELETE => meaning.change = path().map(Change::Deleted),
+        TRUNCATE => meaning.change = path().map(Change::Truncated),
+        CONCAT_DELETE => {
+            let sources = operation.sources?.iter().map(owned).collect();
+            meaning.change = Some(Change::Merged(sources, path()?));
         }
-        // OP_DELETE
-        2 => {
-            let path = fields.text()?;
-            (fields.long()?, Some(Change::Deleted(path)))
-        }
-        // OP_MKDIR
-        3 => {
-            fields.skip(8)?;
-            made = Some(fields.text()?);
-            (fields.long()?, None)
-        }
-        // OP_SYMLINK
-        17 => {
-            fields.skip(8)?;
-            made = Some(fields.text()?);
-            fields.text()?;
-            (fields.long()?, None)
-        }
-        // OP_CONCAT_DELETE
-        16 => {
-            let target = fields.text()?;
-            let count = fields.int()?;
-            let merged = (0..count).map(|_| fields.text()).collect::<Option<_>>()?;
-            (fields.long()?, Some(Change::Merged(merged, target)))
-        }
-        // OP_DELETE_SNAPSHOT. The timestamp is not read, because only newer layouts include it.
-        27 => (0, Some(Change::SnapshotDeleted(fields.snapshot_path()?))),
-        // OP_TRUNCATE
-        46 => {
-            let path = fields.text()?;
-            fields.text()?;
-            fields.text()?;
-            fields.skip(8)?;
-            (fields.long()?, Some(Change::Truncated(path)))
+        RENAME_OLD | RENAME => {
+            let from = path()?;
+            let to = owned(operation.destination?);
+            if opcode(op) == RENAME_OLD {
+                let name = split_path(&from).1;
+                meaning.made_inside = Some(format!("{}/{name}", to.trim_end_matches('/')));
+            }
+            meaning.made = Some(to.clone());
+            meaning.change = Some(match field(&op.bytes, Key::Overwrite) {
+                Some(Value::Flag(true)) => Change::Replaced(from, to),
+                _ => Change::Renamed(from, to),
+            });
         }
         _ => return None,
-    };
-    Some(Meaning { at_ms: u64::try_from(at).ok().filter(|at| *at > 0), change, made, made_inside })
-}
-
-/// A sequential reader for the fields of an operation (`FSImageSerialization`).
-struct Fields<'a>(&'a [u8]);
-
-impl Fields<'_> {
-    fn take<const N: usize>(&mut self) -> Option<[u8; N]> {
-        let (first, rest) = self.0.split_first_chunk()?;
-        self.0 = rest;
-        Some(*first)
     }
-
-    fn skip(&mut self, bytes: usize) -> Option<()> {
-        self.0 = self.0.get(bytes..)?;
-        Some(())
-    }
-
-    fn long(&mut self) -> Option<i64> {
-        self.take().map(i64::from_be_bytes)
-    }
-
-    fn int(&mut self) -> Option<u32> {
-        self.take().map(u32::from_be_bytes)
-    }
-
-    fn snapshot_path(&mut self) -> Option<String> {
-        let root = self.text()?;
-        let name = self.text()?;
-        Some(format!("{}/.snapshot/{name}", root.trim_end_matches('/')))
-    }
-
-    /// Hadoop's `BytesWritable`.
-    fn bytes(&mut self) -> Option<&[u8]> {
-        let length = self.int()?.try_into().ok()?;
-        self.0.split_off(..length)
-    }
-
-    /// Reads Hadoop's `UTF8`: a two-byte length, then each UTF-16 code unit encoded separately.
-    fn text(&mut self) -> Option<String> {
-        let length = u16::from_be_bytes(self.take()?).into();
-        let text = self.0.split_off(..length)?;
-        Some(
-            cesu8::from_java_cesu8(text)
-                .unwrap_or_else(|_| String::from_utf8_lossy(text))
-                .into_owned(),
-        )
-    }
+    Some(meaning)
 }
 
 #[cfg(test)]

@@ -1,3 +1,6 @@
+use std::borrow::Cow;
+use std::ops::Range;
+
 use thiserror::Error;
 
 use super::format::{MAX_OP_BYTES, OP_INVALID, OpPrefix, PREFIX_BYTES, UNCOUNTED_BYTES, is_known};
@@ -138,6 +141,11 @@ impl<'a, S: ReadAt + ?Sized> Records<'a, S> {
         (self.at, self.ended) = (offset, false);
     }
 
+    /// Returns the bytes of an operation that [`Self::next_record`] has listed.
+    pub fn op_bytes(&mut self, offset: u64, len_bytes: u64) -> Result<Cow<'_, [u8]>, S::Error> {
+        self.window.all_bytes(offset, len_bytes as usize)
+    }
+
     /// Returns the next record; `None` after the padding, or after damage at which reading stops.
     pub fn next_record(&mut self) -> Result<Option<Record>, S::Error> {
         if self.ended {
@@ -180,9 +188,25 @@ impl<'a, S: ReadAt + ?Sized> Records<'a, S> {
 
     /// Returns the offset at which Hadoop's reader continues when it skips damage
     /// (`Reader.readOp`).
+    ///
+    /// Noise contains many lengths of megabytes, so a long operation is verified only if its
+    /// transaction ID is one that a NameNode can reach.
     fn resume(&mut self, from: u64) -> Result<Option<u64>, S::Error> {
+        const MAX_CHEAP_OP_BYTES: usize = 4096;
+        const TXIDS: Range<i64> = 1..1 << 48;
+        let is_noise = |prefix: OpPrefix| {
+            let is_long = prefix.size_bytes().is_some_and(|size| size > MAX_CHEAP_OP_BYTES);
+            prefix.opcode != OP_INVALID
+                && is_long
+                && !(is_known(prefix.opcode) && TXIDS.contains(&prefix.txid))
+        };
         let mut at = from;
         loop {
+            let prefix = self.window.bytes(at, PREFIX_BYTES)?.first_chunk().map(OpPrefix::read);
+            if prefix.is_some_and(is_noise) {
+                at += 1;
+                continue;
+            }
             match probe_frame(&mut self.window, at)? {
                 Frame::End => return Ok(None),
                 Frame::Bad { try_next, .. } => at = try_next,
@@ -277,6 +301,30 @@ mod tests {
         let reason = Damage::BehindTheEnd { at };
         let damage = Record::Damage { offset: 29, resumes_at: Some(at), reason };
         assert_eq!(records(&file), [op(8, 1), damage, op(at, 2), end(at + 21, 0)]);
+    }
+
+    #[test]
+    fn noise_is_read_only_once() {
+        struct Counted(Vec<u8>, std::cell::Cell<usize>);
+        impl ReadAt for Counted {
+            type Error = std::convert::Infallible;
+            fn read_at(&self, buffer: &mut [u8], offset: u64) -> Result<usize, Self::Error> {
+                let read = self.0[..].read_at(buffer, offset)?;
+                self.1.set(self.1.get() + read);
+                assert!(self.1.get() < 8 * self.0.len());
+                Ok(read)
+            }
+        }
+        let noise = (0..1_u32 << 17)
+            .flat_map(|at| crc32fast::hash(&at.to_be_bytes()).wrapping_mul(at).to_be_bytes());
+        let long = encode_op(OP_MKDIR, TxId(2), &[1; 9000]);
+        let file = Counted(
+            log(1..=1).into_iter().chain([3, 0xF0]).chain(noise).chain(long).collect(),
+            0.into(),
+        );
+        let mut records = Records::open(&file).unwrap().unwrap();
+        let records: Vec<_> = std::iter::from_fn(|| records.next_record().unwrap()).collect();
+        assert!(matches!(records[2], Record::Op { txid: 2, .. }), "{records:?}");
     }
 
     #[test]

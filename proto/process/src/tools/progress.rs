@@ -80,16 +80,28 @@ impl Progress {
         self.draw(|| Work { done, of, amount: format!("{done} of {of} {stage}"), bytes: 0 });
     }
 
+    /// Shows how much has been read, if the total is unknown and the work has taken a while.
+    pub fn read(&self, bytes: u64) {
+        let elapsed = self.begun.elapsed();
+        if elapsed >= ESTIMATE_DELAY {
+            self.draw_line(|_| format!("working for {}, {} MiB read", span(elapsed), bytes >> 20));
+        }
+    }
+
     /// Whether standard error is a terminal that shows the line.
     pub fn is_shown(&self) -> bool {
         self.shown
     }
 
     fn draw(&self, work: impl FnOnce() -> Work) {
+        self.draw_line(|width| work().line(self.begun.elapsed(), width));
+    }
+
+    fn draw_line(&self, line: impl FnOnce(usize) -> String) {
         if self.shown && self.drawn.get().is_none_or(|drawn| drawn.elapsed() >= REDRAW_INTERVAL) {
             self.drawn.set(Some(Instant::now()));
             let width = columns(stderr()).unwrap_or(USUAL_WIDTH);
-            let _ = write!(stderr(), "\r{}\x1b[K", work().line(self.begun.elapsed(), width));
+            let _ = write!(stderr(), "\r{}\x1b[K", line(width));
         }
     }
 

@@ -13,7 +13,8 @@ use std::time::Duration;
 use anyhow::{Error, Result, anyhow, ensure};
 use hadoop_process::tools::time::now_ms;
 use journalnode_log::editlog::Op;
-use journalnode_log::editlog::operation::{DELETE, Meaning, opcode};
+use journalnode_log::editlog::opcodes::DELETE;
+use journalnode_log::editlog::operation::{Meaning, opcode};
 use journalnode_log::types::TxId;
 use tracing::warn;
 
@@ -180,7 +181,7 @@ impl Follower {
     ) -> Result<Vec<Op>> {
         let wanted = Wanted { segment: segment.first, since, is_known: true, position: None };
         let mut open =
-            OpenSegment::read(journal, &listing.servers, &self.namespace, wanted).await?;
+            OpenSegment::read(journal, &listing.servers, Some(&self.namespace), wanted).await?;
         Ok(open.next_part().await.map(|part| part.ops).unwrap_or_default())
     }
 
@@ -194,7 +195,7 @@ impl Follower {
     ) -> Result<bool> {
         let Some(last) = segment.last else { return Ok(false) };
         let read = segment.read_any(async |copy| {
-            let mut ops = journal.open(copy, &self.namespace).await?;
+            let mut ops = journal.open(copy, Some(&self.namespace)).await?;
             Ok([ops.next_op().await?, ops.next_op().await?])
         });
         let txids = segment.first..=last;
@@ -227,7 +228,7 @@ impl Follower {
         txid: TxId,
     ) -> Result<Option<Op>> {
         let read = segment.read_any(async |copy| {
-            let mut ops = journal.open(copy, &self.namespace).await?;
+            let mut ops = journal.open(copy, Some(&self.namespace)).await?;
             ops.skip_to(txid).await?;
             ops.next_op().await
         });
@@ -300,7 +301,7 @@ impl Follower {
         let piece =
             Piece { first: segment.first, last, is_finished: true, bytes: 0, written_ms: now_ms() };
         let copied = segment.read_any(async |copy| {
-            let ops = journal.open(copy, &self.namespace).await?;
+            let ops = journal.open(copy, Some(&self.namespace)).await?;
             let writer = PieceWriter::begin(&self.timeline.store, &piece, ops.layout_version());
             let replacement = OnceLock::new();
             let check = |op: &Op| {
@@ -346,7 +347,7 @@ impl Follower {
         let since = known.as_ref().map_or(segment, |op| op.txid);
         let wanted = Wanted { segment, since, is_known: known.is_some(), position: self.position };
         let mut open =
-            OpenSegment::read(journal, &listing.servers, &self.namespace, wanted).await?;
+            OpenSegment::read(journal, &listing.servers, Some(&self.namespace), wanted).await?;
         let reading = open.skipping();
         if known.is_none() {
             self.ensure_not_upgraded(journal).await?;

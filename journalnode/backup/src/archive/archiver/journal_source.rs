@@ -1,26 +1,30 @@
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use futures_util::StreamExt;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
-use hadoop_conf::majority;
+use hadoop_conf::{QuorumJournalUri, majority};
 use hadoop_health::journal_client::JournalNodeClient;
 use hadoop_health::model::ArchiverStatus;
 use hadoop_health::poll::HadoopDaemonCache;
-use hadoop_health::web::HttpClient;
+use hadoop_health::web::{Credentials, HttpClient};
 use hadoop_health::{is_unknown_method, reason};
-use hadoop_ipc::client::ClientError;
+use hadoop_ipc::class_name::AUTHORIZATION;
+use hadoop_ipc::client::{ClientError, Identity};
 use hyper::body::Incoming;
-use hyper::{Response, StatusCode};
+use hyper::{Response, StatusCode, Uri};
 use journalnode_client::fetch::segment_url::segment_url;
 use journalnode_log::engine::ManifestEntry;
 use journalnode_log::types::TxId;
 use journalnode_log::wire::manifest_entry;
 use tokio::time::timeout;
 
-use crate::archive::cluster::Cluster;
-use crate::archive::edits::OpStream;
+use crate::archive::cluster::{Cluster, journalnodes};
+use crate::archive::edits::{OpStream, Origin};
 use crate::archive::namespace::Namespace;
 use crate::archive::store::StoreError;
 
@@ -30,13 +34,17 @@ pub(super) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(20);
 /// How long to wait for each remaining JournalNode after enough nodes have responded.
 const STRAGGLER_TIMEOUT: Duration = Duration::from_millis(300);
 
+const NAMENODES_ONLY: &str = "the JournalNodes send edits only to the NameNode's principal. Run \
+    this command on a NameNode host after logging in with kinit -kt, using the keytab in \
+    dfs.namenode.keytab.file and the principal in dfs.namenode.kerberos.principal";
+
 /// The JournalNodes of the namespace.
 pub(crate) struct JournalSource {
     nodes: Vec<JournalNodeClient>,
     /// For each node, whether it is Hadoop's JournalNode, which does not accept archive reports.
     hadoop: Vec<HadoopDaemonCache>,
     journal: String,
-    http: HttpClient,
+    http: Arc<HttpClient>,
 }
 
 /// A copy of a segment on one JournalNode.
@@ -54,6 +62,9 @@ pub(crate) struct SegmentCopy {
 pub(crate) struct Listing {
     /// The web server addresses of the JournalNodes that responded.
     pub(crate) servers: Vec<String>,
+    /// The highest transaction that is committed, or that would be if the nodes that did not
+    /// respond have it too.
+    pub(crate) end: Option<TxId>,
     /// The copies, sorted by their first transaction.
     copies: Vec<SegmentCopy>,
 }
@@ -102,16 +113,21 @@ impl Segment {
 
 impl JournalSource {
     pub(crate) fn new(cluster: &Cluster) -> Self {
+        let Cluster { journal, nameservice, to_journalnodes, credentials, .. } = cluster;
+        Self::of(journal, nameservice.as_deref(), to_journalnodes, credentials)
+    }
+
+    pub(crate) fn of(
+        uri: &QuorumJournalUri,
+        nameservice: Option<&str>,
+        identity: &Identity,
+        credentials: &Credentials,
+    ) -> Self {
         Self {
-            nodes: cluster.journalnodes(RESPONSE_TIMEOUT),
-            hadoop: cluster
-                .journal
-                .journal_nodes
-                .iter()
-                .map(|_| HadoopDaemonCache::default())
-                .collect(),
-            journal: cluster.journal.journal_id.clone(),
-            http: HttpClient::new(RESPONSE_TIMEOUT, &cluster.credentials),
+            nodes: journalnodes(uri, nameservice, identity, RESPONSE_TIMEOUT),
+            hadoop: uri.journal_nodes.iter().map(|_| HadoopDaemonCache::default()).collect(),
+            journal: uri.journal_id.clone(),
+            http: Arc::new(HttpClient::new(RESPONSE_TIMEOUT, credentials)),
         }
     }
 
@@ -143,9 +159,9 @@ impl JournalSource {
         let mut listing = self.manifests(since, false).await?;
         if with_open {
             let end = listing.copies.iter().filter_map(|copy| copy.last).max();
-            listing
-                .copies
-                .extend(self.manifests(end.map_or(since, TxId::next), true).await?.copies);
+            let later = self.manifests(end.map_or(since, TxId::next), true).await?;
+            listing.copies.extend(later.copies);
+            listing.end = later.end;
         }
         listing.copies.sort_by_key(|copy| copy.first);
         Ok(listing)
@@ -154,19 +170,28 @@ impl JournalSource {
     async fn manifests(&self, since: TxId, with_open: bool) -> Result<Listing> {
         let answers = self.call_majority(async |node| {
             let answer = node.manifest(since.0.cast_unsigned(), with_open).await?;
-            Ok((
-                node.web_address(answer.from_url.as_deref(), answer.http_port),
-                answer.manifest.logs,
-            ))
+            Ok((node.web_address(answer.from_url.as_deref(), answer.http_port), answer.manifest))
         });
-        let mut listing = Listing { servers: Vec::new(), copies: Vec::new() };
-        for (server, logs) in answers.await? {
-            for ManifestEntry { start, end, in_progress } in logs.iter().map(manifest_entry) {
+        let mut listing = Listing { servers: Vec::new(), end: None, copies: Vec::new() };
+        let mut open = Vec::new();
+        for (server, manifest) in answers.await? {
+            let committed = manifest.committed_txn_id.and_then(TxId::from_wire);
+            listing.end = listing.end.max(committed);
+            for ManifestEntry { start, end, in_progress } in
+                manifest.logs.iter().map(manifest_entry)
+            {
+                open.extend(end.filter(|_| in_progress).map(|end| (start, end)));
                 let last = end.filter(|_| !in_progress);
                 listing.copies.push(SegmentCopy { server: server.clone(), first: start, last });
             }
             listing.servers.push(server);
         }
+        // Hadoop 2.7 reports no committed transaction, and no node knows that of the last batch.
+        open.sort_unstable();
+        let newest = open.chunk_by(|one, next| one.0 == next.0).next_back().unwrap_or_default();
+        let needed = self.majority().saturating_sub(self.nodes.len() - listing.servers.len());
+        let reached = newest.iter().nth_back(needed.saturating_sub(1));
+        listing.end = listing.end.max(reached.map(|(_, end)| *end));
         Ok(listing)
     }
 
@@ -194,41 +219,55 @@ impl JournalSource {
         let servers = self.list(TxId(i64::MAX), false).await?.servers;
         // No segment starts at transaction 0, but a JournalNode validates the namespace before it
         // looks up the segment.
-        let calls = servers.iter().map(|server| self.fetch(server, namespace, TxId(0), 0));
+        let calls = servers.iter().map(|server| self.fetch(server, Some(namespace), TxId(0), 0));
         let (answers, failures) = gather(calls, |answers| answers.len() >= self.majority()).await;
         self.ensure_majority(answers.len(), &failures)
     }
 
     /// Opens a copy of a finalized segment.
-    pub(crate) async fn open(&self, copy: &SegmentCopy, namespace: &Namespace) -> Result<OpStream> {
+    pub(crate) async fn open(
+        &self,
+        copy: &SegmentCopy,
+        namespace: Option<&Namespace>,
+    ) -> Result<OpStream> {
         let name = format!("segment {} on {}", copy.first, copy.server);
         let answer = self.fetch(&copy.server, namespace, copy.first, 0).await?;
         let (answer, last) =
             answer.zip(copy.last).with_context(|| format!("{name} no longer exists"))?;
-        OpStream::of_answer(answer, RESPONSE_TIMEOUT, (copy.first, last), &name).await
+        let url = self.url(&copy.server, namespace, copy.first)?;
+        let origin = Origin::Url(Arc::clone(&self.http), url, RESPONSE_TIMEOUT);
+        OpStream::of_answer(origin, answer, RESPONSE_TIMEOUT, (copy.first, last), name).await
+    }
+
+    fn url(&self, server: &str, namespace: Option<&Namespace>, first: TxId) -> Result<Uri> {
+        let storage = namespace.map(Namespace::storage_info);
+        Ok(segment_url(server, &self.journal, storage.as_ref(), first, true).parse()?)
     }
 
     /// Requests a segment, starting at a byte offset. Returns `None` if the node has no such
-    /// segment.
+    /// segment. Without `namespace`, the node serves whichever namespace it has.
     pub(crate) async fn fetch(
         &self,
         server: &str,
-        namespace: &Namespace,
+        namespace: Option<&Namespace>,
         first: TxId,
         offset: u64,
     ) -> Result<Option<Response<Incoming>>> {
-        let url = segment_url(server, &self.journal, Some(&namespace.storage_info()), first, true);
-        let answer = timeout(RESPONSE_TIMEOUT, self.http.get_from(url.parse()?, offset)).await;
+        let url = self.url(server, namespace, first)?;
+        let answer = timeout(RESPONSE_TIMEOUT, self.http.get_from(url, offset)).await;
         let answer = answer.ok().with_context(|| format!("the request to {server} timed out"))?;
         let answer = answer.with_context(|| server.to_owned())?;
         match answer.status() {
             StatusCode::OK | StatusCode::PARTIAL_CONTENT => Ok(Some(answer)),
             StatusCode::NOT_FOUND => Ok(None),
-            StatusCode::FORBIDDEN => bail!(
-                "{server} denied access: either the JournalNode does not serve namespace {}, or it \
-                 does not accept this user as a NameNode",
-                namespace.folder()
-            ),
+            StatusCode::FORBIDDEN => match namespace {
+                Some(namespace) => bail!(
+                    "{server} denied access: either the JournalNode does not serve namespace {}, \
+                     or it does not accept this user as a NameNode",
+                    namespace.folder()
+                ),
+                None => bail!("{server} denied access: {NAMENODES_ONLY}"),
+            },
             status => bail!("{server} responded with {status}"),
         }
     }
@@ -246,10 +285,19 @@ impl JournalSource {
         &self,
         ask: impl AsyncFn(&JournalNodeClient) -> Result<T, ClientError>,
     ) -> Result<Vec<T>> {
+        let is_denied = AtomicBool::new(false);
         let calls = self.nodes.iter().map(async |node| {
-            ask(node).await.map_err(|error| anyhow!("{}: {}", node.target(), reason(&error)))
+            ask(node).await.map_err(|error| {
+                if matches!(&error, ClientError::Remote(it) if it.exception.class == AUTHORIZATION)
+                {
+                    is_denied.store(true, Relaxed);
+                }
+                anyhow!("{}: {}", node.target(), reason(&error))
+            })
         });
-        let (answers, failures) = gather(calls, |answers| answers.len() >= self.majority()).await;
+        let (answers, mut failures) =
+            gather(calls, |answers| answers.len() >= self.majority()).await;
+        failures.extend(is_denied.into_inner().then(|| NAMENODES_ONLY.to_owned()));
         self.ensure_majority(answers.len(), &failures)?;
         Ok(answers)
     }

@@ -29,7 +29,8 @@ use super::namespace::Namespace;
 use super::store::{Store, StoreError};
 use super::timeline::Timeline;
 
-pub(crate) use self::journal_source::JournalSource;
+pub(crate) use self::journal_source::{JournalSource, SegmentCopy};
+pub(crate) use self::open_segment::{OpenSegment, Position, Wanted};
 
 /// The minimum interval between two requests for a newer fsimage.
 const IMAGE_INTERVAL: Duration = Duration::from_secs(600);

@@ -23,41 +23,41 @@ const PART_BYTES: usize = 2 << 20;
 
 /// The position of an operation in its segment.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Position {
+pub(crate) struct Position {
     offset: u64,
-    pub(super) layout_version: LayoutVersion,
+    pub(crate) layout_version: LayoutVersion,
 }
 
 /// A run of consecutive operations that are stored on a majority of the JournalNodes.
-pub(super) struct Part {
-    pub(super) ops: Vec<Op>,
+pub(crate) struct Part {
+    pub(crate) ops: Vec<Op>,
     /// The position of the last operation.
-    pub(super) position: Position,
+    pub(crate) position: Position,
 }
 
 /// The operations to read.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Wanted {
-    pub(super) segment: TxId,
-    pub(super) since: TxId,
+pub(crate) struct Wanted {
+    pub(crate) segment: TxId,
+    pub(crate) since: TxId,
     /// Whether an earlier pass found transaction `since` on a majority of the JournalNodes.
-    pub(super) is_known: bool,
+    pub(crate) is_known: bool,
     /// The position of `since`. If it is `None`, the segment is decoded from the start.
-    pub(super) position: Option<Position>,
+    pub(crate) position: Option<Position>,
 }
 
 /// One pass over an in-progress segment, up to its current end.
-pub(super) struct OpenSegment {
+pub(crate) struct OpenSegment {
     majority: usize,
     copies: Vec<CopyReader>,
 }
 
 impl OpenSegment {
     /// Reads the first part of the segment from the web server of each given JournalNode.
-    pub(super) async fn read(
+    pub(crate) async fn read(
         journal: &JournalSource,
         servers: &[String],
-        namespace: &Namespace,
+        namespace: Option<&Namespace>,
         wanted: Wanted,
     ) -> Result<Self> {
         let (majority, known) = (journal.majority(), usize::from(wanted.is_known));
@@ -87,12 +87,12 @@ impl OpenSegment {
 
     /// Returns the longest time that any node spent resending data that had already been read. Only
     /// nodes without support for HTTP ranges resend data.
-    pub(super) fn skipping(&self) -> Duration {
+    pub(crate) fn skipping(&self) -> Duration {
         self.copies.iter().map(|copy| copy.skipping).max().unwrap_or_default()
     }
 
     /// Returns the next part; `None` at the end.
-    pub(super) async fn next_part(&mut self) -> Option<Part> {
+    pub(crate) async fn next_part(&mut self) -> Option<Part> {
         let majority = self.majority;
         let calls = self.copies.drain(..).map(CopyReader::fill);
         (self.copies, _) = gather(calls, |copies| agreed(copies, majority).1 > 0).await;

@@ -106,7 +106,7 @@ async fn check(follower: &mut Follower, journal: &JournalSource, segment: &Segme
         },
     };
     let copied = segment.read_any(async |copy| {
-        let ops = journal.open(copy, namespace).await?;
+        let ops = journal.open(copy, Some(namespace)).await?;
         let writer = PieceWriter::begin(&timeline.store, &piece, ops.layout_version()).await?;
         writer.copy(ops, |_| Ok(()), journal.ensure_epoch(*epoch)).await
     });

@@ -75,9 +75,7 @@ impl EditReader<'_> {
     }
 
     fn pieces(&self) -> Vec<&Piece> {
-        let catalog = &self.0.catalog;
-        let current = catalog.pieces.iter().filter(|piece| catalog.replacement(piece).is_none());
-        let mut pieces: Vec<_> = current.collect();
+        let mut pieces: Vec<_> = self.0.catalog.current().collect();
         pieces.sort_by_key(|piece| piece.last);
         pieces
     }

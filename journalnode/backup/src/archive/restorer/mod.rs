@@ -145,6 +145,16 @@ impl Restorer {
         Ok(())
     }
 
+    /// Returns a folder of the archive.
+    pub(crate) fn store(&self) -> Result<&Store> {
+        Ok(&self.timelines.last().context("the archive is empty")?.store)
+    }
+
+    /// Returns the newest of the selected timelines, and the others.
+    pub(crate) fn into_newest(mut self) -> Result<(Timeline, Vec<Timeline>)> {
+        Ok((self.timelines.pop().context("the archive is empty")?, self.timelines))
+    }
+
     /// Returns the transaction of a target, and restricts the restorer to its timeline. Unlike a
     /// restore point, such a moment needs no fsimage, but it needs the edits that follow.
     pub(crate) async fn choose_moment(&mut self, target: Target) -> Result<TxId> {

@@ -1,8 +1,9 @@
 //! Encodes the edit log operations that a restore generates (`FSEditLogOp.writeFields`).
 
-use journalnode_log::editlog::operation::{
-    ADD, ALLOCATE_BLOCK_ID, CLOSE, RENAME, SET_GENSTAMP_V2, SET_OWNER, body,
+use journalnode_log::editlog::opcodes::{
+    ADD, ALLOCATE_BLOCK_ID, CLOSE, RENAME, SET_GENSTAMP_V2, SET_OWNER,
 };
+use journalnode_log::editlog::operation::body;
 use journalnode_log::editlog::{Op, encode_op};
 use journalnode_log::types::{LayoutVersion, TxId};
 

@@ -13,6 +13,7 @@ use crate::archive::catalog::{Piece, RestorableRange};
 use crate::archive::edits::OpStream;
 use crate::archive::reservation;
 use crate::archive::store::Store;
+use crate::archive::time_search::{count_begun, first_dated};
 use crate::archive::timeline::Timeline;
 
 /// An idle cluster writes no timestamps, and reading all of its segments would be slow.
@@ -62,7 +63,8 @@ pub(super) async fn find(timelines: &[Timeline], at_ms: u64) -> Result<(&Timelin
 pub(super) async fn earliest(timeline: &Timeline, range: &RestorableRange) -> u64 {
     let mut pieces = timeline.catalog.pieces_after(range.image.txid, None);
     pieces.truncate(SEARCHED_PIECES);
-    let first = first_time(&timeline.store, &pieces).await.ok().flatten();
+    let time_of = async |piece: &&Piece| first_time(&timeline.store, piece).await;
+    let first = first_dated(&pieces, &time_of).await.ok().flatten();
     first.map_or(u64::MAX, |(_, at_ms)| at_ms).min(range.image.written_ms)
 }
 
@@ -88,7 +90,7 @@ async fn search(
 ) -> Result<Option<Candidate>> {
     let (store, image) = (&timeline.store, &range.image);
     let pieces = timeline.catalog.pieces_after(image.txid, None);
-    let begun = count_begun(store, &pieces, at_ms).await?;
+    let begun = count_begun(&pieces, at_ms, async |piece| first_time(store, piece).await).await?;
     let mut found = (image.written_ms <= at_ms)
         .then_some(Candidate { last: image.txid, seen_ms: image.written_ms });
     let mut note = |last: TxId, seen_ms: u64| {
@@ -120,32 +122,15 @@ async fn search(
     Ok(found)
 }
 
-/// Returns the length of the prefix of `pieces` that ends with the last element whose first
-/// timestamp is at or before `at_ms`.
-async fn count_begun(store: &Store, pieces: &[&Piece], at_ms: u64) -> Result<usize> {
-    let (mut low, mut high) = (0, pieces.len());
-    while low < high {
-        let middle = low.midpoint(high);
-        match first_time(store, &pieces[middle..high]).await? {
-            Some((index, begin_ms)) if begin_ms <= at_ms => low = middle + index + 1,
-            _ => high = middle,
-        }
+/// Returns the first timestamp in `piece`.
+async fn first_time(store: &Store, piece: &Piece) -> Result<Option<u64>> {
+    if let Some(at_ms) = restore_time(store, piece).await? {
+        return Ok(Some(at_ms));
     }
-    Ok(low)
-}
-
-/// Returns the first timestamp in `pieces`, together with the index of the element that contains
-/// it.
-async fn first_time(store: &Store, pieces: &[&Piece]) -> Result<Option<(usize, u64)>> {
-    for (index, piece) in pieces.iter().enumerate() {
-        if let Some(at_ms) = restore_time(store, piece).await? {
-            return Ok(Some((index, at_ms)));
-        }
-        let mut ops = OpStream::of_piece(store, piece).await?;
-        while let Some(op) = ops.next_op().await? {
-            if let Some(at_ms) = Meaning::of(&op).at_ms {
-                return Ok(Some((index, at_ms)));
-            }
+    let mut ops = OpStream::of_piece(store, piece).await?;
+    while let Some(op) = ops.next_op().await? {
+        if let Some(at_ms) = Meaning::of(&op).at_ms {
+            return Ok(Some(at_ms));
         }
     }
     Ok(None)

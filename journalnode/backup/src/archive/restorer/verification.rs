@@ -1,11 +1,12 @@
 //! Checks that every object is intact, and that each timeline contains a single history.
 
+use std::collections::VecDeque;
+
 use anyhow::{Result, ensure};
 use itertools::Itertools;
-use journalnode_log::editlog::Op;
-use journalnode_log::editlog::operation::{
-    CLOSE, DELETE, END_LOG_SEGMENT, START_LOG_SEGMENT, opcode, required_path, written_path,
-};
+use journalnode_log::editlog::opcodes::{CLOSE, DELETE, END_LOG_SEGMENT, START_LOG_SEGMENT};
+use journalnode_log::editlog::operation::{opcode, required_path, written_path};
+use journalnode_log::editlog::{Op, checksum};
 use journalnode_log::types::TxId;
 
 use super::name_directory::copy_image;
@@ -83,13 +84,14 @@ impl Verification {
 
     async fn check_edits(&mut self, timeline: &Timeline) -> Result<RestoreTraces> {
         let Timeline { store, catalog, .. } = timeline;
-        let (mut traces, mut furthest) = (RestoreTraces::default(), None::<&Piece>);
-        for piece in &catalog.pieces {
+        let mut traces = RestoreTraces::default();
+        let mut furthest = None::<Reference<'_>>;
+        for (piece, is_replaced) in catalog.with_replaced() {
             let read = async {
-                if let Some(earlier) = furthest.filter(|earlier| piece.first <= earlier.last) {
-                    compare(store, earlier, piece).await?;
+                if let Some(earlier) = furthest.as_mut().filter(|it| piece.first <= it.piece.last) {
+                    earlier.compare(store, piece).await?;
                 }
-                if catalog.replacement(piece).is_some() {
+                if is_replaced {
                     return Ok(());
                 }
                 let mut ops = OpStream::of_piece(store, piece).await?;
@@ -99,29 +101,52 @@ impl Verification {
                 ops.check().await
             };
             self.problems.extend(damage(store, &piece.name(), read.await).await?);
-            furthest = furthest.filter(|earlier| earlier.last >= piece.last).or(Some(piece));
+            furthest.take_if(|earlier| earlier.piece.last < piece.last);
+            furthest.get_or_insert(Reference { piece, ops: None, checksums: VecDeque::new() });
         }
         Ok(traces)
     }
 }
 
-/// Fails if two overlapping objects differ. Damage is left to the check of each object.
-async fn compare(store: &Store, earlier: &Piece, later: &Piece) -> Result<()> {
-    let difference = async {
-        let mut one = OpStream::of_piece(store, earlier).await?;
+/// An object with which the later objects that overlap it are compared. It is read only once,
+/// although a segment can overlap thousands of parts.
+struct Reference<'a> {
+    piece: &'a Piece,
+    ops: Option<OpStream>,
+    /// The operations that were read, and that a later object may still overlap.
+    checksums: VecDeque<(TxId, u32)>,
+}
+
+impl Reference<'_> {
+    /// Fails if the objects differ. Damage is left to the check of each object.
+    async fn compare(&mut self, store: &Store, later: &Piece) -> Result<()> {
+        match self.find_difference(store, later).await {
+            Ok(Some(txid)) => Err(anyhow::anyhow!(mixture_text(store, txid))),
+            Err(error) if !is_damage(&error) => Err(error),
+            _ => Ok(()),
+        }
+    }
+
+    async fn find_difference(&mut self, store: &Store, later: &Piece) -> Result<Option<TxId>> {
+        let own = match self.ops.take() {
+            Some(ops) => ops,
+            None => OpStream::of_piece(store, self.piece).await?,
+        };
+        let own = self.ops.insert(own);
+        own.skip_to(later.first).await?;
+        self.checksums.drain(..self.checksums.partition_point(|(txid, _)| *txid < later.first));
         let mut other = OpStream::of_piece(store, later).await?;
-        one.skip_to(later.first).await?;
-        while let Some((one, other)) = one.next_op().await?.zip(other.next_op().await?) {
-            if one != other {
-                return Ok(Some(one.txid));
+        for index in 0.. {
+            if index == self.checksums.len() {
+                self.checksums
+                    .extend(own.next_op().await?.map(|op| (op.txid, checksum(&op.bytes))));
+            }
+            match self.checksums.get(index).zip(other.next_op().await?) {
+                Some((own, op)) if *own == (op.txid, checksum(&op.bytes)) => {}
+                different => return Ok(different.map(|(_, op)| op.txid)),
             }
         }
-        anyhow::Ok(None)
-    };
-    match difference.await {
-        Ok(Some(txid)) => Err(anyhow::anyhow!(mixture_text(store, txid))),
-        Err(error) if !is_damage(&error) => Err(error),
-        _ => Ok(()),
+        Ok(None)
     }
 }
 

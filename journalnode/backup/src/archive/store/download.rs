@@ -1,14 +1,14 @@
 //! Reads a compressed object, and resumes the download if the connection breaks.
 
-use std::io::Write;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
 use futures_util::StreamExt;
 use futures_util::stream::BoxStream;
 use object_store::{GetOptions, GetRange};
 use tokio::time::sleep;
+use zstd::stream::raw::{Decoder, InBuffer, Operation, OutBuffer};
 
 use super::Store;
 
@@ -16,6 +16,9 @@ use super::Store;
 /// resumes a download only during its first three minutes, and a large fsimage takes longer.
 const RESUME_ATTEMPTS: u32 = 5;
 const RESUME_DELAY: Duration = Duration::from_millis(500);
+
+/// The most that is decompressed at a time. A few compressed bytes can stand for gigabytes.
+const CHUNK_BYTES: usize = 128 << 10;
 
 /// Streams the content of a compressed object in chunks.
 pub(crate) struct Download {
@@ -25,7 +28,9 @@ pub(crate) struct Download {
     e_tag: Option<String>,
     received_bytes: u64,
     content: BoxStream<'static, object_store::Result<Bytes>>,
-    decoder: zstd::stream::write::Decoder<'static, Vec<u8>>,
+    /// The received bytes that have not been decompressed yet.
+    pending: Bytes,
+    decoder: Decoder<'static>,
 }
 
 impl Download {
@@ -38,21 +43,26 @@ impl Download {
             e_tag: found.meta.e_tag.clone(),
             received_bytes: 0,
             content: found.into_stream(),
-            decoder: zstd::stream::write::Decoder::new(Vec::new())?,
+            pending: Bytes::new(),
+            decoder: Decoder::new()?,
         })
     }
 
     /// Returns the next chunk, or `None` at the end of the object.
     pub(crate) async fn next(&mut self) -> Result<Option<Vec<u8>>> {
-        while let Some(part) = self.receive().await? {
-            let decoded = self.decoder.write_all(&part).and_then(|()| self.decoder.flush());
+        let mut chunk = Vec::with_capacity(CHUNK_BYTES);
+        loop {
+            let mut input = InBuffer::around(&self.pending);
+            let decoded = self.decoder.run(&mut input, &mut OutBuffer::around(&mut chunk));
             decoded.with_context(|| format!("{}/{} is damaged", self.store, self.name))?;
-            let ready = std::mem::take(self.decoder.get_mut());
-            if !ready.is_empty() {
-                return Ok(Some(ready));
+            self.pending.advance(input.pos());
+            if !chunk.is_empty() {
+                return Ok(Some(chunk));
+            } else if self.pending.is_empty() {
+                let Some(part) = self.receive().await? else { return Ok(None) };
+                self.pending = part;
             }
         }
-        Ok(None)
     }
 
     async fn receive(&mut self) -> Result<Option<Bytes>> {

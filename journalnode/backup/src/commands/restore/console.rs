@@ -4,22 +4,17 @@ use std::cell::Cell;
 use std::fmt::Display;
 use std::io::{self, IsTerminal, Write};
 use std::path::Path;
-use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use hadoop_process::plural::counted;
 use hadoop_process::tools::progress::Progress;
 use hadoop_process::tools::terminal::line;
 use hadoop_process::tools::time::{ago, now_ms, utc};
-use tokio::time::timeout;
 
-use crate::archive::Store;
 use crate::restore::deleted::hdfs::for_all;
 use crate::restore::shared_journal::UploadProgress;
 
 const CANCELLED: &str = "cancelled by the user";
-
-const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 
 #[cfg(feature = "testing")]
 thread_local! {
@@ -90,26 +85,6 @@ pub(super) fn ask(question: &str) -> Result<String> {
     let mut answer = String::new();
     ensure!(io::stdin().read_line(&mut answer)? > 0, CANCELLED);
     Ok(answer.trim().to_lowercase())
-}
-
-/// Runs `work`, and shows a progress bar on a terminal. `bytes` is the approximate size of the
-/// download.
-pub(super) async fn with_progress<T>(
-    store: &Store,
-    bytes: u64,
-    work: impl Future<Output = T>,
-) -> T {
-    let progress = Progress::on_terminal();
-    let before = store.downloaded_bytes();
-    progress.expect(bytes);
-    let mut work = std::pin::pin!(work);
-    loop {
-        if let Ok(result) = timeout(PROGRESS_INTERVAL, &mut work).await {
-            progress.clear();
-            return result;
-        }
-        progress.reached(store.downloaded_bytes() - before);
-    }
 }
 
 /// Returns a callback that shows the upload of a journal as a progress bar on a terminal.

@@ -30,6 +30,7 @@ use self::recover::Task;
 use super::console::{Consent, say};
 use super::point::{RestorePoint, format_ranges};
 use crate::archive::{Cluster, EditReader, Restorer, Store};
+use crate::commands::progress::with_progress;
 use crate::restore::deleted::hdfs::{RunningHdfs, describe};
 use crate::restore::deleted::planner::{
     Listings, Loss, Losses, Pattern, Plan, Planner, Selection, digest, has_unarchived_changes,
@@ -135,7 +136,7 @@ impl Recovery<'_> {
                 },
             };
             let label = digest(&format!("{} {}", self.paths.join(" "), option(&selection)));
-            let plan = &planner.plan(&selection, &label).await?;
+            let plan = &with_progress(&self.store, None, planner.plan(&selection, &label)).await?;
             if plan.inventory.removed().count() + plan.inventory.count_missing() == 0 {
                 report::print_plan(plan, self.shown_lines());
                 warn_of_gaps(&plan.gaps);
@@ -184,7 +185,7 @@ impl Recovery<'_> {
         older: &'a [EditReader<'a>],
     ) -> Result<Losses> {
         let is_checked = planner.files.hdfs().is_ok();
-        let losses = planner.losses(self.is_exhaustive).await?;
+        let losses = with_progress(&self.store, None, planner.losses(self.is_exhaustive)).await?;
         self.print_losses(&losses, timeline, is_checked);
         for edits in older.iter().filter(|_| self.is_exhaustive && !losses.rows.is_empty()) {
             say(format_args!("Timeline {}:", edits.timeline()));

@@ -24,13 +24,14 @@ use journalnode_log::types::TxId;
 use tokio::task::yield_now;
 use url::Url;
 
-use super::console::{Consent, say, say_moved, time_and_age, upload_progress_bar, with_progress};
+use super::console::{Consent, say, say_moved, time_and_age, upload_progress_bar};
 use super::point::RestorePoint;
 use super::statement::{next_steps, upgrade_advice};
 use crate::archive::{
     Archiver, ArchiverOptions, CURRENT, Cluster, Generation, Hold, NameDirectory, Restorer, Store,
     UNFINISHED,
 };
+use crate::commands::progress::with_progress;
 use crate::restore::local_namenode::{LocalNameNode, move_current_aside};
 use crate::restore::pending::{Baseline, JournalChange, PendingRestore};
 use crate::restore::shared_journal::{NodeState, SharedJournal};
@@ -180,7 +181,7 @@ impl InPlaceRestore<'_> {
         let first = &self.local.directories[0];
         say(format_args!("Writing {}", first.join(UNFINISHED).display()));
         let written =
-            with_progress(&self.store, plan.download_bytes(), plan.write(first, Some(hold)))
+            with_progress(&self.store, Some(plan.download_bytes()), plan.write(first, Some(hold)))
                 .await?;
         plan.warnings.iter().for_each(|warning| report("journalnode", warning));
         for (index, other) in self.local.directories.iter().enumerate().skip(1) {

@@ -2,8 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use anyhow::{Result, bail, ensure};
-use chrono::Local;
+use anyhow::{Result, ensure};
 use clap::Args;
 use hadoop_process::tools::shell::quote;
 use hadoop_process::tools::time::now_ms;
@@ -12,8 +11,9 @@ use journalnode_log::types::TxId;
 
 use super::console::say;
 use super::statement::describe;
-use crate::input::time::parse_time;
 use crate::archive::{RestorePlan, RestoreRequest, Restorer, Store, Target, UndoRequest};
+use crate::commands::progress::with_progress;
+use crate::input::time::parse_time;
 use crate::restore::site::Site;
 
 #[derive(Clone, Debug, Args)]
@@ -64,27 +64,7 @@ impl RestorePoint {
 
     /// Reads the catalog of the chosen namespace and timeline.
     pub(super) async fn open(&self, store: &Store, site: &Site) -> Result<Restorer> {
-        let all = site.namespaces(store, self.namespace.as_deref()).await?;
-        let [mut restorer] = match <[_; 1]>::try_from(all) {
-            Ok(only) => only,
-            Err(all)
-                if all.iter().all(|one| one.owner.is_some())
-                    && !all.iter().map(|one| &one.owner).all_equal() =>
-            {
-                bail!(
-                    "the archive contains several nameservices; select one with --journal: {}",
-                    all.iter().map(Restorer::nameservice).unique().join(", ")
-                )
-            }
-            Err(all) => bail!(
-                "--namespace must be one of {}; use --list to see when each namespace was archived",
-                all.iter().map(|one| &one.name).join(", ")
-            ),
-        };
-        if let Some(number) = self.timeline {
-            restorer.choose_timeline(number)?;
-        }
-        Ok(restorer)
+        site.namespace(store, self.namespace.as_deref(), self.timeline).await
     }
 
     /// Plans the restore and prints what it discards. Also returns the printed lines.
@@ -92,8 +72,10 @@ impl RestorePoint {
         &self,
         restorer: &'a Restorer,
     ) -> Result<(RestorePlan<'a>, Vec<String>)> {
-        let plan = restorer.plan(&self.request()?).await?;
-        let statement = describe(restorer, &plan, &restorer.losses(&plan).await?);
+        let store = restorer.store()?;
+        let plan = with_progress(store, None, restorer.plan(&self.request()?)).await?;
+        let losses = with_progress(store, None, restorer.losses(&plan)).await?;
+        let statement = describe(restorer, &plan, &losses);
         statement.iter().for_each(say);
         Ok((plan, statement))
     }
@@ -123,7 +105,7 @@ impl RestorePoint {
 
     fn request(&self) -> Result<RestoreRequest> {
         let target = match (&self.to_time, self.to_txid) {
-            (Some(text), _) => Target::Time(parse_time(text, now_ms(), &Local)?),
+            (Some(text), _) => Target::Time(parse_time("--to-time", text, now_ms(), None)?),
             (None, Some(txid)) => Target::Transaction(TxId(txid)),
             (None, None) => Target::Newest,
         };

@@ -5,10 +5,11 @@ use std::path::PathBuf;
 use anyhow::Result;
 use hadoop_process::tools::report;
 
-use super::console::{say, with_progress};
+use super::console::say;
 use super::point::RestorePoint;
 use super::statement::upgrade_advice;
 use crate::archive::{NameDirectory, Store};
+use crate::commands::progress::with_progress;
 use crate::restore::site::Site;
 
 /// Prints the restore point, and what a restore would discard.
@@ -34,7 +35,8 @@ pub(crate) async fn restore_into(
     let restorer = point.open(store, site).await?;
     let (mut plan, _) = point.announce(&restorer).await?;
     let written =
-        with_progress(store, plan.download_bytes(), plan.write(&directories[0], None)).await?;
+        with_progress(store, Some(plan.download_bytes()), plan.write(&directories[0], None))
+            .await?;
     plan.warnings.iter().for_each(|warning| report("journalnode", warning));
     directories[1..].iter().try_for_each(|other| written.directory.copy_to(other, true))?;
     for directory in directories {

@@ -192,8 +192,9 @@ impl RunningHdfs {
         copy: &str,
         status: FileStatus,
     ) -> Result<Vec<String>> {
-        let wanted =
-            self.attributes(&source.location, source.status.clone(), &source.later_access).await?;
+        let wanted = self
+            .attributes(&source.location, FileStatus::clone(&source.status), &source.later_access)
+            .await?;
         let mut found = self.attributes(copy, status, &[]).await?;
         let differences = wanted.differences(&found);
         let mut refusals = Vec::new();

@@ -87,7 +87,7 @@ pub(super) fn name(group: &GroupName, list_id: &str) -> String {
 }
 
 fn describe_group(name: &str, files: &[NewerFile]) -> String {
-    let summary = describe_files(&files.iter().map(|file| &file.status).collect_vec(), "file");
+    let summary = describe_files(&files.iter().map(|file| &*file.status).collect_vec(), "file");
     let place = match files {
         [only] => quote(&only.path),
         _ => format!("in {}", quote(or_root(common_ancestor(files.iter().map(|it| &*it.path))))),

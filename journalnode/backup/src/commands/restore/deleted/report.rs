@@ -158,7 +158,7 @@ fn print_departures(inventory: &Inventory, steps: &[Step]) {
     let items =
         moves.flat_map(|step| inventory.items.within(&step.path)).unique_by(|(path, _)| *path);
     let statuses = items.filter_map(|(_, item)| {
-        Some(&item.source.as_ref().filter(|it| it.snapshot.is_none())?.status)
+        Some(&*item.source.as_ref().filter(|it| it.snapshot.is_none())?.status)
     });
     if let Some(files) =
         describe_files(&statuses.filter(|it| !it.is_directory()).collect_vec(), "file")

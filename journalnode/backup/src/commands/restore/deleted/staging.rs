@@ -110,7 +110,7 @@ impl<'a> Staging<'a> {
     /// Deletes partial and unwanted files, and returns the rest.
     async fn remove_leftovers(&self) -> Result<Staged> {
         let wanted: HashMap<_, _> =
-            self.items.iter().map(|item| (&item.copy, &item.entry.source.status)).collect();
+            self.items.iter().map(|item| (&item.copy, &*item.entry.source.status)).collect();
         let trees = for_all(&self.directories, async |one| self.hdfs.walk(one).await).await?;
         let mut staged = Staged::new();
         for (directory, tree) in self.directories.iter().zip(trees) {

@@ -1,6 +1,7 @@
 //! Plans the renames that move the chosen newer files aside, and then put the old files into place.
 
 use std::collections::{BTreeSet, HashSet};
+use std::rc::Rc;
 
 use anyhow::Result;
 use hadoop_proto::client_protocol::FileStatus;
@@ -123,7 +124,7 @@ fn rename(from: &str, to: &str) -> Step {
 }
 
 impl<F: Files> ExchangePlanner<'_, F> {
-    async fn present(&self, path: &str) -> Result<Option<FileStatus>> {
+    async fn present(&self, path: &str) -> Result<Option<Rc<FileStatus>>> {
         Ok(self
             .files
             .find(path)
@@ -132,7 +133,7 @@ impl<F: Files> ExchangePlanner<'_, F> {
     }
 
     /// Like [`Self::present`], but ignores what no query reads.
-    async fn content(&self, path: &str) -> Result<Option<FileStatus>> {
+    async fn content(&self, path: &str) -> Result<Option<Rc<FileStatus>>> {
         let name = split_path(path).1;
         let is_ignored = is_scratch(name) || name.strip_prefix(REPLACED_PREFIX) == Some(self.label);
         Ok(self.present(path).await?.filter(|status| !is_ignored && !is_marker(name, status)))

@@ -17,9 +17,10 @@ const MAX_SINGLE_LOOKUPS: usize = 100;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Source {
     pub(crate) location: String,
-    pub(crate) status: FileStatus,
+    /// The status is shared with the listing, because a plan can have millions of sources.
+    pub(crate) status: Rc<FileStatus>,
     /// The snapshot that contains `location`; `None` if the inode is still in the namespace.
-    pub(crate) snapshot: Option<Snapshot>,
+    pub(crate) snapshot: Option<Rc<Snapshot>>,
     /// The changes of the owner, the mode and the ACL between the snapshot and the moment.
     pub(crate) later_access: Vec<AccessChange>,
     /// Whether the file has grown between the snapshot and the moment, or was still open.
@@ -63,7 +64,7 @@ pub(crate) trait Files {
 }
 
 /// The entries of a directory by name.
-pub(crate) type Listing = Rc<BTreeMap<String, FileStatus>>;
+pub(crate) type Listing = Rc<BTreeMap<String, Rc<FileStatus>>>;
 
 /// Remembers listings, so that a plan needs one call for each directory instead of one for each
 /// file.
@@ -110,15 +111,19 @@ impl<'a, F: Files> Listings<'a, F> {
         if let Some(listing) = self.listed.borrow().get(directory) {
             return Ok(Rc::clone(listing));
         }
-        let named =
-            |status: FileStatus| (String::from_utf8_lossy(&status.name).into_owned(), status);
+        let named = |status: FileStatus| {
+            (String::from_utf8_lossy(&status.name).into_owned(), Rc::new(status))
+        };
         let listing = Rc::new(self.hdfs()?.list(directory).await?.into_iter().map(named).collect());
         self.listed.borrow_mut().insert(directory.to_owned(), Rc::clone(&listing));
         Ok(listing)
     }
 
     /// Returns `path` or its nearest ancestor that exists.
-    pub(super) async fn find_nearest<'p>(&self, path: &'p str) -> Result<(&'p str, FileStatus)> {
+    pub(super) async fn find_nearest<'p>(
+        &self,
+        path: &'p str,
+    ) -> Result<(&'p str, Rc<FileStatus>)> {
         for ancestor in lineage(path).rev() {
             if let Some(status) = self.find(ancestor).await? {
                 return Ok((ancestor, status));
@@ -127,7 +132,7 @@ impl<'a, F: Files> Listings<'a, F> {
         bail!("HDFS is not available")
     }
 
-    pub(super) async fn find(&self, path: &str) -> Result<Option<FileStatus>> {
+    pub(super) async fn find(&self, path: &str) -> Result<Option<Rc<FileStatus>>> {
         let Some(files) = self.files else { return Ok(None) };
         let (directory, name) = split_path(path);
         let is_listed = self.listed.borrow().contains_key(directory);
@@ -139,7 +144,7 @@ impl<'a, F: Files> Listings<'a, F> {
         };
         // The list of snapshots does not have the attributes of their root directories.
         if path.is_empty() || directory.ends_with("/.snapshot") || !is_listed && !is_frequent {
-            return files.find(path).await;
+            return Ok(files.find(path).await?.map(Rc::new));
         }
         Ok(self.list(directory).await?.get(name).cloned())
     }

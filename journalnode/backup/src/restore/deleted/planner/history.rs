@@ -190,6 +190,21 @@ impl History {
         moves.min_by_key(|(at, _)| std::cmp::Reverse(*at)).unwrap_or((BEGINNING, id))
     }
 
+    /// Whether any of `ids` is one of `tops`, or has been below one of them at any time.
+    pub(super) fn was_ever_within(&self, ids: [InodeId; 2], tops: &HashSet<InodeId>) -> bool {
+        let mut pending = if tops.is_empty() { Vec::new() } else { ids.to_vec() };
+        let mut visited = HashSet::new();
+        while let Some(id) = pending.pop() {
+            if tops.contains(&id) {
+                return true;
+            } else if visited.insert(id) {
+                let places = self.inode(id).places.iter().flat_map(|(_, place)| place);
+                pending.extend(places.map(|(parent, _)| *parent));
+            }
+        }
+        false
+    }
+
     /// Returns the time of a transaction, or 0 if the transaction precedes the window.
     pub(super) fn time_ms(&self, txid: TxId) -> u64 {
         value_at(&self.times_ms, txid).copied().unwrap_or(0)

@@ -235,8 +235,9 @@ impl<'a, E: Edits, F: Files> Planner<'a, E, F> {
             let history = History::replay(&window.edits, &moves_inside);
             let mut surveyor =
                 Surveyor::new(self.files, self.pattern, history, &snapshots, window.is_final);
-            if let Some(txid) = renames::find_move_inside(&mut surveyor).await? {
-                moves_inside.insert(txid);
+            let found = renames::find_moves_inside(&mut surveyor).await?;
+            if !found.is_empty() {
+                moves_inside.extend(found);
                 continue;
             }
             let result = work(&mut surveyor).await?;

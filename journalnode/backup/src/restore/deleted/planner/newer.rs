@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::ops::RangeInclusive;
+use std::rc::Rc;
 
 use anyhow::Result;
 use hadoop_proto::client_protocol::FileStatus;
@@ -35,7 +36,7 @@ pub(crate) type GroupName = RangeInclusive<u64>;
 #[derive(Debug)]
 pub(crate) struct NewerFile {
     pub(crate) path: String,
-    pub(crate) status: FileStatus,
+    pub(crate) status: Rc<FileStatus>,
     pub(crate) is_after_loss: bool,
     /// The scratch directory of the job that has delivered the file.
     job: Option<InodeId>,
@@ -249,7 +250,7 @@ impl<F: Files> NewerSearch<'_, F> {
         (self.history.last_move(id, NOW).0, id)
     }
 
-    fn describe(&self, path: String, status: FileStatus) -> NewerFile {
+    fn describe(&self, path: String, status: Rc<FileStatus>) -> NewerFile {
         let (arrived, id) = self.arrival(&path);
         let origin = self.history.path_below(ROOT, id, arrived.previous());
         let scratch = origin.as_deref().and_then(job_directory);
@@ -288,7 +289,7 @@ impl<F: Files> NewerSearch<'_, F> {
         let moment = self.inventory.operations.first().map_or(NOW, |first| first.moment);
         for (log, suffix) in logs {
             let listing = self.files.list(&log).await?;
-            let has_lost_name = |(name, status): (&String, &FileStatus)| {
+            let has_lost_name = |(name, status): (&String, &Rc<FileStatus>)| {
                 let path = format!("{log}/{name}");
                 tree.wanted.contains_key(&*path)
                     && !is_pointer(&path)

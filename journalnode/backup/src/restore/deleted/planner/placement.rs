@@ -10,8 +10,8 @@ use journalnode_log::editlog::operation::split_path;
 use super::files::Files;
 use super::names::RECOVERED_PREFIX;
 use super::newer::{Newer, NewerSearch};
-use super::pattern::Relation;
 use super::steps::{Action, Attempt, Step, Tree};
+use crate::input::glob::Relation;
 
 #[derive(Debug, Default)]
 pub(crate) struct Placement {

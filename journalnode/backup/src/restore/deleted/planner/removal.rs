@@ -7,8 +7,9 @@ use journalnode_log::editlog::operation::Change;
 use journalnode_log::types::TxId;
 
 use super::names::is_in_trash;
-use super::pattern::{Pattern, Relation};
+use super::pattern::Pattern;
 use crate::archive::{Edit, Effect, Found};
+use crate::input::glob::Relation;
 
 /// The archived edits of one timeline.
 pub(crate) trait Edits {

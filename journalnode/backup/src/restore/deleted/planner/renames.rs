@@ -1,5 +1,7 @@
 //! Decides whether a rename of Hadoop 2 has moved a path to the logged target, or into it.
 
+use std::collections::HashSet;
+
 use anyhow::Result;
 use journalnode_log::types::TxId;
 
@@ -7,20 +9,30 @@ use super::files::Files;
 use super::history::{AssumedRename, Origin};
 use super::sources::Surveyor;
 
-/// Returns the last rename whose target has turned out to be an existing directory. Marks the
+/// Returns the last renames whose target has turned out to be an existing directory. Marks the
 /// inodes of the later renames that cannot be decided.
-pub(super) async fn find_move_inside(
+pub(super) async fn find_moves_inside(
     surveyor: &mut Surveyor<'_, impl Files>,
-) -> Result<Option<TxId>> {
-    // A wrong assumption about a later rename would hide the place of an earlier one.
+) -> Result<Vec<TxId>> {
+    let mut txids = Vec::new();
+    let mut misplaced = HashSet::new();
     for rename in surveyor.history.assumed_renames.clone().into_iter().rev() {
+        // A wrong assumption about a later rename hides the place of what is below its inode, so
+        // such a rename has to wait for the next replay.
+        if surveyor.history.was_ever_within([rename.moved, rename.parent], &misplaced) {
+            misplaced.insert(rename.moved);
+            continue;
+        }
         match was_target_a_directory(surveyor, &rename).await? {
-            Some(true) => return Ok(Some(rename.txid)),
+            Some(true) => {
+                txids.push(rename.txid);
+                misplaced.insert(rename.moved);
+            }
             Some(false) => {}
             None => drop(surveyor.unclear.insert(rename.moved)),
         }
     }
-    Ok(None)
+    Ok(txids)
 }
 
 async fn was_target_a_directory(

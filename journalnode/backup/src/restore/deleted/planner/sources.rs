@@ -3,6 +3,7 @@
 use std::collections::{BTreeSet, HashSet};
 use std::mem::take;
 use std::ops::RangeInclusive;
+use std::rc::Rc;
 
 use anyhow::Result;
 use itertools::Itertools;
@@ -18,9 +19,10 @@ use super::names::{
     STAGING_PREFIX, UPLOAD_SUFFIX, is_auxiliary, is_hidden, is_pointer, is_scratch, is_staged_copy,
     table_of,
 };
-use super::pattern::{Pattern, Relation};
+use super::pattern::Pattern;
 use super::removal::{Removal, RemovalKind, is_named};
 use crate::archive::{PathMap, lineage};
+use crate::input::glob::Relation;
 
 /// The longest time for which a pointer is absent while a table format rewrites it.
 const POINTER_GAP_MS: u64 = 5_000;
@@ -30,7 +32,7 @@ pub(super) struct View {
     /// The transaction after which the view shows the namespace.
     pub(super) txid: TxId,
     top: InodeId,
-    snapshot: Option<Snapshot>,
+    snapshot: Option<Rc<Snapshot>>,
     /// The path of a snapshot that has expired. Only the copies of earlier runs remain of it.
     expired: Option<String>,
 }
@@ -71,7 +73,12 @@ impl<'a, F: Files> Surveyor<'a, F> {
             let created = history.snapshots.get(&(top, snapshot.name.clone())).copied();
             let has_old = || views.iter().any(|view| view.top == top && view.txid == BEGINNING);
             if let Some(txid) = created.or((is_window_final && !has_old()).then_some(BEGINNING)) {
-                views.push(View { txid, top, snapshot: Some(snapshot.clone()), expired: None });
+                views.push(View {
+                    txid,
+                    top,
+                    snapshot: Some(Rc::new(snapshot.clone())),
+                    expired: None,
+                });
             }
         }
         views.sort_by_key(|view| std::cmp::Reverse(view.txid));
@@ -98,7 +105,7 @@ impl<'a, F: Files> Surveyor<'a, F> {
     /// Returns the path at which a view shows an inode, if it does.
     pub(super) fn locate(&self, view: &View, id: InodeId) -> Option<String> {
         let below = self.history.path_below(view.top, id, view.txid)?;
-        let top = view.snapshot.as_ref().map(Snapshot::path).or_else(|| view.expired.clone());
+        let top = view.snapshot.as_deref().map(Snapshot::path).or_else(|| view.expired.clone());
         Some(top.unwrap_or_default() + &below)
     }
 

@@ -9,9 +9,10 @@ use journalnode_log::types::TxId;
 
 use super::files::Snapshot;
 use super::names::{final_path, staged_digest, table_of};
-use super::pattern::{Pattern, Relation};
+use super::pattern::Pattern;
 use super::removal::{Edits, Removal};
 use crate::archive::{Edit, Effect, Found, PathMap, is_within};
+use crate::input::glob::Relation;
 
 /// How far before a moment the edits are read at least.
 pub(super) const LOOKBACK_MS: u64 = 3_600_000;

@@ -243,3 +243,17 @@ async fn many_partitions_are_copied_by_one_job_that_skips_their_neighbours() {
         );
     }
 }
+
+#[tokio::test]
+async fn moves_into_many_directories_are_decided_without_a_replay_for_each() {
+    let each = |command: fn(usize) -> String| (0..150).map(command).join("; ");
+    let mut hdfs = Namespace::new(true);
+    hdfs.run(&each(|n| format!("mkdir /w/d{n}; create /w/in/f{n}")));
+    hdfs.run("archive; snapshot /w");
+    hdfs.run(&each(|n| format!("mv /w/in/f{n} /w/d{n}")));
+    let (files, pattern) = (Listings::new(Some(&hdfs)), parse("/w"));
+    let snapshots = files.snapshots(&[]).await.unwrap();
+    let history = super::History::replay(&hdfs.edits, &Default::default());
+    let mut surveyor = super::Surveyor::new(&files, &pattern, history, &snapshots, true);
+    assert_eq!(super::renames::find_moves_inside(&mut surveyor).await.unwrap().len(), 150);
+}

@@ -1,0 +1,70 @@
+//! What the reader delivers, and the queue to the thread that prints it.
+
+use anyhow::{Result, anyhow};
+use journalnode_client::command::block_on;
+use journalnode_log::editlog::Batch;
+use tokio::sync::mpsc;
+
+use super::bookmark::Bookmark;
+use super::gap::Gap;
+
+/// The number of events by which the reader may be ahead of the output.
+const QUEUED_EVENTS: usize = 8;
+
+/// What the reader reports.
+#[derive(Debug)]
+pub enum Event {
+    /// This many bytes have been read to find the start.
+    Seeking(usize),
+    /// The start has been found. The second value estimates the number of transactions to read.
+    Started(Bookmark, u64),
+    /// The next transactions.
+    Edits(Edits),
+    /// A part of the range cannot be delivered.
+    Gap(Gap),
+    /// The source cannot be read at the moment.
+    Retrying(String),
+    /// All available edits have been delivered, and the reader waits for more.
+    Idle,
+}
+
+/// Consecutive transactions of one segment.
+#[derive(Debug)]
+pub struct Edits {
+    /// The operations.
+    pub batch: Batch,
+    /// The last timestamp before the operations, if the reader has seen one.
+    pub earlier_ms: Option<u64>,
+    /// The position after the operations.
+    pub end: Bookmark,
+}
+
+/// The queue to which the reader sends its events.
+#[derive(Debug)]
+pub struct Events(mpsc::Sender<Event>);
+
+impl Events {
+    pub(super) fn is_closed(&self) -> bool {
+        self.0.is_closed()
+    }
+
+    pub(super) async fn send(&self, event: Event) -> Result<()> {
+        self.0.send(event).await.map_err(|_| anyhow!("the output has ended"))
+    }
+}
+
+/// Runs `read` on another thread, so that reading and printing overlap. Returns the events, and
+/// then the error of `read`, if any.
+pub fn in_background(
+    read: impl AsyncFnOnce(Events) -> Result<()> + Send + 'static,
+) -> Result<impl Iterator<Item = Result<Event>>> {
+    let (sender, mut receiver) = mpsc::channel(QUEUED_EVENTS);
+    let thread = std::thread::Builder::new().name("reader".to_owned());
+    let mut thread = Some(thread.spawn(|| block_on(read(Events(sender))))?);
+    Ok(std::iter::from_fn(move || {
+        receiver.blocking_recv().map(Ok).or_else(|| {
+            let ended = thread.take()?.join();
+            ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic)).err().map(Err)
+        })
+    }))
+}

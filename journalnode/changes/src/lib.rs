@@ -1,0 +1,17 @@
+//! `journalnode changes`: searches, counts and prints the operations of the edit log.
+//!
+//! `journalnode_backup::reader` delivers the edits, and `journalnode_log::editlog` decodes them.
+//! `dump` and `tail` print their operations with [`Formatter`] too.
+
+mod change;
+mod command;
+mod cursor;
+mod format;
+mod operations;
+mod search;
+mod selection;
+mod top;
+
+pub use change::{Change, Time};
+pub use command::{ChangesArgs, UserCredentials, journal_source, run};
+pub use format::{Formatter, check_operation};

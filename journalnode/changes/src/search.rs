@@ -1,0 +1,253 @@
+//! Turns the events of the reader into output, messages and an exit status.
+
+use std::io::{self, Write, stdout};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result};
+use hadoop_process::plural::counted;
+use hadoop_process::tools::progress::Progress;
+use hadoop_process::tools::time::utc;
+use hadoop_process::tools::{ToolExit, report};
+use journalnode_backup::reader::{Bookmark, Diverged, Edits, Event, Gap};
+use journalnode_log::editlog::Operation;
+use journalnode_log::editlog::opcodes::DELETE;
+use journalnode_log::types::TxId;
+
+use crate::change::Change;
+use crate::cursor::Cursor;
+use crate::format::Formatter;
+use crate::selection::Selection;
+use crate::top::Top;
+
+/// A shorter search shows no progress line.
+const PROGRESS_DELAY: Duration = Duration::from_secs(1);
+
+/// A search, with the destination of its results.
+pub(crate) struct Search {
+    selection: Selection,
+    top: Option<Top>,
+    cursor: Option<Cursor>,
+    is_json: bool,
+    formatter: Formatter,
+    buffer: Vec<u8>,
+    /// The position up to which the output has been flushed.
+    position: Option<Bookmark>,
+    totals: Totals,
+    progress: Progress,
+    begun: Instant,
+    exit: ToolExit,
+}
+
+#[derive(Default)]
+struct Totals {
+    sought_bytes: u64,
+    expected: u64,
+    /// The first and the last transaction that were read.
+    txids: Option<(TxId, TxId)>,
+    first_ms: Option<u64>,
+    last_ms: Option<u64>,
+    selected: u64,
+    /// The selected operations that may have occurred before `--since`.
+    possibly_early: u64,
+    /// The operations that a filter has excluded without knowing their fields.
+    undecoded: u64,
+    has_deletion: bool,
+}
+
+impl Search {
+    pub(crate) fn new(
+        selection: Selection,
+        top: Option<Top>,
+        cursor: Option<Cursor>,
+        is_json: bool,
+    ) -> Self {
+        Self {
+            selection,
+            top,
+            cursor,
+            is_json,
+            formatter: Formatter::default(),
+            buffer: Vec::new(),
+            position: None,
+            totals: Totals::default(),
+            progress: Progress::on_terminal(),
+            begun: Instant::now(),
+            exit: ToolExit::Clean,
+        }
+    }
+
+    pub(crate) fn run(mut self, events: impl Iterator<Item = Result<Event>>) -> Result<ToolExit> {
+        let is_closed_pipe = |error: &io::Error| error.kind() == io::ErrorKind::BrokenPipe;
+        match self.print(events) {
+            Err(error) if !error.downcast_ref().is_some_and(is_closed_pipe) => Err(error),
+            _ => Ok(self.exit),
+        }
+    }
+
+    fn print(&mut self, events: impl Iterator<Item = Result<Event>>) -> Result<()> {
+        let read = self.receive(events);
+        self.progress.clear();
+        self.save()?;
+        match read {
+            Err(error) if error.is::<Diverged>() => self.report_divergence(&error),
+            read => read?,
+        }
+        match self.top.take() {
+            Some(top) if self.is_json => top.json(&mut self.buffer),
+            Some(top) => top.text(&mut self.buffer),
+            None => {}
+        }
+        self.flush()?;
+        self.totals.notes().iter().for_each(|note| report("journalnode", note));
+        Ok(())
+    }
+
+    fn receive(&mut self, events: impl Iterator<Item = Result<Event>>) -> Result<()> {
+        for event in events {
+            match event? {
+                Event::Seeking(bytes) => {
+                    self.totals.sought_bytes += bytes as u64;
+                    self.progress.read(self.totals.sought_bytes);
+                }
+                Event::Started(position, expected) => {
+                    self.position = Some(position);
+                    self.totals.expected = expected;
+                    self.save()?;
+                }
+                Event::Edits(edits) => {
+                    self.select(&edits);
+                    self.flush()?;
+                    self.advance(&edits)?;
+                }
+                Event::Gap(gap) => {
+                    self.report(&gap);
+                    self.exit = ToolExit::Found;
+                    if self.stops_at(&gap) {
+                        return Ok(());
+                    }
+                }
+                Event::Retrying(why) => self.report(format_args!("{why}; retrying")),
+                Event::Idle => {
+                    self.totals.expected = 0;
+                    self.progress.clear();
+                    self.save()?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn select(&mut self, edits: &Edits) {
+        let Self { selection, top, formatter, buffer, totals, .. } = self;
+        let mut latest_ms = edits.earlier_ms;
+        for (txid, bytes) in edits.batch.ops() {
+            let change = Change::new(txid, bytes, &mut latest_ms);
+            if !selection.selects(&change) {
+                if !change.operation.is_decoded && selection.may_miss(&change) {
+                    totals.undecoded += 1;
+                }
+                continue;
+            }
+            totals.selected += 1;
+            totals.possibly_early += u64::from(selection.may_be_early(change.time));
+            if let Some(top) = top {
+                top.add(&change);
+            } else if self.is_json {
+                formatter.json_line(buffer, &change);
+            } else {
+                totals.has_deletion |= change.opcode() == DELETE;
+                formatter.text_line(buffer, &change);
+            }
+        }
+    }
+
+    fn advance(&mut self, Edits { batch, end, .. }: &Edits) -> Result<()> {
+        let totals = &mut self.totals;
+        let first = totals.txids.map_or(batch.first(), |(first, _)| first);
+        totals.txids = Some((first, batch.last()));
+        let first_time = || batch.ops().find_map(|(_, op)| Operation::of(op).at_ms);
+        totals.first_ms = totals.first_ms.or_else(first_time);
+        totals.last_ms = end.time_ms().or(totals.last_ms);
+        let done = batch.last().0.abs_diff(first.0);
+        if done < totals.expected && self.begun.elapsed() > PROGRESS_DELAY {
+            self.progress.counted(done as usize, totals.expected as usize, "transactions");
+        }
+        self.position = Some(*end);
+        if self.cursor.as_ref().is_some_and(Cursor::is_due) { self.save() } else { Ok(()) }
+    }
+
+    fn flush(&mut self) -> Result<()> {
+        if !self.buffer.is_empty() {
+            self.progress.clear();
+            stdout().write_all(&self.buffer).context("cannot write the output")?;
+            self.buffer.clear();
+        }
+        Ok(())
+    }
+
+    fn save(&mut self) -> Result<()> {
+        self.cursor.as_mut().zip(self.position).map_or(Ok(()), |(cursor, at)| cursor.save(at))
+    }
+
+    /// A cursor never moves over a gap, so that its user decides what to do.
+    fn stops_at(&self, gap: &Gap) -> bool {
+        let (Some(cursor), Gap::Missing(..) | Gap::Damaged(..)) = (&self.cursor, gap) else {
+            return false;
+        };
+        let later = match gap {
+            Gap::Missing(_, last) => last.next().to_string(),
+            _ => "TXID".to_owned(),
+        };
+        self.report(format_args!(
+            "stopped before the gap. To read the missing edits, run this command with --from and \
+             the archive instead of --follow. To skip them, delete {} and add --txid {later}-",
+            cursor.path.display()
+        ));
+        true
+    }
+
+    fn report_divergence(&mut self, error: &anyhow::Error) {
+        self.exit = ToolExit::Found;
+        let advice = self.cursor.as_ref().map_or(String::new(), |cursor| {
+            format!(". To follow the new history, delete {}", cursor.path.display())
+        });
+        self.report(format_args!("{error}{advice}"));
+    }
+
+    fn report(&self, text: impl std::fmt::Display) {
+        self.progress.clear();
+        report("journalnode", text);
+    }
+}
+
+impl Totals {
+    fn notes(&self) -> Vec<String> {
+        let Some((first, last)) = self.txids else {
+            return vec!["the range contains no transactions".to_owned()];
+        };
+        let times = self.first_ms.zip(self.last_ms);
+        let times = times.map_or(String::new(), |(a, b)| format!(" ({} to {})", utc(a), utc(b)));
+        let found = counted(self.selected, "operation");
+        let mut notes = vec![format!("found {found} in transactions {first} to {last}{times}")];
+        if self.possibly_early > 0 {
+            notes.push(format!(
+                "{} without a timestamp may have occurred before --since",
+                counted(self.possibly_early, "operation")
+            ));
+        }
+        if self.undecoded > 0 {
+            notes.push(format!(
+                "{} could not be compared with the filters, because the fields are unknown",
+                counted(self.undecoded, "operation")
+            ));
+        }
+        if self.has_deletion {
+            notes.push(
+                "the edit log does not record who has deleted a path; search the NameNode's audit \
+                 log for cmd=delete at that time"
+                    .to_owned(),
+            );
+        }
+        notes
+    }
+}

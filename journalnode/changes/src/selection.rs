@@ -1,0 +1,109 @@
+//! Decides which operations are shown.
+
+use anyhow::{Context, Result};
+use journalnode_backup::input::glob::{self, Glob, Relation};
+use journalnode_log::editlog::opcodes::{DELETE, RENAME, RENAME_OLD};
+use journalnode_log::editlog::operation::snapshot_path;
+use journalnode_log::editlog::{Operation, Text};
+
+use crate::change::{Change, Time};
+use crate::format::uuid;
+use crate::operations::Opcodes;
+
+/// The filters of a search. An operation must pass all of them.
+#[derive(Debug)]
+pub(crate) struct Selection {
+    /// Each pattern with the text that its matches begin with. No pattern means all operations.
+    globs: Vec<(String, Glob)>,
+    opcodes: [bool; 256],
+    client: Option<String>,
+    pub(crate) since_ms: Option<u64>,
+    pub(crate) until_ms: Option<u64>,
+}
+
+impl Selection {
+    /// Returns a selection without a time range.
+    pub(crate) fn new(paths: &[String], ops: &[Opcodes], client: Option<String>) -> Result<Self> {
+        let mut globs = Vec::new();
+        for path in paths {
+            let parsed = glob::parse(path).with_context(|| format!("invalid path {path:?}"))?;
+            globs.extend(parsed.into_iter().map(|glob| (glob::fixed_prefix(&glob), glob)));
+        }
+        let mut opcodes = [ops.is_empty(); 256];
+        ops.iter().flat_map(|op| &op.0).for_each(|opcode| opcodes[usize::from(*opcode)] = true);
+        Ok(Self { globs, opcodes, client, since_ms: None, until_ms: None })
+    }
+
+    #[inline]
+    pub(crate) fn selects(&self, change: &Change<'_>) -> bool {
+        self.opcodes[usize::from(change.opcode())]
+            && (self.globs.is_empty() || self.has_path(change))
+            && self.has_time(change.time)
+            && self.client.as_ref().is_none_or(|client| is_by(&change.operation, client))
+    }
+
+    /// Whether an operation that is not selected might have been, if it could be decoded.
+    pub(crate) fn may_miss(&self, change: &Change<'_>) -> bool {
+        self.opcodes[usize::from(change.opcode())] && self.has_time(change.time)
+    }
+
+    /// Whether a selected operation may have occurred before the time range.
+    #[inline]
+    pub(crate) fn may_be_early(&self, time: Time) -> bool {
+        match time {
+            Time::Own(_) => false,
+            Time::After(at_ms) => Some(at_ms) < self.since_ms,
+            Time::Unknown => self.since_ms.is_some(),
+        }
+    }
+
+    /// The reader has skipped the operations without a timestamp that must precede the range.
+    #[inline]
+    fn has_time(&self, time: Time) -> bool {
+        let is_early_enough = |at_ms| self.until_ms.is_none_or(|until| at_ms <= until);
+        match time {
+            Time::Own(at_ms) => Some(at_ms) >= self.since_ms && is_early_enough(at_ms),
+            Time::After(at_ms) => is_early_enough(at_ms),
+            Time::Unknown => true,
+        }
+    }
+
+    #[inline]
+    fn has_path(&self, change: &Change<'_>) -> bool {
+        let Operation { path: Some(path), destination, sources, snapshot, new_snapshot, .. } =
+            change.operation
+        else {
+            return false;
+        };
+        let has_snapshot = |name: Text<'_>| {
+            let path = snapshot_path(&path.to_str(), &name.to_str());
+            self.matches(Text(path.as_bytes()), true)
+        };
+        let moves_tree = matches!(change.opcode(), DELETE | RENAME | RENAME_OLD);
+        self.matches(path, moves_tree)
+            || destination.is_some_and(|path| self.matches(path, true))
+            || sources.is_some_and(|paths| paths.iter().any(|path| self.matches(path, false)))
+            || snapshot.is_some_and(has_snapshot)
+            || new_snapshot.is_some_and(has_snapshot)
+    }
+
+    /// Whether `path` is at or below a match. With `or_above`, an ancestor of a match counts too.
+    #[inline]
+    fn matches(&self, path: Text<'_>, or_above: bool) -> bool {
+        let wanted = if or_above { Relation::Above } else { Relation::Inside };
+        self.globs.iter().any(|(prefix, glob)| {
+            // Most paths differ in their first bytes, and need not be decoded.
+            prefix.bytes().zip(path.0).all(|(one, other)| one == *other)
+                && glob::relation(glob, &path.to_str()) >= wanted
+        })
+    }
+}
+
+fn is_by(operation: &Operation<'_>, client: &str) -> bool {
+    let is_named = |text: Text<'_>| text.0 == client.as_bytes();
+    operation.client_name.is_some_and(is_named)
+        || operation.client_host.is_some_and(is_named)
+        || operation
+            .rpc_client_id
+            .is_some_and(|id| uuid(id).eq_ignore_ascii_case(client.as_bytes()))
+}

@@ -1,0 +1,226 @@
+//! `scripts/bench changes`: times the commands that read edits, beside `hdfs oev`, `cksum` and
+//! `curl`. All files are in the page cache, and all output goes to `/dev/null`.
+
+use std::fs::{self, File};
+use std::io::{BufWriter, Write};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, ensure};
+use journalnode_log::editlog::{encode_header, encode_op};
+use journalnode_log::types::{LayoutVersion, SegmentFile, TxId};
+use system_tests::bench::{JournalWriter, LongLog};
+use system_tests::cluster::{Cluster, NAMESERVICE};
+use system_tests::hadoop::{JournalNode, JournalNodeKind, Jvm, NameNode, Site, java_on};
+use system_tests::process::{Launcher, WorkDir, built_binary};
+
+const VIEWER: &str = "org.apache.hadoop.hdfs.tools.offlineEditsViewer.OfflineEditsViewer";
+const PATH: &str = "/data/db3/table17";
+const PER_SECOND: u64 = 4000;
+
+/// The transactions between two rolls at that rate.
+const SEGMENT_TXNS: u64 = 120 * PER_SECOND;
+
+/// A command is repeated for this long, and its median time counts.
+const REPEAT_TIME: Duration = Duration::from_secs(2);
+
+fn main() -> Result<()> {
+    let sizes: Result<Vec<u64>, _> = std::env::args().skip(1).map(|word| word.parse()).collect();
+    let sizes = sizes.context("usage: scripts/bench changes [MILLIONS...]")?;
+    for millions in if sizes.is_empty() { vec![3, 30] } else { sizes } {
+        let txns = millions * 1_000_000;
+        println!("\n{millions} million transactions");
+        WorkDir::attempt("changes-bench", |root| measure_file(root, txns))?;
+        WorkDir::attempt("changes-bench", |root| {
+            let segments = write_log(root, txns, SEGMENT_TXNS)?;
+            [JournalNodeKind::Rust, JournalNodeKind::Java].into_iter().try_for_each(|kind| {
+                measure_cluster(&root.join(kind.to_string()), kind, &segments, txns)
+            })
+        })?;
+    }
+    Ok(())
+}
+
+fn write_log(directory: &Path, txns: u64, per_segment: u64) -> Result<Vec<PathBuf>> {
+    let start_ms = hadoop_process::tools::time::now_ms() - txns * 1000 / PER_SECOND - 60_000;
+    let mut edits = test_support::edits::workload(rand::random(), start_ms, PER_SECOND);
+    let write = |first: u64| {
+        let txids = first as i64..=(first + per_segment - 1).min(txns) as i64;
+        let name = SegmentFile::finalized(TxId(*txids.start()), TxId(*txids.end()));
+        let path = directory.join(name.to_string());
+        let mut file = BufWriter::with_capacity(1 << 20, File::create(&path)?);
+        file.write_all(&encode_header(LayoutVersion::CURRENT))?;
+        for (txid, edit) in txids.zip(&mut edits) {
+            file.write_all(&encode_op(edit.opcode, TxId(txid), &edit.body))?;
+        }
+        file.into_inner()?.sync_all()?;
+        Ok(path)
+    };
+    (1..=txns).step_by(per_segment as usize).map(write).collect()
+}
+
+/// Runs a command, prints its time and its peak memory, and returns the time.
+fn time(label: &str, command: &Command, peer: Option<(&str, Duration)>) -> Result<Duration> {
+    let memory = tempfile::NamedTempFile::new()?;
+    let mut timed = Command::new("/usr/bin/time");
+    timed.args(["-f", "%M", "-o"]).arg(memory.path());
+    timed.arg(command.get_program()).args(command.get_args()).stdout(Stdio::null());
+    let mut times = Vec::new();
+    while times.iter().sum::<Duration>() < REPEAT_TIME {
+        let begun = Instant::now();
+        let output =
+            timed.output().context("cannot run /usr/bin/time; install the package time")?;
+        times.push(begun.elapsed());
+        // The tools exit with 1 if they find something, such as a deletion or damage.
+        let is_done = output.status.code().is_some_and(|code| code <= 1);
+        ensure!(is_done, "{label}: {}", String::from_utf8_lossy(&output.stderr));
+    }
+    times.sort();
+    let median = times[times.len() / 2];
+    let kib: u64 = fs::read_to_string(memory.path())?.lines().last().unwrap_or("").parse()?;
+    let ratio = peer.map_or(String::new(), |(name, time)| {
+        format!("{:>7.2} times as fast as {name}", time.div_duration_f64(median))
+    });
+    println!("{label:<44} {:>8.3} s {:>6} MiB {ratio}", median.as_secs_f64(), kib >> 10);
+    Ok(median)
+}
+
+fn journalnode(words: &str) -> Result<Command> {
+    let mut command = Command::new(built_binary("journalnode")?);
+    command.args(words.split(' '));
+    Ok(command)
+}
+
+fn measure_file(root: &Path, txns: u64) -> Result<()> {
+    let file = write_log(root, txns, txns)?.remove(0);
+    println!("one file of {} MB", file.metadata()?.len() / 1_000_000);
+    Site::new().write(&root.join("conf"))?;
+    let viewer = |processor: &str| {
+        let mut command = java_on(Jvm::AsInstalled, &Launcher::here(), &root.join("conf"), VIEWER)?;
+        command.args(["-p", processor, "-o", "/dev/null", "-i"]).arg(&file);
+        time(&format!("hdfs oev -p {processor}"), &command, None)
+    };
+    time("cksum", Command::new("cksum").arg(&file), None)?;
+    let stats = Some(("oev -p stats", viewer("stats")?));
+    let xml = Some(("oev", viewer("xml")?));
+    for (words, peer) in [
+        (&*format!("changes {PATH} --files"), stats),
+        ("changes /data/*/table17 --files", stats),
+        ("changes --top directory --files", stats),
+        ("changes --top operation --files", stats),
+        ("changes --top owner --files", stats),
+        ("changes --top client --files", stats),
+        ("changes --json --files", xml),
+        ("changes --files", xml),
+        ("dump --json", xml),
+    ] {
+        time(words, journalnode(words)?.arg(&file), peer)?;
+    }
+    let noise: Vec<u8> = (0..txns / 3).map(|_| rand::random()).collect();
+    fs::write(&file, [&encode_header(LayoutVersion::CURRENT)[..], &noise].concat())?;
+    let label = format!("dump --all of {} MB of noise", noise.len() / 1_000_000);
+    time(&label, journalnode("dump --all")?.arg(&file), None).map(drop)
+}
+
+fn measure_cluster(
+    root: &Path,
+    kind: JournalNodeKind,
+    segments: &[PathBuf],
+    txns: u64,
+) -> Result<()> {
+    let builder = Cluster::builder(root).journalnodes([kind; 3]);
+    let mut cluster = builder.set("dfs.journalnode.scrub.interval", 0).build()?;
+    cluster.journalnodes.iter_mut().for_each(|node| node.run_on(Jvm::AsInstalled));
+    cluster.start_namenodes()?;
+    ensure!(cluster.archiver()?.arg("--once").output()?.status.success());
+    cluster.namenodes.iter_mut().try_for_each(NameNode::kill)?;
+    cluster.journalnodes.iter_mut().try_for_each(JournalNode::kill)?;
+    let mut curl = Command::new("curl");
+    curl.args(["--silent", "--fail"]);
+    for (segment, first) in segments.iter().zip((1..).step_by(SEGMENT_TXNS as usize)) {
+        for journal in cluster.journal_dirs() {
+            fs::hard_link(
+                segment,
+                journal.current().join(segment.file_name().unwrap_or_default()),
+            )?;
+        }
+        let server = cluster.journalnodes[0].http_address();
+        curl.arg(format!("http://{server}/getJournal?jid={NAMESERVICE}&segmentTxId={first}"));
+    }
+    cluster.start_journalnodes()?;
+    println!("{} segments on three JournalNodes of the kind {kind}", segments.len());
+    let conf_dir = cluster.namenodes[0].conf_dir();
+    let tool = |words: &str| {
+        let mut command = journalnode(words)?;
+        command.arg("--config").arg(&conf_dir);
+        anyhow::Ok(command)
+    };
+    let peer = Some(("curl", time("curl", &curl, None)?));
+    let tail = format!("tail --from-start --count {txns}");
+    for words in [&format!("changes {PATH}"), "changes --json", &tail] {
+        time(words, &tool(words)?, peer)?;
+    }
+    measure_writer(&cluster.journalnodes, &tool(&format!("changes {PATH}"))?)?;
+    if kind == JournalNodeKind::Rust {
+        time("verify", journalnode("verify")?.arg(cluster.journal_dirs()[0].root()), None)?;
+        let begun = Instant::now();
+        ensure!(cluster.archiver()?.arg("--once").output()?.status.success());
+        println!("{:<44} {:>8.3} s", "archive --once", begun.elapsed().as_secs_f64());
+        for words in [
+            "archive --verify --to",
+            &format!("changes {PATH} --from"),
+            "restore --list --from",
+            "restore --dry-run --from",
+            &format!("restore --deleted {PATH} --from"),
+        ] {
+            time(words, journalnode(words)?.arg(cluster.archive_dir()), None)?;
+        }
+    }
+    Ok(())
+}
+
+/// Compares the latency of a write to each node in turn, with and without a search. The search runs at idle
+/// priority, because a real search uses the CPUs of another host.
+fn measure_writer(nodes: &[JournalNode], search: &Command) -> Result<()> {
+    const ROUNDS: usize = 4;
+    const TURN: Duration = Duration::from_millis(750);
+    let log = LongLog { txns_per_segment: 0, body_bytes: 100 };
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let mut writers: Vec<_> = nodes.iter().map(|node| JournalWriter::new(node, "other")).collect();
+    for writer in &mut writers {
+        runtime.block_on(async {
+            writer.format().await?;
+            writer.new_epoch(1).await?;
+            writer.start_segment(1).await
+        })?;
+    }
+    let mut idle = Command::new("chrt");
+    idle.args(["--idle", "0"]).arg(search.get_program()).args(search.get_args());
+    idle.stdout(Stdio::null()).stderr(Stdio::null());
+    let (mut txid, mut medians) = (0, [Vec::new(), Vec::new()]);
+    // The first round warms up the JIT compiler.
+    for turn in 0..2 * (ROUNDS + 1) {
+        let (begun, mut times) = (Instant::now(), Vec::new());
+        let mut child = (turn % 2 == 1).then(|| idle.spawn()).transpose()?;
+        while begun.elapsed() < TURN {
+            if let Some(child) = &mut child
+                && child.try_wait()?.is_some()
+            {
+                *child = idle.spawn()?;
+            }
+            txid += 1;
+            let sent = Instant::now();
+            let writes = writers.iter_mut().map(|writer| writer.write(log, 1, txid, 1));
+            for write in writes {
+                runtime.block_on(write)?;
+            }
+            times.push(sent.elapsed().as_micros());
+        }
+        child.map(|mut child| child.kill().and_then(|()| child.wait())).transpose()?;
+        times.sort_unstable();
+        medians[turn % 2].extend((turn >= 2).then_some(times[times.len() / 2]));
+    }
+    println!("median write in µs: {:?} alone, {:?} during a search", medians[0], medians[1]);
+    Ok(())
+}
