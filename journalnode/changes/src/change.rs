@@ -1,14 +1,15 @@
-use journalnode_log::editlog::Operation;
+use journalnode_log::editlog::{Operation, decode};
 use journalnode_log::types::TxId;
 
 /// What the edit log says about the time of an operation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Time {
     /// The operation has this timestamp.
     Own(u64),
     /// The operation has no timestamp, and follows an operation that has this timestamp.
     After(u64),
     /// No earlier timestamp was read.
+    #[default]
     Unknown,
 }
 
@@ -21,23 +22,35 @@ pub struct Change<'a> {
     pub(crate) operation: Operation<'a>,
 }
 
+impl Default for Change<'_> {
+    fn default() -> Self {
+        Self { txid: TxId(0), time: Time::Unknown, bytes: &[], operation: Operation::default() }
+    }
+}
+
 impl<'a> Change<'a> {
     /// Decodes a whole operation. `latest_ms` is the last timestamp before the operation, and is
     /// updated.
-    #[inline]
     pub fn new(txid: TxId, bytes: &'a [u8], latest_ms: &mut Option<u64>) -> Self {
-        let mut operation = Operation::of(bytes);
-        if !operation.is_decoded {
+        let mut change = Self::default();
+        change.replace(txid, bytes, latest_ms);
+        change
+    }
+
+    /// Like [`Self::new`], but in place. A copy of this type costs as much as decoding an operation.
+    #[inline(always)]
+    pub(crate) fn replace(&mut self, txid: TxId, bytes: &'a [u8], latest_ms: &mut Option<u64>) {
+        self.txid = txid;
+        self.bytes = bytes;
+        self.operation = Operation::default();
+        self.operation.is_decoded = decode(bytes, &mut self.operation);
+        if !self.operation.is_decoded {
             // In an unexpected layout, any field may have been read from the bytes of another.
-            operation = Operation::default();
+            self.operation = Operation::default();
         }
-        let time = match (operation.at_ms, *latest_ms) {
-            (Some(at_ms), _) => Time::Own(at_ms),
-            (None, Some(at_ms)) => Time::After(at_ms),
-            (None, None) => Time::Unknown,
-        };
-        *latest_ms = operation.at_ms.or(*latest_ms);
-        Self { txid, time, bytes, operation }
+        let at_ms = self.operation.at_ms;
+        *latest_ms = at_ms.or(*latest_ms);
+        self.time = at_ms.map(Time::Own).or(latest_ms.map(Time::After)).unwrap_or_default();
     }
 
     #[inline]

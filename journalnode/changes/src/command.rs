@@ -1,13 +1,11 @@
 //! The arguments of `journalnode changes`.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use hadoop_conf::Configuration;
-use hadoop_conf::keys::JOURNALNODE_KERBEROS_PRINCIPAL;
-use hadoop_health::web::Credentials;
-use hadoop_ipc::client::Identity;
 use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::time::{now_ms, utc};
 use itertools::Itertools;
@@ -24,6 +22,9 @@ use crate::operations::{self, Opcodes};
 use crate::search::Search;
 use crate::selection::Selection;
 use crate::top::{Grouping, Top};
+
+/// How long the output may take to accept the remaining lines after a signal.
+const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Search, count or follow the changes to HDFS.
 ///
@@ -96,24 +97,15 @@ pub struct ChangesArgs {
     generic: Vec<String>,
 }
 
-/// Returns the credentials with which the user downloads segments.
-pub type UserCredentials = fn(&Configuration) -> Result<Credentials>;
-
 /// Runs the command, and prints to standard output.
-pub fn run(options: &ChangesArgs, credentials: UserCredentials) -> ToolExit {
-    options.search(credentials).unwrap_or_else(failed)
+pub fn run(options: &ChangesArgs) -> ToolExit {
+    options.search().unwrap_or_else(failed)
 }
 
 /// Returns the JournalNodes of the named or only journal. Reading them uses only the tickets that
 /// the user has obtained with `kinit`, and never a keytab.
-pub fn journal_source(
-    conf: &Configuration,
-    journal: Option<&str>,
-    credentials: UserCredentials,
-) -> Result<Source> {
-    let quorum = chosen(quorums(conf)?, journal)?;
-    let identity = Identity::of_user(conf, JOURNALNODE_KERBEROS_PRINCIPAL)?;
-    Ok(Source::journal(&quorum, &identity, &credentials(conf)?))
+pub fn journal_source(conf: &Configuration, journal: Option<&str>) -> Result<Source> {
+    Source::journal(&chosen(quorums(conf)?, journal)?, conf)
 }
 
 fn parse_txids(text: &str) -> Result<(TxId, Option<TxId>), String> {
@@ -130,7 +122,7 @@ fn parse_txids(text: &str) -> Result<(TxId, Option<TxId>), String> {
 }
 
 impl ChangesArgs {
-    fn search(&self, credentials: UserCredentials) -> Result<ToolExit> {
+    fn search(&self) -> Result<ToolExit> {
         parse_generic(&self.generic, "changes")?;
         let cursor = self.cursor_file.as_deref().map(Cursor::open).transpose()?;
         let mut range = self.range()?;
@@ -141,9 +133,7 @@ impl ChangesArgs {
         selection.since_ms = range.since_ms;
         selection.until_ms = range.until_ms;
         let options = self.clone();
-        let events = reader::in_background(async move |events| {
-            options.read(range, credentials, events).await
-        })?;
+        let events = reader::in_background(async move |events| options.read(range, events).await)?;
         Search::new(selection, self.top.map(Top::new), cursor, self.json).run(events)
     }
 
@@ -166,21 +156,27 @@ impl ChangesArgs {
         Ok(Range { after: None, first, last, since_ms, until_ms, follows: self.follow })
     }
 
-    async fn read(&self, range: Range, credentials: UserCredentials, events: Events) -> Result<()> {
-        let read = async { reader::read(&self.source(credentials).await?, range, events).await };
+    async fn read(&self, range: Range, events: Events) -> Result<()> {
+        let read = async { reader::read(&self.source().await?, range, events).await };
         if !self.follow {
             return read.await;
         }
         let mut interrupt = signal(SignalKind::interrupt())?;
         let mut terminate = signal(SignalKind::terminate())?;
         tokio::select! {
-            _ = interrupt.recv() => Ok(()),
-            _ = terminate.recv() => Ok(()),
-            result = read => result,
+            _ = interrupt.recv() => {}
+            _ = terminate.recv() => {}
+            result = read => return result,
         }
+        // The main thread may be blocked in a write to a pipe that nobody reads.
+        std::thread::Builder::new().spawn(|| {
+            std::thread::sleep(STOP_TIMEOUT);
+            std::process::exit(2);
+        })?;
+        Ok(())
     }
 
-    async fn source(&self, credentials: UserCredentials) -> Result<Source> {
+    async fn source(&self) -> Result<Source> {
         if !self.files.is_empty() {
             return Ok(Source::files(self.files.clone()));
         }
@@ -191,7 +187,7 @@ impl ChangesArgs {
                 Source::archive(place, conf, journal, self.namespace.as_deref(), self.timeline)
                     .await
             }
-            None => journal_source(&conf?, journal.as_deref(), credentials),
+            None => journal_source(&conf?, journal.as_deref()),
         }
     }
 

@@ -2,6 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{ErrorKind, Read, Write};
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -64,6 +65,19 @@ impl Cursor {
         self.saved_at = Instant::now();
         Ok(())
     }
+}
+
+/// Whether the output is a file in which a crash or a full disk has left a part of a line. A line
+/// that was appended to that part could not be parsed.
+pub(crate) fn has_incomplete_line() -> bool {
+    const OUTPUT: &str = "/proc/self/fd/1";
+    let last_byte = || {
+        let length = fs::metadata(OUTPUT).ok().filter(fs::Metadata::is_file)?.len();
+        let mut byte = [0];
+        File::open(OUTPUT).ok()?.read_exact_at(&mut byte, length.checked_sub(1)?).ok()?;
+        Some(byte[0])
+    };
+    last_byte().is_some_and(|byte| byte != b'\n')
 }
 
 fn read(path: &Path) -> Result<Option<Bookmark>> {

@@ -13,5 +13,5 @@ mod selection;
 mod top;
 
 pub use change::{Change, Time};
-pub use command::{ChangesArgs, UserCredentials, journal_source, run};
+pub use command::{ChangesArgs, journal_source, run};
 pub use format::{Formatter, check_operation};

@@ -14,7 +14,7 @@ use journalnode_log::editlog::opcodes::DELETE;
 use journalnode_log::types::TxId;
 
 use crate::change::Change;
-use crate::cursor::Cursor;
+use crate::cursor::{Cursor, has_incomplete_line};
 use crate::format::Formatter;
 use crate::selection::Selection;
 use crate::top::Top;
@@ -85,6 +85,9 @@ impl Search {
     }
 
     fn print(&mut self, events: impl Iterator<Item = Result<Event>>) -> Result<()> {
+        if self.cursor.is_some() && has_incomplete_line() {
+            self.buffer.push(b'\n');
+        }
         let read = self.receive(events);
         self.progress.clear();
         self.save()?;
@@ -140,8 +143,9 @@ impl Search {
     fn select(&mut self, edits: &Edits) {
         let Self { selection, top, formatter, buffer, totals, .. } = self;
         let mut latest_ms = edits.earlier_ms;
+        let mut change = Change::default();
         for (txid, bytes) in edits.batch.ops() {
-            let change = Change::new(txid, bytes, &mut latest_ms);
+            change.replace(txid, bytes, &mut latest_ms);
             if !selection.selects(&change) {
                 if !change.operation.is_decoded && selection.may_miss(&change) {
                     totals.undecoded += 1;
@@ -228,7 +232,7 @@ impl Totals {
         let times = self.first_ms.zip(self.last_ms);
         let times = times.map_or(String::new(), |(a, b)| format!(" ({} to {})", utc(a), utc(b)));
         let found = counted(self.selected, "operation");
-        let mut notes = vec![format!("found {found} in transactions {first} to {last}{times}")];
+        let mut notes = Vec::new();
         if self.possibly_early > 0 {
             notes.push(format!(
                 "{} without a timestamp may have occurred before --since",
@@ -248,6 +252,7 @@ impl Totals {
                     .to_owned(),
             );
         }
+        notes.push(format!("found {found} in transactions {first} to {last}{times}"));
         notes
     }
 }

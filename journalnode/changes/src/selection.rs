@@ -88,13 +88,14 @@ impl Selection {
     }
 
     /// Whether `path` is at or below a match. With `or_above`, an ancestor of a match counts too.
-    #[inline]
+    #[inline(always)]
     fn matches(&self, path: Text<'_>, or_above: bool) -> bool {
         let wanted = if or_above { Relation::Above } else { Relation::Inside };
         self.globs.iter().any(|(prefix, glob)| {
             // Most paths differ in their first bytes, and need not be decoded.
-            prefix.bytes().zip(path.0).all(|(one, other)| one == *other)
-                && glob::relation(glob, &path.to_str()) >= wanted
+            let common = prefix.len().min(path.0.len());
+            prefix.as_bytes()[..common] == path.0[..common]
+                && glob::logged_relation(glob, path) >= wanted
         })
     }
 }

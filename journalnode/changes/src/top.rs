@@ -138,6 +138,6 @@ impl Top {
 
 #[inline]
 fn parent(Text(path): Text<'_>) -> Text<'_> {
-    let end = path.iter().rposition(|byte| *byte == b'/').unwrap_or(0);
+    let end = memchr::memrchr(b'/', path).unwrap_or(0);
     Text(&path[..end.max(1).min(path.len())])
 }

@@ -33,7 +33,7 @@ pub fn introduced(
 
 /// Returns the credentials of the user who runs a tool. On a secure cluster, these are the tickets
 /// obtained with `kinit`.
-pub fn user_credentials(conf: &Configuration) -> Result<Credentials, SettingsError> {
+fn user_credentials(conf: &Configuration) -> Result<Credentials, SettingsError> {
     let is_secure = Authentication::from_configuration(conf)?.is_secure();
     let login = is_secure.then(Login::from_ticket_cache).transpose();
     introduced(conf, &credentials(conf), login.map_err(SecurityError::from)?.as_ref())

@@ -43,7 +43,7 @@ pub use keys::{
     EDITS_DIR, HTTP_ADDRESS, HTTP_BIND_HOST, HTTP_POLICY, HTTPS_ADDRESS, HTTPS_BIND_HOST,
     INSPECT_ADDRESS, INSPECT_TLS_CERTIFICATE, KEYTAB, PRINCIPAL, RPC_ADDRESS, RPC_BIND_HOST,
 };
-pub use login::{credentials, introduced, user_credentials};
+pub use login::{credentials, introduced};
 pub(crate) use login::{node_access, user_access};
 pub(crate) use restarts::REQUEST_ROLL;
 pub use servers::{HttpsOptions, WebOptions, inspect_host_port, inspect_tls};

@@ -23,8 +23,7 @@ use std::ffi::{OsStr, OsString};
 use clap::error::ErrorKind;
 use clap::{Command, CommandFactory, FromArgMatches, Parser, Subcommand};
 use daemon_arguments::{after_ignored, is_from_start_script};
-use hadoop_conf::{Configuration, GenericOptions};
-use hadoop_health::web::Credentials;
+use hadoop_conf::GenericOptions;
 use hadoop_process::command_line::{Documents, generic_options, other_command};
 use hadoop_process::logging::LogFormat;
 use hadoop_process::tools::ToolExit;
@@ -33,7 +32,6 @@ use journalnode_backup::commands::{archive, restore};
 use journalnode_changes::ChangesArgs;
 
 use crate::logging::LogLevels;
-use crate::settings::user_credentials;
 
 /// The command line of a tool.
 #[derive(Debug, Parser)]
@@ -230,8 +228,8 @@ impl Tools {
             Tool::OkToStop(options) => ok_to_stop::run(&options),
             Tool::History(options) => history::run(&options),
             Tool::Scrub(options) => scrub::run(&options),
-            Tool::Changes(options) => journalnode_changes::run(&options, credentials),
-            Tool::Tail(options) => tail::run(&options, credentials),
+            Tool::Changes(options) => journalnode_changes::run(&options),
+            Tool::Tail(options) => tail::run(&options),
             Tool::Rejoin(options) => rejoin::run(&options),
             Tool::SetClusterId(options) => set_cluster_id::run(&options),
             Tool::Archive(options) => archive::run(&options, install_log),
@@ -239,10 +237,6 @@ impl Tools {
             Tool::Documents(documents) => documents.write(definition()),
         }
     }
-}
-
-fn credentials(conf: &Configuration) -> anyhow::Result<Credentials> {
-    Ok(user_credentials(conf)?)
 }
 
 fn install_log() -> anyhow::Result<()> {

@@ -9,7 +9,7 @@ use hadoop_conf::Configuration;
 use hadoop_process::tools::{ToolExit, report};
 use hadoop_proto::inspect::v1::TailRequest;
 use journalnode_backup::reader::{self, Event, Gap, Range};
-use journalnode_changes::{Change, Formatter, UserCredentials, journal_source};
+use journalnode_changes::{Change, Formatter, journal_source};
 use journalnode_client::command::{block_on, failed, load_conf};
 use journalnode_log::editlog::checksum;
 use journalnode_log::types::TxId;
@@ -46,12 +46,12 @@ pub(super) struct TailArgs {
 }
 
 /// Follows the edits and prints them to standard output.
-pub(super) fn run(options: &TailArgs, credentials: UserCredentials) -> ToolExit {
+pub(super) fn run(options: &TailArgs) -> ToolExit {
     let lines = Lines { left: options.count, ..Lines::default() };
     let followed =
         load_conf(&options.asked.generic, "tail").and_then(|conf| match options.asked.node {
             Some(_) => block_on(until_interrupted(options.follow_node(&conf, lines))),
-            None => options.follow_quorum(conf, credentials, lines),
+            None => options.follow_quorum(conf, lines),
         });
     match followed {
         Err(error) if !is_closed_pipe(&error) => failed(error),
@@ -73,16 +73,11 @@ impl TailArgs {
         self.since.map(TxId).or(self.from_start.then_some(TxId(1)))
     }
 
-    fn follow_quorum(
-        &self,
-        conf: Configuration,
-        credentials: UserCredentials,
-        mut lines: Lines,
-    ) -> Result<()> {
+    fn follow_quorum(&self, conf: Configuration, mut lines: Lines) -> Result<()> {
         let range = Range { first: self.first(), follows: true, ..Range::default() };
         let journal = self.asked.journal.clone();
         let events = reader::in_background(async move |events| {
-            let source = journal_source(&conf, journal.as_deref(), credentials)?;
+            let source = journal_source(&conf, journal.as_deref())?;
             until_interrupted(reader::read(&source, range, events)).await
         })?;
         for event in events {

@@ -130,6 +130,8 @@ fn measure_cluster(
     txns: u64,
 ) -> Result<()> {
     let builder = Cluster::builder(root).journalnodes([kind; 3]);
+    // With Hadoop's default limit of 50 MiB/s, every client would take the same time.
+    let builder = builder.set("dfs.image.transfer.bandwidthPerSec", 0);
     let mut cluster = builder.set("dfs.journalnode.scrub.interval", 0).build()?;
     cluster.journalnodes.iter_mut().for_each(|node| node.run_on(Jvm::AsInstalled));
     cluster.start_namenodes()?;

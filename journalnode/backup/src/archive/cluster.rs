@@ -52,6 +52,14 @@ pub(crate) struct ClusterNameNode {
     identity: Identity,
 }
 
+/// Returns the credentials for downloads from NameNodes and JournalNodes.
+pub(crate) fn download_credentials(conf: &Configuration, login: Option<&Login>) -> Credentials {
+    let credentials = Credentials::from_conf(conf);
+    let Some(login) = login else { return credentials };
+    // Hadoop's JournalNodes recognize a NameNode by its full Kerberos principal.
+    credentials.logged_in(KerberosLogin::new(login.clone(), login.principal()))
+}
+
 impl Cluster {
     pub(crate) fn new(
         conf: &Configuration,
@@ -59,12 +67,7 @@ impl Cluster {
         journal: &QuorumJournalUri,
     ) -> Result<Self> {
         let login = login(conf)?;
-        let mut credentials = Credentials::from_conf(conf);
-        if let Some(login) = &login {
-            // Hadoop's JournalNodes recognize a NameNode by its full Kerberos principal.
-            credentials =
-                credentials.logged_in(KerberosLogin::new(login.clone(), login.principal()));
-        }
+        let credentials = download_credentials(conf, login.as_ref());
         let to_namenodes = Identity::of(conf, login.clone(), NAMENODE_KERBEROS_PRINCIPAL)?;
         let addresses = namenode_rpc_addresses(conf)?.into_iter();
         let own = addresses.filter(|one| one.nameservice.as_deref() == nameservice);

@@ -42,7 +42,7 @@ pub(crate) use archiver::{
     Archiver, ArchiverOptions, JournalSource, OpenSegment, Position, Progress, SegmentCopy, Wanted,
 };
 pub(crate) use catalog::Piece;
-pub(crate) use cluster::{Cluster, ClusterNameNode};
+pub(crate) use cluster::{Cluster, ClusterNameNode, download_credentials};
 pub(crate) use edits::{DamagedEdits, OpStream};
 #[cfg(feature = "testing")]
 pub use fuzzing::check_archive_input;

@@ -1,6 +1,7 @@
 //! Paths, and glob patterns as `hdfs dfs` accepts them.
 
 use anyhow::{Context, Result, ensure};
+use journalnode_log::editlog::Text;
 use regex::Regex;
 
 /// The maximum number of paths to which braces may expand.
@@ -32,12 +33,17 @@ pub(crate) fn names(path: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Returns where `path` is in relation to the matches of `glob`.
-pub fn relation(glob: &Glob, path: &str) -> Relation {
-    let mut names = names(path);
+pub(crate) fn relation(glob: &Glob, path: &str) -> Relation {
+    logged_relation(glob, Text(path.as_bytes()))
+}
+
+/// Like `relation`, for a path in the edit log. Only the names that need it are decoded.
+pub fn logged_relation(glob: &Glob, path: Text<'_>) -> Relation {
+    let mut names = path.0.split(|byte| *byte == b'/').filter(|name| !matches!(name, [] | [b'.']));
     for component in glob {
         match names.next() {
             None => return Relation::Above,
-            Some(name) if !component.matches(name) => return Relation::Outside,
+            Some(name) if !component.matches(Text(name)) => return Relation::Outside,
             Some(_) => {}
         }
     }
@@ -94,10 +100,12 @@ impl Component {
         name != "*" && self.text == name || self.text == "\\*" && name == "*"
     }
 
-    fn matches(&self, name: &str) -> bool {
-        self.text == name
-            || self.text == "*"
-            || self.glob.as_ref().is_some_and(|glob| glob.is_match(name))
+    fn matches(&self, name: Text<'_>) -> bool {
+        if self.text == "*" || self.glob.is_none() && self.text.is_ascii() {
+            return self.text == "*" || self.text.as_bytes() == name.0;
+        }
+        let name = name.to_str();
+        self.text == name || self.glob.as_ref().is_some_and(|glob| glob.is_match(&name))
     }
 }
 

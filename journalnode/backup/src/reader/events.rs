@@ -60,11 +60,14 @@ pub fn in_background(
 ) -> Result<impl Iterator<Item = Result<Event>>> {
     let (sender, mut receiver) = mpsc::channel(QUEUED_EVENTS);
     let thread = std::thread::Builder::new().name("reader".to_owned());
-    let mut thread = Some(thread.spawn(|| block_on(read(Events(sender))))?);
-    Ok(std::iter::from_fn(move || {
-        receiver.blocking_recv().map(Ok).or_else(|| {
-            let ended = thread.take()?.join();
-            ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic)).err().map(Err)
-        })
-    }))
+    let thread = thread.spawn(|| block_on(read(Events(sender))))?;
+    // Taking all queued events at once wakes the reader less often.
+    let queued = std::iter::from_fn(move || {
+        let mut events = Vec::new();
+        (receiver.blocking_recv_many(&mut events, QUEUED_EVENTS) > 0).then_some(events)
+    });
+    let failure = std::iter::once_with(|| {
+        thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)).err()
+    });
+    Ok(queued.flatten().map(Ok).chain(failure.flatten().map(Err)))
 }

@@ -74,6 +74,7 @@ pub async fn read(source: &Source, range: Range, events: Events) -> Result<()> {
         events,
         bookmark,
         has_started: false,
+        has_read: false,
         has_reached_end: false,
         rereads: 0,
         epoch: None,
@@ -101,9 +102,12 @@ pub async fn read(source: &Source, range: Range, events: Events) -> Result<()> {
                 }
                 reader.open = None;
                 let text = format!("{error:#}");
-                if failures > 1 && reader.range.follows && text != notice {
-                    notice.clone_from(&text);
-                    reader.events.send(Event::Retrying(text)).await?;
+                if failures > 1 && reader.range.follows {
+                    reader.pause = reader.pause.max(HADOOP_POLL_INTERVAL);
+                    if text != notice {
+                        notice.clone_from(&text);
+                        reader.events.send(Event::Retrying(text)).await?;
+                    }
                 }
             }
         }
@@ -118,6 +122,8 @@ struct Reader<'a> {
     bookmark: Bookmark,
     /// Whether the start of the range has been found.
     has_started: bool,
+    /// Whether the source has delivered any edits.
+    has_read: bool,
     has_reached_end: bool,
     rereads: u32,
     epoch: Option<u64>,
@@ -136,7 +142,8 @@ impl Reader<'_> {
         if error.is::<Diverged>() || self.events.is_closed() {
             false
         } else if self.range.follows {
-            self.has_started
+            // A reader that could never download anything has a problem of its own.
+            self.has_started && (self.has_read || self.has_reached_end || is_unsettled)
         } else {
             has_advanced || is_unsettled && failures < MAX_ATTEMPTS
         }
@@ -206,8 +213,8 @@ impl Reader<'_> {
     async fn start(&mut self, spans: &[Span]) -> Result<()> {
         let Range { after, first, last, since_ms, until_ms, follows } = self.range;
         let mut gaps = Vec::new();
+        let oldest = spans.first().map_or(TxId(1), |span| span.first);
         if after.is_none() {
-            let oldest = spans.first().map_or(TxId(1), |span| span.first);
             let mut next = first.unwrap_or(oldest);
             // Without a start, the whole range may still precede the oldest edit.
             let checked_ms = until_ms.filter(|_| oldest > TxId(1)).map(|at| at.saturating_add(1));
@@ -216,9 +223,12 @@ impl Reader<'_> {
                 next = if since_ms.is_some() { next.max(found) } else { next };
                 gaps.extend(gap.filter(|_| first.is_none_or(|first| first < oldest)));
             }
-            let timelines = self.source.unsearched_timelines(since_ms.unwrap_or(0));
-            gaps.extend(timelines.into_iter().map(Gap::OtherTimeline));
             self.bookmark.skip_to(next);
+        }
+        if after.is_none_or(|after| after.next() < oldest) {
+            let since_ms = since_ms.or(self.bookmark.time_ms()).unwrap_or(0);
+            let timelines = self.source.unsearched_timelines(since_ms);
+            gaps.extend(timelines.into_iter().map(Gap::OtherTimeline));
         }
         let is_only_new = follows && after.is_none() && first.is_none() && since_ms.is_none();
         if let Some(newest) = spans.last().filter(|_| is_only_new) {
@@ -283,6 +293,7 @@ impl Reader<'_> {
 
     /// Compares the operations that were read before, and delivers the others.
     async fn accept(&mut self, batch: Batch, span: &Span, is_checked: &mut bool) -> Result<()> {
+        self.has_read = true;
         self.bookmark.compare(&batch)?;
         self.is_verified |= self.bookmark.last.is_some_and(|it| batch.get(it.txid()).is_some());
         let next = self.bookmark.next();

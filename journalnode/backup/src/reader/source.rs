@@ -5,8 +5,10 @@ use std::time::Duration;
 
 use anyhow::{Error, Result, anyhow};
 use hadoop_conf::Configuration;
-use hadoop_health::web::Credentials;
+use hadoop_conf::keys::JOURNALNODE_KERBEROS_PRINCIPAL;
 use hadoop_ipc::client::Identity;
+use hadoop_ipc::kerberos::Login;
+use hadoop_security::{Authentication, SecurityError};
 use journalnode_client::quorums::Quorum;
 use journalnode_log::editlog::Batch;
 use journalnode_log::types::TxId;
@@ -14,7 +16,7 @@ use journalnode_log::types::TxId;
 use super::files::{self, Copies};
 use crate::archive::{
     DamagedEdits, Generation, JournalSource, OpStream, OpenSegment, Piece, Position, SegmentCopy,
-    Store, Timeline, Wanted, is_damage,
+    Store, Timeline, Wanted, download_credentials, is_damage,
 };
 use crate::restore::site::Site;
 
@@ -86,10 +88,15 @@ impl Span {
 }
 
 impl Source {
-    /// Reads from a majority of JournalNodes of either kind, as the user with these credentials.
-    pub fn journal(quorum: &Quorum, identity: &Identity, credentials: &Credentials) -> Self {
-        let Quorum { uri, nameservice } = quorum;
-        Self(Kind::Journal(JournalSource::of(uri, nameservice.as_deref(), identity, credentials)))
+    /// Reads from a majority of JournalNodes of either kind, with the tickets of this process's user.
+    pub fn journal(Quorum { uri, nameservice }: &Quorum, conf: &Configuration) -> Result<Self> {
+        let is_secure = Authentication::from_configuration(conf)?.is_secure();
+        let login = is_secure.then(Login::from_ticket_cache).transpose();
+        let login = login.map_err(SecurityError::from)?;
+        let credentials = download_credentials(conf, login.as_ref());
+        let identity = Identity::of(conf, login, JOURNALNODE_KERBEROS_PRINCIPAL)?;
+        let journal = JournalSource::of(uri, nameservice.as_deref(), &identity, &credentials);
+        Ok(Self(Kind::Journal(journal)))
     }
 
     /// Reads from the archive at `place`. The other arguments choose a history as in `restore`. By
@@ -259,6 +266,7 @@ impl SpanReader<'_> {
                     since: self.resume.map_or(first, |resume| resume.txid),
                     is_known: self.resume.is_some(),
                     position: self.resume.map(|resume| resume.position),
+                    finishes_downloads: true,
                 };
                 let segment = OpenSegment::read(journal, servers, None, wanted).await?;
                 return Ok(Stream::Majority(segment));

@@ -113,7 +113,7 @@ pub trait Visitor<'a> {
 
 /// Passes the fields of a whole operation to `visitor`, in their stored order. Returns false if the
 /// operation is unknown, or has other fields than expected.
-#[inline]
+#[inline(always)]
 pub fn decode<'a>(op: &'a [u8], visitor: &mut impl Visitor<'a>) -> bool {
     let Some(body) = op.get(PREFIX_BYTES..op.len().saturating_sub(CHECKSUM_BYTES)) else {
         return false;

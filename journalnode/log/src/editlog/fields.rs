@@ -138,41 +138,41 @@ impl XAttrs<'_> {
 pub(super) struct Fields<'a>(pub(super) &'a [u8]);
 
 impl<'a> Fields<'a> {
-    #[inline]
+    #[inline(always)]
     fn take<const N: usize>(&mut self) -> Option<[u8; N]> {
         let (first, rest) = self.0.split_first_chunk()?;
         self.0 = rest;
         Some(*first)
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn bytes(&mut self, length: impl TryInto<usize>) -> Option<&'a [u8]> {
         self.0.split_off(..length.try_into().ok()?)
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn byte(&mut self) -> Option<u8> {
         self.take().map(u8::from_be_bytes)
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn short(&mut self) -> Option<u16> {
         self.take().map(u16::from_be_bytes)
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn int(&mut self) -> Option<i32> {
         self.take().map(i32::from_be_bytes)
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn long(&mut self) -> Option<i64> {
         self.take().map(i64::from_be_bytes)
     }
 
     /// Reads a number of `WritableUtils`. The first byte is either a small number, or gives the sign
     /// and the count of the bytes that follow.
-    #[inline]
+    #[inline(always)]
     pub(super) fn varint(&mut self) -> Option<i64> {
         let first = i64::from(self.byte()?.cast_signed());
         if first >= -112 {
@@ -185,21 +185,21 @@ impl<'a> Fields<'a> {
     }
 
     /// Reads Hadoop's `UTF8`, which has a length of two bytes.
-    #[inline]
+    #[inline(always)]
     pub(super) fn text(&mut self) -> Option<Text<'a>> {
         let length = self.short()?;
         self.bytes(length).map(Text)
     }
 
     /// Reads Hadoop's `Text`, which has a length of variable size.
-    #[inline]
+    #[inline(always)]
     pub(super) fn name(&mut self) -> Option<Text<'a>> {
         let length = self.varint()?;
         self.bytes(length).map(Text)
     }
 
     /// Reads `count` items, and returns their bytes.
-    #[inline]
+    #[inline(always)]
     fn list<T>(&mut self, count: i64, item: impl Fn(&mut Self) -> Option<T>) -> Option<&'a [u8]> {
         let begin = self.0;
         (0..u64::try_from(count).ok()?).try_for_each(|_| item(self).map(drop))?;
@@ -210,13 +210,13 @@ impl<'a> Fields<'a> {
         self.list(count, Self::text).map(Texts)
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn blocks(&mut self) -> Option<Blocks<'a>> {
         let count = i64::from(self.int()?);
         Some(Blocks { bytes: self.bytes(count * 24)?, is_compact: false })
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn compact_blocks(&mut self) -> Option<Blocks<'a>> {
         let count = self.varint()?;
         let block = |fields: &mut Self| Some([fields.long()?, fields.varint()?, fields.varint()?]);
@@ -224,7 +224,7 @@ impl<'a> Fields<'a> {
     }
 
     /// Reads the ACL of a new file or directory, if it has one.
-    #[inline]
+    #[inline(always)]
     pub(super) fn initial_acl(&mut self) -> Option<Option<Acl<'a>>> {
         let count = self.int()?.into();
         let bytes = self.list(count, Self::acl_entry)?;
@@ -237,7 +237,7 @@ impl<'a> Fields<'a> {
     }
 
     /// Reads the extended attributes of a new file or directory, if it has any.
-    #[inline]
+    #[inline(always)]
     pub(super) fn initial_xattrs(&mut self) -> Option<Option<XAttrs<'a>>> {
         let bytes = self.delimited()?;
         Some((!bytes.is_empty()).then_some(XAttrs(bytes)))
@@ -260,7 +260,7 @@ impl<'a> Fields<'a> {
         Some((Text(message.delimited()?), message.0))
     }
 
-    #[inline]
+    #[inline(always)]
     fn delimited(&mut self) -> Option<&'a [u8]> {
         let length = prost::decode_length_delimiter(&mut self.0).ok()?;
         self.bytes(length)

@@ -62,6 +62,11 @@ fn an_earlier_timeline_is_named_if_it_concerns_the_range() {
     assert_eq!(search(archive.path(), &["--since", "2026-01-01 00:06Z"]).status, 0);
     let ran = search(archive.path(), &["--timeline", "1"]);
     assert_eq!((ran.status, txids(&ran)), (0, vec![1, 2]));
+
+    let cursor = archive.path().join("cursor");
+    let cursor = ["--cursor-file", cursor.to_str().unwrap()];
+    search(archive.path(), &[&cursor[..], &["--timeline", "1", "--txid", "1"]].concat());
+    assert_reports(&search(archive.path(), &cursor), 1, "--timeline 1");
 }
 
 #[test]

@@ -6,8 +6,8 @@ use test_support::edits::Edit;
 
 use super::{ANNA, BEN, assert_reports, minute, records, txids};
 use crate::support::quorum::{ALL, Quorum};
-use crate::support::requests;
-use crate::tools::live::{LiveTool, Ran, tool};
+use crate::support::{bare_command, requests};
+use crate::tools::live::{LiveTool, Ran, run, tool};
 
 pub(super) fn write(
     quorum: &mut Quorum,
@@ -187,4 +187,43 @@ fn a_start_beyond_the_end_of_the_log_is_reported() {
     assert!(tool.next_output().contains("the edits end with transaction 2"));
     tool.signal(Signal::INT);
     assert_eq!(tool.end().0, Some(1));
+}
+
+#[test]
+fn a_follower_that_cannot_download_anything_fails() {
+    let mut quorum = Quorum::formatted(&[]);
+    segment(&mut quorum, 1, &deletions::<2>());
+    for config in &quorum.configs {
+        let file = "edits/j/current/edits_0000000000000000001-0000000000000000002";
+        fs::write(config.path().join(file), [0; 100]).unwrap();
+    }
+    assert_eq!(tool(["tail", "--from-start", "-D", &quorum.uri()]).status, 2);
+}
+
+#[test]
+fn a_signal_ends_a_follower_whose_output_is_blocked() {
+    let mut quorum = Quorum::formatted(&[]);
+    segment(&mut quorum, 1, &deletions::<2000>());
+    let mut tool =
+        LiveTool::start(["changes", "--follow", "--json", "--txid", "1-", "-D", &quorum.uri()]);
+    tool.next();
+    tool.signal(Signal::TERM);
+    assert_eq!(tool.end().0, Some(2));
+}
+
+#[test]
+fn an_incomplete_line_of_a_crashed_run_does_not_swallow_the_next_line() {
+    let mut quorum = Quorum::formatted(&[]);
+    segment(&mut quorum, 1, &deletions::<1>());
+    let output = format!("{}/output", quorum.config());
+    fs::write(&output, "{\"time").unwrap();
+    for _ in 0..2 {
+        let mut command = bare_command();
+        command.args(["changes", "--json", "-D", &quorum.uri(), "--cursor-file", &cursor(&quorum)]);
+        command.stdout(fs::File::options().append(true).open(&output).unwrap());
+        assert_eq!(run(command).status, 0);
+    }
+    let text = fs::read_to_string(&output).unwrap();
+    let lines: Vec<_> = text.lines().collect();
+    assert!(lines.len() == 2 && lines[1].starts_with("{\"time\":\"2026"), "{text}");
 }

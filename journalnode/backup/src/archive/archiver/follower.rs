@@ -179,7 +179,13 @@ impl Follower {
         segment: &Segment,
         since: TxId,
     ) -> Result<Vec<Op>> {
-        let wanted = Wanted { segment: segment.first, since, is_known: true, position: None };
+        let wanted = Wanted {
+            segment: segment.first,
+            since,
+            is_known: true,
+            position: None,
+            finishes_downloads: false,
+        };
         let mut open =
             OpenSegment::read(journal, &listing.servers, Some(&self.namespace), wanted).await?;
         Ok(open.next_part().await.map(|part| part.ops).unwrap_or_default())
@@ -345,7 +351,13 @@ impl Follower {
         // Read the last archived operation again, to verify that the segment has not changed.
         let mut known = self.last.clone().filter(|op| op.txid >= segment);
         let since = known.as_ref().map_or(segment, |op| op.txid);
-        let wanted = Wanted { segment, since, is_known: known.is_some(), position: self.position };
+        let wanted = Wanted {
+            segment,
+            since,
+            is_known: known.is_some(),
+            position: self.position,
+            finishes_downloads: false,
+        };
         let mut open =
             OpenSegment::read(journal, &listing.servers, Some(&self.namespace), wanted).await?;
         let reading = open.skipping();

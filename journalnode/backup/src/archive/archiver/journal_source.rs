@@ -317,6 +317,8 @@ pub(super) async fn gather<T>(
         match timeout(limit, calls.next()).await {
             Ok(Some(Ok(answer))) => answers.push(answer),
             Ok(Some(Err(error))) => failures.push(format!("{error:#}")),
+            // The condition may depend on the calls that are still running.
+            Err(_) if !is_enough(&answers) => {}
             Ok(None) | Err(_) => break,
         }
     }

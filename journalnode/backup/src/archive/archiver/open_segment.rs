@@ -4,6 +4,8 @@
 //! writer then acknowledges the operation. The committed transaction ID is not used: JournalNodes
 //! learn it only with the next batch, and the JournalNodes of Hadoop 2.7 do not report it at all.
 
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use anyhow::Result;
@@ -44,6 +46,9 @@ pub(crate) struct Wanted {
     pub(crate) is_known: bool,
     /// The position of `since`. If it is `None`, the segment is decoded from the start.
     pub(crate) position: Option<Position>,
+    /// Whether to wait for every download that has begun, even if a majority is faster. Hadoop's
+    /// JournalNode logs a stack trace for each abandoned download.
+    pub(crate) finishes_downloads: bool,
 }
 
 /// One pass over an in-progress segment, up to its current end.
@@ -62,14 +67,19 @@ impl OpenSegment {
     ) -> Result<Self> {
         let (majority, known) = (journal.majority(), usize::from(wanted.is_known));
         let offset = wanted.position.map_or(0, |position| position.offset);
+        let downloads = AtomicUsize::new(0);
         let calls = servers.iter().map(async |server| {
             let answer = journal.fetch(server, namespace, wanted.segment, offset).await?;
-            CopyReader::new(answer, wanted).fill().await
+            downloads.fetch_add(1, Relaxed);
+            let copy = CopyReader::new(answer, wanted).fill().await;
+            downloads.fetch_sub(1, Relaxed);
+            copy
         });
         let with =
             |copies: &[CopyReader], ops| copies.iter().filter(|copy| copy.ops.len() == ops).count();
         let is_enough = |copies: &[CopyReader]| {
-            agreed(copies, majority).1 > known || with(copies, known) >= majority
+            let is_waiting = wanted.finishes_downloads && downloads.load(Relaxed) > 0;
+            !is_waiting && (agreed(copies, majority).1 > known || with(copies, known) >= majority)
         };
         let (copies, failures) = gather(calls, is_enough).await;
         journal.ensure_majority(copies.len(), &failures)?;
@@ -204,5 +214,50 @@ impl CopyReader {
         if let Some(decoder) = &mut self.decoder {
             decoder.feed(bytes);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::{Read, Write};
+    use std::net::TcpListener;
+
+    use hadoop_conf::QuorumJournalUri;
+    use hadoop_health::web::Credentials;
+    use hadoop_ipc::client::Identity;
+    use journalnode_log::editlog::encode_op;
+
+    use super::*;
+
+    /// Serves a segment once, and pauses before its body.
+    fn serve(pause: Duration) -> String {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let server = format!("http://{}", listener.local_addr().unwrap());
+        std::thread::spawn(move || {
+            let mut stream = listener.accept().unwrap().0;
+            assert!(stream.read(&mut [0; 4096]).unwrap() > 0);
+            stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 25\r\n\r\n").unwrap();
+            std::thread::sleep(pause);
+            let header = encode_header(LayoutVersion::CURRENT);
+            let _ = stream.write_all(&[&header[..], &encode_op(24, TxId(1), &[])].concat());
+        });
+        server
+    }
+
+    #[tokio::test]
+    async fn a_follower_finishes_the_download_of_a_slow_node() {
+        let uri = QuorumJournalUri::parse("qjournal://a;b;c/j").unwrap();
+        let journal =
+            JournalSource::of(&uri, None, &Identity::Claimed(None), &Credentials::default());
+        let servers = [0, 0, 700].map(Duration::from_millis).map(serve);
+        let wanted = Wanted {
+            segment: TxId(1),
+            since: TxId(1),
+            is_known: false,
+            position: None,
+            finishes_downloads: true,
+        };
+        let segment = OpenSegment::read(&journal, &servers, None, wanted).await.unwrap();
+        assert_eq!(segment.copies.len(), 3);
     }
 }
