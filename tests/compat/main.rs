@@ -46,7 +46,9 @@ mod recovery {
 
 /// Tools, clients and scanners beside a NameNode that writes.
 mod readers {
+    mod changes;
     mod inspect;
+    mod oev;
     mod quorum_client;
     mod scanner;
     mod status;

@@ -24,6 +24,7 @@ import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.hdfs.HdfsConfiguration;
 import org.apache.hadoop.hdfs.tools.DFSAdmin;
 import org.apache.hadoop.hdfs.tools.DFSHAAdmin;
+import org.apache.hadoop.hdfs.tools.offlineEditsViewer.OfflineEditsViewer;
 import org.apache.hadoop.security.UserGroupInformation;
 import org.apache.hadoop.util.Tool;
 import org.apache.hadoop.util.ToolRunner;
@@ -169,6 +170,9 @@ public final class Driver {
           .replay(String.join(" ", Arrays.copyOfRange(args, 2, args.length)));
       case "replay-describe": return new Workloads(at(args[0]), args[1]).describe("");
       case "small-files": return new Workloads(at(args[0]), args[1]).writeSmallFiles(Integer.parseInt(args[2]));
+      case "every-operation": return new EveryOperation(at(args[0])).run();
+      case "oev": return tool(new OfflineEditsViewer(), new String[] {"-i", args[0], "-o", args[1]});
+      case "inotify": return InotifyEvents.list(at(args[0]), Long.parseLong(args[1]), args[2]);
       case "connect": new Socket(args[0], Integer.parseInt(args[1])).close(); return "";
       case "segment": return SegmentReader.read(args[0]);
       case "scan-folder": return SegmentScan.folder(args[0]);
