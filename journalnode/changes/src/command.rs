@@ -60,7 +60,7 @@ pub struct ChangesArgs {
     /// set_owner.
     #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = operations::parse)]
     op: Vec<Opcodes>,
-    /// Show only the operations that record this client name, client host or RPC client ID.
+    /// Show only the operations that record this client name, IP address or RPC client ID.
     #[arg(long, value_name = "CLIENT")]
     client: Option<String>,
     /// Count the operations instead of printing them.

@@ -1,12 +1,12 @@
 //! The file of `--cursor-file`.
 
-use std::fs::{self, File};
+use std::fs::{self, File, TryLockError};
 use std::io::{ErrorKind, Read, Write};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use journalnode_backup::reader::Bookmark;
 use serde::{Deserialize, Serialize};
 
@@ -29,19 +29,25 @@ pub(crate) struct Cursor {
     pub(crate) path: PathBuf,
     pub(crate) saved: Option<Bookmark>,
     saved_at: Instant,
+    _lock: File,
 }
 
 impl Cursor {
     /// Reads the file. A missing or empty file has no position.
     pub(crate) fn open(path: &Path) -> Result<Self> {
-        let saved = read(path).with_context(|| {
-            format!(
-                "cannot read the cursor file {}; specify a file that this command has written, or \
-                 a new file",
-                path.display()
-            )
-        })?;
-        Ok(Self { path: path.to_owned(), saved, saved_at: Instant::now() })
+        let read = || {
+            read(path).with_context(|| {
+                format!(
+                    "cannot read the cursor file {}; specify a file that this command has written, \
+                     or a new file",
+                    path.display()
+                )
+            })
+        };
+        // No lock file is left beside a file that is not a cursor.
+        read()?;
+        let _lock = lock(path)?;
+        Ok(Self { path: path.to_owned(), saved: read()?, saved_at: Instant::now(), _lock })
     }
 
     pub(crate) fn is_due(&self) -> bool {
@@ -78,6 +84,20 @@ pub(crate) fn has_incomplete_line() -> bool {
         Some(byte[0])
     };
     last_byte().is_some_and(|byte| byte != b'\n')
+}
+
+/// Locks a second file, because each save replaces the cursor file.
+fn lock(path: &Path) -> Result<File> {
+    let lock = path.with_added_extension("lock");
+    let file = File::options().append(true).create(true).open(&lock);
+    let file = file.with_context(|| format!("cannot create {}", lock.display()))?;
+    match file.try_lock() {
+        Err(TryLockError::WouldBlock) => bail!(
+            "another process uses the cursor file {}; stop that process, or specify another file",
+            path.display()
+        ),
+        locked => locked.map(|()| file).with_context(|| format!("cannot lock {}", lock.display())),
+    }
 }
 
 fn read(path: &Path) -> Result<Option<Bookmark>> {

@@ -40,8 +40,22 @@ pub(crate) struct Top {
 #[derive(Default)]
 struct Row {
     count: u64,
-    /// The first name and host that were logged together with an RPC client ID.
+    /// The name and the host that were logged together with an RPC client ID. A value is empty if
+    /// the ID has several, as the ID of a Router or of a JVM with several file systems has.
     client: Option<[Vec<u8>; 2]>,
+}
+
+impl Row {
+    fn add_client(&mut self, logged: [Text<'_>; 2]) {
+        let known = self.client.get_or_insert_with(|| logged.map(|text| text.0.to_vec()));
+        let differing = known.iter_mut().zip(logged).filter(|(known, text)| **known != text.0);
+        differing.for_each(|(known, _)| known.clear());
+    }
+
+    fn client(&self) -> impl Iterator<Item = (&str, Text<'_>)> {
+        let values = self.client.iter().flatten().map(|value| Text(value));
+        ["client_name", "client_host"].into_iter().zip(values).filter(|(_, it)| !it.0.is_empty())
+    }
 }
 
 impl Top {
@@ -62,8 +76,8 @@ impl Top {
             (Grouping::Client, Some(id)) => {
                 let row = self.by_client_id.entry(*id).or_default();
                 row.count += 1;
-                if let (None, Some(name), Some(host)) = (&row.client, client_name, client_host) {
-                    row.client = Some([name.0.to_vec(), host.0.to_vec()]);
+                if let (Some(name), Some(host)) = (client_name, client_host) {
+                    row.add_client([name, host]);
                 }
                 return;
             }
@@ -94,12 +108,12 @@ impl Top {
     /// Appends one JSON line for each group.
     pub(crate) fn json(mut self, out: &mut Vec<u8>) {
         let key = self.key();
-        for (name, Row { count, client }) in self.rows() {
-            out.extend(format!("{{\"count\":{count},\"{key}\":").bytes());
+        for (name, row) in self.rows() {
+            out.extend(format!("{{\"count\":{},\"{key}\":", row.count).bytes());
             json_string(out, Text(&name));
-            for (key, value) in ["client_name", "client_host"].iter().zip(client.iter().flatten()) {
+            for (key, value) in row.client() {
                 out.extend(format!(",\"{key}\":").bytes());
-                json_string(out, Text(value));
+                json_string(out, value);
             }
             out.extend_from_slice(b"}\n");
         }
@@ -120,9 +134,9 @@ impl Top {
         for (name, row) in shown {
             out.extend(counted(row.count).bytes());
             word(out, Text(name));
-            for text in row.client.iter().flatten() {
+            for (_, text) in row.client() {
                 out.push(b' ');
-                word(out, Text(text));
+                word(out, text);
             }
             out.push(b'\n');
         }

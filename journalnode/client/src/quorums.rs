@@ -67,7 +67,8 @@ pub fn chosen(quorums: Vec<Quorum>, journal: Option<&str>) -> anyhow::Result<Quo
         ),
         (None, _) => {
             bail!(
-                "no such journal in the configuration; the configured journals are: {}",
+                "no such journal in the configuration: {}; the configured journals are: {}",
+                journal.unwrap_or_default(),
                 names.join(", ")
             )
         }

@@ -154,7 +154,8 @@ impl OpStream {
         let mut begin = Vec::new();
         while begin.len() < HEADER_BYTES {
             let read = source.read(|chunk| begin.extend_from_slice(chunk)).await;
-            ensure!(read.with_context(|| name.clone())?, DamagedEdits(format!("{name} is empty")));
+            let has_more = read.with_context(|| name.clone())?;
+            ensure!(has_more, DamagedEdits(format!("{name} is too short to be an edit log")));
         }
         let Header::Intact { layout_version, .. } = read_header(&begin) else {
             return Err(DamagedEdits(format!("{name} has no valid edit log header")).into());
@@ -220,6 +221,10 @@ impl OpStream {
                 Err(BadOp::Oversized(bytes)) => {
                     self.reopen(bytes).await?;
                     continue;
+                }
+                // The transaction ID of a damaged operation cannot be trusted.
+                Err(BadOp::Checksum(_)) => {
+                    self.damage("an operation has a bad checksum", self.decoder.offset())
                 }
                 Err(bad) => self.damage(bad, self.decoder.offset()),
             };

@@ -47,7 +47,7 @@ impl fmt::Display for Gap {
                 f,
                 "the edits end with transaction {last}{}, so the later part of the range is not \
                  available",
-                time(at_ms)
+                at_ms.map_or(String::new(), |at| format!(" as of {}", utc(at)))
             ),
             Self::OtherTimeline(number) => write!(
                 f,

@@ -164,6 +164,18 @@ fn top_counts_by_each_key() {
     assert_eq!(rows[2], json!({"count": 7, "owner": null}));
 }
 
+#[test]
+fn a_client_id_with_several_names_is_shown_without_a_name() {
+    let first = ANNA.create("/a", minute(1));
+    let mut second = first.clone();
+    let name = second.body.windows(9).position(|bytes| bytes == b"DFSClient").unwrap();
+    second.body[name] = b'X';
+    let log = Log::new();
+    log.segment(1, &[first.clone(), second, first]);
+    let row = &log.json(&["--top", "client"]).json_lines()[0];
+    assert!(row["client_name"].is_null() && row["client_host"] == "10.0.0.1", "{row}");
+}
+
 /// Compares the search with a scan of everything, for logs with idle stretches and skewed clocks.
 #[test]
 fn a_time_range_has_every_operation_that_may_belong_to_it() {

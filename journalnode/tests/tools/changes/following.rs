@@ -96,6 +96,7 @@ fn following_resumes_from_the_cursor_after_a_stop_or_a_crash() {
     let line = tool.next();
     assert!(line["txid"] == 4 && line["time"] == "2026-01-01T00:02:00.000Z", "{line}");
     assert_eq!(line["time_exact"], false);
+    assert_reports(&resume(&quorum), 2, "another process uses the cursor file");
     tool.signal(Signal::TERM);
     assert_eq!(tool.end().0, Some(0));
 
