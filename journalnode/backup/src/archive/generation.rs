@@ -18,6 +18,12 @@ impl Generation {
         Self(epoch / EPOCHS_PER_GENERATION)
     }
 
+    /// Whether a restore has started this generation. Any later restore then changes the
+    /// generation, even one by an early release, which starts again with a low epoch.
+    pub(crate) fn is_restored(self) -> bool {
+        self.0 > 0
+    }
+
     pub(crate) fn next(self) -> Self {
         Self(self.0.saturating_add(1))
     }

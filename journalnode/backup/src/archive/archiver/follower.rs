@@ -210,7 +210,9 @@ impl Follower {
 
     fn is_of_next_timeline(&self, op: &Op, segment: &RangeInclusive<TxId>) -> bool {
         let is_new = self.last.as_ref().is_none_or(|last| last.txid < op.txid);
-        is_new && !self.accepts_restore && reveals_restore(op, segment)
+        // In such a generation, the operation is from a restore that belongs to this history.
+        let is_epoch_enough = self.namespace.generation.is_some_and(Generation::is_restored);
+        is_new && !is_epoch_enough && !self.accepts_restore && reveals_restore(op, segment)
     }
 
     /// Fails if `op` must not be archived in this timeline. Every operation is checked as it is

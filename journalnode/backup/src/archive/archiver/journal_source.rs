@@ -82,7 +82,9 @@ impl Listing {
     /// Returns the segments, the oldest first.
     pub(crate) fn segments(&self) -> impl DoubleEndedIterator<Item = Segment> {
         self.copies.chunk_by(|one, other| one.first == other.first).map(|copies| {
-            let last = copies.iter().find_map(|copy| copy.last);
+            // A node that an interrupted restore did not format can have another history.
+            let holders = |last: &TxId| copies.iter().filter(|it| it.last == Some(*last)).count();
+            let last = copies.iter().filter_map(|copy| copy.last).max_by_key(holders);
             let first = copies[0].first;
             Segment {
                 first,

@@ -34,8 +34,12 @@ impl Restorer {
             let Timeline { store, catalog, .. } = timeline;
             let generation = found.check_images(timeline).await?;
             let traces = found.check_edits(timeline).await?;
-            let mixture = self.find_mixture(timeline, generation, &traces).await?;
-            found.problems.extend(mixture.map(|txid| mixture_text(store, txid)));
+            // The epoch has kept other histories out of such a timeline. Its own history may
+            // contain only a part of a restore, if that restore was abandoned.
+            if !generation.is_some_and(Generation::is_restored) {
+                let mixture = self.find_mixture(timeline, &traces).await?;
+                found.problems.extend(mixture.map(|txid| mixture_text(store, txid)));
+            }
             let ranges = catalog.ranges().into_iter();
             found.txns +=
                 ranges.map(|range| range.last.0.abs_diff(range.image.txid.0)).sum::<u64>();
@@ -49,7 +53,6 @@ impl Restorer {
     async fn find_mixture(
         &self,
         timeline: &Timeline,
-        generation: Option<Generation>,
         traces: &RestoreTraces,
     ) -> Result<Option<TxId>> {
         let (None, Some(txid), false) = (traces.orphan, traces.unconfirmed_undo, traces.has_gap)
@@ -57,7 +60,7 @@ impl Restorer {
             return Ok(traces.orphan.filter(|_| !traces.has_gap));
         };
         // The archiver may not have reached the end of the restore that started this timeline.
-        let mut is_own_restore = generation.is_some_and(|own| own != Generation::default());
+        let mut is_own_restore = false;
         for earlier in self.timelines.iter().filter(|one| one.number < timeline.number) {
             earlier.scan(txid..=txid, |op| is_own_restore |= opcode(op) == DELETE).await?;
         }
