@@ -14,6 +14,7 @@ use prost::Message;
 
 use super::catalog::{Image, Piece};
 use super::edits::PieceWriter;
+use super::generation::Generation;
 use super::namespace::Namespace;
 use super::reservation;
 use super::restorer::{
@@ -37,6 +38,10 @@ impl Archive {
     }
 
     async fn add_image(&self, txid: i64, content: &[u8]) {
+        self.add_image_of(None, txid, content).await;
+    }
+
+    async fn add_image_of(&self, generation: Option<Generation>, txid: i64, content: &[u8]) {
         let image = Image {
             txid: TxId(txid),
             md5: hex::encode(Md5::digest(content)),
@@ -51,6 +56,7 @@ impl Archive {
             cluster_id: "CID-a".to_owned(),
             block_pool_id: "BP-1".to_owned(),
             layout_version: -67,
+            generation,
             ..Namespace::default()
         };
         let namespace = serde_json::to_vec(&namespace).unwrap();
@@ -504,6 +510,18 @@ async fn a_timeline_with_only_part_of_a_restore_is_reported_as_mixed() {
         let problems = archive.restorer().await.verify().await.unwrap().problems;
         assert_eq!(problems.len(), usize::from(is_mixed), "{scripts:?}: {problems:?}");
         assert!(problems.iter().all(|problem| problem.contains("timeline-1000 mixes")));
+    }
+}
+
+#[tokio::test]
+async fn part_of_a_restore_is_no_mixture_if_every_fsimage_has_a_restored_generation() {
+    let archive = Archive::of_scripts(&["mkdir /a; require /; mkdir /b"]).await;
+    let restored = Some(Generation::default().next());
+    for (txid, problems) in [(1, 1), (0, 0)] {
+        archive.add_image_of(restored, txid, b"empty").await;
+        let restorer = archive.restorer().await;
+        assert_eq!(restorer.verify().await.unwrap().problems.len(), problems);
+        assert_eq!(restorer.highest_generation().await.ok(), restored);
     }
 }
 

@@ -74,7 +74,7 @@ pub async fn read(source: &Source, range: Range, events: Events) -> Result<()> {
         events,
         bookmark,
         has_started: false,
-        has_read: false,
+        has_access: false,
         has_reached_end: false,
         rereads: 0,
         epoch: None,
@@ -95,6 +95,7 @@ pub async fn read(source: &Source, range: Range, events: Events) -> Result<()> {
                 reader.events.send(Event::Idle).await?;
             }
             Err(error) => {
+                reader.has_access |= error.is::<Unsettled>();
                 let has_advanced = reader.has_started && reader.bookmark.next() != before;
                 failures = if has_advanced { 1 } else { failures + 1 };
                 if !reader.retries(&error, has_advanced, failures) {
@@ -122,8 +123,8 @@ struct Reader<'a> {
     bookmark: Bookmark,
     /// Whether the start of the range has been found.
     has_started: bool,
-    /// Whether the source has delivered any edits.
-    has_read: bool,
+    /// Whether the source has delivered any edits, or has only been unsettled.
+    has_access: bool,
     has_reached_end: bool,
     rereads: u32,
     epoch: Option<u64>,
@@ -143,7 +144,7 @@ impl Reader<'_> {
             false
         } else if self.range.follows {
             // A reader that could never download anything has a problem of its own.
-            self.has_started && (self.has_read || self.has_reached_end || is_unsettled)
+            self.has_started && (self.has_access || self.has_reached_end)
         } else {
             has_advanced || is_unsettled && failures < MAX_ATTEMPTS
         }
@@ -248,6 +249,7 @@ impl Reader<'_> {
         self.bookmark.skip_to(span.first);
         let mut reader = self.source.open(span, None);
         while let Some(batch) = reader.next().await? {
+            self.has_access = true;
             self.bookmark.advance(&batch, span.segment());
         }
         self.resume = reader.resume.map(|resume| (span.first, resume));
@@ -293,7 +295,7 @@ impl Reader<'_> {
 
     /// Compares the operations that were read before, and delivers the others.
     async fn accept(&mut self, batch: Batch, span: &Span, is_checked: &mut bool) -> Result<()> {
-        self.has_read = true;
+        self.has_access = true;
         self.bookmark.compare(&batch)?;
         self.is_verified |= self.bookmark.last.is_some_and(|it| batch.get(it.txid()).is_some());
         let next = self.bookmark.next();

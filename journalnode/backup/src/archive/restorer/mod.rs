@@ -116,14 +116,24 @@ impl Restorer {
         Ok(None)
     }
 
-    /// Returns the highest generation that any timeline records.
-    pub(crate) async fn highest_generation(&self) -> Generation {
+    /// Returns the highest generation that any timeline records. A restore must not use it again.
+    pub(crate) async fn highest_generation(&self) -> Result<Generation> {
         let mut highest = None;
         for timeline in self.timelines.iter().chain(&self.later_timelines) {
-            let described = async { timeline.namespace(timeline.newest_image()?).await };
-            highest = highest.max(described.await.ok().and_then(|namespace| namespace.generation));
+            let mut recorded = Ok(None);
+            for image in timeline.catalog.images.iter().rev() {
+                match timeline.namespace(image).await {
+                    Ok(namespace) => {
+                        recorded = Ok(namespace.generation);
+                        break;
+                    }
+                    Err(error) if is_damage(&error) => {}
+                    Err(error) => recorded = Err(error),
+                }
+            }
+            highest = highest.max(recorded?);
         }
-        highest.unwrap_or_default()
+        Ok(highest.unwrap_or_default())
     }
 
     /// Returns the number and the last transaction of the newest timeline, whichever is selected.

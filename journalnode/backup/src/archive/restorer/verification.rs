@@ -69,20 +69,23 @@ impl Restorer {
 }
 
 impl Verification {
-    /// Returns the generation of the timeline, if its fsimages record one.
+    /// Returns the generation of the timeline, if all of its fsimages record one.
     async fn check_images(&mut self, timeline: &Timeline) -> Result<Option<Generation>> {
         let (store, mut generation) = (&timeline.store, None);
+        let mut has_early_image = false;
         self.problems.extend(timeline.newest_image().err().map(|error| error.to_string()));
         for image in &timeline.catalog.images {
             let read = async {
-                if let Some(own) = timeline.namespace(image).await?.generation {
+                let own = timeline.namespace(image).await?.generation;
+                has_early_image |= own.is_none();
+                if let Some(own) = own {
                     ensure!(*generation.get_or_insert(own) == own, mixture_text(store, image.txid));
                 }
                 copy_image(store, image, &mut std::io::sink()).await
             };
             self.problems.extend(damage(store, &image.description(), read.await).await?);
         }
-        Ok(generation)
+        Ok(generation.filter(|_| !has_early_image))
     }
 
     async fn check_edits(&mut self, timeline: &Timeline) -> Result<RestoreTraces> {

@@ -237,7 +237,8 @@ impl InPlaceRestore<'_> {
             "a NameNode wrote to the journal while the restore was being prepared. Nothing was \
              replaced. Stop all NameNodes and run this command again"
         );
-        let generation = highest_generation(&nodes).max(restorer.highest_generation().await).next();
+        let generation =
+            highest_generation(&nodes).max(restorer.highest_generation().await?).next();
         let (restore, name) = (self.site.restore_command(&self.store), quote(&restorer.name));
         let way_back = format!(
             "{restore} --namespace {name} --timeline {} --in-place --force",
