@@ -6,6 +6,7 @@
 //! throughput of a NameNode. The rest belongs to `scripts/bench failover`, which runs both failover
 //! controllers on the same cluster under the same load.
 
+mod command_time;
 mod figures;
 pub mod journal;
 mod journal_writer;
@@ -17,6 +18,7 @@ mod stopwatch;
 
 use std::time::Duration;
 
+pub use command_time::time;
 pub use figures::{Cost, Figures, Marks, json, table};
 pub use journal_writer::JournalWriter;
 pub use long_log::LongLog;

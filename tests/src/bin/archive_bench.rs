@@ -17,10 +17,11 @@ use hadoop_ipc::client::Target;
 use journalnode_client::quorum::{NamespaceInfo, QuorumOptions, QuorumWriter};
 use journalnode_log::editlog::encode_op;
 use journalnode_log::types::{JournalId, LayoutVersion, StorageInfo, TxId};
+use system_tests::bench::time;
 use system_tests::cluster::{Cluster, NAMESERVICE};
 use system_tests::federation::{Federation, URI};
-use system_tests::hadoop::{JournalNodeKind, Jvm, NameNode, Site, jmx_bean};
-use system_tests::process::{Daemon, WorkDir, built_binary};
+use system_tests::hadoop::{JournalNodeKind, Jvm, NameNode, Site, java_on, jmx_bean};
+use system_tests::process::{Daemon, Launcher, WorkDir, built_binary};
 use tokio::runtime::Runtime;
 
 const FILES: [u64; 2] = [100_000, 1_000_000];
@@ -37,11 +38,16 @@ fn main() -> Result<()> {
     if argument.as_deref().is_none_or(|word| word == "deleted") {
         WorkDir::attempt("archive-bench", measure_recovery)?;
     }
+    if argument.as_deref().is_none_or(|word| word == "plan") {
+        for files in FILES {
+            WorkDir::attempt("archive-bench", |root| measure_plan(root, files))?;
+        }
+    }
     let rounds = match argument.as_deref() {
-        Some("deleted") => return Ok(()),
+        Some("deleted" | "plan") => return Ok(()),
         word => word.map_or(Ok(1), str::parse::<usize>).ok().filter(|rounds| *rounds > 0),
     };
-    let rounds = rounds.context("usage: scripts/bench archive [ROUNDS | deleted]")?;
+    let rounds = rounds.context("usage: scripts/bench archive [ROUNDS | deleted | plan]")?;
     WorkDir::attempt("archive-bench", measure_restores)?;
     for kind in [JournalNodeKind::Rust, JournalNodeKind::Java] {
         WorkDir::attempt("archive-bench", |root| measure_cost(root, kind, rounds))?;
@@ -81,6 +87,35 @@ fn measure_recovery(root: &Path) -> Result<()> {
         recovered.div_duration_f64(copied)
     );
     Ok(())
+}
+
+/// Compares the plan of `restore --deleted` with a listing of the same files.
+fn measure_plan(root: &Path, files: u64) -> Result<()> {
+    let (mut cluster, mut writer) = start(root, JournalNodeKind::Rust)?;
+    while writer.files < files {
+        writer.create(FILES_PER_DIRECTORY)?;
+    }
+    writer.roll()?;
+    drop(writer);
+    cluster.namenodes[0].run_on(Jvm::AsInstalled);
+    cluster.namenodes[0].start(&[])?;
+    let (client, namenode) = (cluster.client()?, &cluster.namenodes[0]);
+    // No DataNode reports the blocks.
+    client.dfsadmin(&["-fs", &namenode.uri(), "-safemode", "leave"])?;
+    cluster.activate(0)?;
+    ensure!(cluster.archiver()?.args(["--once", "--snapshot", "/"]).output()?.status.success());
+    let shell = "org.apache.hadoop.fs.FsShell";
+    let mut list = java_on(Jvm::AsInstalled, &Launcher::here(), &namenode.conf_dir(), shell)?;
+    println!("{files} files");
+    let peer = time("hdfs dfs -ls -R", list.args(["-ls", "-R", "/"]), None)?;
+    client.dfs(&["-rm", "-r", "-skipTrash", "/table-*"])?;
+    archive_once(&cluster, root)?;
+    let mut plan = Command::new(built_binary("journalnode")?);
+    plan.args(["restore", "--deleted", "/table-*", "--from"]).arg(cluster.archive_dir());
+    plan.arg("--config").arg(namenode.conf_dir());
+    let printed = String::from_utf8(plan.output()?.stdout)?;
+    ensure!(printed.replace(',', "").contains(&format!("{files} files")), "{printed}");
+    time("restore --deleted", &plan, Some(("ls -R", peer))).map(drop)
 }
 
 fn measure_restores(root: &Path) -> Result<()> {

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use journalnode_log::editlog::{encode_header, encode_op};
 use journalnode_log::types::{LayoutVersion, SegmentFile, TxId};
-use system_tests::bench::{JournalWriter, LongLog};
+use system_tests::bench::{JournalWriter, LongLog, time};
 use system_tests::cluster::{Cluster, NAMESERVICE};
 use system_tests::hadoop::{JournalNode, JournalNodeKind, Jvm, NameNode, Site, java_on};
 use system_tests::process::{Launcher, WorkDir, built_binary};
@@ -21,9 +21,6 @@ const PER_SECOND: u64 = 4000;
 
 /// The transactions between two rolls at that rate.
 const SEGMENT_TXNS: u64 = 120 * PER_SECOND;
-
-/// A command is repeated for this long, and its median time counts.
-const REPEAT_TIME: Duration = Duration::from_secs(2);
 
 fn main() -> Result<()> {
     let sizes: Result<Vec<u64>, _> = std::env::args().skip(1).map(|word| word.parse()).collect();
@@ -58,32 +55,6 @@ fn write_log(directory: &Path, txns: u64, per_segment: u64) -> Result<Vec<PathBu
         Ok(path)
     };
     (1..=txns).step_by(per_segment as usize).map(write).collect()
-}
-
-/// Runs a command, prints its time and its peak memory, and returns the time.
-fn time(label: &str, command: &Command, peer: Option<(&str, Duration)>) -> Result<Duration> {
-    let memory = tempfile::NamedTempFile::new()?;
-    let mut timed = Command::new("/usr/bin/time");
-    timed.args(["-f", "%M", "-o"]).arg(memory.path());
-    timed.arg(command.get_program()).args(command.get_args()).stdout(Stdio::null());
-    let mut times = Vec::new();
-    while times.iter().sum::<Duration>() < REPEAT_TIME {
-        let begun = Instant::now();
-        let output =
-            timed.output().context("cannot run /usr/bin/time; install the package time")?;
-        times.push(begun.elapsed());
-        // The tools exit with 1 if they find something, such as a deletion or damage.
-        let is_done = output.status.code().is_some_and(|code| code <= 1);
-        ensure!(is_done, "{label}: {}", String::from_utf8_lossy(&output.stderr));
-    }
-    times.sort();
-    let median = times[times.len() / 2];
-    let kib: u64 = fs::read_to_string(memory.path())?.lines().last().unwrap_or("").parse()?;
-    let ratio = peer.map_or(String::new(), |(name, time)| {
-        format!("{:>7.2} times as fast as {name}", time.div_duration_f64(median))
-    });
-    println!("{label:<44} {:>8.3} s {:>6} MiB {ratio}", median.as_secs_f64(), kib >> 10);
-    Ok(median)
 }
 
 fn journalnode(words: &str) -> Result<Command> {
