@@ -363,21 +363,21 @@ tests:
               summary: The TLS certificate of jn1:8480 expires soon
               description: The certificate expires in 1d 0h 0m 0s. Install a new certificate in the keystore.
               manual: docs/monitoring.md#alert-journalnodecertificateexpires
-      - eval_time: 12m
+      - eval_time: 50m
         alertname: JournalNodeTicketExpires
         exp_alerts:
           - exp_labels: {severity: critical, instance: "jn1:8480"}
             exp_annotations:
               summary: The Kerberos ticket of jn1:8480 has not been renewed
-              description: The ticket expires in 49m 0s. Check the KDC and the keytab.
+              description: The ticket expires in 11m 0s. Check the KDC and the keytab.
               manual: docs/monitoring.md#alert-journalnodeticketexpires
-      - eval_time: 12m
+      - eval_time: 50m
         alertname: ControllerTicketExpires
         exp_alerts:
           - exp_labels: {severity: critical, instance: "nn01:8029"}
             exp_annotations:
               summary: The Kerberos ticket of the controller at nn01:8029 has not been renewed
-              description: The ticket expires in 49m 0s. Check the KDC and the keytab.
+              description: The ticket expires in 11m 0s. Check the KDC and the keytab.
               manual: docs/monitoring.md#alert-controllerticketexpires
 
   - name: safe mode alerts once, and only if the active NameNode stays in it
@@ -540,3 +540,26 @@ tests:
               summary: No failover controller is reporting the state of ns2
               description: The alerts of this nameservice cannot fire. Scrape the controllers of all nameservices, or scrape zkfc-rs observe.
               manual: docs/monitoring.md#alert-hdfsnameservicemissing
+
+  - name: short tickets that are renewed, and a long ticket that is not
+    interval: 1m
+    input_series:
+      - series: journalnode_ticket_end_timestamp_seconds{instance="jn1:8480"}
+        values: 3600x29 5400x29 7200x29
+      - series: zkfc_ticket_end_timestamp_seconds{instance="nn01:8029"}
+        values: 3600x29 5400x29 7200x29
+      - series: journalnode_ticket_end_timestamp_seconds{instance="jn2:8480"}
+        values: 36000x560
+    alert_rule_test:
+      - {eval_time: 29m, alertname: JournalNodeTicketExpires, exp_alerts: []}
+      - {eval_time: 89m, alertname: JournalNodeTicketExpires, exp_alerts: []}
+      - {eval_time: 89m, alertname: ControllerTicketExpires, exp_alerts: []}
+      - {eval_time: 9h, alertname: JournalNodeTicketExpires, exp_alerts: []}
+      - eval_time: 9h12m
+        alertname: JournalNodeTicketExpires
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: "jn2:8480"}
+            exp_annotations:
+              summary: The Kerberos ticket of jn2:8480 has not been renewed
+              description: The ticket expires in 48m 0s. Check the KDC and the keytab.
+              manual: docs/monitoring.md#alert-journalnodeticketexpires

@@ -222,8 +222,11 @@ groups:
           description: The certificate expires in {{ $value | humanizeDuration }}. Install a new certificate in the keystore.
           manual: docs/monitoring.md#alert-journalnodecertificateexpires
 
+      # The daemons renew a ticket after half of its lifetime, which is estimated from the longest remaining time of the last day.
       - alert: JournalNodeTicketExpires
-        expr: (journalnode_ticket_end_timestamp_seconds > 0) - time() < 3600
+        expr: >-
+          (journalnode_ticket_end_timestamp_seconds > 0) - time()
+          < clamp_max(0.4 * max_over_time((journalnode_ticket_end_timestamp_seconds - time())[1d:1m]), 3600)
         for: 10m
         labels: {severity: critical}
         annotations:
@@ -232,7 +235,9 @@ groups:
           manual: docs/monitoring.md#alert-journalnodeticketexpires
 
       - alert: ControllerTicketExpires
-        expr: (zkfc_ticket_end_timestamp_seconds > 0) - time() < 3600
+        expr: >-
+          (zkfc_ticket_end_timestamp_seconds > 0) - time()
+          < clamp_max(0.4 * max_over_time((zkfc_ticket_end_timestamp_seconds - time())[1d:1m]), 3600)
         for: 10m
         labels: {severity: critical}
         annotations:
