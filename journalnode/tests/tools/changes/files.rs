@@ -224,7 +224,7 @@ fn each_unavailable_part_of_the_range_is_reported() {
         (["--txid", "2-6"], "transactions 2 to 4 have been purged"),
         (["--txid", "5-9"], "the edits end with transaction 6"),
         (["--since", "2026-01-01T00:01Z"], "begin with transaction 5 (2026-01-01 00:05:00Z)"),
-        (["--until", "2026-01-01T00:30Z"], "end with transaction 6 (2026-01-01 00:06:00Z)"),
+        (["--until", "2026-01-01T00:30Z"], "end with transaction 6 as of 2026-01-01 00:06:00Z"),
     ] {
         let ran = log.json(&arguments);
         assert_reports(&ran, 1, text);
