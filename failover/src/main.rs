@@ -49,13 +49,16 @@ fn main() -> ExitCode {
     } else {
         start(&generic, &arguments)
     };
-    match ended {
-        Ok(status) => ExitCode::from(status),
-        Err(problem) => {
-            error!("failed to start: {problem}");
-            ExitCode::FAILURE
-        }
+    let status = ended.unwrap_or_else(|problem| {
+        error!("failed to start: {problem}");
+        1
+    });
+    if let Err(StartFailure::Usage { argument }) = arguments.action() {
+        let meant = Tools::meant_by(&argument);
+        let meant = meant.map_or_else(String::new, |meant| format!("; did you mean {meant}?"));
+        eprintln!("unknown argument {argument}{meant}");
     }
+    status.into()
 }
 
 /// Runs a tool. Tools print their own messages; the log is off unless RUST_LOG is set.
@@ -70,12 +73,9 @@ fn run_tool(arguments: Vec<String>) -> ExitCode {
 }
 
 fn start(generic: &[String], arguments: &Arguments) -> anyhow::Result<u8> {
-    // Print the usage error immediately. As in Hadoop's ZKFC, the startup checks still run, and a
-    // failed check decides the exit status.
-    if let Err(StartFailure::Usage { argument }) = arguments.action() {
-        let meant = Tools::meant_by(&argument);
-        let meant = meant.map_or_else(String::new, |meant| format!("; did you mean {meant}?"));
-        eprint!("unknown argument {argument}{meant}\n{USAGE}");
+    // As in Hadoop's ZKFC, the startup checks still run, and a failed check decides the exit status.
+    if arguments.action().is_err() {
+        eprint!("{USAGE}");
     }
     let conf = GenericOptions::parse(generic.to_vec())?.read(Environment::of_process())?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -84,7 +84,9 @@ fn start(generic: &[String], arguments: &Arguments) -> anyhow::Result<u8> {
         .enable_all()
         .build()?;
     let status = runtime.block_on(run(&conf, arguments, generic)).unwrap_or_else(|failure| {
-        error!("failed to start: {}", failure.explain(&conf));
+        if !matches!(failure, StartFailure::Usage { .. }) {
+            error!("failed to start: {}", failure.explain(&conf));
+        }
         failure.exit_code()
     });
     // A blocked thread, for example in a DNS lookup, must not keep the process alive.

@@ -74,7 +74,7 @@ pub(super) async fn run(context: &Context, options: &CheckFenceArgs) -> anyhow::
         true => format!("{}\n", to_json(&checks)),
         false => render(&checks, OutputStyle::of_stdout()),
     };
-    Ok(ToolExit::of("zkfc-rs", write_output(&text).map(|()| exit)))
+    Ok(exit.after_output("zkfc-rs", write_output(&text)))
 }
 
 /// Returns why a command on the NameNode's host needs a confirmation, or `None` if it needs none.

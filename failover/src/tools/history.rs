@@ -44,7 +44,7 @@ pub(super) async fn run(context: &Context, options: &HistoryArgs) -> anyhow::Res
     let mut latest = histories.iter().filter_map(|(_, history)| history.first());
     let failed = latest.any(|record| !record.outcome.is_activated());
     let exit = if failed { ToolExit::Found } else { ToolExit::Clean };
-    Ok(ToolExit::of("zkfc-rs", write_output(&output(&histories, options)).map(|()| exit)))
+    Ok(exit.after_output("zkfc-rs", write_output(&output(&histories, options))))
 }
 
 fn output(histories: &Histories<'_>, options: &HistoryArgs) -> String {

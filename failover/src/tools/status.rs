@@ -50,9 +50,11 @@ pub(super) async fn run(context: &Context, options: &StatusArgs) -> anyhow::Resu
     let collector = context.collector(NameserviceSettings::all(&context.conf)?, Reader::Tool);
     loop {
         let snapshot = collector.poll_until_certain().await;
-        let printed = options.print(&snapshot).map(|()| exit(&snapshot.nameservices));
-        let Some(seconds) = options.watch.filter(|_| printed.is_ok()) else {
-            return Ok(ToolExit::of("zkfc-rs", printed));
+        let printed = options.print(&snapshot);
+        let seconds = match options.watch {
+            Some(seconds) if printed.is_ok() => seconds,
+            Some(_) => return Ok(ToolExit::Clean.after_output("zkfc-rs", printed)),
+            None => return Ok(exit(&snapshot.nameservices).after_output("zkfc-rs", printed)),
         };
         sleep(Duration::from_secs(seconds)).await;
     }

@@ -60,7 +60,7 @@ pub struct CheckArgs {
     #[arg(long)]
     json: bool,
     /// Hadoop's generic options: --config DIR, -conf FILE, -D KEY=VALUE.
-    #[arg(trailing_var_arg = true, allow_hyphen_values = true, value_name = "GENERIC OPTIONS")]
+    #[arg(last = true, hide = true)]
     generic: Vec<String>,
 }
 

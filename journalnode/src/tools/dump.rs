@@ -48,7 +48,7 @@ pub fn run(options: &DumpArgs) -> ToolExit {
         Dump { options, out, progress: &progress, summary, formatter, latest_ms: None, line };
     let done = dump.run(file.as_ref());
     progress.clear();
-    ToolExit::of("journalnode", done)
+    done.unwrap_or_else(|error| ToolExit::Clean.after_output("journalnode", Err(error)))
 }
 
 /// Whether standard output is a file. On a terminal or in a pager, the listing itself shows the

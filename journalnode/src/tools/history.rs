@@ -42,7 +42,7 @@ pub struct HistoryArgs {
 /// Queries the node and prints to standard output.
 pub fn run(options: &HistoryArgs) -> ToolExit {
     match block_on(options.events()) {
-        Ok(events) => ToolExit::of("journalnode", options.print(&events).map(|()| ToolExit::Clean)),
+        Ok(events) => ToolExit::Clean.after_output("journalnode", options.print(&events)),
         Err(error) => failed(error),
     }
 }

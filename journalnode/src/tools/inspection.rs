@@ -23,7 +23,7 @@ pub(super) struct NodeArguments {
     #[arg(long, value_name = "JOURNAL")]
     pub(super) journal: Option<String>,
     /// Hadoop's generic options: --config DIR, -conf FILE, -D KEY=VALUE.
-    #[arg(trailing_var_arg = true, allow_hyphen_values = true, hide = true)]
+    #[arg(last = true, hide = true)]
     pub(super) generic: Vec<String>,
 }
 

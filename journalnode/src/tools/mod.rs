@@ -160,7 +160,7 @@ fn suggested_command(arguments: &[OsString]) -> Option<String> {
 
 /// Whether a tool accepts Hadoop's generic options after its own options.
 fn reads_configuration(tool: &Command) -> bool {
-    tool.get_positionals().any(|generic| generic.is_trailing_var_arg_set() || generic.is_last_set())
+    tool.get_positionals().any(clap::Arg::is_last_set)
 }
 
 impl Tools {
@@ -387,6 +387,15 @@ mod tests {
             let problem = parsed(line).unwrap_err();
             assert_eq!(problem.exit_code(), 2, "{line}");
             assert!(problem.to_string().contains(command), "{problem}");
+        }
+    }
+
+    #[test]
+    fn every_tool_refuses_an_unknown_option() {
+        for tool in NAMES {
+            let words = ["journalnode", tool, "--config", "d", "--reapir"];
+            let error = Tools::parsed(words.map(OsString::from)).unwrap_err();
+            assert_eq!(error.kind(), ErrorKind::UnknownArgument, "{tool}");
         }
     }
 

@@ -71,7 +71,7 @@ async fn check(options: &OkToStopArgs) -> anyhow::Result<ToolExit> {
         let is_ok = verdicts.iter().all(StopVerdict::is_ok);
         if is_ok || !options.wait || Instant::now() >= deadline {
             let exit = if is_ok { ToolExit::Clean } else { ToolExit::Found };
-            return Ok(ToolExit::of("journalnode", print(&verdicts, options.json).map(|()| exit)));
+            return Ok(exit.after_output("journalnode", print(&verdicts, options.json)));
         }
         if !std::mem::replace(&mut has_announced_wait, true) {
             let text: String = verdicts.iter().map(StopVerdict::to_text).collect();

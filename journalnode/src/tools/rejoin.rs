@@ -43,7 +43,7 @@ pub(super) struct RejoinArgs {
     #[arg(long, value_name = "JOURNAL")]
     journal: Option<String>,
     /// Hadoop's generic options: --config DIR, -conf FILE, -D KEY=VALUE.
-    #[arg(trailing_var_arg = true, allow_hyphen_values = true, hide = true)]
+    #[arg(last = true, hide = true)]
     generic: Vec<String>,
 }
 

@@ -57,7 +57,7 @@ impl ScrubArgs {
         let summary = summary?;
         let end =
             if self.json { summary_json(&summary).to_string() } else { summary_text(&summary) };
-        Ok(ToolExit::of("journalnode", print(&end).map(|()| exit(&summary))))
+        Ok(exit(&summary).after_output("journalnode", print(&end)))
     }
 
     async fn follow(

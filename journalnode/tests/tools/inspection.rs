@@ -105,7 +105,7 @@ fn an_unreachable_node_or_a_disabled_service_is_reported() {
         (vec!["-D", "dfs.journalnode.inspect-address=127.0.0.1:1"], "nothing is listening"),
         (vec!["-D", "dfs.journalnode.inspect.tls.key=/k"], "certificate, key and client-ca"),
         (vec!["--node", "a_b:1"], "--node"),
-        (vec!["surplus"], "unknown argument"),
+        (vec!["surplus"], "unexpected argument 'surplus'"),
     ] {
         let ran = tool(std::iter::once("scrub").chain(arguments));
         assert_eq!(ran.status, 2, "{ran:?}");

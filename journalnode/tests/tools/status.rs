@@ -236,7 +236,7 @@ fn no_node_to_query_is_a_usage_error() {
         (vec!["-D", "a=b"], "dfs.namenode.shared.edits.dir is not set"),
         (vec!["-D", "dfs.namenode.shared.edits.dir=file:///nfs"], "qjournal://"),
         (vec!["-D", "hadoop.security.authentication=kerberos"], "Kerberos"),
-        (vec!["surplus"], "unknown argument"),
+        (vec!["surplus"], "unexpected argument 'surplus'"),
         (vec!["--watch", "0"], "--watch"),
     ] {
         let ran = tool(std::iter::once("status").chain(arguments));

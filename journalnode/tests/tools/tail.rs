@@ -174,7 +174,7 @@ fn a_source_that_cannot_be_followed_is_reported() {
         (vec!["--node", &node, "--journal", "k"], "\"k\": the journal is not formatted"),
         (vec!["--since", "0"], "--since"),
         (vec!["--since", "1", "--from-start"], "--from-start"),
-        (vec!["surplus"], "unknown argument"),
+        (vec!["surplus"], "unexpected argument 'surplus'"),
     ] {
         let ran = tool(std::iter::once("tail").chain(arguments));
         assert_eq!(ran.status, 2, "{ran:?}");

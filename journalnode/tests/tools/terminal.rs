@@ -114,3 +114,19 @@ fn a_table_fits_the_terminal_and_is_whole_in_a_pipe() {
     }
     assert!(on_terminal(command(arguments), 80, None).contains("  \u{1b}[32mok\u{1b}[0m  "));
 }
+
+#[test]
+fn a_closed_pipe_is_no_failure_and_hides_no_problem() {
+    let copy = GoldenCopy::of("live");
+    let segment = copy.file("edits_0000000000000000001-0000000000000000007");
+    let uri = "-Ddfs.namenode.shared.edits.dir=qjournal://127.0.0.1:1/j";
+    for (arguments, status) in [
+        (&["dump", segment.to_str().unwrap()][..], 0),
+        (&["status", "--watch", uri], 0),
+        (&["status", uri], 1),
+    ] {
+        let mut command = bare_command();
+        command.args(arguments).stdout(std::io::pipe().unwrap().1);
+        assert_eq!(command.output().unwrap().status.code(), Some(status), "{arguments:?}");
+    }
+}

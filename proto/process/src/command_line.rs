@@ -92,7 +92,7 @@ impl Documents {
             Self::Completions { shell } => print(&completions(*shell, command)),
             Self::ManPages { directory } => write_manual_pages(directory, command),
         };
-        ToolExit::of(&program, written.map(|()| ToolExit::Clean))
+        ToolExit::Clean.after_output(&program, written)
     }
 }
 

@@ -168,7 +168,7 @@ fn fc_044_an_unknown_argument_exits_with_1_after_connecting_to_zookeeper() {
             ensure!(text.contains("Usage: zkfc-rs"), "{text}");
         }
         let text = controller.stderr(1, &["stauts"], "").await?;
-        ensure!(text.contains("did you mean status?"), "{text}");
+        ensure!(text.trim_end().ends_with("did you mean status?"), "{text}");
         Ok(())
     });
 }

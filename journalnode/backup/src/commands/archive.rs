@@ -72,7 +72,7 @@ pub struct ArchiveArgs {
     #[arg(long, value_name = "JOURNAL")]
     journal: Option<String>,
     /// Hadoop's generic options: --config DIR, -conf FILE, -D KEY=VALUE.
-    #[arg(trailing_var_arg = true, allow_hyphen_values = true, hide = true)]
+    #[arg(last = true, hide = true)]
     generic: Vec<String>,
 }
 

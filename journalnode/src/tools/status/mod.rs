@@ -37,11 +37,17 @@ pub struct StatusArgs {
     /// Print one JSON object instead of a table.
     #[arg(long)]
     json: bool,
-    /// Repeat at this interval, in seconds, until interrupted.
-    #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..))]
+    /// Refresh at this interval until interrupted. Without a value, refresh every 2 seconds.
+    #[arg(
+        long,
+        value_name = "SECONDS",
+        num_args = 0..=1,
+        default_missing_value = "2",
+        value_parser = clap::value_parser!(u64).range(1..),
+    )]
     watch: Option<u64>,
     /// Hadoop's generic options: --config DIR, -conf FILE, -D KEY=VALUE.
-    #[arg(trailing_var_arg = true, allow_hyphen_values = true, hide = true)]
+    #[arg(last = true, hide = true)]
     generic: Vec<String>,
 }
 
@@ -51,7 +57,6 @@ pub fn run(options: &StatusArgs) -> ToolExit {
 }
 
 async fn query(options: &StatusArgs) -> anyhow::Result<ToolExit> {
-    let options = options.clone().with_trailing()?;
     let conf = load_conf(&options.generic, "status")?;
     let access = user_access(&conf)?;
     let journals = ConfiguredJournal::all(&conf)?;
@@ -64,7 +69,7 @@ async fn query(options: &StatusArgs) -> anyhow::Result<ToolExit> {
     missing_journals(&conf).iter().for_each(|warning| report("journalnode", warning));
     let pollers = journals.into_iter().map(|journal| QuorumPoller::new(journal, &access));
     let pollers = pollers.collect::<anyhow::Result<Vec<_>>>()?;
-    Ok(ToolExit::of("journalnode", options.repeat(&pollers).await))
+    Ok(options.repeat(&pollers).await)
 }
 
 struct QuorumPoller {
@@ -99,27 +104,15 @@ impl QuorumPoller {
 }
 
 impl StatusArgs {
-    /// Extracts the tool's own options from the arguments that follow the first generic option.
-    fn with_trailing(mut self) -> anyhow::Result<Self> {
-        let mut arguments = std::mem::take(&mut self.generic).into_iter();
-        while let Some(argument) = arguments.next() {
-            match argument.split_once('=').unwrap_or((&argument, "")) {
-                ("--json", "") => self.json = true,
-                ("--watch", "") => {
-                    self.watch = Some(seconds(&arguments.next().unwrap_or_default())?);
-                }
-                ("--watch", value) => self.watch = Some(seconds(value)?),
-                _ => self.generic.push(argument),
-            }
-        }
-        Ok(self)
-    }
-
-    async fn repeat(&self, pollers: &[QuorumPoller]) -> io::Result<ToolExit> {
+    async fn repeat(&self, pollers: &[QuorumPoller]) -> ToolExit {
         loop {
             let views = join_all(pollers.iter().map(QuorumPoller::poll)).await;
-            self.print(&views)?;
-            let Some(seconds) = self.watch else { return Ok(exit(&views)) };
+            let printed = self.print(&views);
+            let seconds = match self.watch {
+                Some(seconds) if printed.is_ok() => seconds,
+                Some(_) => return ToolExit::Clean.after_output("journalnode", printed),
+                None => return exit(&views).after_output("journalnode", printed),
+            };
             sleep(Duration::from_secs(seconds)).await;
         }
     }
@@ -137,31 +130,5 @@ impl StatusArgs {
         let tables: Vec<_> = views.iter().map(|view| print::render(view, style)).collect();
         write!(out, "{}", tables.join("\n"))?;
         out.flush()
-    }
-}
-
-fn seconds(text: &str) -> anyhow::Result<u64> {
-    let seconds = text.parse().ok().filter(|seconds| *seconds > 0);
-    seconds.ok_or_else(|| anyhow::anyhow!("--watch expects a number of seconds, not {text:?}"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn options(generic: &[&str]) -> anyhow::Result<StatusArgs> {
-        let generic = generic.iter().map(|argument| (*argument).to_owned()).collect();
-        StatusArgs { json: false, watch: None, generic }.with_trailing()
-    }
-
-    #[test]
-    fn tool_options_can_be_mixed_with_generic_options() {
-        let taken = options(&["--config", "d", "--json", "-D", "a=b", "--watch", "3"]).unwrap();
-        assert_eq!((taken.json, taken.watch), (true, Some(3)));
-        assert_eq!(taken.generic, ["--config", "d", "-D", "a=b"]);
-        assert_eq!(options(&["-Da=b", "--watch=7"]).unwrap().watch, Some(7));
-        for bad in [&["-Da=b", "--watch"][..], &["--watch=0"], &["--watch", "soon"]] {
-            assert!(options(bad).is_err(), "{bad:?}");
-        }
     }
 }

@@ -69,7 +69,7 @@ pub fn run(options: &VerifyArgs) -> ToolExit {
     } else {
         print(&mut out, &reports, OutputStyle::of_stdout())
     };
-    ToolExit::of("journalnode", printed.and_then(|()| out.flush()).map(|()| exit(&reports)))
+    exit(&reports).after_output("journalnode", printed.and_then(|()| out.flush()))
 }
 
 /// Returns `directory` itself if it is a journal directory, and otherwise the journal directories

@@ -105,7 +105,7 @@ impl fmt::Display for Verdict {
 pub fn report(program: &str, findings: &[Finding], as_json: bool) -> ToolExit {
     let is_bad = findings.iter().any(|finding| finding.verdict == Verdict::Bad);
     let exit = if is_bad { ToolExit::Found } else { ToolExit::Clean };
-    ToolExit::of(program, print(findings, as_json).map(|()| exit))
+    exit.after_output(program, print(findings, as_json))
 }
 
 fn print(findings: &[Finding], as_json: bool) -> io::Result<()> {

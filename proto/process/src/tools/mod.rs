@@ -37,15 +37,16 @@ impl ToolExit {
         Self::Failed
     }
 
-    /// Returns the outcome of one of `program`'s tools, and reports any error that occurred while
-    /// writing the output. A closed pipe (`| head`) is not reported.
-    pub fn of(program: &str, done: io::Result<Self>) -> Self {
-        done.unwrap_or_else(|error| {
-            if error.kind() != io::ErrorKind::BrokenPipe {
-                eprintln!("{program}: cannot write the output: {error}");
+    /// Returns this outcome, unless the output of a tool of `program` could not be written. A closed
+    /// pipe (`| head`) is not a failure.
+    #[must_use]
+    pub fn after_output(self, program: &str, written: io::Result<()>) -> Self {
+        match written {
+            Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
+                Self::failed(program, format_args!("cannot write the output: {error}"))
             }
-            Self::Failed
-        })
+            _ => self,
+        }
     }
 }
 
