@@ -14,7 +14,7 @@ fn simulate(arguments: &[&str]) -> String {
 
 #[test]
 #[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
-fn two_hundred_seeds_show_no_harm() {
+fn two_hundred_seeds_show_no_harm_with_a_lease() {
     assert!(simulate(&["--seeds", "200", "--max-failures", "1"]).contains("200 seeds, 0 failed"));
 }
 
