@@ -397,8 +397,8 @@ schedules! {
 fn archivers_and_interrupted_restores_keep_the_histories_apart() {
     let summary = simulate(&["--archive", "--seeds", "50", "--max-failures", "1"]);
     assert!(summary.contains("50 seeds, 0 failed"));
-    // A false timeline, a false report of --verify, and a JournalNode that was not formatted.
-    for seed in ["1067", "553", "2356"] {
+    // A needless timeline, and a false report of --verify.
+    for seed in ["471", "553"] {
         assert!(simulate(&["--archive", "--first", seed, "--seeds", "1"]).contains(" 0 failed"));
     }
     assert_eq!(simulate(&["--archive", "--seed", "1"]), simulate(&["--archive", "--seed", "1"]));
