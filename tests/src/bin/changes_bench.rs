@@ -22,6 +22,9 @@ const PER_SECOND: u64 = 4000;
 /// The transactions between two rolls at that rate.
 const SEGMENT_TXNS: u64 = 120 * PER_SECOND;
 
+/// The default of `dfs.image.transfer.bandwidthPerSec` in Hadoop 3.4.
+const DEFAULT_BANDWIDTH: u64 = 50 << 20;
+
 fn main() -> Result<()> {
     let sizes: Result<Vec<u64>, _> = std::env::args().skip(1).map(|word| word.parse()).collect();
     let sizes = sizes.context("usage: scripts/bench changes [MILLIONS...]")?;
@@ -31,9 +34,16 @@ fn main() -> Result<()> {
         WorkDir::attempt("changes-bench", |root| measure_file(root, txns))?;
         WorkDir::attempt("changes-bench", |root| {
             let segments = write_log(root, txns, SEGMENT_TXNS)?;
-            [JournalNodeKind::Rust, JournalNodeKind::Java].into_iter().try_for_each(|kind| {
-                measure_cluster(&root.join(kind.to_string()), kind, &segments, txns)
-            })
+            for kind in [JournalNodeKind::Rust, JournalNodeKind::Java] {
+                println!("{} segments on three JournalNodes of the kind {kind}", segments.len());
+                let start = |bandwidth| {
+                    start(&root.join(format!("{kind}-{bandwidth}")), kind, &segments, bandwidth)
+                };
+                // With Hadoop's default bandwidth, every client would take the same time.
+                measure_cluster(&start(0)?, kind, txns)?;
+                measure_writer(&start(DEFAULT_BANDWIDTH)?)?;
+            }
+            Ok(())
         })?;
     }
     Ok(())
@@ -94,47 +104,48 @@ fn measure_file(root: &Path, txns: u64) -> Result<()> {
     time(&label, journalnode("dump --all")?.arg(&file), None).map(drop)
 }
 
-fn measure_cluster(
+fn start(
     root: &Path,
     kind: JournalNodeKind,
     segments: &[PathBuf],
-    txns: u64,
-) -> Result<()> {
+    bandwidth: u64,
+) -> Result<Cluster> {
     let builder = Cluster::builder(root).journalnodes([kind; 3]);
-    // With Hadoop's default limit of 50 MiB/s, every client would take the same time.
-    let builder = builder.set("dfs.image.transfer.bandwidthPerSec", 0);
+    let builder = builder.set("dfs.image.transfer.bandwidthPerSec", bandwidth);
     let mut cluster = builder.set("dfs.journalnode.scrub.interval", 0).build()?;
     cluster.journalnodes.iter_mut().for_each(|node| node.run_on(Jvm::AsInstalled));
     cluster.start_namenodes()?;
     ensure!(cluster.archiver()?.arg("--once").output()?.status.success());
     cluster.namenodes.iter_mut().try_for_each(NameNode::kill)?;
     cluster.journalnodes.iter_mut().try_for_each(JournalNode::kill)?;
-    let mut curl = Command::new("curl");
-    curl.args(["--silent", "--fail"]);
-    for (segment, first) in segments.iter().zip((1..).step_by(SEGMENT_TXNS as usize)) {
-        for journal in cluster.journal_dirs() {
-            fs::hard_link(
-                segment,
-                journal.current().join(segment.file_name().unwrap_or_default()),
-            )?;
+    for journal in cluster.journal_dirs() {
+        for segment in segments {
+            let name = segment.file_name().unwrap_or_default();
+            fs::hard_link(segment, journal.current().join(name))?;
         }
-        let server = cluster.journalnodes[0].http_address();
-        curl.arg(format!("http://{server}/getJournal?jid={NAMESERVICE}&segmentTxId={first}"));
     }
     cluster.start_journalnodes()?;
-    println!("{} segments on three JournalNodes of the kind {kind}", segments.len());
-    let conf_dir = cluster.namenodes[0].conf_dir();
-    let tool = |words: &str| {
-        let mut command = journalnode(words)?;
-        command.arg("--config").arg(&conf_dir);
-        anyhow::Ok(command)
-    };
+    Ok(cluster)
+}
+
+fn tool(cluster: &Cluster, words: &str) -> Result<Command> {
+    let mut command = journalnode(words)?;
+    command.arg("--config").arg(cluster.namenodes[0].conf_dir());
+    Ok(command)
+}
+
+fn measure_cluster(cluster: &Cluster, kind: JournalNodeKind, txns: u64) -> Result<()> {
+    let mut curl = Command::new("curl");
+    curl.args(["--silent", "--fail"]);
+    let server = cluster.journalnodes[0].http_address();
+    for first in (1..=txns).step_by(SEGMENT_TXNS as usize) {
+        curl.arg(format!("http://{server}/getJournal?jid={NAMESERVICE}&segmentTxId={first}"));
+    }
     let peer = Some(("curl", time("curl", &curl, None)?));
     let tail = format!("tail --from-start --count {txns}");
     for words in [&format!("changes {PATH}"), "changes --json", &tail] {
-        time(words, &tool(words)?, peer)?;
+        time(words, &tool(cluster, words)?, peer)?;
     }
-    measure_writer(&cluster.journalnodes, &tool(&format!("changes {PATH}"))?)?;
     if kind == JournalNodeKind::Rust {
         time("verify", journalnode("verify")?.arg(cluster.journal_dirs()[0].root()), None)?;
         let begun = Instant::now();
@@ -155,9 +166,11 @@ fn measure_cluster(
 
 /// Compares the latency of a write to each node in turn, with and without a search. The search runs at idle
 /// priority, because a real search uses the CPUs of another host.
-fn measure_writer(nodes: &[JournalNode], search: &Command) -> Result<()> {
-    const ROUNDS: usize = 4;
+fn measure_writer(cluster: &Cluster) -> Result<()> {
+    const ROUNDS: usize = 6;
     const TURN: Duration = Duration::from_millis(750);
+    let nodes = &cluster.journalnodes;
+    let search = tool(cluster, &format!("changes {PATH}"))?;
     let log = LongLog { txns_per_segment: 0, body_bytes: 100 };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let mut writers: Vec<_> = nodes.iter().map(|node| JournalWriter::new(node, "other")).collect();
