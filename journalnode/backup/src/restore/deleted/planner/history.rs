@@ -36,6 +36,12 @@ pub(super) enum Origin {
 /// The values of something, each with the transaction from which it holds.
 type Timeline<T> = Vec<(TxId, T)>;
 
+/// Most timelines have a single value, but the first push into a vector reserves room for four.
+fn record<T>(timeline: &mut Timeline<T>, txid: TxId, value: T) {
+    timeline.reserve_exact(usize::from(timeline.is_empty()));
+    timeline.push((txid, value));
+}
+
 fn value_at<T>(timeline: &Timeline<Option<T>>, txid: TxId) -> Option<&T> {
     let known = timeline.partition_point(|(since, _)| *since <= txid);
     timeline[..known].last()?.1.as_ref()
@@ -220,7 +226,7 @@ impl History {
             }
             Effect::Written(path, size) => {
                 let inode = self.existing_mut(path, txid);
-                inode.writes.push((txid, *size));
+                record(&mut inode.writes, txid, *size);
                 inode.reopenings.extend(size.is_none().then_some(txid));
             }
             Effect::AccessSet(path, change) => {
@@ -346,13 +352,13 @@ impl History {
 
     fn put(&mut self, id: InodeId, parent: InodeId, name: &str, txid: TxId) {
         self.set_entry(parent, name, txid, Some(id));
-        self.inodes[id.0].places.push((txid, Some((parent, name.to_owned()))));
+        record(&mut self.inodes[id.0].places, txid, Some((parent, name.to_owned())));
     }
 
     fn set_entry(&mut self, parent: InodeId, name: &str, txid: TxId, id: Option<InodeId>) {
         let timeline = self.inodes[parent.0].entries.entry(name.to_owned()).or_default();
         let previous = value_at(timeline, txid).copied();
-        timeline.push((txid, id));
+        record(timeline, txid, id);
         if let Some(previous) = previous {
             self.inodes[previous.0].places.push((txid, None));
         }
