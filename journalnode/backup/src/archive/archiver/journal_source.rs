@@ -328,3 +328,24 @@ pub(super) async fn gather<T>(
     failures.sort();
     (answers, failures)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_segment_has_the_end_that_most_finalized_copies_have() {
+        for ends in
+            [[Some(9), Some(7), Some(7)], [Some(7), Some(7), Some(9)], [None, None, Some(7)]]
+        {
+            let copy = |end: Option<i64>| SegmentCopy {
+                server: String::new(),
+                first: TxId(1),
+                last: end.map(TxId),
+            };
+            let listing = Listing { servers: Vec::new(), end: None, copies: ends.map(copy).into() };
+            let segment = listing.segments().next().unwrap();
+            assert!(segment.copies.iter().all(|copy| copy.last == Some(TxId(7))), "{ends:?}");
+        }
+    }
+}
