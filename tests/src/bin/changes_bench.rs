@@ -67,6 +67,12 @@ fn write_log(directory: &Path, txns: u64, per_segment: u64) -> Result<Vec<PathBu
     (1..=txns).step_by(per_segment as usize).map(write).collect()
 }
 
+/// Reads files into the page cache, so that the first command does not pay for the disk.
+fn warm(files: &[PathBuf]) -> Result<()> {
+    ensure!(Command::new("cksum").args(files).output()?.status.success());
+    Ok(())
+}
+
 fn journalnode(words: &str) -> Result<Command> {
     let mut command = Command::new(built_binary("journalnode")?);
     command.args(words.split(' '));
@@ -82,6 +88,7 @@ fn measure_file(root: &Path, txns: u64) -> Result<()> {
         command.args(["-p", processor, "-o", "/dev/null", "-i"]).arg(&file);
         time(&format!("hdfs oev -p {processor}"), &command, None)
     };
+    warm(std::slice::from_ref(&file))?;
     time("cksum", Command::new("cksum").arg(&file), None)?;
     let stats = Some(("oev -p stats", viewer("stats")?));
     let xml = Some(("oev", viewer("xml")?));
@@ -125,6 +132,7 @@ fn start(
         }
     }
     cluster.start_journalnodes()?;
+    warm(segments)?;
     Ok(cluster)
 }
 
