@@ -147,8 +147,8 @@ fn the_manual_says_what_zero_means_for_each_duration_flag() {
     };
     let mut flags =
         flags_in("docs/reference/commands.md", r"(--[\w-]+) \[?<(?:SECONDS|TIME|DURATION)>");
-    // This flag takes a point in time.
-    flags.remove("--to-time");
+    // These flags take a point in time.
+    flags.retain(|flag| !["--to-time", "--since", "--until"].contains(&flag.as_str()));
     assert_eq!(
         flags,
         flags_in("docs/reference/configuration.md", r"(?m)^\| `[\w -]+ (--[\w-]+) 0` \|")
