@@ -205,7 +205,7 @@ fn a_time_range_has_every_operation_that_may_belong_to_it() {
                 let may_belong = earlier <= Some(&until) && later.is_none_or(|at| *at >= since);
                 match time {
                     Some(at) => {
-                        assert_eq!(is_shown, (since..=until).contains(at), "{seed} {index}")
+                        assert_eq!(is_shown, (since..=until).contains(at), "{seed} {index}");
                     }
                     None => assert!(is_shown || !may_belong, "{seed} {index}"),
                 }
