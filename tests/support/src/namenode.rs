@@ -3,7 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a panic fails the test that uses the NameNode")]
 
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use bytes::Bytes;
 use futures_util::FutureExt;
@@ -13,6 +13,7 @@ use hadoop_ipc::server::{
 };
 use hadoop_proto::Message;
 use hadoop_proto::common::{GetServiceStatusResponseProto, HaServiceStateProto};
+use tokio::net::TcpSocket;
 use tokio::task::JoinHandle;
 
 static DESCRIPTOR: ProtocolDescriptor = ProtocolDescriptor {
@@ -54,6 +55,8 @@ pub struct FakeNameNode {
     pub metrics: Arc<RpcMetrics>,
     service: Arc<Service>,
     task: JoinHandle<()>,
+    /// Keeps the port of a killed NameNode from another test's server, which would respond.
+    reserved_port: OnceLock<TcpSocket>,
 }
 
 impl FakeNameNode {
@@ -79,7 +82,7 @@ impl FakeNameNode {
         let address = server.local_addr();
         let metrics = server.metrics();
         let task = tokio::spawn(server.serve(pending()));
-        Self { address, metrics, service, task }
+        Self { address, metrics, service, task, reserved_port: OnceLock::new() }
     }
 
     /// Sets how the NameNode responds to all later calls.
@@ -102,12 +105,20 @@ impl FakeNameNode {
         self.service.0.lock().unwrap().calls.clone()
     }
 
-    /// Simulates a crash of the NameNode, which closes its sockets. Returns the freed address.
+    /// Simulates a crash of the NameNode, which closes its sockets. Returns its address, at
+    /// which another NameNode can be started.
     pub async fn kill(&self) -> SocketAddr {
         self.task.abort();
         while !self.task.is_finished() {
             tokio::task::yield_now().await;
         }
+        let socket = TcpSocket::new_v4().unwrap();
+        socket.set_reuseaddr(true).unwrap();
+        // The call fails if a child process still has the listener, between its fork and its exec.
+        while socket.bind(self.address).is_err() {
+            tokio::task::yield_now().await;
+        }
+        self.reserved_port.get_or_init(|| socket);
         self.address
     }
 }
