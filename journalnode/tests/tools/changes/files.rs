@@ -133,7 +133,10 @@ fn bad_arguments_are_refused() {
 fn top_counts_by_each_key() {
     let log = morning();
     let groups = ["operation", "directory", "owner", "client"];
+    let tables = groups.map(|group| log.run(&["--top", group]).out).concat();
+    // `expect!` would remove an indentation that all lines share.
     expect![[r#"
+        tables:
           operations   share  operation
                    2   18.2%  create
                    2   18.2%  rename
@@ -158,7 +161,7 @@ fn top_counts_by_each_key() {
                    4   36.4%  02020202-0202-0202-0202-020202020202 DFSClient_NONMAPREDUCE_12345672_1 10.0.0.2
                    1    9.1%  01010101-0101-0101-0101-010101010101 DFSClient_NONMAPREDUCE_12345671_1 10.0.0.1
                    6   54.5%  (no client is logged)
-    "#]].assert_eq(&groups.map(|group| log.run(&["--top", group]).out).concat());
+    "#]].assert_eq(&format!("tables:\n{tables}"));
     let rows = log.json(&["--top", "owner"]).json_lines();
     assert_eq!(rows[0], json!({"count": 3, "owner": "user1"}));
     assert_eq!(rows[2], json!({"count": 7, "owner": null}));
