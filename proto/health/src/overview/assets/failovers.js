@@ -35,7 +35,7 @@ function ended(failover, scale) {
   });
   const parts = PHASES.map(([title, key], i) => known(phases[key]) && h('span', null, h('span', { class: `dot phase${i}` }), `${title} ${span(phases[key])}`));
   return h('li', null,
-    h('p', { class: 'way' }, h('span', { class: 'when' }, `${day(failover.at_ms)} ${clock(failover.at_ms)}`), ' ', way(failover), failed && [' ', trouble('failed')]),
+    h('p', { class: 'way' }, h('span', { class: 'when' }, dateTime(failover.at_ms)), ' ', way(failover), failed && [' ', trouble('failed')]),
     s('svg', { 'aria-hidden': 'true' }, bars), h('p', { class: 'total' }, span(total(failover))),
     h('p', { class: 'why' }, failover.cause ?? failover.why, failed && `; ${failed}`), h('p', { class: 'parts' }, parts));
 }

@@ -65,7 +65,7 @@ function plot(title, time, lines, show, { least, scale }) {
       s('svg', { 'aria-hidden': 'true' }, ticks.map((tick) => s('text', { x: 44, y: y(tick) + 4, 'text-anchor': 'end' }, show(tick)))),
       s('svg', {
         class: 'data', viewBox: `${left} 0 ${width} ${HEIGHT}`, preserveAspectRatio: 'none', role: 'img',
-        'aria-label': `${title} from ${time.name(0)} to ${time.name(last)}: maximum ${show(highest)}`,
+        'aria-label': `${title} from ${time.name(0)} to ${time.name(last)} UTC: maximum ${show(highest)}`,
       },
         ticks.map((tick) => s('path', { class: 'rule', d: `M${left} ${y(tick)}h${width}` })),
         lines.length === 1 && s('path', { class: 'fill', d: area(lines[0].values, y) }),
@@ -105,12 +105,12 @@ function plots(ns) {
   };
   const nodes = named(hours.nodes);
   const lines = (key) => nodes.map((node) => ({ name: node.name, values: node[key] }));
-  const slider = count > 1 && h('label', { class: 'time' }, time.isPast ? `Values at ${time.name(at)}` : 'Latest values', h('input', {
-    type: 'range', id: 'time', min: 0, max: count - 1, value: at, 'aria-label': 'Time of the displayed values', 'aria-valuetext': time.name(at),
+  const slider = count > 1 && h('label', { class: 'time' }, time.isPast ? `Values at ${time.name(at)} UTC` : 'Latest values', h('input', {
+    type: 'range', id: 'time', min: 0, max: count - 1, value: at, 'aria-label': 'Time of the displayed values', 'aria-valuetext': `${time.name(at)} UTC`,
     'data-from': hours.from_ms, 'data-step': hours.step_ms,
   }));
   const period = count > 1 ? `last ${span((count - 1) * hours.step_ms).replace(/ 0 (s|min)$/, '')}` : 'one sample so far';
-  const title = h('h2', null, 'History', small(period, time.events.length > 0 && '; a dotted vertical line marks a failover'));
+  const title = h('h2', null, 'History', small(period, '; times in UTC', time.events.length > 0 && '; a dotted vertical line marks a failover'));
   return h('section', { class: 'history' }, h('div', { class: 'title' }, title, slider), h('div', { class: 'plots' },
     plot('Journal sync latency, p99', time, lines('sync_p99_micros'), micros, { least: 1000, scale: logarithmic }),
     plot('Transactions per second', time, [{ values: hours.txns_per_second }], short, { least: 10, scale: linear }),

@@ -11,8 +11,9 @@ const orDash = (value, show) => (known(value) ? show(value) : [h('span', { class
 // The end of the year 9999, the latest time that ISO 8601 writes with four digits.
 const LAST_MS = 253402300799999;
 const iso = (ms) => new Date(Math.min(ms, LAST_MS)).toISOString();
-const clock = (ms) => iso(ms).slice(11, 19);
+const clock = (ms) => `${iso(ms).slice(11, 19)} UTC`;
 const day = (ms) => iso(ms).slice(0, 10);
+const dateTime = (ms) => `${day(ms)} ${clock(ms)}`;
 
 function span(ms) {
   if (ms < 1000) return `${Math.max(0, Math.round(ms))} ms`;
