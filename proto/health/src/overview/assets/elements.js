@@ -39,9 +39,6 @@ const hidden = (...children) => h('span', { class: 'hidden' }, children);
 const small = (...children) => h('small', null, children);
 const bold = (...children) => h('b', null, children);
 
-// Backticks in the server's text mark commands.
-const withCommands = (text) => text.split(/`([^`]+)`/).map((part, i) => (i % 2 ? h('code', null, part) : part));
-
 // Each level has a shape and a word, so that no information depends on colour alone.
 const CIRCLE = 'M8 0a8 8 0 0 1 0 16A8 8 0 0 1 8 0z';
 const MARKS = {

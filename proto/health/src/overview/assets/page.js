@@ -88,7 +88,7 @@ function draw() {
   const shown = isStale ? staleVerdict(data, current) : current;
   const placeholder = h('div');
   const main = h('main', { id: 'main', class: isStale && 'stale' }, tabs(data.nameservices, ns), placeholder,
-    unchecked([...ns?.unchecked ?? [], ...data.notes ?? []]), ns && details(data, ns));
+    pause(ns?.election?.paused), unchecked([...ns?.unchecked ?? [], ...data.notes ?? []]), ns && details(data, ns));
   placeholder.replaceWith(verdict(shown, shown.look === 'ok' && !showsFault(main)));
   const title = ns?.nameservice ?? 'HDFS';
   announce(shown, title);

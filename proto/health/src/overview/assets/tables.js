@@ -9,7 +9,7 @@ function command(step) {
 // `isAllClear` means that nothing on the page calls for action.
 function verdict({ look, headline, sentence, outage, note, steps }, isAllClear = false) {
   const advice = steps.length > 0
-    ? [h('h2', null, 'What to do'), h('ol', null, steps.map((step) => h('li', null, withCommands(step.text), step.command && command(step))))]
+    ? [h('h2', null, 'What to do'), h('ol', null, steps.map((step) => h('li', null, step.text, step.command && command(step))))]
     : isAllClear && h('h2', null, 'No problem found');
   return h('section', { class: `verdict is-${look}${advice ? '' : ' no-steps'}`, 'aria-label': 'Verdict' }, mark(look),
     h('div', null, h('h1', null, hidden(`${MARKS[look].word}: `), headline), outage && h('p', { class: 'outage' }, outage),
@@ -17,8 +17,12 @@ function verdict({ look, headline, sentence, outage, note, steps }, isAllClear =
     advice && h('div', { class: 'steps' }, advice));
 }
 
+const pause = (paused) => paused && h('section', { class: 'pause' }, h('h2', null, 'Automatic failover is paused'),
+  h('p', null, 'Paused by ', bold(paused.by), ` at ${dateTime(paused.at_ms)}.`),
+  h('p', null, paused.why ? ['Reason: ', h('span', null, paused.why)] : 'No reason was given.'));
+
 const unchecked = (items) => items.length > 0 && h('section', { class: 'unchecked' }, h('h2', null, 'Not checked'),
-  h('ul', null, items.map((item) => h('li', null, withCommands(item)))));
+  h('ul', null, items.map((item) => h('li', null, item))));
 
 // Each server is drawn as a square. The kinds differ in shape as well as in colour.
 const SQUARES = {
