@@ -36,13 +36,17 @@ function ended(failover, scale) {
   const parts = PHASES.map(([title, key], i) => known(phases[key]) && h('span', null, h('span', { class: `dot phase${i}` }), `${title} ${span(phases[key])}`));
   return h('li', null,
     h('p', { class: 'way' }, h('span', { class: 'when' }, dateTime(failover.at_ms)), ' ', way(failover), failed && [' ', trouble('failed')]),
-    s('svg', { 'aria-hidden': 'true' }, bars), h('p', { class: 'total' }, span(total(failover))),
+    s('svg', { 'aria-hidden': 'true' }, bars), h('p', { class: 'total' }, orDash(phases.total_ms, () => span(total(failover)))),
     h('p', { class: 'why' }, failover.cause ?? failover.why, failed && `; ${failed}`), h('p', { class: 'parts' }, parts));
 }
 
 function failovers(ns) {
   const latest = ns.failovers.slice(0, 6);
   const scale = Math.max(1000, ...latest.map(total));
-  return section('Failovers', latest.length ? 'each bar shows how long no NameNode was active' : 'none recorded', 'wide',
+  // The history is read together with the election.
+  const withoutEntries = ns.election ? 'none recorded' : 'unknown: the history cannot be read from ZooKeeper';
+  const about = [latest.length ? 'each bar shows how long no NameNode was active' : withoutEntries,
+    ns.namenodes.some((node) => node.controller_java) && "; Hadoop's ZKFC does not record its failovers"];
+  return section('Failovers', about, 'wide',
     h('ol', { class: 'failovers' }, latest.map((failover) => ended(failover, scale))));
 }

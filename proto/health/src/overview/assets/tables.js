@@ -61,6 +61,7 @@ const section = (title, about, type, ...children) => h('section', { class: type 
 
 // On a phone each row is a card. The roles keep it a table for screen readers.
 function table(label, heads, rows) {
+  if (!rows.length) return h('p', { class: 'dim' }, 'Not available, because no servers are known.');
   const cell = ([title, type], content, i) => (i === 0 ? h('th', { scope: 'row', role: 'rowheader' }, content)
     : h('td', { class: type, role: 'cell', 'data-label': title }, h('div', null, content)));
   return h('table', { 'aria-label': label, role: 'table' },
@@ -114,15 +115,15 @@ function namenodes(data, ns) {
     ].filter(Boolean);
     if (faults.length) return faults;
     if (!known(node.state)) return orDash(null);
-    if (!known(node.healthy)) return 'not checked';
+    if (!known(node.healthy)) return node.health_error && !node.access_denied ? ['unknown', small(node.health_error)] : 'not checked';
     return ['healthy', node.ready && small('reports that it is ready')];
   };
   const controller = (node) => orDash(node.controller_listens, (listens) => (listens
     ? ['running', known(node.controller_java) && small(node.controller_java ? "Hadoop's ZKFC" : 'zkfc-rs')]
     : node.state === 'observer' ? 'not required' : [trouble('no response', 'warning'), small(node.controller_error)]));
   const holds = (node) => {
-    if (!ns.election) return orDash(null);
-    return lock?.namenode?.split('/').pop() === node.id ? [bold('yes'), small(`for ${span(data.at_ms - lock.written_ms)}`)] : 'no';
+    if (!ns.election || (lock && !known(lock.namenode))) return orDash(null);
+    return lock?.namenode.split('/').pop() === node.id ? [bold('yes'), small(`for ${span(data.at_ms - lock.written_ms)}`)] : 'no';
   };
   const heads = [['NameNode'], ['Role'], ['Health'], ['Holds the lock'], ['Controller'], ['Can be fenced', 'wide']];
   return section('NameNodes', null, 'cards', table('NameNodes', heads, ns.namenodes.map((node) => ({
@@ -166,7 +167,8 @@ function journalnodes(data, ns) {
 function backup(data, archive) {
   if (!archive) return null;
   const error = archive.error && ['. ', trouble(archive.error, 'warning')];
-  return h('p', { class: 'dim' }, `Backup at ${archive.place}: ${span(data.at_ms - archive.at_ms)} old, up to transaction ${archive.last_txid ?? 0}`, error);
+  return h('p', { class: 'dim' }, `Backup at ${archive.place}: ${span(data.at_ms - archive.at_ms)} old`,
+    known(archive.last_txid) && `, up to transaction ${archive.last_txid}`, error);
 }
 
 function zookeeper(data) {
