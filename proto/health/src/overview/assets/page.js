@@ -31,11 +31,14 @@ const NO_NAMESERVICE = {
   look: 'unknown', headline: 'There are no nameservices to check.', sentence: 'The configuration lists only Routers or remote clusters.', steps: [],
 };
 
+// An older server does not send `writes`, and sends `since_ms` only for an outage.
+const isOutage = (ns) => (ns.verdict.writes ?? 'impossible') === 'impossible';
+
 // `since_ms` is the earliest time at which the outage is known to have existed, so the duration is a lower bound.
 function outage(ns, duration) {
-  if (duration < 1000) return 'This outage has just been detected.';
-  const servesReads = ns.namenodes.some((node) => node.state === 'active' && node.safe_mode && !known(node.stalled_ms));
-  return [servesReads ? 'HDFS has been rejecting writes for ' : 'HDFS has been down for ', bold(`${atLeast(duration)}.`)];
+  const active = ns.namenodes.find((node) => node.state === 'active' && !known(node.stalled_ms));
+  const condition = !active ? 'down' : active.safe_mode ? 'rejecting writes' : 'unable to write';
+  return [isOutage(ns) ? `HDFS has been ${condition} for ` : 'This problem has lasted for ', bold(`${atLeast(duration)}.`)];
 }
 
 function currentVerdict(data, ns) {
@@ -43,8 +46,12 @@ function currentVerdict(data, ns) {
   const current = { ...ns.verdict, look: lookOf(ns) };
   const { since_ms: since } = current;
   if (!known(since)) return current;
-  const date = day(since) === day(data.at_ms) ? '' : `${day(since)} `;
-  return { ...current, outage: outage(ns, data.at_ms - since), note: `The outage began at ${date}${clock(since)} or earlier.` };
+  const subject = isOutage(ns) ? 'outage' : 'problem';
+  const duration = data.at_ms - since;
+  return {
+    ...current, outage: duration < 1000 ? `This ${subject} has just been detected.` : outage(ns, duration),
+    note: `The ${subject} began at ${day(since) === day(data.at_ms) ? clock(since) : dateTime(since)} or earlier.`,
+  };
 }
 
 const staleVerdict = (data, last) => ({
@@ -66,7 +73,7 @@ function announce({ look, headline, sentence }, nameservice) {
   if (byId('icon').href !== icon(look)) byId('icon').href = icon(look);
 }
 
-const details = (data, ns) => [margins(ns.verdict.margins), silent(data), h('div', { class: 'grid' },
+const details = (data, ns) => [margins(ns.verdict), silent(data), h('div', { class: 'grid' },
   ns.failover && ongoing(data, ns), namenodes(data, ns), journalnodes(data, ns), zookeeper(data), plots(ns), failovers(ns))];
 
 // A failed failover in the history is not a current fault.

@@ -46,13 +46,18 @@ function gauge({ spare, total, working, silent, needed }) {
 const legend = () => h('p', { class: 'legend' }, h('span', null, 'Each square is one server:'),
   Object.entries(SQUARES).map(([kind, { meaning }]) => h('span', null, square(kind), meaning)));
 
-function margin(title, about) {
-  const look = !known(about.spare) ? 'unknown' : about.spare < 0 ? 'trouble' : 'warning';
+function margin(title, about, unknownLook = 'unknown') {
+  const look = !known(about.spare) ? unknownLook : about.spare < 0 ? 'trouble' : 'warning';
   return h('div', null, h('h2', null, title), gauge(about),
     h('p', { class: 'spare' }, about.spare > 0 ? bold(about.summary) : trouble(about.summary, look)), h('p', { class: 'dim' }, about.detail));
 }
-const margins = ({ namenodes, journalnodes, zookeeper }) => h('section', { class: 'margins', 'aria-label': 'Failure tolerance' },
-  margin('NameNodes', namenodes), margin('JournalNodes', journalnodes), margin('ZooKeeper', zookeeper), legend());
+
+function margins({ level, margins: { namenodes, journalnodes, zookeeper } }) {
+  // If too few JournalNodes respond, the quorum is unknown from this host, but it may well be lost.
+  const mayLackQuorum = level === 'trouble' && journalnodes.working < journalnodes.needed && journalnodes.silent > 0;
+  return h('section', { class: 'margins', 'aria-label': 'Failure tolerance' }, margin('NameNodes', namenodes),
+    margin('JournalNodes', journalnodes, mayLackQuorum ? 'trouble' : 'unknown'), margin('ZooKeeper', zookeeper), legend());
+}
 
 const silent = (data) => data.silent.length > 0 && h('ul', { class: 'silence' }, data.silent.map((source) => h('li', null,
   trouble(`No response from ${source.source}`, 'unknown'), ` for ${span(data.at_ms - source.since_ms)}: ${source.error}.`)));
@@ -109,7 +114,7 @@ function namenodes(data, ns) {
     const stall = ns.verdict.level === 'trouble' ? ['stalled', 'trouble'] : ['slow or stalled', 'warning'];
     const faults = [
       known(node.stalled_ms) && fault(...stall, `for ${atLeast(node.stalled_ms)}`),
-      node.safe_mode && (isActive ? fault('in safe mode', 'trouble', 'writes are rejected') : fault('in safe mode', 'warning')),
+      node.safe_mode && (isActive ? fault('in safe mode', 'trouble', isOutage(ns) && 'writes are rejected') : fault('in safe mode', 'warning')),
       known(node.state) && node.healthy === false && fault('unhealthy', 'warning', node.health_error),
       known(node.state) && node.healthy && node.ready === false && fault('not ready', 'warning', node.not_ready_reason),
     ].filter(Boolean);
@@ -119,7 +124,7 @@ function namenodes(data, ns) {
     return ['healthy', node.ready && small('reports that it is ready')];
   };
   const controller = (node) => orDash(node.controller_listens, (listens) => (listens
-    ? ['running', known(node.controller_java) && small(node.controller_java ? "Hadoop's ZKFC" : 'zkfc-rs')]
+    ? ['running', known(node.controller_java) && small(node.controller_java ? "Hadoop's ZKFC" : ['zkfc-rs', node.controller_version && ` ${brief(node.controller_version)}`])]
     : node.state === 'observer' ? 'not required' : [trouble('no response', 'warning'), small(node.controller_error)]));
   const holds = (node) => {
     if (!ns.election || (lock && !known(lock.namenode))) return orDash(null);
