@@ -54,14 +54,26 @@ function currentVerdict(data, ns) {
   };
 }
 
-const staleVerdict = (data, last) => ({
+// Returns why the data cannot be taken as current, or null if it can.
+function staleReason(age) {
+  if (state.isPaused) return 'Refreshing is stopped. Press "Resume refreshing" to see the current state.';
+  if (age <= DATA_TTL_MS) return null;
+  if (document.hidden) return 'The page is not refreshed while it is in the background.';
+  return state.error ? `Reason: ${state.error}.` : 'The page is waiting for a response.';
+}
+
+// An operator may stop the refresh in order to read the steps, so a stopped page keeps them.
+const staleVerdict = (data, last, note) => ({
   look: 'unknown', headline: `No update from ${brief(data.by)} since ${clock(data.at_ms)}.`,
-  sentence: `Last known state: ${last.headline} ${last.sentence}`, note: `Reason: ${state.error}.`, steps: [elsewhere],
+  sentence: `Last known state: ${last.headline} ${last.sentence}`, note, steps: state.error && !state.isPaused ? [elsewhere] : last.steps,
 });
 
-function tabs(nameservices, chosen) {
-  const tab = (ns) => h('li', null, h('a', { href: `#${encodeURIComponent(ns.nameservice)}`, 'aria-current': ns === chosen && 'true' },
-    mark(lookOf(ns)), hidden(`${MARKS[lookOf(ns)].word}: `), bold(brief(ns.nameservice)), ' ', dim(ns.verdict.headline)));
+function tabs(nameservices, chosen, isStale) {
+  const tab = (ns) => {
+    const look = isStale ? 'unknown' : lookOf(ns);
+    return h('li', null, h('a', { href: `#${encodeURIComponent(ns.nameservice)}`, 'aria-current': ns === chosen && 'true' },
+      mark(look), hidden(`${MARKS[look].word}: `), bold(brief(ns.nameservice)), ' ', dim(isStale && 'Last known: ', ns.verdict.headline)));
+  };
   return nameservices.length > 1 && h('nav', { 'aria-label': 'Nameservices' }, h('ul', null, nameservices.map(tab)));
 }
 
@@ -79,28 +91,33 @@ const details = (data, ns) => [margins(ns.verdict), silent(data), h('div', { cla
 // A failed failover in the history is not a current fault.
 const showsFault = (element) => element.querySelector('.mark:is(.warning, .trouble, .busy):not(.failovers *)') !== null;
 
+function drawWithoutData(headline, sentence) {
+  const nothing = { look: 'unknown', headline, sentence, steps: [elsewhere] };
+  announce(nothing, 'HDFS');
+  byId('news').textContent = '';
+  morph(byId('main'), h('main', { id: 'main' }, verdict(nothing)));
+}
+
 function draw() {
   const { data } = state;
   if (!data) {
-    if (!state.error) return;
-    const nothing = { look: 'unknown', headline: 'No status is available yet.', sentence: `This page cannot load its data: ${state.error}.`, steps: [elsewhere] };
-    announce(nothing, 'HDFS');
-    morph(byId('main'), h('main', { id: 'main' }, verdict(nothing)));
+    if (state.error) drawWithoutData('No status is available yet.', `This page cannot load its data: ${state.error}.`);
     return;
   }
   const age = performance.now() - state.got;
-  const isStale = !state.isPaused && state.error !== null && age > DATA_TTL_MS;
+  const reason = staleReason(age);
+  const isStale = reason !== null;
   const ns = data.nameservices.length > 0 ? choose(data.nameservices) : null;
   const current = currentVerdict(data, ns);
-  const shown = isStale ? staleVerdict(data, current) : current;
+  const shown = isStale ? staleVerdict(data, current, reason) : current;
   const placeholder = h('div');
-  const main = h('main', { id: 'main', class: isStale && 'stale' }, tabs(data.nameservices, ns), placeholder,
+  const main = h('main', { id: 'main', class: isStale && 'stale' }, tabs(data.nameservices, ns, isStale), placeholder,
     pause(ns?.election?.paused), unchecked([...ns?.unchecked ?? [], ...data.notes ?? []]), ns && details(data, ns));
   placeholder.replaceWith(verdict(shown, shown.look === 'ok' && !showsFault(main)));
   const title = ns?.nameservice ?? 'HDFS';
   announce(shown, title);
   morph(byId('name'), h('b', { id: 'name' }, brief(title)));
-  const news = state.isPaused ? `Not refreshed since ${clock(data.at_ms)}` : `${isStale ? 'Last updated' : 'Updated'} ${Math.round(age / 1000)} s ago`;
+  const news = isStale ? `Last updated ${ago(Math.max(age, 1000))}` : `Updated ${Math.round(age / 1000)} s ago`;
   morph(byId('news'), h('p', { id: 'news' }, news, h('span', { class: 'by' }, ` by ${brief(host(data.by))}`)));
   morph(byId('main'), main);
 }
@@ -110,8 +127,8 @@ function render() {
     draw();
   } catch (error) {
     // A newer server may send data that this page does not understand.
-    byId('news').textContent = `This page cannot display the server's data (${error.message}). Reload the page.`;
-    throw error;
+    drawWithoutData('No status is available.', `This page cannot display the server's data (${error.message}). Reload the page.`);
+    console.error(error);
   }
 }
 
@@ -131,6 +148,8 @@ async function load() {
 let next = 0;
 async function turn() {
   clearTimeout(next);
+  // The data may have expired, and the request may take seconds.
+  render();
   if (!state.isPaused && !document.hidden) await load();
   render();
   clearTimeout(next);
@@ -146,7 +165,7 @@ function copy(button) {
 
 byId('pause').addEventListener('click', ({ target }) => {
   state.isPaused = !state.isPaused;
-  target.setAttribute('aria-pressed', state.isPaused);
+  target.textContent = state.isPaused ? 'Resume refreshing' : 'Stop refreshing';
   turn();
 });
 addEventListener('click', ({ target }) => {
