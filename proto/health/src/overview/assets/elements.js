@@ -13,12 +13,11 @@ const h = (tag, attributes, ...children) => build(document.createElement(tag), a
 const s = (tag, attributes, ...children) =>
   build(document.createElementNS('http://www.w3.org/2000/svg', tag), attributes, children);
 
+// Identifies a node among its siblings: by its `data-key` if it has one, and otherwise by its first class.
+const identity = (node) => `${node.nodeName} ${node.dataset?.key ?? node.classList?.[0]}`;
+
 // Changes only what differs, so that a refresh does not disturb selections, the focus or screen readers.
 function morph(old, next) {
-  if (old.nodeName !== next.nodeName) {
-    old.replaceWith(next);
-    return;
-  }
   if (old.nodeType === Node.TEXT_NODE) {
     if (old.data !== next.data) old.data = next.data;
     return;
@@ -28,10 +27,16 @@ function morph(old, next) {
     if (old.getAttribute(name) !== value) old.setAttribute(name, value);
   }
   if (old.nodeName === 'INPUT' && old.value !== next.value) old.value = next.value;
-  const before = [...old.childNodes];
-  const after = [...next.childNodes];
-  after.forEach((child, i) => (before[i] ? morph(before[i], child) : old.append(child)));
-  before.slice(after.length).forEach((child) => child.remove());
+  const unmatched = [...old.childNodes];
+  const children = [...next.childNodes].map((child) => {
+    const at = unmatched.findIndex((candidate) => identity(candidate) === identity(child));
+    if (at < 0) return child;
+    const [kept] = unmatched.splice(at, 1);
+    morph(kept, child);
+    return kept;
+  });
+  unmatched.forEach((child) => child.remove());
+  children.forEach((child, i) => old.childNodes[i] === child || old.insertBefore(child, old.childNodes[i] ?? null));
 }
 
 const dim = (...children) => h('span', { class: 'dim' }, children);

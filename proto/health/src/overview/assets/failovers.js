@@ -17,7 +17,7 @@ function ongoing(data, ns) {
     const took = known(failover.phases[key]) ? span(failover.phases[key]) : isNow ? `for ${span(Math.max(0, age - before))}` : dim(i < at ? 'done' : 'pending');
     return h('li', { class: isNow ? 'now' : i < at && 'done', 'aria-current': isNow && 'step' }, bold(title), ' ', took);
   };
-  return section(way(failover), `${failover.cause ?? failover.why}, ${span(age)} ago`, failover.reason ? 'wide stuck' : 'wide',
+  return section(way(failover), `${failover.cause ?? failover.why}, ${span(age)} ago`, failover.reason ? 'ongoing stuck' : 'ongoing',
     h('ol', { class: 'phases' }, PHASES.map(phase)),
     failover.reason && h('p', { class: 'dim' }, `${known(failover.attempts) ? `${failover.attempts} attempt${failover.attempts === 1 ? '' : 's'}` : 'Attempts'} failed. Last error: ${failover.reason}`));
 }

@@ -71,7 +71,7 @@ const staleVerdict = (data, last, note) => ({
 function tabs(nameservices, chosen, isStale) {
   const tab = (ns) => {
     const look = isStale ? 'unknown' : lookOf(ns);
-    return h('li', null, h('a', { href: `#${encodeURIComponent(ns.nameservice)}`, 'aria-current': ns === chosen && 'true' },
+    return h('li', { 'data-key': ns.nameservice }, h('a', { href: `#${encodeURIComponent(ns.nameservice)}`, 'aria-current': ns === chosen && 'true' },
       mark(look), hidden(`${MARKS[look].word}: `), bold(brief(ns.nameservice)), ' ', dim(isStale && 'Last known: ', ns.verdict.headline)));
   };
   return nameservices.length > 1 && h('nav', { 'aria-label': 'Nameservices' }, h('ul', null, nameservices.map(tab)));
@@ -123,6 +123,7 @@ function draw() {
 }
 
 function render() {
+  const focused = document.activeElement;
   try {
     draw();
   } catch (error) {
@@ -130,6 +131,8 @@ function render() {
     drawWithoutData('No status is available.', `This page cannot display the server's data (${error.message}). Reload the page.`);
     console.error(error);
   }
+  // An element loses the focus when it is moved or removed.
+  if (document.activeElement !== focused) (focused.isConnected ? focused : document.querySelector('.verdict')).focus({ preventScroll: true });
 }
 
 async function load() {

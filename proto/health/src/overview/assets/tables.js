@@ -6,12 +6,15 @@ function command(step) {
     h('button', { type: 'button', 'data-copy': step.command }, state.copied === step.command ? 'Copied' : 'Copy', hidden(` ${step.command}`)));
 }
 
+// The text of a step may contain a duration, so the command identifies the step across refreshes.
+const stepKey = (step) => `${step.host} ${step.command}`;
+
 // `isAllClear` means that nothing on the page calls for action.
 function verdict({ look, headline, sentence, outage, note, steps }, isAllClear = false) {
   const advice = steps.length > 0
-    ? [h('h2', null, 'What to do'), h('ol', null, steps.map((step) => h('li', null, step.text, step.command && command(step))))]
+    ? [h('h2', null, 'What to do'), h('ol', null, steps.map((step) => h('li', { 'data-key': stepKey(step) }, step.text, step.command && command(step))))]
     : isAllClear && h('h2', null, 'No problem found');
-  return h('section', { class: `verdict is-${look}${advice ? '' : ' no-steps'}`, 'aria-label': 'Verdict' }, mark(look),
+  return h('section', { class: `verdict is-${look}${advice ? '' : ' no-steps'}`, 'aria-label': 'Verdict', tabindex: -1 }, mark(look),
     h('div', null, h('h1', null, hidden(`${MARKS[look].word}: `), headline), outage && h('p', { class: 'outage' }, outage),
       h('p', { class: 'sentence' }, sentence), note && h('p', { class: 'note' }, note)),
     advice && h('div', { class: 'steps' }, advice));
