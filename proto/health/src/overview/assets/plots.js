@@ -42,7 +42,7 @@ const dots = (values, y, hasFewSamples) => runs(values).filter((run) => hasFewSa
 // Labels up to four samples with their times.
 function timeAxis(time) {
   const last = time.count - 1;
-  const label = (i, share, anchor) => s('text', { x: `${share * 100}%`, y: 15, 'text-anchor': anchor }, time.name(i));
+  const label = (i, share, anchor) => s('text', { x: `${share * 100}%`, y: '85%', 'text-anchor': anchor }, time.name(i));
   const indexes = [...new Set([0, 1, 2, 3].map((third) => Math.round((last * third) / 3)))];
   return s('svg', { class: 'times', 'aria-hidden': 'true' }, last === 0 ? label(0, 0.5, 'middle')
     : indexes.map((i) => label(i, i / last, { 0: 'start', [last]: 'end' }[i] ?? 'middle')));
@@ -62,7 +62,7 @@ function plot(title, time, lines, show, { least, scale }) {
   return h('figure', null,
     h('figcaption', null, h('h3', null, title), h('div', { class: 'key' }, lines.map(key))),
     h('div', { class: 'area' },
-      s('svg', { 'aria-hidden': 'true' }, ticks.map((tick) => s('text', { x: 44, y: y(tick) + 4, 'text-anchor': 'end' }, show(tick)))),
+      s('svg', { 'aria-hidden': 'true' }, ticks.map((tick) => s('text', { x: '85%', y: `${((y(tick) + 4) / HEIGHT) * 100}%`, 'text-anchor': 'end' }, show(tick)))),
       s('svg', {
         class: 'data', viewBox: `${left} 0 ${width} ${HEIGHT}`, preserveAspectRatio: 'none', role: 'img',
         'aria-label': `${title} from ${time.name(0)} to ${time.name(last)} UTC: maximum ${show(highest)}`,
