@@ -1,62 +1,79 @@
 'use strict';
 
-const REFRESH_MS = 5000;
+const REFRESH_INTERVAL_MS = 5000;
+const REQUEST_TIMEOUT_MS = 5000;
+// The alert JournalNodeDiskStalled has the same threshold.
+const STALL_THRESHOLD_MS = 5000;
 const INFO = 'Hadoop:service=JournalNode,name=JournalNodeInfo';
 const JOURNALS = 'Hadoop:service=JournalNode,name=Journal-*';
+const UNKNOWN = 'unknown';
 
 const byId = (id) => document.getElementById(id);
-const time = (ms) => (ms > 0 ? new Date(ms).toLocaleString() : 'never');
+const time = (ms) => `${new Date(ms).toISOString().slice(0, 19).replace('T', ' ')} UTC`;
+// A bean has -1 for an unknown number.
+const number = (value) => (value >= 0 ? value : UNKNOWN);
+const segments = (count, kind) => count > 0 && `${count} ${kind} segment${count === 1 ? '' : 's'}`;
 
 async function beans(pattern) {
-  const answer = await fetch('/jmx?qry=' + encodeURIComponent(pattern));
-  if (!answer.ok) throw new Error('HTTP status ' + answer.status);
-  return (await answer.json()).beans;
+  const response = await fetch('/jmx?qry=' + encodeURIComponent(pattern), { signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
+  if (!response.ok) throw new Error('the JournalNode responded with HTTP status ' + response.status);
+  return (await response.json()).beans;
 }
 
-function cell(row, text, isNumber) {
-  const cell = row.insertCell();
-  cell.textContent = text;
-  if (isNumber) cell.className = 'number';
-}
-
-function stateOf(bean) {
+function faultOf(bean) {
   if (bean.OutOfService) return 'out of service';
-  if (bean.FailedSegments === 1) return '1 failed segment';
-  if (bean.FailedSegments > 0) return bean.FailedSegments + ' failed segments';
-  return bean.LastPromisedEpoch < 0 ? 'not formatted' : 'in service';
+  if (bean.StalledMillis > STALL_THRESHOLD_MS) return `disk stalled for ${Math.floor(bean.StalledMillis / 1000)} s`;
+  if (bean.FreeSpaceBytes >= 0 && bean.FreeSpaceBytes < bean.FreeSpaceReserveBytes) return 'disk full';
+  return segments(bean.FailedSegments, 'failed') || segments(bean.DamagedSegments, 'damaged');
 }
 
-function showJournal(table, bean) {
-  const row = table.insertRow();
-  cell(row, bean.modelerType.replace(/^Journal-/, ''));
-  cell(row, bean.LastWrittenTxId, true);
-  cell(row, bean.CurrentLagTxns, true);
-  cell(row, time(bean.LastJournalTimestamp));
-  cell(row, bean.LastPromisedEpoch, true);
-  cell(row, bean.LastWriterEpoch, true);
-  cell(row, stateOf(bean));
-  if (bean.OutOfService || bean.FailedSegments > 0) row.className = 'trouble';
+// A journal has no bean until the first request for it loads it.
+function showJournal(id, bean) {
+  const fault = bean && faultOf(bean);
+  const state = !bean ? 'not loaded yet' : fault || (bean.LastPromisedEpoch < 0 ? 'not formatted' : 'in service');
+  const written = !bean ? UNKNOWN : bean.LastJournalTimestamp > 0 ? time(bean.LastJournalTimestamp) : 'not since startup';
+  const values = [id, state, number(bean?.LastWrittenTxId), number(bean?.CurrentLagTxns), written,
+    number(bean?.LastPromisedEpoch), number(bean?.LastWriterEpoch)];
+  const row = byId('journals').insertRow();
+  if (fault) row.className = 'trouble';
+  document.querySelectorAll('thead th').forEach((head, i) => {
+    Object.assign(row.insertCell(), { textContent: values[i], className: head.className }).dataset.label = head.textContent;
+  });
 }
 
-function showNode(info) {
+function showNode(info, journals) {
   byId('host').textContent = info.HostAndPort;
   byId('version').textContent = info.Version;
   byId('started').textContent = time(info.JNStartedTimeInMillis);
-  byId('clusters').textContent = info.ClusterIds.join(', ');
+  byId('clusters').textContent = info.ClusterIds.join(', ') || UNKNOWN;
+  const loaded = new Map(journals.map((bean) => [bean.modelerType.replace(/^Journal-/, ''), bean]));
+  const ids = new Set([...loaded.keys(), ...Object.keys(JSON.parse(info.JournalsStatus))]);
+  byId('journals').replaceChildren();
+  ids.forEach((id) => showJournal(id, loaded.get(id)));
+  byId('updated').textContent = time(Date.now());
+}
+
+// `reason` is null if the last refresh succeeded. Otherwise, the last values stay, but no journal keeps its state.
+function showFailure(reason) {
+  const text = reason ? `Cannot refresh: ${reason}. The values below are out of date.` : '';
+  // A screen reader repeats the text whenever it is set, even if it has not changed.
+  if (byId('state').textContent !== text) byId('state').textContent = text;
+  document.title = reason ? 'No update: JournalNode' : 'JournalNode';
+  document.body.className = reason ? 'stale' : '';
+  if (reason) document.querySelectorAll('[data-label="State"]').forEach((cell) => { cell.textContent = UNKNOWN; });
 }
 
 async function refresh() {
   try {
-    const [infos, journals] = await Promise.all([beans(INFO), beans(JOURNALS)]);
-    infos.forEach(showNode);
-    const table = byId('journals');
-    table.replaceChildren();
-    journals.forEach((bean) => showJournal(table, bean));
-    byId('state').textContent = 'As of ' + new Date().toLocaleTimeString();
+    const [[info], journals] = await Promise.all([beans(INFO), beans(JOURNALS)]);
+    if (!info) throw new Error('the JournalNode sent no data');
+    showNode(info, journals);
+    showFailure(null);
   } catch (error) {
-    byId('state').textContent = 'Cannot refresh: ' + error.message;
+    const reasons = { TimeoutError: `the JournalNode did not respond within ${REQUEST_TIMEOUT_MS / 1000} s`, TypeError: 'the JournalNode is not responding' };
+    showFailure(reasons[error.name] ?? error.message);
   }
-  setTimeout(refresh, REFRESH_MS);
+  setTimeout(refresh, REFRESH_INTERVAL_MS);
 }
 
 refresh();
