@@ -10,6 +10,11 @@ const cell = (table, row, column) => `table[aria-label="${table}"] tbody tr:nth-
 const fenced = (row) => cell('NameNodes', row, 'Can be fenced');
 const health = (row) => cell('NameNodes', row, 'Health');
 const journalState = (row) => cell('JournalNodes', row, 'State');
+const controller = (row) => cell('NameNodes', row, 'Controller');
+const holdsLock = (row) => cell('NameNodes', row, 'Holds the lock');
+const tile = (column) => `.margins > div:nth-child(${column})`;
+const FAILOVERS = 'section:has(> .failovers)';
+const LONG_REASON = `Run \`rm -rf\` <b>later</b>. ${'new disks '.repeat(30)}`.padEnd(496, 'W') + ' end';
 const NO_PROBLEM_FOUND = 'h2:text-is("No problem found")';
 const ROUTERS = 'Nameservice fed is not checked because its servers are Routers, not NameNodes. List only this cluster\'s own nameservices in dfs.internal.nameservices.';
 
@@ -38,14 +43,15 @@ export const VARIANTS = {
   },
   outage: {
     base: 'no-active',
-    patch(ns, data) { ns.verdict.since_ms = data.at_ms - 51_900; },
+    // An older server does not send `writes`.
+    patch(ns, data) { Object.assign(ns.verdict, { writes: undefined, since_ms: data.at_ms - 51_900 }); },
     texts: { '.is-trouble .outage': [/^HDFS has been down for at least 51 s\.$/] },
     counts: { [NO_PROBLEM_FOUND]: 0 },
   },
   'safe-mode': {
     patch(ns, data) {
       Object.assign(ns.verdict, {
-        level: 'trouble', headline: 'nn1 is active, but in safe mode.', sentence: 'Writes are being rejected. It was turned on manually.', since_ms: data.at_ms - 252_000,
+        level: 'trouble', writes: 'impossible', headline: 'nn1 is active, but in safe mode.', sentence: 'Writes are being rejected. It was turned on manually.', since_ms: data.at_ms - 252_000,
         steps: [{ text: 'Check with `hdfs dfsadmin -safemode get`, then leave safe mode:', command: 'hdfs dfsadmin -safemode leave', host: null }],
       });
       Object.assign(ns.namenodes[0], { safe_mode: true, stalled_ms: null });
@@ -53,13 +59,13 @@ export const VARIANTS = {
     },
     texts: {
       '.is-trouble .outage': [/^HDFS has been rejecting writes for at least 4 min 12 s\.$/],
-      '.steps li > code': [/^hdfs dfsadmin -safemode get$/],
+      '.steps li': [/^Check with `hdfs dfsadmin -safemode get`, then/],
       [health(1)]: [/^\s*in safe mode\s+writes are rejected$/], [health(2)]: [/^healthy/],
     },
   },
   'stalled-without-steps': {
     patch(ns, data) {
-      Object.assign(ns.verdict, { level: 'trouble', headline: 'nn1 is active, but has stalled.', sentence: 'A request for the status of the root directory has received no reply.', since_ms: data.at_ms - 34_000 });
+      Object.assign(ns.verdict, { level: 'trouble', writes: 'impossible', headline: 'nn1 is active, but has stalled.', sentence: 'A request for the status of the root directory has received no reply.', since_ms: data.at_ms - 34_000 });
       Object.assign(ns.namenodes[0], { safe_mode: null, stalled_ms: 34_000 });
     },
     texts: { '.is-trouble .outage': [/^HDFS has been down for at least 34 s\.$/], [health(1)]: [/^\s*stalled\s+for at least 34 s$/] },
@@ -87,7 +93,7 @@ export const VARIANTS = {
       for (const node of ns.namenodes) Object.assign(node, { healthy: null, ready: null, controller_java: true, fencing: [] });
     },
     texts: {
-      '.unchecked': [/^Not checked/, /Only the HDFS superuser/, /servers are Routers/], '.unchecked code': [/^zkfc-rs check-fence$/],
+      '.unchecked': [/^Not checked/, /Only the HDFS superuser/, /servers are Routers/, /run `zkfc-rs check-fence` on/],
       [fenced(1)]: [/^not tested\s+Hadoop's ZKFC does not test fencing$/], [health(1)]: [/^not checked$/],
     },
     counts: { '.is-ok': 1, '.unchecked li': 3, 'table .mark': 0, '.history': 0 },
@@ -102,7 +108,7 @@ export const VARIANTS = {
     },
     texts: {
       [cell('NameNodes', 2, 'Role')]: [/^\s*access denied/], [journalState(1)]: [/^\s*access denied/], [journalState(2)]: [/^\s*no response/],
-      '.unchecked li': [/^<img src=x> <img src=x> and an unmatched ` backtick$/],
+      '.unchecked li': [/^<img src=x> `<img src=x>` and an unmatched ` backtick$/],
     },
     counts: { 'main img': 0 },
   },
@@ -131,6 +137,73 @@ export const VARIANTS = {
       [fenced(2)]: [/^\s*not confirmed by nn1\s+the controller for nn1 is not responding/],
     },
   },
+  'unreadable-election': {
+    patch(ns) { Object.assign(ns, { election: null, failovers: [] }); },
+    texts: { [FAILOVERS]: [/^Failovers\s*unknown: the history cannot be read from ZooKeeper$/], [holdsLock(1)]: [/unknown/] },
+  },
+  'no-failovers': {
+    patch(ns) { ns.failovers = []; },
+    texts: { [FAILOVERS]: [/^Failovers\s*none recorded$/] },
+    counts: { '.pause': 0 },
+  },
+  'unknown-values': {
+    patch(ns, data) {
+      ns.election.lock.namenode = null;
+      ns.failovers = [{ ...ns.failovers[0], phases: {} }];
+      ns.journal.archive = { at_ms: data.at_ms - 3000, last_txid: null, place: '/backup', error: null };
+      ns.journal.nodes = [];
+      data.zookeeper.servers = [];
+      Object.assign(ns.namenodes[0], { healthy: null, health_error: 'no response within 5 s' });
+      ns.namenodes[1].controller_java = true;
+    },
+    texts: {
+      [holdsLock(1)]: [/unknown/], [holdsLock(2)]: [/unknown/], '.failovers .total': [/unknown/], [health(1)]: [/^\s*unknown\s+no response within 5 s$/],
+      '.two': [/no servers are known/, /Backup at \/backup: 3 s old$/], '.one': [/no servers are known/],
+      [FAILOVERS]: [/Hadoop's ZKFC does not record its failovers/],
+    },
+  },
+  'long-pause-reason': {
+    base: 'paused',
+    patch(ns) {
+      Object.assign(ns.election.paused, { why: LONG_REASON, at_ms: Date.UTC(2026, 10, 25, 2, 27, 7) });
+      ns.verdict.steps[0].text = 'Text with `backticks` stays text.';
+    },
+    texts: { '.verdict + .pause': [/ann@nn01/, /2026-11-25 02:27:07 UTC/], '.steps li': [/^Text with `backticks` stays text\./] },
+    counts: { 'main code:not(.command > *)': 0 },
+    async verify(page, check) {
+      check((await page.locator('main').innerText()).includes(LONG_REASON), 'the reason is not shown whole');
+    },
+  },
+  'pause-without-reason': {
+    base: 'killed-under-a-pause',
+    patch(ns) { ns.election.paused.why = ''; },
+    texts: { '.pause': [/No reason was given\.$/] },
+  },
+  'writes-unknown': {
+    base: 'no-active',
+    patch(ns, data) {
+      Object.assign(ns.verdict, { level: 'trouble', writes: 'unknown', since_ms: data.at_ms - 51_900 });
+      Object.assign(ns.verdict.margins.journalnodes, { spare: null, working: 1, silent: 2, needed: 2, summary: 'Unknown from this host' });
+      Object.assign(ns.verdict.margins.zookeeper, { spare: null, working: 1, silent: 2, needed: 2, summary: 'Unknown' });
+    },
+    texts: { '.outage': [/^This problem has lasted for at least 51 s\.$/], '.note': [/^The problem began at \d\d:\d\d:\d\d UTC or earlier\.$/] },
+    counts: { [`${tile(2)} .mark.trouble`]: 1, [`${tile(3)} .mark.unknown`]: 1 },
+  },
+  'writes-impossible': {
+    patch(ns, data) { Object.assign(ns.verdict, { level: 'trouble', writes: 'impossible', since_ms: data.at_ms - 51_900 }); },
+    texts: { '.outage': [/^HDFS has been unable to write for at least 51 s\.$/], '.note': [/^The outage began at/] },
+  },
+  'unchecked-journalnodes': {
+    patch(ns) { Object.assign(ns.verdict.margins.journalnodes, { spare: null, working: 0, silent: 3, summary: 'Unknown' }); },
+    counts: { [`${tile(2)} .mark.unknown`]: 1 },
+  },
+  'controller-version': {
+    patch({ namenodes }) {
+      namenodes[0].controller_version = '0.2.0';
+      namenodes[1].controller_version = null;
+    },
+    texts: { [controller(1)]: [/^running\s+zkfc-rs 0\.2\.0$/], [controller(2)]: [/^running\s+zkfc-rs$/] },
+  },
   'no-samples': {
     patch(ns) { keepSamples(ns, 0); },
     texts: { '.history': [/no samples yet/] },
@@ -149,7 +222,7 @@ export const VARIANTS = {
       keepSamples(ns, 3);
       for (const node of ns.hours.nodes) node.sync_p99_micros.fill(null);
     },
-    texts: { '.history h2': [/last 4 min$/], 'figure:nth-child(1)': [/No samples in this period/] },
+    texts: { '.history h2': [/last 4 min; times in UTC$/], 'figure:nth-child(1)': [/No samples in this period/] },
     counts: { 'figure:nth-child(2) .times text': 3 },
     async verify(page, check) {
       check((await extent(page)) === '0,1', 'the samples do not span the chart');
