@@ -1,7 +1,7 @@
 //! Serves the overview page on loopback with states from files, as a daemon would with its own:
 //!
 //! ```text
-//! cargo run --package hadoop-common --example overview -- FOLDER [PORT]
+//! cargo run --package hadoop-health --example overview -- FOLDER [PORT]
 //! ```
 //!
 //! `FOLDER/NAME.json` is at `/NAME/overview`. Its clock continues for half a minute and then starts
