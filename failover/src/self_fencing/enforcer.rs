@@ -247,6 +247,12 @@ impl LeaseEnforcer {
         self.state.lock().obstacle.replace(why.to_owned()).is_none_or(|before| before != why)
     }
 
+    /// Forgets why there was no lease, because the NameNode no longer needs one.
+    pub(super) fn clear_obstacle(&self) {
+        self.state.lock().obstacle = None;
+        self.failed_parts.clear(PartFailure::SELF_FENCING);
+    }
+
     /// Records that the keeper has failed to start.
     pub(crate) fn record_start_failure(&self, why: String) {
         self.failed_parts.set(PartFailure::SELF_FENCING, &why);

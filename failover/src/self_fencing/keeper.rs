@@ -192,6 +192,9 @@ impl LeaseKeeper {
             let next = Instant::now() + RENEWAL_INTERVAL;
             changes.mark_unchanged();
             let election = self.enforcer.election();
+            if !election.is_in_election && !election.is_paused && !election.is_active_holder() {
+                self.enforcer.clear_obstacle();
+            }
             if let Some(store) = election.session.as_ref().map(|one| one.lease_store()) {
                 self.maintain(&store, &election, &mut failures).await;
             }

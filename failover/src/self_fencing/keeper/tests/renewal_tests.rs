@@ -231,3 +231,19 @@ async fn a_lease_that_is_relied_on_does_not_move() {
     test.maintain().await;
     test.assert_leased_on(CONFIGURED);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_fault_is_forgotten_when_the_controller_leaves_the_election() {
+    let test = Fixture::leased().await;
+    test.journal.set_reply(CONFIGURED, Reply::Error);
+    for _ in 0..MAX_FAILED_RENEWALS {
+        test.maintain().await;
+    }
+    test.assert_off("majority of JournalNodes");
+    // The NameNode has aborted without a quorum.
+    test.lose_lock();
+    test.change_election(|election| (election.is_in_election, election.session) = (false, None));
+    run_during(test.keeper.renew_forever(), std::future::ready(())).await;
+    assert_eq!(test.keeper.enforcer.status(), None);
+    assert_eq!(test.keeper.enforcer.failed_parts.list(), []);
+}
