@@ -7,6 +7,7 @@ use journalnode_log::engine::{SegmentDamage, State};
 use journalnode_log::storage::PREALLOCATION_BYTES;
 use journalnode_log::storage::disk::{Disk, RealDisk};
 use journalnode_log::types::{Epoch, JournalId, SegmentFile, StorageInfo, TxId};
+use rustix::fs::statvfs;
 use tokio::sync::watch;
 
 use super::{Blocking, Journal, Running, Writer, WriterRelation};
@@ -90,10 +91,13 @@ impl JournalStatus {
         }
     }
 
-    /// Queries the free space of the journal's file system, in bytes; `None` if unknown.
+    /// Queries the free space of the journal's file system as `df` shows it, in bytes; `None` if
+    /// unknown. While root can still use the reserved blocks, the disk is not reported as full.
     pub fn free_space_bytes(&self) -> Option<u64> {
         let here = self.directory.ancestors().find(|directory| directory.exists())?;
-        RealDisk.free_space_bytes(here).ok()
+        let usable = RealDisk.free_space_bytes(here).ok()?;
+        let shown_by_df = statvfs(here).map(|stat| stat.f_bavail.saturating_mul(stat.f_frsize));
+        Some(usable.min(shown_by_df.ok()?.max(self.required_bytes())))
     }
 
     /// Returns the free space below which the disk counts as full. A reserve of 0 disables the
