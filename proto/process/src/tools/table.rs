@@ -10,12 +10,11 @@ use super::terminal::{OutputStyle, Tone, printable};
 /// The number of spaces between two columns.
 const GAP: usize = 2;
 
-/// The additional indentation of columns that wrap onto the next line.
-const BELOW: usize = 4;
+/// The width that a last column of sentences keeps beside the other columns.
+const ROOM_FOR_TEXT: usize = 32;
 
-/// The minimum width for wrapping the last column beside the other columns. If less space is left,
-/// the column moves to the next line.
-const ROOM_FOR_TEXT: usize = 24;
+/// The width below which no other column is wrapped.
+const MIN_WIDTH: usize = 16;
 
 /// A cell of a table.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -37,8 +36,8 @@ impl Cell {
     }
 }
 
-/// Aligns rows in columns. Columns that exceed the width move to the next line, and a long last
-/// column is wrapped. Nothing is truncated.
+/// Aligns rows in columns, and truncates nothing. If the terminal is too narrow, long cells are
+/// wrapped. Short columns that do not fit continue in another table, which repeats the first column.
 pub fn render<const N: usize>(
     indent: usize,
     head: [&str; N],
@@ -48,12 +47,15 @@ pub fn render<const N: usize>(
     let shown = |cell: Cell| Cell { text: printable(&cell.text).into_owned(), ..cell };
     let rows = std::iter::once(head.map(Cell::from)).chain(rows.iter().cloned());
     let rows: Vec<_> = rows.map(|row| row.map(shown)).collect();
-    let width = |column: usize| rows.iter().map(|row| display_width(&row[column].text)).max();
-    let widths: Vec<_> = (0..N).map(|column| width(column).unwrap_or(0)).collect();
-    let places = places(indent, &widths, style.width.unwrap_or(usize::MAX));
-    let mut text = String::new();
-    rows.iter().for_each(|row| write_row(&mut text, row, &places, style));
-    text
+    let column = |index: usize| {
+        let width = rows.iter().map(|row| display_width(&row[index].text)).max();
+        Column { index, width: width.unwrap_or(0) }
+    };
+    let room = style.width.map_or(usize::MAX, |width| width.saturating_sub(indent));
+    let tables = split((0..N).map(column).collect(), room).into_iter().map(|columns| {
+        rows.iter().map(|row| render_row(row, indent, &columns, style)).collect::<String>()
+    });
+    tables.collect::<Vec<_>>().join("\n")
 }
 
 /// The value, or a dash if it is unknown.
@@ -61,54 +63,71 @@ pub fn shown(value: Option<impl ToString>) -> String {
     value.map_or_else(|| "-".to_owned(), |value| value.to_string())
 }
 
-/// The position of a column in its row. A row may span several lines.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Place {
-    line: usize,
-    /// The number of spaces before the column.
-    blanks: usize,
+#[derive(Clone, Copy, Debug)]
+struct Column {
+    index: usize,
     width: usize,
 }
 
-fn places(indent: usize, widths: &[usize], terminal: usize) -> Vec<Place> {
-    let (mut line, mut used) = (0, 0);
-    let mut places = Vec::new();
-    for (column, width) in widths.iter().enumerate() {
-        let mut blanks = if column == 0 { indent } else { GAP };
-        let room = terminal.saturating_sub(used + blanks);
-        let is_wrapped = column + 1 == widths.len() && room >= ROOM_FOR_TEXT;
-        if column > 0 && *width > room && !is_wrapped {
-            (line, used, blanks) = (line + 1, 0, indent + BELOW);
-        }
-        let width = (*width).min(terminal.saturating_sub(used + blanks)).max(1);
-        used += blanks + width;
-        places.push(Place { line, blanks, width });
-    }
-    places
+fn total_width(columns: &[Column]) -> usize {
+    columns.iter().map(|column| column.width + GAP).sum::<usize>().saturating_sub(GAP)
 }
 
-fn write_row(text: &mut String, row: &[Cell], places: &[Place], style: OutputStyle) {
-    let mut cells = row.iter();
-    for places in places.chunk_by(|one, next| one.line == next.line) {
-        let wrapped =
-            |(place, cell): (&Place, &Cell)| (*place, cell.tone, lines(cell, place.width));
-        let cells: Vec<_> = places.iter().zip(cells.by_ref()).map(wrapped).collect();
-        let height = cells.iter().map(|(_, _, lines)| lines.len()).max().unwrap_or(0);
-        for number in 0..height {
-            let mut blanks = 0;
-            for (place, tone, lines) in &cells {
-                let line = lines.get(number).map_or("", String::as_str);
-                blanks += place.blanks;
-                if !line.is_empty() {
-                    text.extend(repeat_n(' ', blanks));
-                    *text += &style.paint(*tone, line);
-                    blanks = 0;
-                }
-                blanks += place.width.saturating_sub(display_width(line));
-            }
-            text.push('\n');
+/// Distributes the columns over tables that fit into `room`.
+fn split(mut columns: Vec<Column>, room: usize) -> Vec<Vec<Column>> {
+    if columns.last().is_some_and(|last| last.width > ROOM_FOR_TEXT) {
+        let mut wrapped = columns.clone();
+        narrow(&mut wrapped, room, MIN_WIDTH, ROOM_FOR_TEXT);
+        if total_width(&wrapped) <= room {
+            columns = wrapped;
         }
     }
+    let mut tables: Vec<Vec<Column>> = Vec::new();
+    for column in &columns {
+        match tables.last_mut() {
+            None => tables.push(vec![*column]),
+            Some(table) if table.len() == 1 || total_width(table) + GAP + column.width <= room => {
+                table.push(*column);
+            }
+            Some(_) => tables.push(vec![columns[0], *column]),
+        }
+    }
+    tables.iter_mut().for_each(|table| narrow(table, room, 1, 1));
+    tables
+}
+
+/// Narrows the column with the most width to spare, until the columns fit or none can be narrowed.
+fn narrow(columns: &mut [Column], room: usize, min_width: usize, min_last_width: usize) {
+    let last = columns.last().map(|column| column.index);
+    let spare = |column: &Column| match Some(column.index) == last {
+        true => column.width.saturating_sub(min_last_width),
+        false => column.width.saturating_sub(min_width),
+    };
+    for _ in room..total_width(columns) {
+        match columns.iter_mut().max_by_key(|column| spare(column)) {
+            Some(widest) if spare(widest) > 0 => widest.width -= 1,
+            _ => return,
+        }
+    }
+}
+
+fn render_row(row: &[Cell], indent: usize, columns: &[Column], style: OutputStyle) -> String {
+    let cells: Vec<_> = columns.iter().map(|it| lines(&row[it.index], it.width.max(1))).collect();
+    let mut text = String::new();
+    for number in 0..cells.iter().map(Vec::len).max().unwrap_or(0) {
+        let mut blanks = indent;
+        for (column, lines) in columns.iter().zip(&cells) {
+            let line = lines.get(number).map_or("", String::as_str);
+            if !line.is_empty() {
+                text.extend(repeat_n(' ', blanks));
+                text += &style.paint(row[column.index].tone, line);
+                blanks = 0;
+            }
+            blanks += column.width.saturating_sub(display_width(line)) + GAP;
+        }
+        text.push('\n');
+    }
+    text
 }
 
 /// Wraps a cell into lines. An empty cell has no lines.
@@ -143,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_text_is_wrapped_beside_the_other_columns_or_below_them() {
+    fn a_long_text_is_wrapped_beside_the_other_columns() {
         let found = "every client that reaches ZooKeeper can take the lock or delete it";
         let rows = [row(["znodes", "/hadoop-ha/nsd-1907", "doubtful", found])];
         let whole = "  \
@@ -158,34 +177,39 @@ mod tests {
                                          take the lock or delete it
 ";
         assert_eq!(fitted(80, &rows), beside);
-        let below = "  \
-  PART    WHAT                 STATE
-      FOUND
-  znodes  /hadoop-ha/nsd-1907  doubtful
-      every client that reaches
-      ZooKeeper can take the lock or
-      delete it
-";
-        assert_eq!(fitted(40, &rows), below);
     }
 
     #[test]
-    fn many_short_columns_continue_below_the_first_ones() {
-        let rows = [row(["127.0.0.1:24997", "out-of-step", "9223372036854775807", "3.4.3"])];
-        let below = "  \
+    fn one_long_name_does_not_fold_the_other_rows() {
+        let key = "dfs.client.failover.proxy.provider.nameservice-1907";
+        let found = "every client that reaches ZooKeeper can take the lock";
+        let rows =
+            [row(["clients", key, "doubtful", found]), row(["names", "nn01", "ok", "found"])];
+        let text = fitted(80, &rows);
+        let last: Vec<_> = text.lines().last().unwrap().split_whitespace().collect();
+        assert_eq!(last, ["names", "nn01", "ok", "found"], "{text}");
+    }
+
+    #[test]
+    fn short_columns_continue_in_a_table_that_repeats_the_first_column() {
+        let rows = [row(["127.0.0.1:24997", "out-of-step", "922337203685", "3.4.3"])];
+        let expected = "  \
   PART             WHAT
-      STATE                FOUND
   127.0.0.1:24997  out-of-step
-      9223372036854775807  3.4.3
+
+  PART             STATE         FOUND
+  127.0.0.1:24997  922337203685  3.4.3
 ";
-        assert_eq!(fitted(40, &rows), below);
+        assert_eq!(fitted(40, &rows), expected);
     }
 
     #[test]
-    fn text_wider_than_the_terminal_is_wrapped() {
-        let rows = [row(["shell(/usr/local/sbin/power-off)", "x", "ok", ""])];
-        let text = fitted(20, &rows);
-        assert!(text.contains("  shell(/usr/local/s\n  bin/power-off)\n"), "{text}");
+    fn no_width_loses_a_character() {
+        let cells = ["shell(/usr/local/sbin/power-off)", "#", "=", &"@@@ ".repeat(20)];
+        for width in 8..130 {
+            let text = fitted(width, &[row(cells)]);
+            assert_eq!(['#', '=', '@'].map(|it| text.matches(it).count()), [1, 1, 60], "{text}");
+        }
     }
 
     #[test]
@@ -193,11 +217,10 @@ mod tests {
         let rows = [row(["名前", "x", "ok", "値の説明がここに長く書かれている場合でも幅に収まる"])];
         let expected = "  \
   PART  WHAT  STATE  FOUND
-  名前  x     ok     値の説明がここに長く書か
-                     れている場合でも幅に収ま
-                     る
+  名前  x     ok     値の説明がここに長く書かれている場
+                     合でも幅に収まる
 ";
-        assert_eq!(fitted(45, &rows), expected);
+        assert_eq!(fitted(55, &rows), expected);
     }
 
     #[test]
