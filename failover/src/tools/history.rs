@@ -18,6 +18,9 @@ use crate::zookeeper::ledger::{FailoverRecord, Outcome};
 /// including earlier failed attempts. The value is marked "at least" if the controller did not
 /// observe the start of the outage.
 ///
+/// A controller also promotes the same NameNode again, after a restart of the controller, of
+/// ZooKeeper or of the NameNode. These reactivations are not failovers, and are listed separately.
+///
 /// Exit status: 0 if the latest failover succeeded or none is recorded, 1 if the latest failover
 /// failed, 2 if ZooKeeper could not be read.
 #[derive(Clone, Debug, Args)]
@@ -48,50 +51,41 @@ pub(super) async fn run(context: &Context, options: &HistoryArgs) -> anyhow::Res
 }
 
 fn output(histories: &Histories<'_>, options: &HistoryArgs) -> String {
+    let newest = |history, is_failover| newest(history, is_failover, options.limit);
     if options.json {
         let all = histories.iter().map(|(name, history)| {
-            json!({ "nameservice": name, "failovers": newest(history, options.limit) })
+            let (failovers, reactivations) = (newest(history, true), newest(history, false));
+            json!({ "nameservice": name, "failovers": failovers, "reactivations": reactivations })
         });
         return format!("{}\n", json!({ "nameservices": all.collect::<Vec<_>>() }));
     }
     let style = OutputStyle::of_stdout();
-    let tables = histories.iter().map(|(name, history)| match newest(history, options.limit) {
-        [] if !history.is_empty() => {
+    let tables = histories.iter().map(|(name, history)| match options.limit {
+        0 if !history.is_empty() => {
             line(format_args!("{name}: --limit 0 hides all recorded failovers"))
         }
-        records => render(name, records, style),
+        _ => render(name, &newest(history, true), style) + &reactivations(&newest(history, false)),
     });
     tables.collect::<Vec<_>>().join("\n")
 }
 
-fn newest(history: &[FailoverRecord], limit: usize) -> &[FailoverRecord] {
-    history.get(..limit).unwrap_or(history)
+fn newest(history: &[FailoverRecord], is_failover: bool, limit: usize) -> Vec<&FailoverRecord> {
+    history.iter().filter(|record| record.is_failover() == is_failover).take(limit).collect()
 }
 
 const HEAD: [&str; 9] =
     ["WHEN", "FROM", "TO", "OUTCOME", "LOCK", "FENCE", "CRUMB", "ACTIVATE", "TOTAL"];
 
 /// Returns the failovers of a nameservice as text.
-fn render(nameservice: &str, history: &[FailoverRecord], style: OutputStyle) -> String {
+fn render(nameservice: &str, history: &[&FailoverRecord], style: OutputStyle) -> String {
     if history.is_empty() {
         return line(format_args!("{nameservice}: no failovers have been recorded"));
     }
-    let rows: Vec<_> = history.iter().map(row).collect();
+    let rows: Vec<_> = history.iter().copied().map(row).collect();
     let mut text = line(format_args!("{nameservice}, newest first"));
     text += &table::render(2, HEAD, &rows, style);
     for record in history {
-        let FailoverRecord { to, by, why, .. } = record;
-        text += &line(format_args!("  {} by {by}: {why}", utc(record.at_ms)));
-        if record.is_own() {
-            text += &line(format_args!(
-                "    {to} was also the previous active NameNode, so there was nothing to fence"
-            ));
-        }
-        if record.is_own() && record.outcome.is_activated() {
-            text += &line(format_args!(
-                "    if {to} stayed active, as in a reload of its controller, TOTAL is not downtime"
-            ));
-        }
+        text += &line(format_args!("  {} by {}: {}", utc(record.at_ms), record.by, record.why));
         if let Outcome::Failed(why) = &record.outcome {
             text += &line(format_args!("    failed: {why}"));
         }
@@ -100,6 +94,15 @@ fn render(nameservice: &str, history: &[FailoverRecord], style: OutputStyle) -> 
         }
     }
     text
+}
+
+fn reactivations(records: &[&FailoverRecord]) -> String {
+    let lines = records.iter().map(|record| {
+        let (at, namenode, total) = (utc(record.at_ms), &record.to.namenode, total(record));
+        line(format_args!("    {at} {namenode} after {total}: {}", record.why))
+    });
+    let title = "  Reactivations, whose durations are no downtime if the NameNode stayed active:\n";
+    records.first().map(|_| title.to_owned()).into_iter().chain(lines).collect()
 }
 
 fn row(record: &FailoverRecord) -> [Cell; 9] {
@@ -179,27 +182,30 @@ mod tests {
         };
         let expected = "\
 nsd1907, newest first
-  WHEN                  FROM    TO   OUTCOME  LOCK  FENCE   CRUMB  ACTIVATE  TOTAL
-  2025-11-25 04:20:00Z  nn1     nn2  active   4 ms  410 ms  9 ms   230 ms    655 ms
-  2025-11-25 04:19:50Z  nn1     nn2  FAILED   -     30.2 s  -      -         30.2 s
-  2025-11-25 04:19:40Z  itself  nn2  active   3 ms  -       -      -         40 ms
+  WHEN                  FROM  TO   OUTCOME  LOCK  FENCE   CRUMB  ACTIVATE  TOTAL
+  2025-11-25 04:20:00Z  nn1   nn2  active   4 ms  410 ms  9 ms   230 ms    655 ms
+  2025-11-25 04:19:50Z  nn1   nn2  FAILED   -     30.2 s  -      -         30.2 s
   2025-11-25 04:20:00Z by nn02: the lock was free
     fencing: sshfence: 1 process killed
   2025-11-25 04:19:50Z by nn02: the lock was free
     failed: not fenced
-  2025-11-25 04:19:40Z by nn02: the lock was free
-    nsd1907/nn2 was also the previous active NameNode, so there was nothing to fence
-    if nsd1907/nn2 stayed active, as in a reload of its controller, TOTAL is not downtime
+  Reactivations, whose durations are no downtime if the NameNode stayed active:
+    2025-11-25 04:19:40Z nn2 after 40 ms: the lock was free
 ";
         let histories = vec![("a", vec![done.clone()])];
         let hidden = |json| output(&histories, &HistoryArgs { json, limit: 0 });
         assert_eq!(hidden(false), "a: --limit 0 hides all recorded failovers\n");
         assert!(hidden(true).contains(r#""failovers":[]"#));
-        let render = |name, history: &[_]| render(name, history, OutputStyle::default());
         let mut unobserved = done.clone();
         unobserved.mark_as_lower_bound();
         assert_eq!(total(&unobserved), "at least 655 ms");
-        assert_eq!(render("nsd1907", &[done, failed, again]), expected);
-        assert_eq!(render("a", &[]), "a: no failovers have been recorded\n");
+        let style = OutputStyle::default();
+        assert_eq!(
+            render("nsd1907", &[&done, &failed], style) + &reactivations(&[&again]),
+            expected
+        );
+        assert_eq!(render("a", &[], style), "a: no failovers have been recorded\n");
+        let after_reloads = [again.clone(), again, done.clone()];
+        assert_eq!(newest(&after_reloads, true, 1), [&done]);
     }
 }
