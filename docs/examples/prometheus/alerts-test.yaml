@@ -94,6 +94,7 @@ tests:
         values: 0x60
     alert_rule_test:
       - {eval_time: 1h, alertname: HdfsNoActiveNameNode, exp_alerts: []}
+      - {eval_time: 1h, alertname: HdfsQuorumMissing, exp_alerts: []}
       - {eval_time: 1h, alertname: HdfsOverviewMissing, exp_alerts: []}
       - {eval_time: 1h, alertname: HdfsEditsPileUp, exp_alerts: []}
       - {eval_time: 1h, alertname: HdfsObserverBehind, exp_alerts: []}
@@ -109,6 +110,27 @@ tests:
       - {eval_time: 1h, alertname: JournalNodeCertificateExpires, exp_alerts: []}
       - {eval_time: 1h, alertname: JournalNodeTicketExpires, exp_alerts: []}
       - {eval_time: 1h, alertname: ControllerTicketExpires, exp_alerts: []}
+
+  - name: no controller sees two JournalNodes, and only one controller is partitioned from ZooKeeper
+    interval: 1m
+    input_series:
+      - series: zkfc_spare_servers{nameservice="ns",kind="journalnode", instance="nn01:8029"}
+        values: -1x5
+      - series: zkfc_spare_servers{nameservice="ns",kind="journalnode", instance="nn02:8029"}
+        values: -2x5
+      - series: zkfc_spare_servers{nameservice="ns",kind="zookeeper", instance="nn01:8029"}
+        values: 1x5
+      - series: zkfc_spare_servers{nameservice="ns",kind="zookeeper", instance="nn02:8029"}
+        values: -1x5
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: HdfsQuorumMissing
+        exp_alerts:
+          - exp_labels: {severity: critical, nameservice: ns, kind: journalnode}
+            exp_annotations:
+              summary: No controller of ns sees a journalnode quorum
+              description: Run zkfc-rs status.
+              manual: docs/monitoring.md#alert-hdfsquorummissing
 
   - name: one of five JournalNodes is down
     interval: 1m

@@ -15,6 +15,16 @@ groups:
             {{ range query (printf "max by (sentence) (zkfc_verdict{nameservice=%q})" $labels.nameservice) }}{{ .Labels.sentence }} {{ end }}Run zkfc-rs status.
           manual: docs/monitoring.md#alert-hdfsnoactivenamenode
 
+      - alert: HdfsQuorumMissing
+        expr: max by (nameservice, kind) (zkfc_spare_servers{kind!="namenode"}) < 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: No controller of {{ $labels.nameservice }} sees a {{ $labels.kind }} quorum
+          description: >-
+            {{ range query (printf "max by (sentence) (zkfc_verdict{nameservice=%q})" $labels.nameservice) }}{{ .Labels.sentence }} {{ end }}Run zkfc-rs status.
+          manual: docs/monitoring.md#alert-hdfsquorummissing
+
       - alert: HdfsActiveInSafeMode
         expr: max by (nameservice, namenode) (zkfc_namenode_safe_mode{role="active"}) == 1
         for: 5m

@@ -48,8 +48,11 @@ pub struct StatusArgs {
 
 pub(super) async fn run(context: &Context, options: &StatusArgs) -> anyhow::Result<ToolExit> {
     let collector = context.collector(NameserviceSettings::all(&context.conf)?, Reader::Tool);
+    let mut snapshot = match options.json {
+        true => collector.poll_until_certain().await,
+        false => collector.poll_with_progress().await,
+    };
     loop {
-        let snapshot = collector.poll_until_certain().await;
         let printed = options.print(&snapshot);
         let seconds = match options.watch {
             Some(seconds) if printed.is_ok() => seconds,
@@ -57,6 +60,7 @@ pub(super) async fn run(context: &Context, options: &StatusArgs) -> anyhow::Resu
             None => return Ok(exit(&snapshot.nameservices).after_output("zkfc-rs", printed)),
         };
         sleep(Duration::from_secs(seconds)).await;
+        snapshot = collector.poll_until_certain().await;
     }
 }
 
@@ -114,6 +118,7 @@ fn render(snapshot: &NameserviceSnapshot, now_ms: u64, style: OutputStyle) -> St
         }
     }
     if is_automatic {
+        text.extend(controllers(info).map(line));
         text += &line(members(ensemble));
     }
     if let Some(Archive { at_ms, last_txid, place, .. }) = &info.journal.archive {
@@ -129,7 +134,7 @@ fn render(snapshot: &NameserviceSnapshot, now_ms: u64, style: OutputStyle) -> St
 
 fn headline(info: &NameserviceInfo, style: OutputStyle) -> String {
     let (tone, word) = match info.verdict.level {
-        Some(Level::Ok) => (Tone::Good, "no problem found"),
+        Some(Level::Ok) => (Tone::Good, "no problem found with high availability"),
         None | Some(Level::Warning) => (Tone::Warning, "see below"),
         Some(Level::Trouble) => (Tone::Bad, "see below"),
     };
@@ -163,8 +168,9 @@ fn errors(snapshot: &NameserviceSnapshot) -> Vec<String> {
     let NameserviceSnapshot { info, members, .. } = snapshot;
     let is_automatic = !info.has_manual_failover();
     let election = fault(&info.election).filter(|_| is_automatic);
-    let mut errors: Vec<_> = election.iter().map(ToString::to_string).collect();
-    for node in &info.namenodes {
+    let mut errors = Vec::from_iter(info.describe_silent_hosts());
+    errors.extend(election.map(ToString::to_string));
+    for node in info.namenodes.iter().filter(|node| !info.is_on_silent_host(&node.address)) {
         let id = &node.id;
         let failure = fault(&node.role).map(|error| &*error.message).or(health_error(node));
         let not_ready = not_ready_reason(node).map(|why| format!("{id} is not ready: {why}"));
@@ -172,7 +178,11 @@ fn errors(snapshot: &NameserviceSnapshot) -> Vec<String> {
         let controller = fault(&node.controller.listens).filter(|_| info.needs_controller(node));
         errors.extend(controller.map(|why| format!("controller of {id}: {why}")));
     }
-    errors.extend(members.faults().filter(|_| is_automatic));
+    errors.extend(members.seen.iter().filter(|_| is_automatic).filter_map(|member| {
+        let fault = member.role.as_ref().err()?;
+        let address = member.address.to_string();
+        (!info.is_on_silent_host(&address)).then(|| format!("ZooKeeper {address}: {fault}"))
+    }));
     errors.extend(info.namenodes.iter().filter_map(|node| {
         Some(format!(
             "self-fencing is off for {}: {}",
@@ -276,6 +286,14 @@ fn described(named: &NodeRecord, now_ms: u64) -> String {
     format!("{}{session}, written {written} ({since})", named.text())
 }
 
+fn controllers(info: &NameserviceInfo) -> Option<String> {
+    let programs = info.namenodes.iter();
+    let programs: Vec<_> = programs
+        .filter_map(|node| Some(format!("{} {}", node.id, node.controller.program()?)))
+        .collect();
+    (!programs.is_empty()).then(|| format!("  controllers {}", programs.join(", ")))
+}
+
 fn members(members: &Members) -> String {
     let seen = members.seen.iter().map(|member| format!("{} {}", member.address, member.word()));
     format!(
@@ -308,6 +326,7 @@ fn nameservice(NameserviceSnapshot { info, election, members }: &NameserviceSnap
         "nameservice": info.name,
         "verdict": info.verdict,
         "problems": problems(info),
+        "silent_hosts": info.silent_hosts,
         "unchecked": info.unchecked,
         "to_be_fenced": info.to_be_fenced,
         "namenodes": info.namenodes.iter().map(namenode).collect::<Value>(),
@@ -339,6 +358,8 @@ fn namenode(node: &NameNodeInfo) -> Value {
         "health_error": health_error(node),
         "controller_listens": node.controller.listens.is_ok(),
         "controller_error": fault(&node.controller.listens).map(|error| &error.message),
+        "controller_java": node.controller.program().map(|_| node.controller.is_hadoop()),
+        "controller_version": node.controller.version,
         "self_fencing": node.controller.has_self_fencing(),
         "self_fencing_error": node.controller.self_fencing_error(),
     })
@@ -382,7 +403,7 @@ fn member(member: &Member) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use hadoop_health::model::{PollErrorKind, Verdict};
+    use hadoop_health::model::{Implementation, PollErrorKind, Verdict};
 
     use super::*;
     use crate::tools::cluster::tests::{healthy, nn1_down};
@@ -409,7 +430,7 @@ mod tests {
     #[test]
     fn a_healthy_nameservice_fits_on_a_screen() {
         let expected = "\
-nsd1907: nn1 is active; no problem found
+nsd1907: nn1 is active; no problem found with high availability
   NAMENODE  ADDRESS    STATE    HEALTH   READY  BEHIND  CONTROLLER  LOCK
   nn1       nn01:8020  active   healthy  -      -       listening   held
   nn2       nn02:8020  standby  healthy  yes    12      listening
@@ -419,6 +440,26 @@ nsd1907: nn1 is active; no problem found
   ZooKeeper   node1:2181 leader, node2:2181 follower, node3:2181 follower, nn01:2181 observer; 3 of 3 voters responding, 2 needed
 ";
         assert_eq!(rendered(&healthy(), Some(Level::Ok), "nn1 is active."), expected);
+    }
+
+    #[test]
+    fn each_controller_is_named_with_its_release() {
+        let mut snapshot = healthy();
+        let [first, second] = &mut snapshot.info.namenodes[..] else { panic!() };
+        first.controller.implementation = Ok(Implementation::Rust);
+        first.controller.version = Some("0.2.0".into());
+        second.controller.implementation = Ok(Implementation::Hadoop);
+        let text = rendered(&snapshot, Some(Level::Ok), "nn1 is active.");
+        assert!(text.contains("  controllers nn1 zkfc-rs 0.2.0, nn2 Hadoop's ZKFC\n"), "{text}");
+    }
+
+    #[test]
+    fn the_errors_of_silent_hosts_are_one_line() {
+        let mut snapshot = nn1_down();
+        snapshot.info.silent_hosts = vec!["node2".to_owned(), "nn01".to_owned()];
+        let expected =
+            ["node2 and nn01 do not respond", "nn2 is not ready: The NameNode is in safemode."];
+        assert_eq!(errors(&snapshot), expected);
     }
 
     #[test]

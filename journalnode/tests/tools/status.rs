@@ -122,8 +122,14 @@ fn each_node_that_is_out_of_sync_gets_a_row_with_the_reason() {
     quorum.nodes[2].take().unwrap().stop(Signal::KILL);
     let ran = status(&uri, &[]);
     assert_eq!(ran.status, 1);
-    assert!(ran.out.contains("1 of 3 in sync, 2 needed: NO QUORUM; committed 5"), "{}", ran.out);
+    let headline = "1 of 3 in sync, 2 needed: quorum unknown from this host; committed 5";
+    assert!(ran.out.contains(headline), "a lagging node may still catch up: {}", ran.out);
     assert!(ran.out.contains("cannot connect: Connection refused"), "{}", ran.out);
+
+    quorum.nodes[1].take().unwrap().stop(Signal::KILL);
+    let ran = status(&uri, &[]);
+    assert_eq!(ran.status, 1);
+    assert!(ran.out.contains("1 of 3 in sync, 2 needed: NO QUORUM"), "{}", ran.out);
 }
 
 /// Hadoop's JournalNode is in this state for some seconds after a restart, and permanently if it

@@ -20,6 +20,7 @@ const VERSION: &str = "NameNodeInfo::SoftwareVersion";
 const BLOCK_POOL_ID: &str = "NameNodeInfo::BlockPoolId";
 const SINCE_LAST_LOAD: &str = "FSNamesystem::MillisSinceLastLoadedEdits";
 const LIVE_NODES: &str = "NameNodeInfo::LiveNodes";
+const DEAD_NODE_COUNT: &str = "FSNamesystemState::NumDeadDataNodes";
 const ROLLING_UPGRADE: &str = "NameNodeInfo::RollingUpgradeStatus";
 const UPTIME: &str = "java.lang:type=Runtime::Uptime";
 const SAFE_MODE: &str = "NameNodeInfo::Safemode";
@@ -101,6 +102,11 @@ impl NameNodePages {
             serde_json::from_str(&text).map_err(|error| of_page(LIVE_NODES, &error.into()))?;
         let nodes = nodes.into_iter().filter(|(_, node)| node["adminState"] == "In Service");
         Ok(nodes.map(|(name, node)| Some((name, node["lastContact"].as_u64()?))).collect())
+    }
+
+    pub(crate) async fn has_dead_datanodes(&self) -> bool {
+        let count = self.figure(DEAD_NODE_COUNT).await.ok().flatten();
+        count.and_then(|count| count.as_u64()) > Some(0)
     }
 
     /// Reads the settings of the running process, which may differ from its site files. The

@@ -48,7 +48,7 @@ pub(crate) fn of_call(error: &ClientError) -> PollError {
 }
 
 /// Classifies a failed attempt to connect.
-pub(crate) fn kind_of_connect(error: &io::Error) -> PollErrorKind {
+pub fn kind_of_connect(error: &io::Error) -> PollErrorKind {
     match error.kind() {
         ErrorKind::ConnectionRefused => PollErrorKind::Refused,
         ErrorKind::NotFound => PollErrorKind::Unresolved,

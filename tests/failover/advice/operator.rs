@@ -69,7 +69,8 @@ pub(super) fn follow_advice(cluster: &mut impl Cluster) -> Result<()> {
 
 /// Returns `None` for a step that changes nothing, or whose condition does not apply.
 fn understand(Step { text, command, host }: &Step) -> Result<Option<Action>> {
-    const CHECKS: [&str; 8] = [
+    const CHECKS: [&str; 9] = [
+        "zkServer.sh",
         "df",
         "journalctl",
         "iostat",

@@ -8,13 +8,14 @@ mod name_directories;
 pub(crate) mod tests;
 mod view;
 
+use std::io;
 use std::io::ErrorKind::{BrokenPipe, ConnectionReset};
 use std::time::Duration;
 
 use hadoop_conf::HostPort;
 use hadoop_health::model::{PollError, PollErrorKind, Polled};
+use hadoop_health::poll_error::kind_of_connect;
 use hadoop_ipc::net::resolve;
-use hadoop_process::logging::without_error_codes;
 use tokio::time::timeout;
 use view::role_of;
 
@@ -89,7 +90,7 @@ pub(crate) async fn read(
         breadcrumb,
         paused: ledger.paused().await?,
         confirmation: ledger.confirmation().await?,
-        last_failover: failovers.first().cloned(),
+        last_failover: failovers.iter().find(|record| record.is_failover()).cloned(),
         acls,
         paths,
     };
@@ -132,17 +133,21 @@ async fn query_with_command(
     command: &'static str,
     request_timeout: Duration,
 ) -> (Member, String) {
+    let failure = |error: io::Error| PollError::new(kind_of_connect(&error), error.to_string());
     let answer = match resolve(&address.host, address.port).await {
-        Err(error) => Err(without_error_codes(&error.to_string())),
+        Err(error) => Err(failure(error)),
         // The timeout starts after the DNS lookup.
         Ok(_) => {
             match timeout(request_timeout, ensemble.ask(&address.host, address.port, command)).await
             {
-                Err(_) => Err(format!("no response within {request_timeout:?}")),
+                Err(_) => {
+                    let why = format!("no response within {request_timeout:?}");
+                    Err(PollError::new(PollErrorKind::Silent, why))
+                }
                 Ok(Err(error)) if matches!(error.kind(), ConnectionReset | BrokenPipe) => {
                     Ok(String::new())
                 }
-                Ok(answer) => answer.map_err(|error| without_error_codes(&error.to_string())),
+                Ok(answer) => answer.map_err(failure),
             }
         }
     };

@@ -94,6 +94,6 @@ pub(crate) fn nn1_down() -> NameserviceSnapshot {
     nn2.safe_mode = Ok(Some(SafeMode::from_explanation(reason)));
     view.info.to_be_fenced = Some("nsd1907/nn1 at nn01:8020".into());
     view.election.as_mut().unwrap().lock = None;
-    view.members.seen[1] = member("node2", Err(MemberFault::Unreachable("refused".to_owned())));
+    view.members.seen[1] = member("node2", Err(MemberFault::Unreachable(refused("refused"))));
     view
 }

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use hadoop_conf::{HostPort, majority};
-use hadoop_health::model::NameserviceInfo;
+use hadoop_health::model::{NameserviceInfo, PollError, PollErrorKind};
 
 use crate::settings::{ZOOKEEPER_PORT, parse_server};
 use crate::types::ActiveNode;
@@ -115,14 +115,6 @@ impl Members {
         self.voters_and_observers.map_or(assumed, |(voters, _)| voters)
     }
 
-    /// Describes each server whose role is unknown.
-    pub(crate) fn faults(&self) -> impl Iterator<Item = String> {
-        self.seen.iter().filter_map(|member| {
-            let fault = member.role.as_ref().err()?;
-            Some(format!("ZooKeeper {}: {fault}", member.address))
-        })
-    }
-
     /// Returns the number of servers needed for a majority.
     pub fn majority(&self) -> usize {
         majority(self.voters())
@@ -186,7 +178,7 @@ pub enum MemberFault {
     /// The server is unreachable or does not respond. A script that reads `Mode:` shows this as
     /// NULL.
     #[error("unreachable: {0}")]
-    Unreachable(String),
+    Unreachable(PollError),
     /// The server is running, but is not part of a quorum.
     #[error("not serving requests: the server has lost quorum or is still starting")]
     NotServing,
@@ -270,11 +262,11 @@ pub(super) fn role_of(answer: &str) -> Result<Role, MemberFault> {
         });
     }
     match answer.trim() {
-        "" => Err(MemberFault::Unreachable(
+        "" => Err(MemberFault::Unreachable(PollError::new(
+            PollErrorKind::Disconnected,
             "the server accepted the connection and closed it without a response, for example \
-             because this host has reached maxClientCnxns"
-                .to_owned(),
-        )),
+             because this host has reached maxClientCnxns",
+        ))),
         text if text.contains("not currently serving requests") => Err(MemberFault::NotServing),
         text if text.contains("not in the whitelist") => Err(MemberFault::Disabled),
         text => Err(MemberFault::Odd(text.lines().next().unwrap_or_default().to_owned())),
@@ -291,7 +283,8 @@ mod tests {
 
     #[test]
     fn observers_have_no_vote() {
-        let gone = || Err(MemberFault::Unreachable("refused".to_owned()));
+        let gone =
+            || Err(MemberFault::Unreachable(PollError::new(PollErrorKind::Refused, "refused")));
         let seen = vec![
             member(Ok(Role::Leader)),
             member(gone()),

@@ -17,6 +17,7 @@ use hadoop_health::model::{
 };
 use hadoop_health::poll::{
     ClusterAccess, ControllerPoller, NameservicePoller, Reader, confirmation_time, judge_cluster,
+    with_progress,
 };
 use hadoop_health::web::Credentials;
 use hadoop_ipc::net::{is_local_address, resolve};
@@ -145,6 +146,12 @@ impl Collector {
         ClusterSnapshot { nameservices: judged.collect(), cluster }
     }
 
+    /// Like [`Self::poll_until_certain`], but shows the first responses if the poll is slow.
+    pub(crate) async fn poll_with_progress(&self) -> ClusterSnapshot {
+        let sources = self.nameservices.iter().map(|client| client.poller.sources());
+        with_progress(sources, self.poll_until_certain()).await
+    }
+
     /// Polls until each fault that may be transient is confirmed or cleared. A tool needs this
     /// because, unlike a daemon, it has no earlier polls to compare with.
     pub(crate) async fn poll_until_certain(&self) -> ClusterSnapshot {
@@ -213,7 +220,10 @@ impl NameserviceClient {
     async fn poll(&self, includes_ensemble: bool) -> (NameserviceSnapshot, EnsembleInfo) {
         let servers = async {
             match includes_ensemble {
-                true => election::servers(&self.settings, self.timeout).await,
+                true => {
+                    let responses = &self.poller.sources().responses;
+                    election::servers(&self.settings, self.timeout, responses).await
+                }
                 false => Default::default(),
             }
         };

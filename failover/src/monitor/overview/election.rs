@@ -3,8 +3,8 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use hadoop_health::model::{
-    Election, EnsembleInfo, Failover, Lock, Outcome, Pause, Phases, PollError, PollErrorKind,
-    Polled, ZooKeeperRole, ZooKeeperServerInfo,
+    Election, EnsembleInfo, Failover, FirstResponses, Lock, Outcome, Pause, Phases, PollError,
+    PollErrorKind, Polled, ZooKeeperRole, ZooKeeperServerInfo,
 };
 use hadoop_health::poll::DenialCache;
 use tokio::sync::Mutex;
@@ -23,9 +23,6 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(150);
 
 /// The number of failovers shown on the page. ZooKeeper stores up to 100.
 const SHOWN_FAILOVERS: usize = 10;
-
-/// The minimum outage for which the reactivation of the same NameNode is shown as a failover.
-const MIN_OUTAGE_MS: u64 = 5000;
 
 /// The state of the election in ZooKeeper.
 #[derive(Clone)]
@@ -159,13 +156,21 @@ fn znodes_of(session: &ZooKeeperSession, settings: &NameserviceSettings) -> Znod
 pub(super) async fn servers(
     settings: &NameserviceSettings,
     request_timeout: Duration,
+    responses: &FirstResponses,
 ) -> (Vec<Member>, Vec<ZooKeeperServerInfo>) {
     let Ok(zookeeper) = settings.first_zookeeper() else { return Default::default() };
     let addresses = servers_of(&zookeeper.quorum);
     let mut answers = match Ensemble::new(zookeeper) {
         Ok(ensemble) => {
-            let asked =
-                addresses.iter().map(|address| query_member(&ensemble, address, request_timeout));
+            let describe = |(member, _): &(Member, String)| match &member.role {
+                Err(MemberFault::Unreachable(error)) => Err(error.clone()),
+                Ok(_) | Err(MemberFault::NotServing) => Ok(format!("is {}", member.word())),
+                Err(_) => Ok("responds".to_owned()),
+            };
+            let asked = addresses.iter().map(|address| {
+                let query = query_member(&ensemble, address, request_timeout);
+                responses.record(&address.host, "ZooKeeper", query, describe)
+            });
             join_all(asked).await
         }
         Err(why) => {
@@ -196,7 +201,7 @@ fn server(member: &Member, answer: &str) -> ZooKeeperServerInfo {
         address: member.address.to_string().into(),
         role: match &member.role {
             Ok(role) => ZooKeeperRole::Serving(role.word().into()),
-            Err(MemberFault::Unreachable(_)) => ZooKeeperRole::Unreachable,
+            Err(MemberFault::Unreachable(error)) => ZooKeeperRole::Unreachable(error.kind),
             Err(MemberFault::NotServing) => ZooKeeperRole::NotServing,
             Err(MemberFault::Disabled | MemberFault::NotAsked(_)) => ZooKeeperRole::Restricted,
             Err(MemberFault::Odd(_)) => ZooKeeperRole::Unknown,
@@ -245,11 +250,7 @@ pub(super) fn election(view: &ElectionView) -> Election {
 }
 
 pub(super) fn failovers(records: Vec<FailoverRecord>) -> Vec<Failover> {
-    // A restarted controller promotes its active NameNode again, which is not an outage.
-    let returns = |record: &FailoverRecord| {
-        record.is_own() && record.outcome.is_activated() && record.phases.total_ms < MIN_OUTAGE_MS
-    };
-    let real = records.into_iter().filter(|record| !returns(record));
+    let real = records.into_iter().filter(FailoverRecord::is_failover);
     real.take(SHOWN_FAILOVERS).map(failover).collect()
 }
 

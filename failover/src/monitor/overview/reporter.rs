@@ -183,6 +183,7 @@ impl Reports for Reporter {
         let guarded = self.enforcer.status();
         ControllerReport {
             at_ms,
+            version: Some(env!("CARGO_PKG_VERSION").into()),
             failover,
             fencing,
             self_fencing: guarded.as_ref().map(Result::is_ok),

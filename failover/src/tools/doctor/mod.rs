@@ -70,7 +70,13 @@ pub(crate) struct DoctorArgs {
 
 pub(super) async fn run(context: &Context, options: &DoctorArgs) -> anyhow::Result<ToolExit> {
     let collector = context.collector(NameserviceSettings::all(&context.conf)?, Reader::Tool);
-    let (snapshot, start) = tokio::join!(collector.poll_until_certain(), check_start(context));
+    let poll = async {
+        match options.json {
+            true => collector.poll_until_certain().await,
+            false => collector.poll_with_progress().await,
+        }
+    };
+    let (snapshot, start) = tokio::join!(Box::pin(poll), check_start(context));
     let examinations = snapshot.nameservices.iter().filter_map(|view| {
         let settings =
             context.nameservices.iter().find(|settings| *settings.name == *view.info.name)?;
@@ -129,7 +135,8 @@ async fn examine(
     let login = calls.as_ref().map(drop);
     findings.extend(journals::check(&context.conf, &settings.name, login, &overview.journal));
     findings.extend(journals::check_gap(overview));
-    findings.extend(namenodes::check_verdict(overview));
+    let tester = local.as_ref().filter(|id| id.nameservice == settings.name);
+    findings.extend(namenodes::check_verdict(overview, tester));
     findings.extend(namenodes::check_service(overview));
     findings.extend(namenodes::check_controllers(overview));
     findings.extend(namenodes::check_lag(overview));

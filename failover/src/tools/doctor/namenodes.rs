@@ -1,6 +1,10 @@
-use hadoop_health::model::{AccessResult, Condition, NameNodeState, NameserviceInfo, PartFailure};
+use hadoop_health::model::{
+    AccessResult, Condition, Level, NameNodeState, NameserviceInfo, PartFailure,
+    unchecked_fencing_by,
+};
 
 use super::{Finding, SEE_STATUS};
+use crate::types::NameNodeId;
 
 const AREA: &str = "NameNodes";
 
@@ -9,13 +13,32 @@ const AREA: &str = "NameNodes";
 const MAX_LAG_TXNS: u64 = 200_000;
 
 /// Repeats what `status` has found or has skipped, so that `doctor` never looks better than `status`.
-pub(super) fn check_verdict(info: &NameserviceInfo) -> impl Iterator<Item = Finding> {
-    let found =
-        format!("`status` asks for action: {} {}", info.verdict.headline, info.verdict.sentence);
-    let found = Finding::doubtful(AREA, &info.name, found, SEE_STATUS);
-    let found = info.verdict.asks_for_action().then_some(found).into_iter();
-    let skipped = info.unchecked.iter().map(|check| format!("not checked: {check}"));
-    found.chain(skipped.map(|check| Finding::unknown(AREA, &info.name, check)))
+/// `doctor` tests fencing itself for the NameNode `local`, and has its own row for the result.
+pub(super) fn check_verdict(info: &NameserviceInfo, local: Option<&NameNodeId>) -> Vec<Finding> {
+    let verdict = &info.verdict;
+    let found = format!("`status` asks for action: {} {}", verdict.headline, verdict.sentence);
+    let found = match verdict.level {
+        Some(Level::Trouble) => Some(with_steps(Finding::bad(AREA, &info.name, found, ""), info)),
+        Some(Level::Warning) => Some(Finding::doubtful(AREA, &info.name, found, SEE_STATUS)),
+        Some(Level::Ok) | None => None,
+    };
+    let tested = local.map(|id| unchecked_fencing_by(&id.namenode));
+    let skipped = info.unchecked.iter();
+    let skipped = skipped.filter(|check| tested.as_ref().is_none_or(|it| !check.starts_with(it)));
+    let skipped =
+        skipped.map(|check| Finding::unknown(AREA, &info.name, format!("not checked: {check}")));
+    found.into_iter().chain(skipped).collect()
+}
+
+/// Makes the steps of `status` the remedy of a finding. If `status` knows no step, it refers to
+/// this tool.
+pub(super) fn with_steps(finding: Finding, info: &NameserviceInfo) -> Finding {
+    let steps = &info.verdict.steps;
+    if steps.iter().all(|step| step.command.as_deref() == Some("zkfc-rs doctor")) {
+        let remedy = "read the logs of the controllers to see why the election does not complete";
+        return Finding { remedy: Some(remedy.to_owned()), ..finding };
+    }
+    finding.with_steps(steps)
 }
 
 /// Reports NameNodes that are running but cannot serve clients.
@@ -101,6 +124,20 @@ pub(super) fn check_lag(overview: &NameserviceInfo) -> impl Iterator<Item = Find
 mod tests {
     use super::*;
     use crate::tools::doctor::Verdict;
+
+    #[test]
+    fn fencing_that_this_command_tests_is_not_called_unchecked() {
+        let mut cluster = crate::tools::doctor::tests::healthy_cluster();
+        let [active, standby] = &mut cluster.nameservices[0].namenodes[..] else { panic!() };
+        active.fencing.clear();
+        standby.controller.implementation = Ok(hadoop_health::model::Implementation::Hadoop);
+        let info = cluster.judge().nameservices.swap_remove(0);
+        let is_unchecked = |local| {
+            let findings = check_verdict(&info, Some(&NameNodeId::new("nsd1907", local)));
+            findings.iter().any(|row| row.found.contains("Whether nn2 can fence nn1"))
+        };
+        assert_eq!(["nn1", "nn2"].map(is_unchecked), [true, false]);
+    }
 
     #[test]
     fn only_a_standby_that_lags_far_behind_is_reported() {

@@ -5,9 +5,10 @@ use std::path::Path;
 
 use futures_util::future::join_all;
 use hadoop_conf::HostPort;
-use hadoop_health::model::{NameserviceInfo, PollErrorKind, Step};
+use hadoop_health::model::{NameserviceInfo, PollErrorKind};
 
 use super::Finding;
+use super::namenodes::with_steps;
 use crate::monitor::cluster::{
     ElectionView, Member, MemberFault, Members, NameserviceSnapshot, NodeRecord, Version, data_dir,
 };
@@ -136,9 +137,11 @@ fn member(member: &Member) -> Finding {
             ENSEMBLE,
             address,
             fault,
-            match fault.to_string().contains("refused") {
-                true => "if the server is not running, read its log and start it",
-                false => "read the server's log, and check the connection from this host",
+            match fault {
+                MemberFault::Unreachable(error) if error.kind == PollErrorKind::Refused => {
+                    "if the server is not running, read its log and start it"
+                }
+                _ => "read the server's log, and check the connection from this host",
             },
         ),
     }
@@ -254,21 +257,7 @@ fn lock(view: &NameserviceSnapshot, election: &ElectionView) -> Finding {
         None => state,
     };
     let found = format!("{state}. {} {}", verdict.headline, verdict.sentence);
-    Finding::bad(ZNODES, SUBJECT, found, lock_remedy(&verdict.steps))
-}
-
-/// Formats the steps of `status` as one line. If `status` knows no step, it refers to this tool.
-fn lock_remedy(steps: &[Step]) -> String {
-    if steps.iter().all(|step| step.command.as_deref() == Some("zkfc-rs doctor")) {
-        return "read the logs of the controllers to see why the election does not complete"
-            .to_owned();
-    }
-    let steps = steps.iter().zip(1..).map(|(Step { text, command, host }, number)| {
-        let host = host.as_ref().map(|host| format!(" on {host}")).unwrap_or_default();
-        let command = command.as_ref().map(|command| format!(" `{command}`{host}."));
-        format!("({number}) {text}{}", command.unwrap_or_default())
-    });
-    steps.collect::<Vec<_>>().join(" ")
+    with_steps(Finding::bad(ZNODES, SUBJECT, found, ""), &view.info)
 }
 
 fn pause(election: &ElectionView) -> Option<Finding> {

@@ -8,7 +8,7 @@ use std::time::Duration;
 use clap::Args;
 use futures_util::future::join_all;
 use hadoop_health::model::Sources;
-use hadoop_health::poll::{JournalPoller, Reader};
+use hadoop_health::poll::{JournalPoller, Reader, with_progress};
 use hadoop_process::tools::terminal::{OutputStyle, can_erase};
 use hadoop_process::tools::{ToolExit, report};
 use journalnode_client::command::{block_on, load_conf};
@@ -75,6 +75,7 @@ async fn query(options: &StatusArgs) -> anyhow::Result<ToolExit> {
 struct QuorumPoller {
     quorum: Quorum,
     journal: JournalPoller,
+    sources: Sources,
     namenodes: NameNodes,
 }
 
@@ -88,6 +89,7 @@ impl QuorumPoller {
                 access,
                 Reader::Tool,
             ),
+            sources: Sources::default(),
             namenodes: NameNodes::new(journal.namenodes, access.to_namenodes.clone()),
         })
     }
@@ -95,7 +97,7 @@ impl QuorumPoller {
     /// Polls the quorum. On an idle cluster, the NameNodes' HA states are the only way to determine
     /// whether a node without an in-progress segment has been excluded by the writer.
     async fn poll(&self) -> QuorumStatus {
-        let polled = self.journal.poll(&Sources::default()).await;
+        let polled = self.journal.poll(&self.sources).await;
         let has_active_namenode =
             polled.depends_on_writer() && self.namenodes.writer().await.is_running();
         let journal = polled.compare(has_active_namenode);
@@ -105,8 +107,12 @@ impl QuorumPoller {
 
 impl StatusArgs {
     async fn repeat(&self, pollers: &[QuorumPoller]) -> ToolExit {
+        let poll = || join_all(pollers.iter().map(QuorumPoller::poll));
+        let mut views = match self.json {
+            true => poll().await,
+            false => with_progress(pollers.iter().map(|poller| &poller.sources), poll()).await,
+        };
         loop {
-            let views = join_all(pollers.iter().map(QuorumPoller::poll)).await;
             let printed = self.print(&views);
             let seconds = match self.watch {
                 Some(seconds) if printed.is_ok() => seconds,
@@ -114,6 +120,7 @@ impl StatusArgs {
                 None => return exit(&views).after_output("journalnode", printed),
             };
             sleep(Duration::from_secs(seconds)).await;
+            views = poll().await;
         }
     }
 

@@ -2,8 +2,8 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use hadoop_conf::majority;
 use hadoop_health::model::{
-    Implementation, IndexProgress, JournalInfo, JournalNodeDetails, JournalNodeInfo, PollError,
-    Standing, SyncState,
+    Implementation, IndexProgress, JournalInfo, JournalNodeDetails, JournalNodeInfo, JournalQuorum,
+    PollError, PollErrorKind, Standing, SyncState,
 };
 use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::table::{self, Cell, shown};
@@ -44,7 +44,11 @@ impl QuorumStatus {
     }
 
     fn has_quorum(&self) -> bool {
-        self.journal.in_sync() >= self.majority()
+        self.state() == JournalQuorum::Present
+    }
+
+    fn state(&self) -> JournalQuorum {
+        self.journal.quorum(true, |_| false)
     }
 }
 
@@ -73,6 +77,7 @@ pub(super) fn render(status: &QuorumStatus, style: OutputStyle) -> String {
         let remarks = remarks(node).into_iter().chain(fault(status, node));
         text.extend(remarks.map(|remark| line(format_args!("  {}: {remark}", node.address))));
     }
+    text.extend(shortage(status).map(|advice| line(format_args!("  {advice}"))));
     if let Some(gap) = status.journal.gap() {
         text += &line(format_args!(
             "  Transactions {} to {} are missing on every JournalNode. See \"Fill a gap in the \
@@ -95,17 +100,35 @@ pub(super) fn render(status: &QuorumStatus, style: OutputStyle) -> String {
     text
 }
 
+/// Says what a missing or unknown quorum means for clients.
+fn shortage(status: &QuorumStatus) -> Option<&'static str> {
+    let is_refused = |error: &PollError| error.kind == PollErrorKind::Refused;
+    let has_refusal =
+        status.journal.nodes.iter().any(|it| it.state.as_ref().is_err_and(is_refused));
+    Some(match status.state() {
+        JournalQuorum::Present | JournalQuorum::NotChecked => return None,
+        JournalQuorum::Unknown if status.journal.is_written_despite_refusals => {
+            "Edits are still arriving, so a firewall may reject this host. Check from another host."
+        }
+        JournalQuorum::Unknown => {
+            "A NameNode may still be able to write to these nodes. Check from a NameNode's host."
+        }
+        JournalQuorum::Lost if has_refusal => {
+            "HDFS cannot write, unless only a firewall rejects this host. For the next steps, run \
+             `zkfc-rs status`."
+        }
+        JournalQuorum::Lost => "HDFS cannot write. For the next steps, run `zkfc-rs status`.",
+    })
+}
+
 fn headline(status: &QuorumStatus, style: OutputStyle) -> String {
     let QuorumStatus { quorum, journal } = status;
     let nameservice = quorum.nameservice.as_deref().unwrap_or("(no nameservice)");
-    let denying = journal.nodes.iter().filter_map(denial).count();
-    let (verdict, tone) = match status.has_quorum() {
-        true => ("quorum", Tone::Good),
-        false if journal.in_sync() + denying >= status.majority() => ("not checked", Tone::Warning),
-        false if journal.nodes.iter().all(|node| node.state.is_err()) => {
-            ("no node responds to this host", Tone::Bad)
-        }
-        false => ("NO QUORUM", Tone::Bad),
+    let (verdict, tone) = match status.state() {
+        JournalQuorum::Present => ("quorum", Tone::Good),
+        JournalQuorum::NotChecked => ("not checked", Tone::Warning),
+        JournalQuorum::Unknown => ("quorum unknown from this host", Tone::Bad),
+        JournalQuorum::Lost => ("NO QUORUM", Tone::Bad),
     };
     format!(
         "{nameservice}, journal {}: {} of {} in sync, {} needed: {}; committed {}\n",
@@ -292,6 +315,7 @@ fn quorum_json(status: &QuorumStatus) -> Value {
         "journal": quorum.uri.journal_id,
         "gap": journal.gap().map(|gap| [*gap.start(), *gap.end()]),
         "has_quorum": status.has_quorum(),
+        "is_quorum_lost": status.state() == JournalQuorum::Lost,
         "in_step": journal.in_sync(),
         "needed": status.majority(),
         "committed_txid": journal.committed_txid,
@@ -348,7 +372,6 @@ fn node_json(journal: &JournalInfo, node: &JournalNodeInfo) -> Value {
 #[cfg(test)]
 mod tests {
     use hadoop_conf::QuorumJournalUri;
-    use hadoop_health::model::PollErrorKind;
 
     use super::*;
 
@@ -370,6 +393,23 @@ mod tests {
         assert_eq!(text.matches("not authorized").count(), 1, "{text}");
         assert!(!text.contains("NO QUORUM") && !text.contains("unreachable"), "{text}");
         assert_eq!(exit(&[denied]), ToolExit::Failed);
+    }
+
+    #[test]
+    fn only_responses_rule_out_a_quorum() {
+        use PollErrorKind::{Busy, Refused, Silent, Unresolved};
+        for (kinds, is_written, expected) in [
+            ([Refused, Refused], false, "NO QUORUM"),
+            ([Refused, Refused], true, "unknown from this host"),
+            ([Refused, Silent], false, "unknown from this host"),
+            ([Busy, Unresolved], false, "unknown from this host"),
+        ] {
+            let visible = JournalNodeInfo { state: Ok(SyncState::InSync), ..Default::default() };
+            let mut view = status([&[visible][..], &kinds.map(|kind| failed(kind, ""))].concat());
+            view.journal.is_written_despite_refusals = is_written;
+            assert!(headline(&view, OutputStyle::default()).contains(expected), "{kinds:?}");
+            assert_eq!(exit(&[view]), ToolExit::Found);
+        }
     }
 
     #[test]
@@ -410,6 +450,7 @@ j, journal j: 0 of 2 in sync, 2 needed: NO QUORUM; committed 40
   n1:8485: the index is 33% built, 2 min 5 s left
   n1:8485: the writer has excluded this node; without a quorum, do not roll the edit log or leave safe mode
   node2:8485: cannot connect: refused
+  HDFS cannot write, unless only a firewall rejects this host. For the next steps, run `zkfc-rs status`.
 ";
         assert_eq!(render(&view, OutputStyle::default()), expected);
         // Set `UPDATE_EXPECT=1` to regenerate the expected output.

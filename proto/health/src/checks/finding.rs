@@ -9,6 +9,8 @@ use hadoop_process::tools::terminal::{OutputStyle, Tone, line, printable};
 use itertools::Itertools;
 use serde_json::{Value, json};
 
+use crate::model::Step;
+
 /// One row of the table.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
@@ -22,6 +24,8 @@ pub struct Finding {
     pub found: String,
     /// The remedy.
     pub remedy: Option<String>,
+    /// The steps that end an outage. `remedy` has the same steps in one line.
+    pub steps: Vec<Step>,
 }
 
 /// The result of a check.
@@ -68,6 +72,17 @@ impl Finding {
         Self::new(area, &subject, Verdict::Bad, &found, Some(remedy.to_string()))
     }
 
+    /// Replaces the remedy with the steps that end an outage.
+    #[must_use]
+    pub fn with_steps(self, steps: &[Step]) -> Self {
+        let mut parts = steps.iter().zip(1..).map(|(Step { text, command, host }, number)| {
+            let host = host.as_ref().map(|host| format!(" on {host}")).unwrap_or_default();
+            let command = command.as_ref().map(|command| format!(" `{command}`{host}."));
+            format!("({number}) {text}{}", command.unwrap_or_default())
+        });
+        Self { remedy: Some(parts.join(" ")), steps: steps.to_vec(), ..self }
+    }
+
     /// Lowers the severity of the finding to `verdict` if it is higher.
     #[must_use]
     pub fn at_most(self, verdict: Verdict) -> Self {
@@ -86,7 +101,7 @@ impl Finding {
             printable(&hadoop_process::logging::without_error_codes(&text)).into_owned()
         };
         let (subject, found) = (plain(subject.to_string()), plain(found.to_string()));
-        Self { area, subject, verdict, found, remedy: remedy.map(plain) }
+        Self { area, subject, verdict, found, remedy: remedy.map(plain), steps: Vec::new() }
     }
 }
 
@@ -117,23 +132,32 @@ fn print(findings: &[Finding], as_json: bool) -> io::Result<()> {
     out.flush()
 }
 
-/// The findings as text: the table, and the remedies below it.
+/// The findings as text. A terminal shows only the end of a long report, so the most severe rows and
+/// remedies come last.
 fn render(findings: &[Finding], style: OutputStyle) -> String {
-    let rows: Vec<_> = findings.iter().map(row).collect();
+    let findings: Vec<_> = findings.iter().sorted_by_key(|finding| finding.verdict).collect();
+    let rows: Vec<_> = findings.iter().copied().map(row).collect();
     let mut text = table::render(2, ["PART", "WHAT", "STATE", "FOUND"], &rows, style);
-    let remedies = remedies(findings);
+    let (outages, others): (Vec<&Finding>, Vec<_>) =
+        findings.iter().partition(|finding| !finding.steps.is_empty());
+    let remedies = remedies(&others);
     if !remedies.is_empty() {
-        text += "\nWhat to do\n";
+        text += match outages.is_empty() {
+            true => "\nWhat to do\n",
+            false => "\nOther advice, for later\n",
+        };
     }
     for (remedy, subjects) in remedies {
         text += &line(format_args!("  {}: {remedy}", subjects.join("; ")));
     }
-    text += &summary(findings);
-    text
+    for finding in outages.into_iter().rev().unique_by(|finding| &finding.remedy) {
+        text += &format!("\nWhat to do now: {}\n{}", finding.subject, Step::list(&finding.steps));
+    }
+    text + &summary(&findings)
 }
 
 /// Returns each distinct remedy with the subjects that it applies to.
-fn remedies(findings: &[Finding]) -> Vec<(&str, Vec<String>)> {
+fn remedies<'a>(findings: &[&'a Finding]) -> Vec<(&'a str, Vec<String>)> {
     let subjects = |remedy| {
         let meant = findings.iter().filter(|finding| finding.remedy.as_deref() == Some(remedy));
         meant.map(|Finding { area, subject, .. }| format!("{area}, {subject}")).collect()
@@ -142,7 +166,7 @@ fn remedies(findings: &[Finding]) -> Vec<(&str, Vec<String>)> {
     remedies.unique().map(|remedy| (remedy, subjects(remedy))).collect()
 }
 
-fn summary(findings: &[Finding]) -> String {
+fn summary(findings: &[&Finding]) -> String {
     let count = |verdict| findings.iter().filter(|finding| finding.verdict == verdict).count();
     let (bad, doubtful) = (count(Verdict::Bad), count(Verdict::Doubtful));
     let unknown = count(Verdict::Unknown);
@@ -178,6 +202,33 @@ fn to_json(findings: &[Finding]) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_steps_that_end_an_outage_come_last_and_stand_alone() {
+        let steps = [Step { text: "Start it:".into(), command: Some("start".into()), host: None }];
+        let findings = [
+            Finding::bad("znodes", "lock", "free", "").with_steps(&steps),
+            Finding::bad("NameNodes", "ns", "none is active", "").with_steps(&steps),
+            Finding::doubtful("znodes", "ACL", "open", "run -formatZK"),
+            Finding::good("names", "nn01", "10.0.0.1"),
+        ];
+        let expected = "  PART       WHAT  STATE     FOUND
+  names      nn01  ok        10.0.0.1
+  znodes     ACL   doubtful  open
+  znodes     lock  BAD       free
+  NameNodes  ns    BAD       none is active
+
+Other advice, for later
+  znodes, ACL: run -formatZK
+
+What to do now: ns
+  1. Start it:
+     on any host:  start
+
+4 checked: 2 bad, 1 doubtful, 0 unknown
+";
+        assert_eq!(render(&findings, OutputStyle::default()), expected);
+    }
 
     #[test]
     fn remedies_are_printed_below_the_table() {

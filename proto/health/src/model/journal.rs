@@ -1,6 +1,7 @@
 //! The JournalNodes of one journal, and how their states are compared.
 
 pub(super) mod methods;
+pub(super) mod quorum;
 pub(super) mod restart;
 
 use std::ops::RangeInclusive;
@@ -37,6 +38,8 @@ pub struct JournalInfo {
     pub configuration_error: Option<Text>,
     /// Whether the site files name another journal than the active NameNode uses.
     pub is_other_journal: bool,
+    /// Whether a node received new edits after a majority had refused this host's connections.
+    pub is_written_despite_refusals: bool,
     /// The latest report from an archiver.
     pub archive: Option<Archive>,
     /// The directories that the archiver cannot snapshot, with the reasons.
@@ -392,6 +395,7 @@ impl JournalInfo {
             nodes,
             configuration_error: None,
             is_other_journal: false,
+            is_written_despite_refusals: false,
             archive,
             snapshot_failure,
             hours,

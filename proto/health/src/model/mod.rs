@@ -9,6 +9,7 @@
 //! 1970. The other `…_ms` values are durations.
 
 mod election;
+mod first_responses;
 mod host;
 mod hours;
 mod journal;
@@ -28,11 +29,13 @@ mod zookeeper;
 pub use election::{
     Election, Failover, FencingTest, Lock, OngoingFailover, Outcome, Pause, Phases,
 };
+pub use first_responses::FirstResponses;
 pub use host::{AccessResult, HostFaults, JournalAccess, StartObstacle, StoredNamespace};
 pub use hours::{Hours, JournalNodeHours};
 pub use journal::methods::{
     DELAY_READS_METHOD, KEEP_JOURNAL_METHOD, KeepJournalRequest, TEST_DISK_METHOD,
 };
+pub use journal::quorum::JournalQuorum;
 pub use journal::restart::{RestartReport, ShutdownPhase};
 pub use journal::{
     Archive, ExpectedTxids, IndexProgress, JournalInfo, JournalNodeDetails, JournalNodeInfo,
@@ -48,9 +51,10 @@ pub use parts::{FailedParts, JournalPartFailures, PartFailure};
 pub(crate) use poll_error::is_restricted;
 pub use poll_error::{PollError, PollErrorKind, Polled};
 pub use reports::{ArchiveReport, ArchiverStartReport, ArchiverStatus, ControllerReport};
+pub use rules::unchecked_fencing_by;
 pub use sources::{SilentSource, Sources, record_poll};
 pub use suspension::Suspension;
 pub use tailing::{FinalizedSegment, MIN_TOLERANCE_MS, TailingDelay, TailingPolicy};
 pub use text::Text;
-pub use verdict::{Level, Margin, Margins, Step, Verdict};
+pub use verdict::{Level, Margin, Margins, Step, Verdict, Writes};
 pub use zookeeper::{EnsembleInfo, ZooKeeperRole, ZooKeeperServerInfo};

@@ -21,6 +21,9 @@ const RECENT_HEARTBEAT_SECONDS: u64 = 10;
 /// take a minute.
 const HEARTBEAT_TIMEOUT_SECONDS: u64 = 180;
 
+/// The age of a heartbeat at which Hadoop calls a DataNode stale by default.
+const STALE_HEARTBEAT_SECONDS: u64 = 30;
+
 /// One NameNode and its controller.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NameNodeInfo {
@@ -157,6 +160,14 @@ impl NameNodeInfo {
     /// Whether the DataNodes may not have found the NameNode yet.
     pub(crate) fn has_just_started(&self) -> bool {
         self.known_progress().uptime_ms.is_some_and(|ms| ms < REGISTRATION_TIMEOUT_MS)
+    }
+
+    /// Whether the NameNode knows DataNodes, but none of them has sent a heartbeat lately.
+    pub(crate) fn has_lost_all_datanodes(&self) -> bool {
+        self.facts().is_some_and(|facts| {
+            let newest = facts.datanodes.iter().flat_map(BTreeMap::values).min();
+            newest.map_or(facts.are_all_datanodes_dead, |age| *age >= STALE_HEARTBEAT_SECONDS)
+        })
     }
 
     /// Returns the DataNodes that report to `other`, but not to this NameNode. A NameNode in safe
@@ -400,6 +411,8 @@ pub struct NameNodeFacts {
     pub values: BTreeMap<Fact, Text>,
     /// The DataNodes that are in service, each with the age of its last heartbeat in seconds.
     pub datanodes: Option<BTreeMap<Text, u64>>,
+    /// Whether the NameNode has no live DataNode, but knows dead DataNodes.
+    pub are_all_datanodes_dead: bool,
     /// The reason why the values or the DataNodes are missing.
     pub error: Option<PollError>,
 }
@@ -430,6 +443,8 @@ pub struct ControllerInfo {
     pub listens: Polled<()>,
     /// The controller's implementation, or the reason why its report is missing.
     pub implementation: Polled<Implementation>,
+    /// The release of `zkfc-rs`. Releases before 0.2.0 do not report it.
+    pub version: Option<Text>,
     /// Whether the controller suspends its NameNode in a network partition.
     pub self_fencing: Option<SelfFencing>,
     /// The controller's settings that have changed in its site files since it started.
@@ -447,6 +462,7 @@ impl Default for ControllerInfo {
         Self {
             listens,
             implementation,
+            version: None,
             self_fencing: None,
             changed_keys: Vec::new(),
             host_faults: HostFaults::default(),
@@ -459,6 +475,16 @@ impl ControllerInfo {
     /// Whether the controller is Hadoop's ZKFC.
     pub fn is_hadoop(&self) -> bool {
         self.implementation == Ok(Implementation::Hadoop)
+    }
+
+    /// Names the program and its release, if the controller has responded.
+    pub fn program(&self) -> Option<String> {
+        self.listens.as_ref().ok()?;
+        Some(match (self.implementation.as_ref().ok()?, &self.version) {
+            (Implementation::Hadoop, _) => "Hadoop's ZKFC".to_owned(),
+            (Implementation::Rust, Some(version)) => format!("zkfc-rs {version}"),
+            (Implementation::Rust, None) => "zkfc-rs before 0.2.0".to_owned(),
+        })
     }
 
     /// Whether the controller was polled and does not respond.

@@ -5,10 +5,12 @@ use std::fmt;
 use std::ops::RangeInclusive;
 
 use super::election::{Election, Failover, OngoingFailover};
+use super::host::AccessResult;
 use super::journal::{JournalInfo, SyncState};
 use super::namenode::{Health, LateRole, NameNodeInfo, NameNodeState};
 use super::parts::PartFailure;
 use super::poll_error::{PollError, PollErrorKind, Polled};
+use super::rules::{distinct, host, list};
 use super::sources::SilentSource;
 use super::tailing::{CHECKPOINT_TIMEOUT_MS, TailingDelay, TailingPolicy};
 use super::text::Text;
@@ -69,6 +71,8 @@ pub struct NameserviceInfo {
     /// The skipped checks. The first sentence of each names the check, and the rest gives the
     /// reason. Set by [`ClusterInfo::judge`].
     pub unchecked: Vec<Text>,
+    /// The hosts on which no server responds. Set by [`ClusterInfo::judge`].
+    pub silent_hosts: Vec<String>,
 }
 
 impl NameserviceInfo {
@@ -209,6 +213,7 @@ impl NameserviceInfo {
             down_since_ms: None,
             verdict: Verdict::default(),
             unchecked: Vec::new(),
+            silent_hosts: Vec::new(),
         }
     }
 
@@ -237,6 +242,32 @@ impl NameserviceInfo {
     pub fn has_missing_datanodes(&self) -> bool {
         let nodes = || self.namenodes.iter();
         nodes().any(|node| nodes().any(|other| !node.missing_datanodes(other).is_empty()))
+    }
+
+    /// Returns a NameNode whose controller has recently read from the JournalNode at `address`.
+    pub(crate) fn journalnode_witness(&self, address: &str) -> Option<&NameNodeInfo> {
+        let reaches = |node: &&NameNodeInfo| {
+            node.controller.host_faults.result_for(address) == Some(AccessResult::Works)
+        };
+        self.namenodes.iter().find(reaches)
+    }
+
+    /// Whether the server at `address` is on one of the [`Self::silent_hosts`].
+    pub fn is_on_silent_host(&self, address: &str) -> bool {
+        self.silent_hosts.iter().any(|silent| silent == host(address))
+    }
+
+    /// Says in one sentence which hosts do not respond.
+    pub fn describe_silent_hosts(&self) -> Option<String> {
+        const MAX_NAMES: usize = 4;
+        let hosts: Vec<_> = self.silent_hosts.iter().map(|host| Text::from(&**host)).collect();
+        let mut names = distinct(hosts.iter());
+        if names.len() > MAX_NAMES + 1 {
+            let others = names.drain(MAX_NAMES..).count();
+            names.push(format!("{others} other hosts"));
+        }
+        let verb = if names.len() == 1 { "does" } else { "do" };
+        (!names.is_empty()).then(|| format!("{} {verb} not respond", list(&names, "and")))
     }
 
     /// Returns the NameNode with this ID.

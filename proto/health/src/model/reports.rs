@@ -18,6 +18,9 @@ use super::text::Text;
 pub struct ControllerReport {
     /// The time of the report.
     pub at_ms: u64,
+    /// The release of the controller.
+    #[serde(default)]
+    pub version: Option<Text>,
     /// The ongoing failover to the controller's NameNode, if any.
     pub failover: Option<OngoingFailover>,
     /// The controller's latest fencing test against each other NameNode, keyed by NameNode ID.

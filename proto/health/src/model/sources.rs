@@ -6,6 +6,7 @@ use hadoop_process::tools::time::now_ms;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
+use super::first_responses::FirstResponses;
 use super::poll_error::Polled;
 use super::text::Text;
 
@@ -24,6 +25,8 @@ pub struct SilentSource {
 /// server.
 #[derive(Debug, Default)]
 pub struct Sources {
+    /// The responses that a tool shows while it waits.
+    pub responses: FirstResponses,
     silent: Mutex<BTreeMap<String, SilentSource>>,
     clocks_ahead_ms: Mutex<BTreeMap<Text, i64>>,
 }

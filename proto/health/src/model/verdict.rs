@@ -15,6 +15,9 @@ pub struct Verdict {
     pub headline: Text,
     /// How many failures the service can tolerate, or why it is unavailable.
     pub sentence: Text,
+    /// Whether clients can write.
+    #[serde(default)]
+    pub writes: Writes,
     /// The start of the current write outage, during which no NameNode is active or the active
     /// NameNode is stalled or in safe mode.
     pub since_ms: Option<u64>,
@@ -22,6 +25,20 @@ pub struct Verdict {
     pub margins: Margins,
     /// The steps to take, in this order.
     pub steps: Vec<Step>,
+}
+
+/// Whether clients can change the namespace.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Writes {
+    /// One NameNode is active, is not in safe mode, and has a quorum of JournalNodes.
+    Possible,
+    /// The servers' responses rule out a write.
+    Impossible,
+    /// The responses that this host has received do not decide the question.
+    #[default]
+    #[serde(other)]
+    Unknown,
 }
 
 /// The severity of a health assessment.
@@ -45,7 +62,7 @@ pub enum Level {
     Ok,
     /// The service is available, but needs attention.
     Warning,
-    /// The service is unavailable, or is about to be.
+    /// The service is unavailable, is about to be, or shows this host no sign of being available.
     Trouble,
 }
 
@@ -110,13 +127,18 @@ impl fmt::Display for Verdict {
         if let Some(since_ms) = self.since_ms {
             writeln!(f, "  since {} or earlier", utc(since_ms))?;
         }
-        for (at, step) in self.steps.iter().enumerate() {
-            writeln!(f, "  {}. {}", at + 1, step.text)?;
-            if let Some(command) = &step.command {
-                let host = step.host.as_deref().unwrap_or("any host");
-                writeln!(f, "     on {host}:  {command}")?;
-            }
-        }
-        Ok(())
+        f.write_str(&Step::list(&self.steps))
+    }
+}
+
+impl Step {
+    /// Formats steps for a terminal, as a numbered list with each command below its step.
+    pub fn list(steps: &[Self]) -> String {
+        let item = |(step, number): (&Self, usize)| {
+            let host = step.host.as_deref().unwrap_or("any host");
+            let command = step.command.as_ref().map(|line| format!("     on {host}:  {line}\n"));
+            format!("  {number}. {}\n{}", step.text, command.unwrap_or_default())
+        };
+        steps.iter().zip(1..).map(item).collect()
     }
 }

@@ -1,5 +1,6 @@
 //! The ZooKeeper ensemble.
 
+use super::poll_error::PollErrorKind;
 use super::text::Text;
 
 /// The ZooKeeper ensemble. The list of servers is empty if the poller does not contact ZooKeeper.
@@ -36,9 +37,9 @@ pub enum ZooKeeperRole {
     /// The server is serving clients. Contains the mode that it reports, such as `leader`.
     #[display("{_0}")]
     Serving(Text),
-    /// The server does not respond.
+    /// The server does not respond, for this kind of reason.
     #[display("unreachable")]
-    Unreachable,
+    Unreachable(PollErrorKind),
     /// The server is running, but is not part of a quorum.
     #[display("not serving")]
     NotServing,

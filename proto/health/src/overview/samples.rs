@@ -39,7 +39,7 @@ fn ensemble(zookeeper: &ZooKeeper) -> EnsembleInfo {
         address: server.address.clone(),
         role: match server.role.as_deref() {
             None | Some("unknown") => ZooKeeperRole::Unknown,
-            Some("unreachable") => ZooKeeperRole::Unreachable,
+            Some("unreachable") => ZooKeeperRole::Unreachable(PollErrorKind::Failed),
             Some("not serving") => ZooKeeperRole::NotServing,
             Some(mode) => ZooKeeperRole::Serving(mode.into()),
         },
@@ -63,6 +63,7 @@ fn nameservice(ns: &Nameservice) -> NameserviceInfo {
         nodes: ns.journal.nodes.iter().cloned().map(journalnode).collect(),
         configuration_error: None,
         is_other_journal: false,
+        is_written_despite_refusals: false,
         archive: ns.journal.archive.clone(),
         snapshot_failure: snapshot_failure(ns.journal.archive.as_ref()),
         hours: ns.hours.clone(),
@@ -123,6 +124,7 @@ fn namenode(node: &NameNode) -> NameNodeInfo {
 
 fn controller(node: &NameNode) -> ControllerInfo {
     ControllerInfo {
+        version: node.controller_version.clone(),
         changed_keys: Vec::new(),
         host_faults: Default::default(),
         finds_namenode_healthy: false,

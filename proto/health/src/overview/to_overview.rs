@@ -102,6 +102,7 @@ fn namenode(node: &NameNodeInfo) -> NameNode {
             .then_some(controller.listens.is_ok()),
         controller_error: error_text(&controller.listens),
         controller_java: controller.implementation.is_ok().then(|| controller.is_hadoop()),
+        controller_version: controller.version.clone(),
         fencing: node.fencing.clone(),
         self_fencing: controller.has_self_fencing(),
         self_fencing_error: controller.self_fencing_error().cloned(),

@@ -101,17 +101,24 @@ impl ControllerPoller {
         json.ok()?.filter(|json| serde_json::from_str::<Overview>(json).is_ok())
     }
 
-    /// Polls the controller. `port_in_lock` replaces the configured port.
+    /// Polls the controller. `port_in_lock` replaces the configured port. ZooKeeper may be slow, so
+    /// the last known port is tried in the meantime.
     pub(super) async fn poll(
         &self,
         namenode: &str,
-        port_in_lock: Option<u16>,
+        port_in_lock: impl Future<Output = Option<u16>>,
         sources: &Sources,
     ) -> PolledController {
-        let address =
-            HostPort { port: port_in_lock.unwrap_or(self.address.port), ..self.address.clone() };
-        let sent_ms = now_ms();
-        let result = self.report(&address).await;
+        let last_port = self.client.lock().as_ref().map(|client| client.target().port);
+        let mut address =
+            HostPort { port: last_port.unwrap_or(self.address.port), ..self.address.clone() };
+        let mut sent_ms = now_ms();
+        let (mut result, port_in_lock) = tokio::join!(self.report(&address), port_in_lock);
+        let port = port_in_lock.unwrap_or(self.address.port);
+        if port != address.port {
+            (address.port, sent_ms) = (port, now_ms());
+            result = self.report(&address).await;
+        }
         let listens = match &result {
             Err(error) if error.is_fault() => Err(error.clone()),
             // The result may be cached, so it does not prove that the port is still open.
@@ -143,6 +150,7 @@ impl ControllerPoller {
             info: ControllerInfo {
                 listens,
                 implementation,
+                version: report.as_ref().and_then(|report| report.version.clone()),
                 self_fencing,
                 changed_keys,
                 host_faults,

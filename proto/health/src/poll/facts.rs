@@ -1,5 +1,7 @@
 //! Reads what the NameNodes of a nameservice must agree on.
 
+use std::collections::BTreeMap;
+
 use hadoop_conf::keys::{
     AUTOMATIC_FAILOVER, NAMENODE_RPC_BIND_HOST, RPC_PROTECTION, SECURITY_AUTHENTICATION,
     SHARED_EDITS_DIR,
@@ -27,8 +29,11 @@ const COMPARED_KEYS: [&str; 8] = [
 pub(super) async fn read(pages: &NameNodePages, address: &HostPort) -> NameNodeFacts {
     let (datanodes, settings) = tokio::join!(pages.datanodes(), pages.settings());
     let error = datanodes.as_ref().err().or(settings.as_ref().err()).cloned();
+    let datanodes = datanodes.unwrap_or(None);
+    let are_all_datanodes_dead =
+        datanodes.as_ref().is_some_and(BTreeMap::is_empty) && pages.has_dead_datanodes().await;
     let mut facts =
-        NameNodeFacts { datanodes: datanodes.unwrap_or(None), error, ..Default::default() };
+        NameNodeFacts { datanodes, are_all_datanodes_dead, error, ..Default::default() };
     let Ok(settings) = settings else { return facts };
     for key in COMPARED_KEYS {
         // Hadoop hides the values of keys that look like secrets.

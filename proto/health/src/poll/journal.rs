@@ -27,6 +27,9 @@ use crate::web::HttpClient;
 /// or a new segment within this time.
 const RECHECK_DELAY: Duration = Duration::from_millis(400);
 
+/// The time in which a cluster with clients is expected to write an edit.
+const WRITE_WATCH_DELAY: Duration = Duration::from_millis(1200);
+
 /// The delays for [`Reader::Restart`], which cannot afford to always wait for the full delay.
 const SHORT_RECHECK_DELAYS: [Duration; 3] =
     [Duration::from_millis(10), Duration::from_millis(50), Duration::from_millis(250)];
@@ -50,6 +53,7 @@ pub struct PolledJournal {
     nodes: Vec<JournalNodeInfo>,
     committed_txid: Option<u64>,
     newest: LogEnd,
+    is_written_despite_refusals: bool,
 }
 
 impl PolledJournal {
@@ -60,13 +64,17 @@ impl PolledJournal {
 
     /// Compares the nodes with each other.
     pub fn compare(self, has_active_namenode: bool) -> JournalInfo {
-        JournalInfo::compare_with(
-            self.nodes,
-            self.committed_txid,
-            self.newest,
-            has_active_namenode,
-            now_ms(),
-        )
+        let Self { nodes, committed_txid, newest, is_written_despite_refusals } = self;
+        JournalInfo {
+            is_written_despite_refusals,
+            ..JournalInfo::compare_with(
+                nodes,
+                committed_txid,
+                newest,
+                has_active_namenode,
+                now_ms(),
+            )
+        }
     }
 }
 
@@ -239,10 +247,32 @@ async fn poll_nodes(
     join_all(rechecks).await;
     discount_aliases(pollers, &mut nodes).await;
     PolledJournal {
+        is_written_despite_refusals: reader != Reader::Restart
+            && is_written_despite_refusals(pollers, &nodes, sources).await,
         committed_txid: expected.committed(&nodes).filter(|txid| *txid > 0),
         newest,
         nodes,
     }
+}
+
+/// Watches a responsive node if so many others refuse connections that no quorum remains. New edits
+/// show that the refusals may come from a firewall.
+async fn is_written_despite_refusals(
+    pollers: &[&JournalNodePoller],
+    nodes: &[JournalNodeInfo],
+    sources: &Sources,
+) -> bool {
+    let refuses = |node: &&JournalNodeInfo| {
+        node.state.as_ref().is_err_and(|error| error.kind == PollErrorKind::Refused)
+    };
+    let witness = pollers.iter().zip(nodes).find(|(_, node)| node.is_available());
+    let Some((poller, first)) =
+        witness.filter(|_| nodes.iter().filter(refuses).count() * 2 >= nodes.len())
+    else {
+        return false;
+    };
+    sleep(WRITE_WATCH_DELAY).await;
+    poller.poll(Detail::CurrentTxid, sources).await.last_txid > first.last_txid
 }
 
 /// If two names lead to one JournalNode, it is unknown which of the two nodes has responded.

@@ -87,7 +87,12 @@ impl JournalNodePoller {
 
     /// Polls the node. If the node does not respond, web pages continue to show its last values.
     pub(super) async fn poll(&self, detail: Detail, sources: &Sources) -> JournalNodeInfo {
-        let result = self.call_denials.call(self.read(detail, sources)).await;
+        let read = self.call_denials.call(self.read(detail, sources));
+        let describe = |result: &Polled<JournalNodeInfo>| {
+            result.as_ref().map(|_| "responds".to_owned()).map_err(Clone::clone)
+        };
+        let result =
+            sources.responses.record(&self.address.host, "JournalNode", read, describe).await;
         record_poll(sources, format!("JournalNode {}", self.address), &result);
         let address = self.address.to_string().into();
         let mut history = self.history.lock();

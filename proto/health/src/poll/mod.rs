@@ -12,6 +12,7 @@ mod journal;
 mod journal_node;
 mod namenode;
 mod nameservice;
+mod progress;
 mod role_probe;
 mod service_probe;
 mod tailing;
@@ -32,6 +33,7 @@ pub use hadoop_daemon::HadoopDaemonCache;
 pub use journal::{JournalPoller, PolledJournal};
 pub use namenode::NameNodeAddresses;
 pub use nameservice::{NameservicePoller, judge_cluster};
+pub use progress::with_progress;
 pub use service_probe::ServiceProbe;
 
 /// The RPC protocol that reports the HA state and the health of a NameNode.

@@ -141,11 +141,14 @@ impl NameNodePoller {
 
     pub(super) async fn poll(
         &self,
-        controller_port: Option<u16>,
+        controller_port: impl Future<Output = Option<u16>>,
         sources: &Sources,
     ) -> PolledNameNode {
+        let name = format!("NameNode {}", self.id);
+        let describe =
+            |status: &Polled<Status>| status.clone().map(|(role, _)| format!("is {role}"));
         let (status, health, web, controller) = tokio::join!(
-            self.status(),
+            sources.responses.record(&self.address.host, &name, self.status(), describe),
             self.health(),
             self.denials.pages.call(self.pages.poll()),
             self.controller.poll(&self.id, controller_port, sources),

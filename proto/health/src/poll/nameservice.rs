@@ -1,6 +1,7 @@
 //! Polls the NameNodes, controllers and JournalNodes of one nameservice, and combines their
 //! responses.
 
+use futures_util::FutureExt;
 use futures_util::future::join_all;
 use hadoop_conf::journal_nodes::SharedJournal;
 use hadoop_conf::keys::{INTERNAL_NAMESERVICES, SHARED_EDITS_DIR};
@@ -101,13 +102,11 @@ impl NameservicePoller {
                 Err(_) => PolledJournal::default(),
             }
         };
-        let namenodes = async {
-            let holder = lock_holder.await;
-            let port = |id: &str| {
-                holder.as_ref().filter(|(holder, _)| holder == id).map(|(_, port)| *port)
-            };
-            join_all(self.namenodes.iter().map(|one| one.poll(port(&one.id), sources))).await
-        };
+        let lock_holder = lock_holder.shared();
+        let namenodes = join_all(self.namenodes.iter().map(|one| {
+            let port = |holder: Option<(String, u16)>| Some(holder.filter(|it| it.0 == one.id)?.1);
+            one.poll(lock_holder.clone().map(port), sources)
+        }));
         let (journal, polled) = tokio::join!(journal, namenodes);
         let active = polled.iter().position(|one| one.info.is_active());
         let configuration_error = self.journal_error(active.map(|index| &polled[index].info));

@@ -242,7 +242,9 @@ impl Cluster for Testbed {
             {
                 self.make_writable()
             }
-            "zkServer.sh status" if host == VICTIM => self.rebuild_zookeeper(),
+            "zkServer.sh status" | "zkServer.sh start" if host == VICTIM => {
+                self.rebuild_zookeeper()
+            }
             _ => Ok(()),
         }
     }

@@ -187,6 +187,21 @@ impl World {
         view
     }
 
+    /// Returns whether the step has powered a host on.
+    fn power_on(&mut self, step: &Step) -> bool {
+        let before = self.hosts.clone();
+        let (silent, _) = step.text.split_once(" not respond").unwrap_or_default();
+        for (host, name) in self.hosts.iter_mut().zip(HOSTS) {
+            if host.power == Power::Off
+                && silent.contains(name)
+                && step.text.contains("power it on")
+            {
+                host.power = Power::On;
+            }
+        }
+        self.hosts != before
+    }
+
     /// Fails if the step stops or fences a NameNode that could serve.
     fn perform(&mut self, step: &Step) -> Result<(), &'static str> {
         let text = format!("{} {}", step.text, step.command.as_deref().unwrap_or_default());
@@ -206,11 +221,11 @@ impl World {
             self.is_confirmed |= has("confirm-fenced");
             self.breadcrumb.take_if(|_| has("delete the breadcrumb"));
         } else if let Some(host) = index.map(|index| &mut self.hosts[index]) {
-            if host.power == Power::Off && has("power it on") {
-                host.power = Power::On;
+            if step.command.is_some() && host.power != Power::On {
+                return Err("a command is to be run on a host without power");
             }
-            host.runs_namenode |= host.power == Power::On && has("start namenode");
-            host.runs_controller |= host.power == Power::On && has("start zkfc");
+            host.runs_namenode |= has("start namenode");
+            host.runs_controller |= has("start zkfc");
         }
         self.elect();
         Ok(())
@@ -230,6 +245,10 @@ impl World {
                 return Err(format!("a standby is said to need fencing\n{printed}"));
             }
             for step in &verdict.steps {
+                // The operator checks the status again after powering a host on.
+                if self.power_on(step) {
+                    break;
+                }
                 self.perform(step).map_err(|why| format!("{why}\n{printed}"))?;
             }
             if self.active.is_some() {

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use super::names::{advice, brief, list};
-use super::{Opinion, Situation, agreement, edit_log, steps, takeover};
+use super::names::{advice, brief, list, step};
+use super::{Opinion, Situation, agreement, edit_log, steps, takeover, writes};
 use crate::model::journal::SyncState;
+use crate::model::journal::quorum::JournalQuorum;
 use crate::model::namenode::{Health, NameNodeInfo, NameNodeState};
 use crate::model::parts::PartFailure;
 use crate::model::poll_error::{PollError, is_restricted};
@@ -61,6 +62,7 @@ pub(super) fn judge(situation: &Situation<'_>, active: &NameNodeInfo) -> Opinion
         findings.warn(format!("The NameNodes differ: {}.", difference.found));
         steps.push(difference.step);
     }
+    steps.extend(datanodes(situation, active, &mut findings));
     steps.extend(failed_parts(situation, &mut findings));
     let is_broken = !steps.is_empty();
     steps.extend(steps::fencing_tests(situation, active));
@@ -70,7 +72,12 @@ pub(super) fn judge(situation: &Situation<'_>, active: &NameNodeInfo) -> Opinion
         level => level,
     };
     let sentence = findings.sentence().unwrap_or_else(|| survival(situation, &namenodes));
-    let headline = format!("{} is active.", brief(&active.id));
+    let id = brief(&active.id);
+    let headline = match situation.journal_quorum {
+        JournalQuorum::Lost => format!("{id} is active, but cannot write."),
+        JournalQuorum::Unknown => format!("{id} is active, but may be unable to write."),
+        JournalQuorum::Present | JournalQuorum::NotChecked => format!("{id} is active."),
+    };
     Opinion { level, headline, sentence, namenodes, steps, ..Opinion::default() }
 }
 
@@ -136,6 +143,23 @@ fn failed_parts(situation: &Situation<'_>, findings: &mut Findings) -> Vec<Step>
         .iter()
         .map(|(daemon, failure)| advice(format!("In {daemon}, {failure}; {remedy}.")))
         .collect()
+}
+
+/// Only the tools read the list of DataNodes. Safe mode has its own step for them.
+fn datanodes(
+    situation: &Situation<'_>,
+    active: &NameNodeInfo,
+    findings: &mut Findings,
+) -> Option<Step> {
+    if !active.has_lost_all_datanodes() || active.known_safe_mode().is_some() {
+        return None;
+    }
+    findings.warn("No DataNode has sent a heartbeat for 30 s or more, so writes of data may fail.");
+    let text = format!(
+        "Check that the DataNodes are running, and that no firewall keeps them from {}:",
+        brief(&active.address)
+    );
+    Some(step(text, situation.daemon_status("datanode"), Some("each DataNode host")))
 }
 
 fn health(active: &NameNodeInfo, findings: &mut Findings) {
@@ -208,7 +232,7 @@ fn failing_fencing(situation: &Situation<'_>, active: &NameNodeInfo, findings: &
 }
 
 fn journal(situation: &Situation<'_>, findings: &mut Findings) {
-    let Margin { spare, silent, total, .. } = situation.journal;
+    let Margin { spare, silent, .. } = situation.journal;
     let journal = &situation.ns.journal;
     // A lagging node makes the result uncertain, because the writer may still be sending to it.
     let is_certain = silent == 0
@@ -220,11 +244,12 @@ fn journal(situation: &Situation<'_>, findings: &mut Findings) {
         || journal.nodes.iter().any(|node| is_restricted(&node.state));
     match spare {
         Some(spare) if spare < 0 => {
-            let quorum = situation.quorum();
-            findings.faults.push(match is_certain {
-                true => format!("The active NameNode is about to abort: {quorum}."),
-                false => format!("The active NameNode may be about to abort: {quorum}."),
-            });
+            let abort = match situation.journal_quorum {
+                JournalQuorum::Lost => "aborts",
+                _ => "may abort",
+            };
+            let shortage = writes::describe_shortage(situation);
+            findings.faults.push(format!("{shortage} The NameNode {abort} at its next write."));
         }
         Some(0) => findings.warn(match is_certain {
             true => "Losing one more JournalNode would make HDFS unavailable.",
@@ -232,9 +257,6 @@ fn journal(situation: &Situation<'_>, findings: &mut Findings) {
         }),
         Some(_) => {}
         None if is_unchecked => {}
-        None if total > 0 && silent == total => {
-            findings.missing.push("no JournalNode is responding".to_owned());
-        }
         None => findings.missing.push("the list of JournalNodes is unknown".to_owned()),
     }
 }
@@ -284,5 +306,5 @@ fn survival(situation: &Situation<'_>, namenodes: &Margin) -> String {
         sentence += " Failover is manual: if the active NameNode fails, HDFS is down until you \
             make a standby active.";
     }
-    format!("Based on the checks that could be run, {sentence}")
+    format!("Based on the checks that could be run, {sentence} Writes to DataNodes are not tested.")
 }

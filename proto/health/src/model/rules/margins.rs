@@ -1,16 +1,19 @@
 //! Margins: the number of JournalNodes and ZooKeeper servers that can still fail.
 
 use super::names::holder;
-use crate::model::journal::{JournalNodeInfo, SyncState};
+use super::writes;
+use crate::model::journal::quorum::JournalQuorum;
 use crate::model::namenode::NameNodeInfo;
 use crate::model::nameservice::NameserviceInfo;
-use crate::model::poll_error::is_restricted;
+use crate::model::poll_error::{PollErrorKind, is_restricted};
 use crate::model::verdict::Margin;
 use crate::model::zookeeper::{EnsembleInfo, ZooKeeperRole};
 
+const UNKNOWN_FROM_HERE: &str = "Unknown from this host";
+
 /// Whether a NameNode is active, or does not report its role and may be active. If a failover is in
 /// progress or an unresponsive NameNode has lost the lock, only the next writer matters.
-fn may_have_writer(ns: &NameserviceInfo) -> bool {
+pub(super) fn may_have_writer(ns: &NameserviceInfo) -> bool {
     let may_be_active = |node: &NameNodeInfo| {
         let may_hold_lock = ns.election.is_err() || holder(ns) == Some(&*node.id);
         let is_plausible = may_hold_lock || node.is_presumed_active() || is_restricted(&node.role);
@@ -26,30 +29,34 @@ pub(super) fn working_state(ns: &NameserviceInfo) -> &'static str {
     if may_have_writer(ns) { "in sync" } else { "available" }
 }
 
-/// Returns how many more JournalNodes may fail. An existing writer needs nodes that are in sync. A
-/// NameNode that becomes active only needs available nodes, because it starts a new segment on all
-/// of them.
+/// Returns how many more JournalNodes may fail.
 pub(super) fn of_journalnodes(ns: &NameserviceInfo) -> Margin {
     let nodes = &ns.journal.nodes;
-    let works = |node: &&JournalNodeInfo| match may_have_writer(ns) {
-        true => node.is(SyncState::InSync),
-        false => node.is_available(),
-    };
+    let has_writer = may_have_writer(ns);
     let margin = Margin {
         total: count(nodes.iter()),
-        working: count(nodes.iter().filter(works)),
+        working: count(nodes.iter().filter(|node| node.works(has_writer))),
         silent: count(nodes.iter().filter(|node| node.state.is_err())),
         needed: ns.journal.needed.unwrap_or(0),
         ..Margin::default()
     };
-    if nodes.iter().any(|node| is_restricted(&node.state)) {
+    let quorum = writes::journal_quorum(ns, has_writer);
+    let is_short = matches!(quorum, JournalQuorum::Lost | JournalQuorum::Unknown);
+    if !is_short && nodes.iter().any(|node| is_restricted(&node.state)) {
         return unchecked(margin);
     }
     let detail = match margin.total {
         0 => "the list of JournalNodes is unknown".to_owned(),
         total => format!("{} of {total} {}{}", margin.working, working_state(ns), needed(&margin)),
     };
-    complete(margin, detail)
+    let margin = complete(margin, detail);
+    match quorum {
+        JournalQuorum::Unknown => Margin { summary: UNKNOWN_FROM_HERE.into(), ..margin },
+        JournalQuorum::NotChecked => {
+            Margin { spare: None, summary: summary(None).into(), ..margin }
+        }
+        JournalQuorum::Present | JournalQuorum::Lost => margin,
+    }
 }
 
 /// Marks a margin as unknown because this user is not allowed to read the state of every server.
@@ -86,7 +93,25 @@ pub(super) fn of_zookeeper(zookeeper: &EnsembleInfo, was_read: bool) -> Margin {
     if was_read && margin.spare.is_some_and(|spare| spare < i64::from(has_unlisted_voters)) {
         return Margin { spare: None, summary: summary(None).into(), ..margin };
     }
-    margin
+    if margin.spare.is_none_or(|spare| spare >= 0) {
+        return margin;
+    }
+    // A server without a quorum runs, but reports no role. It is therefore unknown how many of the
+    // running servers have a vote, and how many more are needed.
+    let is_running = |role: &ZooKeeperRole| !matches!(role, ZooKeeperRole::Unreachable(_));
+    let running = zookeeper.servers.iter().filter(|server| is_running(&server.role)).count();
+    let summary = if is_quorum_lost(zookeeper) { "No quorum" } else { UNKNOWN_FROM_HERE };
+    let detail = format!("{running} of {} servers responding", zookeeper.servers.len());
+    Margin { spare: Some(-1), summary: summary.into(), detail: detail.into(), ..margin }
+}
+
+/// Whether no server is serving, and some response shows that the ensemble has no quorum.
+pub(super) fn is_quorum_lost(zookeeper: &EnsembleInfo) -> bool {
+    let roles = || zookeeper.servers.iter().map(|server| &server.role);
+    let refusing = roles().filter(|it| **it == ZooKeeperRole::Unreachable(PollErrorKind::Refused));
+    let has_evidence = roles().any(|role| *role == ZooKeeperRole::NotServing)
+        || count(refusing) * 2 >= count(roles());
+    has_evidence && !roles().any(|role| matches!(role, ZooKeeperRole::Serving(_)))
 }
 
 /// Returns the margin of the ensemble for a nameservice with manual failover.
@@ -96,8 +121,7 @@ pub(super) fn of_unused_zookeeper() -> Margin {
 
 /// Computes the `spare` and `summary` fields from the server counts.
 fn complete(margin: Margin, detail: String) -> Margin {
-    // If no server responds, the fault may be on the polling host.
-    let is_known = margin.needed > 0 && margin.total > 0 && margin.silent < margin.total;
+    let is_known = margin.needed > 0 && margin.total > 0;
     let signed = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
     let spare = is_known.then(|| signed(margin.working) - signed(margin.needed));
     Margin { spare, summary: summary(spare).into(), detail: detail.into(), ..margin }

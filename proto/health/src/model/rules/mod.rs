@@ -14,15 +14,20 @@ mod namespace;
 mod none_active;
 mod not_serving;
 mod outage_steps;
+mod silent_hosts;
 mod steps;
 mod takeover;
 #[cfg(test)]
 mod tests;
 mod unchecked;
+mod writes;
 
-use names::{argument, brief, host, list, step};
+use names::{argument, brief, step};
+pub(super) use names::{distinct, host, list};
+pub use unchecked::unchecked_fencing_by;
 
 use super::election::Election;
+use super::journal::quorum::JournalQuorum;
 use super::namenode::{NameNodeInfo, NameNodeState};
 use super::nameservice::{ClusterInfo, NameserviceInfo};
 use super::text::Text;
@@ -38,6 +43,9 @@ impl ClusterInfo {
 
     /// Assesses every nameservice, regardless of which cluster it belongs to.
     pub(crate) fn judge_all(mut self) -> Self {
+        for ns in &mut self.nameservices {
+            ns.silent_hosts = silent_hosts::find(ns, &self.zookeeper, &self.by);
+        }
         let verdicts: Vec<_> = self.nameservices.iter().map(|ns| judge(&self, ns)).collect();
         for (nameservice, judged) in self.nameservices.iter_mut().zip(verdicts) {
             nameservice.verdict = judged.verdict;
@@ -65,7 +73,8 @@ fn judge(cluster: &ClusterInfo, ns: &NameserviceInfo) -> Judgement {
     };
     let unchecked = unchecked::list_all(cluster, ns);
     let journal = margins::of_journalnodes(ns);
-    let situation = Situation { cluster, ns, journal, zookeeper };
+    let journal_quorum = writes::journal_quorum(ns, margins::may_have_writer(ns));
+    let situation = Situation { cluster, ns, journal, journal_quorum, zookeeper };
     let active: Vec<_> = ns.namenodes.iter().filter(|node| node.is_active()).collect();
     let opinion = match active.as_slice() {
         [] => edit_log::overrule_without_active(&situation, none_active::judge(&situation)),
@@ -84,6 +93,8 @@ struct Situation<'a> {
     cluster: &'a ClusterInfo,
     ns: &'a NameserviceInfo,
     journal: Margin,
+    /// The quorum for the present writer or, without one, for the next writer.
+    journal_quorum: JournalQuorum,
     zookeeper: Margin,
 }
 
@@ -135,6 +146,10 @@ impl<'a> Situation<'a> {
         self.journal.spare.is_none_or(|spare| spare >= 0)
     }
 
+    fn lacks_zookeeper_quorum(&self) -> bool {
+        self.zookeeper.spare.is_some_and(|spare| spare < 0)
+    }
+
     /// Describes a shortage of JournalNodes: how many work, and how many a quorum needs.
     fn quorum(&self) -> String {
         let Margin { working, total, needed, .. } = &self.journal;
@@ -183,6 +198,11 @@ struct Opinion {
 
 impl Opinion {
     fn verdict(mut self, situation: Situation<'_>) -> Verdict {
+        if self.level == Some(Level::Trouble) {
+            let unrelated = steps::unrelated_to_outage(&situation);
+            self.steps.sort_by_key(|step| unrelated.contains(step));
+        }
+        silent_hosts::merge_steps(&situation, &mut self.steps);
         if self.level != Some(Level::Ok) && self.steps.is_empty() {
             self.steps.push(step(
                 "For more details, run the diagnostic checks:",
@@ -194,6 +214,7 @@ impl Opinion {
             level: self.level,
             headline: self.headline.into(),
             sentence: self.sentence.into(),
+            writes: writes::judge(&situation),
             since_ms: self.since_ms,
             margins: Margins {
                 namenodes: self.namenodes,

@@ -31,7 +31,7 @@ pub(super) fn holder(ns: &NameserviceInfo) -> Option<&str> {
 }
 
 /// The host of `host:port`.
-pub(super) fn host(address: &str) -> &str {
+pub(in crate::model) fn host(address: &str) -> &str {
     match address.rsplit_once(':') {
         // An IPv6 address contains colons, and is enclosed in brackets if a port follows.
         Some((host, _)) if !host.contains(':') || host.ends_with(']') => host,
@@ -41,7 +41,9 @@ pub(super) fn host(address: &str) -> &str {
 
 /// Returns a short name for each address: the first label of the host if that label is unique, and
 /// otherwise the whole address.
-pub(super) fn distinct<'a>(addresses: impl Iterator<Item = &'a Text> + Clone) -> Vec<String> {
+pub(in crate::model) fn distinct<'a>(
+    addresses: impl Iterator<Item = &'a Text> + Clone,
+) -> Vec<String> {
     let mut uses = BTreeMap::<_, usize>::new();
     for address in addresses.clone() {
         *uses.entry(label(address)).or_default() += 1;
@@ -68,7 +70,7 @@ pub(super) fn argument(name: &str, placeholder: &str) -> String {
 }
 
 /// Joins words as in `nn1`, `nn1 and nn2` or `nn1, nn2 and nn3`.
-pub(super) fn list(words: &[String], last: &str) -> String {
+pub(in crate::model) fn list(words: &[String], last: &str) -> String {
     match words {
         [] => String::new(),
         [only] => only.clone(),

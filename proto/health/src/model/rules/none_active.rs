@@ -1,7 +1,7 @@
 //! The rules for a nameservice in which no NameNode reports that it is active.
 
 use super::names::{advice, argument, brief, list, namenode, step};
-use super::{Opinion, Situation, host, not_serving, outage_steps, steps, takeover};
+use super::{Opinion, Situation, host, not_serving, outage_steps, steps, takeover, writes};
 use crate::model::election::OngoingFailover;
 use crate::model::namenode::{Condition, Health, NameNodeInfo, NameNodeState};
 use crate::model::poll_error::{PollError, is_restricted};
@@ -29,7 +29,7 @@ pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
         // The timeout no longer applies once the transition has begun, because the controller
         // enforces its own.
         let is_in_time = age_ms <= FAILOVER_TIMEOUT_MS || run.transition_began_ms().is_some();
-        return if run.reason.is_none() && is_in_time {
+        return if run.reason.is_none() && is_in_time && situation.may_have_journal_quorum() {
             under_way(situation, run)
         } else {
             down(situation, &silent, Some(run))
@@ -40,11 +40,7 @@ pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
     }
     let has_failed = |node: &NameNodeInfo| node.role.as_ref().is_err_and(PollError::is_fault);
     if silent.len() == nodes.len() && !nodes.iter().any(has_failed) {
-        return unknown(
-            situation,
-            "No status is available yet.",
-            "No NameNode has been polled.".to_owned(),
-        );
+        return not_polled(situation);
     }
     if let [node] = silent[..]
         && let Some(Condition::Suspended(suspension)) = &node.condition
@@ -74,14 +70,15 @@ pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
             let why = format!(
                 "{by} cannot reach {other} either, and may be isolated by a network partition."
             );
-            return unknown(situation, "No NameNode is responding.", why);
+            let headline = "No NameNode is responding.".to_owned();
+            return Opinion { headline, ..unconfirmed(situation, String::new(), why) };
         }
         let names: Vec<_> = silent.iter().map(|node| brief(&node.id)).collect();
         let why = format!(
             "Requests from {by} are getting no response, and the holder of the election lock is \
              unknown."
         );
-        return maybe(situation, list(&names, "or"), why);
+        return unconfirmed(situation, list(&names, "or"), why);
     }
     down(situation, &silent, None)
 }
@@ -94,12 +91,18 @@ fn roles_unchecked(situation: &Situation<'_>) -> Opinion {
     let mut steps =
         vec![step("Check the status again as the HDFS superuser:", "zkfc-rs status", None)];
     steps.extend(outage_steps::repairs(situation, None));
+    let shortage = (!situation.may_have_journal_quorum())
+        .then(|| format!(" {}", writes::describe_shortage(situation)));
     Opinion {
-        level: (steps.len() > 1).then_some(Level::Warning),
+        level: match shortage {
+            Some(_) => Some(Level::Trouble),
+            None => (steps.len() > 1).then_some(Level::Warning),
+        },
         headline: "The active NameNode is unknown.".to_owned(),
         sentence: format!(
-            "The current user is not allowed to read the HA state of the NameNodes.{}",
-            holder.unwrap_or_default()
+            "The current user is not allowed to read the HA state of the NameNodes.{}{}",
+            holder.unwrap_or_default(),
+            shortage.unwrap_or_default()
         ),
         namenodes: margin(situation, None),
         steps,
@@ -185,21 +188,34 @@ fn maybe(situation: &Situation<'_>, who: String, why: String) -> Opinion {
     let mut steps = vec![elsewhere(situation)];
     steps.extend(situation.ns.namenodes.iter().filter_map(|node| steps::hidden(situation, node)));
     steps.extend(steps::servers(situation, None));
+    let (level, sentence) = match situation.may_have_journal_quorum() {
+        true => (Level::Warning, why),
+        false => (Level::Trouble, format!("{} {why}", writes::describe_shortage(situation))),
+    };
     Opinion {
-        level: Some(Level::Warning),
+        level: Some(level),
         headline: format!("{who} may be active."),
-        sentence: why,
+        sentence,
         namenodes: margin(situation, None),
         steps,
         ..Opinion::default()
     }
 }
 
-/// Returns an assessment without a severity level, for a poll that returned too little information.
-fn unknown(situation: &Situation<'_>, headline: &str, sentence: String) -> Opinion {
+/// Like [`maybe`], but without any sign that a NameNode is active. The severity is that of an
+/// outage, because the loss of a further host must not make an outage look milder.
+fn unconfirmed(situation: &Situation<'_>, who: String, why: String) -> Opinion {
+    let mut opinion = Opinion { level: Some(Level::Trouble), ..maybe(situation, who, why) };
+    let stopped = situation.ns.namenodes.iter().filter(|node| node.is_stopped());
+    opinion.steps.extend(stopped.flat_map(|node| steps::namenode_and_host(situation, node)));
+    opinion
+}
+
+/// Returns an assessment without a severity level.
+fn not_polled(situation: &Situation<'_>) -> Opinion {
     Opinion {
-        headline: headline.to_owned(),
-        sentence,
+        headline: "No status is available yet.".to_owned(),
+        sentence: "No NameNode has been polled.".to_owned(),
         namenodes: margin(situation, None),
         steps: vec![elsewhere(situation)],
         ..Opinion::default()
@@ -276,7 +292,7 @@ fn manual_transition(situation: &Situation<'_>) -> Option<Step> {
 
 /// Returns the lock holder if neither the NameNode nor its controller accepts connections. The lock
 /// shows that the controller ran moments ago, so both may be listening on another address.
-fn unreachable_holder<'a>(situation: &Situation<'a>) -> Option<&'a NameNodeInfo> {
+pub(super) fn unreachable_holder<'a>(situation: &Situation<'a>) -> Option<&'a NameNodeInfo> {
     let holder = situation.ns.namenode(situation.holder()?)?;
     let is_paused = situation.election()?.paused.is_some();
     (holder.is_stopped() && holder.controller.is_down() && !is_paused).then_some(holder)
@@ -298,6 +314,9 @@ fn cause(
     run: Option<&OngoingFailover>,
     old: Option<&str>,
 ) -> String {
+    if !situation.may_have_journal_quorum() {
+        return writes::describe_shortage(situation);
+    }
     if let Some(holder) = unreachable_holder(situation).filter(|_| run.is_none()) {
         return describe_refusal(situation, holder);
     }
@@ -305,9 +324,6 @@ fn cause(
     let is_none_running = situation.ns.namenodes.iter().all(NameNodeInfo::is_stopped);
     if is_none_running && election.is_none_or(|election| election.formatted != Some(false)) {
         return "None of the NameNodes is running.".to_owned();
-    }
-    if !situation.may_have_journal_quorum() {
-        return format!("No NameNode can become active: {}.", situation.quorum());
     }
     if situation.ns.has_manual_failover() {
         return "Failover is manual, so no standby takes over by itself.".to_owned();
@@ -397,7 +413,8 @@ fn margin(situation: &Situation<'_>, spare: Option<i64>) -> Margin {
     let is_ready = |node: &&NameNodeInfo| {
         node.is(NameNodeState::Standby) && takeover::readiness(situation, node).is_none()
     };
-    let ready: Vec<_> = nodes.clone().filter(is_ready).map(|node| brief(&node.id)).collect();
+    let ready = nodes.clone().filter(is_ready).filter(|_| situation.may_have_journal_quorum());
+    let ready: Vec<_> = ready.map(|node| brief(&node.id)).collect();
     let are = if ready.len() == 1 { "is" } else { "are" };
     Margin {
         spare,
@@ -407,6 +424,7 @@ fn margin(situation: &Situation<'_>, spare: Option<i64>) -> Margin {
         needed: 1,
         summary: if spare.is_some() { "None is active" } else { "Unknown" }.into(),
         detail: match ready.as_slice() {
+            [] if !situation.may_have_journal_quorum() => "a standby needs the JournalNodes".into(),
             [] => "no standby is ready".into(),
             ready => format!("{} {are} ready", list(ready, "and")).into(),
         },

@@ -3,11 +3,10 @@
 //! The last active NameNode needs no fencing once it runs as a standby. If its host responds, the
 //! steps therefore start that NameNode and its controller, and manual fencing is the last resort.
 
-use super::names::{advice, argument, brief, host, namenode, step};
+use super::names::{advice, argument, brief, namenode, step};
 use super::{Situation, edit_log, steps};
 use crate::model::election::OngoingFailover;
 use crate::model::namenode::{NameNodeInfo, NameNodeState};
-use crate::model::poll_error::{PollErrorKind, error_kind};
 use crate::model::verdict::Step;
 
 /// Returns the repair steps for all servers, except for the NameNode with the ID `skipped`.
@@ -16,7 +15,8 @@ pub(super) fn repairs(situation: &Situation<'_>, skipped: Option<&str>) -> Vec<S
     let old = last_active(situation).map(|old| &old.id);
     let mut nodes: Vec<_> = ns.namenodes.iter().filter(|node| skipped != Some(&*node.id)).collect();
     nodes.sort_by_key(|node| Some(&node.id) != old);
-    let (silent, others): (Vec<_>, Vec<_>) = nodes.into_iter().partition(|it| is_host_silent(it));
+    let (silent, others): (Vec<_>, Vec<_>) =
+        nodes.into_iter().partition(|node| ns.is_on_silent_host(&node.address));
     let mut steps = steps::servers(situation, None);
     steps.extend(others.iter().flat_map(|node| steps::namenode_and_host(situation, node)));
     // A controller that holds the lock is running, even if it does not respond.
@@ -24,15 +24,7 @@ pub(super) fn repairs(situation: &Situation<'_>, skipped: Option<&str>) -> Vec<S
         others.iter().filter(|node| node.is_stopped() && situation.holder() != Some(&*node.id));
     let stopped = stopped.filter(|node| node.controller.is_down() && ns.needs_controller(node));
     steps.extend(stopped.map(|node| steps::start_controller(situation, node)));
-    for node in silent {
-        steps.push(advice(format!(
-            "Neither {} nor its controller responds. If {} is off, power it on. Otherwise, check \
-             its network and its firewall.",
-            brief(&node.id),
-            brief(host(&node.address))
-        )));
-        steps.extend(steps::namenode_and_host(situation, node));
-    }
+    steps.extend(silent.iter().flat_map(|node| steps::namenode_and_host(situation, node)));
     steps.extend(edit_log::unknown_beginning(situation));
     steps.dedup();
     steps
@@ -161,10 +153,6 @@ fn candidates<'a>(situation: &Situation<'a>) -> impl Iterator<Item = &'a NameNod
 
 fn last_active<'a>(situation: &Situation<'a>) -> Option<&'a NameNodeInfo> {
     situation.ns.namenode(namenode(situation.ns.to_be_fenced.as_deref()?))
-}
-
-fn is_host_silent(node: &NameNodeInfo) -> bool {
-    node.is_silent() && error_kind(&node.controller.listens) == Some(PollErrorKind::Silent)
 }
 
 /// Whether SSH reached the host, but the login failed.

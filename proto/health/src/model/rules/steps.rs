@@ -13,13 +13,13 @@ use hadoop_process::tools::time::{span, utc};
 use super::names::{advice, argument, brief, distinct, host, list, step};
 use super::{Situation, edit_log, following, namespace, takeover};
 use crate::model::election::FencingTest;
-use crate::model::host::AccessResult;
+use crate::model::journal::quorum::JournalQuorum;
 use crate::model::journal::{JournalNodeInfo, SyncState};
 use crate::model::namenode::{
     Condition, Health, Implementation, NameNodeInfo, NameNodeState, Readiness, SafeMode,
     SafeModeCause,
 };
-use crate::model::poll_error::PollErrorKind;
+use crate::model::poll_error::{PollErrorKind, error_kind};
 use crate::model::suspension::Suspension;
 use crate::model::verdict::Step;
 use crate::model::zookeeper::ZooKeeperRole;
@@ -62,6 +62,23 @@ pub(super) fn servers(situation: &Situation<'_>, active: Option<&NameNodeInfo>) 
         steps.extend(zookeeper(situation));
     }
     steps.extend(backup(situation));
+    steps
+}
+
+/// Returns the steps of [`servers`] that do nothing to end an outage.
+pub(super) fn unrelated_to_outage(situation: &Situation<'_>) -> Vec<Step> {
+    let nodes = &situation.ns.journal.nodes;
+    let mut steps = Vec::from_iter(backup(situation));
+    for (node, name) in nodes.iter().zip(distinct(nodes.iter().map(|node| &node.address))) {
+        steps.extend(damage(node, &name));
+        if situation.journal_quorum == JournalQuorum::Present {
+            steps.extend(disk(node, &name));
+            steps.push(unresponsive_journalnode(situation, node, &name));
+        }
+    }
+    if situation.election().is_some() {
+        steps.extend(zookeeper(situation));
+    }
     steps
 }
 
@@ -219,10 +236,7 @@ fn journalnode(situation: &Situation<'_>, node: &JournalNodeInfo, name: &str) ->
 }
 
 fn unresponsive_journalnode(situation: &Situation<'_>, node: &JournalNodeInfo, name: &str) -> Step {
-    let reaches = |namenode: &&NameNodeInfo| {
-        namenode.controller.host_faults.result_for(&node.address) == Some(AccessResult::Works)
-    };
-    if let Some(witness) = situation.ns.namenodes.iter().find(reaches) {
+    if let Some(witness) = situation.ns.journalnode_witness(&node.address) {
         let witness = brief(&witness.id);
         let by = brief(&situation.cluster.by);
         return advice(format!(
@@ -231,9 +245,24 @@ fn unresponsive_journalnode(situation: &Situation<'_>, node: &JournalNodeInfo, n
             brief(&node.address)
         ));
     }
-    let command = match node.implementation {
-        Some(Implementation::Hadoop) => situation.daemon_status("journalnode"),
-        _ => "systemctl status journalnode".to_owned(),
+    // A tool has never seen a node that is down, so it infers the program from the other nodes.
+    let mut nodes = [node].into_iter().chain(&situation.ns.journal.nodes);
+    let is_hadoop = nodes.find_map(|node| node.implementation) == Some(Implementation::Hadoop);
+    if error_kind(&node.state) == Some(PollErrorKind::Refused) {
+        let text = format!(
+            "{name} refuses connections. If its JournalNode is running, check that no firewall \
+             blocks {}. Otherwise, start the JournalNode that this host has run so far:",
+            brief(&node.address)
+        );
+        let command = match is_hadoop {
+            true => situation.daemon("start", "journalnode"),
+            false => "systemctl start journalnode".to_owned(),
+        };
+        return step(text, command, Some(host(&node.address)));
+    }
+    let command = match is_hadoop {
+        true => situation.daemon_status("journalnode"),
+        false => "systemctl status journalnode".to_owned(),
     };
     let text = format!("{name} is not responding. Check whether the JournalNode is running:");
     step(text, command, Some(host(&node.address)))
@@ -320,11 +349,9 @@ fn election(situation: &Situation<'_>) -> Vec<Step> {
         )
     });
     let pause = election.paused.as_ref().map(|pause| {
-        let why = if pause.why.is_empty() { String::new() } else { format!(" ({})", pause.why) };
         let by = brief(&pause.by);
         let at = utc(pause.at_ms);
-        let text =
-            format!("{by} paused automatic failover at {at}{why}. To resume automatic failover:");
+        let text = format!("{by} paused automatic failover at {at}. To resume automatic failover:");
         step(text, format!("{RESUME_COMMAND}{}", situation.option("--nameservice ")), None)
     });
     format.into_iter().chain(pause).collect()
@@ -333,8 +360,22 @@ fn election(situation: &Situation<'_>) -> Vec<Step> {
 fn zookeeper(situation: &Situation<'_>) -> Vec<Step> {
     let servers = &situation.cluster.zookeeper.servers;
     let names = distinct(servers.iter().map(|server| &server.address));
+    let stopped = ZooKeeperRole::Unreachable(PollErrorKind::Refused);
+    let unreachable = servers.iter().filter(|it| matches!(it.role, ZooKeeperRole::Unreachable(_)));
+    let is_majority_unreachable = unreachable.count() * 2 >= servers.len();
     let broken = servers.iter().zip(&names).filter_map(|(server, name)| {
         let error = server.error.as_ref().filter(|_| server.role != ZooKeeperRole::Restricted)?;
+        if server.role == ZooKeeperRole::NotServing && is_majority_unreachable {
+            return None;
+        }
+        if server.role == stopped {
+            let text = format!(
+                "ZooKeeper server {name} refuses connections. If it is running, check that no \
+                 firewall blocks {}. Otherwise, read its log and start it:",
+                brief(&server.address)
+            );
+            return Some(step(text, "zkServer.sh start", Some(host(&server.address))));
+        }
         let text = format!(
             "The check of ZooKeeper server {name} has failed: {}. Read its log. If that shows no \
              cause, check that no firewall blocks {} or the ports in the server.N lines of \

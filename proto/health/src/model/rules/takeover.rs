@@ -2,9 +2,10 @@
 
 use super::margins::{self, summary};
 use super::names::{brief, host, list};
-use super::{Obstacle, Situation, edit_log, following};
+use super::{Obstacle, Situation, edit_log, following, writes};
 use crate::model::election::FencingVerdict;
 use crate::model::host::AccessResult;
+use crate::model::journal::quorum::JournalQuorum;
 use crate::model::namenode::{Health, NameNodeInfo, NameNodeState, Readiness, SelfFencing};
 use crate::model::poll_error::{PollErrorKind, Polled, error_kind, is_restricted};
 use crate::model::verdict::Margin;
@@ -57,8 +58,16 @@ fn may_stand_by(other: &NameNodeInfo, active: &NameNodeInfo) -> bool {
 
 /// Returns an obstacle that prevents all NameNodes from taking over.
 fn nameservice_obstacle(situation: &Situation<'_>) -> Option<Obstacle> {
-    if situation.zookeeper.spare.is_some_and(|spare| spare < 0) {
-        return Some(Obstacle::known("too few ZooKeeper servers are responding"));
+    let by = brief(&situation.cluster.by);
+    let journal_quorum = writes::journal_quorum(situation.ns, false);
+    if journal_quorum == JournalQuorum::Lost {
+        return Some(Obstacle::known("too few JournalNodes are available"));
+    }
+    if situation.lacks_zookeeper_quorum() {
+        return Some(match margins::is_quorum_lost(&situation.cluster.zookeeper) {
+            true => Obstacle::known("ZooKeeper has no quorum"),
+            false => Obstacle::missing(format!("too few ZooKeeper servers respond to {by}")),
+        });
     }
     if let Some(node) = situation.ns.journal.unresolved_node() {
         let name = host(&node.address);
@@ -66,6 +75,9 @@ fn nameservice_obstacle(situation: &Situation<'_>) -> Option<Obstacle> {
         let is_known = !hosts.any(|it| it.result_for(&node.address) == Some(AccessResult::Works));
         let why = format!("the name of JournalNode {name} does not resolve");
         return Some(Obstacle { why, is_known });
+    }
+    if journal_quorum == JournalQuorum::Unknown {
+        return Some(Obstacle::missing(format!("too few JournalNodes respond to {by}")));
     }
     if situation.ns.has_manual_failover() {
         return None;

@@ -66,6 +66,11 @@ pub(super) fn list_all(cluster: &ClusterInfo, ns: &NameserviceInfo) -> Vec<Text>
     all.chain(journalnodes(ns)).chain(zookeeper).map(Text::from).collect()
 }
 
+/// Returns the words with which every skipped check of fencing by these NameNodes begins.
+pub fn unchecked_fencing_by(namenodes: &str) -> String {
+    format!("Whether {namenodes} can fence")
+}
+
 fn restriction<T>(fact: &Polled<T>) -> Option<&PollError> {
     fact.as_ref().err().filter(|error| error.is_restriction())
 }
@@ -115,9 +120,9 @@ fn untested_fencing(
         .unzip();
     (!names.is_empty()).then(|| {
         format!(
-            "Whether {} can fence {}{why}. To test it manually, run `zkfc-rs check-fence` on {} \
+            "{} {}{why}. To test it manually, run `zkfc-rs check-fence` on {} \
              as the ZKFC's user. The result is printed but not recorded.",
-            list(&names, "and"),
+            unchecked_fencing_by(&list(&names, "and")),
             brief(&active.id),
             list(&hosts, "and")
         )
@@ -151,8 +156,8 @@ fn fencing_methods(ns: &NameserviceInfo) -> Option<String> {
     })?;
     let found = test.found.as_deref()?;
     Some(format!(
-        "Whether {} can fence {}. The test has found: {found}.",
-        brief(&test.by),
+        "{} {}. The test has found: {found}.",
+        unchecked_fencing_by(&brief(&test.by)),
         brief(&active.id)
     ))
 }

@@ -50,7 +50,7 @@ macro_rules! states {
 
 states! {
     all_well "all-well.json" "\
-nsd1907: nn1 is active. Based on the checks that could be run, HDFS can tolerate the loss of one more NameNode, JournalNode or ZooKeeper server.
+nsd1907: nn1 is active. Based on the checks that could be run, HDFS can tolerate the loss of one more NameNode, JournalNode or ZooKeeper server. Writes to DataNodes are not tested.
 "
     a_silent_holder_of_the_lock_may_be_active "active-unknown.json" "\
 nsd1907: WARNING: nn1 may be active. This NameNode holds the election lock but is not responding to nn02.
@@ -75,7 +75,7 @@ nsd1907: WARNING: nn1 is active. Losing one more JournalNode would make HDFS una
      on any host:  hdfs dfsadmin -rollEdits
 "
     hadoops_daemons_get_a_verdict_on_what_can_be_checked "mixed-with-java.json" "\
-nsd1907: nn1 is active. Based on the checks that could be run, HDFS can tolerate the loss of one more NameNode, JournalNode or ZooKeeper server.
+nsd1907: nn1 is active. Based on the checks that could be run, HDFS can tolerate the loss of one more NameNode, JournalNode or ZooKeeper server. Writes to DataNodes are not tested.
 "
     an_old_active_that_cannot_be_fenced_needs_a_person "no-active.json" "\
 nsd1907: TROUBLE: No NameNode is active. nn2 is waiting to take over because nn1 may still be running and cannot be fenced.
@@ -86,12 +86,12 @@ nsd1907: TROUBLE: No NameNode is active. nn2 is waiting to take over because nn1
 "
     a_pause_leaves_no_margin "paused.json" "\
 nsd1907: WARNING: nn1 is active. If the active NameNode fails, no standby will take over: automatic failover is paused.
-  1. ann@nn01 paused automatic failover at 2026-11-25 02:27:07Z (new disks). To resume automatic failover:
+  1. ann@nn01 paused automatic failover at 2026-11-25 02:27:07Z. To resume automatic failover:
      on any host:  zkfc-rs resume
 "
     under_a_pause_a_killed_active_is_certainly_lost "killed-under-a-pause.json" "\
 nsd1907: TROUBLE: No NameNode is active. Automatic failover is paused, so no standby will take over.
-  1. ann@nn01 paused automatic failover at 2025-11-25 02:27:07Z (new disks). To resume automatic failover:
+  1. ann@nn01 paused automatic failover at 2025-11-25 02:27:07Z. To resume automatic failover:
      on any host:  zkfc-rs resume
   2. nn1 refuses connections at nn01:8020. If it exits after a start, run `zkfc-rs bootstrap` on its host to find the reason. If it is not running, start it:
      on nn01:  hdfs --daemon start namenode || hadoop-daemon.sh start namenode
@@ -102,16 +102,15 @@ nsd1907: WARNING: nn1 is active. Losing one more JournalNode would make HDFS una
      on jn2:  df -h
 "
     each_nameservice_has_its_own_verdict "several-nameservices.json" "\
-archive: nn1 is active. Based on the checks that could be run, HDFS can tolerate the loss of one more NameNode, JournalNode or ZooKeeper server.
+archive: nn1 is active. Based on the checks that could be run, HDFS can tolerate the loss of one more NameNode, JournalNode or ZooKeeper server. Writes to DataNodes are not tested.
 events: WARNING: nn1 is active. If the active NameNode fails, no standby will take over: nn2 cannot fence nn1.
   1. Put the public key of hdfs@events-nn2 into authorized_keys of hdfs on events-nn1. Then test fencing again:
      on events-nn2.hdfs.fra1.example.com:  zkfc-rs check-fence
-warehouse: nn1 is active. Based on the checks that could be run, HDFS can tolerate the loss of one more NameNode, JournalNode or ZooKeeper server.
+warehouse: nn1 is active. Based on the checks that could be run, HDFS can tolerate the loss of one more NameNode, JournalNode or ZooKeeper server. Writes to DataNodes are not tested.
 "
     a_silent_journalnode_may_have_failed "source-silent.json" "\
 nsd1907: WARNING: nn1 is active. Losing one more JournalNode could make HDFS unavailable.
-  1. jn2 is not responding. Check whether the JournalNode is running:
-     on jn2:  systemctl status journalnode
+  1. jn2 does not respond to nn01. If the host is off, power it on, and check the status again. Otherwise, check its network, its firewall and its daemons.
 "
 }
 

@@ -140,7 +140,8 @@ fn each_standby_that_can_fence_is_one_more_margin() {
         namenode(state, 0).fencing.push(test);
     });
     let text = "nn1 is active. Based on the checks that could be run, \
-         HDFS can tolerate the loss of one more JournalNode or ZooKeeper server.";
+         HDFS can tolerate the loss of one more JournalNode or ZooKeeper server. Writes to \
+         DataNodes are not tested.";
     expect(&tested, Some(Level::Ok), text, &[]);
     assert_eq!(tested.margins.namenodes.summary.to_string(), "2 more can fail");
 }
@@ -222,29 +223,27 @@ fn too_few_journalnodes_cause_an_outage() {
     let text = "nn1 is active. Losing one more JournalNode would make HDFS unavailable.";
     expect(&one, WARNING, text, &["jn3: dmesg"]);
     let two = changed(ALL_WELL, |state| out_of_service(state, &[1, 2]));
-    let text = "nn1 is active. The active NameNode is about to abort: 1 of 3 JournalNodes is in \
-         sync, but a quorum requires 2.";
+    let text = "nn1 is active, but cannot write. HDFS cannot write: 1 of 3 JournalNodes is in \
+         sync, but a quorum requires 2. The NameNode aborts at its next write.";
     expect(&two, TROUBLE, text, &["jn2: dmesg", "jn3: dmesg"]);
     let silent = changed(ALL_WELL, |state| {
         journalnode(state, 1).state = Some(JournalNodeState::Unreachable);
         journalnode(state, 2).state = Some(JournalNodeState::Unreachable);
-        journalnode(state, 2).java = Some(true);
     });
-    let text = "nn1 is active. The active NameNode may be about to abort: 1 of 3 JournalNodes is \
-         in sync, but a quorum requires 2.";
-    let commands = ["jn2: systemctl status journalnode", "jn3: pgrep -af proc_journalnode"];
-    expect(&silent, TROUBLE, text, &commands);
+    let text = "nn1 is active, but may be unable to write. Whether HDFS can write is unknown from \
+         this host: 1 of 3 JournalNodes is in sync, but a quorum requires 2. The NameNode may \
+         abort at its next write.";
+    expect(&silent, TROUBLE, text, &[]);
+    assert!(silent.steps[0].text.starts_with("jn2 and jn3 do not respond"), "{silent}");
 }
 
 #[test]
-fn nothing_is_known_where_no_journalnode_answers() {
+fn silent_journalnodes_are_trouble_but_unlisted_ones_are_not() {
     let verdict = changed(ALL_WELL, |state| {
         (0..3).for_each(|at| journalnode(state, at).state = Some(JournalNodeState::Unreachable));
     });
-    let text = "nn1 is active. Cannot determine whether HDFS can tolerate another failure: no \
-         JournalNode is responding.";
-    assert_eq!(outline(&verdict).1, text);
-    assert_eq!((verdict.level, verdict.margins.journalnodes.spare), (WARNING, None));
+    let margin = &verdict.margins.journalnodes;
+    assert_eq!((verdict.level, &*margin.summary), (TROUBLE, "Unknown from this host"));
     let missing = changed(ALL_WELL, |state| state.nameservices[0].journal = Default::default());
     assert_eq!((missing.level, missing.margins.journalnodes.spare), (None, None));
 }
@@ -284,12 +283,16 @@ fn zookeeper_needs_a_majority_for_a_failover() {
     let text = "nn1 is active. Losing one more ZooKeeper server would disable automatic failover.";
     expect(&one, WARNING, text, &["zk3: zkServer.sh status"]);
     let two = changed(ALL_WELL, |state| {
+        lose(state, &[0], "not serving");
         lose(state, &[1, 2], "unreachable");
+        state.zookeeper.voters_up = Some(0);
         state.nameservices[0].election = None;
     });
-    let text = "nn1 is active. If the active NameNode fails, no standby will take over: too few \
-         ZooKeeper servers are responding.";
+    let text = "nn1 is active. If the active NameNode fails, no standby will take over: ZooKeeper \
+         has no quorum.";
     assert_eq!((two.level, outline(&two).1.as_str()), (WARNING, text));
+    let margin = &two.margins.zookeeper;
+    assert_eq!([&*margin.summary, &*margin.detail], ["No quorum", "1 of 3 servers responding"]);
     // The servers may be configured not to report their roles, yet the election could be read.
     let mute = changed(ALL_WELL, |state| lose(state, &[0, 1, 2], "unknown"));
     assert_eq!((mute.margins.zookeeper.spare, mute.margins.namenodes.spare), (None, Some(1)));
@@ -363,7 +366,7 @@ fn without_an_active_the_cause_is_named() {
     let quorum = none(|state| {
         (0..2).for_each(|at| journalnode(state, at).state = Some(JournalNodeState::NotFormatted));
     });
-    let text = "No NameNode is active. No NameNode can become active: 1 of 3 JournalNodes is \
+    let text = "No NameNode is active. HDFS cannot write: 1 of 3 JournalNodes is \
         available, but a quorum requires 2.";
     expect(&quorum, TROUBLE, text, &["jn1: df -h", "jn2: df -h"]);
     let zookeeper = none(|state| state.nameservices[0].election = None);
@@ -393,12 +396,12 @@ fn if_no_server_responds_the_poller_may_be_partitioned() {
     });
     let text = "No NameNode is responding. nn01 cannot reach ZooKeeper either, and may be isolated \
          by a network partition.";
-    expect(&cut_off, None, text, &["any: zkfc-rs status"]);
+    expect(&cut_off, TROUBLE, text, &["any: zkfc-rs status"]);
     let half = changed(ALL_WELL, |state| {
         silence(namenode(state, 0));
         state.nameservices[0].election = None;
     });
-    assert_eq!((half.level, &*half.headline), (WARNING, "nn1 may be active."));
+    assert_eq!((half.level, &*half.headline), (TROUBLE, "nn1 may be active."));
     let unasked = changed(ALL_WELL, |state| state.nameservices[0].namenodes.clear());
     assert_eq!((unasked.level, &*unasked.headline), (None, "No status is available yet."));
 }
@@ -419,7 +422,7 @@ fn a_journalnode_without_a_controller_does_not_blame_zookeeper() {
     let silent = without(silence);
     let text = "No NameNode is responding. nn01 cannot reach any controller either, and may be \
          isolated by a network partition.";
-    expect(&silent, None, text, &["any: zkfc-rs status"]);
+    expect(&silent, TROUBLE, text, &["any: zkfc-rs status"]);
 }
 
 #[test]

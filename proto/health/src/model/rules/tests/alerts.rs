@@ -2,7 +2,8 @@
 
 use super::super::edit_log::{MAX_OBSERVER_LAG_TXNS, MAX_TXNS_SINCE_CHECKPOINT};
 use super::super::steps::OLD_BACKUP_MS;
-use super::{healthy, judged};
+use super::{failed, healthy, judged};
+use crate::model::PollErrorKind::Silent;
 use crate::model::{
     Archive, Level, NameNodeProgress, NameNodeState, NameserviceInfo, PartFailure,
     SNAPSHOT_FAILURE, SafeMode, ServiceCheck, SyncState, Verdict,
@@ -62,6 +63,7 @@ fn provoke(alert: &str, ns: &mut NameserviceInfo) {
         // The alert also covers standbys. The verdict does not, because it is about the next
         // failure.
         "HdfsFencingWouldFail" => ns.namenodes[0].fencing[0].ok = Some(false),
+        "HdfsQuorumMissing" => ns.journal.nodes.iter_mut().for_each(|it| it.state = failed(Silent)),
         "HdfsNoSpareServer" => ns.namenodes.truncate(1),
         "HdfsNeedsAttention" => {
             ns.namenodes[0].controller.changed_keys.push("dfs.ha.fencing.methods".into());

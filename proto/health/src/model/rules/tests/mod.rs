@@ -2,6 +2,7 @@
 //! tested in `overview::tests`.
 
 mod alerts;
+mod outages;
 mod takeover;
 mod turned_off;
 mod unknowns;
@@ -12,7 +13,7 @@ use crate::model::PollErrorKind::{
 use crate::model::{
     ClusterInfo, Condition, Election, Health, Implementation, JournalInfo, Level, NameNodeState,
     NameserviceInfo, PollError, Polled, SafeMode, ServiceCheck, Stall, StallSign, Suspension,
-    SyncState, Verdict, ZooKeeperRole,
+    SyncState, Verdict, Writes, ZooKeeperRole,
 };
 use crate::overview::Overview;
 
@@ -132,8 +133,8 @@ fn each_kind_of_denial_is_listed_once_and_raises_no_alarm() {
     }
     let NameserviceInfo { verdict, unchecked, .. } = cluster.judge().nameservices.swap_remove(0);
     assert_eq!((verdict.level, verdict.steps.len()), (Some(Level::Ok), 0), "{verdict}");
-    let survives =
-        "Based on the checks that could be run, HDFS can tolerate the loss of one more NameNode.";
+    let survives = "Based on the checks that could be run, HDFS can tolerate the loss of one more NameNode. \
+         Writes to DataNodes are not tested.";
     assert_eq!(&*verdict.sentence, survives);
     let subjects: Vec<_> = unchecked.iter().filter_map(|item| item.split(". ").next()).collect();
     let expected = [
@@ -468,7 +469,8 @@ fn a_namenode_that_self_fencing_has_suspended_is_an_outage() {
     assert!(outage.sentence.starts_with("nn1 was suspended by its controller"), "{outage}");
     assert!(!outage.to_string().contains("from a host other than"), "{outage}");
     // The standby may have taken over on the other side of a partition.
-    assert_eq!(verdict(Suspension::by_controller(7, 0), failed(Silent)).level, None);
+    let partitioned = verdict(Suspension::by_controller(7, 0), failed(Silent));
+    assert_eq!((outage.writes, partitioned.writes), (Writes::Impossible, Writes::Unknown));
 }
 
 #[test]

@@ -7,7 +7,7 @@ use crate::model::AccessResult::{self, NoDownload, NoRpc, OtherNamespace, Unknow
 use crate::model::PollErrorKind::{Failed, Refused, Silent};
 use crate::model::{
     Fact, FinalizedSegment, JournalAccess, JournalNodeDetails, Level, NameNodeProgress,
-    NameNodeState, NameserviceInfo, StoredNamespace, Verdict,
+    NameNodeState, NameserviceInfo, StoredNamespace, Verdict, Writes,
 };
 
 const COPY: &str = "mv '/a b/current' '/a b/current'.saved-$(date +%s) && hdfs namenode \
@@ -168,7 +168,8 @@ fn the_datanodes_are_compared_in_both_directions() {
         let ns = judged(|ns| {
             for (index, count) in counts.into_iter().enumerate() {
                 let datanodes = (0..count).map(|it| (format!("dn{it}").into(), heartbeat_s));
-                progress(ns, index).facts.datanodes = Some(datanodes.collect());
+                let healthy = (heartbeat_s > 1).then(|| ("healthy".into(), 1));
+                progress(ns, index).facts.datanodes = Some(datanodes.chain(healthy).collect());
             }
             progress(ns, 1).uptime_ms = Some(uptime_s * 1000);
         });
@@ -178,6 +179,37 @@ fn the_datanodes_are_compared_in_both_directions() {
             "{counts:?}"
         );
     }
+}
+
+#[test]
+fn the_loss_of_all_datanodes_is_reported_before_and_after_hadoop_declares_them_dead() {
+    for (heartbeats_s, are_all_dead, is_reported) in [
+        (&[29, 600][..], false, false),
+        (&[30, 600], false, true),
+        (&[], true, true),
+        (&[], false, false),
+    ] {
+        let ns = judged(|ns| {
+            let facts = &mut progress(ns, 0).facts;
+            facts.datanodes =
+                Some(heartbeats_s.iter().map(|s| (s.to_string().into(), *s)).collect());
+            facts.are_all_datanodes_dead = are_all_dead;
+        });
+        assert_eq!(ns.verdict.asks_for_action(), is_reported, "{}", ns.verdict);
+        assert_eq!(ns.verdict.sentence.contains("DataNodes are not tested"), !is_reported);
+    }
+}
+
+#[test]
+fn a_refusal_rules_out_no_journalnode_that_a_controller_reaches() {
+    let writes = |result| {
+        let ns = judged(|ns| {
+            ns.journal.nodes[1..].iter_mut().for_each(|node| node.state = failed(Refused));
+            access(ns, 1, [Works, result, NoRpc]);
+        });
+        ns.verdict.writes
+    };
+    assert_eq!([Works, NoRpc].map(writes), [Writes::Unknown, Writes::Impossible]);
 }
 
 #[test]
