@@ -6,11 +6,12 @@ use std::sync::Arc;
 
 use anyhow::Result;
 use hadoop_conf::{Configuration, HostPort};
+use hadoop_health::configured::ConfiguredJournal;
+use hadoop_health::stop::{IdleWriter, QuorumProbe, StopCheck};
 use hadoop_health::web::Credentials;
-use journalnode_client::configured::ConfiguredJournal;
 
 use crate::node::JournalNode;
-use crate::restart::{NameNodes, QuorumProbe, RestartCoordinator, StopCheck};
+use crate::restart::RestartCoordinator;
 use crate::settings::restarts::restart_options;
 use crate::settings::{node_access, user_access};
 
@@ -41,9 +42,8 @@ pub async fn coordinate_restarts(
 pub async fn is_ok_to_stop(conf: &Configuration, node: HostPort) -> Result<bool> {
     let journal = ConfiguredJournal::all(conf)?.remove(0);
     let access = user_access(conf)?;
-    let namenodes = NameNodes::new(journal.namenodes.clone(), access.to_namenodes.clone());
     let probe = QuorumProbe::new(conf, journal, &access);
-    let check = StopCheck { probe, namenodes, node: node.to_string() };
+    let check = StopCheck::new(probe, &node, &access, IdleWriter::TestWithRead);
     let verdict = check.judge().await;
     verdict.problems().iter().for_each(|problem| tracing::info!("{problem}"));
     Ok(verdict.is_ok())

@@ -1,10 +1,9 @@
 //! Clients of JournalNodes of either kind, for the daemon and for its commands.
 //!
 //! [`quorum`] reads and writes a journal through a majority, and [`fetch`] downloads segments.
-//! [`configured`] and [`quorums`] find the journals in the site files.
+//! [`quorums`] finds the journals in the site files.
 
 pub mod command;
-pub mod configured;
 pub mod fetch;
 pub mod quorum;
 pub mod quorums;

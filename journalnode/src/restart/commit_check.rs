@@ -4,11 +4,12 @@
 
 use std::time::Duration;
 
+use hadoop_health::stop::QuorumProbe;
 use journalnode_log::engine::CommitVerdict;
 use tokio::time::sleep;
 use tracing::warn;
 
-use super::probe::QuorumProbe;
+use super::quorum::RestartRules;
 use crate::journal::Journal;
 
 /// A busy writer confirms each batch with the next one within this time, and so causes no poll.

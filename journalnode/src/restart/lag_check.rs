@@ -4,12 +4,12 @@
 use std::time::Duration;
 
 use hadoop_conf::Configuration;
+use hadoop_health::configured::ConfiguredJournal;
 use hadoop_health::model::{Sources, SyncState};
 use hadoop_health::poll::{ClusterAccess, JournalPoller};
-use journalnode_client::configured::ConfiguredJournal;
+use hadoop_health::stop::NameNodes;
 use tokio::time::{Instant, timeout_at};
 
-use super::namenodes::NameNodes;
 use crate::journal::Journal;
 
 /// A node that receives edits at least this often is not compared. Hadoop's JournalNodes would have

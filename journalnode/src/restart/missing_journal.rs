@@ -2,10 +2,9 @@
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
+use hadoop_health::stop::{MemberState, QuorumProbe};
 use parking_lot::Mutex;
 
-use super::probe::QuorumProbe;
-use super::quorum::MemberState;
 use crate::sync::RejoinMode;
 
 fn remedy(mode: RejoinMode) -> &'static str {

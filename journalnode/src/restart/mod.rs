@@ -6,9 +6,8 @@
 //! is told to stop waits while a writer needs it for the quorum. See `docs/design/journal.md` for
 //! the safety argument.
 //!
-//! [`quorum`], [`reach_test`] and [`schedule`] make the decisions without I/O. [`probe`],
-//! [`namenodes`], [`writer_monitor`] and [`writer_reach`] collect the evidence. The other modules
-//! act on the decisions.
+//! [`quorum`] and [`schedule`] make the decisions without I/O. [`writer_monitor`] and
+//! [`hadoop_health::stop`] collect the evidence. The other modules act on the decisions.
 //!
 //! A node is in sync if it has the newest writer's in-progress segment, and no other node has more
 //! edits in that segment. All tools use this rule, which is in
@@ -26,21 +25,12 @@ mod lag_check;
 mod missing_journal;
 #[cfg(test)]
 mod model_tests;
-mod namenodes;
-mod probe;
 mod quorum;
-mod reach_check;
 mod resumption;
 mod roll_requester;
 mod schedule;
 mod shutdown_guard;
-mod stop_check;
 mod writer_monitor;
-mod writer_reach;
 
 pub(crate) use coordinator::{RestartCoordinator, RestartOptions};
 pub(crate) use hadoop_health::poll::ClusterAccess;
-pub(crate) use namenodes::{NameNodes, RollError};
-pub(crate) use probe::QuorumProbe;
-pub(crate) use quorum::WriterState;
-pub(crate) use stop_check::{StopCheck, StopVerdict};

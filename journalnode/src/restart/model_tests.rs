@@ -4,10 +4,10 @@
 
 use hadoop_conf::HostPort;
 use hadoop_health::model::ShutdownPhase;
+use hadoop_health::stop::{MemberState, QuorumState, WriterState, quorum};
 use stateright::{Checker, Model, Property};
 
-use super::quorum::tests::quorum;
-use super::quorum::{MemberState, QuorumState, WriterEvidence, WriterState};
+use super::quorum::{RestartRules, WriterEvidence};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Process {

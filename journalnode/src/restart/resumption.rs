@@ -4,14 +4,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hadoop_health::stop::{
+    NameNodes, Purpose, QuorumProbe, QuorumState, REACH_TIMEOUT, WriterReach,
+};
 use tokio::time::{Instant, sleep, timeout};
 use tracing::info;
 
-use super::namenodes::NameNodes;
-use super::probe::QuorumProbe;
-use super::quorum::{ClaimVerdict, QuorumState};
-use super::reach_check::{Purpose, REACH_TIMEOUT};
-use super::writer_reach::WriterReach;
+use super::quorum::{ClaimVerdict, RestartRules};
 use crate::journal::Journal;
 
 const FIRST_POLL_INTERVAL: Duration = Duration::from_millis(10);

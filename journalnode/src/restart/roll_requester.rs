@@ -4,16 +4,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hadoop_conf::HostPort;
+use hadoop_health::stop::{
+    Member, MemberState, NameNodes, Purpose, QuorumProbe, QuorumState, RollError, WriterReach,
+    WriterState,
+};
 use hadoop_process::task::spawn_blocking;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tracing::{debug, info, warn};
 
-use super::namenodes::{NameNodes, RollError};
-use super::probe::QuorumProbe;
-use super::quorum::{Member, MemberState, QuorumState, WriterState};
-use super::reach_check::Purpose;
+use super::quorum::RestartRules;
 use super::schedule::{RollCheck, RollSchedule};
-use super::writer_reach::WriterReach;
 use crate::journal::Journal;
 
 /// How long to wait for the new segment after a roll. A NameNode tries to connect to a stopped

@@ -9,15 +9,14 @@ use std::time::Duration;
 
 use futures_util::future::{join_all, select_all};
 use hadoop_health::model::ShutdownPhase;
+use hadoop_health::stop::{Member, NameNodes, QuorumProbe, QuorumState};
 use hadoop_process::task;
 use journalnode_log::types::TxId;
 use rand::Rng;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{error, info, warn};
 
-use super::namenodes::NameNodes;
-use super::probe::QuorumProbe;
-use super::quorum::{Member, QuorumState, WriterEvidence};
+use super::quorum::{RestartRules, WriterEvidence};
 use super::roll_requester::RollRequester;
 use super::schedule::{RollCheck, ShutdownRollSchedule};
 use super::writer_monitor::WriterMonitor;

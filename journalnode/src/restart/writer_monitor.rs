@@ -5,9 +5,9 @@
 
 use std::time::Duration;
 
+use hadoop_health::stop::NameNodes;
 use tokio::sync::watch;
 
-use super::namenodes::NameNodes;
 use super::quorum::WriterEvidence;
 use crate::journal::Journal;
 

@@ -19,6 +19,7 @@ use hadoop_health::checks::finding::{self, Finding, Verdict};
 use hadoop_health::checks::listening;
 use hadoop_health::checks::names::Hosts;
 use hadoop_health::checks::site_files::{self, AREA, remedy};
+use hadoop_health::configured::ConfiguredJournal;
 use hadoop_ipc::kerberos::{Login, Service};
 use hadoop_ipc::server::ServiceLevel;
 use hadoop_process::host::files::{existing_parent, explain, ownership};
@@ -28,7 +29,6 @@ use hadoop_security::{
     CachedGroups, RpcService, SystemGroups, check_daemon_groups, check_sasl_whitelist, simple_user,
 };
 use journalnode_client::command::{block_on, failed, parse_generic};
-use journalnode_client::configured::ConfiguredJournal;
 use journalnode_log::storage::lock::holder;
 use rustix::fs::{Access, statvfs};
 

@@ -1,22 +1,20 @@
 //! `journalnode ok-to-stop`: checks whether every quorum survives the loss of one JournalNode.
 
 use std::io::{self, Write};
-use std::net::IpAddr;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use clap::Args;
 use futures_util::future::join_all;
 use hadoop_conf::{Configuration, HostPort};
-use hadoop_ipc::net::{is_local_address, resolve};
+use hadoop_health::configured::ConfiguredJournal;
+use hadoop_health::stop::{IdleWriter, QuorumProbe, StopCheck, StopVerdict, WantedHost};
 use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::terminal::line;
 use journalnode_client::command::{block_on, failed, load_conf};
-use journalnode_client::configured::ConfiguredJournal;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use crate::restart::{NameNodes, QuorumProbe, StopCheck, StopVerdict};
 use crate::settings::{RPC_ADDRESS, user_access};
 
 const DEFAULT_PORT: u16 = 8485;
@@ -27,7 +25,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// For every journal that the node stores, a majority of all JournalNodes must remain in sync
 /// without that node. If no NameNode is active, that majority only has to be running and formatted.
 /// If no edits are being written and no NameNode's role can be determined, the answer is no.
-/// This check also works with Hadoop's JournalNodes.
+/// This check also works with Hadoop's JournalNodes. Before a reboot, run `zkfc-rs ok-to-stop`
+/// instead, which checks the host's other daemons too.
 ///
 /// On an idle cluster, the check makes the active NameNode read an edit in order to test its
 /// connections. During a network fault, that read can later abort the NameNode, so do not run the
@@ -74,7 +73,7 @@ async fn check(options: &OkToStopArgs) -> anyhow::Result<ToolExit> {
             return Ok(exit.after_output("journalnode", print(&verdicts, options.json)));
         }
         if !std::mem::replace(&mut has_announced_wait, true) {
-            let text: String = verdicts.iter().map(StopVerdict::to_text).collect();
+            let text: String = verdicts.iter().map(to_text).collect();
             eprintln!("{text}Waiting for up to {} s.", options.timeout);
         }
         sleep(POLL_INTERVAL).await;
@@ -87,12 +86,11 @@ async fn journals_of(conf: &Configuration, node: Option<&str>) -> anyhow::Result
     let mut listed = Vec::new();
     let wanted = WantedNode::new(conf, node).await?;
     for journal in ConfiguredJournal::all(conf)? {
-        let namenodes = NameNodes::new(journal.namenodes.clone(), access.to_namenodes.clone());
         let probe = QuorumProbe::new(conf, journal, &access);
         let addresses = probe.addresses().await;
         listed.extend(addresses.iter().map(HostPort::to_string));
         if let Some(node) = wanted.find_in(&addresses).await? {
-            kept.push(StopCheck { probe, namenodes, node: node.to_string() });
+            kept.push(StopCheck::new(probe, &node, &access, IdleWriter::TestWithRead));
         }
     }
     ensure!(
@@ -111,8 +109,7 @@ async fn journals_of(conf: &Configuration, node: Option<&str>) -> anyhow::Result
 
 /// The node specified on the command line.
 struct WantedNode {
-    /// The host name and its IP addresses; `None` for the local host.
-    host: Option<(String, Vec<IpAddr>)>,
+    host: WantedHost,
     /// The port; `None` matches any port.
     port: Option<u16>,
 }
@@ -121,18 +118,17 @@ impl WantedNode {
     async fn new(conf: &Configuration, node: Option<&str>) -> anyhow::Result<Self> {
         let Some(node) = node else {
             let own = conf.socket_address(RPC_ADDRESS, DEFAULT_PORT)?;
-            return Ok(Self { host: None, port: Some(own.port) });
+            return Ok(Self { host: WantedHost::Local, port: Some(own.port) });
         };
         let HostPort { host, port } =
             HostPort::parse(node, 0).context("invalid JournalNode address")?;
-        let addresses = addresses_of(&host).await;
-        Ok(Self { host: Some((host, addresses)), port: (port != 0).then_some(port) })
+        Ok(Self { host: WantedHost::new(Some(&host)).await, port: (port != 0).then_some(port) })
     }
 
     async fn find_in(&self, nodes: &[HostPort]) -> anyhow::Result<Option<HostPort>> {
         let mut found = Vec::new();
         for node in nodes.iter().filter(|node| self.port.is_none_or(|port| port == node.port)) {
-            if self.is_host(&node.host).await {
+            if self.host.is(&node.host).await {
                 found.push(node.clone());
             }
         }
@@ -144,66 +140,50 @@ impl WantedNode {
         );
         Ok(found.pop())
     }
-
-    async fn is_host(&self, host: &str) -> bool {
-        match &self.host {
-            Some((name, _)) if name.eq_ignore_ascii_case(host) => true,
-            Some((_, wanted)) => addresses_of(host).await.iter().any(|one| wanted.contains(one)),
-            None => addresses_of(host).await.into_iter().any(is_local_address),
-        }
-    }
 }
 
-async fn addresses_of(host: &str) -> Vec<IpAddr> {
-    let addresses = resolve(host, DEFAULT_PORT).await.unwrap_or_default();
-    addresses.into_iter().map(|address| address.ip()).collect()
+fn to_text(verdict: &StopVerdict<'_>) -> String {
+    let node = &verdict.check.node;
+    let journal = verdict.check.probe.journal.id();
+    let answer = if verdict.is_ok() { "can be stopped" } else { "must NOT be stopped" };
+    let remaining = verdict.remaining();
+    let size = verdict.quorum.size;
+    let needed = verdict.quorum.majority();
+    let doubt = if !verdict.is_ok() && remaining >= needed { " However:" } else { "" };
+    let mut text = line(format_args!(
+        "{node} {answer}: journal {journal} would keep {remaining} of {size} JournalNodes and \
+         needs {needed}.{doubt}"
+    ));
+    text.extend(verdict.problems().iter().map(|problem| line(format_args!("  {problem}"))));
+    text.extend(verdict.untested.iter().map(|why| {
+        line(format_args!(
+            "  Not checked: whether the idle NameNode can write to the other nodes, because {why}."
+        ))
+    }));
+    text
 }
 
-impl StopVerdict<'_> {
-    fn to_text(&self) -> String {
-        let node = &self.check.node;
-        let journal = self.check.probe.journal.id();
-        let verdict = if self.is_ok() { "can be stopped" } else { "must NOT be stopped" };
-        let remaining = self.remaining();
-        let size = self.quorum.size;
-        let needed = self.quorum.majority();
-        let doubt = if !self.is_ok() && remaining >= needed { " However:" } else { "" };
-        let mut text = line(format_args!(
-            "{node} {verdict}: journal {journal} would keep {remaining} of {size} JournalNodes and \
-             needs {needed}.{doubt}"
-        ));
-        text.extend(self.problems().iter().map(|problem| line(format_args!("  {problem}"))));
-        text.extend(self.untested.iter().map(|why| {
-            line(format_args!(
-                "  Not checked: whether the idle NameNode can write to the other nodes, because \
-                 {why}."
-            ))
-        }));
-        text
-    }
-
-    fn to_json(&self) -> Value {
-        json!({
-            "nameservice": self.check.probe.journal.nameservice,
-            "journal": self.check.probe.journal.id(),
-            "node": self.check.node,
-            "ok_to_stop": self.is_ok(),
-            "remaining": self.remaining(),
-            "needed": self.quorum.majority(),
-            "problems": self.problems(),
-            "not_checked": self.untested,
-        })
-    }
+fn to_json(verdict: &StopVerdict<'_>) -> Value {
+    json!({
+        "nameservice": verdict.check.probe.journal.nameservice,
+        "journal": verdict.check.probe.journal.id(),
+        "node": verdict.check.node,
+        "ok_to_stop": verdict.is_ok(),
+        "remaining": verdict.remaining(),
+        "needed": verdict.quorum.majority(),
+        "problems": verdict.problems(),
+        "not_checked": verdict.untested,
+    })
 }
 
 fn print(verdicts: &[StopVerdict<'_>], as_json: bool) -> io::Result<()> {
     let mut out = io::stdout().lock();
     if as_json {
-        let journals: Vec<_> = verdicts.iter().map(StopVerdict::to_json).collect();
+        let journals: Vec<_> = verdicts.iter().map(to_json).collect();
         let is_ok = verdicts.iter().all(StopVerdict::is_ok);
         writeln!(out, "{}", json!({ "ok_to_stop": is_ok, "journals": journals }))?;
     } else {
-        verdicts.iter().try_for_each(|verdict| write!(out, "{}", verdict.to_text()))?;
+        verdicts.iter().try_for_each(|verdict| write!(out, "{}", to_text(verdict)))?;
     }
     out.flush()
 }

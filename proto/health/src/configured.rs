@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::poll::{ClusterAccess, JournalPoller};
 use hadoop_conf::journal_nodes::SharedJournal;
 use hadoop_conf::keys::{
     HA_TAIL_EDITS_IN_PROGRESS, IPC_CLIENT_CONNECTION_MAXIDLETIME, NAMENODE_SERVICERPC_ADDRESS,
@@ -12,7 +13,6 @@ use hadoop_conf::nameservices::{
     namenode_rpc_addresses, shared_journal, suffixed_key,
 };
 use hadoop_conf::{Configuration, HostPort, QuorumJournalUri, own_journal};
-use hadoop_health::poll::{ClusterAccess, JournalPoller};
 
 /// Returns the time after which the writer has closed an unused connection, with a margin of one
 /// second. The NameNodes are assumed to have the same setting as this host.

@@ -1,9 +1,10 @@
 //! The health of a cluster, whether it runs Hadoop's daemons or this project's daemons.
 //!
 //! [`poll`] uses the clients to populate the [`model`], whose rules assess the cluster. [`overview`]
-//! presents the result as JSON and as a page.
+//! presents the result as JSON and as a page. [`stop`] decides whether a JournalNode can be stopped.
 
 pub mod checks;
+pub mod configured;
 pub mod file_system;
 pub mod journal_client;
 pub mod model;
@@ -14,6 +15,7 @@ pub mod poll_cache;
 pub mod poll_error;
 pub mod refusal;
 pub mod snapshots;
+pub mod stop;
 pub mod web;
 
 use std::time::Duration;

@@ -2,10 +2,11 @@
 
 use hadoop_conf::Configuration;
 use hadoop_health::checks::finding::Finding;
+use hadoop_health::configured::ConfiguredJournal;
+use hadoop_health::stop::{NameNodes, RollError, WriterState};
 use hadoop_ipc::kerberos::Login;
-use journalnode_client::configured::ConfiguredJournal;
 
-use crate::restart::{NameNodes, RestartOptions, RollError, WriterState};
+use crate::restart::RestartOptions;
 use crate::settings::{REQUEST_ROLL, Settings, node_access};
 
 const AREA: &str = "restarts";

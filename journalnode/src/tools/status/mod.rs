@@ -7,17 +7,18 @@ use std::time::Duration;
 
 use clap::Args;
 use futures_util::future::join_all;
+use hadoop_health::configured::ConfiguredJournal;
 use hadoop_health::model::Sources;
 use hadoop_health::poll::{JournalPoller, Reader, with_progress};
+use hadoop_health::stop::NameNodes;
 use hadoop_process::tools::terminal::{OutputStyle, can_erase};
 use hadoop_process::tools::{ToolExit, report};
 use journalnode_client::command::{block_on, load_conf};
-use journalnode_client::configured::ConfiguredJournal;
 use journalnode_client::quorums::{Quorum, missing_journals};
 use print::{QuorumStatus, exit};
 use tokio::time::sleep;
 
-use crate::restart::{ClusterAccess, NameNodes};
+use crate::restart::ClusterAccess;
 use crate::settings::user_access;
 
 const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";

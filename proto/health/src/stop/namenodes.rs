@@ -11,13 +11,14 @@
 use std::io::ErrorKind;
 use std::time::Duration;
 
+use crate::configured::RpcAddresses;
+use crate::file_system::{CLIENT_PROTOCOL, FileSystemClient, roll_edits};
+use crate::poll::HA_PROTOCOL;
+use crate::poll_error::is_access_denied;
+use crate::reason;
+use crate::refusal::{is_busy, is_not_active, retry_while_busy};
 use futures_util::future::join_all;
 use hadoop_conf::HostPort;
-use hadoop_health::file_system::{CLIENT_PROTOCOL, FileSystemClient, roll_edits};
-use hadoop_health::poll::HA_PROTOCOL;
-use hadoop_health::poll_error::is_access_denied;
-use hadoop_health::reason;
-use hadoop_health::refusal::{is_busy, is_not_active, retry_while_busy};
 use hadoop_ipc::client::{
     Client, ClientError, ClientOptions, Identity, Target, with_sasl_in_call_timeout,
 };
@@ -26,7 +27,6 @@ use hadoop_proto::client_protocol::{EmptyProto, TxIdRequest};
 use hadoop_proto::common::{
     GetServiceStatusRequestProto, GetServiceStatusResponseProto, HaServiceStateProto,
 };
-use journalnode_client::configured::RpcAddresses;
 
 use super::quorum::WriterState;
 
@@ -41,14 +41,14 @@ const READ_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The NameNodes of one journal.
 #[derive(Clone, Debug)]
-pub(crate) struct NameNodes {
+pub struct NameNodes {
     addresses: Vec<RpcAddresses>,
     identity: Identity,
 }
 
 /// The reason why a NameNode did not roll the edit log.
 #[derive(Debug, derive_more::Display)]
-pub(crate) enum RollError {
+pub enum RollError {
     /// The caller is not an HDFS superuser.
     Denied(String),
     /// The NameNode definitely did not roll, and may accept the request later.
@@ -80,12 +80,13 @@ struct DatanodeReportRequest {
 const DECOMMISSIONING: i32 = 4;
 
 impl NameNodes {
-    pub(crate) fn new(addresses: Vec<RpcAddresses>, identity: Identity) -> Self {
+    /// Creates the client without calling any server.
+    pub fn new(addresses: Vec<RpcAddresses>, identity: Identity) -> Self {
         Self { addresses, identity }
     }
 
     /// Polls all NameNodes for their roles.
-    pub(crate) async fn writer(&self) -> WriterState {
+    pub async fn writer(&self) -> WriterState {
         let polled =
             join_all(self.addresses.iter().map(|addresses| self.find_role(addresses))).await;
         let (addresses, roles): (Vec<_>, Vec<_>) = polled.into_iter().unzip();
@@ -138,7 +139,7 @@ impl NameNodes {
     }
 
     /// Whether the writer is known to be in safe mode, in which it refuses to roll.
-    pub(super) async fn is_in_safe_mode(&self, writer: &WriterState) -> bool {
+    pub async fn is_in_safe_mode(&self, writer: &WriterState) -> bool {
         let WriterState::Active(active) = writer else { return false };
         self.file_system(active).is_in_safe_mode().await.unwrap_or(false)
     }
@@ -146,7 +147,7 @@ impl NameNodes {
     /// Makes the NameNode read an edit, as an inotify client does. The NameNode calls every
     /// JournalNode on the connection that it uses for writing, and waits for a majority. If those
     /// calls fail, the NameNode neither excludes a node nor aborts.
-    pub(super) async fn read_edit(&self, active: &HostPort, txid: u64) -> Result<(), RollError> {
+    pub async fn read_edit(&self, active: &HostPort, txid: u64) -> Result<(), RollError> {
         let client = self.client(CLIENT_PROTOCOL, active);
         let request = TxIdRequest { txid };
         match retry_while_busy(|| client.call_within(READ_TIMEOUT, "getEditsFromTxid", &request))
@@ -158,13 +159,13 @@ impl NameNodes {
     }
 
     /// Requests a roll. The NameNode aborts if no majority of JournalNodes is in sync.
-    pub(super) async fn roll(&self, active: &HostPort) -> Result<(), RollError> {
+    pub async fn roll(&self, active: &HostPort) -> Result<(), RollError> {
         roll_edits(target(active), self.identity.clone()).await.map_err(|error| roll_error(&error))
     }
 
     /// Checks whether this process is allowed to request a roll, by making a read-only call that
     /// requires superuser privileges.
-    pub(crate) async fn check_roll_permission(&self, active: &HostPort) -> Result<(), RollError> {
+    pub async fn check_roll_permission(&self, active: &HostPort) -> Result<(), RollError> {
         let client = self.client(CLIENT_PROTOCOL, active);
         let request = DatanodeReportRequest { kind: DECOMMISSIONING };
         match retry_while_busy(|| client.call("getDatanodeReport", &request)).await {

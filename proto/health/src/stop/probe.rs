@@ -2,19 +2,18 @@
 
 use std::time::Duration;
 
+use crate::configured::{ConfiguredJournal, writer_aborts_handshakes, writer_max_idle};
+use crate::model::Sources;
+use crate::poll::{ClusterAccess, JournalPoller, PolledJournal, Reader};
+use crate::reason;
 use hadoop_conf::{Configuration, HostPort};
-use hadoop_health::model::Sources;
-use hadoop_health::poll::{ClusterAccess, JournalPoller, PolledJournal, Reader};
-use hadoop_health::reason;
-use journalnode_client::configured::{
-    ConfiguredJournal, writer_aborts_handshakes, writer_max_idle,
-};
 
 use super::quorum::{Member, QuorumState};
 
 /// The clients for the JournalNodes of one journal.
-pub(crate) struct QuorumProbe {
-    pub(crate) journal: ConfiguredJournal,
+pub struct QuorumProbe {
+    /// The journal.
+    pub journal: ConfiguredJournal,
     poller: JournalPoller,
     pub(super) writer_max_idle: Duration,
     pub(super) writer_aborts_handshakes: bool,
@@ -22,11 +21,7 @@ pub(crate) struct QuorumProbe {
 
 impl QuorumProbe {
     /// Creates the probe without calling any server.
-    pub(crate) fn new(
-        conf: &Configuration,
-        journal: ConfiguredJournal,
-        access: &ClusterAccess,
-    ) -> Self {
+    pub fn new(conf: &Configuration, journal: ConfiguredJournal, access: &ClusterAccess) -> Self {
         Self {
             poller: journal.poller(conf, access, Reader::Restart.timeout()),
             journal,
@@ -37,19 +32,19 @@ impl QuorumProbe {
 
     /// Returns the addresses of all nodes. A group name that does not resolve is returned
     /// unchanged.
-    pub(crate) async fn addresses(&self) -> Vec<HostPort> {
+    pub async fn addresses(&self) -> Vec<HostPort> {
         self.poller.addresses().await
     }
 
     /// Polls all JournalNodes of the journal, including this node if it is a member.
-    pub(super) async fn poll(&self) -> QuorumState {
+    pub async fn poll(&self) -> QuorumState {
         let members = members(self.poller.poll(&Sources::default()).await);
         QuorumState { size: members.len(), members }
     }
 
     /// Polls only the nodes of `earlier` that match, so that unreachable nodes do not delay the
     /// result. The other nodes keep their state.
-    pub(super) async fn confirm(
+    pub async fn confirm(
         &self,
         earlier: &QuorumState,
         matches: fn(&Member) -> bool,
@@ -61,7 +56,7 @@ impl QuorumProbe {
     }
 
     /// Calls a method that only `journalnode` has, and returns whether the node knows the method.
-    pub(super) async fn call(&self, node: &Member, method: &str) -> Result<bool, String> {
+    pub async fn call(&self, node: &Member, method: &str) -> Result<bool, String> {
         // Hadoop's JournalNode would log the call as an error.
         if node.instance.is_none() {
             return Ok(false);
@@ -70,7 +65,7 @@ impl QuorumProbe {
     }
 
     /// Returns the state that a node reports, without comparing it with the other nodes.
-    pub(super) async fn poll_one(&self, address: &HostPort) -> Option<Member> {
+    pub async fn poll_one(&self, address: &HostPort) -> Option<Member> {
         members(self.poller.poll_only(&[address.to_string()]).await).pop()
     }
 }

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use crate::model::{DELAY_READS_METHOD, TEST_DISK_METHOD};
 use futures_util::future::join_all;
 use hadoop_conf::HostPort;
-use hadoop_health::model::{DELAY_READS_METHOD, TEST_DISK_METHOD};
 use tokio::time::{Instant, sleep};
 
 use super::namenodes::{NameNodes, RollError};
@@ -16,20 +16,22 @@ const FIRST_POLL_INTERVAL: Duration = Duration::from_millis(25);
 const MAX_POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// A running test of whether the writer can use the nodes.
-pub(super) struct WriterReach<'a> {
+pub struct WriterReach<'a> {
     probe: &'a QuorumProbe,
-    pub(super) test: ReachTest<'a>,
+    /// The decisions of the test.
+    pub test: ReachTest<'a>,
     /// The latest poll.
     quorum: QuorumState,
 }
 
 impl<'a> WriterReach<'a> {
-    pub(super) fn new(probe: &'a QuorumProbe, purpose: Purpose<'a>, quorum: QuorumState) -> Self {
+    /// Begins a test with a first poll.
+    pub fn new(probe: &'a QuorumProbe, purpose: Purpose<'a>, quorum: QuorumState) -> Self {
         Self { probe, test: ReachTest::new(purpose, &quorum, probe.writer_max_idle), quorum }
     }
 
     /// Finds the nodes that the writer reaches. Without `active`, only watches for new edits.
-    pub(super) async fn test_connections(
+    pub async fn test_connections(
         &mut self,
         namenodes: &NameNodes,
         active: Option<&HostPort>,
@@ -76,7 +78,7 @@ impl<'a> WriterReach<'a> {
     }
 
     /// Tests the disks, and returns a new poll in which only the nodes that passed are in sync.
-    pub(super) async fn conclude(&mut self) -> QuorumState {
+    pub async fn conclude(&mut self) -> QuorumState {
         let nodes = self.test.disks_to_test(&self.quorum);
         if nodes.is_empty() {
             return self.test.discount(self.quorum.clone());

@@ -30,7 +30,7 @@ use super::quorum::{Member, MemberState, QuorumState};
 const IDLE_GAP: Duration = Duration::from_secs(1);
 
 /// The time within which the reads must reach the nodes. A NameNode tries to connect once a second.
-pub(super) const REACH_TIMEOUT: Duration = Duration::from_secs(2);
+pub const REACH_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The number of reads that a restarted node tries without a delay. The first read fails on the old
 /// connection, and the second opens a new connection.
@@ -45,7 +45,7 @@ const MAX_WAITS: u32 = 3;
 
 /// The action that depends on the test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Purpose<'a> {
+pub enum Purpose<'a> {
     /// A roll, which relies only on nodes that have passed the test.
     Roll,
     /// Stopping the node with this address. A node that cannot be tested counts, and is reported.
@@ -66,8 +66,9 @@ pub(super) enum ReachStep {
     Done,
 }
 
+/// The state of one test.
 #[derive(Debug)]
-pub(super) struct ReachTest<'a> {
+pub struct ReachTest<'a> {
     purpose: Purpose<'a>,
     /// The time after which the writer has closed an unused connection.
     max_idle: Duration,
@@ -200,7 +201,7 @@ impl<'a> ReachTest<'a> {
     }
 
     /// Whether new edits have shown that the writer reaches every node that is still in sync.
-    pub(super) fn is_writing(&self) -> bool {
+    pub fn is_writing(&self) -> bool {
         match self.purpose {
             // If the responses to one batch are lost, the writer aborts with or without a roll.
             Purpose::Roll => self.batches >= 1,
@@ -257,7 +258,7 @@ impl<'a> ReachTest<'a> {
     }
 
     /// Returns the address of a node that could not be tested.
-    pub(super) fn untestable_node(&self) -> Option<&str> {
+    pub fn untestable_node(&self) -> Option<&str> {
         let found = self.findings.iter().find(|(_, state)| **state == MemberState::Untestable);
         found.map(|(address, _)| address.as_str())
     }

@@ -1,9 +1,9 @@
-use hadoop_health::model::ShutdownPhase;
+use crate::model::ShutdownPhase;
 
 use super::MemberState::{Excluded, InSync, NotReachedByWriter, Resuming};
 use super::ReachStep::{AwaitClosedConnections, AwaitWrite, DelayedRead, Done, Read};
 use super::*;
-use crate::restart::quorum::tests::quorum;
+use crate::stop::quorum::quorum;
 
 const MAX_IDLE: Duration = Duration::from_secs(11);
 

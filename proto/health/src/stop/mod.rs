@@ -1,0 +1,23 @@
+//! Decides whether a JournalNode can be stopped without aborting the active NameNode. Both
+//! `ok-to-stop` commands and the JournalNode's own restarts use these rules.
+//!
+//! `quorum` and `reach_check` make the decisions without I/O. `probe`, `namenodes` and
+//! `writer_reach` collect the evidence.
+
+mod host;
+mod namenodes;
+mod probe;
+mod quorum;
+mod reach_check;
+mod stop_check;
+mod writer_reach;
+
+pub use host::WantedHost;
+pub use namenodes::{NameNodes, RollError};
+pub use probe::QuorumProbe;
+#[cfg(feature = "testing")]
+pub use quorum::quorum;
+pub use quorum::{Member, MemberState, QuorumState, WriterState};
+pub use reach_check::{Purpose, REACH_TIMEOUT, ReachTest};
+pub use stop_check::{IdleWriter, StopCheck, StopVerdict};
+pub use writer_reach::WriterReach;
