@@ -42,6 +42,12 @@ impl NameserviceSettings {
         self.namenodes.iter().filter_map(|(_, settings)| settings.as_ref().ok())
     }
 
+    /// Whether the site files disable automatic failover for every NameNode.
+    pub(crate) fn is_failover_manual(&self) -> bool {
+        let switches = &self.automatic_failover;
+        !switches.is_empty() && switches.iter().all(|(_, is_on)| matches!(is_on, Ok(false)))
+    }
+
     /// Returns the first valid ZooKeeper settings of a controller.
     pub(crate) fn first_zookeeper(&self) -> Result<&ZooKeeperSettings, String> {
         let read = self.zookeeper.iter().map(|(_, settings)| settings.as_ref());

@@ -1,5 +1,5 @@
-//! The tools in the daemon's binary. `status`, `history`, `check-fence`, `doctor` and `observe`
-//! change nothing. `pause`, `resume` and `confirm-fenced` store or delete a request in ZooKeeper.
+//! The tools in the daemon's binary. `status`, `history`, `check-fence`, `doctor`, `observe`
+//! and `ok-to-stop` change nothing. `pause`, `resume` and `confirm-fenced` store or delete a request in ZooKeeper.
 //! `failover` performs a planned failover, and `bootstrap` prepares a NameNode for its first start.
 //!
 //! Each tool has three parts: its data (plain values without I/O), its queries and its output.
@@ -12,6 +12,7 @@ pub mod doctor;
 mod failover;
 pub mod history;
 pub mod observe;
+mod ok_to_stop;
 pub mod operator;
 pub mod status;
 
@@ -104,6 +105,7 @@ enum Tool {
     CheckFence(check_fence::CheckFenceArgs),
     Doctor(doctor::DoctorArgs),
     Observe(observe::ObserveArgs),
+    OkToStop(ok_to_stop::OkToStopArgs),
     Failover(failover::FailoverArgs),
     Pause(operator::PauseOptions),
     Resume(operator::ResumeOptions),
@@ -112,12 +114,13 @@ enum Tool {
 }
 
 /// The tool names. If the first argument is one of them, the binary runs that tool, not the daemon.
-const NAMES: [&str; 12] = [
+const NAMES: [&str; 13] = [
     "status",
     "history",
     "check-fence",
     "doctor",
     "observe",
+    "ok-to-stop",
     "failover",
     "pause",
     "resume",
@@ -211,6 +214,7 @@ fn run(tool: Tool, generic: Vec<String>) -> anyhow::Result<ToolExit> {
             Tool::CheckFence(options) => check_fence::run(&context, &options).await,
             Tool::Doctor(options) => doctor::run(&context, &options).await,
             Tool::Observe(options) => observe::run(&context, &options).await,
+            Tool::OkToStop(options) => ok_to_stop::run(&context, &options).await,
             Tool::Bootstrap(options) => bootstrap::run(&context, &options, &generic).await,
             Tool::Failover(options) => failover::run(&context, &options).await,
             Tool::Pause(options) => operator::pause(&context, &options).await,

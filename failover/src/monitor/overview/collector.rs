@@ -45,6 +45,7 @@ const CONFIRMATION_INTERVAL: Duration = Duration::from_millis(300);
 pub(crate) struct Collector {
     by: Text,
     reader: Reader,
+    access: ClusterAccess,
     nameservices: Vec<NameserviceClient>,
 }
 
@@ -102,7 +103,12 @@ impl Collector {
         };
         let by = rustix::system::uname().nodename().to_string_lossy().into_owned();
         let nameservices = nameservices.into_iter().map(client).collect();
-        Self { by: by.into(), reader, nameservices }
+        Self { by: by.into(), reader, access, nameservices }
+    }
+
+    /// Returns the identities with which the servers are called.
+    pub(crate) fn access(&self) -> &ClusterAccess {
+        &self.access
     }
 
     /// Polls all servers at the same time.
@@ -234,9 +240,7 @@ impl NameserviceClient {
         record_poll(self.poller.sources(), format!("ZooKeeper for {}", self.settings.name), &read);
         let read = read.and_then(|read| check_same_election(&read.view, &info).map(|()| read));
         join_all(info.namenodes.iter_mut().map(explain_local_suspension)).await;
-        let switches = &self.settings.automatic_failover;
-        info.is_failover_manual =
-            !switches.is_empty() && switches.iter().all(|(_, is_on)| matches!(is_on, Ok(false)));
+        info.is_failover_manual = self.settings.is_failover_manual();
         info.health_timeout_ms = self.health_timeout_ms;
         info.election =
             read.as_ref().map(|read| election::election(&read.view)).map_err(Clone::clone);

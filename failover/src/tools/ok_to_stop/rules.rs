@@ -1,0 +1,259 @@
+//! Decides for each role of a host whether the cluster survives its loss. A server counts only if
+//! its own response shows that it works. This module does no I/O.
+
+use hadoop_health::model::{
+    Health, NameNodeInfo, NameNodeState, NameserviceInfo, Readiness, Writes,
+};
+use hadoop_health::stop::StopVerdict;
+use hadoop_process::tools::shell::quote;
+use serde::Serialize;
+
+use crate::monitor::cluster::{Member, Members, Role};
+
+/// The result for one role of the host.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub(super) struct RoleVerdict {
+    /// `journalnode`, `zookeeper` or `namenode`.
+    pub(super) role: &'static str,
+    pub(super) nameservice: Option<String>,
+    pub(super) ok_to_stop: bool,
+    /// What the cluster would keep without the host.
+    pub(super) summary: String,
+    /// The other servers that do not count, and any other obstacle.
+    pub(super) problems: Vec<String>,
+    /// The command that removes the obstacle, if the NameNode is active and a standby is ready.
+    pub(super) failover: Option<String>,
+    pub(super) not_checked: Vec<String>,
+}
+
+/// `neighbours` are the journal's other nodes on the same host.
+pub(super) fn journalnode(verdict: &StopVerdict<'_>, neighbours: &[String]) -> RoleVerdict {
+    let journal = &verdict.check.probe.journal;
+    let lost = neighbours.iter().filter(|address| verdict.counts(address)).count();
+    let remaining = verdict.remaining() - lost;
+    let (size, needed) = (verdict.quorum.size, verdict.quorum.majority());
+    let untested = verdict.untested.iter().map(|why| {
+        format!("whether the active NameNode can write to the other JournalNodes, because {why}")
+    });
+    RoleVerdict {
+        role: "journalnode",
+        nameservice: journal.nameservice.clone(),
+        ok_to_stop: verdict.is_ok() && remaining >= needed,
+        summary: format!(
+            "Journal {} would keep {remaining} of {size} JournalNodes, and needs {needed}.",
+            journal.id()
+        ),
+        problems: verdict.problems(),
+        failover: None,
+        not_checked: untested.collect(),
+    }
+}
+
+pub(super) fn zookeeper(members: &Members, is_on_host: impl Fn(&Member) -> bool) -> RoleVerdict {
+    let others = || members.seen.iter().filter(|member| !is_on_host(member));
+    let remaining = others().filter(|it| it.role.as_ref().is_ok_and(Role::has_vote)).count();
+    let (voters, needed) = (members.voters(), members.majority());
+    let problems = others()
+        .filter_map(|member| Some(format!("{}: {}", member.address, member.role.as_ref().err()?)));
+    let is_list_complete =
+        members.voters_and_observers.is_some_and(|(voters, _)| members.seen.len() >= voters);
+    let unlisted = "ZooKeeper servers that ha.zookeeper.quorum does not list".to_owned();
+    RoleVerdict {
+        role: "zookeeper",
+        ok_to_stop: remaining >= needed,
+        summary: format!(
+            "ZooKeeper would keep {remaining} of {voters} voters, and needs {needed}."
+        ),
+        problems: problems.collect(),
+        not_checked: Vec::from_iter((!is_list_complete).then_some(unlisted)),
+        ..RoleVerdict::default()
+    }
+}
+
+/// Judges the NameNodes of one nameservice on the host, together with their controllers.
+pub(super) fn namenodes(
+    ns: &NameserviceInfo,
+    is_on_host: impl Fn(&NameNodeInfo) -> bool,
+) -> RoleVerdict {
+    let (own, others): (Vec<_>, Vec<_>) = ns.namenodes.iter().partition(|node| is_on_host(node));
+    let verdict = RoleVerdict {
+        role: "namenode",
+        nameservice: Some(ns.name.to_string()),
+        ..RoleVerdict::default()
+    };
+    if let Some(active) = own.iter().find(|node| node.is_active()) {
+        let successor = others.iter().find(|node| is_ready(ns, node));
+        let failover = successor.filter(|_| obstacle_to_failover(ns).is_none());
+        let problem = obstacle_to_failover(ns).unwrap_or("no standby on another host is ready");
+        let problem = format!("{problem}; run `zkfc-rs status`");
+        return RoleVerdict {
+            summary: format!("{} is the active NameNode of {}.", active.id, ns.name),
+            problems: Vec::from_iter(failover.is_none().then_some(problem)),
+            failover: failover.map(|successor| failover_command(ns, active, successor)),
+            ..verdict
+        };
+    }
+    let Some(active) = others.iter().find(|node| node.is_active()) else {
+        return RoleVerdict {
+            summary: format!("No NameNode of {} is known to be active.", ns.name),
+            problems: vec!["this host may be needed; run `zkfc-rs status`".to_owned()],
+            ..verdict
+        };
+    };
+    let problems = Vec::from_iter(threat_to_active(ns, active));
+    let is_lock_unknown = ns.election.is_err() && !ns.has_manual_failover();
+    let lock = format!("whether {} holds the election lock", active.id);
+    RoleVerdict {
+        ok_to_stop: problems.is_empty(),
+        summary: format!("{} would keep its active NameNode {}.", ns.name, active.id),
+        problems,
+        not_checked: Vec::from_iter(is_lock_unknown.then_some(lock)),
+        ..verdict
+    }
+}
+
+fn is_ready(ns: &NameserviceInfo, node: &NameNodeInfo) -> bool {
+    let is_healthy = match &node.health {
+        Ok(health) => *health == Health::Healthy,
+        Err(error) => error.is_restriction(),
+    };
+    node.is(NameNodeState::Standby)
+        && is_healthy
+        && node.readiness == Ok(Readiness::Ready)
+        && node.obstacle.is_none()
+        && !node.has_diverged
+        && (node.controller.listens.is_ok() || ns.has_manual_failover())
+}
+
+fn obstacle_to_failover(ns: &NameserviceInfo) -> Option<&'static str> {
+    let margins = &ns.verdict.margins;
+    if ns.namenodes.iter().filter(|node| node.is_active()).count() > 1 {
+        Some("another NameNode is active too")
+    } else if margins.journalnodes.spare.is_some_and(i64::is_negative) {
+        Some("a failover needs a quorum of JournalNodes")
+    } else if margins.zookeeper.spare.is_some_and(i64::is_negative) {
+        Some("a failover needs a quorum of ZooKeeper servers")
+    } else if ns.election.as_ref().is_ok_and(|election| election.paused.is_some()) {
+        Some("a failover is impossible while automatic failover is paused")
+    } else {
+        None
+    }
+}
+
+fn failover_command(ns: &NameserviceInfo, active: &NameNodeInfo, next: &NameNodeInfo) -> String {
+    if !ns.has_manual_failover() {
+        return format!("zkfc-rs failover {}", quote(&format!("{}/{}", ns.name, next.id)));
+    }
+    let [name, from, to] = [&ns.name, &active.id, &next.id].map(|word| quote(word));
+    format!("hdfs haadmin -ns {name} -failover {from} {to}")
+}
+
+/// Returns the reason why the active NameNode on another host may need a standby at any moment.
+fn threat_to_active(ns: &NameserviceInfo, active: &NameNodeInfo) -> Option<String> {
+    let id = &active.id;
+    if matches!(active.health, Ok(Health::Unhealthy(_))) || active.stall().is_some() {
+        return Some(format!("{id} is unhealthy or slow, so it may need a standby"));
+    }
+    if ns.verdict.writes == Writes::Impossible && active.known_safe_mode().is_none() {
+        return Some(format!("{id} cannot write, so it may need a standby"));
+    }
+    if ns.has_manual_failover() {
+        return None;
+    }
+    let is_secure = match &ns.election {
+        Ok(election) => {
+            let holder = election.lock.as_ref().and_then(|lock| lock.namenode.as_deref());
+            let is_own = holder.is_some_and(|holder| holder == format!("{}/{id}", ns.name));
+            is_own || election.lock.is_none() && election.paused.is_some()
+        }
+        Err(error) => error.is_restriction() && active.controller.listens.is_ok(),
+    };
+    (!is_secure).then(|| {
+        format!("{id} is not known to hold the election lock, so a failover may be under way")
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use hadoop_health::model::{ClusterInfo, Pause, PollError, PollErrorKind};
+    use hadoop_health::overview::Overview;
+
+    use super::*;
+    use crate::monitor::cluster::MemberFault;
+    use crate::monitor::cluster::tests::healthy;
+
+    fn failure(kind: PollErrorKind) -> PollError {
+        PollError::new(kind, "why")
+    }
+
+    /// The ensemble has three voters, and an observer on the fourth host.
+    #[test]
+    fn a_zookeeper_server_can_be_stopped_only_if_two_other_voters_are_serving() {
+        let faults = [
+            MemberFault::Unreachable(failure(PollErrorKind::Silent)),
+            MemberFault::NotServing,
+            MemberFault::Disabled,
+        ];
+        for (down, host, fault) in itertools::iproduct!(0..16_u8, 0..4, faults) {
+            let mut members = healthy().members;
+            let is_down = |index: &usize| down & (1 << index) != 0;
+            (0..4).filter(is_down).for_each(|at| members.seen[at].role = Err(fault.clone()));
+            let remaining = (0..3).filter(|index| *index != host && !is_down(index)).count();
+            let judge = |members: &Members| {
+                zookeeper(members, |it| it.address == members.seen[host].address).ok_to_stop
+            };
+            assert_eq!(judge(&members), remaining >= 2, "{down:04b} {host}");
+            // ZooKeeper 3.4 does not report its voters.
+            members.voters_and_observers = None;
+            assert!(!judge(&members) || remaining >= 2, "{down:04b} {host}");
+        }
+    }
+
+    fn judge(id: &str, change: fn(&mut NameserviceInfo)) -> RoleVerdict {
+        let json = include_str!("../../../../proto/health/src/overview/testdata/all-well.json");
+        let mut cluster = ClusterInfo::from(&serde_json::from_str::<Overview>(json).unwrap());
+        change(&mut cluster.nameservices[0]);
+        namenodes(&cluster.judge().nameservices[0], |node| &*node.id == id)
+    }
+
+    #[test]
+    fn an_active_namenode_gets_a_failover_only_to_a_standby_that_is_ready() {
+        let verdict = judge("nn1", |_| ());
+        assert_eq!(verdict.failover.as_deref(), Some("zkfc-rs failover nsd1907/nn2"));
+        assert!(!verdict.ok_to_stop);
+        let faults: [fn(&mut NameserviceInfo); 7] = [
+            |ns| ns.namenodes[1].role = Err(failure(PollErrorKind::Silent)),
+            |ns| ns.namenodes[1].role = Ok(NameNodeState::Active),
+            |ns| ns.namenodes[1].readiness = Ok(Readiness::NotReady("safe mode".into())),
+            |ns| ns.namenodes[1].controller.listens = Err(failure(PollErrorKind::Refused)),
+            |ns| ns.namenodes[1].controller.host_faults.lacks_journalnodes = true,
+            |ns| ns.namenodes[1].has_diverged = true,
+            |ns| ns.election.as_mut().unwrap().paused = Some(Pause::default()),
+        ];
+        for verdict in faults.map(|fault| judge("nn1", fault)) {
+            assert!(!verdict.ok_to_stop && verdict.failover.is_none(), "{verdict:?}");
+            assert_eq!(verdict.problems.len(), 1, "{verdict:?}");
+        }
+    }
+
+    #[test]
+    fn a_standby_can_be_stopped_only_beside_an_active_namenode_that_will_stay_active() {
+        assert!(judge("nn2", |_| ()).ok_to_stop);
+        assert!(
+            judge("nn2", |ns| ns.namenodes[1].role = Err(failure(PollErrorKind::Refused)))
+                .ok_to_stop
+        );
+        let denied = judge("nn2", |ns| ns.election = Err(failure(PollErrorKind::Denied)));
+        assert!(denied.ok_to_stop && denied.not_checked.len() == 1, "{denied:?}");
+        let faults: [fn(&mut NameserviceInfo); 5] = [
+            |ns| ns.namenodes[0].role = Err(failure(PollErrorKind::Silent)),
+            |ns| ns.namenodes[0].role = Ok(NameNodeState::Standby),
+            |ns| ns.namenodes[0].health = Ok(Health::Unhealthy("the disk is full".into())),
+            |ns| ns.election.as_mut().unwrap().lock = None,
+            |ns| ns.election = Err(failure(PollErrorKind::Silent)),
+        ];
+        for verdict in faults.map(|fault| judge("nn2", fault)) {
+            assert!(!verdict.ok_to_stop && !verdict.problems.is_empty(), "{verdict:?}");
+        }
+    }
+}
