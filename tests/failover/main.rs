@@ -71,6 +71,7 @@ mod restore {
     mod in_place;
     mod newer_files;
     mod recorded;
+    mod rehearsal;
     mod rolling_upgrade;
     mod spark;
 }
@@ -90,8 +91,10 @@ mod advice {
     mod operator;
     mod outages;
     mod outcomes;
+    mod patch_night;
     mod proof;
     mod repairs;
+    mod write_verdicts;
 }
 
 /// The service-level ACLs, and the checklist of docs/security.md.

@@ -321,6 +321,48 @@ fn a_time_without_a_zone_is_refused_on_a_host_in_another_zone() {
 }
 
 #[test]
+fn a_copy_for_a_rehearsal_has_hold_files_but_no_padding() {
+    let site = written();
+    site.archive_up_to(5);
+    let into = site.config.path().join("copy");
+    assert_ended(
+        &site.restore(&["--to-txid", "3", "--into", into.to_str().unwrap()]),
+        0,
+        "safe mode",
+    );
+    let current = into.join("current");
+    let last = names(&current).into_iter().rfind(|name| name.starts_with("edits_")).unwrap();
+    let content = std::fs::read(current.join(last)).unwrap();
+    assert!(String::from_utf8_lossy(&content).contains("/restore-in-progress-"));
+    // Five transactions reserve the block IDs, and three create the hold file.
+    assert_eq!(std::fs::read_to_string(current.join("seen_txid")).unwrap(), "11\n");
+}
+
+#[test]
+fn with_json_standard_output_is_one_object() {
+    let site = written();
+    site.archive_up_to(5);
+    let run = |tool, arguments: &[&str]| {
+        let output = site.command(tool, arguments).arg("--json").output().unwrap();
+        serde_json::from_slice::<serde_json::Value>(&output.stdout).unwrap()
+    };
+    let restore = |arguments: &[&str]| run(["restore", "--from"], arguments);
+    assert_eq!(restore(&["--list"])["ranges"][0]["last_txid"], 5);
+    let planned = restore(&["--dry-run", "--to-txid", "3"]);
+    assert_eq!(planned["restore_point"]["txid"], 3);
+    assert_eq!(planned["discarded"][0]["transactions"], 2);
+    let searched = restore(&["--deleted", "/nothing"]);
+    assert_eq!(
+        (&searched["exit_status"], &searched["losses"]),
+        (&1.into(), &serde_json::json!([]))
+    );
+    let failed = restore(&["--dry-run", "--to-txid", "99"]);
+    assert!(failed["exit_status"] == 2 && failed["error"].is_string(), "{failed}");
+    let verified = run(["archive", "--to"], &["--verify"]);
+    assert_eq!(verified, serde_json::json!({ "intact": true, "transactions": 5, "problems": [] }));
+}
+
+#[test]
 fn into_accepts_directories_in_the_syntax_of_the_site_files() {
     let site = written();
     site.archive_up_to(5);

@@ -133,7 +133,8 @@ impl Site {
         run_to_the_end(self.command(["restore", "--from"], arguments))
     }
 
-    /// Restores, and returns the content of the edits files in their order.
+    /// Restores, and returns the content of the edits files in their order, without the segments
+    /// of the hold files.
     pub fn restored(&self, moment: &[&str]) -> Vec<Vec<u8>> {
         let into = tempfile::tempdir().unwrap();
         let ended = self.restore(&[moment, &["--into", into.path().to_str().unwrap()]].concat());
@@ -143,6 +144,7 @@ impl Site {
         names
             .filter(|name| name.starts_with("edits_"))
             .map(|name| fs::read(current.join(name)).unwrap())
+            .filter(|content| !String::from_utf8_lossy(content).contains("/restore-in-progress-"))
             .collect()
     }
 

@@ -138,7 +138,7 @@ impl Restorer {
     ) -> anyhow::Result<Restored> {
         ensure_free(into)?;
         let mut plan = self.plan(&request(target, without)).await?;
-        plan.write(into, None).await?;
+        plan.write(into, super::Hold::REHEARSAL).await?;
         NameDirectory::activate(into)?;
         let timeline = plan.timeline_number();
         let at_ms = plan.at_ms();

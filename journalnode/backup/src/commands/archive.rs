@@ -1,5 +1,6 @@
 //! `journalnode archive`: backs up the namespace for point-in-time restore.
 
+use std::io::{self, Write};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -12,6 +13,7 @@ use journalnode_client::command::{block_on, failed, load_conf};
 use journalnode_client::quorums::{chosen, missing_journals, quorums};
 use rustix::fs::Mode;
 use rustix::process::umask;
+use serde_json::json;
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::archive::{Archiver, ArchiverOptions, Cluster, Restorer, SnapshotPolicy, Store};
@@ -45,6 +47,9 @@ pub struct ArchiveArgs {
     /// Read the whole archive, and check that every restore point is usable.
     #[arg(long, conflicts_with = "once")]
     verify: bool,
+    /// With --verify, print one JSON object instead of text.
+    #[arg(long, requires = "verify")]
+    json: bool,
     /// Like --once, but also check every archived segment that is still on the JournalNodes, and
     /// replace any that are missing or damaged. A continuously running archiver does this
     /// automatically. Afterwards, verify the archive of the namespace.
@@ -106,7 +111,7 @@ impl ArchiveArgs {
     async fn run(&self, install_log: fn() -> Result<()>) -> Result<ToolExit> {
         let store = Store::open(&self.to)?;
         if self.verify {
-            return verify(&store, None).await;
+            return verify(&store, None, self.json).await;
         }
         let conf = load_conf(&self.generic, "archive")?;
         let keep = self.keep.as_ref().map(|keep| keep_time(&conf, keep)).transpose()?;
@@ -139,7 +144,7 @@ impl ArchiveArgs {
             println!("archived up to transaction {}", outcome.progress.last);
             outcome.snapshots?;
             return if self.repair {
-                verify(&store, archiver.folder()).await
+                verify(&store, archiver.folder(), false).await
             } else {
                 Ok(ToolExit::Clean)
             };
@@ -179,19 +184,26 @@ fn parse_hdfs_path(text: &str) -> Result<String, &'static str> {
 }
 
 /// Verifies the whole archive, or only the namespace that was just repaired.
-async fn verify(store: &Store, repaired: Option<&str>) -> Result<ToolExit> {
-    let (mut txns, mut exit) = (0, ToolExit::Clean);
+async fn verify(store: &Store, repaired: Option<&str>, as_json: bool) -> Result<ToolExit> {
+    let (mut txns, mut problems) = (0, Vec::new());
     let namespaces = Restorer::open_all(store).await?;
     for namespace in namespaces.iter().filter(|one| repaired.is_none_or(|name| one.name == name)) {
         let found = with_progress(store, Some(namespace.size().1), namespace.verify()).await?;
         txns += found.txns;
-        for problem in found.problems {
-            report("journalnode", problem);
-            exit = ToolExit::Found;
-        }
+        found.problems.iter().for_each(|problem| report("journalnode", problem));
+        problems.extend(found.problems);
     }
-    if exit == ToolExit::Clean {
-        println!("the edits and all fsimages are intact; transactions verified: {txns}");
+    let is_intact = problems.is_empty();
+    let exit = if is_intact { ToolExit::Clean } else { ToolExit::Found };
+    if as_json || is_intact {
+        let text = match as_json {
+            true => json!({ "intact": is_intact, "transactions": txns, "problems": problems })
+                .to_string(),
+            false => {
+                format!("the edits and all fsimages are intact; transactions verified: {txns}")
+            }
+        };
+        return Ok(exit.after_output("journalnode", writeln!(io::stdout(), "{text}")));
     } else if repaired.is_some() {
         report(
             "journalnode",

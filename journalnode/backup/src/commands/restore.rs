@@ -5,11 +5,13 @@ mod deleted;
 mod finish;
 mod in_place;
 mod join;
+mod json_result;
 mod point;
 mod rehearsal;
 mod statement;
 
 use std::ffi::{OsStr, OsString};
+use std::io::{self, Write};
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
@@ -102,6 +104,10 @@ pub struct RestoreArgs {
     /// Show the restore point and what a restore would discard, without writing anything.
     #[arg(long, conflicts_with_all = ["list", "deleted", "join", "finish", "abandon"])]
     dry_run: bool,
+    /// Print the result as one JSON object, and all other text to standard error. The keys are
+    /// described in docs/restore.md.
+    #[arg(long)]
+    json: bool,
     /// Do not ask for confirmation.
     #[arg(long)]
     yes: bool,
@@ -123,7 +129,17 @@ pub struct RestoreArgs {
 
 /// Runs the requested action and prints to standard output.
 pub fn run(options: &RestoreArgs) -> ToolExit {
-    block_on(options.run()).unwrap_or_else(failed)
+    if options.json {
+        json_result::begin();
+    }
+    let ended = block_on(options.run());
+    json_result::record("error", ended.as_ref().err().map(|error| format!("{error:#}")));
+    let exit = ended.unwrap_or_else(failed);
+    json_result::record("exit_status", exit.status());
+    match json_result::finish() {
+        Some(result) => exit.after_output("journalnode", writeln!(io::stdout(), "{result}")),
+        None => exit,
+    }
 }
 
 impl RestoreArgs {

@@ -1,4 +1,4 @@
-//! The operations that an in-place restore appends to the edit log. They make Hadoop itself enforce
+//! The operations that a restore appends to the edit log. They make Hadoop itself enforce
 //! three rules.
 //!
 //! 1. No block is deleted before the operator has checked the result. Hold files refer to blocks
@@ -9,6 +9,8 @@
 //! 3. A NameNode with a checkpoint of the abandoned timeline cannot load its namespace. That
 //!    NameNode skips the start of the restored log, and the last operations need a file that the
 //!    skipped part has created or kept.
+//!
+//! A copy for a rehearsal gets only the first rule.
 
 use std::iter::repeat_n;
 
@@ -37,14 +39,18 @@ const MAX_PADDING_TXNS: i64 = 20_000_000;
 pub(crate) struct Hold {
     /// `dfs.namenode.safemode.threshold-pct`.
     pub(crate) safe_mode_threshold: f64,
-    /// An upper bound on the transaction IDs that any NameNode or DataNode has seen.
-    pub(crate) highest_txid: TxId,
+    /// An upper bound on the transaction IDs that any NameNode or DataNode has seen; `None` if the
+    /// DataNodes must not obey the restored NameNode.
+    pub(crate) highest_txid: Option<TxId>,
 }
 
 impl Hold {
+    /// The hold for a rehearsal, whose NameNode has Hadoop's default threshold.
+    pub(crate) const REHEARSAL: Self = Self { safe_mode_threshold: 0.999, highest_txid: None };
+
     /// Whether a restore to transaction `last` pads the log past the end of the abandoned timeline.
     pub(crate) fn pads(&self, last: TxId) -> bool {
-        self.highest_txid.0 - last.0 <= MAX_PADDING_TXNS
+        self.highest_txid.is_some_and(|highest| highest.0 - last.0 <= MAX_PADDING_TXNS)
     }
 
     /// Returns the number of missing blocks that are needed to keep a NameNode below its safe mode
@@ -73,8 +79,7 @@ pub(super) struct Epilogue {
 }
 
 impl Epilogue {
-    pub(super) fn write(&self, directory: &mut NameDirectory, hold: Option<Hold>) -> Result<()> {
-        let Some(hold) = hold else { return directory.add_reservation(self.reserved_id) };
+    pub(super) fn write(&self, directory: &mut NameDirectory, hold: Hold) -> Result<()> {
         let (layout_version, pads) = (directory.layout_version(), hold.pads(directory.last()));
         let last_id = self.reserved_id + hold.missing_blocks(self.max_blocks)?;
         let marker = self.hold_file(0);
@@ -83,15 +88,15 @@ impl Epilogue {
         // archiver from an earlier release will not detect the restore. Otherwise the marker (the
         // first hold file) must come first, so that every NameNode with a checkpoint of the
         // abandoned timeline skips its creation (rule 3).
-        if self.recovered_path.is_some() {
+        if self.recovered_path.is_some() || hold.highest_txid.is_none() {
             directory.add_reservation(self.reserved_id)?;
             directory.add_operations(create_marker)?;
         } else {
             directory.add_operations(create_marker)?;
             directory.add_reservation(self.reserved_id)?;
         }
-        let padding =
-            usize::try_from(hold.highest_txid.0 - directory.last().0).ok().filter(|_| pads);
+        let highest_txid = hold.highest_txid.filter(|_| pads);
+        let padding = highest_txid.and_then(|it| usize::try_from(it.0 - directory.last().0).ok());
         let filler = NewOp::set_generation_stamp(self.reserved_id);
         directory.add_operations(repeat_n(filler, padding.unwrap_or(0)))?;
 
@@ -117,7 +122,7 @@ mod tests {
 
     #[test]
     fn a_namenode_with_all_real_blocks_stays_below_its_threshold() {
-        let hold = |threshold| Hold { safe_mode_threshold: threshold, highest_txid: TxId(0) };
+        let hold = |threshold| Hold { safe_mode_threshold: threshold, highest_txid: None };
         for threshold in [0.5_f32, 0.99, 0.999, 1.0, 1.5] {
             for real in [0, 1, 999, 1000, 123_456, 16_777_217] {
                 let missing = hold(threshold.into()).missing_blocks(real).unwrap().cast_unsigned();

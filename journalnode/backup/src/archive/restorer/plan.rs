@@ -108,10 +108,9 @@ impl<'a> RestorePlan<'a> {
         self.route.image.bytes + self.route.pieces.iter().map(|piece| piece.bytes).sum::<u64>()
     }
 
-    /// Writes the restored NameNode directory into `parent`. If `hold` is given, the restored edit
-    /// log also creates the files that keep the NameNodes in safe mode until the restore is
-    /// finished.
-    pub(crate) async fn write(&mut self, parent: &Path, hold: Option<Hold>) -> Result<Written> {
+    /// Writes the restored NameNode directory into `parent`. The restored edit log also creates the
+    /// files that keep a NameNode in safe mode.
+    pub(crate) async fn write(&mut self, parent: &Path, hold: Hold) -> Result<Written> {
         let written = async {
             let (mut directory, facts, mut namespace) = self.write_image(parent).await?;
             let rolling_upgrade =

@@ -11,6 +11,7 @@ use hadoop_process::tools::progress::Progress;
 use hadoop_process::tools::terminal::line;
 use hadoop_process::tools::time::{ago, now_ms, utc};
 
+use super::json_result;
 use crate::restore::deleted::hdfs::for_all;
 use crate::restore::shared_journal::UploadProgress;
 
@@ -29,7 +30,12 @@ pub(crate) fn say(text: impl Display) {
     if IS_SIMULATED.get() {
         return tracing::info!(target: crate::LOG_TARGET, "{text}");
     }
-    let _ = io::stdout().write_all(line(text).as_bytes());
+    let _ = output().write_all(line(text).as_bytes());
+}
+
+/// Returns the stream for the text that people read.
+fn output() -> Box<dyn Write> {
+    if json_result::is_wanted() { Box::new(io::stderr()) } else { Box::new(io::stdout()) }
 }
 
 pub(super) fn say_moved(from: &Path, to: &Path) {
@@ -80,8 +86,8 @@ impl Consent {
 
 /// Returns the operator's answer in lower case.
 pub(super) fn ask(question: &str) -> Result<String> {
-    print!("{question} ");
-    io::stdout().flush()?;
+    write!(output(), "{question} ")?;
+    output().flush()?;
     let mut answer = String::new();
     ensure!(io::stdin().read_line(&mut answer)? > 0, CANCELLED);
     Ok(answer.trim().to_lowercase())

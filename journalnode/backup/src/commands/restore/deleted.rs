@@ -137,6 +137,7 @@ impl Recovery<'_> {
             };
             let label = digest(&format!("{} {}", self.paths.join(" "), option(&selection)));
             let plan = &with_progress(&self.store, None, planner.plan(&selection, &label)).await?;
+            report::record_plan(plan, connection.is_some());
             if plan.inventory.removed().count() + plan.inventory.count_missing() == 0 {
                 report::print_plan(plan, self.shown_lines());
                 warn_of_gaps(&plan.gaps);
@@ -187,6 +188,7 @@ impl Recovery<'_> {
         let is_checked = planner.files.hdfs().is_ok();
         let losses = with_progress(&self.store, None, planner.losses(self.is_exhaustive)).await?;
         self.print_losses(&losses, timeline, is_checked);
+        report::record_losses(&losses, planner.edits.timeline(), is_checked);
         for edits in older.iter().filter(|_| self.is_exhaustive && !losses.rows.is_empty()) {
             say(format_args!("Timeline {}:", edits.timeline()));
             let losses = Planner { edits, ..*planner }.losses(true).await?;

@@ -181,7 +181,7 @@ impl InPlaceRestore<'_> {
         let first = &self.local.directories[0];
         say(format_args!("Writing {}", first.join(UNFINISHED).display()));
         let written =
-            with_progress(&self.store, Some(plan.download_bytes()), plan.write(first, Some(hold)))
+            with_progress(&self.store, Some(plan.download_bytes()), plan.write(first, hold))
                 .await?;
         plan.warnings.iter().for_each(|warning| report("journalnode", warning));
         for (index, other) in self.local.directories.iter().enumerate().skip(1) {
@@ -208,7 +208,10 @@ impl InPlaceRestore<'_> {
         let seen = self.local.read_current("seen_txid").filter_map(|text| text.trim().parse().ok());
         let highest_txid =
             TxId(seen.fold(restorer.highest_txid().0, i64::max).saturating_add(margin));
-        Hold { safe_mode_threshold: self.local.safe_mode_threshold, highest_txid }
+        Hold {
+            safe_mode_threshold: self.local.safe_mode_threshold,
+            highest_txid: Some(highest_txid),
+        }
     }
 
     /// Returns the current time, or a later time if an earlier restore has used that time as a name.

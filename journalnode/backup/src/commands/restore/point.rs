@@ -10,7 +10,7 @@ use itertools::Itertools;
 use journalnode_log::types::TxId;
 
 use super::console::say;
-use super::statement::describe;
+use super::statement::{describe, record_plan};
 use crate::archive::{RestorePlan, RestoreRequest, Restorer, Store, Target, UndoRequest};
 use crate::commands::progress::with_progress;
 use crate::input::time::parse_time;
@@ -77,6 +77,7 @@ impl RestorePoint {
         let losses = with_progress(store, None, restorer.losses(&plan)).await?;
         let statement = describe(restorer, &plan, &losses);
         statement.iter().for_each(say);
+        record_plan(restorer, &plan, &losses);
         Ok((plan, statement))
     }
 

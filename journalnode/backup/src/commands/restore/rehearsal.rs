@@ -6,9 +6,10 @@ use anyhow::Result;
 use hadoop_process::tools::report;
 
 use super::console::say;
+use super::json_result::record;
 use super::point::RestorePoint;
 use super::statement::upgrade_advice;
-use crate::archive::{NameDirectory, Store};
+use crate::archive::{Hold, NameDirectory, RollingUpgrade, Store};
 use crate::commands::progress::with_progress;
 use crate::restore::site::Site;
 
@@ -34,9 +35,8 @@ pub(crate) async fn restore_into(
 ) -> Result<()> {
     let restorer = point.open(store, site).await?;
     let (mut plan, _) = point.announce(&restorer).await?;
-    let written =
-        with_progress(store, Some(plan.download_bytes()), plan.write(&directories[0], None))
-            .await?;
+    let bytes = Some(plan.download_bytes());
+    let written = with_progress(store, bytes, plan.write(&directories[0], Hold::REHEARSAL)).await?;
     plan.warnings.iter().for_each(|warning| report("journalnode", warning));
     directories[1..].iter().try_for_each(|other| written.directory.copy_to(other, true))?;
     for directory in directories {
@@ -49,8 +49,10 @@ pub(crate) async fn restore_into(
         ));
     }
     upgrade_advice(written.rolling_upgrade).into_iter().for_each(say);
-    say("This copy is for rehearsal only. Do not let DataNodes connect to a NameNode that uses \
-         it: they would delete all later blocks.");
+    record("is_rolling_upgrade", written.rolling_upgrade != RollingUpgrade::None);
+    say("This copy is for rehearsal only. Its NameNode stays in safe mode. Do not let DataNodes \
+         connect to it: they could delete all later blocks. See \"Rehearse a restore\" in \
+         docs/restore.md.");
     say("To restore the cluster, use --in-place instead of --into.");
     Ok(())
 }

@@ -4,8 +4,10 @@
 use hadoop_process::plural::counted;
 use hadoop_process::tools::shell::quote;
 use hadoop_process::tools::time::{span, utc};
+use serde_json::{Value, json};
 
 use super::console::{say, size, time_and_age};
+use super::json_result::record;
 use crate::archive::{Loss, RestorePlan, Restorer, RollingUpgrade};
 
 /// The maximum number of paths in each list. A longer list would bury the rest of the
@@ -19,10 +21,21 @@ pub(crate) async fn list(namespaces: &[Restorer]) -> bool {
         listed.push((restorer.windows().await, restorer));
     }
     listed.sort_by_key(|(windows, _)| windows.last().map(|window| window.times_ms.1));
+    let mut ranges = Vec::new();
     for (windows, restorer) in &listed {
         for window in windows {
             let ((first, last), (from_ms, until_ms)) = (window.transactions, window.times_ms);
             let (name, timeline) = (&restorer.name, window.timeline);
+            ranges.push(json!({
+                "namespace": name,
+                "nameservice": restorer.nameservice(),
+                "timeline": timeline,
+                "first_txid": first.0,
+                "last_txid": last.0,
+                "from_ms": from_ms,
+                "until_ms": until_ms,
+                "gap": window.gap.map(|(first, last)| [first.0, last.0]),
+            }));
             say(format_args!(
                 "namespace {name}, timeline {timeline}: transactions {first} to {last},"
             ));
@@ -44,7 +57,34 @@ pub(crate) async fn list(namespaces: &[Restorer]) -> bool {
     say(
         "This list does not show damaged objects. To find them, use `journalnode archive --verify`.",
     );
+    record("ranges", ranges);
     listed.iter().any(|(windows, _)| !windows.is_empty())
+}
+
+/// Adds the restore point and what a restore would discard to the result of `--json`.
+pub(super) fn record_plan(restorer: &Restorer, plan: &RestorePlan<'_>, losses: &[Loss]) {
+    let undone = plan.undone.iter().map(|undone| {
+        json!({ "txid": undone.txid.0, "path": undone.path, "restored_path": undone.restored_path })
+    });
+    let point = json!({
+        "namespace": restorer.name,
+        "timeline": plan.timeline_number(),
+        "txid": plan.last.0,
+        "at_ms": plan.at_ms(),
+        "undone": undone.collect::<Value>(),
+    });
+    record("restore_point", point);
+    let discarded = losses.iter().map(|loss| {
+        json!({
+            "timeline": loss.timeline,
+            "transactions": loss.transactions,
+            "files": loss.files,
+            "bytes": loss.bytes,
+            "paths_without_data": loss.without_data,
+            "is_complete": !loss.is_incomplete && loss.unchecked.is_none() && !loss.finishes_restore,
+        })
+    });
+    record("discarded", discarded.collect::<Value>());
 }
 
 /// Returns the lines of the summary that is printed before every restore.

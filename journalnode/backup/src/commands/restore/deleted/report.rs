@@ -9,12 +9,16 @@ use hadoop_proto::client_protocol::FileStatus;
 use itertools::Itertools;
 use journalnode_log::editlog::operation::Change;
 use journalnode_log::types::TxId;
+use serde_json::{Value, json};
 
 use crate::archive::common_ancestor;
 use crate::commands::restore::console::{say, size, time_and_age};
+use crate::commands::restore::json_result::record;
 use crate::commands::restore::point::format_ranges;
 use crate::restore::deleted::hdfs::or_root;
-use crate::restore::deleted::planner::{Action, Amount, Inventory, Loss, Plan, Removal, Step};
+use crate::restore::deleted::planner::{
+    Action, Amount, Inventory, Loss, Losses, Plan, Removal, Step,
+};
 
 /// The maximum number of ranges in a suggested option. Beyond that, one range covers all
 /// transactions.
@@ -81,6 +85,37 @@ pub(super) fn print_loss(loss: &Loss, limit: usize, is_checked: bool) {
     let amount = describe(loss.amount, is_checked);
     let operations = loss.operations.iter().map(describe_operation).dedup();
     print_list(&format!("{at}: {} lost {amount}", quote(or_root(place))), limit, operations);
+}
+
+/// Adds all losses of a timeline to the result of `--json`.
+pub(super) fn record_losses(losses: &Losses, timeline: u64, is_checked: bool) {
+    let rows = losses.rows.iter().map(|loss| {
+        json!({
+            "timeline": timeline,
+            "only": format_ranges(&loss.txids),
+            "at_ms": loss.first().at_ms,
+            "path": or_root(common_ancestor(loss.operations.iter().map(|one| one.path.as_str()))),
+            "amount": amount_json(loss.amount, is_checked),
+        })
+    });
+    record("losses", rows.collect::<Value>());
+    record("has_gaps", !losses.gaps.is_empty());
+}
+
+/// Adds the totals of the selected losses to the result of `--json`.
+pub(super) fn record_plan(plan: &Plan, is_checked: bool) {
+    record("selected", amount_json(plan.inventory.verdict(), is_checked));
+    record("has_gaps", !plan.gaps.is_empty());
+}
+
+fn amount_json(amount: Amount, is_checked: bool) -> Value {
+    json!({
+        "files": amount.files,
+        "bytes": amount.bytes,
+        "paths_of_unknown_size": amount.unknown_paths,
+        "recoverable_files": is_checked.then_some(amount.recoverable_files),
+        "is_fully_recoverable": is_checked.then(|| amount.is_complete()),
+    })
 }
 
 /// Prints the totals of a selection, whose losses have not been listed.

@@ -1,0 +1,53 @@
+#!/usr/bin/env bash
+# Restores an archive into a temporary directory, and checks that a NameNode can load the result.
+#   rehearse-restore.sh PLACE [OPTION...]      the options are those of `journalnode restore`, such as --to-time
+# Exits with 0 if the NameNode has loaded the namespace, and otherwise with 1. The copy is always deleted.
+set -euo pipefail
+umask 077
+
+# Runs in a network namespace that has only a loopback interface, so neither the cluster nor other local users can
+# reach the NameNode.
+if [ "${1:-}" = --isolated ]; then
+  work="$2"
+  ip link set lo up
+  hostname localhost
+  export HADOOP_CONF_DIR="$work/conf" HADOOP_LOG_DIR="$work" HADOOP_PID_DIR="$work"
+  if [ "$(hdfs getconf -confKey dfs.namenode.name.dir)" != "file://$work/name" ]; then
+    echo "The command hdfs ignores HADOOP_CONF_DIR, so the NameNode was not started." >&2
+    exit 1
+  fi
+  hdfs namenode "${@:3}" >"$work/namenode.log" 2>&1 &
+  namenode=$!
+  trap 'kill -KILL $namenode 2>/dev/null; wait' EXIT
+  until hdfs dfs -count / >"$work/count" 2>/dev/null; do
+    if ! kill -0 $namenode 2>/dev/null; then
+      tail -n 40 "$work/namenode.log" >&2
+      exit 1
+    fi
+    sleep 2
+  done
+  hdfs dfsadmin -safemode get | grep -F 'Safe mode is ON'
+  awk '{ print "The NameNode has loaded " $1 " directories and " $2 " files." }' "$work/count"
+  exit
+fi
+
+work="$(mktemp -d "${TMPDIR:-/var/tmp}/rehearse-restore.XXXXXX")" || exit 1
+trap 'status=$?; rm -rf "$work"; [ $status -eq 0 ] || { echo "The rehearsal has FAILED." >&2; exit 1; }' EXIT
+trap 'exit 1' INT TERM
+mkdir "$work/conf"
+journalnode restore --from "${1:?specify the backup location}" "${@:2}" --into "$work/name" --json >"$work/result.json"
+
+site_file() {
+  printf '<configuration>\n'
+  printf '  <property><name>%s</name><value>%s</value></property>\n' "$@"
+  printf '</configuration>\n'
+}
+site_file fs.defaultFS hdfs://localhost:8020 hadoop.tmp.dir "$work/tmp" >"$work/conf/core-site.xml"
+site_file dfs.namenode.name.dir "file://$work/name" dfs.namenode.http-address localhost:9870 >"$work/conf/hdfs-site.xml"
+
+arguments=(-regular)
+if grep -q '"is_rolling_upgrade":true' "$work/result.json"; then arguments=(-rollingUpgrade started); fi
+namespaces=(--net --uts)
+if [ "$(id -u)" -ne 0 ]; then namespaces+=(--map-root-user); fi
+PATH="$PATH:/usr/sbin:/sbin" unshare "${namespaces[@]}" bash "$0" --isolated "$work" "${arguments[@]}"
+echo "The rehearsal has succeeded."

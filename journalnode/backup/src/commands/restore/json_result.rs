@@ -1,0 +1,32 @@
+//! The result of `journalnode restore --json`. The actions record their values as they go, so the
+//! result also shows how far a failed action has come.
+
+use std::sync::{Mutex, PoisonError};
+
+use serde_json::{Map, Value};
+
+/// `None` without `--json`.
+static RESULT: Mutex<Option<Map<String, Value>>> = Mutex::new(None);
+
+fn with_result<T>(action: impl FnOnce(&mut Option<Map<String, Value>>) -> T) -> T {
+    action(&mut RESULT.lock().unwrap_or_else(PoisonError::into_inner))
+}
+
+/// Reserves standard output for the result.
+pub(super) fn begin() {
+    with_result(|result| *result = Some(Map::new()));
+}
+
+pub(super) fn is_wanted() -> bool {
+    with_result(|result| result.is_some())
+}
+
+/// Sets a key of the result.
+pub(super) fn record(key: &str, value: impl Into<Value>) {
+    with_result(|result| result.as_mut()?.insert(key.to_owned(), value.into()));
+}
+
+/// Returns the result, or `None` without `--json`.
+pub(super) fn finish() -> Option<Value> {
+    with_result(Option::take).map(Value::Object)
+}
