@@ -7,7 +7,7 @@ use hadoop_health::model::ShutdownPhase;
 use hadoop_health::stop::{MemberState, QuorumState, WriterState, quorum};
 use stateright::{Checker, Model, Property};
 
-use super::quorum::{RestartRules, WriterEvidence};
+use super::quorum::WriterEvidence;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Process {

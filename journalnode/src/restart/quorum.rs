@@ -2,7 +2,6 @@
 //! does no I/O.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
-use hadoop_health::model::ShutdownPhase;
 use hadoop_health::stop::{Member, MemberState, QuorumState, WriterState};
 use journalnode_log::engine::{CommitVerdict, LastBatch};
 
@@ -45,14 +44,6 @@ impl WriterEvidence {
 
 /// The decisions that a JournalNode derives from a poll of its quorum.
 pub(super) trait RestartRules {
-    /// Whether a majority is in sync and will remain in sync. Nodes that are about to exit,
-    /// including this node, do not count.
-    fn has_lasting_majority(&self) -> bool;
-
-    /// Whether the NameNode would survive a roll. A roll needs a majority, because it writes an
-    /// edit before it starts the next segment.
-    fn allows_roll(&self) -> bool;
-
     /// Returns this node's own entry, which is missing if the node cannot reach its own address.
     fn own(&self, instance: u32) -> Option<&Member>;
 
@@ -80,14 +71,6 @@ pub(super) trait RestartRules {
 }
 
 impl RestartRules for QuorumState {
-    fn has_lasting_majority(&self) -> bool {
-        self.members.iter().filter(|member| is_staying(member)).count() >= self.majority()
-    }
-
-    fn allows_roll(&self) -> bool {
-        self.has_lasting_majority()
-    }
-
     fn own(&self, instance: u32) -> Option<&Member> {
         self.members.iter().find(|member| member.instance == Some(instance))
     }
@@ -141,18 +124,12 @@ impl RestartRules for QuorumState {
     }
 }
 
-/// Whether the node is in sync and will not exit without polling its peers again.
-fn is_staying(node: &Member) -> bool {
-    let is_leaving = node.shutdown == Some(ShutdownPhase::Leaving);
-    node.is_in_sync() && !is_leaving
-}
-
 #[cfg(test)]
 mod tests {
     use hadoop_health::stop::quorum;
     use journalnode_log::types::{Epoch, TxId};
 
-    use super::MemberState::{Excluded, InSync, Lagging, NotFormatted, Unreachable};
+    use super::MemberState::{InSync, Lagging, NotFormatted, Unreachable};
     use super::*;
 
     #[test]
@@ -234,17 +211,5 @@ mod tests {
             }
             assert_eq!(state.judge_claim(0, 4, 9), verdict, "{epoch} {last_txid}");
         }
-    }
-
-    #[test]
-    fn a_roll_needs_a_majority_that_is_in_sync_and_not_leaving() {
-        assert!(!quorum([Excluded, Excluded, InSync]).allows_roll());
-        assert!(!quorum([Excluded, InSync, InSync, Lagging]).allows_roll());
-        let mut state = quorum([Excluded, InSync, InSync]);
-        assert!(state.allows_roll());
-        state.members[1].shutdown = Some(ShutdownPhase::Waiting);
-        assert!(state.allows_roll());
-        state.members[1].shutdown = Some(ShutdownPhase::Leaving);
-        assert!(!state.allows_roll());
     }
 }

@@ -158,7 +158,7 @@ fn hosts_of(nameservices: &[NameserviceSettings]) -> anyhow::Result<BTreeSet<Str
         hosts.extend(settings.good_namenodes().map(|node| node.service_address.host.clone()));
         match settings.first_zookeeper() {
             Ok(zookeeper) => {
-                hosts.extend(servers_of(&zookeeper.quorum).into_iter().map(|it| it.host))
+                hosts.extend(servers_of(&zookeeper.quorum).into_iter().map(|it| it.host));
             }
             Err(why) => ensure!(
                 settings.is_failover_manual(),

@@ -15,7 +15,8 @@ pub struct QuorumProbe {
     /// The journal.
     pub journal: ConfiguredJournal,
     poller: JournalPoller,
-    pub(super) writer_max_idle: Duration,
+    /// The time after which the writer has closed an unused connection.
+    pub writer_max_idle: Duration,
     pub(super) writer_aborts_handshakes: bool,
 }
 

@@ -144,6 +144,12 @@ impl Member {
         self.state == MemberState::InSync
     }
 
+    /// Whether the node is in sync and will not exit without polling its peers again.
+    fn is_staying(&self) -> bool {
+        let is_leaving = self.shutdown == Some(ShutdownPhase::Leaving);
+        self.is_in_sync() && !is_leaving
+    }
+
     /// Whether a roll would bring the node back in sync.
     pub fn needs_roll(&self) -> bool {
         matches!(self.state, MemberState::Lagging | MemberState::Excluded)
@@ -202,6 +208,18 @@ impl QuorumState {
         majority(self.size)
     }
 
+    /// Whether a majority is in sync and will remain in sync. Nodes that are about to exit,
+    /// including this node, do not count.
+    pub fn has_lasting_majority(&self) -> bool {
+        self.members.iter().filter(|member| member.is_staying()).count() >= self.majority()
+    }
+
+    /// Whether the NameNode would survive a roll. A roll needs a majority, because it writes an
+    /// edit before it starts the next segment.
+    pub fn allows_roll(&self) -> bool {
+        self.has_lasting_majority()
+    }
+
     /// Whether the majority that is in sync includes a node that has received a signal to stop.
     pub fn depends_on_stopping_node(&self) -> bool {
         self.in_sync().filter(|member| !member.is_stopping()).count() < self.majority()
@@ -251,7 +269,7 @@ pub fn quorum(states: impl IntoIterator<Item = MemberState>) -> QuorumState {
 mod tests {
     use crate::model::{PollError, Standing};
 
-    use super::MemberState::{Excluded, InSync, NotFormatted, Unreachable};
+    use super::MemberState::{Excluded, InSync, Lagging, NotFormatted, Unreachable};
     use super::*;
 
     #[test]
@@ -283,6 +301,18 @@ mod tests {
             let node = JournalNodeInfo { state, promised_epoch: Some(0), ..Default::default() };
             assert_eq!(Member::from(&node).promised_epoch, None);
         }
+    }
+
+    #[test]
+    fn a_roll_needs_a_majority_that_is_in_sync_and_not_leaving() {
+        assert!(!quorum([Excluded, Excluded, InSync]).allows_roll());
+        assert!(!quorum([Excluded, InSync, InSync, Lagging]).allows_roll());
+        let mut state = quorum([Excluded, InSync, InSync]);
+        assert!(state.allows_roll());
+        state.members[1].shutdown = Some(ShutdownPhase::Waiting);
+        assert!(state.allows_roll());
+        state.members[1].shutdown = Some(ShutdownPhase::Leaving);
+        assert!(!state.allows_roll());
     }
 
     #[test]
