@@ -118,7 +118,9 @@ tests:
         values: -1x5
       - series: zkfc_spare_servers{nameservice="ns",kind="journalnode", instance="nn02:8029"}
         values: -2x5
-      - series: zkfc_spare_servers{nameservice="ns",kind="zookeeper", instance="nn01:8029"}
+      - series: zkfc_verdict{nameservice="ns",level="trouble",sentence="HDFS cannot write.", instance="nn01:8029"}
+        values: 1x5
+      - series: zkfc_verdict{nameservice="ns",level="trouble",sentence="HDFS cannot write.", instance="nn02:8029"}
         values: 1x5
       - series: zkfc_spare_servers{nameservice="ns",kind="zookeeper", instance="nn02:8029"}
         values: -1x5
@@ -129,7 +131,7 @@ tests:
           - exp_labels: {severity: critical, nameservice: ns, kind: journalnode}
             exp_annotations:
               summary: No controller of ns sees a journalnode quorum
-              description: Run zkfc-rs status.
+              description: HDFS cannot write. Run zkfc-rs status.
               manual: docs/monitoring.md#alert-hdfsquorummissing
 
   - name: one of five JournalNodes is down

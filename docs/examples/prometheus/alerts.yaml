@@ -16,7 +16,9 @@ groups:
           manual: docs/monitoring.md#alert-hdfsnoactivenamenode
 
       - alert: HdfsQuorumMissing
-        expr: max by (nameservice, kind) (zkfc_spare_servers{kind!="namenode"}) < 0
+        expr: >-
+          count by (nameservice, kind) (zkfc_spare_servers{kind!="namenode"} < 0)
+          >= on (nameservice) group_left () count by (nameservice) (zkfc_verdict)
         for: 1m
         labels: {severity: critical}
         annotations:

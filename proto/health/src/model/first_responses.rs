@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use parking_lot::Mutex;
 
 use super::poll_error::{PollErrorKind, Polled};
-use super::rules::list;
+use super::short_names::list;
 use super::text::Text;
 
 /// What each server has said so far, by host and by server. `None` stands for no response.

@@ -19,6 +19,7 @@ mod parts;
 mod poll_error;
 mod reports;
 mod rules;
+mod short_names;
 mod sources;
 mod suspension;
 mod tailing;

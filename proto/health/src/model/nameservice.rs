@@ -10,7 +10,7 @@ use super::journal::{JournalInfo, SyncState};
 use super::namenode::{Health, LateRole, NameNodeInfo, NameNodeState};
 use super::parts::PartFailure;
 use super::poll_error::{PollError, PollErrorKind, Polled};
-use super::rules::{distinct, host, list};
+use super::short_names::{distinct, host, list};
 use super::sources::SilentSource;
 use super::tailing::{CHECKPOINT_TIMEOUT_MS, TailingDelay, TailingPolicy};
 use super::text::Text;

@@ -245,11 +245,12 @@ fn journal(situation: &Situation<'_>, findings: &mut Findings) {
     match spare {
         Some(spare) if spare < 0 => {
             let abort = match situation.journal_quorum {
-                JournalQuorum::Lost => "aborts",
-                _ => "may abort",
+                JournalQuorum::Lost if silent == 0 => "The NameNode aborts",
+                JournalQuorum::Lost => "Unless only a firewall rejects this host, the NameNode aborts",
+                _ => "The NameNode may abort",
             };
             let shortage = writes::describe_shortage(situation);
-            findings.faults.push(format!("{shortage} The NameNode {abort} at its next write."));
+            findings.faults.push(format!("{shortage} {abort} at its next write."));
         }
         Some(0) => findings.warn(match is_certain {
             true => "Losing one more JournalNode would make HDFS unavailable.",

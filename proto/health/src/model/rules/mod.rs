@@ -22,8 +22,7 @@ mod tests;
 mod unchecked;
 mod writes;
 
-use names::{argument, brief, step};
-pub(super) use names::{distinct, host, list};
+use names::{argument, brief, host, list, step};
 pub use unchecked::unchecked_fencing_by;
 
 use super::election::Election;

@@ -61,7 +61,9 @@ pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
     if let Some(holder) = situation.holder().filter(|id| silent.iter().any(|node| *node.id == **id))
     {
         let why = format!("This NameNode holds the election lock but is not responding to {by}.");
-        return maybe(situation, brief(holder), why + &outlook(situation, holder));
+        let is_gone = situation.host_of(holder).is_some_and(|it| situation.ns.is_on_silent_host(it));
+        let opinion = if is_gone { unconfirmed } else { maybe };
+        return opinion(situation, brief(holder), why + &outlook(situation, holder));
     }
     if situation.election().is_none() && !silent.is_empty() {
         if silent.len() == nodes.len() {
@@ -202,7 +204,7 @@ fn maybe(situation: &Situation<'_>, who: String, why: String) -> Opinion {
     }
 }
 
-/// Like [`maybe`], but without any sign that a NameNode is active. The severity is that of an
+/// Like [`maybe`], but without any sign of life from the NameNode's host. The severity is that of an
 /// outage, because the loss of a further host must not make an outage look milder.
 fn unconfirmed(situation: &Situation<'_>, who: String, why: String) -> Opinion {
     let mut opinion = Opinion { level: Some(Level::Trouble), ..maybe(situation, who, why) };

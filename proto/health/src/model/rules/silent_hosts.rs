@@ -7,6 +7,7 @@ use super::Situation;
 use super::names::{advice, brief, host};
 use crate::model::nameservice::NameserviceInfo;
 use crate::model::poll_error::{PollErrorKind, Polled, error_kind};
+use crate::model::short_names::label;
 use crate::model::verdict::Step;
 use crate::model::zookeeper::{EnsembleInfo, ZooKeeperRole};
 
@@ -31,7 +32,7 @@ pub(super) fn find(ns: &NameserviceInfo, ensemble: &EnsembleInfo, own_host: &str
         servers.iter().all(|(address, is_silent)| *is_silent || host(address) != *name)
     };
     let hosts = servers.iter().map(|(address, _)| host(address)).unique();
-    hosts.filter(are_all_silent).filter(|name| *name != own_host).map(str::to_owned).collect()
+    hosts.filter(are_all_silent).filter(|name| label(name) != label(own_host)).map(str::to_owned).collect()
 }
 
 /// Replaces the steps that would run on a silent host. The new step comes first if a quorum may

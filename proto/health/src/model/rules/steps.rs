@@ -249,15 +249,17 @@ fn unresponsive_journalnode(situation: &Situation<'_>, node: &JournalNodeInfo, n
     let mut nodes = [node].into_iter().chain(&situation.ns.journal.nodes);
     let is_hadoop = nodes.find_map(|node| node.implementation) == Some(Implementation::Hadoop);
     if error_kind(&node.state) == Some(PollErrorKind::Refused) {
+        let hadoop = situation.daemon("start", "journalnode");
+        let ours = "systemctl start journalnode".to_owned();
+        let (command, other) = match is_hadoop {
+            true => (hadoop, format!("journalnode, use `{ours}`")),
+            false => (ours, format!("Hadoop's JournalNode, use `{hadoop}`")),
+        };
         let text = format!(
             "{name} refuses connections. If its JournalNode is running, check that no firewall \
-             blocks {}. Otherwise, start the JournalNode that this host has run so far:",
+             blocks {}. Otherwise, start it (if the host runs {other}):",
             brief(&node.address)
         );
-        let command = match is_hadoop {
-            true => situation.daemon("start", "journalnode"),
-            false => "systemctl start journalnode".to_owned(),
-        };
         return step(text, command, Some(host(&node.address)));
     }
     let command = match is_hadoop {

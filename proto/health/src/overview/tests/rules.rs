@@ -283,6 +283,7 @@ fn zookeeper_needs_a_majority_for_a_failover() {
     let text = "nn1 is active. Losing one more ZooKeeper server would disable automatic failover.";
     expect(&one, WARNING, text, &["zk3: zkServer.sh status"]);
     let two = changed(ALL_WELL, |state| {
+        state.zookeeper.servers.truncate(3);
         lose(state, &[0], "not serving");
         lose(state, &[1, 2], "unreachable");
         state.zookeeper.voters_up = Some(0);

@@ -195,6 +195,7 @@ impl World {
 
 fn template() -> ClusterInfo {
     let mut cluster = ClusterInfo { by: "client".into(), ..healthy() };
+    cluster.zookeeper.servers.truncate(3);
     let ns = &mut cluster.nameservices[0];
     (ns.failovers, ns.journal.hours) = (Vec::new(), None);
     for (node, host) in ns.namenodes.iter_mut().zip(HOSTS) {
