@@ -21,7 +21,7 @@ use crate::zookeeper::ledger::{FailoverRecord, Outcome};
 /// A controller also promotes the same NameNode again, after a restart of the controller, of
 /// ZooKeeper or of the NameNode. These reactivations are not failovers, and are listed separately.
 ///
-/// Exit status: 0 if the latest failover succeeded or none is recorded, 1 if the latest failover
+/// Exit status: 0 if the latest failover or reactivation succeeded or none is recorded, 1 if it
 /// failed, 2 if ZooKeeper could not be read.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
@@ -70,7 +70,7 @@ fn output(histories: &Histories<'_>, options: &HistoryArgs) -> String {
 }
 
 fn newest(history: &[FailoverRecord], is_failover: bool, limit: usize) -> Vec<&FailoverRecord> {
-    history.iter().filter(|record| record.is_failover() == is_failover).take(limit).collect()
+    history.iter().filter(|record| record.is_own() != is_failover).take(limit).collect()
 }
 
 const HEAD: [&str; 9] =
@@ -99,7 +99,8 @@ fn render(nameservice: &str, history: &[&FailoverRecord], style: OutputStyle) ->
 fn reactivations(records: &[&FailoverRecord]) -> String {
     let lines = records.iter().map(|record| {
         let (at, namenode, total) = (utc(record.at_ms), &record.to.namenode, total(record));
-        line(format_args!("    {at} {namenode} after {total}: {}", record.why))
+        let outcome = &record.outcome;
+        line(format_args!("    {at} {namenode}, after {total}: {outcome}; {}", record.why))
     });
     let title = "  Reactivations, whose durations are no downtime if the NameNode stayed active:\n";
     records.first().map(|_| title.to_owned()).into_iter().chain(lines).collect()
@@ -109,7 +110,7 @@ fn row(record: &FailoverRecord) -> [Cell; 9] {
     let phases = &record.phases;
     [
         utc(record.at_ms).into(),
-        shown(from(record)).into(),
+        shown(record.from.as_ref().map(|from| &from.namenode)).into(),
         record.to.namenode.as_str().into(),
         match record.outcome.is_activated() {
             true => Cell::state("active", Tone::Good),
@@ -121,13 +122,6 @@ fn row(record: &FailoverRecord) -> [Cell; 9] {
         time(phases.transition_ms).into(),
         total(record).into(),
     ]
-}
-
-/// Returns the name of the previous active NameNode, or `itself` if the active NameNode did not
-/// change.
-fn from(record: &FailoverRecord) -> Option<&str> {
-    let from = record.from.as_ref()?;
-    Some(if record.is_own() { "itself" } else { from.namenode.as_str() })
 }
 
 fn total(record: &FailoverRecord) -> String {
@@ -190,7 +184,7 @@ nsd1907, newest first
   2025-11-25 04:19:50Z by nn02: the lock was free
     failed: not fenced
   Reactivations, whose durations are no downtime if the NameNode stayed active:
-    2025-11-25 04:19:40Z nn2 after 40 ms: the lock was free
+    2025-11-25 04:19:40Z nn2, after 40 ms: activated; the lock was free
 ";
         let histories = vec![("a", vec![done.clone()])];
         let hidden = |json| output(&histories, &HistoryArgs { json, limit: 0 });

@@ -90,7 +90,7 @@ pub(crate) async fn read(
         breadcrumb,
         paused: ledger.paused().await?,
         confirmation: ledger.confirmation().await?,
-        last_failover: failovers.iter().find(|record| record.is_failover()).cloned(),
+        last_failover: failovers.iter().find(|record| !record.is_own()).cloned(),
         acls,
         paths,
     };

@@ -250,7 +250,7 @@ pub(super) fn election(view: &ElectionView) -> Election {
 }
 
 pub(super) fn failovers(records: Vec<FailoverRecord>) -> Vec<Failover> {
-    let real = records.into_iter().filter(FailoverRecord::is_failover);
+    let real = records.into_iter().filter(|record| !record.is_own());
     real.take(SHOWN_FAILOVERS).map(failover).collect()
 }
 

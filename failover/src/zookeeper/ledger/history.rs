@@ -123,12 +123,6 @@ impl FailoverRecord {
         self.from.as_ref() == Some(&self.to)
     }
 
-    /// Whether the active NameNode has changed, or a promotion has failed. A controller also
-    /// promotes its NameNode again after a reload or a lost session, while clients notice nothing.
-    pub fn is_failover(&self) -> bool {
-        !self.is_own() || !self.outcome.is_activated()
-    }
-
     /// Adds the cause and the duration of the outage, as reported by the old active NameNode's
     /// controller. A reported outage that began long before the observed start is ignored, because
     /// it is an earlier outage.

@@ -27,9 +27,7 @@ pub(super) fn host(address: &str) -> &str {
 
 /// Returns a short name for each address: the first label of the host if that label is unique, and
 /// otherwise the whole address.
-pub(super) fn distinct<'a>(
-    addresses: impl Iterator<Item = &'a Text> + Clone,
-) -> Vec<String> {
+pub(super) fn distinct<'a>(addresses: impl Iterator<Item = &'a Text> + Clone) -> Vec<String> {
     let mut uses = BTreeMap::<_, usize>::new();
     for address in addresses.clone() {
         *uses.entry(label(address)).or_default() += 1;
@@ -74,5 +72,4 @@ mod tests {
         assert_eq!(named(&["", ":"]), ["(no name)", ":"]);
         assert_eq!(named(&[&"é".repeat(400)])[0].chars().count(), MAX_CHARS);
     }
-
 }

@@ -246,7 +246,9 @@ fn journal(situation: &Situation<'_>, findings: &mut Findings) {
         Some(spare) if spare < 0 => {
             let abort = match situation.journal_quorum {
                 JournalQuorum::Lost if silent == 0 => "The NameNode aborts",
-                JournalQuorum::Lost => "Unless only a firewall rejects this host, the NameNode aborts",
+                JournalQuorum::Lost => {
+                    "Unless only a firewall rejects this host, the NameNode aborts"
+                }
                 _ => "The NameNode may abort",
             };
             let shortage = writes::describe_shortage(situation);

@@ -61,7 +61,8 @@ pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
     if let Some(holder) = situation.holder().filter(|id| silent.iter().any(|node| *node.id == **id))
     {
         let why = format!("This NameNode holds the election lock but is not responding to {by}.");
-        let is_gone = situation.host_of(holder).is_some_and(|it| situation.ns.is_on_silent_host(it));
+        let is_gone =
+            situation.host_of(holder).is_some_and(|it| situation.ns.is_on_silent_host(it));
         let opinion = if is_gone { unconfirmed } else { maybe };
         return opinion(situation, brief(holder), why + &outlook(situation, holder));
     }

@@ -32,7 +32,11 @@ pub(super) fn find(ns: &NameserviceInfo, ensemble: &EnsembleInfo, own_host: &str
         servers.iter().all(|(address, is_silent)| *is_silent || host(address) != *name)
     };
     let hosts = servers.iter().map(|(address, _)| host(address)).unique();
-    hosts.filter(are_all_silent).filter(|name| label(name) != label(own_host)).map(str::to_owned).collect()
+    hosts
+        .filter(are_all_silent)
+        .filter(|name| label(name) != label(own_host))
+        .map(str::to_owned)
+        .collect()
 }
 
 /// Replaces the steps that would run on a silent host. The new step comes first if a quorum may
