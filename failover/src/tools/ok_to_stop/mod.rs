@@ -1,5 +1,6 @@
 //! `zkfc-rs ok-to-stop`: checks whether the cluster survives the loss of one host.
 
+mod names;
 mod rules;
 
 use std::collections::BTreeSet;
@@ -11,23 +12,28 @@ use futures_util::future::join_all;
 use hadoop_conf::HostPort;
 use hadoop_health::configured::ConfiguredJournal;
 use hadoop_health::model::NameNodeInfo;
-use hadoop_health::stop::{IdleWriter, QuorumProbe, StopCheck, WantedHost};
+use hadoop_health::stop::{IdleWriter, QuorumProbe, StopCheck};
 use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::terminal::line;
 use itertools::Itertools;
+use serde::Serialize;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
+use self::names::SiteHosts;
 use self::rules::RoleVerdict;
 use super::Context;
 use super::context::write_output;
-use crate::monitor::cluster::{Member, servers_of};
+use crate::monitor::cluster::Member;
 use crate::monitor::overview::{Collector, Reader};
 use crate::settings::NameserviceSettings;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
-const NEVER_CHECKED: &str = "the DataNodes, and all other services on the host";
+const NEVER_CHECKED: [&str; 2] = [
+    "the DataNodes, and all other services on the host",
+    "servers that the site files omit, or list under a name with another IP address",
+];
 
 /// Check whether a host can be shut down without interrupting HDFS.
 ///
@@ -63,21 +69,22 @@ pub(super) async fn run(context: &Context, options: &OkToStopArgs) -> anyhow::Re
     let deadline = Instant::now() + Duration::from_secs(options.timeout.into());
     let mut has_announced_wait = options.json;
     loop {
-        let roles = host.judge().await;
+        let verdict = host.judge().await;
         ensure!(
-            !roles.is_empty(),
+            !verdict.roles.is_empty(),
             "the site files give {name} no JournalNode, NameNode or ZooKeeper server of this \
              cluster; the hosts with such a role are: {}",
-            host.all_names.iter().join(", ")
+            host.site.all_names().iter().join(", ")
         );
-        let is_settled = roles.iter().all(|role| role.ok_to_stop || role.failover.is_some());
+        let is_settled = verdict.roles.iter().all(|it| it.ok_to_stop || it.failover.is_some());
         if is_settled || !options.wait || Instant::now() >= deadline {
-            let exit = if is_ok(&roles) { ToolExit::Clean } else { ToolExit::Found };
-            let text = if options.json { to_json(&roles) } else { to_text(name, &roles) };
+            let exit = if verdict.ok_to_stop { ToolExit::Clean } else { ToolExit::Found };
+            let text =
+                if options.json { format!("{}\n", json!(verdict)) } else { verdict.to_text(name) };
             return Ok(exit.after_output("zkfc-rs", write_output(&text)));
         }
         if !std::mem::replace(&mut has_announced_wait, true) {
-            eprintln!("{}Waiting for up to {} s.", to_text(name, &roles), options.timeout);
+            eprintln!("{}Waiting for up to {} s.", verdict.to_text(name), options.timeout);
         }
         sleep(POLL_INTERVAL).await;
     }
@@ -87,43 +94,43 @@ struct HostCheck {
     collector: Collector,
     /// The check of each journal, with the journal's other nodes on the host.
     journals: Vec<(StopCheck, Vec<String>)>,
+    site: SiteHosts,
     /// The names by which the site files refer to the host.
     names: BTreeSet<String>,
-    all_names: BTreeSet<String>,
 }
 
 impl HostCheck {
     async fn new(context: &Context, name: Option<&str>) -> anyhow::Result<Self> {
         let conf = &context.conf;
-        let nameservices = NameserviceSettings::all(conf)?;
-        let mut all_names = hosts_of(&nameservices)?;
-        let collector = context.collector(nameservices, Reader::Tool);
+        let collector = context.collector(NameserviceSettings::all(conf)?, Reader::Tool);
         let access = collector.access();
         let mut probes = Vec::new();
         for journal in ConfiguredJournal::all(conf)? {
             let probe = QuorumProbe::new(conf, journal, access);
             let nodes = probe.addresses().await;
-            all_names.extend(nodes.iter().map(|node| node.host.clone()));
             probes.push((probe, nodes));
         }
-        let wanted = WantedHost::new(name).await;
-        let matches = join_all(all_names.iter().map(|name| wanted.is(name))).await;
-        let names = all_names.iter().zip(matches).filter(|(_, is_match)| *is_match);
-        let names: BTreeSet<_> = names.map(|(name, _)| name.clone()).collect();
+        let journalnodes = probes.iter().flat_map(|(_, nodes)| nodes.clone());
+        let site = SiteHosts::read(conf, &context.nameservices, journalnodes)?;
+        let names = site.names_of(name).await;
         let journals = probes.into_iter().filter_map(|(probe, nodes)| {
             let mut own = nodes.iter().filter(|node| names.contains(&node.host));
             let check = StopCheck::new(probe, own.next()?, access, IdleWriter::LeaveUntested);
             Some((check, own.map(HostPort::to_string).collect()))
         });
-        Ok(Self { journals: journals.collect(), collector, names, all_names })
+        Ok(Self { journals: journals.collect(), collector, site, names })
     }
 
-    async fn judge(&self) -> Vec<RoleVerdict> {
+    async fn judge(&self) -> HostVerdict {
         if self.names.is_empty() {
-            return Vec::new();
+            return HostVerdict::default();
+        }
+        let mut snapshot = self.collector.poll().await;
+        // The lists of DataNodes may date from the start of a NameNode.
+        if snapshot.nameservices.iter().any(|ns| ns.info.has_missing_datanodes()) {
+            snapshot = self.collector.poll_until_certain().await;
         }
         // The JournalNodes come last, because their state changes fastest.
-        let snapshot = self.collector.poll().await;
         let journals = self
             .journals
             .iter()
@@ -141,59 +148,43 @@ impl HostCheck {
         let nameservices = snapshot.nameservices.iter().map(|ns| &ns.info);
         let nameservices = nameservices.filter(|ns| ns.namenodes.iter().any(has_namenode));
         roles.extend(nameservices.map(|ns| rules::namenodes(ns, has_namenode)));
-        roles
+        let single =
+            self.site.single_namenodes.iter().filter(|(_, host)| self.names.contains(host));
+        roles.extend(single.map(|(nameservice, _)| rules::only_namenode(nameservice)));
+        HostVerdict::new(roles)
     }
 }
 
-/// Returns the hosts of the NameNodes and of the ZooKeeper servers. Fails if some of them are
-/// unknown, because the host could have one of those roles.
-fn hosts_of(nameservices: &[NameserviceSettings]) -> anyhow::Result<BTreeSet<String>> {
-    let mut hosts = BTreeSet::new();
-    for settings in nameservices {
-        ensure!(
-            settings.good_namenodes().count() == settings.namenodes.len(),
-            "the address of a NameNode of {} is invalid; run `zkfc-rs doctor`",
-            settings.name
-        );
-        hosts.extend(settings.good_namenodes().map(|node| node.service_address.host.clone()));
-        match settings.first_zookeeper() {
-            Ok(zookeeper) => {
-                hosts.extend(servers_of(&zookeeper.quorum).into_iter().map(|it| it.host));
-            }
-            Err(why) => ensure!(
-                settings.is_failover_manual(),
-                "the ZooKeeper servers of {} are unknown: {why}",
-                settings.name
-            ),
+/// The result for all roles of a host. This is also the format of `--json`.
+#[derive(Debug, Default, Serialize)]
+struct HostVerdict {
+    ok_to_stop: bool,
+    roles: Vec<RoleVerdict>,
+    not_checked: Vec<String>,
+}
+
+impl HostVerdict {
+    fn new(roles: Vec<RoleVerdict>) -> Self {
+        let checks = roles.iter().flat_map(|role| role.not_checked.clone()).unique();
+        Self {
+            ok_to_stop: roles.iter().all(|role| role.ok_to_stop),
+            not_checked: checks.chain(NEVER_CHECKED.map(str::to_owned)).collect(),
+            roles,
         }
     }
-    Ok(hosts)
-}
 
-fn is_ok(roles: &[RoleVerdict]) -> bool {
-    roles.iter().all(|role| role.ok_to_stop)
-}
-
-fn not_checked(roles: &[RoleVerdict]) -> Vec<&str> {
-    let checks = roles.iter().flat_map(|role| &role.not_checked).map(String::as_str);
-    checks.unique().chain([NEVER_CHECKED]).collect()
-}
-
-fn to_text(host: &str, roles: &[RoleVerdict]) -> String {
-    let answer = if is_ok(roles) { "can be stopped" } else { "must NOT be stopped" };
-    let mut text = line(format_args!("{host} {answer}."));
-    for role in roles {
-        text +=
-            &line(format_args!("  {} {}", if role.ok_to_stop { "ok" } else { "NO" }, role.summary));
-        text.extend(role.problems.iter().map(|problem| line(format_args!("       {problem}"))));
-        text.extend(role.failover.iter().map(|it| line(format_args!("       First run: {it}"))));
+    fn to_text(&self, host: &str) -> String {
+        let answer = if self.ok_to_stop { "can be stopped" } else { "must NOT be stopped" };
+        let mut text = line(format_args!("{host} {answer}."));
+        for role in &self.roles {
+            let mark = if role.ok_to_stop { "ok" } else { "NO" };
+            text += &line(format_args!("  {mark} {}", role.summary));
+            text.extend(role.problems.iter().map(|it| line(format_args!("       {it}"))));
+            text.extend(
+                role.failover.iter().map(|it| line(format_args!("       First run: {it}"))),
+            );
+        }
+        text.extend(self.not_checked.iter().map(|it| line(format_args!("  Not checked: {it}."))));
+        text
     }
-    text.extend(not_checked(roles).iter().map(|it| line(format_args!("  Not checked: {it}."))));
-    text
-}
-
-fn to_json(roles: &[RoleVerdict]) -> String {
-    let json =
-        json!({ "ok_to_stop": is_ok(roles), "roles": roles, "not_checked": not_checked(roles) });
-    format!("{json}\n")
 }

@@ -55,17 +55,25 @@ pub(super) fn zookeeper(members: &Members, is_on_host: impl Fn(&Member) -> bool)
     let (voters, needed) = (members.voters(), members.majority());
     let problems = others()
         .filter_map(|member| Some(format!("{}: {}", member.address, member.role.as_ref().err()?)));
-    let is_list_complete =
-        members.voters_and_observers.is_some_and(|(voters, _)| members.seen.len() >= voters);
-    let unlisted = "ZooKeeper servers that ha.zookeeper.quorum does not list".to_owned();
+    let unlisted = (members.seen.len() < voters)
+        .then(|| "only the voters that ha.zookeeper.quorum lists can be counted".to_owned());
     RoleVerdict {
         role: "zookeeper",
         ok_to_stop: remaining >= needed,
         summary: format!(
             "ZooKeeper would keep {remaining} of {voters} voters, and needs {needed}."
         ),
-        problems: problems.collect(),
-        not_checked: Vec::from_iter((!is_list_complete).then_some(unlisted)),
+        problems: problems.chain(unlisted).collect(),
+        ..RoleVerdict::default()
+    }
+}
+
+/// Judges the NameNode of a nameservice without high availability.
+pub(super) fn only_namenode(nameservice: &str) -> RoleVerdict {
+    RoleVerdict {
+        role: "namenode",
+        nameservice: Some(nameservice.to_owned()),
+        summary: format!("The host has the only NameNode of {nameservice}."),
         ..RoleVerdict::default()
     }
 }
@@ -133,8 +141,6 @@ fn obstacle_to_failover(ns: &NameserviceInfo) -> Option<&'static str> {
         Some("a failover needs a quorum of JournalNodes")
     } else if margins.zookeeper.spare.is_some_and(i64::is_negative) {
         Some("a failover needs a quorum of ZooKeeper servers")
-    } else if ns.election.as_ref().is_ok_and(|election| election.paused.is_some()) {
-        Some("a failover is impossible while automatic failover is paused")
     } else {
         None
     }
@@ -175,7 +181,7 @@ fn threat_to_active(ns: &NameserviceInfo, active: &NameNodeInfo) -> Option<Strin
 
 #[cfg(test)]
 mod tests {
-    use hadoop_health::model::{ClusterInfo, Pause, PollError, PollErrorKind};
+    use hadoop_health::model::{ClusterInfo, PollError, PollErrorKind};
     use hadoop_health::overview::Overview;
 
     use super::*;
@@ -221,14 +227,13 @@ mod tests {
         let verdict = judge("nn1", |_| ());
         assert_eq!(verdict.failover.as_deref(), Some("zkfc-rs failover nsd1907/nn2"));
         assert!(!verdict.ok_to_stop);
-        let faults: [fn(&mut NameserviceInfo); 7] = [
+        let faults: [fn(&mut NameserviceInfo); 6] = [
             |ns| ns.namenodes[1].role = Err(failure(PollErrorKind::Silent)),
             |ns| ns.namenodes[1].role = Ok(NameNodeState::Active),
             |ns| ns.namenodes[1].readiness = Ok(Readiness::NotReady("safe mode".into())),
             |ns| ns.namenodes[1].controller.listens = Err(failure(PollErrorKind::Refused)),
             |ns| ns.namenodes[1].controller.host_faults.lacks_journalnodes = true,
             |ns| ns.namenodes[1].has_diverged = true,
-            |ns| ns.election.as_mut().unwrap().paused = Some(Pause::default()),
         ];
         for verdict in faults.map(|fault| judge("nn1", fault)) {
             assert!(!verdict.ok_to_stop && verdict.failover.is_none(), "{verdict:?}");

@@ -1,0 +1,114 @@
+//! Finds the names by which the site files refer to a host.
+
+use std::collections::BTreeSet;
+
+use anyhow::ensure;
+use futures_util::future::join_all;
+use hadoop_conf::nameservices::{internal_nameservices, namenode_rpc_addresses};
+use hadoop_conf::{Configuration, HostPort};
+use hadoop_health::stop::WantedHost;
+
+use crate::monitor::cluster::servers_of;
+use crate::settings::NameserviceSettings;
+
+/// The hosts that have a role in the cluster.
+#[derive(Debug)]
+pub(super) struct SiteHosts {
+    /// Each entry has names that are known to belong to one host.
+    hosts: Vec<Vec<String>>,
+    /// The nameservices that have only one NameNode, each with the host of that NameNode.
+    pub(super) single_namenodes: Vec<(String, String)>,
+}
+
+impl SiteHosts {
+    /// Fails if the site files leave a role's host unknown, because it could be the wanted host.
+    pub(super) fn read(
+        conf: &Configuration,
+        nameservices: &[NameserviceSettings],
+        journalnodes: impl Iterator<Item = HostPort>,
+    ) -> anyhow::Result<Self> {
+        let mut hosts: Vec<_> = journalnodes.map(|node| vec![node.host]).collect();
+        for settings in nameservices {
+            let name = &settings.name;
+            ensure!(
+                settings.good_namenodes().count() == settings.namenodes.len(),
+                "the settings of a NameNode of {name} are invalid; run `zkfc-rs doctor`"
+            );
+            hosts.extend(settings.good_namenodes().map(|it| vec![it.service_address.host.clone()]));
+            match settings.first_zookeeper() {
+                Ok(zookeeper) => {
+                    hosts.extend(servers_of(&zookeeper.quorum).into_iter().map(|it| vec![it.host]));
+                }
+                Err(why) => ensure!(
+                    settings.is_failover_manual(),
+                    "the ZooKeeper servers of {name} are unknown: {why}"
+                ),
+            }
+        }
+        let internal = internal_nameservices(conf)?;
+        let mut single_namenodes = Vec::new();
+        for namenode in namenode_rpc_addresses(conf)? {
+            let Some(name) = namenode.nameservice.filter(|it| internal.contains(it)) else {
+                continue;
+            };
+            let mut names = vec![namenode.address.host];
+            match nameservices.iter().find(|settings| settings.name == name) {
+                None => single_namenodes.push((name, names[0].clone())),
+                // The service address may be on another network.
+                Some(settings) => {
+                    let id = namenode.namenode.as_ref();
+                    let same = settings.good_namenodes().filter(|it| Some(&it.id.namenode) == id);
+                    names.extend(same.map(|it| it.service_address.host.clone()));
+                }
+            }
+            hosts.push(names);
+        }
+        Ok(Self { hosts, single_namenodes })
+    }
+
+    pub(super) fn all_names(&self) -> BTreeSet<&String> {
+        self.hosts.iter().flatten().collect()
+    }
+
+    /// Returns the names of one host. `None` means the local host.
+    pub(super) async fn names_of(&self, host: Option<&str>) -> BTreeSet<String> {
+        // All addresses of the local host are known, whichever of its names was given.
+        let is_local = match host {
+            Some(host) => WantedHost::Local.is(host).await,
+            None => true,
+        };
+        let wanted = WantedHost::new(host).await;
+        let matches = self.all_names().into_iter().map(async |name| {
+            (wanted.is(name).await || is_local && WantedHost::Local.is(name).await).then_some(name)
+        });
+        let matches: Vec<_> = join_all(matches).await.into_iter().flatten().collect();
+        let hosts = self.hosts.iter().filter(|names| names.iter().any(|it| matches.contains(&it)));
+        hosts.flatten().cloned().collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_namenode_is_found_by_either_address_and_without_high_availability() {
+        let conf = Configuration::of_pairs(&[
+            ("dfs.nameservices", "a,b"),
+            ("dfs.ha.namenodes.a", "nn1,nn2"),
+            ("dfs.namenode.rpc-address.a.nn1", "192.0.2.1:8020"),
+            ("dfs.namenode.servicerpc-address.a.nn1", "198.51.100.1:8021"),
+            ("dfs.namenode.rpc-address.a.nn2", "192.0.2.2:8020"),
+            ("dfs.namenode.rpc-address.b", "192.0.2.2:9020"),
+        ]);
+        let nameservices = NameserviceSettings::all(&conf).unwrap();
+        let hosts = SiteHosts::read(&conf, &nameservices, [].into_iter()).unwrap();
+        for name in ["192.0.2.1", "198.51.100.1"] {
+            assert_eq!(
+                Vec::from_iter(hosts.names_of(Some(name)).await),
+                ["192.0.2.1", "198.51.100.1"]
+            );
+        }
+        assert_eq!(hosts.single_namenodes, [("b".to_owned(), "192.0.2.2".to_owned())]);
+    }
+}
