@@ -184,7 +184,7 @@ nsd1907, newest first
   2025-11-25 04:19:50Z by nn02: the lock was free
     failed: not fenced
   Reactivations, whose durations are no downtime if the NameNode stayed active:
-    2025-11-25 04:19:40Z nn2, after 40 ms: activated; the lock was free
+    2025-11-25 04:19:40Z nn2, after 40 ms: active; the lock was free
 ";
         let histories = vec![("a", vec![done.clone()])];
         let hidden = |json| output(&histories, &HistoryArgs { json, limit: 0 });
