@@ -61,8 +61,8 @@ tool name.";
 const AFTER_HELP: &str = "\
 Environment:
   HADOOP_CONF_DIR            Directory that contains the site files
-  HADOOP_HOME                If HADOOP_CONF_DIR is unset, $HADOOP_HOME/etc/hadoop is read;
-                             if both are unset, /etc/hadoop/conf is read
+  HADOOP_PREFIX, HADOOP_HOME If HADOOP_CONF_DIR is unset, their etc/hadoop is read;
+                             if all are unset, /etc/hadoop/conf is read
   HADOOP_CREDSTORE_PASSWORD  Password for credential provider keystores
   HADOOP_USER_NAME           User name for calls to NameNodes without Kerberos
   KRB5_CONFIG                Kerberos configuration file (default: /etc/krb5.conf)

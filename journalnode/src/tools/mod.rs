@@ -60,8 +60,8 @@ JournalNode. Arguments that start scripts pass to Hadoop's JournalNode, such as 
 const AFTER_HELP: &str = "\
 Environment:
   HADOOP_CONF_DIR            Directory that contains the site files
-  HADOOP_HOME                $HADOOP_HOME/etc/hadoop is read if HADOOP_CONF_DIR is unset;
-                             if both are unset, /etc/hadoop/conf is read
+  HADOOP_PREFIX, HADOOP_HOME If HADOOP_CONF_DIR is unset, their etc/hadoop is read;
+                             if all are unset, /etc/hadoop/conf is read
   HADOOP_CREDSTORE_PASSWORD  Password for credential provider keystores
   JOURNALNODE_LOG_FORMAT     Set to json to log one JSON object per line
   KRB5_CONFIG                Kerberos configuration file (default: /etc/krb5.conf)
