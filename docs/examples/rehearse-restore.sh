@@ -2,6 +2,7 @@
 # Restores an archive into a temporary directory, and checks that a NameNode can load the result.
 #   rehearse-restore.sh PLACE [OPTION...]      the options are those of `journalnode restore`, such as --to-time
 # Exits with 0 if the NameNode has loaded the namespace, and otherwise with 1. The copy is always deleted.
+# LOAD_TIMEOUT limits the time that the NameNode may take; the default is 2h.
 set -euo pipefail
 umask 077
 
@@ -12,27 +13,36 @@ if [ "${1:-}" = --isolated ]; then
   ip link set lo up
   hostname localhost
   export HADOOP_CONF_DIR="$work/conf" HADOOP_LOG_DIR="$work" HADOOP_PID_DIR="$work"
-  if [ "$(hdfs getconf -confKey dfs.namenode.name.dir)" != "file://$work/name" ]; then
+  # With this variable, Hadoop 3 would start the NameNode through su, and so with the cluster's site files.
+  unset HDFS_NAMENODE_USER
+  directory="$(hdfs getconf -confKey dfs.namenode.name.dir)"
+  if [ "$directory" != "file://$work/name" ]; then
     echo "The command hdfs ignores HADOOP_CONF_DIR, so the NameNode was not started." >&2
     exit 1
   fi
   hdfs namenode "${@:3}" >"$work/namenode.log" 2>&1 &
   namenode=$!
-  trap 'kill -KILL $namenode 2>/dev/null; wait' EXIT
-  until hdfs dfs -count / >"$work/count" 2>/dev/null; do
-    if ! kill -0 $namenode 2>/dev/null; then
-      tail -n 40 "$work/namenode.log" >&2
-      exit 1
-    fi
+  trap 'kill -KILL $namenode 2>/dev/null || true; wait' EXIT
+  until hdfs dfs -count / '/restore-in-progress-*' >"$work/count" 2>"$work/client.log"; do
+    if ! kill -0 $namenode 2>/dev/null; then exit 1; fi
     sleep 2
   done
-  hdfs dfsadmin -safemode get | grep -F 'Safe mode is ON'
-  awk '{ print "The NameNode has loaded " $1 " directories and " $2 " files." }' "$work/count"
+  hdfs dfsadmin -safemode get | grep 'Safe mode is ON'
+  awk 'NR == 1 { directories = $1; files = $2 + 1 }
+    END { print "The NameNode has loaded " directories " directories and " files - NR " files." }' "$work/count"
   exit
 fi
 
+finish() {
+  local status=$?
+  [ -z "${isolated:-}" ] || kill -KILL -- "-$isolated" 2>/dev/null || true
+  [ $status -eq 0 ] || tail -n 30 "$work"/*.log >&2 2>/dev/null || true
+  rm -rf "$work"
+  [ $status -eq 0 ] || { echo "The rehearsal has FAILED." >&2; exit 1; }
+}
+
 work="$(mktemp -d "${TMPDIR:-/var/tmp}/rehearse-restore.XXXXXX")" || exit 1
-trap 'status=$?; rm -rf "$work"; [ $status -eq 0 ] || { echo "The rehearsal has FAILED." >&2; exit 1; }' EXIT
+trap finish EXIT
 trap 'exit 1' INT TERM
 mkdir "$work/conf"
 journalnode restore --from "${1:?specify the backup location}" "${@:2}" --into "$work/name" --json >"$work/result.json"
@@ -45,9 +55,15 @@ site_file() {
 site_file fs.defaultFS hdfs://localhost:8020 hadoop.tmp.dir "$work/tmp" >"$work/conf/core-site.xml"
 site_file dfs.namenode.name.dir "file://$work/name" dfs.namenode.http-address localhost:9870 >"$work/conf/hdfs-site.xml"
 
+printf 'log4j.%s\n' rootLogger=WARN,console appender.console=org.apache.log4j.ConsoleAppender \
+  appender.console.target=System.err appender.console.layout=org.apache.log4j.SimpleLayout >"$work/conf/log4j.properties"
+
 arguments=(-regular)
 if grep -q '"is_rolling_upgrade":true' "$work/result.json"; then arguments=(-rollingUpgrade started); fi
 namespaces=(--net --uts)
 if [ "$(id -u)" -ne 0 ]; then namespaces+=(--map-root-user); fi
-PATH="$PATH:/usr/sbin:/sbin" unshare "${namespaces[@]}" bash "$0" --isolated "$work" "${arguments[@]}"
+# timeout gives its children a process group of their own.
+PATH="$PATH:/usr/sbin:/sbin" timeout "${LOAD_TIMEOUT:-2h}" unshare "${namespaces[@]}" bash "$0" --isolated "$work" "${arguments[@]}" &
+isolated=$!
+wait $isolated
 echo "The rehearsal has succeeded."

@@ -33,16 +33,20 @@ fn a_rehearsal_loads_the_copy_and_leaves_the_cluster_alone() {
         let printed = fs::read_to_string(root.join("out"))?;
         ensure!(status.is_some(), "the rehearsal has opened a port on the host");
         ensure!(status.is_some_and(|status| status.success()), "{printed}");
-        // The second file is the hold file.
-        ensure!(printed.contains("has loaded 2 directories and 2 files"), "{printed}");
+        ensure!(printed.contains("has loaded 2 directories and 1 files"), "{printed}");
         cluster.ensure_content("/data/old", 1)?;
         cluster.ensure_content("/data/new", 2)?;
         cluster.put("/data/later", 3)?;
         cluster.expect("client", "zkfc-rs status", 0, "nn1 is active")?;
 
         cluster.expect("nn02", &format!("{rehearse} --to-txid 99999"), 1, "has FAILED")?;
-        let small_heap = format!("HADOOP_OPTS=-Xmx8m {rehearse}");
-        cluster.expect("nn02", &small_heap, 1, "has FAILED")?;
+        cluster.expect("nn02", &format!("LOAD_TIMEOUT=0.1 {rehearse}"), 1, "has FAILED")?;
+        // The NameNode refuses to load a record that is longer than this limit.
+        let limit = r"s|site_file dfs.namenode.name.dir|site_file dfs.namenode.max.op.size 5 dfs.namenode.name.dir|";
+        let broken = root.join("broken.sh").display().to_string();
+        let line =
+            format!("sed '{limit}' {SCRIPT} >{broken}; {}", rehearse.replace(SCRIPT, &broken));
+        cluster.expect("nn02", &line, 1, "EditLogInputException")?;
         ensure!(fs::read_dir(root.join("copies"))?.count() == 0, "a copy was left behind");
         Ok(())
     });
@@ -57,5 +61,5 @@ fn command(cluster: &Accident) -> Result<String> {
     let java = bin.join("hadoop-home/java/bin/java");
     let fixed = format!(":{}'", cluster.hosts.conf().display());
     fs::write(&java, fs::read_to_string(&java)?.replace(&fixed, ":'\"$HADOOP_CONF_DIR\""))?;
-    Ok(format!("PATH={}:$PATH TMPDIR={} {SCRIPT} $PLACE", bin.display(), copies.display()))
+    Ok(format!("PATH={}:$PATH TMPDIR={} bash {SCRIPT} $PLACE", bin.display(), copies.display()))
 }

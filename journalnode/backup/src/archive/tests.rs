@@ -206,8 +206,8 @@ fn deletion(txid: i64) -> Vec<u8> {
     encode_op(2, TxId(txid), &body)
 }
 
-/// Returns the transaction ranges of the segments in a NameNode directory. Each segment is verified
-/// like a segment fetched from a peer.
+/// Returns the transaction ranges of the segments in a NameNode directory, except those of the hold
+/// files. Each segment is verified like a segment fetched from a peer.
 fn edits(directory: &Path) -> Vec<(i64, i64)> {
     let mut found: Vec<_> = fs::read_dir(directory.join("current"))
         .unwrap()
@@ -218,7 +218,8 @@ fn edits(directory: &Path) -> Vec<(i64, i64)> {
             let last = last.parse().unwrap();
             let content = fs::read(directory.join("current").join(&name)).unwrap();
             verify(content.as_slice(), TxId(first), TxId(last)).unwrap();
-            Some((first, last))
+            let has_hold_file = String::from_utf8_lossy(&content).contains("/restore-in-progress-");
+            (!has_hold_file).then_some((first, last))
         })
         .collect();
     found.sort_unstable();
@@ -249,7 +250,7 @@ async fn restored_directory_ends_exactly_at_the_restore_point() {
         assert!(sum.ends_with(&format!(" *{image}\n")), "{sum}");
         let seen: i64 =
             fs::read_to_string(current.join("seen_txid")).unwrap().trim().parse().unwrap();
-        assert_eq!(seen, expected.last().unwrap().1);
+        assert_eq!(seen, expected.last().unwrap().1 + 3, "three transactions create the hold file");
         let version = fs::read_to_string(current.join("VERSION")).unwrap();
         for line in
             ["namespaceID=7", "clusterID=CID-a", "storageType=NAME_NODE", "blockpoolID=BP-1"]

@@ -21,6 +21,7 @@ use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::shell::quote;
 use hadoop_process::tools::time::utc;
 use itertools::Itertools;
+use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
 pub(crate) use self::newer_files::{ListedGroup, NewerFiles};
@@ -28,6 +29,7 @@ use journalnode_log::types::TxId;
 
 use self::recover::Task;
 use super::console::{Consent, say};
+use super::json_result::record;
 use super::point::{RestorePoint, format_ranges};
 use crate::archive::{Cluster, EditReader, Restorer, Store};
 use crate::commands::progress::with_progress;
@@ -79,6 +81,7 @@ struct Connection<'a> {
 impl Recovery<'_> {
     pub(crate) async fn run(&self) -> Result<ToolExit> {
         let pattern = Pattern::parse(self.paths)?;
+        record("has_gaps", false);
         let mut restorer = self.point.open(&self.store, self.site).await?;
         let connection = self.connect(&mut restorer).await;
         let moment = self.point.choose_moment(&mut restorer).await?;
@@ -97,6 +100,7 @@ impl Recovery<'_> {
                 say(
                     "superuser while HDFS is running. A path that was only moved needs no restore.",
                 );
+                record("losses", Value::Array(Vec::new()));
                 search(None).await
             }
             result => result.map_err(|why| anyhow!(why)),
@@ -193,6 +197,7 @@ impl Recovery<'_> {
             say(format_args!("Timeline {}:", edits.timeline()));
             let losses = Planner { edits, ..*planner }.losses(true).await?;
             self.print_losses(&losses, Some(edits.timeline()), is_checked);
+            report::record_losses(&losses, edits.timeline(), is_checked);
         }
         Ok(losses)
     }
@@ -319,6 +324,7 @@ fn option(selection: &Selection) -> String {
 fn warn_of_gaps(gaps: &[Option<anyhow::Error>]) {
     gaps.iter().flatten().for_each(|why| say(format_args!("Skipped a damaged segment: {why:#}")));
     if !gaps.is_empty() {
+        record("has_gaps", true);
         say("Some edits are missing or damaged, so this search is incomplete.");
     }
 }

@@ -26,6 +26,14 @@ pub(super) fn record(key: &str, value: impl Into<Value>) {
     with_result(|result| result.as_mut()?.insert(key.to_owned(), value.into()));
 }
 
+/// Adds values to the list under a key of the result.
+pub(super) fn append(key: &str, values: impl IntoIterator<Item = Value>) {
+    with_result(|result| {
+        let list = result.as_mut()?.entry(key).or_insert_with(|| Value::Array(Vec::new()));
+        list.as_array_mut().map(|list| list.extend(values))
+    });
+}
+
 /// Returns the result, or `None` without `--json`.
 pub(super) fn finish() -> Option<Value> {
     with_result(Option::take).map(Value::Object)

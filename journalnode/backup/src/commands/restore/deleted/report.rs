@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use crate::archive::common_ancestor;
 use crate::commands::restore::console::{say, size, time_and_age};
-use crate::commands::restore::json_result::record;
+use crate::commands::restore::json_result::{append, record};
 use crate::commands::restore::point::format_ranges;
 use crate::restore::deleted::hdfs::or_root;
 use crate::restore::deleted::planner::{
@@ -98,14 +98,12 @@ pub(super) fn record_losses(losses: &Losses, timeline: u64, is_checked: bool) {
             "amount": amount_json(loss.amount, is_checked),
         })
     });
-    record("losses", rows.collect::<Value>());
-    record("has_gaps", !losses.gaps.is_empty());
+    append("losses", rows);
 }
 
 /// Adds the totals of the selected losses to the result of `--json`.
 pub(super) fn record_plan(plan: &Plan, is_checked: bool) {
     record("selected", amount_json(plan.inventory.verdict(), is_checked));
-    record("has_gaps", !plan.gaps.is_empty());
 }
 
 fn amount_json(amount: Amount, is_checked: bool) -> Value {
