@@ -2,10 +2,10 @@
 //! rules enumerate such states.
 
 use anyhow::{Context, Result, ensure};
-use system_tests::ha::{QUORUM, UserProcess};
-use system_tests::process::WorkDir;
+use system_tests::ha::{NAMENODES, QUORUM, UserProcess};
+use system_tests::process::{WorkDir, wait_until};
 
-use super::console::Console;
+use super::console::{Console, WAIT_TIMEOUT};
 
 const PAGE: &str = "curl -s http://node3:8480/overview.json";
 
@@ -51,9 +51,12 @@ fn stop_two_journalnodes(console: &mut Console) -> Result<()> {
     let starts = ["node1:  systemctl start journalnode", "node2:  systemctl start journalnode"];
     expect(console, "zkfc-rs status", &["HDFS cannot write", starts[0], starts[1]])?;
     console.run_on(&QUORUM[..2], "systemctl start journalnode")?;
-    // A roll aborts the active NameNode while it has no quorum.
-    console.run_on(&["nn01", "nn02"], "hdfs --daemon start namenode")?;
-    console.repeat("client", "zkfc-rs status")
+    // The active NameNode aborts at its next write if it has excluded both nodes.
+    wait_until("a healthy cluster", WAIT_TIMEOUT, || {
+        console.run_on(&NAMENODES, "hdfs --daemon start namenode")?;
+        console.shell("client", "zkfc-rs status || { sleep 2; false; }").map(Some)
+    })
+    .map(drop)
 }
 
 fn stop_the_datanode(console: &mut Console) -> Result<()> {

@@ -6,6 +6,7 @@ use std::ops::RangeInclusive;
 
 use super::election::{Election, Failover, OngoingFailover};
 use super::host::AccessResult;
+use super::journal::quorum::JournalQuorum;
 use super::journal::{JournalInfo, SyncState};
 use super::namenode::{Health, LateRole, NameNodeInfo, NameNodeState};
 use super::parts::PartFailure;
@@ -250,6 +251,11 @@ impl NameserviceInfo {
             node.controller.host_faults.result_for(address) == Some(AccessResult::Works)
         };
         self.namenodes.iter().find(reaches)
+    }
+
+    /// Returns the state of the quorum, with the controllers as witnesses.
+    pub(crate) fn journal_quorum(&self, has_writer: bool) -> JournalQuorum {
+        self.journal.quorum(has_writer, |address| self.journalnode_witness(address).is_some())
     }
 
     /// Whether the server at `address` is on one of the [`Self::silent_hosts`].

@@ -1,7 +1,6 @@
 //! Margins: the number of JournalNodes and ZooKeeper servers that can still fail.
 
 use super::names::holder;
-use super::writes;
 use crate::model::journal::quorum::JournalQuorum;
 use crate::model::namenode::NameNodeInfo;
 use crate::model::nameservice::NameserviceInfo;
@@ -40,7 +39,7 @@ pub(super) fn of_journalnodes(ns: &NameserviceInfo) -> Margin {
         needed: ns.journal.needed.unwrap_or(0),
         ..Margin::default()
     };
-    let quorum = writes::journal_quorum(ns, has_writer);
+    let quorum = ns.journal_quorum(has_writer);
     let is_short = matches!(quorum, JournalQuorum::Lost | JournalQuorum::Unknown);
     if !is_short && nodes.iter().any(|node| is_restricted(&node.state)) {
         return unchecked(margin);

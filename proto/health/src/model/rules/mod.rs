@@ -72,7 +72,7 @@ fn judge(cluster: &ClusterInfo, ns: &NameserviceInfo) -> Judgement {
     };
     let unchecked = unchecked::list_all(cluster, ns);
     let journal = margins::of_journalnodes(ns);
-    let journal_quorum = writes::journal_quorum(ns, margins::may_have_writer(ns));
+    let journal_quorum = ns.journal_quorum(margins::may_have_writer(ns));
     let situation = Situation { cluster, ns, journal, journal_quorum, zookeeper };
     let active: Vec<_> = ns.namenodes.iter().filter(|node| node.is_active()).collect();
     let opinion = match active.as_slice() {
@@ -104,6 +104,14 @@ impl<'a> Situation<'a> {
 
     fn holder(&self) -> Option<&'a str> {
         names::holder(self.ns)
+    }
+
+    /// Returns the lock holder if neither the NameNode nor its controller accepts connections. The
+    /// lock shows that the controller ran moments ago, so both may be listening on another address.
+    fn unreachable_holder(&self) -> Option<&'a NameNodeInfo> {
+        let holder = self.ns.namenode(self.holder()?)?;
+        let is_paused = self.election()?.paused.is_some();
+        (holder.is_stopped() && holder.controller.is_down() && !is_paused).then_some(holder)
     }
 
     /// Whether the poller contacted ZooKeeper. The poller in a JournalNode relies on the

@@ -236,7 +236,7 @@ fn down(
     run: Option<&OngoingFailover>,
 ) -> Opinion {
     let headline = match silent {
-        _ if run.is_none() && unreachable_holder(situation).is_some() => {
+        _ if run.is_none() && situation.unreachable_holder().is_some() => {
             "No NameNode is known to be active."
         }
         [] => "No NameNode is active.",
@@ -293,14 +293,6 @@ fn manual_transition(situation: &Situation<'_>) -> Option<Step> {
     (ns.has_manual_failover() && has_quorum).then(|| step(text, command, None))
 }
 
-/// Returns the lock holder if neither the NameNode nor its controller accepts connections. The lock
-/// shows that the controller ran moments ago, so both may be listening on another address.
-pub(super) fn unreachable_holder<'a>(situation: &Situation<'a>) -> Option<&'a NameNodeInfo> {
-    let holder = situation.ns.namenode(situation.holder()?)?;
-    let is_paused = situation.election()?.paused.is_some();
-    (holder.is_stopped() && holder.controller.is_down() && !is_paused).then_some(holder)
-}
-
 fn describe_refusal(situation: &Situation<'_>, holder: &NameNodeInfo) -> String {
     format!(
         "{} holds the election lock, but {} refuses connections from {}.",
@@ -320,7 +312,7 @@ fn cause(
     if !situation.may_have_journal_quorum() {
         return writes::describe_shortage(situation);
     }
-    if let Some(holder) = unreachable_holder(situation).filter(|_| run.is_none()) {
+    if let Some(holder) = situation.unreachable_holder().filter(|_| run.is_none()) {
         return describe_refusal(situation, holder);
     }
     let election = situation.election();

@@ -2,7 +2,7 @@
 
 use super::margins::{self, summary};
 use super::names::{brief, host, list};
-use super::{Obstacle, Situation, edit_log, following, writes};
+use super::{Obstacle, Situation, edit_log, following};
 use crate::model::election::FencingVerdict;
 use crate::model::host::AccessResult;
 use crate::model::journal::quorum::JournalQuorum;
@@ -59,7 +59,7 @@ fn may_stand_by(other: &NameNodeInfo, active: &NameNodeInfo) -> bool {
 /// Returns an obstacle that prevents all NameNodes from taking over.
 fn nameservice_obstacle(situation: &Situation<'_>) -> Option<Obstacle> {
     let by = brief(&situation.cluster.by);
-    let journal_quorum = writes::journal_quorum(situation.ns, false);
+    let journal_quorum = situation.ns.journal_quorum(false);
     if journal_quorum == JournalQuorum::Lost {
         return Some(Obstacle::known("too few JournalNodes are available"));
     }

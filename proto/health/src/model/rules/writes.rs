@@ -1,18 +1,13 @@
 //! Decides whether clients can write. The result is true or "unknown", and never a guess.
 
-use super::{Situation, none_active};
+use super::Situation;
 use crate::model::journal::quorum::JournalQuorum;
 use crate::model::namenode::{Condition, NameNodeInfo};
-use crate::model::nameservice::NameserviceInfo;
 use crate::model::verdict::Writes;
-
-pub(super) fn journal_quorum(ns: &NameserviceInfo, has_writer: bool) -> JournalQuorum {
-    ns.journal.quorum(has_writer, |address| ns.journalnode_witness(address).is_some())
-}
 
 pub(super) fn judge(situation: &Situation<'_>) -> Writes {
     let nodes = &situation.ns.namenodes;
-    let is_refusal_doubtful = none_active::unreachable_holder(situation).is_some();
+    let is_refusal_doubtful = situation.unreachable_holder().is_some();
     let may_write = |node: &&NameNodeInfo| match (&node.role, &node.condition) {
         (Ok(_), _) => node.is_active() && node.known_safe_mode().is_none(),
         (Err(_), Some(Condition::Suspended(_))) => false,
