@@ -1,6 +1,6 @@
 //! The rules for faults that a controller has found on its NameNode's host.
 
-use super::names::{advice, brief, host, list, step};
+use super::names::{advice, brief, host, list, namenode, step};
 use super::{HostFault, Situation, agreement, edit_log, namespace};
 use crate::model::host::{AccessResult, JournalAccess, StartObstacle};
 use crate::model::namenode::{Health, NameNodeInfo, NameNodeState};
@@ -109,7 +109,11 @@ fn election(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<HostFault>
         let why = format!("the controller for {id} cannot reach ZooKeeper");
         return Some(HostFault::new(node, why, &remedy, "zkfc-rs doctor"));
     }
+    // A controller leaves the election between two attempts to take over.
+    let is_taking_over =
+        situation.ns.failover.as_ref().is_some_and(|it| namenode(&it.to) == &*node.id);
     let should_join = node.is(NameNodeState::Standby)
+        && !is_taking_over
         && node.health == Ok(Health::Healthy)
         && election.paused.is_none()
         && election.formatted != Some(false);

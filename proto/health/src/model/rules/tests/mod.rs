@@ -536,6 +536,17 @@ fn a_blocked_failover_needs_available_journalnodes_even_if_they_are_not_in_sync(
 }
 
 #[test]
+fn a_controller_between_two_attempts_to_take_over_is_not_at_fault() {
+    let overview: Overview =
+        serde_json::from_str(include_str!("../../../overview/testdata/no-active.json")).unwrap();
+    let mut cluster = ClusterInfo::from(&overview);
+    let faults = &mut cluster.nameservices[0].namenodes[1].controller.host_faults;
+    faults.absence = Some("it has not joined or rejoined yet".into());
+    let verdict = cluster.judge().nameservices.swap_remove(0).verdict;
+    assert_eq!(commands(&verdict), ["zkfc-rs confirm-fenced nn1"], "{verdict}");
+}
+
+#[test]
 fn a_namenode_whose_role_is_restricted_may_write_without_the_lock() {
     let ns = judged(|ns| {
         ns.election.as_mut().unwrap().lock = None;
