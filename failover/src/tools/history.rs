@@ -102,7 +102,7 @@ fn reactivations(records: &[&FailoverRecord]) -> String {
         let outcome = &record.outcome;
         line(format_args!("    {at} {namenode}, after {total}: {outcome}; {}", record.why))
     });
-    let title = "  Reactivations, whose durations are no downtime if the NameNode stayed active:\n";
+    let title = "  Reactivations (if the NameNode stayed active, the duration is not downtime):\n";
     records.first().map(|_| title.to_owned()).into_iter().chain(lines).collect()
 }
 
@@ -183,7 +183,7 @@ nsd1907, newest first
     fencing: sshfence: 1 process killed
   2025-11-25 04:19:50Z by nn02: the lock was free
     failed: not fenced
-  Reactivations, whose durations are no downtime if the NameNode stayed active:
+  Reactivations (if the NameNode stayed active, the duration is not downtime):
     2025-11-25 04:19:40Z nn2, after 40 ms: active; the lock was free
 ";
         let histories = vec![("a", vec![done.clone()])];

@@ -169,7 +169,7 @@ fn errors(snapshot: &NameserviceSnapshot) -> Vec<String> {
     let is_automatic = !info.has_manual_failover();
     let election = fault(&info.election).filter(|_| is_automatic);
     let mut errors = Vec::from_iter(info.describe_silent_hosts());
-    errors.extend(election.map(ToString::to_string));
+    errors.extend(election.map(|why| format!("the election cannot be read: {why}")));
     for node in info.namenodes.iter().filter(|node| !info.is_on_silent_host(&node.address)) {
         let id = &node.id;
         let failure = fault(&node.role).map(|error| &*error.message).or(health_error(node));
@@ -262,7 +262,8 @@ fn election_lines(election: &ElectionView, now_ms: u64) -> Vec<String> {
     ];
     if let Some(paused) = &election.paused {
         let since = utc(paused.at_ms);
-        lines.push(format!("    paused      by {} since {since}: {}", paused.by, paused.why));
+        let why = if paused.why.is_empty() { String::new() } else { format!(": {}", paused.why) };
+        lines.push(format!("    paused      by {} since {since}{why}", paused.by));
     }
     if let Some(word) = &election.confirmation {
         let namenode = &word.namenode;
@@ -297,7 +298,7 @@ fn controllers(info: &NameserviceInfo) -> Option<String> {
 fn members(members: &Members) -> String {
     let seen = members.seen.iter().map(|member| format!("{} {}", member.address, member.word()));
     format!(
-        "  ZooKeeper   {}; {} of {} voters responding, {} needed",
+        "  ZooKeeper   {}; {} of {} voters serving, {} needed",
         seen.collect::<Vec<_>>().join(", "),
         members.voters_up(),
         members.voters(),
@@ -437,7 +438,7 @@ nsd1907: nn1 is active; no problem found with high availability
   /hadoop-ha/nsd1907 (session timeout 10s)
     lock        nsd1907/nn1 at nn01:8020, session 0x10, written 2025-11-25 04:20:00Z (2 min 5 s ago)
     breadcrumb  nsd1907/nn1 at nn01:8020, written 2025-11-25 04:20:00Z (2 min 5 s ago)
-  ZooKeeper   node1:2181 leader, node2:2181 follower, node3:2181 follower, nn01:2181 observer; 3 of 3 voters responding, 2 needed
+  ZooKeeper   node1:2181 leader, node2:2181 follower, node3:2181 follower, nn01:2181 observer; 3 of 3 voters serving, 2 needed
 ";
         assert_eq!(rendered(&healthy(), Some(Level::Ok), "nn1 is active."), expected);
     }
@@ -472,7 +473,7 @@ nsd1907: No NameNode is active; see below
   /hadoop-ha/nsd1907 (session timeout 10s)
     lock        free
     breadcrumb  nsd1907/nn1 at nn01:8020, written 2025-11-25 04:20:00Z (2 min 5 s ago)
-  ZooKeeper   node1:2181 leader, node2:2181 unreachable, node3:2181 follower, nn01:2181 observer; 2 of 3 voters responding, 2 needed
+  ZooKeeper   node1:2181 leader, node2:2181 unreachable, node3:2181 follower, nn01:2181 observer; 2 of 3 voters serving, 2 needed
   nn1: cannot connect: refused
   controller of nn1: nothing listens at nn01:8019: refused
   nn2 is not ready: The NameNode is in safemode.

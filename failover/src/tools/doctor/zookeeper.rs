@@ -151,7 +151,7 @@ fn member(member: &Member) -> Finding {
 fn majority(members: &Members, has_session: bool) -> Finding {
     let (voters, up, needed) = (members.voters(), members.voters_up(), members.majority());
     let found =
-        format!("{up} of {voters} voters responding, {needed} needed (observers are not counted)");
+        format!("{up} of {voters} voters serving, {needed} needed (observers are not counted)");
     let are_roles_known =
         members.seen.iter().all(|seen| !matches!(seen.role, Err(MemberFault::Disabled)));
     let doubtful = |found: &str, remedy| Finding::doubtful(ENSEMBLE, "majority", found, remedy);
@@ -351,7 +351,7 @@ mod tests {
         two_down.seen[2].role = two_down.seen[1].role.clone();
         let lost = majority(&two_down, false);
         assert_eq!(lost.verdict, Verdict::Bad);
-        assert!(lost.found.starts_with("1 of 3 voters responding, 2 needed"), "{}", lost.found);
+        assert!(lost.found.starts_with("1 of 3 voters serving, 2 needed"), "{}", lost.found);
         let by_one_name = majority(&two_down, true);
         assert_eq!(by_one_name.verdict, Verdict::Good);
         assert_eq!(

@@ -144,7 +144,7 @@ fn render(findings: &[Finding], style: OutputStyle) -> String {
     if !remedies.is_empty() {
         text += match outages.is_empty() {
             true => "\nWhat to do\n",
-            false => "\nOther advice, for later\n",
+            false => "\nOther advice\n",
         };
     }
     for (remedy, subjects) in remedies {
@@ -218,7 +218,7 @@ mod tests {
   znodes     lock  BAD       free
   NameNodes  ns    BAD       none is active
 
-Other advice, for later
+Other advice
   znodes, ACL: run -formatZK
 
 What to do now: ns

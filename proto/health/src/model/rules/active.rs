@@ -19,6 +19,9 @@ pub(super) fn judge(situation: &Situation<'_>, active: &NameNodeInfo) -> Opinion
     let is_automatic = !situation.ns.has_manual_failover();
     if is_automatic {
         lock(situation, active, &mut findings);
+        if active.controller.is_down() {
+            findings.warn("The controller of the active NameNode is not responding.");
+        }
     }
     journal(situation, &mut findings);
     findings.warnings.extend(situation.ns.mismatch().map(|why| format!("However, {why}.")));

@@ -1,5 +1,6 @@
 //! The rules for a nameservice in which no NameNode reports that it is active.
 
+use super::margins::is_quorum_lost;
 use super::names::{advice, argument, brief, list, namenode, step};
 use super::{Opinion, Situation, host, not_serving, outage_steps, steps, takeover, writes};
 use crate::model::election::OngoingFailover;
@@ -388,6 +389,11 @@ fn missing_controllers(situation: &Situation<'_>) -> Option<String> {
 /// Explains an election that cannot be read or does not exist.
 fn election_fault(situation: &Situation<'_>) -> Option<&'static str> {
     Some(match situation.election() {
+        None if situation.lacks_zookeeper_quorum()
+            && is_quorum_lost(&situation.cluster.zookeeper) =>
+        {
+            "ZooKeeper has no quorum, so no standby can take over."
+        }
         None if !situation.has_asked_zookeeper() => {
             "The cause is unknown because no controller is reporting the election state."
         }

@@ -236,7 +236,9 @@ fn journalnode(situation: &Situation<'_>, node: &JournalNodeInfo, name: &str) ->
 }
 
 fn unresponsive_journalnode(situation: &Situation<'_>, node: &JournalNodeInfo, name: &str) -> Step {
-    if let Some(witness) = situation.ns.journalnode_witness(&node.address) {
+    // The witness's last check may be older than a crash of the node.
+    let is_refused = error_kind(&node.state) == Some(PollErrorKind::Refused);
+    if let Some(witness) = situation.ns.journalnode_witness(&node.address).filter(|_| !is_refused) {
         let witness = brief(&witness.id);
         let by = brief(&situation.cluster.by);
         return advice(format!(
@@ -248,7 +250,7 @@ fn unresponsive_journalnode(situation: &Situation<'_>, node: &JournalNodeInfo, n
     // A tool has never seen a node that is down, so it infers the program from the other nodes.
     let mut nodes = [node].into_iter().chain(&situation.ns.journal.nodes);
     let is_hadoop = nodes.find_map(|node| node.implementation) == Some(Implementation::Hadoop);
-    if error_kind(&node.state) == Some(PollErrorKind::Refused) {
+    if is_refused {
         let hadoop = situation.daemon("start", "journalnode");
         let ours = "systemctl start journalnode".to_owned();
         let (command, other) = match is_hadoop {
