@@ -177,11 +177,11 @@ impl HostVerdict {
         let answer = if self.ok_to_stop { "can be stopped" } else { "must NOT be stopped" };
         let mut text = line(format_args!("{host} {answer}."));
         for role in &self.roles {
-            let mark = if role.ok_to_stop { "ok" } else { "NO" };
+            let mark = if role.ok_to_stop { "ok:     " } else { "BLOCKED:" };
             text += &line(format_args!("  {mark} {}", role.summary));
-            text.extend(role.problems.iter().map(|it| line(format_args!("       {it}"))));
+            text.extend(role.problems.iter().map(|it| line(format_args!("           {it}"))));
             text.extend(
-                role.failover.iter().map(|it| line(format_args!("       First run: {it}"))),
+                role.failover.iter().map(|it| line(format_args!("           First run: {it}"))),
             );
         }
         text.extend(self.not_checked.iter().map(|it| line(format_args!("  Not checked: {it}."))));

@@ -33,7 +33,10 @@ pub(super) fn journalnode(verdict: &StopVerdict<'_>, neighbours: &[String]) -> R
     let remaining = verdict.remaining() - lost;
     let (size, needed) = (verdict.quorum.size, verdict.quorum.majority());
     let untested = verdict.untested.iter().map(|why| {
-        format!("whether the active NameNode can write to the other JournalNodes, because {why}")
+        format!(
+            "whether the active NameNode can write to the other JournalNodes, because {why}. To \
+             check that, keep writing to HDFS while this command runs"
+        )
     });
     RoleVerdict {
         role: "journalnode",
@@ -113,7 +116,7 @@ pub(super) fn namenodes(
     let lock = format!("whether {} holds the election lock", active.id);
     RoleVerdict {
         ok_to_stop: problems.is_empty(),
-        summary: format!("{} would keep its active NameNode {}.", ns.name, active.id),
+        summary: format!("Another host has the active NameNode of {}, {}.", ns.name, active.id),
         problems,
         not_checked: Vec::from_iter(is_lock_unknown.then_some(lock)),
         ..verdict
@@ -137,6 +140,8 @@ fn obstacle_to_failover(ns: &NameserviceInfo) -> Option<&'static str> {
     let margins = &ns.verdict.margins;
     if ns.namenodes.iter().filter(|node| node.is_active()).count() > 1 {
         Some("another NameNode is active too")
+    } else if ns.active().is_some_and(|it| it.controller.is_down()) && !ns.has_manual_failover() {
+        Some("a planned failover needs the active NameNode's controller, which does not respond")
     } else if margins.journalnodes.spare.is_some_and(i64::is_negative) {
         Some("a failover needs a quorum of JournalNodes")
     } else if margins.zookeeper.spare.is_some_and(i64::is_negative) {
@@ -166,13 +171,16 @@ fn threat_to_active(ns: &NameserviceInfo, active: &NameNodeInfo) -> Option<Strin
     if ns.has_manual_failover() {
         return None;
     }
+    if active.controller.is_down() {
+        return Some(format!("the controller for {id} does not respond, so a failover may follow"));
+    }
     let is_secure = match &ns.election {
         Ok(election) => {
             let holder = election.lock.as_ref().and_then(|lock| lock.namenode.as_deref());
             let is_own = holder.is_some_and(|holder| holder == format!("{}/{id}", ns.name));
             is_own || election.lock.is_none() && election.paused.is_some()
         }
-        Err(error) => error.is_restriction() && active.controller.listens.is_ok(),
+        Err(error) => error.is_restriction(),
     };
     (!is_secure).then(|| {
         format!("{id} is not known to hold the election lock, so a failover may be under way")
@@ -227,7 +235,8 @@ mod tests {
         let verdict = judge("nn1", |_| ());
         assert_eq!(verdict.failover.as_deref(), Some("zkfc-rs failover nsd1907/nn2"));
         assert!(!verdict.ok_to_stop);
-        let faults: [fn(&mut NameserviceInfo); 6] = [
+        let faults: [fn(&mut NameserviceInfo); 7] = [
+            |ns| ns.namenodes[0].controller.listens = Err(failure(PollErrorKind::Silent)),
             |ns| ns.namenodes[1].role = Err(failure(PollErrorKind::Silent)),
             |ns| ns.namenodes[1].role = Ok(NameNodeState::Active),
             |ns| ns.namenodes[1].readiness = Ok(Readiness::NotReady("safe mode".into())),
@@ -250,7 +259,8 @@ mod tests {
         );
         let denied = judge("nn2", |ns| ns.election = Err(failure(PollErrorKind::Denied)));
         assert!(denied.ok_to_stop && denied.not_checked.len() == 1, "{denied:?}");
-        let faults: [fn(&mut NameserviceInfo); 5] = [
+        let faults: [fn(&mut NameserviceInfo); 6] = [
+            |ns| ns.namenodes[0].controller.listens = Err(failure(PollErrorKind::Silent)),
             |ns| ns.namenodes[0].role = Err(failure(PollErrorKind::Silent)),
             |ns| ns.namenodes[0].role = Ok(NameNodeState::Standby),
             |ns| ns.namenodes[0].health = Ok(Health::Unhealthy("the disk is full".into())),
