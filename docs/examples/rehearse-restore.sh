@@ -17,7 +17,7 @@ if [ "${1:-}" = --isolated ]; then
   unset HDFS_NAMENODE_USER
   directory="$(hdfs getconf -confKey dfs.namenode.name.dir)"
   if [ "$directory" != "file://$work/name" ]; then
-    echo "The command hdfs ignores HADOOP_CONF_DIR, so the NameNode was not started." >&2
+    echo "$(command -v hdfs) ignores HADOOP_CONF_DIR, so no NameNode was started. Put Hadoop's own bin first in PATH." >&2
     exit 1
   fi
   hdfs namenode "${@:3}" >"$work/namenode.log" 2>&1 &
@@ -33,6 +33,11 @@ if [ "${1:-}" = --isolated ]; then
   exit
 fi
 
+if [[ "${1:--}" == -* ]]; then
+  sed -n '2,5s/^# //p' "$0" >&2
+  exit 1
+fi
+
 finish() {
   local status=$?
   [ -z "${isolated:-}" ] || kill -KILL -- "-$isolated" 2>/dev/null || true
@@ -45,7 +50,7 @@ work="$(mktemp -d "${TMPDIR:-/var/tmp}/rehearse-restore.XXXXXX")" || exit 1
 trap finish EXIT
 trap 'exit 1' INT TERM
 mkdir "$work/conf"
-journalnode restore --from "${1:?specify the backup location}" "${@:2}" --into "$work/name" --json >"$work/result.json"
+journalnode restore --from "$@" --into "$work/name" --json >"$work/result.json"
 
 site_file() {
   printf '<configuration>\n'

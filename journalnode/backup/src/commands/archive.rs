@@ -48,7 +48,7 @@ pub struct ArchiveArgs {
     #[arg(long, conflicts_with = "once")]
     verify: bool,
     /// With --verify, print one JSON object instead of text.
-    #[arg(long, requires = "verify")]
+    #[arg(long, requires = "verify", conflicts_with_all = ["once", "repair"])]
     json: bool,
     /// Like --once, but also check every archived segment that is still on the JournalNodes, and
     /// replace any that are missing or damaged. A continuously running archiver does this

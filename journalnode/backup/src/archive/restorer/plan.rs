@@ -218,7 +218,8 @@ impl<'a> Route<'a> {
             };
             read.await.map_err(|error| match is_damage(&error) {
                 true => anyhow!(
-                    "{error:#}; use --to-txid {} to stop before the damaged segment",
+                    "{error:#}; if `journalnode archive --repair` cannot replace it, use --to-txid {} to \
+                     stop before the damaged segment",
                     next.previous()
                 ),
                 false => error,
