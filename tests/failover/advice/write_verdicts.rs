@@ -76,6 +76,6 @@ fn power_off_two_hosts(console: &mut Console) -> Result<()> {
     let doctor = [&["Other advice", "-formatZK", "What to do now"], &steps[..]].concat();
     expect(console, "zkfc-rs doctor", &doctor)?;
     let confirm = status.lines().find_map(|line| line.split_once("on any host:  "));
-    console.run_as_printed("client", confirm.context("no command")?.1)?;
+    console.shell("client", &format!("echo Y | {}", confirm.context("no command")?.1))?;
     console.repeat("client", &format!("hdfs dfs -mkdir -p hdfs://{standby}:8020/after"))
 }
