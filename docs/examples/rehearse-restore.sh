@@ -40,15 +40,16 @@ fi
 
 finish() {
   local status=$?
+  trap '' HUP INT TERM PIPE
   [ -z "${isolated:-}" ] || kill -KILL -- "-$isolated" 2>/dev/null || true
   [ $status -eq 0 ] || tail -n 30 "$work"/*.log >&2 2>/dev/null || true
   rm -rf "$work"
-  [ $status -eq 0 ] || { echo "The rehearsal has FAILED." >&2; exit 1; }
+  [ $status -eq 0 ] || { echo "The rehearsal has FAILED." >&2 || true; exit 1; }
 }
 
 work="$(mktemp -d "${TMPDIR:-/var/tmp}/rehearse-restore.XXXXXX")" || exit 1
 trap finish EXIT
-trap 'exit 1' INT TERM
+trap 'exit 1' HUP INT TERM PIPE
 mkdir "$work/conf"
 journalnode restore --from "$@" --into "$work/name" --json >"$work/result.json"
 
