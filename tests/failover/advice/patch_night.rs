@@ -45,7 +45,7 @@ fn refuse_the_second_zookeeper_server(console: &mut Console) -> Result<()> {
     let refusal = console.shell("node1", "zkfc-rs ok-to-stop || echo status $?")?;
     println!("{refusal}");
     for text in
-        ["ok:      Journal", "BLOCKED: ZooKeeper", "because no client is writing", "status 1"]
+        ["ok:      Journal", "BLOCKED: ZooKeeper", "less often than once a second", "status 1"]
     {
         ensure!(refusal.contains(text), "no {text:?} in {refusal}");
     }

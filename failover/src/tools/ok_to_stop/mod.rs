@@ -11,7 +11,7 @@ use clap::Args;
 use futures_util::future::join_all;
 use hadoop_conf::HostPort;
 use hadoop_health::configured::ConfiguredJournal;
-use hadoop_health::model::NameNodeInfo;
+use hadoop_health::model::{ForeignKind, NameNodeInfo};
 use hadoop_health::stop::{IdleWriter, QuorumProbe, StopCheck};
 use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::terminal::line;
@@ -148,9 +148,14 @@ impl HostCheck {
         let nameservices = snapshot.nameservices.iter().map(|ns| &ns.info);
         let nameservices = nameservices.filter(|ns| ns.namenodes.iter().any(has_namenode));
         roles.extend(nameservices.map(|ns| rules::namenodes(ns, has_namenode)));
-        let single =
-            self.site.single_namenodes.iter().filter(|(_, host)| self.names.contains(host));
-        roles.extend(single.map(|(nameservice, _)| rules::only_namenode(nameservice)));
+        let is_polled = |name: &str| snapshot.nameservices.iter().any(|ns| *ns.info.name == *name);
+        let own = self.site.namenodes.iter().filter(|(_, host)| self.names.contains(host));
+        for (name, _) in own.filter(|(name, _)| !is_polled(name)) {
+            match snapshot.cluster.foreign.iter().find(|foreign| *foreign.name == **name) {
+                Some(foreign) if foreign.kind == ForeignKind::Routers => {}
+                foreign => roles.push(rules::unpolled_namenode(name, foreign.is_some())),
+            }
+        }
         HostVerdict::new(roles)
     }
 }

@@ -16,8 +16,8 @@ use crate::settings::NameserviceSettings;
 pub(super) struct SiteHosts {
     /// Each entry has names that are known to belong to one host.
     hosts: Vec<Vec<String>>,
-    /// The nameservices that have only one NameNode, each with the host of that NameNode.
-    pub(super) single_namenodes: Vec<(String, String)>,
+    /// The nameservice and the host of each NameNode.
+    pub(super) namenodes: Vec<(String, String)>,
 }
 
 impl SiteHosts {
@@ -46,24 +46,22 @@ impl SiteHosts {
             }
         }
         let internal = internal_nameservices(conf)?;
-        let mut single_namenodes = Vec::new();
+        let mut namenodes = Vec::new();
         for namenode in namenode_rpc_addresses(conf)? {
             let Some(name) = namenode.nameservice.filter(|it| internal.contains(it)) else {
                 continue;
             };
             let mut names = vec![namenode.address.host];
-            match nameservices.iter().find(|settings| settings.name == name) {
-                None => single_namenodes.push((name, names[0].clone())),
-                // The service address may be on another network.
-                Some(settings) => {
-                    let id = namenode.namenode.as_ref();
-                    let same = settings.good_namenodes().filter(|it| Some(&it.id.namenode) == id);
-                    names.extend(same.map(|it| it.service_address.host.clone()));
-                }
-            }
+            // The service address may be on another network.
+            let peers = nameservices.iter().filter(|settings| settings.name == name);
+            let same = peers
+                .flat_map(NameserviceSettings::good_namenodes)
+                .filter(|it| Some(&it.id.namenode) == namenode.namenode.as_ref());
+            names.extend(same.map(|it| it.service_address.host.clone()));
+            namenodes.push((name, names[0].clone()));
             hosts.push(names);
         }
-        Ok(Self { hosts, single_namenodes })
+        Ok(Self { hosts, namenodes })
     }
 
     pub(super) fn all_names(&self) -> BTreeSet<&String> {
@@ -109,6 +107,6 @@ mod tests {
                 ["192.0.2.1", "198.51.100.1"]
             );
         }
-        assert_eq!(hosts.single_namenodes, [("b".to_owned(), "192.0.2.2".to_owned())]);
+        assert!(hosts.namenodes.contains(&("b".to_owned(), "192.0.2.2".to_owned())));
     }
 }

@@ -35,7 +35,7 @@ pub(super) fn journalnode(verdict: &StopVerdict<'_>, neighbours: &[String]) -> R
     let untested = verdict.untested.iter().map(|why| {
         format!(
             "whether the active NameNode can write to the other JournalNodes, because {why}. To \
-             check that, keep writing to HDFS while this command runs"
+             check that, let a client write steadily while this command runs"
         )
     });
     RoleVerdict {
@@ -71,14 +71,17 @@ pub(super) fn zookeeper(members: &Members, is_on_host: impl Fn(&Member) -> bool)
     }
 }
 
-/// Judges the NameNode of a nameservice without high availability.
-pub(super) fn only_namenode(nameservice: &str) -> RoleVerdict {
-    RoleVerdict {
-        role: "namenode",
-        nameservice: Some(nameservice.to_owned()),
-        summary: format!("The host has the only NameNode of {nameservice}."),
-        ..RoleVerdict::default()
-    }
+/// Judges a NameNode whose nameservice was not polled.
+pub(super) fn unpolled_namenode(nameservice: &str, is_remote: bool) -> RoleVerdict {
+    let summary = match is_remote {
+        true => format!(
+            "The host has a NameNode of {nameservice}, which seems to belong to another cluster, and \
+             was not checked. List this cluster's nameservices in dfs.internal.nameservices."
+        ),
+        false => format!("The host has the only NameNode of {nameservice}."),
+    };
+    let nameservice = Some(nameservice.to_owned());
+    RoleVerdict { role: "namenode", nameservice, summary, ..RoleVerdict::default() }
 }
 
 /// Judges the NameNodes of one nameservice on the host, together with their controllers.

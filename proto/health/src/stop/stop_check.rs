@@ -119,7 +119,7 @@ impl StopVerdict<'_> {
         match (active, tested) {
             _ if reach.test.is_writing() => {}
             (Some(_), Ok(())) if reader.is_none() => {
-                self.untested = Some("no client is writing".to_owned());
+                self.untested = Some("edits arrive less often than once a second".to_owned());
             }
             (Some(_), Ok(())) => {
                 self.untested =
