@@ -109,8 +109,11 @@ fn a_table_fits_the_terminal_and_is_whole_in_a_pipe() {
         let shown = on_terminal(plain, columns, None);
         let mut table = shown.lines().skip(1).take_while(|line| !line.contains(": "));
         assert!(table.all(|line| line.len() <= usize::from(columns)), "{columns}:\n{shown}");
-        let words = |text: &str| text.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
-        assert_eq!(words(&shown).len(), words(&piped).len(), "{shown}\n{piped}");
+        // Each part of a divided table repeats the first column.
+        let parts = shown.matches("  NODE  ").count();
+        let first_column = 1 + ALL.len();
+        let words = |text: &str| text.split_whitespace().count();
+        assert_eq!(words(&shown), words(&piped) + (parts - 1) * first_column, "{shown}\n{piped}");
     }
     assert!(on_terminal(command(arguments), 80, None).contains("  \u{1b}[32mok\u{1b}[0m  "));
 }
