@@ -2,9 +2,9 @@
 //! service-level authorization.
 //!
 //! [`ServiceAuthorization`] makes the single decision that a server needs for each connection. Its
-//! building blocks can also be used on their own: [`AccessControlList`], [`MachineList`],
-//! [`AuthToLocal`] and [`PrincipalPattern`]. System lookups of groups and host names are abstracted
-//! by the traits [`GroupMapping`] and [`HostNames`](hadoop_process::host::names::HostNames).
+//! building blocks can also be used on their own: [`AccessControlList`], [`AuthToLocal`] and
+//! [`PrincipalPattern`]. System lookups of groups and host names are abstracted by the traits
+//! [`GroupMapping`] and [`HostNames`](hadoop_process::host::names::HostNames).
 //!
 //! The corresponding Hadoop classes are `ServiceAuthorizationManager`, `AccessControlList`,
 //! `MachineList`, `KerberosName`, `HadoopKerberosName`, `SecurityUtil` and `Groups`.

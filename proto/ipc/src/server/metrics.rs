@@ -40,7 +40,7 @@ pub(crate) struct Rate {
     total_ns: AtomicU64,
 }
 
-/// A snapshot of a [`Rate`].
+/// The number of events so far, and their total duration.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct RateSnapshot {
     /// The number of events.
