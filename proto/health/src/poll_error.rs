@@ -52,6 +52,11 @@ pub fn kind_of_connect(error: &io::Error) -> PollErrorKind {
     match error.kind() {
         ErrorKind::ConnectionRefused => PollErrorKind::Refused,
         ErrorKind::NotFound => PollErrorKind::Unresolved,
+        // The server has accepted the connection, so its host is up, but a handshake has failed.
+        ErrorKind::InvalidData
+        | ErrorKind::UnexpectedEof
+        | ErrorKind::ConnectionReset
+        | ErrorKind::BrokenPipe => PollErrorKind::Disconnected,
         _ => PollErrorKind::Silent,
     }
 }
@@ -71,6 +76,18 @@ mod tests {
     use hadoop_proto::JsonProto;
 
     use super::*;
+
+    #[test]
+    fn a_server_that_breaks_off_a_handshake_is_not_silent() {
+        use ErrorKind::*;
+        let kind = |kind: ErrorKind| kind_of_connect(&kind.into());
+        for broken in [InvalidData, UnexpectedEof, ConnectionReset, BrokenPipe] {
+            assert_eq!(kind(broken), PollErrorKind::Disconnected, "{broken:?}");
+        }
+        for silent in [TimedOut, HostUnreachable, NetworkUnreachable] {
+            assert_eq!(kind(silent), PollErrorKind::Silent, "{silent:?}");
+        }
+    }
 
     #[tokio::test]
     async fn every_call_to_a_suspended_server_counts_as_unanswered() {

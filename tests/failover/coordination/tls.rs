@@ -100,6 +100,7 @@ async fn the_role_of_a_server_is_asked_over_tls(secure: &Secure, other: &Authori
         output.contains("TLS connection failed") && output.contains("UnknownIssuer"),
         "{output}"
     );
+    ensure!(!output.contains("does not respond"), "{output}");
 
     let output = secure.controller(keystore, missing)?.stdout(2, &["status"]).await?;
     ensure!(output.contains(&format!("{address} unknown")), "{output}");
