@@ -24,6 +24,7 @@ use hadoop_ipc::kerberos::{
 use hadoop_ipc::sasl::QopMask;
 use hadoop_ipc::server::{Auth, Server, ServerOptions, disable_call_threads};
 use hadoop_process::host::names::HostNames;
+use hadoop_proto::JsonProto;
 
 use crate::libraries::inner;
 
@@ -354,9 +355,19 @@ async fn a_slow_ticket_is_not_mistaken_for_a_hung_server() {
     let error = connect_with_sasl_timeouts(&client, SHORT_TIMEOUT, LONG_TIMEOUT).await.unwrap_err();
     assert!(matches!(error, ClientError::Connect { .. }), "{error}");
 
+    // The second call waits for the connection that the first call opens.
+    let awaits_ticket = async |client: &Client| {
+        let reply: Result<JsonProto, _> =
+            client.call_within(SHORT_TIMEOUT, "method", &JsonProto::default()).await;
+        reply.unwrap_err().is_ticket_late()
+    };
+    assert!(!awaits_ticket(&client).await);
+    let client = Client::new(target.clone(), options.clone());
+    assert_eq!(tokio::join!(awaits_ticket(&client), awaits_ticket(&client)), (true, true));
+
     let client = Client::new(target.clone(), options);
     let error = client.connect().await.unwrap_err();
-    assert!(matches!(error, ClientError::Connect { .. }), "{error}");
+    assert!(matches!(error, ClientError::Connect { .. }) && error.is_ticket_late(), "{error}");
     let error = connect_with_sasl_timeouts(&client, LONG_TIMEOUT, SHORT_TIMEOUT).await.unwrap_err();
     assert!(matches!(error, ClientError::Authentication(_)), "{error}");
     connect_with_sasl_timeouts(&client, LONG_TIMEOUT, LONG_TIMEOUT).await.unwrap();

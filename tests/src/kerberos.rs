@@ -9,6 +9,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use rustix::process::Signal;
 
 use crate::process::{Daemon, Launcher, PortLease};
 
@@ -110,6 +111,11 @@ impl Kdc {
     /// Stops the KDC and keeps its database.
     pub fn stop(&mut self) -> Result<()> {
         self.daemon.take().context("the KDC runs")?.kill()
+    }
+
+    /// Suspends the KDC, so that requests time out instead of being refused.
+    pub fn suspend(&self) -> Result<()> {
+        self.daemon.as_ref().context("the KDC runs")?.signal(Signal::STOP)
     }
 
     /// Serves the realm again.

@@ -53,8 +53,9 @@ impl BoundedClient {
             let fault = match answer {
                 Ok(answer) => return Ok(answer),
                 // Report the full timeout, not the part that was left for this attempt.
-                Err(ClientError::Timeout { target, .. }) => {
-                    Fault::new(self.target(), ClientError::Timeout { target, after: limit })
+                Err(ClientError::Timeout { target, awaits_ticket, .. }) => {
+                    let error = ClientError::Timeout { target, after: limit, awaits_ticket };
+                    Fault::new(self.target(), error)
                 }
                 Err(error) => Fault::new(self.target(), error),
             };

@@ -204,7 +204,7 @@ mod tests {
 
     #[test]
     fn a_sasl_timeout_indicates_a_hung_server() {
-        let source = Arc::new(SaslTimedOut.into());
+        let source = Arc::new(SaslTimedOut { awaits_ticket: false }.into());
         let hung = fault(ClientError::Connect { target: Target::new("nn1", 8020), source });
         assert_eq!(hung.kind, FaultKind::TimedOut);
         assert_eq!(hung.message, "cannot connect: authentication timed out");
@@ -229,7 +229,8 @@ mod tests {
         }
         let target = Target::new("nn1", 8020);
         let after = Duration::from_secs(5);
-        assert!(fault(ClientError::Timeout { target, after }).may_have_happened());
+        let timeout = ClientError::Timeout { target, after, awaits_ticket: false };
+        assert!(fault(timeout).may_have_happened());
         let reset = Closed::from(io::Error::from(ErrorKind::ConnectionReset));
         let reset = fault(ClientError::Closed(reset));
         assert_eq!(reset.kind, FaultKind::Broken(HowClosed::Reset));

@@ -32,6 +32,10 @@ pub(crate) const JAVA_LASTS: Duration = Duration::from_secs(600);
 /// Describes an error in one human-readable line.
 pub fn reason(error: &ClientError) -> String {
     match error {
+        _ if error.is_ticket_late() => {
+            "the request for a Kerberos ticket has timed out; check the KDC and reverse DNS"
+                .to_owned()
+        }
         ClientError::Remote(remote) => {
             let message = remote.exception.message.lines().next().unwrap_or_default();
             format!("{}: {message}", remote.exception.simple_name())

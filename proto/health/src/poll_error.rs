@@ -36,6 +36,7 @@ pub(crate) fn of_call(error: &ClientError) -> PollError {
                 false => PollErrorKind::Failed,
             }
         }
+        _ if error.is_ticket_late() => PollErrorKind::LateTicket,
         ClientError::Connect { source, .. } => kind_of_connect(source),
         ClientError::Timeout { .. } => PollErrorKind::Silent,
         // The first call that times out closes the connection, which fails the other calls on it.

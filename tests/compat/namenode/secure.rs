@@ -91,6 +91,29 @@ fn a_kdc_outage_opens_no_download() {
     });
 }
 
+#[test]
+fn a_hung_kdc_is_not_reported_as_silent_hosts() {
+    WorkDir::run("secure.hung-kdc", |root| {
+        let kdc = Kdc::start(root)?;
+        let mut cluster = Cluster::builder(root).journalnodes([Rust; 3]).secure(&kdc)?.build()?;
+        cluster.bring_up()?;
+        // This ticket cache has no service tickets.
+        let tickets = kdc.ticket_cache(&kdc.keytab("ops", &["ops/localhost"])?, "ops/localhost")?;
+        kdc.suspend()?;
+        for program in ["journalnode", "zkfc-rs"] {
+            let status = run_tool(program, &cluster, &["status"], Some(&tickets))?;
+            let text = String::from_utf8_lossy(&status.stdout);
+            ensure!(text.matches("Check the KDC").count() <= 1, "{text}");
+            ensure!(!status.status.success() && text.contains("check the KDC"), "{text}");
+            for claim in ["not respond", "no response", "not allowed", "NO QUORUM", "cannot write"]
+            {
+                ensure!(!text.contains(claim), "{program} says {claim:?}: {text}");
+            }
+        }
+        Ok(())
+    });
+}
+
 /// Stackable's keytabs have an `HTTP/` principal for a host name that no caller uses. In that case
 /// `user.name` must be accepted instead of a ticket, as it is by Hadoop's JournalNode.
 fn serve_without_a_key_for_the_host(kdc: &Kdc, cluster: &mut Cluster) -> Result<()> {
@@ -236,8 +259,17 @@ fn come_back_wiped(cluster: &mut Cluster) -> Result<()> {
 
 /// Runs a tool of `journalnode` with the superuser's tickets, or others.
 fn tool(cluster: &Cluster, arguments: &[&str], tickets: Option<&Path>) -> Result<Output> {
+    run_tool("journalnode", cluster, arguments, tickets)
+}
+
+fn run_tool(
+    program: &str,
+    cluster: &Cluster,
+    arguments: &[&str],
+    tickets: Option<&Path>,
+) -> Result<Output> {
     let conf_dir = cluster.namenodes[0].conf_dir();
-    let mut command: Command = Launcher::here().command(built_binary("journalnode")?);
+    let mut command: Command = Launcher::here().command(built_binary(program)?);
     command.args(arguments).arg("--config").arg(&conf_dir);
     add_tickets(&mut command, &conf_dir);
     if let Some(tickets) = tickets {

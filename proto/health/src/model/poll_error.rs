@@ -26,6 +26,8 @@ pub enum PollErrorKind {
     Refused,
     /// The server sent nothing before the timeout, or its host is unreachable.
     Silent,
+    /// The server has offered Kerberos, but this process has not obtained a ticket in time.
+    LateTicket,
     /// The server has rejected the call, because its call queue is full.
     Busy,
     /// The server's host name does not resolve.
@@ -64,9 +66,9 @@ impl PollError {
         matches!(self.kind, Denied | NotLoggedIn | Unavailable)
     }
 
-    /// Whether a server that works, but is overloaded, can cause the error.
+    /// Whether a server that works can cause the error, if that server or the KDC is overloaded.
     pub fn may_be_overload(&self) -> bool {
-        matches!(self.kind, PollErrorKind::Silent | PollErrorKind::Busy)
+        matches!(self.kind, PollErrorKind::Silent | PollErrorKind::LateTicket | PollErrorKind::Busy)
     }
 
     /// Whether the poll was attempted and failed because of a server fault.

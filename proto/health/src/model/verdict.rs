@@ -98,7 +98,7 @@ pub struct Margin {
 }
 
 /// An action that the operator should take.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Step {
     /// The fault and its remedy.
     pub text: Text,

@@ -47,6 +47,7 @@ impl From<&JournalNodeInfo> for Member {
                     error.kind,
                     PollErrorKind::Refused
                         | PollErrorKind::Silent
+                        | PollErrorKind::LateTicket
                         | PollErrorKind::Disconnected
                         | PollErrorKind::Unresolved
                 ) =>
@@ -293,6 +294,7 @@ mod tests {
         };
         assert!(matches!(state(PollErrorKind::Denied), MemberState::Unknown(_)));
         assert!(matches!(state(PollErrorKind::Silent), Unreachable(_)));
+        assert!(matches!(state(PollErrorKind::LateTicket), Unreachable(_)));
     }
 
     #[test]

@@ -16,7 +16,7 @@ use tokio::{
 use super::{
     ClientError, ClientOptions, Target,
     link::{Link, PendingCall, look_up},
-    negotiation::SaslTimeouts,
+    negotiation::{SaslTimeouts, TicketRequests},
     request::{ClientId, call},
 };
 use crate::{call::CallId, net::Destination};
@@ -27,6 +27,7 @@ pub struct Client {
     options: ClientOptions,
     /// The timeouts that apply if a call has to connect.
     call_sasl_timeouts: SaslTimeouts,
+    tickets: TicketRequests,
     client_id: ClientId,
     next_call_id: AtomicI32,
     in_flight: Semaphore,
@@ -48,6 +49,7 @@ impl Client {
         Self {
             target,
             call_sasl_timeouts: SaslTimeouts::in_total(options.connect_timeout),
+            tickets: TicketRequests::default(),
             client_id: rand::random(),
             next_call_id: AtomicI32::new(0),
             in_flight: Semaphore::new(options.max_calls_in_flight.max(1)),
@@ -81,13 +83,14 @@ impl Client {
     ) -> Result<Resp, ClientError> {
         let there = self.look_up_if_needed().await?;
         let deadline = Instant::now() + limit;
-        let timed_out = || self.timed_out(limit);
+        let timed_out = || self.timed_out(limit, self.tickets.is_any_pending());
         let turn = timeout_at(deadline, self.in_flight.acquire()).await;
         let _turn = turn.map_err(|_| timed_out())?;
         let waiting = timeout_at(deadline, self.begin(method, request, there))
             .await
             .unwrap_or_else(|_| Err(timed_out()))?;
-        let answer = waiting.answer(deadline).await.unwrap_or_else(|| Err(timed_out()))?;
+        let answer =
+            waiting.answer(deadline).await.ok_or_else(|| self.timed_out(limit, false))??;
         Ok(hadoop_proto::decode(answer)?)
     }
 
@@ -139,8 +142,8 @@ impl Client {
         }
     }
 
-    fn timed_out(&self, after: Duration) -> ClientError {
-        ClientError::Timeout { target: self.target.clone(), after }
+    fn timed_out(&self, after: Duration, awaits_ticket: bool) -> ClientError {
+        ClientError::Timeout { target: self.target.clone(), after, awaits_ticket }
     }
 
     async fn destination(&self) -> Result<Destination, ClientError> {
@@ -172,8 +175,15 @@ impl Client {
             Some(there) => there,
             None => self.destination().await?,
         };
-        let link =
-            Link::open(&self.target, &there, self.client_id, &self.options, timeouts).await?;
+        let link = Link::open(
+            &self.target,
+            &there,
+            self.client_id,
+            &self.options,
+            timeouts,
+            &self.tickets,
+        )
+        .await?;
         let link = Arc::new(link);
         *slot = Some(link.clone());
         Ok(link)

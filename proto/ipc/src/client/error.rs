@@ -53,6 +53,8 @@ pub enum ClientError {
         target: Target,
         /// The timeout.
         after: Duration,
+        /// Whether the server has offered Kerberos, and the client still waits for the ticket.
+        awaits_ticket: bool,
     },
     /// The connection was closed while the call was in flight.
     #[error("connection closed: {0}")]
@@ -69,7 +71,10 @@ pub enum ClientError {
 /// SASL negotiation has timed out.
 #[derive(Debug, Error)]
 #[error("authentication timed out")]
-pub struct SaslTimedOut;
+pub struct SaslTimedOut {
+    /// Whether the server has offered Kerberos, and the client still waits for the ticket.
+    pub awaits_ticket: bool,
+}
 
 impl From<SaslTimedOut> for io::Error {
     fn from(cause: SaslTimedOut) -> Self {
@@ -78,6 +83,19 @@ impl From<SaslTimedOut> for io::Error {
 }
 
 impl ClientError {
+    /// Whether the time ran out while the client waited for a Kerberos ticket. The cause is then the
+    /// KDC or DNS, because the server had already responded.
+    pub fn is_ticket_late(&self) -> bool {
+        match self {
+            Self::Timeout { awaits_ticket, .. } => *awaits_ticket,
+            Self::Connect { source, .. } => {
+                let cause = source.get_ref().and_then(|cause| cause.downcast_ref::<SaslTimedOut>());
+                cause.is_some_and(|cause| cause.awaits_ticket)
+            }
+            _ => false,
+        }
+    }
+
     pub(super) fn unconnected(target: &Target, cause: impl Into<io::Error>) -> Self {
         Self::Connect { target: target.clone(), source: Arc::new(cause.into()) }
     }

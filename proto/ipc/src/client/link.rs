@@ -13,7 +13,7 @@ use tokio::task::AbortHandle;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::error::SaslTimedOut;
-use super::negotiation::{SaslTimeouts, negotiate};
+use super::negotiation::{SaslTimeouts, TicketRequests, negotiate};
 use super::pending::Pending;
 use super::reply::Replies;
 use super::request::{ClientId, context, opening, ping, wrapped};
@@ -51,6 +51,7 @@ impl Link {
         client_id: ClientId,
         options: &ClientOptions,
         timeouts: SaslTimeouts,
+        tickets: &TicketRequests,
     ) -> Result<Self, ClientError> {
         let stream = there.connect(options.connect_timeout).await;
         let (peer, stream) = stream
@@ -58,7 +59,7 @@ impl Link {
             .map_err(|error| ClientError::unconnected(target, error))?;
         let mut halves = stream.into_split();
         let (opening, wrapper) =
-            authenticate(target, client_id, options, peer, timeouts, &mut halves).await?;
+            authenticate(target, client_id, options, peer, timeouts, tickets, &mut halves).await?;
         let (requests, queue) = mpsc::channel(QUEUED_REQUESTS);
         let (pending, received) = (Arc::new(Pending::new()), Arc::new(AtomicU64::new(0)));
         let io = LinkIo {
@@ -118,6 +119,7 @@ async fn authenticate(
     options: &ClientOptions,
     peer: SocketAddr,
     timeouts: SaslTimeouts,
+    tickets: &TicketRequests,
     (reader, writer): &mut (OwnedReadHalf, OwnedWriteHalf),
 ) -> Result<(Bytes, Option<Arc<dyn Wrapper>>), ClientError> {
     let protocol = &options.connection_protocol;
@@ -127,9 +129,11 @@ async fn authenticate(
         }
         Identity::Proved(secure) => secure,
     };
-    let negotiated = negotiate(secure, client_id, target, peer, timeouts, (reader, writer));
+    let negotiated =
+        negotiate(secure, client_id, target, peer, timeouts, tickets, (reader, writer));
     let negotiated = timeout(timeouts.total, negotiated).await;
-    let negotiated = negotiated.map_err(|_| ClientError::unconnected(target, SaslTimedOut))??;
+    let timed_out = SaslTimedOut { awaits_ticket: tickets.is_any_pending() };
+    let negotiated = negotiated.map_err(|_| ClientError::unconnected(target, timed_out))??;
     Ok(match negotiated {
         None => (context(client_id, protocol, Some(secure.login.principal())), None),
         Some(Established { qop, wrapper, .. }) => {

@@ -1,4 +1,4 @@
-use std::{net::SocketAddr, time::Duration};
+use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use hadoop_proto::common::RpcSaslProto;
 use tokio::{
@@ -42,6 +42,17 @@ impl SaslTimeouts {
     }
 }
 
+/// Counts the ticket requests of one client. A request outlives a call that times out, so the calls
+/// that have waited for the same connection also learn the cause.
+#[derive(Debug, Default)]
+pub(super) struct TicketRequests(Arc<()>);
+
+impl TicketRequests {
+    pub(super) fn is_any_pending(&self) -> bool {
+        Arc::strong_count(&self.0) > 1
+    }
+}
+
 fn ticket_timed_out(limit: Duration) -> ClientError {
     let message = format!("no Kerberos ticket within {limit:?}; check the KDC and reverse DNS");
     SaslError::Sasl(message).into()
@@ -55,6 +66,7 @@ pub(super) async fn negotiate(
     target: &Target,
     server: SocketAddr,
     timeouts: SaslTimeouts,
+    tickets: &TicketRequests,
     (reader, writer): (&mut OwnedReadHalf, &mut OwnedWriteHalf),
 ) -> Result<Option<Established>, ClientError> {
     let mut client = SaslClient::new(secure.protections);
@@ -63,11 +75,13 @@ pub(super) async fn negotiate(
     writer.write_all(&sasl(&client.negotiate())).await?;
     loop {
         let message = timeout(timeouts.response, receive(&mut replies, reader)).await;
-        let message = message.map_err(|_| ClientError::unconnected(target, SaslTimedOut))??;
+        let timed_out = SaslTimedOut { awaits_ticket: false };
+        let message = message.map_err(|_| ClientError::unconnected(target, timed_out))??;
         let answer = match client.process(message)? {
             SaslProgress::Respond(answer) => answer,
             SaslProgress::Initiate(offer) => {
-                let started = timeout(timeouts.ticket, initiate(secure, offer, server)).await;
+                let started =
+                    timeout(timeouts.ticket, initiate(secure, offer, server, tickets)).await;
                 let StartedContext { context, token, .. } =
                     started.map_err(|_| ticket_timed_out(timeouts.ticket))??;
                 client.initiate(context, token)
@@ -90,10 +104,13 @@ async fn initiate(
     secure: &SecureClient,
     offer: Offer,
     server: SocketAddr,
+    tickets: &TicketRequests,
 ) -> Result<StartedContext, ClientError> {
     let secure = secure.clone();
+    let request = tickets.0.clone();
     // This blocks on DNS and on the KDC.
     let initiated = spawn_blocking(move || {
+        let _request = request;
         let advertised = format!("{}/{}", offer.protocol, offer.server_id);
         let target = secure.server.check(&advertised, server.ip(), secure.names.as_ref());
         let target = target.map_err(SaslError::Sasl)?;

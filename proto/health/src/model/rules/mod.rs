@@ -22,6 +22,8 @@ mod tests;
 mod unchecked;
 mod writes;
 
+use itertools::Itertools;
+
 use names::{argument, brief, host, list, step};
 pub use unchecked::unchecked_fencing_by;
 
@@ -209,6 +211,7 @@ impl Opinion {
             let unrelated = steps::unrelated_to_outage(&situation);
             self.steps.sort_by_key(|step| unrelated.contains(step));
         }
+        self.steps = self.steps.into_iter().unique().collect();
         silent_hosts::merge_steps(&situation, &mut self.steps);
         if self.level != Some(Level::Ok) && self.steps.is_empty() {
             self.steps.push(step(

@@ -5,7 +5,7 @@ use super::names::{advice, argument, brief, list, namenode, step};
 use super::{Opinion, Situation, host, not_serving, outage_steps, steps, takeover, writes};
 use crate::model::election::OngoingFailover;
 use crate::model::namenode::{Condition, Health, NameNodeInfo, NameNodeState};
-use crate::model::poll_error::{PollError, is_restricted};
+use crate::model::poll_error::{PollError, PollErrorKind, error_kind, is_restricted};
 use crate::model::suspension::Suspension;
 use crate::model::verdict::{Level, Margin, Step};
 
@@ -50,6 +50,14 @@ pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
         return self_fenced(situation, node, suspension);
     }
     let by = brief(&situation.cluster.by);
+    let lacks_ticket =
+        |node: &&NameNodeInfo| error_kind(&node.role) == Some(PollErrorKind::LateTicket);
+    if !silent.is_empty() && silent.iter().all(lacks_ticket) {
+        let why = format!("{by} has not obtained a Kerberos ticket for the NameNodes in time.");
+        let mut opinion = unconfirmed(situation, String::new(), why);
+        opinion.steps.insert(0, steps::check_kdc(situation));
+        return Opinion { headline: "The active NameNode is unknown.".to_owned(), ..opinion };
+    }
     if let Some(node) = nodes.iter().find(|node| node.is_presumed_active()) {
         let mut why = format!(
             "This NameNode was active at its last response, but is slow or unreachable from {by}."

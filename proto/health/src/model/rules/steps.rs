@@ -219,6 +219,7 @@ fn journalnode(situation: &Situation<'_>, node: &JournalNodeInfo, name: &str) ->
     }
     match &node.state {
         Err(error) if error.kind == PollErrorKind::Unresolved => Some(restore_name(node, name)),
+        Err(error) if error.kind == PollErrorKind::LateTicket => Some(check_kdc(situation)),
         Err(error) if error.is_fault() => Some(unresponsive_journalnode(situation, node, name)),
         // The node has the NameNodes' namespace, and the majority is at fault.
         _ if node.has_foreign_namespace => None,
@@ -233,6 +234,13 @@ fn journalnode(situation: &Situation<'_>, node: &JournalNodeInfo, name: &str) ->
         Ok(SyncState::OutOfService) => Some(out_of_service(node, name)),
         _ => None,
     }
+}
+
+pub(super) fn check_kdc(situation: &Situation<'_>) -> Step {
+    advice(format!(
+        "The requests of {} for Kerberos tickets time out. Check the KDC and reverse DNS.",
+        brief(&situation.cluster.by)
+    ))
 }
 
 fn unresponsive_journalnode(situation: &Situation<'_>, node: &JournalNodeInfo, name: &str) -> Step {

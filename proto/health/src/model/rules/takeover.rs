@@ -229,7 +229,10 @@ fn controller(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Obstacle
 /// stopped controller, but some firewalls do so too. They are recognized if they also affect the
 /// lock holder, which is known to run.
 pub(super) fn may_controller_run(situation: &Situation<'_>, node: &NameNodeInfo) -> bool {
-    let is_silent = error_kind(&node.controller.listens) == Some(PollErrorKind::Silent);
+    let is_silent = matches!(
+        error_kind(&node.controller.listens),
+        Some(PollErrorKind::Silent | PollErrorKind::LateTicket)
+    );
     let holder = situation.holder().and_then(|id| situation.ns.namenode(id));
     node.role.is_ok() && is_silent
         || holder.is_some_and(|holder| holder.is_active() && holder.controller.is_down())
