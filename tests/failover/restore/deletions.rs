@@ -1,9 +1,10 @@
 //! Recovery from an accidental `rm` without downtime.
 
 use anyhow::{Context, Result, ensure};
+use hadoop_health::snapshots::snapshot_bug_warning;
 use system_tests::ha::{QUORUM, UserProcess};
 use system_tests::hadoop::FailoverControllerKind::Rust;
-use system_tests::hadoop::{JournalNodeKind, Site};
+use system_tests::hadoop::{JournalNodeKind, Release, Site};
 use system_tests::process::{WorkDir, wait_until};
 
 use super::fixture::{Accident, URI, WAIT_TIMEOUT};
@@ -30,6 +31,12 @@ fn deleted_data_comes_back_from_snapshots_and_the_trash_while_hdfs_runs() {
         site.put("/unprotected/file", 3)?;
         site.hosts.client().mkdirs(URI, &format!("/data/{ODD_NAME}"))?;
         let archiver = site.start_archiver("--snapshot /data --snapshot-interval 1h")?;
+        // The archiver takes no snapshots on a release whose snapshots can corrupt the fsimage.
+        let has_snapshot_bug =
+            snapshot_bug_warning(&Release::of_this_run()?.hadoop.to_string()).is_some();
+        if has_snapshot_bug {
+            site.hosts.client().call(&["replay", URI, "/data", "snapshot /.snapshot/by-hand"])?;
+        }
         await_snapshots(&site, "/data", |names| !names.is_empty())?;
         site.expect("nn01", "zkfc-rs doctor --json || true", 0, "covers all of /unprotected")?;
         from_a_snapshot(&site).context("snapshot")?;
@@ -39,7 +46,9 @@ fn deleted_data_comes_back_from_snapshots_and_the_trash_while_hdfs_runs() {
         site.expect("client", &format!("{DELETED} /unprotected"), 0, "; nothing can come back")?;
         archiver.kill()?;
         report_a_stopped_backup(&mut site).context("no archiver")?;
-        expire_snapshots(&site).context("retention")?;
+        if !has_snapshot_bug {
+            expire_snapshots(&site).context("retention")?;
+        }
         ensure!(site.hosts.settled()? == Some("nn01"), "a NameNode has changed its state");
         Ok(())
     });
