@@ -4,7 +4,6 @@
 cross="${HDFS_HA_QUORUM_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/hdfs-ha-quorum}/aarch64"
 # The RocksDB release in Cargo.lock has no published library for ARM. The next release has the same C interface.
 ROCKSDB=10.5.1 ROCKSDB_JAR_SHA256=0932becb931032701aaf1ff965df9bef5e1e4a8a6b89da172f9e4d962de20fe9
-RUST=1.94.0
 
 # once FOLDER FUNCTION: populates a directory with FUNCTION, unless an earlier call completed.
 once() {
@@ -14,11 +13,6 @@ once() {
   mkdir -p "$cross"
   "$2" "$cross/$1" >&2
   touch "$cross/$1.done"
-}
-
-fetch_rust() {
-  command -v micromamba >/dev/null || { echo "the Rust target for aarch64 is missing. Run: rustup target add aarch64-unknown-linux-gnu"; exit 1; }
-  micromamba create --yes --quiet --prefix "$1" --channel conda-forge "rust=$RUST" "rust-std-aarch64-unknown-linux-gnu=$RUST"
 }
 
 fetch_rocksdb() {
@@ -47,14 +41,14 @@ fetch_system() {
   find "$1" -mindepth 1 -maxdepth 1 ! -name bin ! -name dpkg ! -name lib ! -name usr -exec rm -r {} +
 }
 
+if [ ! -d "$(rustc --print target-libdir --target aarch64-unknown-linux-gnu)" ]; then
+  echo "The Rust target for aarch64 is missing. Run: rustup target add aarch64-unknown-linux-gnu" >&2
+  exit 1
+fi
 if ! command -v qemu-aarch64 >/dev/null || ! command -v aarch64-linux-gnu-strip >/dev/null; then
   apt-get update -qq >&2
   DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=300 install -y -qq --no-install-recommends \
     qemu-user binutils-aarch64-linux-gnu >&2
-fi
-if [ ! -d "$(rustc --print target-libdir --target aarch64-unknown-linux-gnu)" ]; then
-  once "rust-$RUST" fetch_rust
-  export RUSTC="$cross/rust-$RUST/bin/rustc"
 fi
 once "rocksdb-$ROCKSDB" fetch_rocksdb
 once debian fetch_system

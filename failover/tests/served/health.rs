@@ -71,8 +71,8 @@ async fn fc_081_state_and_health_are_polled_alternately_on_one_connection() {
         assert_eq!(report.not_ready_reason.as_deref(), Some("in safemode"));
     }
     let methods: Vec<String> = server.calls().into_iter().map(|(method, _)| method).collect();
-    for pair in methods.chunks_exact(2) {
-        assert_eq!(pair, ["getServiceStatus", "monitorHealth"]);
+    for pair in methods.as_chunks::<2>().0 {
+        assert_eq!(pair, &["getServiceStatus", "monitorHealth"]);
     }
     assert_eq!(server.metrics.snapshot().open_connections, 1);
 }

@@ -62,7 +62,7 @@ impl IndexedJournal {
             // after listing.
             let waiting = [waiting, &context.shared.queued()].concat();
             let seeds = seeds(journal, &segments, &waiting);
-            seeded = Some(segments.len()).filter(|_| !seeds.is_empty());
+            seeded = (!seeds.is_empty()).then_some(segments.len());
             entries.append_events(id, &seeds)?;
         }
         let checkpoints = entries.checkpoints(id)?;

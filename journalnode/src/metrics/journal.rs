@@ -185,7 +185,7 @@ impl JournalMetrics {
     /// Adds a sample to the history of recent hours.
     pub(crate) fn take_sample(&self, now_ms: u64, lag_txns: u64) {
         let [(_, last_minute), ..] = self.sync_quantiles();
-        let sync_p99 = Some(last_minute.p99).filter(|_| last_minute.count > 0);
+        let sync_p99 = (last_minute.count > 0).then_some(last_minute.p99);
         let txns = self.counters().txns_written;
         let mut samples = self.samples.lock();
         samples.take(now_ms, txns, sync_p99, lag_txns);

@@ -331,7 +331,7 @@ fn edits_directories(checked: &Checked, settings: &Settings) -> BTreeSet<PathBuf
     let is_default_used = nameservices.is_empty()
         || nameservices.iter().any(|name| !own.contains_key(name))
         || has_journal(&settings.edits_dir);
-    let default = Some(&settings.edits_dir).filter(|_| is_default_used);
+    let default = is_default_used.then_some(&settings.edits_dir);
     own.values().chain(default.filter(|_| !checked.is_wrong(EDITS_DIR))).cloned().collect()
 }
 

@@ -56,7 +56,9 @@ static DECLARATION: LazyLock<Regex> = LazyLock::new(|| {
     pattern(&format!(r"<!ENTITY\s+([^\s%]\S*)\s+((?:SYSTEM|{public})\s+)?{quoted}"))
 });
 
-static REFERENCE: LazyLock<Regex> = LazyLock::new(|| pattern("&([^#&;\\s][^&;\\s]*);"));
+/// In the value of an entity, an escaped ampersand also starts a reference.
+static REFERENCE: LazyLock<Regex> =
+    LazyLock::new(|| pattern(r"&(?:#0*38;|#x0*26;)?([^#&;\s][^&;\s]*);"));
 
 #[expect(clippy::unwrap_used, reason = "the patterns are constants, compiled by every test")]
 fn pattern(text: &str) -> Regex {

@@ -59,6 +59,7 @@ pub(super) fn parse_properties(
         allow_dtd: true,
         nodes_limit: MAX_NODES,
         entity_resolver: Some(&external),
+        ..ParsingOptions::default()
     };
     let document = Document::parse_with_options(text, options).map_err(|e| malformed(path, &e))?;
     let mut parser = PropertyParser { path: path.to_owned(), ..PropertyParser::default() };

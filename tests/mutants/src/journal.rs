@@ -56,7 +56,7 @@ impl<'a> JournalTrials<'a> {
         let messages = copy.build(BUILD_TESTS)?;
         let mut commands = Vec::new();
         for (suite, filters) in SUITES {
-            let prefix = format!("/deps/{suite}-");
+            let prefix = format!("/out/{suite}-");
             let program = messages.split('"').find(|path| path.contains(&prefix));
             let program = program.with_context(|| format!("cargo has not built `{suite}`"))?;
             let listing = Sandbox(copy).run(&format!("'{program}' --list {filters}"), "")?;

@@ -43,7 +43,7 @@ impl<'a> UnitTests<'a> {
         };
         let messages = copy
             .build(&format!("{command} --lib --no-run --message-format=json-render-diagnostics"))?;
-        let prefix = format!("/deps/{package}-");
+        let prefix = format!("/out/{package}-");
         let program = messages.split('"').find(|path| path.contains(&prefix));
         let program = program.with_context(|| format!("cargo has built no tests of {package}"))?;
         Ok(Self { copy, directory, program: program.to_owned() })

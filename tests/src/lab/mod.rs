@@ -23,7 +23,7 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use rustix::process::{Pid, Signal, kill_process};
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
-use crate::process::{Launcher, cache_dir, start_time, wait_until};
+use crate::process::{Launcher, cache_dir, start_time, target_dir, wait_until};
 
 pub use impairments::PacketFilter;
 pub use slow_link::SlowLink;
@@ -320,15 +320,10 @@ exec "$@""#;
 /// Returns the directories below `/var` that a host's processes need, relative to `/var` and each
 /// followed by a newline. A clone on a Jenkins agent, for example, is in `/var/lib/jenkins`.
 fn needed_below_var(host_root: &Path) -> String {
-    // A program is in `TARGET/PROFILE`, and a test is in `TARGET/PROFILE/deps`.
-    let target = env::current_exe().ok().and_then(|program| {
-        let depth = if program.parent()?.ends_with("deps") { 3 } else { 2 };
-        program.ancestors().nth(depth).map(Path::to_owned)
-    });
     let needed = [
         host_root.parent().map(Path::to_owned),
         Path::new(env!("CARGO_MANIFEST_DIR")).parent().map(Path::to_owned),
-        target,
+        target_dir().ok(),
         cache_dir().ok(),
         env::home_dir(),
     ];

@@ -68,7 +68,7 @@ impl Drop for WorkDir {
     }
 }
 
-/// Returns Cargo's target folder, found from the test executable in `target/<profile>/deps`.
+/// Returns Cargo's target folder, found from the path of this executable.
 pub fn target_dir() -> Result<PathBuf> {
     Ok(profile_dir()?.parent().context("target/<profile> has a parent")?.to_owned())
 }
@@ -99,9 +99,10 @@ pub fn released_binary(name: &str) -> Result<PathBuf> {
 
 fn profile_dir() -> Result<PathBuf> {
     let executable = std::env::current_exe()?;
-    let deps = executable.parent().context("the test executable has a folder")?;
-    let profile = if deps.ends_with("deps") { deps.parent() } else { Some(deps) };
-    Ok(profile.context("the test executable is in target/<profile>/deps")?.to_owned())
+    // A program is in `PROFILE`, and a test is in `PROFILE/build/PACKAGE/HASH/out`.
+    let is_test = executable.parent().is_some_and(|folder| folder.ends_with("out"));
+    let profile = executable.ancestors().nth(if is_test { 5 } else { 1 });
+    Ok(profile.context("the executable is not in Cargo's target folder")?.to_owned())
 }
 
 /// Returns the folder of files that are kept per machine, outside the repository:

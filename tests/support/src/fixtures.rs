@@ -1,8 +1,6 @@
 //! The files and messages that a release has written, and their comparison with the output of this
 //! build. `tests/fixtures/README.md` describes them.
 
-#![expect(clippy::unwrap_used, clippy::panic, reason = "a panic fails the calling test")]
-
 use std::fs;
 use std::mem::discriminant;
 use std::path::{Path, PathBuf};

@@ -1,7 +1,5 @@
 //! A fake NameNode that records its calls, and that fails or hangs on demand.
 
-#![expect(clippy::unwrap_used, reason = "a panic fails the test that uses the NameNode")]
-
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, OnceLock};
 

@@ -1,7 +1,5 @@
 //! A Hadoop RPC server whose replies come from a closure.
 
-#![expect(clippy::unwrap_used, reason = "a panic fails the test that uses the server")]
-
 use std::net::SocketAddr;
 use std::sync::Arc;
 

@@ -226,7 +226,7 @@ impl HealthMonitor {
             Ok(()) => true,
             Err(fault) => fault.kind == FaultKind::HealthCheckFailed,
         };
-        self.status = Some(status).filter(|_| answered);
+        self.status = answered.then_some(status);
         health
     }
 

@@ -123,8 +123,8 @@ impl ClientTimeouts {
         let write_timeout =
             conf.duration_or(WRITE_TIMEOUT_KEY, TimeUnit::Milliseconds, DEFAULT_WRITE_TIMEOUT)?;
         Ok(Self {
-            rpc_timeout_ms: Some(rpc_timeout_ms?)
-                .filter(|_| !conf.is_default(IPC_CLIENT_RPC_TIMEOUT_MS)),
+            rpc_timeout_ms: (!conf.is_default(IPC_CLIENT_RPC_TIMEOUT_MS))
+                .then_some(rpc_timeout_ms?),
             sends_pings: conf.boolean_or(PING_KEY, true)?,
             ping_interval_ms: read(PING_INTERVAL_KEY, 60_000)?,
             connect_timeout_ms: read(IPC_CLIENT_CONNECT_TIMEOUT, 20_000)?,

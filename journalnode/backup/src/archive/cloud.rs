@@ -84,6 +84,8 @@ fn options_of(
     // The default request timeout of `object_store` is 30 s, which would abort every download of a
     // large fsimage.
     let defaults = [("timeout", "24h"), ("read_timeout", "60s")].into_iter();
+    // Some servers answer a bulk deletion with 404, which would read as "already deleted".
+    let defaults = defaults.chain([("disable_bulk_delete", "true")]);
     let defaults = defaults.chain(is_plain.then_some(("allow_http", "true")));
     let defaults = defaults.map(|(key, value)| (key.to_owned(), value.to_owned()));
     Ok(Some(defaults.chain(variables).collect()))
@@ -264,7 +266,7 @@ mod tests {
         let variables =
             variables.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned()));
         let options = options_of(scheme, variables.collect()).unwrap().unwrap();
-        options[2..].iter().map(|(key, value)| format!("{key}={value}")).collect()
+        options[3..].iter().map(|(key, value)| format!("{key}={value}")).collect()
     }
 
     #[test]

@@ -148,7 +148,11 @@ fn entities_that_expand_without_bound_are_refused() {
     let in_depth = (format!("<!ENTITY a 'aaaaaaaaaa'>{levels}"), "&h;".to_owned());
     let in_breadth = (format!("<!ENTITY a '{}'>", "a".repeat(100_000)), "&a;".repeat(1000));
     let in_circles = ("<!ENTITY a '&b;&b;'><!ENTITY b '&a;&a;'>".to_owned(), "&a;".repeat(100_000));
-    for (declared, body) in [in_depth, in_breadth, in_circles] {
+    let escaped = ["&#38;", "&#x026;"].map(|ampersand| {
+        let hundredfold = format!("{ampersand}a;").repeat(100);
+        (format!("{}<!ENTITY b '{hundredfold}'>", in_breadth.0), "&b;".repeat(10))
+    });
+    for (declared, body) in [in_depth, in_breadth, in_circles].into_iter().chain(escaped) {
         let error = parse_declared(&declared, &body).unwrap_err();
         assert!(matches!(error, ConfError::EntitiesRefused { .. }), "{error}");
     }
@@ -156,9 +160,13 @@ fn entities_that_expand_without_bound_are_refused() {
 
 #[test]
 fn deep_nesting_is_survived() {
-    let text = format!("{}{}", "<a>".repeat(200_000), "</a>".repeat(200_000));
-    let found = parse_properties(&text, Path::new("deep.xml"), &mut OneFile);
-    assert!(found.is_ok_and(|properties| properties.is_empty()));
+    let parse_nested = |depth: usize| {
+        let text = format!("{}{}", "<a>".repeat(depth), "</a>".repeat(depth));
+        parse_properties(&text, Path::new("deep.xml"), &mut OneFile)
+    };
+    assert!(parse_nested(65_000).is_ok_and(|properties| properties.is_empty()));
+    // The XML parser allows 65,535 levels.
+    assert!(parse_nested(200_000).is_err_and(|error| error.to_string().contains("deep.xml")));
 }
 
 proptest! {

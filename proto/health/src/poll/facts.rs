@@ -49,7 +49,7 @@ pub(super) async fn read(pages: &NameNodePages, address: &HostPort) -> NameNodeF
     let has_bind_host = settings.get(NAMENODE_RPC_BIND_HOST).is_some_and(|host| !host.is_empty());
     if let Ok(sockets) = resolve(&address.host, address.port).await {
         let kind = match sockets[0].ip().is_loopback() {
-            true => Some("a loopback address").filter(|_| !has_bind_host),
+            true => (!has_bind_host).then_some("a loopback address"),
             false => Some("a network address"),
         };
         facts.values.extend(kind.map(|kind| (Fact::Listener, kind.into())));

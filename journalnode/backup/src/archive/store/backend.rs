@@ -71,8 +71,6 @@ fn open_bucket(target: &str, sends_checksums: bool) -> Result<(Arc<dyn ObjectSto
     }
     let mut builder =
         AmazonS3Builder::new().with_url(url).with_client_options(with_ca_bundle(&options)?);
-    // Some servers answer a bulk deletion with 404, which would read as "already deleted".
-    builder = builder.with_disable_bulk_delete(true);
     if sends_checksums {
         builder = builder.with_checksum_algorithm(Checksum::SHA256);
     }

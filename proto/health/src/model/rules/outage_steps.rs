@@ -98,7 +98,7 @@ pub(super) fn after_failed_fencing(
     let is_unusable = |node: &NameNodeInfo| super::host::fault(situation, node).is_some();
     let needs_old =
         situation.ns.is_every_standby_unhealthy() || candidates(situation).all(is_unusable);
-    steps.extend(repairs(situation, Some(old).filter(|_| !needs_old)));
+    steps.extend(repairs(situation, (!needs_old).then_some(old)));
     steps
 }
 

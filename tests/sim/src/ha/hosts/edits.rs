@@ -29,13 +29,13 @@ impl Edit {
 
     /// Decodes an edit log that starts at `first`, up to its end or its first damaged edit.
     pub(super) fn decode_all(first: TxId, log: &[u8]) -> Vec<Self> {
-        let decode = |(bytes, txid): (&[u8], i64)| {
+        let decode = |(bytes, txid): (&[u8; EDIT_BYTES], i64)| {
             let body = bytes[..EDIT_BYTES - CHECKSUM_BYTES].last_chunk()?;
             let edit = Self { txid: TxId(txid), epoch: Epoch(i64::from_be_bytes(*body)) };
-            (edit.encode() == bytes).then_some(edit)
+            (edit.encode() == bytes[..]).then_some(edit)
         };
         let ops = log.get(HEADER_BYTES..).unwrap_or_default();
-        ops.chunks_exact(EDIT_BYTES).zip(first.0..).map_while(decode).collect()
+        ops.as_chunks().0.iter().zip(first.0..).map_while(decode).collect()
     }
 }
 

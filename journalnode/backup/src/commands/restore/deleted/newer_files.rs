@@ -158,7 +158,8 @@ pub(super) fn print_commands(
         say(format_args!("  {command} --apply --newer replace --all"));
     } else if let Some((first, last)) = groups.first().zip(groups.last()) {
         if groups.len() > MAX_PRINTED_RANGES {
-            groups = vec![*first.start()..=*last.end()];
+            let whole = *first.start()..=*last.end();
+            groups = vec![whole];
         }
         say(
             "If they are wrong, or contain the old rows, move them aside. Leave out the good groups:",

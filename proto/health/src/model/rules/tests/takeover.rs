@@ -290,7 +290,8 @@ fn a_namenode_that_cannot_start_is_not_simply_started() {
     let verdict = |image_txid| {
         let ns = judged(|ns| {
             for node in &mut ns.journal.nodes {
-                let finalized = Some(vec![51..=60]);
+                let segment = 51..=60;
+                let finalized = Some(vec![segment]);
                 node.details = Some(JournalNodeDetails { finalized, ..Default::default() });
             }
             progress(ns, 0).txns_since_checkpoint = Some(0);

@@ -93,7 +93,8 @@ fn generate(random: &mut ChaCha8Rng) -> Case {
 async fn move_aside(case: &mut Case, last_ms: u64) -> usize {
     let plan = plan_for(&case.hdfs, case.paths, &case.selection).await;
     assert!(!plan.placement.has_work());
-    let replaced = plan.placement.newer.select(&[0..=last_ms]);
+    let period = 0..=last_ms;
+    let replaced = plan.placement.newer.select(&[period]);
     case.hdfs.recover(&plan, |path| replaced.contains(path)).await;
     replaced.len()
 }
