@@ -22,7 +22,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --init
     steps:
       - uses: actions/checkout@v4
@@ -30,6 +30,8 @@ jobs:
         run: git config --global --add safe.directory '*'
       - run: rustup component add clippy rustfmt
       - run: cargo fmt --all --check
+      - uses: mamba-org/setup-micromamba@v2
+      - run: scripts/toolchains >>"$GITHUB_PATH"
       - run: scripts/prepare quickstart && scripts/rocksdb
       - run: . scripts/env && cargo clippy --locked --workspace --all-targets --all-features -- -D warnings
         shell: bash
@@ -43,8 +45,10 @@ jobs:
     timeout-minutes: 60
     # The tests need Debian 12 and root. They create network namespaces and loop devices.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init --volume /dev:/dev
+    env:
+      HDFS_HA_QUORUM_CACHE: /opt/hdfs-ha-quorum
     steps:
       - uses: actions/checkout@v4
         with:
@@ -60,11 +64,10 @@ jobs:
           path: |
             /opt/hdfs-ha-quorum
             /usr/local/cargo/registry
-          key: tools-${{ hashFiles('Cargo.lock', 'scripts/lib/*', 'tests/java/*.xml') }}
+          key: tools-${{ hashFiles('Cargo.lock', 'scripts/lib/*', 'scripts/toolchains', 'tests/java/*.xml') }}
           restore-keys: tools-
+      - run: scripts/toolchains >>"$GITHUB_PATH"
       - run: CARGO_TARGET_DIR="$PWD/target" .ci/run
-        env:
-          HDFS_HA_QUORUM_CACHE: /opt/hdfs-ha-quorum
       - name: Pack the logs of failed scenarios, which include sparse disk images
         if: failure()
         run: mkdir -p target/failures && tar --sparse -czf failures.tar.gz target/failures
@@ -74,17 +77,6 @@ jobs:
           name: failures
           path: failures.tar.gz
           retention-days: 14
-
-  minimum-rust:
-    if: github.event_name != 'schedule'
-    runs-on: ubuntu-24.04
-    timeout-minutes: 30
-    container: rust:1.94-bookworm
-    steps:
-      - uses: actions/checkout@v4
-      - run: scripts/prepare quickstart && scripts/rocksdb
-      - run: . scripts/env && cargo check --locked --workspace --all-targets
-        shell: bash
 
   advisories:
     runs-on: ubuntu-24.04

@@ -17,7 +17,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     # The images contain libraries and tools of the system that builds them, which must be Debian 12.
-    container: rust:1.95-bookworm
+    container: rust:1.100-bookworm
     steps:
       - uses: actions/checkout@v4
         with:
@@ -25,6 +25,8 @@ jobs:
           fetch-depth: 0
       - name: Trust the checkout, which belongs to another user
         run: git config --global --add safe.directory '*'
+      - uses: mamba-org/setup-micromamba@v2
+      - run: scripts/toolchains >>"$GITHUB_PATH"
       - run: rustup target add aarch64-unknown-linux-gnu
       - run: scripts/release "$GITHUB_REF_NAME"
       - uses: actions/upload-artifact@v4

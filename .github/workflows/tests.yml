@@ -35,7 +35,7 @@ jobs:
     timeout-minutes: 360
     # The tests need Debian 12 and root. They create namespaces, cgroups and loop devices.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init --volume /dev:/dev --volume /lib/modules:/lib/modules:ro
     steps:
       - uses: actions/checkout@v4
@@ -46,6 +46,7 @@ jobs:
       - name: Trust the checkout, which belongs to another user
         run: git config --global --add safe.directory '*'
       - run: rustup component add clippy rustfmt && rustup target add aarch64-unknown-linux-gnu
+      - run: scripts/toolchains >>"$GITHUB_PATH"
       - run: scripts/prepare && scripts/rocksdb
       - name: Load the kernel module that Kubernetes needs
         if: matrix.part == 'deployment'

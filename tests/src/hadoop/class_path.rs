@@ -167,7 +167,7 @@ fn compile(sources: &[&str], options: &[&str], folder: &Path, jars: &Path) -> Re
     // Before Java 18, the default is the locale's encoding, which is often ASCII in a container.
     javac.args(["-encoding", "UTF-8", "-nowarn", "-proc:none", "-d"]).arg(&classes).args(options);
     javac.arg("-cp").arg(jars.join("*")).args(&files);
-    run(javac, "javac", "openjdk-17-jdk-headless")?;
+    run(javac, "javac")?;
     File::create(classes.join(COMPLETE))?;
     Ok(classes)
 }
@@ -179,7 +179,7 @@ fn packed(classes: &Path) -> Result<PathBuf> {
         let unfinished = classes.with_extension("jar.new");
         let mut packing = Command::new("jar");
         packing.arg("cf").arg(&unfinished).arg("-C").arg(classes).arg(".");
-        run(packing, "jar", "openjdk-17-jdk-headless")?;
+        run(packing, "jar")?;
         fs::rename(unfinished, &jar)?;
     }
     Ok(jar)

@@ -157,7 +157,7 @@ pub(super) fn class_archive(drivers: &Path, entries: &str) -> Result<Option<Path
     java.args(Jvm::Quick.options());
     java.arg(format!("-XX:ArchiveClassesAtExit={}", unfinished.display()));
     java.args(["-cp", entries, "EveryDaemon"]).arg(&folder);
-    run(java, "java", "openjdk-17-jdk-headless")?;
+    run(java, "java")?;
     fs::remove_dir_all(&folder).with_context(|| format!("remove {}", folder.display()))?;
     match fs::rename(&unfinished, &archive) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),

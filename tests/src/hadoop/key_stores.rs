@@ -16,7 +16,6 @@ const PROVIDED: [&str; 3] = [
     "ssl.server.keystore.keypassword",
     "ssl.client.truststore.password",
 ];
-const JDK: &str = "openjdk-17-jdk-headless";
 const CREDENTIALS: &str = "org.apache.hadoop.security.alias.CredentialShell";
 /// With Java's default iteration counts, an unoptimized daemon needs seconds of CPU time to open the
 /// stores, and its first request can time out. The unit tests cover stores with the default counts.
@@ -92,7 +91,7 @@ impl KeyStores {
             let mut command = java(&Launcher::here(), &self.dir, CREDENTIALS)?;
             command.args(["create", alias, "-value", PASSWORD, "-provider", &self.provider()]);
             command.env("JAVA_TOOL_OPTIONS", FEW_ITERATIONS);
-            run(command, "hadoop credential", JDK)?;
+            run(command, "hadoop credential")?;
         }
         Ok(())
     }
@@ -159,6 +158,6 @@ impl KeyTool {
     }
 
     fn run(self) -> Result<()> {
-        run(self.0, "keytool", JDK)
+        run(self.0, "keytool")
     }
 }

@@ -65,7 +65,7 @@ impl Jars {
             maven.args(["--batch-mode", "--quiet", "dependency:copy-dependencies", "--file"]);
             maven.arg(&pom).arg(format!("-D{name}.version={version}"));
             maven.arg(format!("-DincludeScope={scope}")).arg(format!("-DoutputDirectory={into}"));
-            run(maven, "mvn", "maven")?;
+            run(maven, "mvn")?;
             File::create(marker)?;
         }
         Ok(jars)
@@ -93,11 +93,11 @@ pub(super) fn java_dir() -> PathBuf {
 }
 
 /// Runs a command, and fails with its output unless it exits with 0.
-pub(super) fn run(mut command: Command, program: &str, package: &str) -> Result<()> {
+pub(super) fn run(mut command: Command, program: &str) -> Result<()> {
     let output = match command.output() {
         Ok(output) => output,
         Err(error) if error.kind() == ErrorKind::NotFound => {
-            bail!("{program} is not installed: apt-get install {package}")
+            bail!("{program} is not installed; run scripts/prepare")
         }
         Err(error) => return Err(error).with_context(|| format!("run {program}")),
     };

@@ -11,7 +11,7 @@ pub(crate) fn compile_c(source: &str, options: &[&str], output: &Path) -> Result
     let file = output.with_extension("c");
     fs::write(&file, source)?;
     let status = Command::new("cc").args(options).arg("-o").arg(output).arg(file).status();
-    let status = status.context("run cc: apt-get install gcc libc6-dev")?;
+    let status = status.context("cannot run cc; run scripts/prepare")?;
     ensure!(status.success(), "cc: {status}");
     Ok(())
 }
