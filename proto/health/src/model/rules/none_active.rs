@@ -50,14 +50,6 @@ pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
         return self_fenced(situation, node, suspension);
     }
     let by = brief(&situation.cluster.by);
-    let lacks_ticket =
-        |node: &&NameNodeInfo| error_kind(&node.role) == Some(PollErrorKind::LateTicket);
-    if !silent.is_empty() && silent.iter().all(lacks_ticket) {
-        let why = format!("{by} has not obtained a Kerberos ticket for the NameNodes in time.");
-        let mut opinion = unconfirmed(situation, String::new(), why);
-        opinion.steps.insert(0, steps::check_kdc(situation));
-        return Opinion { headline: "The active NameNode is unknown.".to_owned(), ..opinion };
-    }
     if let Some(node) = nodes.iter().find(|node| node.is_presumed_active()) {
         let mut why = format!(
             "This NameNode was active at its last response, but is slow or unreachable from {by}."
@@ -66,6 +58,14 @@ pub(super) fn judge(situation: &Situation<'_>) -> Opinion {
             why.push_str(" Its web page shows that it is in safe mode, so writes fail.");
         }
         return maybe(situation, brief(&node.id), why + &outlook(situation, &node.id));
+    }
+    let lacks_ticket =
+        |node: &&NameNodeInfo| error_kind(&node.role) == Some(PollErrorKind::LateTicket);
+    if !silent.is_empty() && silent.iter().all(lacks_ticket) {
+        let why = format!("{by} has not obtained a Kerberos ticket for the NameNodes in time.");
+        let mut opinion = unconfirmed(situation, String::new(), why);
+        opinion.steps.insert(0, steps::check_kdc(situation));
+        return Opinion { headline: "The active NameNode is unknown.".to_owned(), ..opinion };
     }
     if let Some(holder) = situation.holder().filter(|id| silent.iter().any(|node| *node.id == **id))
     {

@@ -495,6 +495,9 @@ fn namenode(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Step> {
     if let Some(Condition::Suspended(suspension)) = &node.condition {
         return Some(end_suspension(node, suspension));
     }
+    if error_kind(&node.role) == Some(PollErrorKind::LateTicket) {
+        return Some(check_kdc(situation));
+    }
     if node.role.as_ref().is_err_and(|error| error.is_fault()) {
         return hidden(situation, node).or_else(|| Some(start_namenode(situation, node)));
     }

@@ -181,6 +181,10 @@ pub(super) fn waits_for_self_fencing(active: &NameNodeInfo, other: &NameNodeInfo
 pub(super) fn readiness(situation: &Situation<'_>, node: &NameNodeInfo) -> Option<Obstacle> {
     let id = brief(&node.id);
     match &node.role {
+        Err(error) if error.kind == PollErrorKind::LateTicket => {
+            let by = brief(&situation.cluster.by);
+            return Some(Obstacle::missing(format!("{by} has no Kerberos ticket for {id}")));
+        }
         _ if node.is_hidden() || node.late_role.is_some() => {
             let by = brief(&situation.cluster.by);
             return Some(Obstacle::missing(format!("{id} is not responding to {by}")));

@@ -1,7 +1,7 @@
 //! Tests that missing information becomes neither an outage nor a claim.
 
 use super::{commands, failed, judged};
-use crate::model::PollErrorKind::{Busy, Refused, Silent};
+use crate::model::PollErrorKind::{Busy, LateTicket, Refused, Silent};
 use crate::model::{
     Condition, Fact, LateRole, Level, NameNodeState, SafeMode, ServiceCheck, Suspension,
 };
@@ -45,6 +45,23 @@ fn the_safe_mode_of_a_slow_namenode_is_reported() {
         ns.namenodes[0].safe_mode = Ok(Some(SafeMode::from_explanation("")));
     });
     assert!(ns.verdict.sentence.contains("is in safe mode"), "{}", ns.verdict);
+}
+
+#[test]
+fn a_late_ticket_is_not_blamed_on_the_standby() {
+    let verdict = judged(|ns| ns.namenodes[1].role = failed(LateTicket)).verdict;
+    let text = format!("{verdict:?}");
+    assert!(text.contains("Check the KDC") && !text.contains("not respond"), "{text}");
+    assert_eq!(verdict.margins.namenodes.spare, None, "{text}");
+}
+
+#[test]
+fn a_late_ticket_does_not_hide_the_presumed_active_namenode() {
+    let ns = judged(|ns| {
+        ns.namenodes[0].role = failed(LateTicket);
+        ns.namenodes[0].late_role = Some(LateRole::Active);
+    });
+    assert!(ns.verdict.headline.contains("may be active"), "{}", ns.verdict);
 }
 
 #[test]
