@@ -24,6 +24,8 @@ fn spark_reads_the_lost_rows_and_all_later_work() {
         let line = r#"cd "$WORK"; exec timeout 3600 "$PYTHON" -Bu "$SCRIPT" 2>spark.log"#;
         let mut command = site.command("client", line)?;
         command.env("WORK", root).env("PYTHON", python).env("SCRIPT", SCRIPT);
+        let java = installed_tool("spark-java")?;
+        command.env("JAVA_HOME", java.with_file_name("..").join("lib/jvm"));
         command.env("JARS", table_formats_class_path()?);
         let mut spark = command.stdout(Stdio::piped()).spawn()?;
         for line in BufReader::new(spark.stdout.take().context("no output")?).lines() {
