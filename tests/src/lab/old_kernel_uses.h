@@ -131,6 +131,8 @@ static const char *const CHECKED_FILES[] = {
     /* Tests configure this path as a directory that cannot be created. */
     "/proc/index",
     "/proc/sys/kernel/@(hostname|osrelease|random/uuid)",
+    /* The malloc of glibc 2.17 reads this file before it shrinks a heap. */
+    "/proc/sys/vm/overcommit_memory",
     "/sys/devices/system/cpu/online",
     /* The standard library looks for a CPU quota in either version of cgroups, and needs none. */
     "/sys/fs/cgroup/@(cpu|cpu,cpuacct)*",
