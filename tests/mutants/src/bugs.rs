@@ -158,10 +158,12 @@ fn count_escapes(
         let name = [vec![bug.name.clone()], test.together_with.clone()].concat().join("+");
         let verdict = if unsound.contains(&test.name) {
             "FAILS WITHOUT THE BUG"
-        } else if run(test, &name)?.contains(FAILED) {
-            "caught"
         } else {
-            "ESCAPED"
+            match run(test, &name)? {
+                output if output.contains(FAILED) => "caught",
+                output if output.contains(PASSED) => "ESCAPED",
+                _ => "TIMED OUT OR CRASHED",
+            }
         };
         println!("{name:44} {verdict:8} {}", test.name);
         Ok(usize::from(verdict != "caught"))
