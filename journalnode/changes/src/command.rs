@@ -10,7 +10,7 @@ use hadoop_health::configured::ConfiguredJournal;
 use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::time::{now_ms, utc};
 use itertools::Itertools;
-use journalnode_backup::input::time::parse_time;
+use journalnode_backup::input::time::parse_bound;
 use journalnode_backup::reader::{self, Events, Range, Source};
 use journalnode_client::command::{failed, load_conf, parse_generic};
 use journalnode_client::quorums::{chosen, quorums};
@@ -47,7 +47,8 @@ pub struct ChangesArgs {
     /// Accepts the glob patterns of `hdfs dfs`.
     #[arg(value_name = "PATH")]
     paths: Vec<String>,
-    /// Begin at this time, such as '2026-12-24 09:11 +0800', '09:00 UTC' or '1 hour ago'.
+    /// Begin at this time, such as '2026-12-24 09:11 +0800', '09:00 UTC' or '1 hour ago'. A date,
+    /// 'today' or 'yesterday' means midnight.
     #[arg(long, value_name = "TIME")]
     since: Option<String>,
     /// End at this time. A time without a date means its first occurrence after --since.
@@ -140,7 +141,7 @@ impl ChangesArgs {
     fn range(&self) -> Result<Range> {
         let now_ms = now_ms();
         let parse = |option, text: &Option<String>, after_ms| {
-            text.as_ref().map(|text| parse_time(option, text, now_ms, after_ms)).transpose()
+            text.as_ref().map(|text| parse_bound(option, text, now_ms, after_ms)).transpose()
         };
         let since_ms = parse("--since", &self.since, None)?;
         let until_ms = parse("--until", &self.until, since_ms)?;

@@ -18,6 +18,7 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use crate::archive::{Archiver, ArchiverOptions, Cluster, Restorer, SnapshotPolicy, Store};
 use crate::commands::progress::with_progress;
+use crate::input::duration::parse_duration;
 use crate::service::ArchiveService;
 
 /// Back up the namespace continuously, for point-in-time restore.
@@ -64,10 +65,10 @@ pub struct ArchiveArgs {
     #[arg(long, value_name = "PATH", conflicts_with = "verify", value_parser = parse_hdfs_path)]
     snapshot: Vec<String>,
     /// The interval between snapshots.
-    #[arg(long, value_name = "TIME", default_value = "15m", requires = "snapshot", value_parser = humantime::parse_duration)]
+    #[arg(long, value_name = "TIME", default_value = "15m", requires = "snapshot", value_parser = parse_duration)]
     snapshot_interval: Duration,
     /// How long to keep each snapshot. Deleted files use disk space until their snapshots expire.
-    #[arg(long, value_name = "TIME", default_value = "24h", requires = "snapshot", value_parser = humantime::parse_duration)]
+    #[arg(long, value_name = "TIME", default_value = "24h", requires = "snapshot", value_parser = parse_duration)]
     snapshot_keep: Duration,
     /// Write the time of the last complete backup to this file, for the textfile collector of the
     /// Prometheus node_exporter.

@@ -1,4 +1,5 @@
 //! Parses what operators type, for `restore` and `changes`.
 
+pub(crate) mod duration;
 pub mod glob;
 pub mod time;

@@ -1,9 +1,12 @@
 //! Parses times in the formats that operators commonly paste.
 
 use anyhow::{Context, Result, bail};
-use chrono::{DateTime, Local, Offset, TimeZone};
 use hadoop_process::tools::time::{parse_utc, utc};
+use jiff::Timestamp;
+use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
 use regex::Regex;
+
+use super::duration::parse_duration;
 
 const DAY_MS: u64 = 86_400_000;
 
@@ -19,37 +22,59 @@ struct GivenTime {
     is_zone_assumed: bool,
 }
 
-/// Parses the value of `option`. A time without a date means its first occurrence after `after_ms`,
-/// or else its most recent occurrence.
-///
-/// A time without a zone is refused unless it means the same moment in UTC, which the tools print,
-/// and in the local zone, which Hadoop's logs use.
-pub fn parse_time(option: &str, text: &str, now_ms: u64, after_ms: Option<u64>) -> Result<u64> {
-    let text = text.trim();
+/// Parses a restore point. A time without a date means its most recent occurrence. A day alone is
+/// refused, because a restore to midnight would discard the whole day.
+pub fn parse_time(option: &str, text: &str, now_ms: u64) -> Result<u64> {
+    require_zone(option, text.trim(), &|text| read(text, now_ms, now_ms))
+}
+
+/// Parses the start or the end of a search. A day alone means its midnight. A time without a date
+/// means its first occurrence after `after_ms`, or else its most recent occurrence.
+pub fn parse_bound(option: &str, text: &str, now_ms: u64, after_ms: Option<u64>) -> Result<u64> {
     let latest_ms = after_ms.map_or(now_ms, |after_ms| after_ms + DAY_MS);
-    let time = read(text, now_ms, latest_ms).with_context(|| {
+    let reader = |text: &str| read(text, now_ms, latest_ms).or_else(|| midnight(text, now_ms));
+    require_zone(option, text.trim(), &reader)
+}
+
+/// Reads the value of `option`. A time without a zone is refused unless it means the same moment
+/// in UTC, which the tools print, and in the local zone, which Hadoop's logs use.
+fn require_zone(
+    option: &str,
+    text: &str,
+    reader: &dyn Fn(&str) -> Option<GivenTime>,
+) -> Result<u64> {
+    let time = reader(text).with_context(|| {
         format!(
             "{option} {text:?} is not a valid time. Use a format such as '2026-12-24 09:11:05 \
              UTC', '2026-12-24 09:11:05,123 +0800' or '10 minutes ago'"
         )
     })?;
-    let clock = DateTime::from_timestamp_millis(time.at_ms.try_into()?).unwrap_or_default();
-    // A clock time occurs twice or never when daylight saving time ends or begins.
-    let offsets = Local.offset_from_local_datetime(&clock.naive_utc()).map(|it| it.fix());
-    let offsets = [offsets.earliest(), offsets.latest()].map(|offset| {
-        offset.unwrap_or_else(|| Local.offset_from_utc_datetime(&clock.naive_utc()).fix())
-    });
-    let offset = offsets.into_iter().find(|offset| offset.local_minus_utc() != 0);
+    let offset = local_offset(&TimeZone::system(), time.at_ms);
     if let Some(offset) = offset.filter(|_| time.is_zone_assumed) {
+        let offset = Timestamp::UNIX_EPOCH.to_zoned_datetime(offset.to_time_zone()).strftime("%:z");
         let zoned = format!("{text} {offset}");
         bail!(
             "{option} has no time zone, and this host does not use UTC. For this host's time, \
              which is {}, use {option} '{zoned}'. For {}, use {option} '{text} UTC'",
-            utc(parse_time(option, &zoned, now_ms, after_ms)?),
+            utc(require_zone(option, &zoned, reader)?),
             utc(time.at_ms)
         );
     }
     Ok(time.at_ms)
+}
+
+/// Returns the offset that `zone` has when its clocks show `clock_ms`, unless that offset is zero.
+fn local_offset(zone: &TimeZone, clock_ms: u64) -> Option<Offset> {
+    let at = clock_ms.try_into().ok().and_then(|at_ms| Timestamp::from_millisecond(at_ms).ok());
+    let clock = Offset::UTC.to_datetime(at.unwrap_or(Timestamp::MAX));
+    // A clock time occurs twice or never when daylight saving time ends or begins.
+    let offsets = match zone.to_ambiguous_timestamp(clock).offset() {
+        AmbiguousOffset::Unambiguous { offset } => [offset; 2],
+        AmbiguousOffset::Gap { before, after } | AmbiguousOffset::Fold { before, after } => {
+            [before, after]
+        }
+    };
+    offsets.into_iter().find(|offset| *offset != Offset::UTC)
 }
 
 fn read(text: &str, now_ms: u64, latest_ms: u64) -> Option<GivenTime> {
@@ -57,9 +82,20 @@ fn read(text: &str, now_ms: u64, latest_ms: u64) -> Option<GivenTime> {
 }
 
 fn relative(text: &str, now_ms: u64) -> Option<GivenTime> {
-    let span = humantime::parse_duration(text.to_lowercase().strip_suffix("ago")?.trim()).ok()?;
+    let span = parse_duration(text.to_lowercase().strip_suffix("ago")?.trim()).ok()?;
     let at_ms = now_ms.checked_sub(span.as_millis().try_into().ok()?)?;
     Some(GivenTime { at_ms, is_zone_assumed: false })
+}
+
+/// Reads a date, `today` or `yesterday`, with an optional zone, as the start of that day.
+fn midnight(text: &str, now_ms: u64) -> Option<GivenTime> {
+    let parts = Regex::new(r"(?i-u)^(today|yesterday|\d+-\d+-\d+)\s*([a-z]*[+-][\d:]+|[a-z]*)$");
+    let (_, [day, zone]) = parts.ok()?.captures(text)?.extract();
+    match day.to_lowercase().as_str() {
+        "today" => absolute(&format!("00:00 {zone}"), now_ms),
+        "yesterday" => absolute(&format!("00:00 {zone}"), now_ms.checked_sub(DAY_MS)?),
+        date => absolute(&format!("{date} 00:00 {zone}"), now_ms),
+    }
 }
 
 /// A time without a date means its last occurrence up to `latest_ms`.
@@ -106,10 +142,41 @@ mod tests {
             assert_eq!(read(text.trim(), now_ms, now_ms).unwrap(), expected, "{text}");
         }
         assert_eq!(read("10:11:05", now_ms, now_ms).unwrap().at_ms, at_ms - 23 * 3_600_000);
-        let until = |text| parse_time("--until", text, now_ms, Some(at_ms)).unwrap() - at_ms;
+        let until = |text| parse_bound("--until", text, now_ms, Some(at_ms)).unwrap() - at_ms;
         assert_eq!(["10:11:05Z", "08:11:05Z"].map(until), [3_600_000, 23 * 3_600_000]);
         for text in ["", "ago", "yesterday", "2026-12-24", "2026-12-24 09:11 PST", "99 years ago"] {
             assert!(read(text, now_ms, now_ms).is_none(), "{text}");
         }
+    }
+
+    #[test]
+    fn a_day_alone_is_midnight_in_its_zone() {
+        let now_ms = parse_utc("2026-10-25 20:00").unwrap();
+        for (text, expected, is_zone_assumed) in [
+            ("2026-10-24", "2026-10-24 00:00", true),
+            ("2026-10-24 -05:00", "2026-10-24 05:00", false),
+            ("2026-10-24Z", "2026-10-24 00:00", false),
+            ("Today", "2026-10-25 00:00", true),
+            ("yesterday UTC", "2026-10-24 00:00", false),
+            // In this zone, it is already October 26.
+            ("today +0800", "2026-10-25 16:00", false),
+            ("yesterday GMT+8", "2026-10-24 16:00", false),
+        ] {
+            let expected = GivenTime { at_ms: parse_utc(expected).unwrap(), is_zone_assumed };
+            assert_eq!(midnight(text, now_ms), Some(expected), "{text}");
+        }
+        for text in ["today PST", "today 09:00", "tomorrow", "2026-02-30", "2026-10"] {
+            assert_eq!(midnight(text, now_ms), None, "{text}");
+        }
+        assert!(parse_bound("--since", "today UTC", now_ms, None).is_ok());
+        assert!(parse_time("--to-time", "today UTC", now_ms).is_err());
+    }
+
+    #[test]
+    fn a_repeated_or_skipped_clock_time_needs_a_zone() {
+        let london = TimeZone::posix("GMT0BST,M3.5.0/1,M10.5.0").unwrap();
+        let needs_zone = |clock| local_offset(&london, parse_utc(clock).unwrap()).is_some();
+        assert!(["2026-03-29 01:30", "2026-10-25 01:30"].into_iter().all(needs_zone));
+        assert!(!["2026-03-29 00:30", "2026-10-25 02:30"].into_iter().any(needs_zone));
     }
 }

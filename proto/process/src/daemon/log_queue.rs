@@ -11,7 +11,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 use std::{mem, panic, thread};
 
-use chrono::Utc;
+use jiff::Timestamp;
 use parking_lot::{Condvar, Mutex, MutexGuard};
 use rustix::event::{PollFd, PollFlags, poll};
 use rustix::io::Errno;
@@ -94,7 +94,7 @@ fn log_panic(format: LogFormat, panic: &panic::PanicHookInfo<'_>) {
 
 /// Formats a line as `tracing` does. Log levels do not suppress such a line.
 fn format_line(format: LogFormat, level: &str, message: &str) -> String {
-    let time = Utc::now().format("%FT%T%.6fZ").to_string();
+    let time = format!("{:.6}", Timestamp::now());
     let target = module_path!();
     match format {
         LogFormat::Text => format!("{time} {level:>5} {target}: {message}\n"),

@@ -3,11 +3,12 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use chrono::{DateTime, Utc};
 use itertools::iproduct;
+use jiff::civil::{DateTime, datetime};
+use jiff::fmt::strtime;
 
-/// The last millisecond of the year 9999, as Unix time.
-const LAST_MS: u64 = 253_402_300_799_999;
+/// Times are counted from this date, because a `jiff::Timestamp` excludes the last day of 9999.
+const EPOCH: DateTime = datetime(1970, 1, 1, 0, 0, 0, 0);
 
 /// Returns the current time of the local clock, in milliseconds since 1970.
 pub fn now_ms() -> u64 {
@@ -17,30 +18,29 @@ pub fn now_ms() -> u64 {
 
 /// Formats milliseconds since 1970 as `2026-11-25 04:16:07Z`.
 pub fn utc(at_ms: u64) -> String {
-    calendar(at_ms).format("%F %TZ").to_string()
+    calendar(at_ms).strftime("%F %TZ").to_string()
 }
 
 /// Formats milliseconds since 1970 as `2026-11-23 01:32:26.541Z`.
 pub fn utc_with_ms(at_ms: u64) -> String {
-    calendar(at_ms).format("%F %T%.3fZ").to_string()
+    calendar(at_ms).strftime("%F %T%.3fZ").to_string()
 }
 
 /// Reads `2026-12-24 09:11` or `2026-12-24T09:11:30Z`, in UTC or with an offset such as `+02:00`,
 /// as milliseconds since 1970.
 pub fn parse_utc(text: &str) -> Option<u64> {
-    let text = text.trim().replacen('T', " ", 1);
-    let zoned = [text.clone(), format!("{text}Z")];
-    let formats = ["%F %T %#z", "%F %R %#z"];
-    let at = iproduct!(&zoned, formats)
-        .find_map(|(text, format)| DateTime::parse_from_str(text, format).ok())?;
-    at.timestamp_millis().try_into().ok()
+    let text = text.trim().replacen('T', " ", 1).replace('Z', "+00:00");
+    let time = iproduct!(["%F %T", "%F %R"], ["", " %:z"])
+        .find_map(|(clock, zone)| strtime::parse(format!("{clock}{zone}"), &text).ok())?;
+    let offset_ms = time.offset().map_or(0, |offset| i128::from(offset.seconds()) * 1000);
+    (time.to_datetime().ok()?.duration_since(EPOCH).as_millis() - offset_ms).try_into().ok()
 }
 
 /// `java.util.Date.toString()` in UTC: `Mon Nov 23 01:32:26 UTC 2026`. A time before 1970 counts
 /// as 1970.
 pub fn java_date(time: SystemTime) -> String {
     let seconds = time.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
-    calendar(seconds.saturating_mul(1000)).format("%a %b %d %T UTC %Y").to_string()
+    calendar(seconds.saturating_mul(1000)).strftime("%a %b %d %T UTC %Y").to_string()
 }
 
 /// Formats the time since `then_ms` in its two largest units.
@@ -65,13 +65,13 @@ pub fn remaining(done: u64, of: u64, elapsed: Duration) -> Option<Duration> {
     Duration::try_from_secs_f64(elapsed.as_secs_f64() * rest).ok()
 }
 
-fn calendar(at_ms: u64) -> DateTime<Utc> {
-    DateTime::UNIX_EPOCH + Duration::from_millis(at_ms.min(LAST_MS))
+fn calendar(at_ms: u64) -> DateTime {
+    EPOCH.saturating_add(Duration::from_millis(at_ms))
 }
 
 /// Formats milliseconds since 1970 for use in a name, as `20261224T091500Z`.
 pub fn compact_utc(at_ms: u64) -> String {
-    calendar(at_ms).format("%Y%m%dT%H%M%SZ").to_string()
+    calendar(at_ms).strftime("%Y%m%dT%H%M%SZ").to_string()
 }
 
 #[cfg(test)]
@@ -86,9 +86,13 @@ mod tests {
             " 2025-12-24T09:11:00Z ",
             "2025-12-24 11:11+02:00",
             "2025-12-24 04:11:00-05:00",
+            "2025-12-24 9:11:0",
         ] {
             assert_eq!(parse_utc(text), at, "{text}");
         }
+        assert_eq!(parse_utc("2026-1-2 3:4"), parse_utc("2026-01-02 03:04"));
+        assert_eq!(parse_utc("9999-12-31 23:59:59"), Some(253_402_300_799_000));
+        assert!(parse_utc("2016-12-31 23:59:60").is_some());
         for text in [
             "",
             "2025-12-24",

@@ -106,7 +106,7 @@ impl RestorePoint {
 
     fn request(&self) -> Result<RestoreRequest> {
         let target = match (&self.to_time, self.to_txid) {
-            (Some(text), _) => Target::Time(parse_time("--to-time", text, now_ms(), None)?),
+            (Some(text), _) => Target::Time(parse_time("--to-time", text, now_ms())?),
             (None, Some(txid)) => Target::Transaction(TxId(txid)),
             (None, None) => Target::Newest,
         };
