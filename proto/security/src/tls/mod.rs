@@ -14,17 +14,6 @@
 //!   every OpenSSL security advisory would require a new release of the daemons.
 //! - Use `aws-lc-rs`. The library cannot sign with RSA keys shorter than 2048 bits, and it would be
 //!   an additional C library to build for glibc 2.17.
-//!
-//! # The timing leak in `rsa`
-//!
-//! The advisory RUSTSEC-2023-0071 (the Marvin attack) has no patched version, so `deny.toml`
-//! exempts it. The attack times private-key operations on values that the attacker chooses, which
-//! is what RSA decryption offers. The daemons never decrypt with RSA, because `rustls` has no RSA
-//! key exchange. They only sign handshakes, which include the daemon's own random values. In
-//! addition, `rsa` 0.10 uses constant-time arithmetic, and blinds every signature. The crate signs
-//! only with keys that `ring` rejects: those with fewer than 2048 or more than 4096 bits, and those
-//! that are restricted to RSASSA-PSS. An operator who wants to avoid the crate can use any other
-//! key.
 
 mod constraints;
 mod exchange;
