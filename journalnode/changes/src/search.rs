@@ -49,8 +49,8 @@ struct Totals {
     selected: u64,
     /// The selected operations that may have occurred before `--since`.
     possibly_early: u64,
-    /// The operations that a filter has excluded without knowing their fields.
-    undecoded: u64,
+    /// The operations that a filter has excluded without knowing their fields or paths.
+    uncompared: u64,
     has_deletion: bool,
 }
 
@@ -147,9 +147,7 @@ impl Search {
         for (txid, bytes) in edits.batch.ops() {
             change.replace(txid, bytes, &mut latest_ms);
             if !selection.selects(&change) {
-                if !change.operation.is_decoded && selection.may_miss(&change) {
-                    totals.undecoded += 1;
-                }
+                totals.uncompared += u64::from(selection.may_miss(&change));
                 continue;
             }
             totals.selected += 1;
@@ -239,10 +237,12 @@ impl Totals {
                 counted(self.possibly_early, "operation")
             ));
         }
-        if self.undecoded > 0 {
+        if self.uncompared > 0 {
             notes.push(format!(
-                "{} could not be compared with the filters, because the fields are unknown",
-                counted(self.undecoded, "operation")
+                "{} could not be compared with the filters, because the fields are unknown or a \
+                 path is given by inode ID. To list them, search with --op unknown, and for the \
+                 path /.reserved/.inodes",
+                counted(self.uncompared, "operation")
             ));
         }
         if self.has_deletion {

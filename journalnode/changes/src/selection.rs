@@ -39,12 +39,25 @@ impl Selection {
         self.opcodes[usize::from(change.opcode())]
             && (self.globs.is_empty() || self.has_path(change))
             && self.has_time(change.time)
-            && self.client.as_ref().is_none_or(|client| is_by(&change.operation, client))
+            && self.has_client(change)
     }
 
-    /// Whether an operation that is not selected might have been, if it could be decoded.
+    /// Whether an operation that is not selected might have been, if its fields could be decoded
+    /// and its paths did not name their files by inode ID.
+    #[inline]
     pub(crate) fn may_miss(&self, change: &Change<'_>) -> bool {
-        self.opcodes[usize::from(change.opcode())] && self.has_time(change.time)
+        let operation = &change.operation;
+        let is_by_inode = operation.path.is_some_and(Text::is_by_inode)
+            || operation.destination.is_some_and(Text::is_by_inode)
+            || operation.sources().any(Text::is_by_inode);
+        (!operation.is_decoded || is_by_inode && self.has_client(change))
+            && self.opcodes[usize::from(change.opcode())]
+            && self.has_time(change.time)
+    }
+
+    #[inline]
+    fn has_client(&self, change: &Change<'_>) -> bool {
+        self.client.as_ref().is_none_or(|client| is_by(&change.operation, client))
     }
 
     /// Whether a selected operation may have occurred before the time range.
@@ -70,7 +83,7 @@ impl Selection {
 
     #[inline]
     fn has_path(&self, change: &Change<'_>) -> bool {
-        let Operation { path: Some(path), destination, sources, snapshot, new_snapshot, .. } =
+        let Operation { path: Some(path), destination, snapshot, new_snapshot, .. } =
             change.operation
         else {
             return false;
@@ -82,7 +95,7 @@ impl Selection {
         let moves_tree = matches!(change.opcode(), DELETE | RENAME | RENAME_OLD);
         self.matches(path, moves_tree)
             || destination.is_some_and(|path| self.matches(path, true))
-            || sources.is_some_and(|paths| paths.iter().any(|path| self.matches(path, false)))
+            || change.operation.sources().any(|path| self.matches(path, false))
             || snapshot.is_some_and(has_snapshot)
             || new_snapshot.is_some_and(has_snapshot)
     }

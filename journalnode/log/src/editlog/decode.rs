@@ -428,8 +428,8 @@ pub struct Operation<'a> {
     pub path: Option<Text<'a>>,
     /// The destination of a rename.
     pub destination: Option<Text<'a>>,
-    /// The files that were concatenated into `path`.
-    pub sources: Option<Texts<'a>>,
+    /// The files that were concatenated into `path`, as they were logged.
+    pub logged_sources: Option<Texts<'a>>,
     /// The name of a snapshot of `path`.
     pub snapshot: Option<Text<'a>>,
     /// The new name of the snapshot.
@@ -452,6 +452,12 @@ impl<'a> Operation<'a> {
         operation.is_decoded = decode(op, &mut operation);
         operation
     }
+
+    /// Returns the files that were concatenated into `path`.
+    #[inline]
+    pub fn sources(&self) -> impl Iterator<Item = Text<'a>> {
+        self.logged_sources.into_iter().flat_map(Texts::iter).map(Text::without_raw_prefix)
+    }
 }
 
 impl<'a> Visitor<'a> for Operation<'a> {
@@ -459,9 +465,11 @@ impl<'a> Visitor<'a> for Operation<'a> {
     fn visit(&mut self, key: Key, value: Value<'a>) {
         match (key, value) {
             (Key::Time, Value::Number(at)) => self.at_ms = (at > 0).then_some(at.cast_unsigned()),
-            (Key::Path, Value::Text(text)) => self.path = Some(text),
-            (Key::Destination, Value::Text(text)) => self.destination = Some(text),
-            (Key::Sources, Value::Texts(texts)) => self.sources = Some(texts),
+            (Key::Path, Value::Text(text)) => self.path = Some(text.without_raw_prefix()),
+            (Key::Destination, Value::Text(text)) => {
+                self.destination = Some(text.without_raw_prefix())
+            }
+            (Key::Sources, Value::Texts(texts)) => self.logged_sources = Some(texts),
             (Key::Snapshot, Value::Text(text)) => self.snapshot = Some(text),
             (Key::NewSnapshot, Value::Text(text)) => self.new_snapshot = Some(text),
             (Key::Owner, Value::Text(text)) => self.owner = Some(text),

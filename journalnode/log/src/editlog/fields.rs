@@ -14,6 +14,23 @@ impl<'a> Text<'a> {
     pub fn to_str(self) -> Cow<'a, str> {
         cesu8::from_java_cesu8(self.0).unwrap_or_else(|_| String::from_utf8_lossy(self.0))
     }
+
+    /// Returns a path without the prefix `/.reserved/raw`. Hadoop logs concatenations and the
+    /// operations on snapshots under the path that the client gave.
+    #[inline(always)]
+    pub fn without_raw_prefix(self) -> Self {
+        match self.0.strip_prefix(b"/.reserved/raw") {
+            Some([]) => Self(b"/"),
+            Some(rest @ [b'/', ..]) => Self(rest),
+            _ => self,
+        }
+    }
+
+    /// Whether a path names its file by an inode ID, so that the ordinary path is unknown.
+    #[inline]
+    pub fn is_by_inode(self) -> bool {
+        self.0.starts_with(b"/.reserved/.inodes/")
+    }
 }
 
 /// A list of strings.

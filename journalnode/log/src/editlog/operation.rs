@@ -167,6 +167,7 @@ impl AccessChange {
 
 fn text(op: &Op, key: Key) -> Option<String> {
     match field(&op.bytes, key)? {
+        Value::Text(path) if key == Key::Path => Some(owned(path.without_raw_prefix())),
         Value::Text(text) => Some(owned(text)),
         _ => None,
     }
@@ -257,7 +258,7 @@ fn read(op: &Op) -> Option<Meaning> {
         DELETE => meaning.change = path().map(Change::Deleted),
         TRUNCATE => meaning.change = path().map(Change::Truncated),
         CONCAT_DELETE => {
-            let sources = operation.sources?.iter().map(owned).collect();
+            let sources = operation.sources().map(owned).collect();
             meaning.change = Some(Change::Merged(sources, path()?));
         }
         RENAME_OLD | RENAME => {
