@@ -47,6 +47,7 @@ mod recovery {
 /// Tools, clients and scanners beside a NameNode that writes.
 mod readers {
     mod changes;
+    mod globs;
     mod inspect;
     mod oev;
     mod quorum_client;

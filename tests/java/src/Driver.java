@@ -176,6 +176,7 @@ public final class Driver {
       case "connect": new Socket(args[0], Integer.parseInt(args[1])).close(); return "";
       case "segment": return SegmentReader.read(args[0]);
       case "scan-folder": return SegmentScan.folder(args[0]);
+      case "globs": return Globs.expand(args[0], args[1]);
       default: return journalTools().run(conf, command, args);
     }
   }

@@ -1,11 +1,16 @@
 //! Paths, and glob patterns as `hdfs dfs` accepts them.
 
-use anyhow::{Context, Result, ensure};
+use std::sync::LazyLock;
+
+use anyhow::{Context, Result, bail, ensure};
 use journalnode_log::editlog::Text;
 use regex::Regex;
 
 /// The maximum number of paths to which braces may expand.
 const MAX_ALTERNATIVES: usize = 10_000;
+
+/// A set of characters in brackets. A `]` at its start is a member.
+const SET: &str = r"\[[!^]?\]?(?:\\[^/]|[^\]\\/])*\]";
 
 /// A pattern without braces, as the names between its slashes.
 pub type Glob = Vec<Component>;
@@ -56,14 +61,53 @@ pub fn fixed_prefix(glob: &Glob) -> String {
     path.take_while(|c| c.is_ascii() && !"*?[\\".contains(*c)).collect()
 }
 
+/// The parts of a path or a URI, as Hadoop splits them. A missing part is empty.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Location<'a> {
+    pub(crate) scheme: &'a str,
+    pub(crate) authority: &'a str,
+    pub(crate) path: &'a str,
+}
+
+impl<'a> Location<'a> {
+    pub(crate) fn of(text: &'a str) -> Self {
+        let split = text.split_once(':').filter(|(scheme, _)| !scheme.contains('/'));
+        let (scheme, rest) = split.unwrap_or(("", text));
+        let (authority, path) = match rest.strip_prefix("//") {
+            Some(rest) if !rest.is_empty() => rest.split_at(rest.find('/').unwrap_or(rest.len())),
+            _ => ("", rest),
+        };
+        Self { scheme, authority, path }
+    }
+
+    /// Returns the authority without its port.
+    pub(crate) fn host(&self) -> &'a str {
+        self.authority.rsplit_once(':').map_or(self.authority, |(host, _)| host)
+    }
+}
+
 /// Parses a path or a URI. Returns the text as it was given, followed by its expanded braces.
 pub fn parse(text: &str) -> Result<Vec<Glob>> {
-    let path = match text.split_once("://") {
-        Some((scheme, rest)) if !scheme.contains('/') => rest.trim_start_matches(|c| c != '/'),
-        _ => text,
-    };
+    let path = Location::of(text).path;
     ensure!(path.starts_with('/'), "expected an absolute path, such as /user/anna");
-    // Hadoop resolves `..` in the text, before it expands any pattern.
+    let path = normalize(path)?;
+    ensure_supported(&path)?;
+    // Hadoop first expands the braces that contain a slash, and normalizes each result. The other
+    // braces only choose between names, and no file has an empty name.
+    let mut paths = vec![path.clone()];
+    for outer in expand_all(path, true, MAX_ALTERNATIVES)? {
+        let room = MAX_ALTERNATIVES.saturating_sub(paths.len() - 1);
+        let outer = normalize(&outer)?;
+        let has_names = |path: &String| path.split('/').all(|it| !["", ".", ".."].contains(&it));
+        let expanded = expand_all(outer.clone(), false, room)?.into_iter();
+        paths.extend(expanded.filter(|path| *path == outer || has_names(path)));
+    }
+    paths.dedup();
+    Ok(paths.iter().map(|path| names(path).map(Component::new).collect()).collect())
+}
+
+/// Resolves `..` and `/.reserved/raw` in the text, and removes the leading slash.
+fn normalize(path: &str) -> Result<String> {
     let mut resolved = Vec::new();
     for name in names(path) {
         match name {
@@ -71,19 +115,53 @@ pub fn parse(text: &str) -> Result<Vec<Glob>> {
             name => resolved.push(name),
         }
     }
-    let mut paths = vec![resolved.join("/")];
-    let mut unexpanded = expand_braces(&paths[0]).unwrap_or_default();
-    while let Some(next) = unexpanded.pop() {
-        match expand_braces(&next) {
-            Some(expanded) => unexpanded.extend(expanded),
-            None => paths.push(next),
+    match resolved.strip_prefix(&[".reserved", "raw"]).unwrap_or(&resolved) {
+        [".reserved", ".inodes", _, ..] => {
+            bail!("most operations are not logged under an inode ID. Use the ordinary path")
         }
-        ensure!(
-            paths.len() + unexpanded.len() <= MAX_ALTERNATIVES,
-            "the braces expand to more than {MAX_ALTERNATIVES} paths; use * instead"
-        );
+        names => Ok(names.join("/")),
     }
-    Ok(paths.iter().map(|path| names(path).map(Component::new).collect()).collect())
+}
+
+/// Refuses the forms that Hadoop passes on to its regular expressions, where they have a surprising
+/// meaning or one that depends on the release.
+fn ensure_supported(path: &str) -> Result<()> {
+    static TOKEN: LazyLock<Result<Regex, regex::Error>> =
+        LazyLock::new(|| Regex::new(&format!(r"(?s)\\.|{SET}|[{{}}*?]")));
+    let tokens = || TOKEN.iter().flat_map(|token| token.find_iter(path)).map(|it| it.as_str());
+    let has_wildcard = tokens().any(|token| token.starts_with(['[', '{', '*', '?']));
+    let has_slash_in_braces = expand_braces(path, true).is_some();
+    let mut depth = 0_usize;
+    for token in tokens() {
+        let is_set = token.starts_with('[');
+        let mut chars = token.chars().skip(is_set.into()).peekable();
+        while let Some(c) = chars.next() {
+            let is_unsupported = match c {
+                '\\' => {
+                    let escaped = chars.next().unwrap_or(c);
+                    has_wildcard && escaped.is_ascii_alphanumeric()
+                        || depth > 0 && has_slash_in_braces
+                        || escaped == '[' && chars.peek() == Some(&'!')
+                }
+                '*' | '?' | '{' | '[' => is_set,
+                ',' | '}' => is_set && depth > 0,
+                '&' => chars.peek() == Some(&'&'),
+                _ => false,
+            };
+            ensure!(
+                !is_unsupported,
+                "{token} is not supported in this pattern, because Hadoop does not read it as a \
+                 shell does. Put a backslash before each special character of a name, or list the \
+                 paths separately"
+            );
+        }
+        depth = match token {
+            "{" => depth + 1,
+            "}" => depth.saturating_sub(1),
+            _ => depth,
+        };
+    }
+    Ok(())
 }
 
 impl Component {
@@ -122,11 +200,14 @@ fn compile(glob: &str) -> Option<Regex> {
             '[' => {
                 regex += if chars.next_if(|c| "!^".contains(*c)).is_some() { "[^" } else { "[" };
                 loop {
-                    match chars.next()? {
-                        ']' => break regex += "]",
-                        '-' => regex += "-",
-                        '\\' => regex += &escaped(chars.next()?),
-                        other => regex += &escaped(other),
+                    regex += &escaped(member(&mut chars)?);
+                    let mut ahead = chars.clone();
+                    if ahead.next() == Some('-') && ahead.peek() != Some(&']') {
+                        regex += &format!("-{}", escaped(member(&mut ahead)?));
+                        chars = ahead;
+                    }
+                    if chars.next_if_eq(&']').is_some() {
+                        break regex += "]";
                     }
                 }
             }
@@ -136,26 +217,48 @@ fn compile(glob: &str) -> Option<Regex> {
     Regex::new(&(regex + ")$")).ok()
 }
 
-/// Expands the first pair of braces; `None` if there is none.
-fn expand_braces(path: &str) -> Option<Vec<String>> {
+/// Reads one character of a set.
+fn member(chars: &mut impl Iterator<Item = char>) -> Option<char> {
+    chars.next().and_then(|c| if c == '\\' { chars.next() } else { Some(c) })
+}
+
+/// Expands all pairs of braces, or only those that contain a slash, to at most `limit` paths.
+fn expand_all(path: String, needs_slash: bool, limit: usize) -> Result<Vec<String>> {
+    let (mut paths, mut unexpanded) = (Vec::new(), vec![path]);
+    while let Some(next) = unexpanded.pop() {
+        match expand_braces(&next, needs_slash) {
+            Some(expanded) => unexpanded.extend(expanded),
+            None => paths.push(next),
+        }
+        ensure!(
+            paths.len() + unexpanded.len() <= limit,
+            "the braces expand to more than {MAX_ALTERNATIVES} paths; use * instead"
+        );
+    }
+    Ok(paths)
+}
+
+/// Expands the first pair of braces, or the first that contains a slash; `None` if there is none.
+fn expand_braces(path: &str, needs_slash: bool) -> Option<Vec<String>> {
     let mut depth = 0;
     let mut cuts = Vec::new();
     let mut chars = path.char_indices();
     while let Some((at, c)) = chars.next() {
         match (c, depth) {
             ('\\', _) => drop(chars.next()),
-            ('{', 0) | (',' | '}', 1) => cuts.push(at),
+            ('{', 0) => cuts = vec![at],
+            (',' | '}', 1) => cuts.push(at),
             _ => {}
         }
         match (c, depth) {
             ('{', _) => depth += 1,
-            ('}', 1) => {
+            ('}', 1) if !needs_slash || path[cuts[0]..at].contains('/') => {
                 let before = &path[..cuts[0]];
                 let after = &path[at + 1..];
                 let choices = cuts.windows(2).map(|pair| &path[pair[0] + 1..pair[1]]);
                 return Some(choices.map(|choice| format!("{before}{choice}{after}")).collect());
             }
-            ('}', 2..) => depth -= 1,
+            ('}', 1..) => depth -= 1,
             _ => {}
         }
     }
