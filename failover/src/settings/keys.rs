@@ -3,12 +3,12 @@
 
 use hadoop_conf::keys as shared;
 
+pub(super) const DEFAULT_FS: &str = shared::DEFAULT_FS;
 pub(super) const NAMESERVICES: &str = shared::NAMESERVICES;
 pub(super) const NAMENODES: &str = shared::HA_NAMENODES;
 pub(super) const NAMESERVICE_ID: &str = shared::NAMESERVICE_ID;
 pub(super) const NAMENODE_ID: &str = shared::HA_NAMENODE_ID;
 pub(crate) const AUTOMATIC_FAILOVER: &str = shared::AUTOMATIC_FAILOVER;
-pub(super) const DEFAULT_FS: &str = "fs.defaultFS";
 
 pub(super) const RPC_ADDRESS: &str = shared::NAMENODE_RPC_ADDRESS;
 pub(super) const RPC_BIND_HOST: &str = hadoop_conf::keys::NAMENODE_RPC_BIND_HOST;

@@ -3,13 +3,12 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Result, bail, ensure};
 use clap::Args;
-use hadoop_conf::Configuration;
-use hadoop_health::configured::ConfiguredJournal;
+use hadoop_conf::{Configuration, Environment};
 use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::time::{now_ms, utc};
-use itertools::Itertools;
+use journalnode_backup::input::nameservice::select_nameservice;
 use journalnode_backup::input::time::parse_bound;
 use journalnode_backup::reader::{self, Events, Range, Source};
 use journalnode_client::command::{failed, load_conf, parse_generic};
@@ -37,7 +36,8 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Examples:
-  journalnode changes /data/sales --since '09:00 +0100' --until '10:30 +0100' --op delete,rename
+  journalnode changes /data/sales --since '09:00 +0100' --until '10:30 +0100'
+  journalnode changes /data/sales --op delete,rename,concat_delete
   journalnode changes --since '1 hour ago' --top directory
   journalnode changes --follow --json --cursor-file changes.cursor
   journalnode changes /data/x --from s3://bucket/hdfs
@@ -178,37 +178,22 @@ impl ChangesArgs {
     }
 
     async fn source(&self) -> Result<Source> {
-        if !self.files.is_empty() {
-            return Ok(Source::files(self.files.clone()));
-        }
-        let conf = load_conf(&self.generic, "changes");
-        let journal = self.journal(conf.as_ref().ok())?;
-        match &self.from {
+        let conf = if self.files.is_empty() {
+            load_conf(&self.generic, "changes")
+        } else {
+            // Local files need no site files, so a warning about those would mislead.
+            let options = parse_generic(&self.generic, "changes")?;
+            options.load(Environment::of_process()).map_err(Into::into)
+        };
+        let (journal, archive) = (self.journal.as_deref(), self.from.as_deref());
+        let journal = select_nameservice(&self.paths, journal, conf.as_ref().ok(), archive).await?;
+        match archive {
             Some(place) => {
                 Source::archive(place, conf, journal, self.namespace.as_deref(), self.timeline)
                     .await
             }
-            None => journal_source(&conf?, journal.as_deref()),
+            None if self.files.is_empty() => journal_source(&conf?, journal.as_deref()),
+            None => Ok(Source::files(self.files.clone())),
         }
-    }
-
-    /// Returns the journal that `--journal` or the authority of a URI names.
-    fn journal(&self, conf: Option<&Configuration>) -> Result<Option<String>> {
-        let journals = conf.map(|conf| ConfiguredJournal::readable(conf).0).unwrap_or_default();
-        let canonical = |name: &str| {
-            let is_named = |journal: &&ConfiguredJournal| {
-                let mut addresses = journal.namenodes.iter().map(|one| one.client.to_string());
-                journal.nameservice.as_deref() == Some(name) || addresses.contains(name)
-            };
-            let by_id = || journals.iter().find(|journal| journal.id() == name);
-            let journal = journals.iter().find(is_named).or_else(by_id);
-            journal.map_or(name, |it| it.nameservice.as_deref().unwrap_or(it.id())).to_owned()
-        };
-        let authorities =
-            self.paths.iter().filter_map(|path| path.strip_prefix("hdfs://")?.split('/').next());
-        let names = authorities.filter(|name| !name.is_empty()).chain(self.journal.as_deref());
-        names.map(canonical).unique().at_most_one().ok().context(
-            "the paths and --journal name different nameservices; search each nameservice separately",
-        )
     }
 }

@@ -27,6 +27,7 @@ use self::deleted::{ListedGroup, NewerFiles, Recovery};
 use self::in_place::{InPlaceRestore, Parameters};
 use self::point::RestorePoint;
 use crate::archive::{Store, ensure_free};
+use crate::input::nameservice::select_nameservice;
 use crate::restore::local_namenode::{LocalNameNode, non_empty};
 use crate::restore::site::Site;
 
@@ -144,8 +145,11 @@ pub fn run(options: &RestoreArgs) -> ToolExit {
 
 impl RestoreArgs {
     async fn run(&self) -> Result<ToolExit> {
-        let mut site =
-            Site::new(load_conf(&self.generic, "restore"), self.journal.clone(), &self.generic);
+        let conf = load_conf(&self.generic, "restore");
+        let (journal, archive) = (self.journal.as_deref(), self.from.as_deref());
+        let journal =
+            select_nameservice(&self.deleted, journal, conf.as_ref().ok(), archive).await?;
+        let mut site = Site::new(conf, journal, &self.generic);
         if self.list {
             let namespaces =
                 site.namespaces(&self.store()?, self.point.namespace.as_deref()).await?;
@@ -155,7 +159,6 @@ impl RestoreArgs {
                 ToolExit::Found
             });
         } else if !self.deleted.is_empty() {
-            self.deleted.iter().try_for_each(|path| site.select_by_uri(path))?;
             return self.recovery(&site)?.run().await;
         } else if self.dry_run {
             rehearsal::dry_run(&site, &self.store()?, &self.point).await?;

@@ -2,4 +2,6 @@
 
 pub(crate) mod duration;
 pub mod glob;
+mod mount_table;
+pub mod nameservice;
 pub mod time;

@@ -57,25 +57,6 @@ impl Site {
         self.all_clusters().iter().any(|cluster| cluster.owner().nameservice == owner.nameservice)
     }
 
-    /// Selects the nameservice that an `hdfs://` URI names, unless `--journal` has selected one.
-    pub(crate) fn select_by_uri(&mut self, uri: &str) -> Result<()> {
-        let authority = uri.strip_prefix("hdfs://").and_then(|rest| rest.split('/').next());
-        let is_named = |cluster: &&Cluster| {
-            let mut addresses =
-                cluster.namenodes.iter().map(|one| one.configured.address.to_string());
-            authority
-                .is_some_and(|name| cluster.owner().nameservice == name || addresses.contains(name))
-        };
-        if let Some(owner) = self.all_clusters().iter().find(is_named).map(Cluster::owner) {
-            ensure!(
-                self.selects(&owner),
-                "{uri} is in another nameservice than --journal or an earlier path"
-            );
-            self.selected.get_or_insert(owner.nameservice);
-        }
-        Ok(())
-    }
-
     /// Selects a nameservice if there are several.
     pub(crate) fn select(&mut self, cluster: &Cluster) {
         if self.all_clusters().len() > 1 {

@@ -94,7 +94,7 @@ fn filters_select_operations() {
         ("/data/sales/x", &[8, 9, 10]),
         ("/data/sales*", &[2, 3, 4, 5, 6, 8, 9, 10]),
         ("/{old,tmp}", &[8, 9]),
-        ("hdfs://ns/old/ /data/salesman", &[6, 9, 10]),
+        ("hdfs:///old/ /data/salesman", &[6, 9, 10]),
         ("/*/x", &[8, 9, 10]),
         ("/ --op delete,rename", &[8, 9, 10]),
         ("--op OP_ADD --op unknown", &[3, 6, 11]),

@@ -3,6 +3,7 @@
 mod archive;
 mod files;
 mod following;
+mod paths;
 
 use journalnode_log::editlog::encode_op;
 use journalnode_log::types::TxId;
