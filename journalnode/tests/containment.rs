@@ -94,6 +94,7 @@ async fn an_edit_above_the_default_size_limit_is_recovered_verified_and_served()
     let mut writer = Writer::of(&stopped, "j").await;
     writer.start(1).await.unwrap();
     writer.write_op(1, 1, &vec![7; MAX_OP_BYTES]).await.unwrap();
+    writer.committed = Some(TxId(1));
     writer.write(1, 2).await.unwrap();
     stopped.close().await;
 

@@ -68,6 +68,7 @@ async fn a_deleted_open_segment_is_restored_with_all_acknowledged_edits() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_deleted_recovery_record_is_restored() {
     let served = writing().await;
+    served.heartbeat(served.info_committed(4)).await.unwrap();
     served.new_epoch(2).await.unwrap();
     served.accept((4, 5), "http://127.0.0.1:1/").await.unwrap();
     next_tick(&served.file("paxos"));

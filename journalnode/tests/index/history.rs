@@ -37,6 +37,7 @@ async fn a_failover_can_be_read_from_the_history() {
     writer.finalize(1, 3).await;
     writer.start(4).await.unwrap();
     writer.write_batch(4, 4, 2).await;
+    writer.commit_all().await;
     // Another writer fences, recovers and continues.
     let by = Some("192.0.2.7:4711".parse().unwrap());
     let begun = SystemTime::now();

@@ -7,7 +7,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use hadoop_proto::qjournal::{
-    HeartbeatRequestProto, IsFormattedResponseProto, NewEpochResponseProto,
+    HeartbeatRequestProto, IsFormattedResponseProto, NewEpochResponseProto, RequestInfoProto,
 };
 use rustix::process::Signal;
 
@@ -229,7 +229,8 @@ fn status_ok_to_stop_and_ready_agree_on_a_node_that_missed_a_recovery() {
     for writer in &mut writers {
         writer.call("format", &requests::format("j", false)).ok::<()>();
         writer.call("startLogSegment", &requests::start_segment(info(1, 0), 1)).ok::<()>();
-        writer.call("journal", &requests::journal(info(1, 1), 1, 1, 10)).ok::<()>();
+        let committed = RequestInfoProto { committed_tx_id: Some(10), ..info(1, 1) };
+        writer.call("journal", &requests::journal(committed, 1, 1, 10)).ok::<()>();
     }
     writers[2].call("journal", &requests::journal(info(1, 2), 1, 11, 1)).ok::<()>();
     for writer in &mut writers[..2] {

@@ -1,7 +1,7 @@
 use super::decision::{Draft, Stop};
 use super::{Effect, Facts, Refusal, ScanTarget, State, Tail};
 use crate::editlog::Defect;
-use crate::types::{SegmentFile, SegmentState, TxId};
+use crate::types::{Epoch, SegmentFile, SegmentState, TxId};
 
 /// Returns the edits file that starts at the given transaction. A finalized file takes precedence
 /// over a closed in-progress file with the same first transaction. The two files coexist if the
@@ -50,6 +50,14 @@ pub(super) fn tail(state: &State, facts: &Facts, file: SegmentFile) -> Result<Ta
         Some(tail) => Ok(tail),
         None => facts.tail(ScanTarget::Segment(file)),
     }
+}
+
+/// Returns the epoch of the recovery that has accepted the local copy of a segment. A crash after
+/// the Paxos record was written can leave the old copy in place, next to the accepted download.
+pub(super) fn accepted_in(facts: &Facts, first: TxId) -> Result<Option<Epoch>, Stop> {
+    let Some(record) = facts.paxos(first)? else { return Ok(None) };
+    let is_installed = !facts.download(first, record.accepted_in)?;
+    Ok(is_installed.then_some(record.accepted_in))
 }
 
 /// Returns the last transaction that this node may have acknowledged in a corrupt segment; `None`

@@ -9,8 +9,10 @@
 //! idle or after any durable effect of any request, and then restarts. The crash is either a kill,
 //! which preserves all written data, or a power loss, which preserves only synced data. After each
 //! crash, and whenever no request is pending, a new writer that reaches any two of the nodes must
-//! complete its recovery. Instead of crashing, a node may shut down cleanly and resume its segment,
-//! with or without failing the writer's next request.
+//! complete its recovery, and the third node must not finalize other edits when it catches up.
+//! Instead of crashing, a node may shut down cleanly and resume its segment, with or without
+//! failing the writer's next request. In some scenarios, the writers follow each other instead of
+//! competing, and each of them may die at any time.
 //!
 //! The model does not cover connections, time, file contents, or the steps within one effect. The
 //! storage crash tests cover file contents and the steps within an effect. The amount written and
@@ -94,10 +96,19 @@ impl Model for Quorum {
     }
 }
 
-const TWO_TRANSACTIONS: Workload = Workload { segments: 1, transactions: 2, alike: true };
+const TWO_TRANSACTIONS: Workload = Workload { segments: 1, transactions: 2, first_batch: 1 };
 const ONE_TRANSACTION: Workload = Workload { transactions: 1, ..TWO_TRANSACTIONS };
-const BASE: Bounds =
-    Bounds { writers: 2, workload: TWO_TRANSACTIONS, losses: 0, late: 0, crashes: 0, holds: 0 };
+/// Unlike a NameNode's first batch, this batch differs from writer to writer.
+const ONE_LONG_BATCH: Workload = Workload { first_batch: 2, ..TWO_TRANSACTIONS };
+const BASE: Bounds = Bounds {
+    writers: 2,
+    workload: TWO_TRANSACTIONS,
+    in_a_row: false,
+    losses: 0,
+    late: 0,
+    crashes: 0,
+    holds: 0,
+};
 
 fn threads() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
@@ -123,6 +134,12 @@ fn invariants_hold_without_faults() {
 #[test]
 fn invariants_hold_when_a_node_crashes_during_writing() {
     check("one writer, one crash", Bounds { writers: 1, crashes: 1, ..BASE });
+}
+
+/// Each writer can leave its first batch on another node, under the same transaction IDs.
+#[test]
+fn invariants_hold_when_two_writers_in_a_row_die_in_their_first_batch() {
+    check("in a row", Bounds { workload: ONE_LONG_BATCH, in_a_row: true, losses: 1, ..BASE });
 }
 
 /// Scenarios with hundreds of thousands of states.
@@ -160,15 +177,18 @@ mod largest {
         check("one late", Bounds { late: 1, ..shorter });
         check("two segments", Bounds { workload: two_segments, ..BASE });
         check("three writers", Bounds { writers: 3, ..shorter });
+        let in_a_row = Bounds { workload: ONE_LONG_BATCH, in_a_row: true, losses: 1, ..BASE };
+        check("three in a row", Bounds { writers: 3, ..in_a_row });
     }
 
     /// In this scenario, two copies of equal length may differ, and a recovery that compares
-    /// lengths cannot tell them apart. That is safe, because a writer finalizes only a copy that it
-    /// wrote or that was accepted in its recovery.
+    /// lengths cannot tell them apart.
     #[test]
     #[ignore = "minutes: `make model`"]
-    fn invariants_hold_for_segments_whose_first_transactions_differ() {
-        let workload = Workload { alike: false, ..ONE_TRANSACTION };
-        check("begin unlike", Bounds { workload, losses: 1, holds: 1, ..BASE });
+    fn invariants_hold_for_segments_whose_first_batches_differ() {
+        check(
+            "first batches differ",
+            Bounds { workload: ONE_LONG_BATCH, losses: 1, holds: 1, ..BASE },
+        );
     }
 }

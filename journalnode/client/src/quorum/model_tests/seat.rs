@@ -11,8 +11,8 @@ use crate::quorum::engine::{
 
 /// The names of the nodes, which are also their addresses.
 pub(super) const NAMES: [&str; 3] = ["a", "b", "c"];
-/// The content marker for transactions that are identical for every writer.
-pub(super) const START: u8 = 0;
+/// The content of a segment's first transaction, which is identical for every writer.
+const START: u8 = 0;
 const QUEUE_LIMIT_BYTES: usize = 10_000;
 
 /// The work that remains for a simulated writer.
@@ -22,9 +22,8 @@ pub(super) struct Workload {
     pub(super) segments: u8,
     /// The number of transactions in each segment.
     pub(super) transactions: i64,
-    /// Whether each segment begins with a transaction that is identical for every writer, as a
-    /// NameNode's segments do.
-    pub(super) alike: bool,
+    /// The number of transactions in the first batch of each segment. Later batches have one.
+    pub(super) first_batch: u32,
 }
 
 /// A writer, its simulated caller, and its in-flight requests to the nodes.
@@ -39,6 +38,7 @@ pub(super) struct ModelWriter {
     pub(super) mark: u8,
     workload: Workload,
     asked: Option<PendingOperation>,
+    pub(super) has_died: bool,
 }
 
 /// The operation that a writer is working on.
@@ -46,8 +46,8 @@ pub(super) struct ModelWriter {
 struct PendingOperation {
     /// Whether the operation opens the log.
     opens: bool,
-    /// The batch that the operation writes.
-    batch: Option<(TxId, u8)>,
+    /// The first transaction and the length of the batch that the operation writes.
+    batch: Option<(TxId, u32)>,
     /// Whether a majority had promised a higher epoch before the request was sent.
     fenced: bool,
 }
@@ -75,11 +75,19 @@ impl ModelWriter {
             mark,
             workload,
             asked: None,
+            has_died: false,
         }
     }
 
+    /// Drops the pending requests. The writer forgets its progress too, so that states merge if
+    /// they differ only in the way in which the writer has reached them.
+    pub(super) fn die(&mut self) {
+        let workload = Workload { segments: 0, ..self.workload };
+        *self = Self { has_died: true, ..Self::new(self.mark, workload) };
+    }
+
     pub(super) fn is_new(&self) -> bool {
-        self.writer.status().phase == Phase::New
+        !self.has_died && self.writer.status().phase == Phase::New
     }
 
     pub(super) fn open(&mut self, is_fenced: &dyn Fn(Epoch) -> bool) -> Vec<Observation> {
@@ -144,8 +152,10 @@ impl ModelWriter {
             (Ok(()), PendingOperation { fenced: true, .. }) => {
                 news.push(Observation::FencedWriterServed);
             }
-            (Ok(()), PendingOperation { batch: Some((txid, mark)), .. }) => {
-                news.push(Observation::Acknowledged(epoch, txid, mark));
+            (Ok(()), PendingOperation { batch: Some((first, count)), .. }) => {
+                let acknowledged =
+                    |txid| Observation::Acknowledged(epoch, txid, self.mark_of(txid));
+                news.extend(txids(first, count).map(acknowledged));
             }
             (Ok(()), PendingOperation { opens: true, .. }) => {
                 news.push(Observation::Opened(epoch, self.writer.status().next_txid));
@@ -173,19 +183,27 @@ impl ModelWriter {
                 Some(Order::Finalize { first, last: next.previous() })
             }
             Some(first) => {
-                let alike = self.workload.alike && next == first;
-                let mark = if alike { START } else { self.mark };
-                let records = encode_op(3, next, &[mark; 3]).into();
-                Some(Order::Write { first: next, count: 1, records })
+                let count = if next == first { self.workload.first_batch } else { 1 };
+                let encode = |txid| encode_op(3, txid, &[self.mark_of(txid); 3]);
+                let records: Vec<u8> = txids(next, count).flat_map(encode).collect();
+                Some(Order::Write { first: next, count, records: records.into() })
             }
         }
     }
+
+    /// Returns the byte that identifies the content of a transaction in the open segment.
+    fn mark_of(&self, txid: TxId) -> u8 {
+        if self.writer.status().segment == Some(txid) { START } else { self.mark }
+    }
 }
 
-fn batch_of(order: &Order) -> Option<(TxId, u8)> {
+fn txids(first: TxId, count: u32) -> impl Iterator<Item = TxId> {
+    (first.0..first.0 + i64::from(count)).map(TxId)
+}
+
+fn batch_of(order: &Order) -> Option<(TxId, u32)> {
     match order {
-        // `Log` reads the content marker at offset 13.
-        Order::Write { first, records, .. } => Some((*first, records[13])),
+        Order::Write { first, count, .. } => Some((*first, *count)),
         _ => None,
     }
 }

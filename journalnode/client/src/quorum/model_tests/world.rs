@@ -14,6 +14,9 @@ use crate::quorum::engine::{Answer, Call, NodeFailure, Phase};
 pub(super) struct Bounds {
     pub(super) writers: u8,
     pub(super) workload: Workload,
+    /// Whether each writer may die at any time, and starts only after the previous writer has died.
+    /// Otherwise the writers compete, and continue as long as they can.
+    pub(super) in_a_row: bool,
     /// The maximum number of lost requests, lost responses and failed fetches from a peer.
     pub(super) losses: u8,
     /// The maximum number of requests that are delivered arbitrarily late, either as duplicates or
@@ -30,6 +33,9 @@ pub(super) struct Bounds {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Action {
     Open(usize),
+    Die(usize),
+    /// Checks what a new writer would do, without changing the nodes.
+    TryRecovery,
     Serve(usize, usize),
     Hold(usize, usize),
     LoseRequest(usize, usize),
@@ -78,8 +84,13 @@ impl World {
             actions.push(Action::Serve(s, n));
             return;
         }
-        if let Some(seat) = self.seats.iter().position(|seat| seat.is_new()) {
-            actions.push(Action::Open(seat));
+        let is_running = |seat: &Arc<ModelWriter>| !seat.is_new() && !seat.has_died;
+        match self.seats.iter().position(is_running).filter(|_| self.bounds.in_a_row) {
+            Some(seat) => actions.push(Action::Die(seat)),
+            None => actions.extend(self.seats.iter().position(|it| it.is_new()).map(Action::Open)),
+        }
+        if self.is_quiet() {
+            actions.push(Action::TryRecovery);
         }
         for (s, n) in self.servable() {
             if let Some((call, info)) = self.request(s, n) {
@@ -171,6 +182,8 @@ impl World {
                 let news = self.seat(s, |seat, fenced| seat.open(fenced));
                 self.observe(&news);
             }
+            Action::Die(s) => Arc::make_mut(&mut self.seats[s]).die(),
+            Action::TryRecovery => {}
             Action::Serve(s, n) => self.serve(s, n),
             Action::Hold(s, n) => {
                 self.bounds.holds -= 1;
@@ -215,9 +228,8 @@ impl World {
             }
         }
         self.oracle.check_invariants(self.nodes.iter().map(AsRef::as_ref));
-        let crashed = matches!(action, Action::Crash(..) | Action::CrashBehind(..));
-        if crashed || self.is_quiet() {
-            let broken = (0..=3).find_map(|down| self.broken_by_a_new_writer(down));
+        if matches!(action, Action::Crash(..) | Action::CrashBehind(..) | Action::TryRecovery) {
+            let broken = (0..3).find_map(|slow| self.broken_by_a_new_writer(slow));
             broken.into_iter().for_each(|broken| self.oracle.record_violation(broken));
         }
     }
@@ -290,27 +302,50 @@ impl World {
         news.iter().for_each(|news| self.oracle.observe(news));
     }
 
-    pub(super) fn is_quiet(&self) -> bool {
+    fn is_quiet(&self) -> bool {
         let idle = |seat: &Arc<ModelWriter>| seat.flights.iter().all(Option::is_none);
         self.strays.is_empty() && self.seats.iter().all(idle)
     }
 
-    /// Starts a new writer that reaches all nodes except `down`, and returns any invariant that it
-    /// violates. The writer must complete its recovery, and must preserve everything that was
-    /// acknowledged to earlier writers.
-    fn broken_by_a_new_writer(&self, down: usize) -> Option<Broken> {
+    /// Starts a new writer, and returns any invariant that it violates. The writer must complete
+    /// its recovery without the node `slow`, and must preserve everything that was acknowledged to
+    /// earlier writers. The slow node then gets a decision in which its own copy had no part.
+    fn broken_by_a_new_writer(&self, slow: usize) -> Option<Broken> {
         let mut world = self.clone();
         let workload = Workload { segments: 0, ..self.bounds.workload };
         world.seats = vec![Arc::new(ModelWriter::new(u8::MAX, workload))];
         let news = world.seat(0, |seat, fenced| seat.open(fenced));
         world.observe(&news);
-        let up = |n: &usize| *n != down;
+        let up = |n: &usize| *n != slow;
         while let Some(n) = (0..3).filter(up).find(|n| world.request(0, *n).is_some()) {
             world.serve(0, n);
         }
         world.oracle.check_invariants(world.nodes.iter().map(AsRef::as_ref));
         let recovered = world.seats[0].writer.status().phase == Phase::Streaming;
-        world.oracle.broken.or((!recovered).then_some(Broken::NoRecovery))
+        let broken = world.oracle.broken.or((!recovered).then_some(Broken::NoRecovery));
+        broken.or_else(|| world.broken_by_catching_up(slow))
+    }
+
+    /// Lets a node serve the requests of the first writer that it has not served yet. If the node
+    /// downloads a segment, it may crash just before it installs that segment.
+    fn broken_by_catching_up(mut self, n: usize) -> Option<Broken> {
+        while let Some((call, info)) = self.request(0, n) {
+            if matches!(call, Call::AcceptRecovery { .. })
+                && let (durable, true) = self.nodes[n].preview(&call, info)
+            {
+                let mut crashed = self.clone();
+                crashed.change(n, |node, served| {
+                    node.crash_behind(durable - 1, Crash::Kill, (&call, info), served);
+                });
+                crashed.break_connection(0, n);
+                if let Some(broken) = crashed.broken_by_catching_up(n) {
+                    return Some(broken);
+                }
+            }
+            self.serve(0, n);
+        }
+        self.oracle.check_invariants(self.nodes.iter().map(AsRef::as_ref));
+        self.oracle.broken
     }
 
     /// Whether any node has fetched a segment from a peer.

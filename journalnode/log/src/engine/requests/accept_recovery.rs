@@ -16,11 +16,14 @@ pub fn accept_recovery(state: &State, facts: &Facts, request: &AcceptRecovery) -
         if segment.end.0 <= 0 || segment.end < segment.start {
             return Err(Refusal::BadRecoveryState { segment }.into());
         }
-        let before = in_order(facts, request)?;
+        in_order(facts, request)?;
         let own = segments::state_of(draft, facts, segment.start)?;
-        let replace = own.is_none_or(|own| {
-            own.end != segment.end || (own.in_progress && may_differ(draft, before, epoch))
-        });
+        let replace = match own {
+            Some(own) if own.end == segment.end => {
+                own.in_progress && may_differ(draft, facts, own, epoch)?
+            }
+            _ => true,
+        };
         if replace {
             if let Some(own) = own {
                 may_replace(draft, own, segment)?;
@@ -37,23 +40,33 @@ pub fn accept_recovery(state: &State, facts: &Facts, request: &AcceptRecovery) -
 }
 
 /// Whether the local copy may differ from the chosen copy even though they end at the same
-/// transaction. This is possible if a writer with an intermediate epoch (newer than the local copy,
-/// older than the recovery) rewrote those transactions on other nodes. Hadoop's JournalNode accepts
-/// any copy of equal length, so it can finalize a stale copy that lacks acknowledged edits.
-fn may_differ(draft: &Draft<'_>, before: Option<PaxosRecord>, recovering: Epoch) -> bool {
-    let accepted_in = before.map(|record| record.accepted_in).unwrap_or_default();
+/// transaction. Hadoop's JournalNode accepts any copy of equal length, so it can finalize other
+/// edits than its peers.
+///
+/// A newer writer can exist if there is an epoch between the local copy and the recovery. An older
+/// writer's copy can win if the local copy has never reached a majority. A single transaction is
+/// the same for every writer, because it only marks the start of the segment.
+fn may_differ(
+    draft: &Draft<'_>,
+    facts: &Facts,
+    own: SegmentState,
+    recovering: Epoch,
+) -> Result<bool, Stop> {
+    let accepted_in = segments::accepted_in(facts, own.start)?.unwrap_or_default();
     let ours = draft.state.last_writer_epoch.max(accepted_in);
-    ours.0.saturating_add(1) < recovering.0
+    let newer_may_win = ours.0.saturating_add(1) < recovering.0;
+    let older_may_win = own.end > own.start && draft.committed < Some(own.start);
+    Ok(newer_may_win || older_may_win)
 }
 
-fn in_order(facts: &Facts, request: &AcceptRecovery) -> Result<Option<PaxosRecord>, Stop> {
+fn in_order(facts: &Facts, request: &AcceptRecovery) -> Result<(), Stop> {
     match facts.paxos(request.segment.start)? {
         Some(old) if old.accepted_in > request.info.epoch => {
             let old = old.accepted_in;
             let new = request.info.epoch;
             Err(Refusal::OutOfOrderEpochs { old, new }.into())
         }
-        before => Ok(before),
+        _ => Ok(()),
     }
 }
 
@@ -85,7 +98,7 @@ fn holds(segment: SegmentState, txid: TxId) -> bool {
 mod tests {
     use super::*;
     use crate::engine::fixture::{
-        Given, decided, file, info, not_found, segment, tail, with_paxos,
+        Given, decided, file, info, not_found, segment, tail, with_installed, with_paxos,
     };
     use crate::engine::{Answer, Query};
     use crate::types::Epoch;
@@ -128,8 +141,9 @@ mod tests {
     fn jn_088_an_equal_length_is_accepted_without_a_download() {
         let finalized = SegmentState { in_progress: false, ..segment(5, 9) };
         for (given, accepted) in [
-            (recovering().known(file(5, None), tail(9)), segment(5, 9)),
-            (recovering().known(file(5, None), tail(9)), finalized),
+            (recovering().known(file(5, None), tail(9)).committed(5), segment(5, 9)),
+            (recovering().known(file(5, None), tail(9)).committed(5), finalized),
+            (recovering().known(file(5, None), tail(5)), segment(5, 5)),
             (recovering().files([file(5, 9)]), segment(5, 9)),
         ] {
             let state = given.state();
@@ -142,11 +156,12 @@ mod tests {
 
     #[test]
     fn copy_of_equal_length_is_replaced_if_an_intervening_writer_is_possible() {
-        let state = Given::written_by(1).promised(3).known(file(5, None), tail(9)).state();
+        let state =
+            Given::written_by(1).promised(3).known(file(5, None), tail(9)).committed(5).state();
         let asked = accept_recovery(&state, &with_paxos(None), &accept(segment(5, 9)));
         assert_eq!(asked, Decision::Ask(fetch(segment(5, 9))));
         let accepted = PaxosRecord { segment: segment(5, 9), accepted_in: Epoch(2) };
-        let facts = with_paxos(Some(accepted));
+        let facts = with_installed(Some(accepted));
         decided(&state, accept_recovery(&state, &facts, &accept(segment(5, 9))))
             .does([Effect::NoteIpcSerial(4), record(segment(5, 9))])
             .answers(())
@@ -155,7 +170,7 @@ mod tests {
 
     #[test]
     fn jn_088_unsynced_edits_are_synced_before_the_recovery_is_accepted() {
-        let state = Given::written_by(3).open(5, 9).state();
+        let state = Given::written_by(3).open(5, 9).committed(5).state();
         decided(&state, accept_recovery(&state, &with_paxos(None), &accept(segment(5, 9))))
             .does([Effect::NoteIpcSerial(4), Effect::AbortSegment, record(segment(5, 9))])
             .answers(())
@@ -291,12 +306,12 @@ mod tests {
 
     #[test]
     fn jn_094_the_same_or_an_older_acceptance_is_superseded() {
-        let state = recovering().known(file(5, None), tail(9)).state();
+        let state = recovering().known(file(5, None), tail(9)).committed(5).state();
         for accepted_in in [Epoch(1), Epoch(3)] {
             let old = PaxosRecord { segment: segment(5, 7), accepted_in };
             decided(
                 &state,
-                accept_recovery(&state, &with_paxos(Some(old)), &accept(segment(5, 9))),
+                accept_recovery(&state, &with_installed(Some(old)), &accept(segment(5, 9))),
             )
             .does([Effect::NoteIpcSerial(4), record(segment(5, 9))])
             .answers(())

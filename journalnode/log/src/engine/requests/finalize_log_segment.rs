@@ -50,7 +50,7 @@ fn check_copy_is_from_writer(
     if writer == epoch {
         return Ok(());
     }
-    let accepted_in = facts.paxos(first)?.map(|record| record.accepted_in).unwrap_or_default();
+    let accepted_in = segments::accepted_in(facts, first)?.unwrap_or_default();
     if accepted_in == epoch {
         return Ok(());
     }
@@ -77,7 +77,7 @@ fn close_open_segment(draft: &mut Draft<'_>, request: &FinalizeLogSegment) -> Re
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::engine::fixture::{Given, decided, facts, file, info, tail, with_paxos};
+    use crate::engine::fixture::{Given, decided, facts, file, info, tail, with_installed};
     use crate::engine::{Query, ScanTarget};
     use crate::types::{Epoch, PaxosRecord, SegmentState, TxId};
 
@@ -168,7 +168,7 @@ mod tests {
             let segment = SegmentState { start: TxId(5), end: TxId(9), in_progress: true };
             let record =
                 accepted_in.map(|epoch| PaxosRecord { segment, accepted_in: Epoch(epoch) });
-            with_paxos(record)
+            with_installed(record)
         };
         for accepted_in in [None, Some(1), Some(2)] {
             decided(&state, finalize_log_segment(&state, &with_record(accepted_in), &request))

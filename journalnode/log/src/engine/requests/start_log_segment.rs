@@ -54,7 +54,12 @@ fn move_stale_aside(
     let before = state.segments.iter().take_while(|file| file.first < request.txid);
     for file in before.filter(|file| file.is_in_progress()) {
         match facts.paxos(file.first) {
-            Ok(Some(record)) if record.accepted_in == request.info.epoch => continue,
+            Ok(Some(record))
+                if record.accepted_in == request.info.epoch
+                    && segments::accepted_in(facts, file.first)?.is_some() =>
+            {
+                continue;
+            }
             // Delete the Paxos record first, even if it is unreadable. Without its segment, the
             // record would refer to data that this node no longer has.
             Ok(Some(_)) | Err(Stop::Fail(_)) => draft.push(Effect::DeletePaxos(file.first)),
@@ -209,6 +214,8 @@ mod tests {
         let record = accepted_in.map(|epoch| PaxosRecord { segment, accepted_in: Epoch(epoch) });
         let mut facts = Facts::default();
         facts.learn(Query::Paxos(TxId(1)), Ok(Answer::Paxos(record)));
+        let download = Query::Download { first: TxId(1), epoch: Epoch(2) };
+        facts.learn(download, Ok(Answer::Download(false)));
         facts
     }
 

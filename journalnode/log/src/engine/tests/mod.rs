@@ -1,6 +1,7 @@
 //! Tests the acceptor's properties under arbitrary requests and crash points, and tests a node that
 //! missed the end of a segment.
 
+mod equal_length;
 mod stale_input;
 mod world;
 
