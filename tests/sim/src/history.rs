@@ -22,13 +22,21 @@ pub(crate) struct Records {
     pub(crate) trace: Trace,
     pub(crate) ledger: Ledger,
     pub(crate) violations: Vec<Violation>,
+    /// The first transaction of each segment that any writer has tried to write.
+    segment_starts: BTreeMap<TxId, Bytes>,
 }
 
 impl History {
     pub(crate) fn new() -> Self {
         let trace = Trace::new();
         let ledger = Ledger::default();
-        let recorded = Records { now: Duration::ZERO, trace, ledger, violations: Vec::new() };
+        let recorded = Records {
+            now: Duration::ZERO,
+            trace,
+            ledger,
+            violations: Vec::new(),
+            segment_starts: BTreeMap::new(),
+        };
         Self(Rc::new(RefCell::new(recorded)))
     }
 
@@ -60,6 +68,12 @@ impl History {
     /// Records that a writer sends a request, and returns the event number.
     pub(crate) fn record_request(&self) -> u64 {
         self.0.borrow_mut().ledger.tick()
+    }
+
+    /// Returns the first transaction of a segment, which is `proposed` unless another writer has
+    /// started that segment before. Like `OP_START_LOG_SEGMENT`, it is the same for every writer.
+    pub(crate) fn segment_start(&self, first: TxId, proposed: Bytes) -> Bytes {
+        self.0.borrow_mut().segment_starts.entry(first).or_insert(proposed).clone()
     }
 
     /// Records that a writer is about to write these transactions.

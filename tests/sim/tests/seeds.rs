@@ -10,6 +10,9 @@ use simulation::{Summary, run_apart};
 
 /// The number of seeds that CI runs. `make sim SEEDS=10000` runs more.
 const SEEDS: u64 = 200;
+/// Seeds that have revealed a bug. In 8100340, two writers in a row leave a first batch of equal
+/// length on different nodes.
+const REGRESSION_SEEDS: [u64; 1] = [8_100_340];
 /// A known bug is found within this many seeds.
 const FLAW_SEEDS: u64 = 60;
 /// Number of seeds to run between checks for a violation.
@@ -36,6 +39,16 @@ fn invariants_hold_for_two_hundred_seeds() {
     assert_eq!(summaries.len() as u64, SEEDS);
     let failed: Vec<_> = summaries.iter().filter(|summary| summary.violation.is_some()).collect();
     assert!(failed.is_empty(), "saved in {KEPT}/failures: {failed:#?}");
+}
+
+#[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
+fn invariants_hold_for_the_seeds_that_revealed_a_bug() {
+    for seed in REGRESSION_SEEDS {
+        let summaries = runs(seed..seed + 1, &[]);
+        let has_passed = matches!(&summaries[..], [summary] if summary.violation.is_none());
+        assert!(has_passed, "saved in {KEPT}/failures: {summaries:#?}");
+    }
 }
 
 #[test]

@@ -131,7 +131,7 @@ impl WriterHost {
         let mut next = first;
         for _ in 0..self.choose(|seed| seed.within(1, SEGMENT_BATCHES + 1)) {
             self.pause(0, 100).await;
-            next = self.batch(writer, epoch, next).await?;
+            next = self.batch(writer, epoch, first, next).await?;
         }
         let asked = self.history.record_request();
         let finalized = writer.finalize(first, next.previous()).await;
@@ -143,11 +143,15 @@ impl WriterHost {
         &self,
         writer: &mut QuorumWriter,
         epoch: Epoch,
+        segment: TxId,
         first: TxId,
     ) -> Result<TxId, QuorumError> {
         let count = self.choose(|seed| seed.within(1, BATCH_TXNS + 1)) as i64;
         let txids = (first.0..first.0 + count).map(TxId);
-        let one = |txid| (txid, self.choose(|seed| transaction(seed, self.index, epoch, txid)));
+        let one = |txid| {
+            let bytes = self.choose(|seed| transaction(seed, self.index, epoch, txid));
+            (txid, if txid == segment { self.history.segment_start(txid, bytes) } else { bytes })
+        };
         let batch: Vec<(TxId, Bytes)> = txids.map(one).collect();
         let records: Vec<u8> = batch.iter().flat_map(|(_, bytes)| bytes.to_vec()).collect();
         self.history.attempts(epoch, &batch);
