@@ -41,10 +41,28 @@ is_out_of_service() {
     { [ "$name" = namenode ] && is_stopped zkfc && responds_with 405 "$pod" 9870 /isActive 2>/dev/null; }
 }
 
+# Tries the Hadoop client of each NameNode pod.
+small_write() {
+  local client
+  for client in $(kubectl get pods --selector app=namenode --output name); do
+    kubectl exec "$client" --container namenode -- \
+      timeout 30 sh -c 'hdfs dfs -mkdir -p /.ok-to-stop && hdfs dfs -rmdir /.ok-to-stop' && return
+  done
+}
+
+# Only a new edit shows that the NameNode can use the other JournalNodes. If the write fails, the standby's next roll does.
+can_spare_journalnode() {
+  local report
+  report="$(in_pod "$pod" journalnode ok-to-stop)" && return
+  [[ "$report" == *'the NameNode is idle'* ]] || { echo "$report"; return 1; }
+  { sleep 2; small_write; } >/dev/null 2>&1 &
+  in_pod "$pod" journalnode ok-to-stop --wait --timeout 200
+}
+
 # The budget is not enough, because Kubernetes shows the pods of a lost node as ready for almost a minute.
 is_ok_to_stop() {
   local index
-  if [ "$name" = journalnode ]; then in_pod "$pod" journalnode ok-to-stop; return; fi
+  if [ "$name" = journalnode ]; then can_spare_journalnode; return; fi
   for ((index = 0; index < replicas; index++)); do
     [ "$name-$index" = "$pod" ] || responds_with 200 "$name-$index" 8029 /ready ||
       { echo "$name-$index did not confirm that it is ready"; return 1; }

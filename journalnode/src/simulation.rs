@@ -7,7 +7,7 @@ use std::sync::Arc;
 use anyhow::Result;
 use hadoop_conf::{Configuration, HostPort};
 use hadoop_health::configured::ConfiguredJournal;
-use hadoop_health::stop::{IdleWriter, QuorumProbe, StopCheck};
+use hadoop_health::stop::{QuorumProbe, StopCheck};
 use hadoop_health::web::Credentials;
 
 use crate::node::JournalNode;
@@ -43,7 +43,7 @@ pub async fn is_ok_to_stop(conf: &Configuration, node: HostPort) -> Result<bool>
     let journal = ConfiguredJournal::all(conf)?.remove(0);
     let access = user_access(conf)?;
     let probe = QuorumProbe::new(conf, journal, &access);
-    let check = StopCheck::new(probe, &node, &access, IdleWriter::TestWithRead);
+    let check = StopCheck::new(probe, &node, &access);
     let verdict = check.judge().await;
     verdict.problems().iter().for_each(|problem| tracing::info!("{problem}"));
     Ok(verdict.is_ok())

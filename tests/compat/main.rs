@@ -32,6 +32,7 @@ mod restarts {
     mod excluded;
     mod fixture;
     mod hindered;
+    mod idle_gate;
     mod idle_shutdown;
     mod rolling;
     mod secure_tailing;

@@ -53,7 +53,7 @@ pub(super) async fn settle(
             has_tested = true;
             let mut reach = WriterReach::new(probe, Purpose::Resume(instance), quorum);
             // If the test fails, the node waits until the writer has closed the old connection.
-            let _ = timeout(REACH_TIMEOUT, reach.test_connections(namenodes, Some(active))).await;
+            let _ = timeout(REACH_TIMEOUT, reach.test_connections(namenodes, active)).await;
         }
         sleep(interval).await;
         interval = (interval * 2).min(MAX_POLL_INTERVAL);

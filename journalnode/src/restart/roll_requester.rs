@@ -110,7 +110,7 @@ impl<'a> RollRequester<'a> {
             // The peers are polled last, so that their state is as fresh as possible.
             let quorum = self.probe.confirm(quorum, Member::is_in_sync).await;
             let mut reach = WriterReach::new(self.probe, Purpose::Roll, quorum);
-            match reach.test_connections(self.namenodes, Some(namenode)).await {
+            match reach.test_connections(self.namenodes, namenode).await {
                 Ok(()) => Ok(reach.conclude().await),
                 Err(error) => Err(error),
             }

@@ -8,7 +8,7 @@ use clap::Args;
 use futures_util::future::join_all;
 use hadoop_conf::{Configuration, HostPort};
 use hadoop_health::configured::ConfiguredJournal;
-use hadoop_health::stop::{IdleWriter, QuorumProbe, StopCheck, StopVerdict, WantedHost};
+use hadoop_health::stop::{QuorumProbe, StopCheck, StopVerdict, WantedHost};
 use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::terminal::line;
 use journalnode_client::command::{block_on, failed, load_conf};
@@ -24,16 +24,16 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 ///
 /// For every journal that the node stores, a majority of all JournalNodes must remain in sync
 /// without that node. If no NameNode is active, that majority only has to be running and formatted.
-/// If no edits are being written and no NameNode's role can be determined, the answer is no.
 /// This check also works with Hadoop's JournalNodes. Before a reboot, run `zkfc-rs ok-to-stop`
 /// instead, which checks the host's other daemons too.
 ///
-/// On an idle cluster, the check makes the active NameNode read an edit in order to test its
-/// connections. During a network fault, that read can later abort the NameNode, so do not run the
-/// check during work on the network or the firewall. See docs/limits.md.
+/// Only new edits show that the active NameNode can write to the other nodes, so the result is
+/// unknown on an idle cluster. --wait then waits for the next write or roll, which a standby causes
+/// about every two minutes. In safe mode, nothing can be written, and the connections are reported
+/// as not checked. This command never makes a NameNode read or write an edit.
 ///
-/// Exit status: 0 if the node can be stopped, 1 if it cannot, 2 if the node or the configuration is
-/// unknown.
+/// Exit status: 0 if the node can be stopped, 1 if it cannot or if that is unknown, 2 if the node is
+/// not in the configuration, or the configuration is invalid.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -64,7 +64,7 @@ async fn check(options: &OkToStopArgs) -> anyhow::Result<ToolExit> {
     let conf = load_conf(&options.generic, "ok-to-stop")?;
     let journals = journals_of(&conf, options.node.as_deref()).await?;
     let deadline = Instant::now() + Duration::from_secs(options.timeout.into());
-    let mut has_announced_wait = options.json;
+    let mut announced = None;
     loop {
         let verdicts = join_all(journals.iter().map(StopCheck::judge)).await;
         let is_ok = verdicts.iter().all(StopVerdict::is_ok);
@@ -72,7 +72,10 @@ async fn check(options: &OkToStopArgs) -> anyhow::Result<ToolExit> {
             let exit = if is_ok { ToolExit::Clean } else { ToolExit::Found };
             return Ok(exit.after_output("journalnode", print(&verdicts, options.json)));
         }
-        if !std::mem::replace(&mut has_announced_wait, true) {
+        // The advice to write may apply only after another obstacle has gone.
+        let needs_write = Some(verdicts.iter().any(StopVerdict::needs_write));
+        if !options.json && announced < needs_write {
+            announced = needs_write;
             let text: String = verdicts.iter().map(to_text).collect();
             eprintln!("{text}Waiting for up to {} s.", options.timeout);
         }
@@ -90,7 +93,7 @@ async fn journals_of(conf: &Configuration, node: Option<&str>) -> anyhow::Result
         let addresses = probe.addresses().await;
         listed.extend(addresses.iter().map(HostPort::to_string));
         if let Some(node) = wanted.find_in(&addresses).await? {
-            kept.push(StopCheck::new(probe, &node, &access, IdleWriter::TestWithRead));
+            kept.push(StopCheck::new(probe, &node, &access));
         }
     }
     ensure!(
@@ -155,9 +158,9 @@ fn to_text(verdict: &StopVerdict<'_>) -> String {
          needs {needed}.{doubt}"
     ));
     text.extend(verdict.problems().iter().map(|problem| line(format_args!("  {problem}"))));
-    text.extend(verdict.untested.iter().map(|why| {
+    text.extend(verdict.not_checked().iter().map(|why| {
         line(format_args!(
-            "  Not checked: whether the idle NameNode can write to the other nodes, because {why}."
+            "  Not checked: whether the active NameNode can write to the other nodes, because {why}."
         ))
     }));
     text
@@ -172,7 +175,9 @@ fn to_json(verdict: &StopVerdict<'_>) -> Value {
         "remaining": verdict.remaining(),
         "needed": verdict.quorum.majority(),
         "problems": verdict.problems(),
-        "not_checked": verdict.untested,
+        "not_checked": verdict.not_checked(),
+        "unknown": verdict.is_unknown(),
+        "needs_write": verdict.needs_write(),
     })
 }
 

@@ -11,7 +11,8 @@ use system_tests::hadoop::JournalNode;
 use system_tests::process::{WorkDir, wait_until};
 
 use super::fixture::{
-    REQUEST_ROLL, WAIT_TIMEOUT, await_in_sync, builder, ensure_all, ensure_tool, rolls, start_load,
+    REQUEST_ROLL, WAIT_TIMEOUT, await_in_sync, builder, ensure_all, ensure_ok_to_stop, ensure_tool,
+    rolls, start_load,
 };
 
 const BLOCK_BYTES: usize = 4096;
@@ -21,7 +22,7 @@ fn no_edits_are_appended_after_the_damage() {
     WorkDir::run("restarts.damaged_segment.appended", |root| {
         let mut cluster = builder(root).build()?;
         let older = start_with_damage(&mut cluster)?;
-        ensure_tool(&cluster.journalnodes[1], &["ok-to-stop", "--wait"], 0, "")?;
+        ensure_ok_to_stop(&cluster, 1, "")?;
         cluster.journalnodes[1].terminate()?;
         let newer = start_load(&cluster, "newer")?;
         newer.stop_without_failures()?;
@@ -38,7 +39,7 @@ fn a_recovery_replaces_the_damaged_copy() {
         let mut cluster = builder(root).set(REQUEST_ROLL, false).build()?;
         let load = start_with_damage(&mut cluster)?;
         let arguments = ["ok-to-stop", "--wait", "--timeout", "3"];
-        let refused = ensure_tool(&cluster.journalnodes[1], &arguments, 1, "");
+        let refused = ensure_tool(&cluster.journalnodes[1], &arguments, 1, "would keep 1 of 3");
         cluster.namenodes[0].kill()?;
         ensure_all([refused, recover_without_jn1(&mut cluster, &[load])])
     });

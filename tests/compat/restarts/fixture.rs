@@ -1,5 +1,8 @@
 use std::fs;
+use std::io::{BufRead, BufReader};
 use std::path::Path;
+use std::process::Stdio;
+use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
@@ -92,6 +95,27 @@ pub(super) fn ensure_tool(
         actual == status && printed.contains(text),
         "{arguments:?} exited with {actual}: {printed}"
     );
+    Ok(())
+}
+
+/// Runs `ok-to-stop --wait` beside the small write of the manual, and expects an approval.
+pub(super) fn ensure_ok_to_stop(cluster: &Cluster, node: usize, text: &str) -> Result<()> {
+    let node = &cluster.journalnodes[node];
+    let mut command = Launcher::here().command(built_binary("journalnode")?);
+    add_tickets(&mut command, &node.conf_dir());
+    command.args(["ok-to-stop", "--wait", "--timeout", "60", "--config"]).arg(node.conf_dir());
+    let mut check = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
+    let mut errors = BufReader::new(check.stderr.take().context("no pipe")?).lines();
+    if errors.any(|line| line.is_ok_and(|line| line.contains("the NameNode is idle"))) {
+        let path = format!("{}/.ok-to-stop", cluster.uri());
+        cluster.client()?.dfs(&["-mkdir", "-p", &path])?;
+        // Each command of the manual starts a JVM, so its two edits are not simultaneous.
+        sleep(Duration::from_secs(1));
+        cluster.client()?.dfs(&["-rmdir", &path])?;
+    }
+    let output = check.wait_with_output()?;
+    let printed = String::from_utf8(output.stdout)?;
+    ensure!(output.status.success() && printed.contains(text), "{}: {printed}", output.status);
     Ok(())
 }
 

@@ -92,9 +92,8 @@ fn restart_during_a_partition(cluster: &mut Cluster, proxy: &Proxy) -> Result<()
         Ok((!status.contains("behind")).then_some(()))
     })?;
     proxy.block();
-    ensure_tool(&cluster.journalnodes[1], &["ok-to-stop"], 0, "can be stopped")?;
     let third = &mut cluster.journalnodes[2];
-    ensure_tool(third, &["ok-to-stop"], 1, "the active NameNode did not reach it")?;
+    ensure_tool(third, &["ok-to-stop"], 1, "it is unknown whether the NameNode can write")?;
     third.terminate()?;
     third.spawn()?;
     await_in_sync(third, WAIT_TIMEOUT)?;

@@ -12,8 +12,8 @@ use system_tests::kerberos::Kdc;
 use system_tests::process::{WorkDir, wait_until};
 
 use super::fixture::{
-    DELAYED, WAIT_TIMEOUT, await_in_sync, await_logged, builder, conclude, ensure_tool, rolls,
-    start_load, times_logged,
+    DELAYED, WAIT_TIMEOUT, await_in_sync, await_logged, builder, conclude, ensure_ok_to_stop,
+    ensure_tool, rolls, start_load, times_logged,
 };
 
 pub(super) const HADOOP_2_7: Release =
@@ -209,7 +209,7 @@ fn restart_one_beside_hadoops(cluster: &mut Cluster) -> Result<()> {
 
 /// Restarts Hadoop's jn2. The node has every edit at first, and all but one afterwards.
 fn notice_a_restart_on_a_quiet_cluster(cluster: &mut Cluster) -> Result<()> {
-    ensure_tool(&cluster.journalnodes[1], &["ok-to-stop", "--wait"], 0, "can be stopped")?;
+    ensure_ok_to_stop(cluster, 1, "can be stopped")?;
     cluster.journalnodes[1].terminate()?;
     cluster.journalnodes[1].start()?;
     let [ours, restarted, other] = &cluster.journalnodes[..] else {
@@ -221,10 +221,11 @@ fn notice_a_restart_on_a_quiet_cluster(cluster: &mut Cluster) -> Result<()> {
             cluster.mkdirs("/one-edit")?;
         }
         ensure_tool(ours, &["status"], 1, "2 of 3 in sync")?;
-        ensure_tool(ours, &["ok-to-stop"], 1, "must NOT be stopped")?;
-        ensure_tool(ours, &["ok-to-stop", &address, "--json"], 1, r#""ok_to_stop":false"#)?;
-        ensure_tool(restarted, &["ok-to-stop"], 0, "would keep 2 of 3")?;
+        ensure_tool(ours, &["ok-to-stop"], 1, "would keep 1 of 3")?;
+        ensure_tool(ours, &["ok-to-stop", &address, "--json"], 1, r#""remaining":1"#)?;
+        ensure_tool(restarted, &["ok-to-stop"], 1, "would keep 2 of 3")?;
     }
+    ensure_ok_to_stop(cluster, 1, "would keep 2 of 3")?;
     ensure_tool(ours, &["ok-to-stop", "--wait", "--timeout", "1"], 1, "Waiting for up to 1 s")?;
     ensure_tool(ours, &["ok-to-stop", "127.0.0.1"], 2, "several JournalNodes match")?;
     ensure_tool(ours, &["ok-to-stop", "127.0.0.1:1"], 2, "specify one of these JournalNodes")

@@ -5,7 +5,7 @@ use anyhow::Context;
 use system_tests::kerberos::Kdc;
 use system_tests::process::WorkDir;
 
-use super::fixture::{WAIT_TIMEOUT, await_in_sync, builder, ensure_all, ensure_tool};
+use super::fixture::{WAIT_TIMEOUT, await_in_sync, builder, ensure_all, ensure_ok_to_stop};
 
 #[test]
 fn an_idle_cluster_allows_each_stop_and_takes_a_killed_node_back() {
@@ -20,8 +20,8 @@ fn an_idle_cluster_allows_each_stop_and_takes_a_killed_node_back() {
         cluster.mkdirs("/before")?;
         cluster.await_all_equal()?;
         let mut checks = Vec::new();
-        for node in &cluster.journalnodes {
-            checks.push(ensure_tool(node, &["ok-to-stop"], 0, "").context(node.name().to_owned()));
+        for (index, node) in cluster.journalnodes.iter().enumerate() {
+            checks.push(ensure_ok_to_stop(&cluster, index, "").context(node.name().to_owned()));
         }
         let node = &mut cluster.journalnodes[2];
         node.kill()?;

@@ -38,7 +38,7 @@ fn no_roll_is_requested_during_the_stall() {
 fn no_other_node_may_stop_during_the_stall() {
     WorkDir::run("restarts.stalled_sync.stop", |root| {
         let (cluster, stall_file) = start_and_stall(root)?;
-        ensure_tool(&cluster.journalnodes[2], &["ok-to-stop"], 1, "")?;
+        ensure_tool(&cluster.journalnodes[2], &["ok-to-stop"], 1, "test write to its disk")?;
         fs::remove_file(stall_file)?;
         cluster.mkdirs("/after-the-stall")?;
         cluster.await_all_equal()

@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 use system_tests::ha::{JournalDisk, NAMENODES, QUORUM};
 use system_tests::process::WorkDir;
 
-use super::console::{Console, RESTART, SHARED_EDITS, STOP};
+use super::console::{Console, RESTART, SHARED_EDITS, STOP, with_small_write};
 use super::proof::{check_procedure, check_setup};
 
 fn await_advice(console: &Console, text: &str) -> Result<()> {
@@ -159,7 +159,10 @@ fn wrong_settings_on_the_operators_host_are_not_blamed_on_the_cluster() {
                 console.run("nn02", &format!("! zkfc-rs {command} {option}"))?;
             }
         }
-        console.run("node1", &format!("journalnode ok-to-stop && ! journalnode ok-to-stop {alias}"))
+        console.run("node1", &with_small_write("journalnode ok-to-stop"))?;
+        let refusal = console.shell("node1", &format!("! journalnode ok-to-stop {alias}"))?;
+        ensure!(!refusal.contains("NameNode is idle"), "{refusal}");
+        Ok(())
     });
 }
 

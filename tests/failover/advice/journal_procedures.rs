@@ -5,7 +5,7 @@ use system_tests::ha::{NAMENODES, QUORUM, UserProcess};
 use system_tests::hadoop::JournalNodeKind;
 use system_tests::process::WorkDir;
 
-use super::console::{Console, RESTART, SHARED_EDITS, START, STOP};
+use super::console::{Console, RESTART, SHARED_EDITS, START, STOP, with_small_write};
 use super::proof::{check_procedure, check_setup};
 
 const FIVE: [&str; 5] = ["node1", "node2", "node3", "node4", "node5"];
@@ -109,7 +109,8 @@ fn go_from_one_node_to_three() {
 fn restart_all_nodes_and_replace_a_disk() {
     check_procedure("new_disk", |console| {
         console.run_on(&QUORUM, "systemctl stop journalnode && systemctl start journalnode")?;
-        console.run("node3", "journalnode ok-to-stop --wait")?;
+        console.repeat("client", "journalnode status")?;
+        console.run("node3", &with_small_write("journalnode ok-to-stop"))?;
         console.empty_disk("node3")?;
         console.run("node3", "journalnode rejoin")
     });

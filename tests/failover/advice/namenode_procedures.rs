@@ -5,7 +5,7 @@ use system_tests::ha::{NAMENODES, QUORUM};
 use system_tests::hadoop::{FailoverControllerKind, JournalNodeKind};
 use system_tests::process::WorkDir;
 
-use super::console::{Console, RESTART, SHARED_EDITS, START, STOP};
+use super::console::{Console, RESTART, SHARED_EDITS, START, STOP, with_small_write};
 use super::proof::{check_procedure, check_setup};
 
 const NAMENODE_IDS: &str = "dfs.ha.namenodes.nsd1907";
@@ -212,12 +212,13 @@ fn swap(
     journalnode: JournalNodeKind,
     controller: FailoverControllerKind,
 ) -> Result<()> {
+    let check = with_small_write("journalnode ok-to-stop");
     for host in QUORUM {
-        console.run(host, "journalnode ok-to-stop --wait && systemctl stop journalnode")?;
+        console.run(host, &format!("{check} && systemctl stop journalnode"))?;
         console.hosts.start_journalnode_of(journalnode, host)?;
         console.hosts.await_journalnode(host)?;
         if journalnode == JournalNodeKind::Java {
-            console.run(host, "journalnode ok-to-stop --wait && hdfs dfsadmin -rollEdits")?;
+            console.run(host, &format!("{check} && hdfs dfsadmin -rollEdits"))?;
         }
         console.repeat("client", "journalnode status")?;
     }

@@ -44,9 +44,7 @@ fn refuse_the_second_zookeeper_server(console: &mut Console) -> Result<()> {
     console.run("node2", "systemctl stop zookeeper")?;
     let refusal = console.shell("node1", "zkfc-rs ok-to-stop || echo status $?")?;
     println!("{refusal}");
-    for text in
-        ["ok:      Journal", "BLOCKED: ZooKeeper", "less often than once a second", "status 1"]
-    {
+    for text in ["UNKNOWN: Journal", "BLOCKED: ZooKeeper", "the NameNode is idle", "status 1"] {
         ensure!(refusal.contains(text), "no {text:?} in {refusal}");
     }
     let unknown = console.shell("client", "zkfc-rs ok-to-stop nod1 || echo status $?")?;

@@ -4,7 +4,9 @@ mod cluster_id;
 mod fixture;
 
 use std::fs;
+use std::io::{BufRead, BufReader};
 use std::net::SocketAddrV4;
+use std::process::Stdio;
 
 use anyhow::{Context, Result, ensure};
 use fixture::{RoutedCluster, WAIT_TIMEOUT};
@@ -92,7 +94,16 @@ fn check_controller_tools(cluster: &RoutedCluster) -> Result<()> {
 fn check_journal_tools(cluster: &RoutedCluster) -> Result<()> {
     let (alice, node) = (cluster.alice(), &cluster.federation.journalnodes[0]);
     let stop = format!("journalnode ok-to-stop {}", node.rpc_address());
-    ensure_contains(&alice.run(0, &stop)?, &["ns1", "ns2"])?;
+    ensure_contains(&alice.run(1, &stop)?, &["-mkdir -p hdfs://ns1/", "-mkdir -p hdfs://ns2/"])?;
+    // One nameservice writes after the other, so the command must remember the first result.
+    let mut check = alice.command(&format!("{stop} --wait --timeout 60"))?;
+    let mut check = check.stderr(Stdio::piped()).spawn()?;
+    let mut errors = BufReader::new(check.stderr.take().context("no pipe")?).lines();
+    ensure!(errors.any(|line| line.is_ok_and(|line| line.starts_with("Waiting"))));
+    for uri in ["hdfs://ns1", "hdfs://ns2"] {
+        cluster.federation.client.dfsadmin(&["-fs", uri, "-rollEdits"])?;
+    }
+    ensure!(check.wait()?.success(), "a roll of each journal did not settle the result");
     let text = alice.run(0, "journalnode status")?;
     ensure_contains(&text, &["ns1, journal ns1: 3 of 3", "ns2, journal ns2: 3 of 3"])?;
     let json = alice.json(0, "journalnode status --json")?.to_string();

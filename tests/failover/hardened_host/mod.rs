@@ -32,9 +32,9 @@ fn the_cluster_fails_over_after_a_kill_a_hang_and_a_power_loss() {
         load.await_more(50)?;
         ensure!(hosts.restart("node1", UserProcess::JournalNode)? == Restart::Replaced);
         load.await_more(50)?;
-        load.stop()?;
         await_lease(&hosts, "nn01")?;
         ensure_tools_find_no_fault(&hosts)?;
+        load.stop()?;
 
         hosts.kill_namenode("nn01")?;
         hosts.await_state("nn2", "active")?;
@@ -90,7 +90,7 @@ fn await_lease(hosts: &UserHosts, name: &str) -> Result<()> {
 fn ensure_tools_find_no_fault(hosts: &UserHosts) -> Result<()> {
     let tools = [
         ("zkfc-rs", NAMENODES, ["check-fence --yes", "doctor", "status"]),
-        ("journalnode", ["node1", "node2"], ["check", "status", "ok-to-stop"]),
+        ("journalnode", ["node1", "node2"], ["check", "status", "ok-to-stop --wait"]),
     ];
     for (binary, names, tools) in tools {
         for name in names {

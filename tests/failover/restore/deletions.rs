@@ -132,7 +132,7 @@ fn await_archived(site: &Accident) -> Result<()> {
 
 fn report_a_stopped_backup(site: &mut Accident) -> Result<()> {
     for node in QUORUM {
-        site.expect(node, "journalnode ok-to-stop --wait", 0, "")?;
+        site.await_output(node, "journalnode status", "3 of 3 in sync")?;
         site.hosts.end(node, UserProcess::JournalNode)?;
         site.hosts.start_journalnode(node)?;
         site.hosts.await_listening(node)?;

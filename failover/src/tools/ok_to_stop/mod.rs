@@ -12,7 +12,7 @@ use futures_util::future::join_all;
 use hadoop_conf::HostPort;
 use hadoop_health::configured::ConfiguredJournal;
 use hadoop_health::model::{ForeignKind, NameNodeInfo};
-use hadoop_health::stop::{IdleWriter, QuorumProbe, StopCheck};
+use hadoop_health::stop::{QuorumProbe, StopCheck};
 use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::terminal::line;
 use itertools::Itertools;
@@ -42,6 +42,10 @@ const NEVER_CHECKED: [&str; 2] = [
 /// checked. This command also works with Hadoop's daemons, and never makes a NameNode read or write
 /// an edit. Run it as the HDFS superuser.
 ///
+/// On an idle cluster, the result for a JournalNode is unknown, because only new edits show that
+/// the active NameNode can write to the other JournalNodes. --wait then waits for the next write or
+/// roll.
+///
 /// Exit status: 0 if the host can be stopped, 1 if it cannot or if that is unknown, 2 if the site
 /// files give the host none of these roles.
 #[derive(Clone, Debug, Args)]
@@ -67,7 +71,7 @@ pub(super) async fn run(context: &Context, options: &OkToStopArgs) -> anyhow::Re
     let name = options.host.as_deref().unwrap_or("this host");
     let host = HostCheck::new(context, options.host.as_deref()).await?;
     let deadline = Instant::now() + Duration::from_secs(options.timeout.into());
-    let mut has_announced_wait = options.json;
+    let mut announced = None;
     loop {
         let verdict = host.judge().await;
         ensure!(
@@ -76,14 +80,20 @@ pub(super) async fn run(context: &Context, options: &OkToStopArgs) -> anyhow::Re
              cluster; the hosts with such a role are: {}",
             host.site.all_names().iter().join(", ")
         );
-        let is_settled = verdict.roles.iter().all(|it| it.ok_to_stop || it.failover.is_some());
+        let is_settled = verdict.roles.iter().all(RoleVerdict::is_settled);
         if is_settled || !options.wait || Instant::now() >= deadline {
             let exit = if verdict.ok_to_stop { ToolExit::Clean } else { ToolExit::Found };
             let text =
                 if options.json { format!("{}\n", json!(verdict)) } else { verdict.to_text(name) };
             return Ok(exit.after_output("zkfc-rs", write_output(&text)));
         }
-        if !std::mem::replace(&mut has_announced_wait, true) {
+        let needs_only_write = verdict.roles.iter().all(|it| it.is_settled() || it.needs_write);
+        if !needs_only_write {
+            host.journals.iter().for_each(|(check, _)| check.discard_evidence());
+        }
+        // The advice to write may apply only after another obstacle has gone.
+        if !options.json && announced < Some(needs_only_write) {
+            announced = Some(needs_only_write);
             eprintln!("{}Waiting for up to {} s.", verdict.to_text(name), options.timeout);
         }
         sleep(POLL_INTERVAL).await;
@@ -115,7 +125,7 @@ impl HostCheck {
         let names = site.names_of(name).await;
         let journals = probes.into_iter().filter_map(|(probe, nodes)| {
             let mut own = nodes.iter().filter(|node| names.contains(&node.host));
-            let check = StopCheck::new(probe, own.next()?, access, IdleWriter::LeaveUntested);
+            let check = StopCheck::new(probe, own.next()?, access);
             Some((check, own.map(HostPort::to_string).collect()))
         });
         Ok(Self { journals: journals.collect(), collector, site, names })
@@ -182,7 +192,11 @@ impl HostVerdict {
         let answer = if self.ok_to_stop { "can be stopped" } else { "must NOT be stopped" };
         let mut text = line(format_args!("{host} {answer}."));
         for role in &self.roles {
-            let mark = if role.ok_to_stop { "ok:     " } else { "BLOCKED:" };
+            let mark = match role {
+                RoleVerdict { ok_to_stop: true, .. } => "ok:     ",
+                RoleVerdict { unknown: true, .. } => "UNKNOWN:",
+                _ => "BLOCKED:",
+            };
             text += &line(format_args!("  {mark} {}", role.summary));
             text.extend(role.problems.iter().map(|it| line(format_args!("           {it}"))));
             text.extend(

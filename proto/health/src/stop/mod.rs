@@ -1,8 +1,8 @@
 //! Decides whether a JournalNode can be stopped without aborting the active NameNode. Both
 //! `ok-to-stop` commands and the JournalNode's own restarts use these rules.
 //!
-//! `quorum` and `reach_check` make the decisions without I/O. `probe`, `namenodes` and
-//! `writer_reach` collect the evidence.
+//! `quorum`, `reach_check` and `write_evidence` make the decisions without I/O. `probe`,
+//! `namenodes`, `stop_check` and `writer_reach` collect the evidence.
 
 mod host;
 mod namenodes;
@@ -10,6 +10,7 @@ mod probe;
 mod quorum;
 mod reach_check;
 mod stop_check;
+mod write_evidence;
 mod writer_reach;
 
 pub use host::WantedHost;
@@ -18,6 +19,6 @@ pub use probe::QuorumProbe;
 #[cfg(feature = "testing")]
 pub use quorum::quorum;
 pub use quorum::{Member, MemberState, QuorumState, WriterState};
-pub use reach_check::{Purpose, REACH_TIMEOUT, ReachTest};
-pub use stop_check::{IdleWriter, StopCheck, StopVerdict};
+pub use reach_check::{Purpose, REACH_TIMEOUT};
+pub use stop_check::{StopCheck, StopVerdict};
 pub use writer_reach::WriterReach;

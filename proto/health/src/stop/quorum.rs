@@ -18,6 +18,8 @@ pub struct Member {
     pub shutdown: Option<ShutdownPhase>,
     /// The node's last transaction, or 0 if it is unknown.
     pub last_txid: u64,
+    /// The first transaction after the node's last finalized segment, if the poll shows it.
+    pub segment_first_txid: Option<u64>,
     /// The promised epoch, if the node has the journal and has responded to this poll.
     pub promised_epoch: Option<u64>,
     /// Whether the node's log ends in a segment of the writer with the promised epoch.
@@ -58,11 +60,14 @@ impl From<&JournalNodeInfo> for Member {
         };
         let restart = node.restart.unwrap_or_default();
         let duration = |ms: u32| Duration::from_millis(ms.into());
+        let listed_segment = node.details.as_ref().and_then(|details| details.segment);
+        let next_segment = node.last_finalized.map(|last| last.last_txid.saturating_add(1));
         Self {
             address: node.address.to_string(),
             state,
             shutdown: node.restart.map(|restart| restart.shutdown),
             last_txid: node.last_txid.unwrap_or(0),
+            segment_first_txid: next_segment.max(listed_segment),
             promised_epoch: node
                 .promised_epoch
                 .filter(|_| node.state.is_ok() && !node.is(SyncState::NotFormatted)),
@@ -256,6 +261,7 @@ pub fn quorum(states: impl IntoIterator<Item = MemberState>) -> QuorumState {
         state,
         shutdown: Some(ShutdownPhase::Serving),
         last_txid: 0,
+        segment_first_txid: None,
         promised_epoch: None,
         has_open_segment: false,
         writer_silence: None,

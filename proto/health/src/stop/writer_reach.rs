@@ -19,38 +19,38 @@ const MAX_POLL_INTERVAL: Duration = Duration::from_millis(250);
 pub struct WriterReach<'a> {
     probe: &'a QuorumProbe,
     /// The decisions of the test.
-    pub test: ReachTest<'a>,
+    test: ReachTest,
     /// The latest poll.
     quorum: QuorumState,
 }
 
 impl<'a> WriterReach<'a> {
     /// Begins a test with a first poll.
-    pub fn new(probe: &'a QuorumProbe, purpose: Purpose<'a>, quorum: QuorumState) -> Self {
+    pub fn new(probe: &'a QuorumProbe, purpose: Purpose, quorum: QuorumState) -> Self {
         Self { probe, test: ReachTest::new(purpose, &quorum, probe.writer_max_idle), quorum }
     }
 
-    /// Finds the nodes that the writer reaches. Without `active`, only watches for new edits.
+    /// Finds the nodes that the writer reaches.
     pub async fn test_connections(
         &mut self,
         namenodes: &NameNodes,
-        active: Option<&HostPort>,
+        active: &HostPort,
     ) -> Result<(), RollError> {
         let begun = Instant::now();
         let first_poll = self.quorum.clone();
         let mut interval = FIRST_POLL_INTERVAL;
         let mut is_permitted = false;
         loop {
-            match (self.test.advance(begun.elapsed(), &self.quorum), active) {
-                (ReachStep::AwaitWrite, _) => {}
-                (ReachStep::Done, _) | (_, None) => return Ok(()),
-                (ReachStep::AwaitClosedConnections, _) if is_permitted => {}
+            match self.test.advance(begun.elapsed(), &self.quorum) {
+                ReachStep::AwaitWrite => {}
+                ReachStep::Done => return Ok(()),
+                ReachStep::AwaitClosedConnections if is_permitted => {}
                 // The wait is long, and is useless if the NameNode will refuse the read.
-                (ReachStep::AwaitClosedConnections, Some(active)) => {
+                ReachStep::AwaitClosedConnections => {
                     namenodes.check_roll_permission(active).await?;
                     is_permitted = true;
                 }
-                (step @ (ReachStep::Read | ReachStep::DelayedRead), Some(active)) => {
+                step @ (ReachStep::Read | ReachStep::DelayedRead) => {
                     if step == ReachStep::DelayedRead {
                         self.delay_responses().await;
                     }

@@ -53,6 +53,35 @@ fn ok_to_stop_beside_a_partitioned_node() {
 
 #[test]
 #[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
+fn ok_to_stop_needs_new_edits_and_makes_no_namenode_read() {
+    let partition = "Partitioned(Active, QuorumHost(1), Dropped) 0..40";
+    for (faults, expected) in [
+        ("idle", "** StopRefused"),
+        (partition, "** StopRefused"),
+        (&format!("{partition}; Journal(Roll) 21..22"), "** StopRefused"),
+        ("Journal(Write) 21..22", "** StopAllowed"),
+        ("Journal(Write) 19..20; Journal(Roll) 21..22", "** StopAllowed"),
+        ("mixed; Journal(Write) 21..22; Journal(Write) 22..23", "** StopAllowed"),
+        ("SafeMode(Active) 0..40", "** StopAllowed"),
+        ("SafeMode(Active) 0..40; Journal(DiskStalled(1)) 10..40", "** StopRefused"),
+    ] {
+        let schedule = format!("{faults}; Journal(OkToStop(2)) 20..21");
+        let trace = simulate(&["--restarts", "--seed", "0", "--schedule", &schedule]);
+        assert!(trace.contains(expected), "{faults}: {trace}");
+        let is_whole = !faults.contains("Partitioned");
+        assert!(!(is_whole && trace.contains("** Reading")), "{faults}: {trace}");
+    }
+}
+
+/// A read by `ok-to-stop` would abort a NameNode in this schedule.
+#[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
+fn ok_to_stop_does_not_disturb_the_writers_connections() {
+    simulate(&["--restarts", "--seed", "8200187"]);
+}
+
+#[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn all_nodes_restart_beside_a_busy_namenode() {
     let all = "JournalNodeDown(0, Stop) 1..3; JournalNodeDown(1, Stop) 1..3; \
         JournalNodeDown(2, Stop) 1..3";
@@ -225,7 +254,8 @@ fn a_write_outlasts_the_shutdown_of_the_rpc_server() {
 #[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn the_writer_cancels_its_call_to_the_slowest_node() {
     check("in-progress tailing; JournalNodeDown(2, Crash) 1..2");
-    let schedule = "in-progress tailing; Journal(OkToStop(0)) 1..2";
+    let schedule = "in-progress tailing; JournalNodeDown(2, Crash) 1..2; \
+        Journal(OkToStop(0)) 30..31; Journal(Write) 31..32; Journal(Write) 32..33";
     let trace = simulate(&["--restarts", "--seed", "0", "--schedule", schedule]);
     assert!(trace.contains("** StopAllowed"), "{trace}");
 }

@@ -15,7 +15,7 @@
 //! 2. Each node must report a new connection from the writer, or a second call after TCP's
 //!    retransmission timeout. Either shows that packets pass in both directions. The second form is
 //!    needed because Hadoop's client does not close an idle connection on which it has cancelled an
-//!    unsent call. For `ok-to-stop`, nothing counts that happened before the test began.
+//!    unsent call.
 //! 3. Each node writes and syncs one byte of padding in its open segment, because a read says
 //!    nothing about the disk.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
@@ -45,11 +45,9 @@ const MAX_WAITS: u32 = 3;
 
 /// The action that depends on the test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Purpose<'a> {
+pub enum Purpose {
     /// A roll, which relies only on nodes that have passed the test.
     Roll,
-    /// Stopping the node with this address. A node that cannot be tested counts, and is reported.
-    Stop(&'a str),
     /// Relying on the restarted node with this instance number, to which the writer must reconnect.
     Resume(u32),
 }
@@ -68,8 +66,8 @@ pub(super) enum ReachStep {
 
 /// The state of one test.
 #[derive(Debug)]
-pub struct ReachTest<'a> {
-    purpose: Purpose<'a>,
+pub(super) struct ReachTest {
+    purpose: Purpose,
     /// The time after which the writer has closed an unused connection.
     max_idle: Duration,
     last_txid: u64,
@@ -85,8 +83,8 @@ pub struct ReachTest<'a> {
     findings: BTreeMap<String, MemberState>,
 }
 
-impl<'a> ReachTest<'a> {
-    pub(super) fn new(purpose: Purpose<'a>, quorum: &QuorumState, max_idle: Duration) -> Self {
+impl ReachTest {
+    pub(super) fn new(purpose: Purpose, quorum: &QuorumState, max_idle: Duration) -> Self {
         Self {
             purpose,
             max_idle,
@@ -167,7 +165,6 @@ impl<'a> ReachTest<'a> {
     pub(super) fn subjects<'q>(&self, quorum: &'q QuorumState) -> impl Iterator<Item = &'q Member> {
         quorum.members.iter().filter(|node| match self.purpose {
             Purpose::Roll => node.is_in_sync(),
-            Purpose::Stop(address) => node.is_in_sync() && node.address != address,
             Purpose::Resume(own) => {
                 node.instance == Some(own) && node.state == MemberState::Resuming
             }
@@ -189,24 +186,17 @@ impl<'a> ReachTest<'a> {
     }
 
     /// Whether an event is recent enough to count. A read may wait for many seconds, and an event
-    /// from its start is then no evidence. The operator who plans a stop is told about the present,
-    /// so an event from before the test does not count for a stop.
+    /// from its start is then no evidence.
     fn is_recent(&self, age: Option<Duration>, now: Duration) -> bool {
         let reading_for = now.saturating_sub(self.first_read_at.unwrap_or(now)).min(REACH_TIMEOUT);
-        let max_age = match self.purpose {
-            Purpose::Stop(_) => now.min(reading_for + IDLE_GAP),
-            Purpose::Roll | Purpose::Resume(_) => reading_for + IDLE_GAP,
-        };
-        age.is_some_and(|age| age <= max_age)
+        age.is_some_and(|age| age <= reading_for + IDLE_GAP)
     }
 
     /// Whether new edits have shown that the writer reaches every node that is still in sync.
-    pub fn is_writing(&self) -> bool {
+    fn is_writing(&self) -> bool {
         match self.purpose {
             // If the responses to one batch are lost, the writer aborts with or without a roll.
             Purpose::Roll => self.batches >= 1,
-            // The writer sends a node the second batch only after its response to the first.
-            Purpose::Stop(_) => self.batches >= 2,
             Purpose::Resume(_) => false,
         }
     }
@@ -216,19 +206,14 @@ impl<'a> ReachTest<'a> {
     fn is_urgent(&self, quorum: &QuorumState) -> bool {
         match self.purpose {
             Purpose::Roll => quorum.depends_on_stopping_node(),
-            Purpose::Stop(_) => false,
             Purpose::Resume(_) => true,
         }
-    }
-
-    fn counts_untestable_nodes(&self, quorum: &QuorumState) -> bool {
-        self.purpose != Purpose::Roll || self.is_urgent(quorum)
     }
 
     /// Whether too few nodes can be tested with a read.
     fn needs_write(&self, quorum: &QuorumState) -> bool {
         let testable = self.subjects(quorum).filter(|node| reports_calls(node)).count();
-        testable < quorum.majority() && !self.counts_untestable_nodes(quorum)
+        testable < quorum.majority() && !self.is_urgent(quorum)
     }
 
     /// Records how many nodes delay their responses to a writer that aborts unfinished handshakes.
@@ -238,11 +223,9 @@ impl<'a> ReachTest<'a> {
         self.may_skip_node = prompt >= quorum.majority();
     }
 
-    /// Returns the nodes whose disks must be tested. A new edit shows that a majority syncs, but a
-    /// slower node may skip its syncs, and would be needed after another node has stopped.
+    /// Returns the nodes whose disks must be tested. A new edit shows that a majority syncs.
     pub(super) fn disks_to_test<'q>(&self, quorum: &'q QuorumState) -> Vec<&'q Member> {
-        let is_needed = self.purpose != Purpose::Roll || !self.is_writing();
-        self.subjects(quorum).filter(|_| is_needed).collect()
+        self.subjects(quorum).filter(|_| !self.is_writing()).collect()
     }
 
     /// Records the result of a disk test. `Ok(false)` means that the node has no such test.
@@ -250,22 +233,16 @@ impl<'a> ReachTest<'a> {
         let address = node.address.clone();
         match result {
             Err(why) => drop(self.findings.insert(address, MemberState::DiskTestFailed(why))),
-            Ok(false) if !self.is_writing() => {
+            Ok(false) => {
                 self.findings.entry(address).or_insert(MemberState::Untestable);
             }
-            Ok(_) => {}
+            Ok(true) => {}
         }
-    }
-
-    /// Returns the address of a node that could not be tested.
-    pub fn untestable_node(&self) -> Option<&str> {
-        let found = self.findings.iter().find(|(_, state)| **state == MemberState::Untestable);
-        found.map(|(address, _)| address.as_str())
     }
 
     /// Returns a poll in which the nodes that have not passed the test no longer count as in sync.
     pub(super) fn discount(&self, mut quorum: QuorumState) -> QuorumState {
-        let counts_untestable = self.counts_untestable_nodes(&quorum);
+        let counts_untestable = self.is_urgent(&quorum);
         for node in quorum.members.iter_mut().filter(|node| node.is_in_sync()) {
             match self.findings.get(&node.address) {
                 Some(MemberState::Untestable) if counts_untestable => {}

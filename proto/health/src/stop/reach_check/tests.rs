@@ -1,6 +1,6 @@
 use crate::model::ShutdownPhase;
 
-use super::MemberState::{Excluded, InSync, NotReachedByWriter, Resuming};
+use super::MemberState::{Excluded, InSync, NotReachedByWriter, Resuming, Untestable};
 use super::ReachStep::{AwaitClosedConnections, AwaitWrite, DelayedRead, Done, Read};
 use super::*;
 use crate::stop::quorum::quorum;
@@ -26,7 +26,7 @@ fn poll(peers: [Ages; 2]) -> QuorumState {
 }
 
 /// Runs a test, and checks its step after each poll. The times are in seconds.
-fn follow<'a>(purpose: Purpose<'a>, polls: &[(u64, &QuorumState, ReachStep)]) -> ReachTest<'a> {
+fn follow(purpose: Purpose, polls: &[(u64, &QuorumState, ReachStep)]) -> ReachTest {
     let mut test = ReachTest::new(purpose, polls[0].1, MAX_IDLE);
     for (index, (second, polled, expected)) in polls.iter().enumerate() {
         let step = test.advance(Duration::from_secs(*second), polled);
@@ -53,27 +53,24 @@ fn an_idle_writer_reads_only_after_it_has_closed_its_connections() {
 
 #[test]
 fn a_busy_writer_never_reads() {
-    let [first, second, third] = [1, 2, 3].map(|txid| {
+    let [first, second] = [1, 2].map(|txid| {
         let mut polled = poll([JUST_USED, HADOOP]);
         polled.members.iter_mut().for_each(|node| node.last_txid = txid);
         polled
     });
     let roll = follow(Purpose::Roll, &[(0, &first, AwaitWrite), (0, &second, Done)]);
     assert!(roll.disks_to_test(&second).is_empty() && roll.discount(second.clone()).allows_roll());
-    let polls = [(0, &first, AwaitWrite), (0, &second, AwaitWrite), (0, &third, Done)];
-    assert_eq!(follow(Purpose::Stop("jn0"), &polls).disks_to_test(&third).len(), 2);
 }
 
 #[test]
 fn a_node_is_unreached_only_if_the_other_nodes_could_delay_their_responses() {
     let partly = poll([NEW, CLOSED]);
-    for (delaying, state) in [(2, NotReachedByWriter), (1, InSync)] {
+    for (delaying, state) in [(2, NotReachedByWriter), (1, Untestable)] {
         let polls = [(0, &poll([CLOSED; 2]), DelayedRead), (0, &partly, DelayedRead)];
-        let mut test = follow(Purpose::Stop("jn0"), &polls);
+        let mut test = follow(Purpose::Roll, &polls);
         test.record_delaying_nodes(delaying, &partly);
         let step = test.advance(Duration::from_secs(3), &partly);
         assert_eq!(step, Done);
-        assert_eq!(test.untestable_node().is_some(), state == InSync);
         assert_eq!(test.discount(partly.clone()).members[2].state, state);
     }
 }
@@ -86,31 +83,25 @@ fn a_connection_from_the_start_of_a_slow_read_is_no_evidence() {
 }
 
 #[test]
-fn a_connection_from_before_the_test_is_no_evidence_for_a_stop() {
+fn a_connection_from_just_before_the_test_is_evidence() {
     let earlier = poll([Some((1, 1)); 2]);
-    follow(Purpose::Stop("jn0"), &[(0, &earlier, AwaitClosedConnections)]);
     follow(Purpose::Roll, &[(0, &earlier, Done)]);
 }
 
 #[test]
 fn connections_that_never_close_end_the_test_without_a_yes() {
     let open = poll([OPEN; 2]);
-    let test =
-        follow(Purpose::Stop("jn0"), &[(33, &open, AwaitClosedConnections), (34, &open, Done)]);
+    let test = follow(Purpose::Roll, &[(33, &open, AwaitClosedConnections), (34, &open, Done)]);
     assert_eq!(test.discount(open).in_sync().count(), 0);
 }
 
 #[test]
-fn a_roll_needs_a_passed_disk_test_and_a_stop_needs_no_failed_one() {
+fn a_roll_needs_a_passed_disk_test() {
     let reached = poll([NEW; 2]);
-    for (result, counts) in [(Ok(true), [2, 2]), (Ok(false), [1, 2]), (Err(String::new()), [1, 1])]
-    {
-        let counted = [Purpose::Roll, Purpose::Stop("jn0")].map(|purpose| {
-            let mut test = follow(purpose, &[(0, &reached, Done)]);
-            test.record_disk_test(&reached.members[1], result.clone());
-            test.discount(reached.clone()).in_sync().count()
-        });
-        assert_eq!(counted, counts, "{result:?}");
+    for (result, count) in [(Ok(true), 2), (Ok(false), 1), (Err(String::new()), 1)] {
+        let mut test = follow(Purpose::Roll, &[(0, &reached, Done)]);
+        test.record_disk_test(&reached.members[1], result.clone());
+        assert_eq!(test.discount(reached.clone()).in_sync().count(), count, "{result:?}");
     }
 }
 

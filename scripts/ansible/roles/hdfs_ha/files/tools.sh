@@ -118,14 +118,31 @@ step_check_unit() {
   fi
 }
 
+# write_if_idle [NODE]: only a new edit shows that the NameNode can use the other JournalNodes. The tool requests that edit
+# only while a majority is in sync. If the write fails, the check waits for the standby's next roll instead.
+write_if_idle() {
+  local nameservice path hdfs="$HADOOP_DIR/bin/hdfs"
+  [ -x "$hdfs" ] || hdfs=hdfs
+  for nameservice in $(report_of admin_tool journalnode ok-to-stop --json "$@" | tr '{' '\n' |
+    grep '"needs_write":true' | grep -o '"nameservice":"[^"]*"' | cut -d'"' -f4); do
+    path="hdfs://$nameservice/.ok-to-stop"
+    { as_superuser "${HADOOP_ENV[@]}" -- timeout "$TIMEOUT" "$hdfs" dfs -mkdir -p "$path" &&
+      as_superuser "${HADOOP_ENV[@]}" -- timeout "$TIMEOUT" "$hdfs" dfs -rmdir "$path"; } ||
+      echo "Cannot create and delete $path." >&2
+  done
+}
+
 step_ok_to_stop() {
-  local node=""
+  local node="" check
   log_in
   if [ "$DAEMON" != journalnode ]; then
     node="$(report_of admin_tool journalnode status --json | local_addresses)"
     [ -n "$node" ] || fail "Cannot tell which JournalNode has one of the addresses $ADDRESSES: $(admin_tool journalnode status 2>&1)"
   fi
-  admin_tool journalnode ok-to-stop --wait --timeout "$TIMEOUT" ${node:+"$node"}
+  admin_tool journalnode ok-to-stop --wait --timeout "$TIMEOUT" ${node:+"$node"} &
+  check=$!
+  while sleep 1 && kill -0 "$check" 2>/dev/null; do write_if_idle ${node:+"$node"}; done
+  wait "$check"
 }
 
 step_failover() { log_in; admin_tool zkfc-rs failover --wait "$TIMEOUT" "$1"; }

@@ -339,7 +339,8 @@ fn has_resumed_without_witness(schedule: &Schedule, record: &Record, at: Duratio
 }
 
 /// Finds a yes from `ok-to-stop` although another node was unusable throughout its last poll, or
-/// was already partitioned from the writer when the command began.
+/// was already partitioned from the writer when the command began. In safe mode, the command says
+/// that it has not checked the connections.
 fn wrong_yes(schedule: &Schedule, record: &Record) -> Option<Violation> {
     let sample = |at: Duration| (at.as_millis() / SAMPLE_INTERVAL.as_millis()) as usize;
     let is_role_change =
@@ -352,6 +353,9 @@ fn wrong_yes(schedule: &Schedule, record: &Record) -> Option<Violation> {
             && record.samples[..=sample(*at) + 1]
                 .iter()
                 .all(|it| it.services[Role::Active as usize] != Service::Down);
+        let is_in_safe_mode = schedule.faults.iter().any(|TimedFault(fault, span)| {
+            *fault == Fault::SafeMode(Role::Active) && span.start <= *at && begun < span.end
+        });
         let is_partitioned = |other| {
             schedule.faults.iter().any(|TimedFault(fault, span)| {
                 separates_first_writer(*fault, other)
@@ -361,7 +365,7 @@ fn wrong_yes(schedule: &Schedule, record: &Record) -> Option<Violation> {
         };
         let other = (0..3).filter(|other| *other != node).find(|other| {
             samples.iter().all(|usable| !usable[*other])
-                || has_first_writer && is_partitioned(*other)
+                || has_first_writer && !is_in_safe_mode && is_partitioned(*other)
         })?;
         let detail = format!("yes for node {node} at {at:?}, although node {other} was unusable");
         Some(Violation::new(TRUE_YES, detail))

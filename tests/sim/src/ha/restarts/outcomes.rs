@@ -21,7 +21,7 @@ pub(super) const GETS_ROLL: &str = "a stopping node gets the roll that it is wai
 pub(super) const EXITS: &str = "a node that the quorum does not need exits at once";
 pub(super) const NO_WRITER: &str = "a stopping node exits as soon as there is no writer";
 pub(super) const REJOINS: &str = "a restarted node is in sync within seconds";
-pub(super) const TRUE_NO: &str = "ok-to-stop says yes in a healthy cluster";
+pub(super) const TRUE_NO: &str = "ok-to-stop says yes in a healthy cluster that is not idle";
 pub(super) const NEEDED_ROLL: &str = "a roll is requested only for a node that needs it";
 pub(super) const SAFE_ROLL: &str = "a roll is requested only if the writer can use a majority";
 pub(super) const RESUMES: &str = "a node that has missed nothing resumes without a roll";
@@ -98,7 +98,11 @@ impl<'a> Run<'a> {
         let samples = samples_in(&self.record.complete_nodes, period.clone());
         let has_lagged = |node: usize| samples.iter().all(|complete| !complete[node]);
         let is_lagging = !samples.is_empty() && (0..NODES).any(has_lagged);
-        if self.faults_in(period.clone()).next().is_none() && self.is_whole(period) && !is_lagging {
+        // An idle writer's connections are untested, so the result is unknown.
+        let is_idle = !self.schedule.is_busy
+            && self.record.samples.iter().any(|it| period.contains(&it.at) && !has_no_writer(it));
+        let is_healthy = self.faults_in(period.clone()).next().is_none() && self.is_whole(period);
+        if is_healthy && !is_lagging && !is_idle {
             verdict.require(TRUE_NO, is_yes, || format!("it said no at {:?}", run_time.end));
         }
     }
@@ -167,9 +171,6 @@ impl<'a> Run<'a> {
             | Fault::FailoverTo(_)
             | Fault::SafeMode(_) => true,
             _ => false,
-        };
-        let has_no_writer = |sample: &Sample| {
-            sample.services.iter().all(|it| matches!(it, Service::Down | Service::Standby))
         };
         let signalled_at = timed.1.start;
         let wait = signalled_at..signalled_at + SHUTDOWN_WAIT;
@@ -316,6 +317,10 @@ pub(super) fn samples_in(all: &[[bool; NODES]], period: Range<Duration>) -> &[[b
     let index =
         |at: Duration| all.len().min(at.as_millis().div_ceil(SAMPLE_INTERVAL.as_millis()) as usize);
     &all[index(period.start)..index(period.end)]
+}
+
+fn has_no_writer(sample: &Sample) -> bool {
+    sample.services.iter().all(|it| matches!(it, Service::Down | Service::Standby))
 }
 
 fn is_majority(nodes: &[bool; NODES]) -> bool {
