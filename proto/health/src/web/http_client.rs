@@ -23,7 +23,7 @@ use tracing::debug;
 
 use super::{ClientLogin, ClientTls, Credentials};
 
-/// An HTTP and HTTPS client for other nodes. Each request uses a new connection.
+/// An HTTP and HTTPS client for other nodes. By default, each request uses a new connection.
 #[derive(Debug)]
 pub struct HttpClient {
     client: Client<Connector, Empty<Bytes>>,
@@ -35,6 +35,10 @@ pub struct HttpClient {
 /// The maximum size of a page, in bytes.
 const PAGE_LIMIT_BYTES: usize = 16 << 20;
 
+/// How long an idle connection may be reused. Servers keep an idle connection open for longer, so
+/// that a request does not meet a connection that is being closed.
+const IDLE_CONNECTION_TTL: Duration = Duration::from_secs(1);
+
 impl HttpClient {
     /// Creates a client. `io_timeout` applies to connecting, to the TLS handshake, and to the whole
     /// request in `page`.
@@ -42,6 +46,15 @@ impl HttpClient {
         let Credentials { tls, introduction } = credentials.clone();
         let client = Client::builder(TokioExecutor::new())
             .pool_max_idle_per_host(0)
+            .build(Connector { io_timeout, tls: tls.clone() });
+        Self { client, tls, introduction, io_timeout }
+    }
+
+    /// Like [`Self::new`], but requests that follow each other closely share a connection.
+    pub fn with_keep_alive(io_timeout: Duration, credentials: &Credentials) -> Self {
+        let Credentials { tls, introduction } = credentials.clone();
+        let client = Client::builder(TokioExecutor::new())
+            .pool_idle_timeout(IDLE_CONNECTION_TTL)
             .build(Connector { io_timeout, tls: tls.clone() });
         Self { client, tls, introduction, io_timeout }
     }
