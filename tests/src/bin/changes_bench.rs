@@ -25,9 +25,13 @@ const SEGMENT_TXNS: u64 = 120 * PER_SECOND;
 /// The default of `dfs.image.transfer.bandwidthPerSec` in Hadoop 3.4.
 const DEFAULT_BANDWIDTH: u64 = 50 << 20;
 
+/// The default of `dfs.namenode.max.extra.edits.segments.retained`.
+const RETAINED_SEGMENTS: u64 = 10_000;
+
 fn main() -> Result<()> {
     let sizes: Result<Vec<u64>, _> = std::env::args().skip(1).map(|word| word.parse()).collect();
     let sizes = sizes.context("usage: scripts/bench changes [MILLIONS...]")?;
+    WorkDir::attempt("changes-bench", measure_small_segments)?;
     for millions in if sizes.is_empty() { vec![3, 30] } else { sizes } {
         let txns = millions * 1_000_000;
         println!("\n{millions} million transactions");
@@ -128,7 +132,11 @@ fn start(
     for journal in cluster.journal_dirs() {
         for segment in segments {
             let name = segment.file_name().unwrap_or_default();
-            fs::hard_link(segment, journal.current().join(name))?;
+            let link = journal.current().join(name);
+            if link.exists() {
+                fs::remove_file(&link)?;
+            }
+            fs::hard_link(segment, link)?;
         }
     }
     cluster.start_journalnodes()?;
@@ -142,14 +150,32 @@ fn tool(cluster: &Cluster, words: &str) -> Result<Command> {
     Ok(command)
 }
 
-fn measure_cluster(cluster: &Cluster, kind: JournalNodeKind, txns: u64) -> Result<()> {
+/// Times the download of each segment from one node.
+fn time_curl(cluster: &Cluster, txns: u64, per_segment: u64) -> Result<Duration> {
     let mut curl = Command::new("curl");
     curl.args(["--silent", "--fail"]);
     let server = cluster.journalnodes[0].http_address();
-    for first in (1..=txns).step_by(SEGMENT_TXNS as usize) {
+    for first in (1..=txns).step_by(per_segment as usize) {
         curl.arg(format!("http://{server}/getJournal?jid={NAMESERVICE}&segmentTxId={first}"));
     }
-    let peer = Some(("curl", time("curl", &curl, None)?));
+    time("curl", &curl, None)
+}
+
+/// A quiet cluster has many segments of two transactions.
+fn measure_small_segments(root: &Path) -> Result<()> {
+    let segments = write_log(root, 2 * RETAINED_SEGMENTS, 2)?;
+    for kind in [JournalNodeKind::Rust, JournalNodeKind::Java] {
+        println!("{} small segments on three JournalNodes of the kind {kind}", segments.len());
+        let cluster = start(&root.join(kind.to_string()), kind, &segments, DEFAULT_BANDWIDTH)?;
+        let peer = Some(("curl", time_curl(&cluster, 2 * RETAINED_SEGMENTS, 2)?));
+        let mut search = tool(&cluster, "changes")?;
+        time("changes --since", search.args(["--since", "10 minutes ago"]), peer)?;
+    }
+    Ok(())
+}
+
+fn measure_cluster(cluster: &Cluster, kind: JournalNodeKind, txns: u64) -> Result<()> {
+    let peer = Some(("curl", time_curl(cluster, txns, SEGMENT_TXNS)?));
     let tail = format!("tail --from-start --count {txns}");
     for words in [&format!("changes {PATH}"), "changes --json", &tail] {
         time(words, &tool(cluster, words)?, peer)?;
