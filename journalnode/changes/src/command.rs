@@ -18,6 +18,7 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use crate::cursor::Cursor;
 use crate::operations::{self, Opcodes};
+use crate::period::Period;
 use crate::search::Search;
 use crate::selection::Selection;
 use crate::top::{Grouping, Top};
@@ -130,12 +131,11 @@ impl ChangesArgs {
         if let Some(position) = cursor.as_ref().and_then(|cursor| cursor.saved) {
             range = Range { after: Some(position), first: None, since_ms: None, ..range };
         }
-        let mut selection = Selection::new(&self.paths, &self.op, self.client.clone())?;
-        selection.since_ms = range.since_ms;
-        selection.until_ms = range.until_ms;
+        let selection = Selection::new(&self.paths, &self.op, self.client.clone())?;
+        let period = Period { since_ms: range.since_ms, until_ms: range.until_ms };
         let options = self.clone();
         let events = reader::in_background(async move |events| options.read(range, events).await)?;
-        Search::new(selection, self.top.map(Top::new), cursor, self.json).run(events)
+        Search::new(selection, period, self.top.map(Top::new), cursor, self.json).run(events)
     }
 
     fn range(&self) -> Result<Range> {

@@ -13,25 +13,40 @@ use journalnode_log::editlog::Operation;
 use journalnode_log::editlog::opcodes::DELETE;
 use journalnode_log::types::TxId;
 
-use crate::change::Change;
+use crate::change::{Change, Time};
 use crate::cursor::{Cursor, has_incomplete_line};
 use crate::format::Formatter;
+use crate::held::HeldOperations;
+use crate::period::Period;
 use crate::selection::Selection;
 use crate::top::Top;
 
 /// A shorter search shows no progress line.
 const PROGRESS_DELAY: Duration = Duration::from_secs(1);
 
+/// The amount of output after which held operations are written.
+const FLUSH_BYTES: usize = 256 << 10;
+
 /// A search, with the destination of its results.
 pub(crate) struct Search {
     selection: Selection,
+    period: Period,
+    /// The last timestamp that was read, even before a gap.
+    earlier_ms: Option<u64>,
+    /// The operations since that timestamp, unless that timestamp already puts them in the period.
+    held: HeldOperations,
+    /// Whether the period has begun. A cursor takes the place of `--since` in the next run, so the
+    /// cursor must not be saved earlier.
+    has_begun: bool,
     top: Option<Top>,
     cursor: Option<Cursor>,
     is_json: bool,
     formatter: Formatter,
     buffer: Vec<u8>,
-    /// The position up to which the output has been flushed.
+    /// The position up to which the output has been flushed. No held operation precedes it.
     position: Option<Bookmark>,
+    /// The position up to which the edits have been received.
+    received: Option<Bookmark>,
     totals: Totals,
     progress: Progress,
     begun: Instant,
@@ -40,7 +55,6 @@ pub(crate) struct Search {
 
 #[derive(Default)]
 struct Totals {
-    sought_bytes: u64,
     expected: u64,
     /// The first and the last transaction that were read.
     txids: Option<(TxId, TxId)>,
@@ -57,18 +71,24 @@ struct Totals {
 impl Search {
     pub(crate) fn new(
         selection: Selection,
+        period: Period,
         top: Option<Top>,
         cursor: Option<Cursor>,
         is_json: bool,
     ) -> Self {
         Self {
             selection,
+            period,
+            earlier_ms: None,
+            held: HeldOperations::default(),
+            has_begun: period.since_ms.is_none(),
             top,
             cursor,
             is_json,
             formatter: Formatter::default(),
             buffer: Vec::new(),
             position: None,
+            received: None,
             totals: Totals::default(),
             progress: Progress::on_terminal(),
             begun: Instant::now(),
@@ -90,6 +110,9 @@ impl Search {
         }
         let read = self.receive(events);
         self.progress.clear();
+        if read.is_ok() && self.has_begun {
+            self.catch_up()?;
+        }
         self.save()?;
         match read {
             Err(error) if error.is::<Diverged>() => self.report_divergence(&error),
@@ -108,17 +131,13 @@ impl Search {
     fn receive(&mut self, events: impl Iterator<Item = Result<Event>>) -> Result<()> {
         for event in events {
             match event? {
-                Event::Seeking(bytes) => {
-                    self.totals.sought_bytes += bytes as u64;
-                    self.progress.read(self.totals.sought_bytes);
-                }
                 Event::Started(position, expected) => {
                     self.position = Some(position);
                     self.totals.expected = expected;
                     self.save()?;
                 }
                 Event::Edits(edits) => {
-                    self.select(&edits);
+                    self.select(&edits)?;
                     self.flush()?;
                     self.advance(&edits)?;
                 }
@@ -129,8 +148,11 @@ impl Search {
                         return Ok(());
                     }
                 }
+                Event::Note(text) => self.report(text),
                 Event::Retrying(why) => self.report(format_args!("{why}; retrying")),
                 Event::Idle => {
+                    self.has_begun = true;
+                    self.catch_up()?;
                     self.totals.expected = 0;
                     self.progress.clear();
                     self.save()?;
@@ -140,26 +162,68 @@ impl Search {
         Ok(())
     }
 
-    fn select(&mut self, edits: &Edits) {
-        let Self { selection, top, formatter, buffer, totals, .. } = self;
+    fn select(&mut self, edits: &Edits) -> Result<()> {
+        self.earlier_ms = edits.earlier_ms.or(self.earlier_ms);
         let mut latest_ms = edits.earlier_ms;
         let mut change = Change::default();
         for (txid, bytes) in edits.batch.ops() {
             change.replace(txid, bytes, &mut latest_ms);
-            if !selection.selects(&change) {
-                totals.uncompared += u64::from(selection.may_miss(&change));
-                continue;
+            if let Time::Own(at_ms) = change.time {
+                if !self.held.is_empty() {
+                    self.release(Some(at_ms))?;
+                }
+                self.earlier_ms = Some(at_ms);
+                if self.period.contains(at_ms) {
+                    self.has_begun = true;
+                    self.add(&change);
+                }
+            } else if self.period.includes_all_after(self.earlier_ms) {
+                self.add(&change);
+            } else if self.selection.selects(&change) || self.selection.may_miss(&change) {
+                self.held.push(txid, latest_ms, bytes)?;
             }
-            totals.selected += 1;
-            totals.possibly_early += u64::from(selection.may_be_early(change.time));
-            if let Some(top) = top {
-                top.add(&change);
-            } else if self.is_json {
-                formatter.json_line(buffer, &change);
-            } else {
-                totals.has_deletion |= change.opcode() == DELETE;
-                formatter.text_line(buffer, &change);
-            }
+        }
+        Ok(())
+    }
+
+    /// Completes the output for the received edits, without waiting for another timestamp.
+    fn catch_up(&mut self) -> Result<()> {
+        self.release(None)?;
+        self.flush()?;
+        self.position = self.received.or(self.position);
+        Ok(())
+    }
+
+    /// Prints or drops the held operations. `later_ms` is the next timestamp, if there is one.
+    fn release(&mut self, later_ms: Option<u64>) -> Result<()> {
+        if !self.period.overlaps(self.earlier_ms, later_ms) {
+            self.held.clear();
+            return Ok(());
+        }
+        self.has_begun = true;
+        std::mem::take(&mut self.held).replay(|change| {
+            self.add(change);
+            if self.buffer.len() >= FLUSH_BYTES { self.flush() } else { Ok(()) }
+        })
+    }
+
+    /// Adds an operation of the period to the result, if the operation passes the other filters.
+    #[inline(always)]
+    fn add(&mut self, change: &Change<'_>) {
+        let Self { selection, period, top, formatter, buffer, totals, .. } = self;
+        if !selection.selects(change) {
+            totals.uncompared += u64::from(selection.may_miss(change));
+            return;
+        }
+        totals.selected += 1;
+        totals.possibly_early += u64::from(period.may_precede(change.time));
+        if let Some(top) = top {
+            top.add(change);
+        } else if self.is_json {
+            formatter.json_line(buffer, change);
+        } else {
+            totals.has_deletion |= change.opcode() == DELETE;
+            formatter.text_line(buffer, change);
         }
     }
 
@@ -174,7 +238,10 @@ impl Search {
         if done < totals.expected && self.begun.elapsed() > PROGRESS_DELAY {
             self.progress.counted(done as usize, totals.expected as usize, "transactions");
         }
-        self.position = Some(*end);
+        self.received = Some(*end);
+        if self.held.is_empty() {
+            self.position = self.received;
+        }
         if self.cursor.as_ref().is_some_and(Cursor::is_due) { self.save() } else { Ok(()) }
     }
 
@@ -188,7 +255,8 @@ impl Search {
     }
 
     fn save(&mut self) -> Result<()> {
-        self.cursor.as_mut().zip(self.position).map_or(Ok(()), |(cursor, at)| cursor.save(at))
+        let position = self.position.filter(|_| self.has_begun);
+        self.cursor.as_mut().zip(position).map_or(Ok(()), |(cursor, at)| cursor.save(at))
     }
 
     /// A cursor never moves over a gap, so that its user decides what to do.

@@ -6,23 +6,20 @@ use journalnode_log::editlog::opcodes::{DELETE, RENAME, RENAME_OLD};
 use journalnode_log::editlog::operation::snapshot_path;
 use journalnode_log::editlog::{Operation, Text};
 
-use crate::change::{Change, Time};
+use crate::change::Change;
 use crate::format::uuid;
 use crate::operations::Opcodes;
 
-/// The filters of a search. An operation must pass all of them.
+/// The filters of a search, other than its time range. An operation must pass all of them.
 #[derive(Debug)]
 pub(crate) struct Selection {
     /// Each pattern with the text that its matches begin with. No pattern means all operations.
     globs: Vec<(String, Glob)>,
     opcodes: [bool; 256],
     client: Option<String>,
-    pub(crate) since_ms: Option<u64>,
-    pub(crate) until_ms: Option<u64>,
 }
 
 impl Selection {
-    /// Returns a selection without a time range.
     pub(crate) fn new(paths: &[String], ops: &[Opcodes], client: Option<String>) -> Result<Self> {
         let mut globs = Vec::new();
         for path in paths {
@@ -31,14 +28,13 @@ impl Selection {
         }
         let mut opcodes = [ops.is_empty(); 256];
         ops.iter().flat_map(|op| &op.0).for_each(|opcode| opcodes[usize::from(*opcode)] = true);
-        Ok(Self { globs, opcodes, client, since_ms: None, until_ms: None })
+        Ok(Self { globs, opcodes, client })
     }
 
     #[inline]
     pub(crate) fn selects(&self, change: &Change<'_>) -> bool {
         self.opcodes[usize::from(change.opcode())]
             && (self.globs.is_empty() || self.has_path(change))
-            && self.has_time(change.time)
             && self.has_client(change)
     }
 
@@ -52,33 +48,11 @@ impl Selection {
             || operation.sources().any(Text::is_by_inode);
         (!operation.is_decoded || is_by_inode && self.has_client(change))
             && self.opcodes[usize::from(change.opcode())]
-            && self.has_time(change.time)
     }
 
     #[inline]
     fn has_client(&self, change: &Change<'_>) -> bool {
         self.client.as_ref().is_none_or(|client| is_by(&change.operation, client))
-    }
-
-    /// Whether a selected operation may have occurred before the time range.
-    #[inline]
-    pub(crate) fn may_be_early(&self, time: Time) -> bool {
-        match time {
-            Time::Own(_) => false,
-            Time::After(at_ms) => Some(at_ms) < self.since_ms,
-            Time::Unknown => self.since_ms.is_some(),
-        }
-    }
-
-    /// The reader has skipped the operations without a timestamp that must precede the range.
-    #[inline]
-    fn has_time(&self, time: Time) -> bool {
-        let is_early_enough = |at_ms| self.until_ms.is_none_or(|until| at_ms <= until);
-        match time {
-            Time::Own(at_ms) => Some(at_ms) >= self.since_ms && is_early_enough(at_ms),
-            Time::After(at_ms) => is_early_enough(at_ms),
-            Time::Unknown => true,
-        }
     }
 
     #[inline]

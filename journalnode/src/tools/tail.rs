@@ -95,7 +95,8 @@ impl TailArgs {
                 Event::Gap(Gap::Missing(first, last)) => report_purge(first, last.next()),
                 Event::Gap(gap) => report("journalnode", gap),
                 Event::Retrying(why) => report("journalnode", format_args!("{why}; retrying")),
-                Event::Seeking(_) | Event::Started(..) | Event::Idle => {}
+                Event::Note(text) => report("journalnode", text),
+                Event::Started(..) | Event::Idle => {}
             }
         }
         Ok(())

@@ -50,6 +50,12 @@ impl LiveTool {
         String::from_utf8(line).unwrap()
     }
 
+    /// Discards the rest of the output, and then acts like [`Self::end`].
+    pub fn drain(mut self) -> (Option<i32>, String) {
+        self.lines.take().unwrap().for_each(drop);
+        self.end()
+    }
+
     /// Waits for the end. Returns the exit status and the standard error.
     pub fn end(mut self) -> (Option<i32>, String) {
         let mut printed = String::new();

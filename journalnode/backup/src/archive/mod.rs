@@ -55,5 +55,4 @@ pub(crate) use restorer::{
 };
 pub(crate) use snapshots::{Releases, SnapshotFailures, SnapshotPolicy};
 pub(crate) use store::{Store, is_damage};
-pub(crate) use time_search::count_begun;
 pub(crate) use timeline::Timeline;

@@ -14,17 +14,17 @@ const QUEUED_EVENTS: usize = 8;
 /// What the reader reports.
 #[derive(Debug)]
 pub enum Event {
-    /// This many bytes have been read to find the start.
-    Seeking(usize),
     /// The start has been found. The second value estimates the number of transactions to read.
     Started(Bookmark, u64),
     /// The next transactions.
     Edits(Edits),
     /// A part of the range cannot be delivered.
     Gap(Gap),
+    /// A message for the user, which does not mean that the result is incomplete.
+    Note(String),
     /// The source cannot be read at the moment.
     Retrying(String),
-    /// All available edits have been delivered, and the reader waits for more.
+    /// All available edits of the range have been delivered.
     Idle,
 }
 

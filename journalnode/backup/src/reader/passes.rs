@@ -6,16 +6,21 @@
 use std::time::Duration;
 
 use anyhow::{Error, Result, ensure};
+use futures_util::future::try_join;
 use hadoop_process::tools::time::now_ms;
-use journalnode_log::editlog::Batch;
+use itertools::Itertools;
+use journalnode_log::editlog::Operation;
 use journalnode_log::types::TxId;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
+use super::archive_range;
 use super::bookmark::{Bookmark, Diverged};
 use super::events::{Edits, Event, Events};
+use super::files::ConflictingCopies;
 use super::gap::Gap;
-use super::source::{Listing, Resume, Source, Span};
-use super::start::{self, CLOCK_SKEW_MS};
+use super::read_ahead;
+use super::source::{Listing, Source, Span};
+use super::span_reader::{Chunk, Resume, SpanReader};
 
 /// The interval between polls of the JournalNodes.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -43,9 +48,9 @@ pub struct Range {
     pub first: Option<TxId>,
     /// The last transaction.
     pub last: Option<TxId>,
-    /// Reading begins with the first operation that may have occurred at this time or later.
+    /// The start of the time range. Earlier operations are delivered too.
     pub since_ms: Option<u64>,
-    /// Reading ends some time after this time. The caller selects the operations exactly.
+    /// The end of the time range. Later operations are delivered too.
     pub until_ms: Option<u64>,
     /// Whether to wait for new edits. Unless the range has a start, only new edits are read.
     pub follows: bool,
@@ -77,7 +82,11 @@ pub async fn read(source: &Source, range: Range, events: Events) -> Result<()> {
         has_access: false,
         has_reached_end: false,
         rereads: 0,
+        unchecked_start: None,
+        skips_by_time: false,
+        is_past_the_range: false,
         epoch: None,
+        epoch_checked_at: Instant::now(),
         is_verified: false,
         open: None,
         resume: None,
@@ -88,7 +97,9 @@ pub async fn read(source: &Source, range: Range, events: Events) -> Result<()> {
     loop {
         let before = reader.bookmark.next();
         match reader.pass().await {
-            Ok(()) if !reader.range.follows || reader.is_done() => return Ok(()),
+            Ok(()) if !reader.range.follows || reader.is_done() => {
+                return reader.events.send(Event::Idle).await;
+            }
             Ok(()) => {
                 failures = 0;
                 notice.clear();
@@ -127,7 +138,16 @@ struct Reader<'a> {
     has_access: bool,
     has_reached_end: bool,
     rereads: u32,
+    /// The oldest transaction, and the time that its first timestamp must precede. Otherwise the
+    /// range begins before the oldest edit.
+    unchecked_start: Option<(TxId, u64)>,
+    /// Whether the source is an archive of which only the part around the time range is read.
+    skips_by_time: bool,
+    /// Whether the end of that part has been read.
+    is_past_the_range: bool,
     epoch: Option<u64>,
+    /// The start of the last request that has confirmed `epoch`.
+    epoch_checked_at: Instant,
     /// Whether the source has shown the bookmark's history since the epoch began.
     is_verified: bool,
     /// The segment that the last pass ended in, if that pass has succeeded.
@@ -140,7 +160,7 @@ struct Reader<'a> {
 impl Reader<'_> {
     fn retries(&self, error: &Error, has_advanced: bool, failures: u32) -> bool {
         let is_unsettled = error.is::<Unsettled>() && self.source.is_journal();
-        if error.is::<Diverged>() || self.events.is_closed() {
+        if error.is::<Diverged>() || error.is::<ConflictingCopies>() || self.events.is_closed() {
             false
         } else if self.range.follows {
             // A reader that could never download anything has a problem of its own.
@@ -151,13 +171,11 @@ impl Reader<'_> {
     }
 
     fn is_done(&self) -> bool {
-        let until_ms = self.range.until_ms.map(|until| until.saturating_add(CLOCK_SKEW_MS));
-        self.range.last.is_some_and(|last| self.bookmark.next() > last)
-            || until_ms.is_some_and(|until| self.bookmark.time_ms() > Some(until))
+        self.range.last.is_some_and(|last| self.bookmark.next() > last) || self.is_past_the_range
     }
 
     async fn pass(&mut self) -> Result<()> {
-        let epoch = self.source.epoch().await?;
+        let epoch = self.source.epoch(self.epoch).await?;
         if self.epoch != Some(epoch) {
             self.bookmark.enter(self.source.generation(epoch).await)?;
             self.epoch = Some(epoch);
@@ -169,12 +187,14 @@ impl Reader<'_> {
         if !self.has_started {
             self.start(&listing.spans).await?;
         }
-        for span in &listing.spans {
-            if !self.is_done() && self.needs(span) {
-                self.read_span(span).await?;
-            }
+        self.read_spans(&listing.spans).await?;
+        if let Some((oldest, _)) = self.unchecked_start.take() {
+            self.events.send(Event::Gap(Gap::StartsLater(oldest, None))).await?;
         }
-        if self.is_done() {
+        if self.is_past_the_range {
+            let end = listing.spans.iter().filter_map(|span| span.last).max();
+            return self.note_unread(self.bookmark.next(), end.unwrap_or(TxId(0))).await;
+        } else if self.is_done() {
             return Ok(());
         }
         let last = self.bookmark.last.map(|mark| mark.txid());
@@ -213,23 +233,24 @@ impl Reader<'_> {
 
     async fn start(&mut self, spans: &[Span]) -> Result<()> {
         let Range { after, first, last, since_ms, until_ms, follows } = self.range;
-        let mut gaps = Vec::new();
         let oldest = spans.first().map_or(TxId(1), |span| span.first);
         if after.is_none() {
             let mut next = first.unwrap_or(oldest);
-            // Without a start, the whole range may still precede the oldest edit.
-            let checked_ms = until_ms.filter(|_| oldest > TxId(1)).map(|at| at.saturating_add(1));
-            if let Some(at_ms) = since_ms.or(checked_ms) {
-                let (found, gap) = start::find(self.source, spans, at_ms, &self.events).await?;
-                next = if since_ms.is_some() { next.max(found) } else { next };
-                gaps.extend(gap.filter(|_| first.is_none_or(|first| first < oldest)));
+            // Transaction IDs let the user read any part of an archive, whatever its timestamps.
+            self.skips_by_time = first.is_none() && archive_range::is_large(spans);
+            if let Some(since_ms) = since_ms {
+                next = next.max(oldest);
+                if self.skips_by_time {
+                    next = archive_range::find_start(self.source, spans, since_ms).await?;
+                    self.note_unread(oldest, next.previous()).await?;
+                }
+            }
+            if oldest > TxId(1) && next <= oldest && first != Some(oldest) {
+                // Without a start, the whole range may still precede the oldest edit.
+                let needed_ms = since_ms.or(until_ms.map(|at| at.saturating_add(1)));
+                self.unchecked_start = needed_ms.map(|at_ms| (oldest, at_ms));
             }
             self.bookmark.skip_to(next);
-        }
-        if after.is_none_or(|after| after.next() < oldest) {
-            let since_ms = since_ms.or(self.bookmark.time_ms()).unwrap_or(0);
-            let timelines = self.source.unsearched_timelines(since_ms);
-            gaps.extend(timelines.into_iter().map(Gap::OtherTimeline));
         }
         let is_only_new = follows && after.is_none() && first.is_none() && since_ms.is_none();
         if let Some(newest) = spans.last().filter(|_| is_only_new) {
@@ -239,24 +260,78 @@ impl Reader<'_> {
         let count = end.min(last.unwrap_or(end)).next().0.saturating_sub(self.bookmark.next().0);
         self.has_started = true;
         self.events.send(Event::Started(self.bookmark, count.max(0).cast_unsigned())).await?;
-        for gap in gaps {
-            self.events.send(Event::Gap(gap)).await?;
+        if after.is_none_or(|after| after.next() < oldest) {
+            self.report_other_timelines().await?;
         }
         Ok(())
+    }
+
+    /// A timeline that was last written before the range concerns the range only if a clock was
+    /// wrong, so that timeline is named without counting as a gap.
+    async fn report_other_timelines(&self) -> Result<()> {
+        let since_ms = self.range.since_ms.or(self.bookmark.time_ms()).unwrap_or(0);
+        for (number, written_ms) in self.source.unsearched_timelines() {
+            let gap = Gap::OtherTimeline(*number);
+            if *written_ms >= since_ms {
+                self.events.send(Event::Gap(gap)).await?;
+            } else if self.range.since_ms.is_some() {
+                self.events.send(Event::Note(gap.to_string())).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn note_unread(&self, first: TxId, last: TxId) -> Result<()> {
+        if first > last {
+            return Ok(());
+        }
+        self.events.send(Event::Note(archive_range::describe_unread(first, last))).await
     }
 
     async fn skip_span(&mut self, span: &Span) -> Result<()> {
         self.bookmark.skip_to(span.first);
-        let mut reader = self.source.open(span, None);
-        while let Some(batch) = reader.next().await? {
+        let mut reader = SpanReader::new(self.source, span, None);
+        while let Some(chunk) = reader.next().await? {
             self.has_access = true;
-            self.bookmark.advance(&batch, span.segment());
+            self.bookmark.advance(&chunk.batch, span.segment());
         }
-        self.resume = reader.resume.map(|resume| (span.first, resume));
+        self.resume = reader.resume().map(|resume| (span.first, resume));
         Ok(())
     }
 
-    async fn read_span(&mut self, span: &Span) -> Result<()> {
+    /// Delivers one group of spans while the next group is being downloaded.
+    async fn read_spans(&mut self, spans: &[Span]) -> Result<()> {
+        let Self { source, resume, .. } = *self;
+        let last = self.range.last.unwrap_or(TxId::MAX);
+        let needed = spans.iter().filter(|span| self.needs(span)).collect_vec();
+        let readers = needed.into_iter().map(|span| {
+            let resume = resume.filter(|(segment, _)| *segment == span.first);
+            SpanReader::new(source, span, resume.map(|(_, resume)| resume))
+        });
+        let mut readers = readers.peekable();
+        let mut group = read_ahead::next_group(&mut readers, last).await;
+        while !group.is_empty() && !self.is_done() {
+            let next = async { Ok(read_ahead::next_group(&mut readers, last).await) };
+            ((), group) = try_join(self.read_group(group), next).await?;
+        }
+        Ok(())
+    }
+
+    async fn read_group(&mut self, group: Vec<SpanReader<'_>>) -> Result<()> {
+        for reader in group {
+            let span = reader.span;
+            if !self.is_done() && self.needs(span) {
+                self.read_span(reader).await?;
+                let times = self.range.until_ms.zip(self.bookmark.time_ms());
+                self.is_past_the_range = self.skips_by_time
+                    && times.is_some_and(|(until, at)| archive_range::ends_after(span, at, until));
+            }
+        }
+        Ok(())
+    }
+
+    async fn read_span(&mut self, mut reader: SpanReader<'_>) -> Result<()> {
+        let span = reader.span;
         let next = self.bookmark.next();
         if span.first > next {
             let last = span.first.previous().min(self.range.last.unwrap_or(TxId::MAX));
@@ -264,12 +339,9 @@ impl Reader<'_> {
         }
         // The operations of the bookmark may have been purged.
         self.is_verified |= span.first == self.bookmark.next();
-        let resume = self.resume.filter(|(segment, _)| *segment == span.first);
-        let mut reader = self.source.open(span, resume.map(|(_, resume)| resume));
-        let mut is_epoch_checked = false;
         while !self.is_done() {
             match reader.next().await {
-                Ok(Some(batch)) => self.accept(batch, span, &mut is_epoch_checked).await?,
+                Ok(Some(chunk)) => self.accept(chunk, span).await?,
                 Ok(None) => break,
                 Err(error) if self.source.is_damage(&error) && !self.range.follows => {
                     let next = self.bookmark.next();
@@ -278,9 +350,9 @@ impl Reader<'_> {
                 }
                 Err(error) => return Err(error),
             }
-            self.resume = reader.resume.map(|resume| (span.first, resume));
+            self.resume = reader.resume().map(|resume| (span.first, resume));
         }
-        self.pause = match reader.skipping {
+        self.pause = match reader.skipping() {
             Duration::ZERO => POLL_INTERVAL,
             skipping => (skipping * PAUSE_FACTOR).clamp(HADOOP_POLL_INTERVAL, MAX_PAUSE),
         };
@@ -294,7 +366,11 @@ impl Reader<'_> {
     }
 
     /// Compares the operations that were read before, and delivers the others.
-    async fn accept(&mut self, batch: Batch, span: &Span, is_checked: &mut bool) -> Result<()> {
+    async fn accept(&mut self, chunk: Chunk, span: &Span) -> Result<()> {
+        let Chunk { batch, opened_at, failed_nodes } = chunk;
+        for failure in failed_nodes {
+            self.events.send(Event::Note(format!("{failure}; using another JournalNode"))).await?;
+        }
         self.has_access = true;
         self.bookmark.compare(&batch)?;
         self.is_verified |= self.bookmark.last.is_some_and(|it| batch.get(it.txid()).is_some());
@@ -307,9 +383,20 @@ impl Reader<'_> {
         let Some(batch) = batch.within(next, self.range.last.unwrap_or(TxId::MAX)) else {
             return Ok(());
         };
-        // A download keeps the history of the moment at which it began.
-        if !std::mem::replace(is_checked, true) {
-            ensure!(Some(self.source.epoch().await?) == self.epoch, Unsettled::NewWriter);
+        // A download keeps the history of the moment at which it began, so one check covers all
+        // downloads that began before the check.
+        if opened_at >= self.epoch_checked_at {
+            let now = Instant::now();
+            ensure!(Some(self.source.epoch(self.epoch).await?) == self.epoch, Unsettled::NewWriter);
+            self.epoch_checked_at = now;
+        }
+        if let Some((oldest, needed_ms)) = self.unchecked_start
+            && let Some(first_ms) = batch.ops().find_map(|(_, op)| Operation::of(op).at_ms)
+        {
+            self.unchecked_start = None;
+            if first_ms >= needed_ms {
+                self.events.send(Event::Gap(Gap::StartsLater(oldest, Some(first_ms)))).await?;
+            }
         }
         let earlier_ms = self.bookmark.time_ms();
         self.bookmark.advance(&batch, span.segment());

@@ -1,10 +1,12 @@
 use std::fs::{self, File};
+use std::ops::RangeInclusive;
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 
 use journalnode_log::editlog::encode_header;
 use journalnode_log::types::LayoutVersion;
 use tempfile::TempDir;
+use test_support::edits::Edit;
 
 use super::following::segment;
 use super::{ANNA, assert_reports, minute, records, txids};
@@ -13,17 +15,34 @@ use crate::tools::live::{Ran, run, tool};
 
 /// Stores a segment with one deletion in each of two minutes. The transactions count the minutes.
 fn store(archive: &Path, timeline: u32, first: u64, written: SystemTime) {
+    let edits = [first, first + 1].map(|at| ANNA.delete("/a", minute(at)));
+    store_edits(archive, timeline, first, &edits, written);
+}
+
+pub(super) fn store_edits(
+    archive: &Path,
+    timeline: u32,
+    first: u64,
+    edits: &[Edit],
+    written: SystemTime,
+) {
     let folder = archive.join(format!("CID-a.7/timeline-{timeline}/edits"));
     fs::create_dir_all(&folder).unwrap();
-    let edits = [first, first + 1].map(|at| ANNA.delete("/a", minute(at)));
-    let content = [&encode_header(LayoutVersion::CURRENT)[..], &records(first, &edits)].concat();
-    let path = folder.join(format!("{first:020}-{:020}.zst", first + 1));
+    let content = [&encode_header(LayoutVersion::CURRENT)[..], &records(first, edits)].concat();
+    let path = folder.join(format!("{first:020}-{:020}.zst", first + edits.len() as u64 - 1));
     fs::write(&path, zstd::encode_all(&content[..], 1).unwrap()).unwrap();
     File::open(path).unwrap().set_modified(written).unwrap();
 }
 
-fn search(archive: &Path, arguments: &[&str]) -> Ran {
+pub(super) fn search(archive: &Path, arguments: &[&str]) -> Ran {
     tool([&["changes", "--json", "--from", archive.to_str().unwrap()], arguments].concat())
+}
+
+/// Returns the ranges of transactions that a search says it has not read.
+pub(super) fn unread(ran: &Ran) -> Vec<RangeInclusive<u64>> {
+    let ranges =
+        ran.err.lines().filter_map(|line| line.split_once("add --txid ")?.1.split_once('-'));
+    ranges.map(|(first, last)| first.parse().unwrap()..=last.parse().unwrap()).collect()
 }
 
 /// Returns the number of segments that have been read since they were written.
@@ -34,11 +53,11 @@ fn count_read(archive: &Path) -> usize {
 }
 
 #[test]
-fn an_hour_needs_only_its_own_segments_and_a_binary_search() {
+fn a_large_archive_is_read_around_the_range_and_the_rest_is_named() {
     // A copy of an archive has new modification times.
     for is_copy in [false, true] {
         let archive = TempDir::new().unwrap();
-        for first in (1..2000).step_by(2) {
+        for first in (1..2400).step_by(2) {
             let uploaded = SystemTime::UNIX_EPOCH + Duration::from_millis(minute(first + 2));
             store(archive.path(), 1, first, if is_copy { SystemTime::now() } else { uploaded });
         }
@@ -48,18 +67,20 @@ fn an_hour_needs_only_its_own_segments_and_a_binary_search() {
         }
         let ran = search(archive.path(), &["--since", "2026-01-01 10:00Z", "--until", "11:00Z"]);
         assert_eq!((ran.status, txids(&ran)), (0, (600..=660).collect()), "{}", ran.err);
-        assert!(count_read(archive.path()) <= 31 + 12, "{}", count_read(archive.path()));
+        assert_eq!(unread(&ran), [1..=538, 723..=2400], "{}", ran.err);
+        // Three hours are read in groups of 64 segments, with one group ahead, after the probes.
+        assert!(count_read(archive.path()) <= 3 * 64 + 20, "{}", count_read(archive.path()));
     }
 }
 
 #[test]
-fn an_earlier_timeline_is_named_if_it_concerns_the_range() {
+fn an_earlier_timeline_is_named_and_is_a_gap_if_it_concerns_the_range() {
     let archive = TempDir::new().unwrap();
     let uploaded = |at| SystemTime::UNIX_EPOCH + Duration::from_millis(minute(at));
     store(archive.path(), 1, 1, uploaded(3));
     store(archive.path(), 2, 5, uploaded(7));
     assert_reports(&search(archive.path(), &[]), 1, "--timeline 1");
-    assert_eq!(search(archive.path(), &["--since", "2026-01-01 00:06Z"]).status, 0);
+    assert_reports(&search(archive.path(), &["--since", "2026-01-01 00:06Z"]), 0, "--timeline 1");
     let ran = search(archive.path(), &["--timeline", "1"]);
     assert_eq!((ran.status, txids(&ran)), (0, vec![1, 2]));
 

@@ -14,21 +14,21 @@ use test_support::edits::Edit;
 use super::{ANNA, BEN, assert_reports, minute, records, txids};
 use crate::tools::live::{Ran, tool};
 
-struct Log(TempDir);
+pub(super) struct Log(pub(super) TempDir);
 
 impl Log {
-    fn new() -> Self {
+    pub(super) fn new() -> Self {
         Self(TempDir::new().unwrap())
     }
 
-    fn file(&self, name: impl ToString, first: u64, edits: &[Edit]) -> PathBuf {
+    pub(super) fn file(&self, name: impl ToString, first: u64, edits: &[Edit]) -> PathBuf {
         let path = self.0.path().join(name.to_string());
         let content = [&encode_header(LayoutVersion::CURRENT)[..], &records(first, edits)].concat();
         fs::write(&path, content).unwrap();
         path
     }
 
-    fn segment(&self, first: u64, edits: &[Edit]) -> PathBuf {
+    pub(super) fn segment(&self, first: u64, edits: &[Edit]) -> PathBuf {
         let last = TxId(first as i64 + edits.len() as i64 - 1);
         self.file(SegmentFile::finalized(TxId(first as i64), last), first, edits)
     }
@@ -37,7 +37,7 @@ impl Log {
         tool([&["changes"], arguments, &["--files", self.0.path().to_str().unwrap()]].concat())
     }
 
-    fn json(&self, arguments: &[&str]) -> Ran {
+    pub(super) fn json(&self, arguments: &[&str]) -> Ran {
         self.run(&[arguments, &["--json"]].concat())
     }
 }

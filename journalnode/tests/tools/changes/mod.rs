@@ -1,9 +1,12 @@
 //! `journalnode changes`. The comparisons with real Hadoop are in `tests/compat/readers`.
 
 mod archive;
+mod clocks;
+mod copies;
 mod files;
 mod following;
 mod paths;
+mod sick_nodes;
 
 use journalnode_log::editlog::encode_op;
 use journalnode_log::types::TxId;

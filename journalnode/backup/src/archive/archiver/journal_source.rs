@@ -21,6 +21,7 @@ use journalnode_client::fetch::segment_url::segment_url;
 use journalnode_log::engine::ManifestEntry;
 use journalnode_log::types::TxId;
 use journalnode_log::wire::manifest_entry;
+use tokio::sync::watch;
 use tokio::time::timeout;
 
 use crate::archive::cluster::{Cluster, journalnodes};
@@ -51,7 +52,7 @@ pub(crate) struct JournalSource {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct SegmentCopy {
     /// The address of the node's web server.
-    server: String,
+    pub(crate) server: String,
     pub(crate) first: TxId,
     /// The last transaction; `None` while the segment is in progress.
     pub(crate) last: Option<TxId>,
@@ -133,6 +134,11 @@ impl JournalSource {
         }
     }
 
+    /// Reuses connections, because a handshake costs more than the download of a small segment.
+    pub(crate) fn with_keep_alive(self, credentials: &Credentials) -> Self {
+        Self { http: Arc::new(HttpClient::with_keep_alive(RESPONSE_TIMEOUT, credentials)), ..self }
+    }
+
     pub(crate) fn majority(&self) -> usize {
         majority(self.nodes.len())
     }
@@ -207,6 +213,23 @@ impl JournalSource {
     pub(crate) async fn epoch(&self) -> Result<u64> {
         let states = self.call_majority(async |node| node.state().await).await?;
         Ok(states.iter().map(|state| state.last_promised_epoch).max().unwrap_or_default())
+    }
+
+    /// Like [`Self::epoch`], but does not wait for the other nodes once a majority has reported the
+    /// `expected` epoch. A new writer needs the promise of one node of that majority.
+    pub(crate) async fn epoch_expecting(&self, expected: u64) -> Result<u64> {
+        let confirmations = watch::Sender::new(0);
+        let epochs = self.call_majority(async |node| {
+            let epoch = node.state().await?.last_promised_epoch;
+            confirmations.send_modify(|count| *count += usize::from(epoch == expected));
+            Ok(epoch)
+        });
+        let mut confirmed = confirmations.subscribe();
+        tokio::select! {
+            biased;
+            epochs = epochs => Ok(epochs?.into_iter().max().unwrap_or_default()),
+            _ = confirmed.wait_for(|count| *count >= self.majority()) => Ok(expected),
+        }
     }
 
     /// Fails if the journal has had another writer since `epoch`. Otherwise, no restore has
