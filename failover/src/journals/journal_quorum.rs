@@ -1,4 +1,3 @@
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::StreamExt;
@@ -15,9 +14,10 @@ use hadoop_proto::qjournal::{
     GetJournalStateResponseProto, JournalIdProto, NewEpochRequestProto, NewEpochResponseProto,
 };
 use hadoop_proto::{JsonProto, Required};
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
 use super::node_report::{HadoopNodes, NodeReport};
+use super::node_status::{NodeStatus, judge_quorum};
 use crate::election::JournalNodeCount;
 use crate::namenode::{BoundedClient, CallOptions, Fault, FaultKind, rpc_target};
 use crate::settings::{Host, SystemHost};
@@ -31,6 +31,13 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The pause before an unavailable JournalNode is called again, while the quorum is undecided.
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
+
+/// How long a test write waits for the responses of the other JournalNodes. If all nodes respond, no
+/// test is needed, and a test on a slow disk would delay the new active NameNode's first call.
+const TEST_WRITE_DELAY: Duration = Duration::from_millis(50);
+
+/// The exception with which Hadoop's JournalNode reports that it lacks the journal.
+const NOT_FORMATTED_ERROR: &str = "JournalNotFormattedException";
 
 /// The substring of an error message that indicates that the JournalNode has already promised the
 /// requested epoch or a higher one (`Journal.newEpoch`).
@@ -97,50 +104,51 @@ impl JournalQuorum {
         self.clients.iter().map(|client| client.target().to_string()).collect()
     }
 
-    /// Fails if so many JournalNodes are definitely unavailable that no majority remains. Such a node
-    /// is unreachable, or reports that it cannot write or is shutting down. A JournalNode counts as
-    /// available if it denies access to this caller or its name does not resolve, because the
-    /// NameNode may have different credentials or may still have the address.
+    /// Fails if [`judge_quorum`] finds that no majority can write. A JournalNode counts as available
+    /// if it denies access to this caller or its name does not resolve, because the NameNode may have
+    /// different credentials or may still have the address. Without a `write_timeout`, no node is
+    /// asked for a test write.
     pub(crate) async fn check_available(
         self,
         limit: Duration,
+        write_timeout: Option<Duration>,
         hadoop_nodes: &HadoopNodes,
     ) -> Result<(), String> {
         let this = self.moved().await.ok().flatten().unwrap_or(self);
-        let call = async |index: usize, delay: Option<Duration>| {
-            if let Some(delay) = delay {
+        let advance = async |index: usize, known: NodeStatus, delay: Duration| {
+            if !delay.is_zero() {
                 sleep(delay).await;
             }
             let node = &this.clients[index];
-            let obstacle = match this.report(node, limit, hadoop_nodes).await {
-                Ok(report) => report.obstacle.map(|why| format!("{}: {why}", node.target())),
-                Err(fault) => is_unreachable(&fault).then(|| fault.to_string()),
+            let status = match (known, write_timeout) {
+                (NodeStatus::Untested, Some(timeout)) => this.await_write(node, timeout).await,
+                (NodeStatus::Untested, None) => Ok(NodeStatus::Writable),
+                _ => this.status(node, limit, hadoop_nodes).await,
             };
-            (index, obstacle)
+            let status = status.unwrap_or_else(|fault| match is_unreachable(&fault) {
+                true => NodeStatus::Missing(fault.to_string()),
+                false => NodeStatus::Writable,
+            });
+            (index, status)
         };
-        let total = this.clients.len();
-        let mut calls: FuturesUnordered<_> = (0..total).map(|index| call(index, None)).collect();
-        let mut available = 0;
-        let mut faults = BTreeMap::new();
-        while let Some((index, obstacle)) = calls.next().await {
-            match obstacle {
-                Some(obstacle) => {
-                    faults.insert(index, obstacle);
-                    // This node may return long before the call to a hung node times out.
-                    calls.push(call(index, Some(RETRY_INTERVAL)));
-                }
-                None => {
-                    faults.remove(&index);
-                    available += 1;
-                }
+        let mut nodes = vec![NodeStatus::Pending; this.clients.len()];
+        let first_call = |index| advance(index, NodeStatus::Pending, Duration::ZERO);
+        let mut calls: FuturesUnordered<_> = (0..nodes.len()).map(first_call).collect();
+        while let Some((index, status)) = calls.next().await {
+            nodes[index] = status.clone();
+            if let Some(verdict) = judge_quorum(&nodes) {
+                return verdict;
             }
-            if available >= majority(total) {
-                break;
-            } else if total - faults.len() < majority(total) {
-                let count = faults.len();
-                let faults = faults.into_values().collect::<Vec<_>>().join("; ");
-                return Err(format!("{count} of {total} JournalNodes are unavailable ({faults})"));
-            }
+            let may_skip_test =
+                write_timeout.is_some() && !nodes.iter().any(NodeStatus::is_missing);
+            let delay = match status {
+                // This node may return long before the call to a hung node times out.
+                NodeStatus::Missing(_) => RETRY_INTERVAL,
+                NodeStatus::Untested if may_skip_test => TEST_WRITE_DELAY,
+                NodeStatus::Untested => Duration::ZERO,
+                _ => continue,
+            };
+            calls.push(advance(index, status, delay));
         }
         Ok(())
     }
@@ -179,19 +187,66 @@ impl JournalQuorum {
         count
     }
 
-    /// Whether the node can write the journal. A node with a hung disk still reports its state, so
-    /// the node is asked for a test write too.
+    /// Whether the node shows in time that it can write the journal.
     async fn can_write(&self, node: &BoundedClient, limit: Duration) -> Result<bool, Fault> {
-        let report = self.report(node, limit, &HadoopNodes::default()).await?;
-        if report.obstacle.is_some() || report.lacks_journal {
-            return Ok(false);
+        match self.status(node, limit, &HadoopNodes::default()).await? {
+            NodeStatus::Untested => self.test_write(node, limit).await.map(|()| true),
+            status => Ok(status == NodeStatus::Writable),
         }
-        if report.is_from_hadoop {
-            return Ok(true);
-        }
+    }
+
+    /// Returns the status that follows from the node's report. A node with a hung disk still reports
+    /// no obstacle, so it also needs a test write.
+    async fn status(
+        &self,
+        node: &BoundedClient,
+        limit: Duration,
+        hadoop_nodes: &HadoopNodes,
+    ) -> Result<NodeStatus, Fault> {
+        let report = self.report(node, limit, hadoop_nodes).await?;
+        let target = node.target();
+        Ok(match report.obstacle {
+            Some(why) => NodeStatus::Missing(format!("{target}: {why}")),
+            None if report.lacks_journal => {
+                NodeStatus::Unwritable(format!("{target}: the node does not have the journal"))
+            }
+            None if report.is_from_hadoop => NodeStatus::Writable,
+            None => NodeStatus::Untested,
+        })
+    }
+
+    /// Makes the node write and sync. A node of a release without that test passes.
+    async fn test_write(&self, node: &BoundedClient, limit: Duration) -> Result<(), Fault> {
         match self.probe::<JsonProto>(node, limit, TEST_DISK_METHOD).await {
             Err(fault) if !is_unknown_method(&fault) => Err(fault),
-            _ => Ok(true),
+            _ => Ok(()),
+        }
+    }
+
+    /// Repeats the test write until `timeout` has passed. A node rejects the test while an earlier
+    /// disk operation is running, whereas a NameNode's call would wait for that operation.
+    async fn await_write(
+        &self,
+        node: &BoundedClient,
+        timeout: Duration,
+    ) -> Result<NodeStatus, Fault> {
+        let deadline = Instant::now() + timeout;
+        loop {
+            let begun = Instant::now();
+            let fault = match self.test_write(node, deadline - begun).await {
+                Ok(()) => return Ok(NodeStatus::Writable),
+                Err(fault) if matches!(fault.kind, FaultKind::Remote | FaultKind::TimedOut) => {
+                    fault
+                }
+                Err(fault) => return Err(fault),
+            };
+            sleep_until(deadline.min(begun + RETRY_INTERVAL)).await;
+            if Instant::now() >= deadline {
+                let Fault { target, message, .. } = fault;
+                return Ok(NodeStatus::Unwritable(format!(
+                    "{target}: the node has not completed a test write within {timeout:?}: {message}"
+                )));
+            }
         }
     }
 
@@ -210,8 +265,13 @@ impl JournalQuorum {
                 Err(fault) => return Err(fault),
             }
         }
-        self.probe::<GetJournalStateResponseProto>(node, limit, "getJournalState").await?;
-        Ok(NodeReport { is_from_hadoop: true, ..NodeReport::default() })
+        let state = self.probe::<GetJournalStateResponseProto>(node, limit, "getJournalState");
+        let lacks_journal = match state.await {
+            Ok(_) => false,
+            Err(fault) if fault.message.contains(NOT_FORMATTED_ERROR) => true,
+            Err(fault) => return Err(fault),
+        };
+        Ok(NodeReport { obstacle: None, lacks_journal, is_from_hadoop: true })
     }
 
     async fn probe<Resp: Required>(

@@ -7,6 +7,7 @@
 
 mod journal_quorum;
 mod node_report;
+mod node_status;
 
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;

@@ -23,6 +23,10 @@ use crate::zookeeper::ZooKeeperSession;
 /// The timeout for connecting to a JournalNode.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// The lowest timeout for a JournalNode's response before a takeover. A slow response does not show
+/// that the node could not start a segment in time.
+const MIN_TAKEOVER_TIMEOUT: Duration = Duration::from_secs(20);
+
 /// The timeout for each server's response before a step-down. It is short because a caller is
 /// waiting for the step-down.
 const STEP_DOWN_TIMEOUT: Duration = Duration::from_secs(3);
@@ -40,7 +44,8 @@ pub(super) struct QuorumCheck {
     journal: SharedJournal,
     nameservice: String,
     options: CallOptions,
-    takeover_timeout: Duration,
+    /// The NameNode's timeout for starting a segment.
+    write_timeout: Duration,
     site_files: Arc<SiteFiles>,
     last_success: Mutex<Option<Instant>>,
     hadoop_nodes: HadoopNodes,
@@ -53,7 +58,7 @@ impl QuorumCheck {
             journal: SharedJournal::new(&settings.conf, settings.journal.clone()?),
             nameservice: settings.local.id.nameservice.clone(),
             options: CallOptions { connect_timeout: CONNECT_TIMEOUT, ..options.clone() },
-            takeover_timeout: settings.journal_timeout,
+            write_timeout: settings.journal_timeout,
             site_files: Arc::clone(&settings.site_files),
             last_success: Mutex::default(),
             hadoop_nodes: HadoopNodes::default(),
@@ -66,16 +71,22 @@ impl QuorumCheck {
             Some(at) if at.elapsed() < QUORUM_CHECK_TTL => return Ok(()),
             _ => {}
         }
-        self.check(self.takeover_timeout).await
+        self.check_for_takeover().await
+    }
+
+    async fn check_for_takeover(&self) -> Result<(), String> {
+        self.check(self.write_timeout.max(MIN_TAKEOVER_TIMEOUT), Some(self.write_timeout)).await
     }
 
     pub(super) fn forget(&self) {
         *self.last_success.lock() = None;
     }
 
-    /// Checks the quorum and all host names before a planned failover.
+    /// Checks the quorum and all host names before a planned failover. The caller cannot wait as long
+    /// as a test write may take, so only the successor's controller tests the disks.
     async fn before_step_down(&self) -> Result<(), String> {
-        let (quorum, names) = tokio::join!(self.check(STEP_DOWN_TIMEOUT), self.resolve_names());
+        let (quorum, names) =
+            tokio::join!(self.check(STEP_DOWN_TIMEOUT, None), self.resolve_names());
         quorum.and(names)
     }
 
@@ -110,10 +121,13 @@ impl QuorumCheck {
         timeout(STEP_DOWN_TIMEOUT, names).await.unwrap_or(Ok(()))
     }
 
-    async fn check(&self, limit: Duration) -> Result<(), String> {
+    async fn check(&self, limit: Duration, write_timeout: Option<Duration>) -> Result<(), String> {
         let check = |journal| {
-            JournalQuorum::new(&journal, &self.nameservice, &self.options)
-                .check_available(limit, &self.hadoop_nodes)
+            JournalQuorum::new(&journal, &self.nameservice, &self.options).check_available(
+                limit,
+                write_timeout,
+                &self.hadoop_nodes,
+            )
         };
         if let Err(why) = check(self.journal.clone()).await {
             // The JournalNodes may have moved to other hosts since this process started.
@@ -142,9 +156,7 @@ pub(super) async fn survey(
     let journal = async {
         match (quorum, purpose) {
             (None, _) => (Ok(()), None),
-            (Some(quorum), SurveyPurpose::Takeover) => {
-                (quorum.check(quorum.takeover_timeout).await, None)
-            }
+            (Some(quorum), SurveyPurpose::Takeover) => (quorum.check_for_takeover().await, None),
             (Some(quorum), SurveyPurpose::StepDown) => (quorum.before_step_down().await, None),
             (Some(quorum), SurveyPurpose::Stop) => quorum.before_stop().await,
         }

@@ -3,11 +3,12 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use futures_util::future::BoxFuture;
+use futures_util::future::{BoxFuture, join_all};
 use hadoop_health::model::{RestartReport, ShutdownPhase};
 use hadoop_health::overview::JournalNodeState;
 use hadoop_ipc::server::{
-    Authorize, Call, CallError, Protocol, ProtocolDescriptor, Server, ServerOptions, decode_request,
+    Authorize, Call, CallError, Protocol, ProtocolDescriptor, RpcException, Server, ServerOptions,
+    decode_request,
 };
 use hadoop_proto::Message;
 use hadoop_proto::hdfs::RemoteEditLogProto;
@@ -46,7 +47,8 @@ async fn a_journalnode_that_denies_access_counts_as_reachable() {
     let server = Server::bind(any_port, options, Vec::new()).await.unwrap();
     let address = server.local_addr();
     let hadoop_nodes = HadoopNodes::default();
-    let check = || quorum_at(address).check_available(CALL_TIMEOUT, &hadoop_nodes);
+    let check =
+        || quorum_at(address).check_available(CALL_TIMEOUT, Some(CALL_TIMEOUT), &hadoop_nodes);
     let (stop, stopped) = tokio::sync::oneshot::channel::<()>();
     let serving = tokio::spawn(server.serve(async { stopped.await.unwrap_or_default() }));
     assert_eq!(check().await, Ok(()));
@@ -64,8 +66,15 @@ enum Condition {
     Hadoop,
     FullDisk,
     HungDisk,
+    /// An earlier disk operation hangs, so the node rejects every test write.
+    BlockedDisk,
+    /// An earlier disk operation is slow, so the node rejects the first test write.
+    BusyDisk,
+    /// The node belongs to a release without test writes.
+    Untestable,
     OutOfService,
     NotFormatted,
+    HadoopNotFormatted,
     Stopping,
     Silent,
 }
@@ -76,6 +85,8 @@ struct FakeNode {
     last_txid: u64,
     methods: Mutex<Vec<String>>,
 }
+
+const NOT_FORMATTED: &str = "org.apache.hadoop.hdfs.qjournal.protocol.JournalNotFormattedException";
 
 static DESCRIPTOR: ProtocolDescriptor =
     ProtocolDescriptor { name: PROTOCOL, version: 1, pb_class: PROTOCOL, method_hashes: &[] };
@@ -121,12 +132,20 @@ impl Protocol for FakeNode {
 
     fn call(self: Arc<Self>, call: Call) -> BoxFuture<'static, Result<Bytes, CallError>> {
         self.methods.lock().push(call.method.clone());
+        let tests = self.methods.lock().iter().filter(|it| *it == TEST_DISK_METHOD).count();
+        let throw = |class| Err(RpcException::new(class, "the call has failed").into());
         Box::pin(async move {
             let response = match (self.condition, call.method.as_str()) {
                 (Condition::Silent, _) | (Condition::HungDisk, TEST_DISK_METHOD) => pending().await,
+                (Condition::BlockedDisk, TEST_DISK_METHOD) => return throw("java.io.IOException"),
+                (Condition::BusyDisk, TEST_DISK_METHOD) if tests == 1 => {
+                    return throw("java.io.IOException");
+                }
+                (Condition::HadoopNotFormatted, "getJournalState") => return throw(NOT_FORMATTED),
                 (_, "getJournalState") => GetJournalStateResponseProto::default().encode_to_vec(),
                 (_, "getEditLogManifest") => self.manifest(call.request).encode_to_vec(),
-                (Condition::Hadoop, _) => return Err(CallError::NoSuchMethod),
+                (Condition::Hadoop | Condition::HadoopNotFormatted, _)
+                | (Condition::Untestable, TEST_DISK_METHOD) => return Err(CallError::NoSuchMethod),
                 (_, JournalReport::METHOD) => self.report().encode_to_vec(),
                 _ => Vec::new(),
             };
@@ -152,23 +171,58 @@ fn client(journal: &SharedJournal) -> JournalQuorum {
     JournalQuorum::new(journal, "ns", &CallOptions::new(None))
 }
 
+/// Each condition, and whether a node in it counts at a stop and at a takeover beside a missing node.
+const CONDITIONS: [(Condition, bool, bool); 11] = [
+    (Condition::Healthy, true, true),
+    (Condition::Hadoop, true, true),
+    (Condition::Untestable, true, true),
+    (Condition::BusyDisk, false, true),
+    (Condition::FullDisk, false, false),
+    (Condition::OutOfService, false, false),
+    (Condition::Stopping, false, false),
+    (Condition::HungDisk, false, false),
+    (Condition::BlockedDisk, false, false),
+    (Condition::NotFormatted, false, false),
+    (Condition::HadoopNotFormatted, false, false),
+];
+
+/// Returns a timeout that a call reaches only if the test expects that.
+fn timeout_if(must_succeed: bool) -> Duration {
+    if must_succeed { CALL_TIMEOUT } else { Duration::from_secs(1) }
+}
+
 #[tokio::test]
 async fn a_stop_and_a_takeover_count_only_nodes_that_a_new_writer_can_use() {
-    for (condition, counts_at_stop, counts_at_takeover) in [
-        (Condition::Healthy, true, true),
-        (Condition::Hadoop, true, true),
-        (Condition::FullDisk, false, false),
-        (Condition::OutOfService, false, false),
-        (Condition::Stopping, false, false),
-        (Condition::HungDisk, false, true),
-        (Condition::NotFormatted, false, true),
-    ] {
+    let check = async |(condition, counts_at_stop, counts_at_takeover)| {
         let journal = serve(&[FakeNode::new(condition, 0)]).await;
-        let limit = if counts_at_stop { CALL_TIMEOUT } else { Duration::from_secs(1) };
-        let count = client(&journal).count_available(limit).await;
+        let count = client(&journal).count_available(timeout_if(counts_at_stop)).await;
         assert_eq!(count.allows_failover_at_stop(), counts_at_stop, "{condition:?}");
-        let quorum = client(&journal).check_available(CALL_TIMEOUT, &HadoopNodes::default()).await;
-        assert_eq!(quorum.is_ok(), counts_at_takeover, "{condition:?}: {quorum:?}");
+        for missing in [Condition::Stopping, Condition::Silent, Condition::FullDisk] {
+            let nodes = [missing, Condition::Healthy, condition].map(|one| FakeNode::new(one, 0));
+            let limit = timeout_if(counts_at_takeover);
+            let hadoop_nodes = HadoopNodes::default();
+            let quorum = client(&serve(&nodes).await);
+            let result = quorum.check_available(limit, Some(limit), &hadoop_nodes).await;
+            assert_eq!(result.is_ok(), counts_at_takeover, "{missing:?} {condition:?}: {result:?}");
+        }
+    };
+    join_all(CONDITIONS.map(check)).await;
+}
+
+#[tokio::test]
+async fn a_check_waits_only_for_the_responses_that_it_needs() {
+    use Condition::{Healthy, HungDisk, Silent, Stopping};
+    let long = CALL_TIMEOUT * 10;
+    for (conditions, write_timeout) in [
+        // The hung tests stand for slow ones, which must not delay a failover among running nodes.
+        ([HungDisk, HungDisk, HungDisk], Some(long)),
+        ([Healthy, Healthy, Silent], Some(long)),
+        ([Healthy, HungDisk, Stopping], None),
+    ] {
+        let journal = serve(&conditions.map(|one| FakeNode::new(one, 0))).await;
+        let hadoop_nodes = HadoopNodes::default();
+        let check = client(&journal).check_available(long, write_timeout, &hadoop_nodes);
+        assert_eq!(tokio::time::timeout(CALL_TIMEOUT, check).await, Ok(Ok(())), "{conditions:?}");
     }
 }
 
@@ -178,7 +232,7 @@ async fn hadoops_journalnode_is_not_asked_for_a_report_at_every_check() {
     let journal = serve(&[Arc::clone(&node)]).await;
     let hadoop_nodes = HadoopNodes::default();
     for _ in 0..2 {
-        client(&journal).check_available(CALL_TIMEOUT, &hadoop_nodes).await.unwrap();
+        client(&journal).check_available(CALL_TIMEOUT, None, &hadoop_nodes).await.unwrap();
     }
     let expected = [JournalReport::METHOD, "getJournalState", "getJournalState"];
     assert_eq!(*node.methods.lock(), expected);

@@ -1,5 +1,9 @@
 //! Reboots of the active NameNode's host while the quorum needs that host's JournalNode.
 
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+use std::process::Command;
+
 use anyhow::Context;
 
 use super::*;
@@ -33,6 +37,48 @@ fn a_takeover_does_not_count_a_journalnode_that_delays_its_shutdown() {
 }
 
 #[test]
+fn a_takeover_does_not_count_a_blank_journalnode() {
+    on_cluster("blank_node", |cluster| {
+        let (active, standby) = cluster.recover()?;
+        cluster.0.kill(THIRD_HOST, JournalNode)?;
+        let host = cluster.0.lab.host(THIRD_HOST)?;
+        fs::remove_file(host.var_hadoop().join(JournalDisk::IMAGE))?;
+        JournalDisk::of(host).create()?;
+        cluster.0.start(THIRD_HOST, JournalNode)?;
+        cluster.0.await_listening(THIRD_HOST)?;
+        cluster.reboot_slowly(active, standby, "the node does not have the journal")
+    });
+}
+
+#[test]
+fn a_takeover_does_not_count_a_journalnode_with_a_hung_disk() {
+    on_cluster("hung_disk", |cluster| {
+        let (active, standby) = cluster.recover()?;
+        let pid = cluster.0.pid(THIRD_HOST, JournalNode)?.context("not running")?;
+        let _frozen = FrozenDisk::freeze(&JournalDisk::seen_by(pid))?;
+        cluster.reboot_slowly(active, standby, "has not completed a test write")
+    });
+}
+
+/// A file system that blocks all writes until this value is dropped.
+struct FrozenDisk(PathBuf);
+
+impl FrozenDisk {
+    fn freeze(root: &Path) -> Result<Self> {
+        // `fsfreeze` must never be applied to the file system that holds the work directory.
+        ensure!(root.metadata()?.dev() != root.join("..").metadata()?.dev(), "not a mount point");
+        ensure!(Command::new("fsfreeze").arg("--freeze").arg(root).status()?.success());
+        Ok(Self(root.to_owned()))
+    }
+}
+
+impl Drop for FrozenDisk {
+    fn drop(&mut self) {
+        drop(Command::new("fsfreeze").arg("--unfreeze").arg(&self.0).status());
+    }
+}
+
+#[test]
 fn the_lock_stays_if_the_namenode_exits_during_a_survey_beside_a_silent_node() {
     on_cluster("exit_during_survey", |cluster| {
         let (active, standby) = cluster.recover()?;
@@ -55,6 +101,21 @@ impl Cluster {
         wait_until("a process to exit", WAIT_TIMEOUT, || {
             Ok((!self.0.is_running(host, process)?).then_some(()))
         })
+    }
+
+    /// Reboots a host whose NameNode exits only after the lock has expired. The standby's controller
+    /// must log `reason` instead of taking over.
+    fn reboot_slowly(&mut self, active: &str, standby: &str, reason: &str) -> Result<()> {
+        self.0.signal(active, JournalNode, Signal::TERM)?;
+        self.0.end(active, Controller)?;
+        self.await_exit(active, JournalNode)?;
+        self.0.kill(active, NameNode)?;
+        wait_until("the decision about the takeover", WAIT_TIMEOUT, || {
+            let has_aborted = !self.0.is_running(standby, NameNode)?;
+            Ok((has_aborted || self.count_logged(standby, reason)? > 0).then_some(()))
+        })?;
+        self.ensure_survival(standby)?;
+        self.boot(active, standby)
     }
 
     /// Checks that the standby's controller waits for the JournalNodes, and its NameNode survives.
