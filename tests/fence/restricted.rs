@@ -34,12 +34,37 @@ async fn hadoops_commands_fence_however_other_requests_are_rejected() {
 }
 
 #[tokio::test]
-async fn a_kill_whose_output_is_hidden_is_confirmed_by_both_commands() {
+async fn a_kill_whose_output_is_hidden_is_confirmed_by_a_refused_connection() {
     let mut victim = Victim::start().unwrap();
     let run = "quiet() { sh -c \"$1\" >/dev/null; }; quiet";
     let report = fence_restricted(victim.port(), run, "exit 1").await;
     assert!(proof(&report).contains("refuses connections"), "{report}");
     assert_eq!(victim.killed_by().unwrap(), Some(9));
+}
+
+#[tokio::test]
+async fn a_forced_command_that_kills_silently_fences() {
+    let kill = "fuser -s -k -n tcp PORT";
+    // A large process keeps its port for some seconds after the signal.
+    let slow_kill = format!("(sleep 3; {kill}) </dev/null >/dev/null 2>&1 &");
+    for script in [
+        format!("{kill}; exit 0"),
+        format!("{kill}; echo done"),
+        kill.to_owned(),
+        slow_kill.clone(),
+        format!("mkdir ONCE 2>/dev/null || exit 1; {slow_kill}"),
+    ] {
+        let (case, mut victim) = (Case::new(), Victim::start().unwrap());
+        let once = case.path().join("once").display().to_string();
+        let script = script.replace("PORT", &victim.port().to_string()).replace("ONCE", &once);
+        let sshd = Sshd::forcing(case.path(), &[&case.key], &script).unwrap();
+        // The second attempt finds a NameNode that has already exited.
+        for _ in 0..2 {
+            let report = fence(&sshd, case.options(), victim.port()).await;
+            assert!(proof(&report).contains("refuses connections"), "{script}: {report}");
+        }
+        assert_eq!(victim.killed_by().unwrap(), Some(9));
+    }
 }
 
 #[tokio::test]
@@ -62,7 +87,7 @@ async fn a_process_that_survives_is_not_fenced() {
         (as_nobody, "nc shows that port"),
         (not_allowed, "not allowed to kill"),
         ("false", "accepts connections from this host"),
-        ("true", "printed no PID"),
+        ("true", "exited with status 0, but 10 s later port"),
     ] {
         let report = fence_restricted(victim.port(), run, "exit 1").await;
         assert!(reason(&report).contains(expected), "{run}: {report}");
@@ -84,8 +109,10 @@ async fn a_connection_attempt_without_a_response_proves_nothing() {
     let address = ([127, 0, 0, 1], victim.port()).into();
     let connect = || TcpStream::connect_timeout(&address, Duration::from_secs(1)).ok();
     let _queued: Vec<_> = std::iter::from_fn(connect).collect();
-    let report = fence_restricted(victim.port(), "false", "exit 1").await;
-    assert!(reason(&report).contains("neither accepts nor refuses"), "{report}");
+    for run in ["false", "true"] {
+        let report = fence_restricted(victim.port(), run, "exit 1").await;
+        assert!(reason(&report).contains("neither accepts nor refuses"), "{run}: {report}");
+    }
 }
 
 #[tokio::test]

@@ -43,10 +43,11 @@
 //! | `fuser` | `nc` | connection from this host | outcome |
 //! |---|---|---|---|
 //! | 0, and prints PIDs | not run | not tried | fenced |
+//! | 0 without PIDs | not run | refused within ten seconds | fenced |
+//! | 0 without PIDs | not run | accepted, or no response | not fenced (Hadoop: fenced) |
 //! | 1 | 1 | refused | fenced |
 //! | 1 | 1 | accepted, or no response | not fenced (Hadoop: fenced) |
 //! | 1 | another status | not tried | not fenced (Hadoop: fenced, unless the status is 0) |
-//! | 0 without PIDs, twice | not run | not tried | not fenced (Hadoop: fenced) |
 //!
 //! # When a command may run
 //!

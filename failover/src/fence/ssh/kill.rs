@@ -1,5 +1,4 @@
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 use tracing::info;
@@ -7,15 +6,11 @@ use tracing::info;
 use super::connection::{CommandResult, Connection};
 use super::output::log_output;
 use super::probe::{
-    LIST, Listening, Probe, ProbeFailure, SBIN, owners_in_last_line, owners_in_list, owners_in_ss,
+    CHECK_INTERVAL, EXIT_TIMEOUT, LIST, Listening, Probe, ProbeFailure, SBIN, owners_in_last_line,
+    owners_in_list, owners_in_ss,
 };
 use super::restricted;
 use crate::fence::Outcome;
-
-/// How long to wait for a killed process to release its port. A large process is slow to exit.
-const EXIT_TIMEOUT: Duration = Duration::from_secs(10);
-/// The interval between checks of the port.
-const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// How many times one remote command checks the port at most. The checks are 50 ms apart.
 const REMOTE_CHECKS: u32 = 40;

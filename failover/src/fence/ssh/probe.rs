@@ -26,6 +26,11 @@ const TCP_LISTEN: &str = "0A";
 /// nothing.
 pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
+/// How long to wait for a killed process to release its port. A large process is slow to exit.
+pub(super) const EXIT_TIMEOUT: Duration = Duration::from_secs(10);
+/// The interval between checks of the port.
+pub(super) const CHECK_INTERVAL: Duration = Duration::from_millis(50);
+
 /// The state of the port, according to a probe that works on the target.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Listening {

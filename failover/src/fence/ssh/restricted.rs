@@ -2,12 +2,16 @@
 //! documentation of [`fence`](crate::fence) lists the outcomes.
 
 use std::io::ErrorKind;
+use std::time::Duration;
 
 use hadoop_ipc::net::{Destination, Race, connect_any};
+use tokio::time::{Instant, sleep};
 
 use super::connection::{CommandResult, Connection};
 use super::output::log_output;
-use super::probe::{CONNECT_TIMEOUT, LOGIN_REMEDY, Probe, SBIN, owners_in_last_line};
+use super::probe::{
+    CHECK_INTERVAL, CONNECT_TIMEOUT, EXIT_TIMEOUT, LOGIN_REMEDY, Probe, SBIN, owners_in_last_line,
+};
 use crate::fence::Outcome;
 
 /// Returns exactly Hadoop's command, because a forced command or a sudo rule may match on it.
@@ -30,30 +34,24 @@ pub(super) async fn fence(connection: &Connection, probe: &Probe, first: Command
         log_output(&fuser, &first);
         return outcome;
     }
-    // A forced command may hide the PIDs. A second run then shows that no process is left.
-    for _ in 0..2 {
-        let killed = connection.run(&fuser).await;
-        log_output(&fuser, &killed);
-        if let Some(outcome) = judge_kill(&killed, port) {
-            return outcome;
-        }
-        match killed {
-            CommandResult::Exited { status: 0, .. } => {}
-            CommandResult::Exited { status: 1, .. } => {
-                return confirm_free(connection, probe).await;
-            }
-            other => {
-                return Outcome::NotFenced(format!(
-                    "fuser failed for port {port}: {}; {LOGIN_REMEDY}",
-                    other.summary()
-                ));
-            }
-        }
+    let killed = connection.run(&fuser).await;
+    log_output(&fuser, &killed);
+    if let Some(outcome) = judge_kill(&killed, port) {
+        return outcome;
     }
-    Outcome::NotFenced(format!(
-        "the fencing command exited with status 0 but printed no PID, so it is unknown whether \
-         port {port} is free; {LOGIN_REMEDY}"
-    ))
+    match killed {
+        CommandResult::Exited { status: 0, .. } => confirm_silent_kill(probe).await,
+        CommandResult::Exited { status: 1, .. } => {
+            // The first request may have killed the process without printing its PID.
+            let may_be_exiting = matches!(first, CommandResult::Exited { status: 0, .. });
+            let timeout = if may_be_exiting { EXIT_TIMEOUT } else { Duration::ZERO };
+            confirm_free(connection, probe, timeout).await
+        }
+        other => Outcome::NotFenced(format!(
+            "fuser failed for port {port}: {}; {LOGIN_REMEDY}",
+            other.summary()
+        )),
+    }
 }
 
 /// Returns the outcome if the result shows that `fuser` has found a process. A forced command may
@@ -72,11 +70,23 @@ fn judge_kill(result: &CommandResult, port: u16) -> Option<Outcome> {
     )))
 }
 
-/// Returns the outcome if `fuser` has exited with status 1.
-async fn confirm_free(connection: &Connection, probe: &Probe) -> Outcome {
+/// Returns the outcome if `fuser` has exited with status 0, but has printed no PID.
+async fn confirm_silent_kill(probe: &Probe) -> Outcome {
+    const DONE: &str = "the fencing command exited with status 0";
+    match await_refusal(probe, EXIT_TIMEOUT).await {
+        Ok(()) => Outcome::Fenced(format!("{DONE}, and port {} refuses connections", probe.port)),
+        Err(why) => Outcome::NotFenced(format!(
+            "{DONE}, but {} s later {why}; {LOGIN_REMEDY}",
+            EXIT_TIMEOUT.as_secs()
+        )),
+    }
+}
+
+/// Returns the outcome if `fuser` has exited with status 1. The port gets `timeout` to close.
+async fn confirm_free(connection: &Connection, probe: &Probe, timeout: Duration) -> Outcome {
     let port = probe.port;
     match run_nc(connection, probe).await {
-        CommandResult::Exited { status: 1, .. } => match ensure_refused(probe).await {
+        CommandResult::Exited { status: 1, .. } => match await_refusal(probe, timeout).await {
             Ok(()) => Outcome::Fenced(format!(
                 "fuser and nc exited with status 1, and port {port} refuses connections"
             )),
@@ -93,6 +103,17 @@ async fn confirm_free(connection: &Connection, probe: &Probe) -> Outcome {
              target, and allow the login to run it",
             other.summary()
         )),
+    }
+}
+
+/// Repeats [`ensure_refused`] until it succeeds, or until `timeout` has passed.
+async fn await_refusal(probe: &Probe, timeout: Duration) -> Result<(), String> {
+    let deadline = Instant::now() + timeout;
+    loop {
+        match ensure_refused(probe).await {
+            Err(_) if Instant::now() < deadline => sleep(CHECK_INTERVAL).await,
+            result => return result,
+        }
     }
 }
 
