@@ -28,8 +28,8 @@ use crate::types::ServiceState;
 ///
 /// The checks of the tools and the permissions run commands on the other host. If sshd has a
 /// `ForceCommand` for the fencing account, sshd runs that command instead, which can kill the
-/// NameNode. These checks therefore need a confirmation on a terminal, or --yes, unless the NameNode
-/// is standby or observer. Without the confirmation, only the login is tested.
+/// NameNode. These checks therefore need a confirmation on a terminal, or --yes. Without the
+/// confirmation, only the login is tested.
 ///
 /// Exit status: 0 if no fault was found, 1 if at least one NameNode cannot be fenced, 2 if there is
 /// no NameNode to check. A `shell(/bin/true)` after a broken method does not count as fencing.
@@ -41,7 +41,7 @@ pub(crate) struct CheckFenceArgs {
     /// Print one JSON object instead of a table.
     #[arg(long)]
     json: bool,
-    /// Run the test commands even on the host of a NameNode that may be active.
+    /// Run the test commands on the other hosts without asking.
     #[arg(long)]
     yes: bool,
 }
@@ -52,15 +52,11 @@ pub(super) async fn run(context: &Context, options: &CheckFenceArgs) -> anyhow::
     for settings in &context.nameservices {
         let mut targets = Vec::new();
         for namenode in fencing_targets(settings, local.as_ref()) {
-            targets.push((namenode, options.yes || is_confirmed(context, namenode).await));
-        }
-        let check = async |(namenode, is_confirmed)| {
-            // The role is read again, because it may have changed during a prompt.
-            let may_run = is_confirmed || risk_of_commands(context, namenode).await.is_none();
+            let may_run = options.yes || is_confirmed(context, namenode).await;
             let depth = if may_run { CheckDepth::Commands } else { CheckDepth::Login };
-            check_target(&context.conf, namenode, depth).await
-        };
-        checks.extend(join_all(targets.into_iter().map(check)).await);
+            targets.push(check_target(&context.conf, namenode, depth));
+        }
+        checks.extend(join_all(targets).await);
     }
     if checks.is_empty() {
         bail!("there is nothing to fence: no address is configured for a NameNode on another host");
@@ -77,30 +73,30 @@ pub(super) async fn run(context: &Context, options: &CheckFenceArgs) -> anyhow::
     Ok(exit.after_output("zkfc-rs", write_output(&text)))
 }
 
-/// Returns why a command on the NameNode's host needs a confirmation, or `None` if it needs none.
-async fn risk_of_commands(context: &Context, namenode: &NameNodeSettings) -> Option<&'static str> {
-    const UNKNOWN: Option<&str> = Some("may be active, because its role is unknown");
-    if Fencer::configured(&context.conf, namenode).ok()?.ssh_ports().is_empty() {
-        return None;
-    }
+/// Describes the NameNode's role. A refused connection does not show that the NameNode is stopped,
+/// because a firewall may refuse it.
+async fn describe_role(context: &Context, namenode: &NameNodeSettings) -> &'static str {
+    const UNKNOWN: &str = "may be active, because its role is unknown";
     let Ok(calls) = context.calls() else { return UNKNOWN };
     let client = NameNode::new(namenode.id.clone(), rpc_target(&namenode.service_address), &calls);
     match client.get_service_status(TOOL_REQUEST_TIMEOUT).await.map(|status| status.state) {
-        Ok(ServiceState::Standby | ServiceState::Observer) => None,
-        Ok(ServiceState::Active) => Some("is active"),
+        Ok(ServiceState::Active) => "is active",
+        Ok(ServiceState::Standby) => "is standby",
+        Ok(ServiceState::Observer) => "is an observer",
         _ => UNKNOWN,
     }
 }
 
-/// Asks the operator if the commands need a confirmation. The input of a script is never read.
+/// Asks the operator if the test would run commands over SSH. The input of a script is never read.
 async fn is_confirmed(context: &Context, namenode: &NameNodeSettings) -> bool {
-    if !stdin().is_terminal() {
+    let fencer = Fencer::configured(&context.conf, namenode);
+    if !stdin().is_terminal() || !fencer.is_ok_and(|fencer| !fencer.ssh_ports().is_empty()) {
         return false;
     }
-    let Some(risk) = risk_of_commands(context, namenode).await else { return false };
+    let role = describe_role(context, namenode).await;
     let host = &namenode.service_address.host;
     eprintln!(
-        "{} {risk}.\nIf sshd on {host} has a ForceCommand for the fencing account, each test \
+        "{} {role}.\nIf sshd on {host} has a ForceCommand for the fencing account, each test \
          command runs that\ncommand instead, which can kill the NameNode. If you answer no, only \
          the login is tested.",
         namenode.id

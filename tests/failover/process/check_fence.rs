@@ -1,4 +1,4 @@
-//! `zkfc-rs check-fence` runs commands only on a standby's host, unless the operator confirms.
+//! `zkfc-rs check-fence` runs commands on another host only if the operator confirms.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -54,38 +54,43 @@ impl RecordingHost {
     }
 
     /// Runs `check-fence` on a terminal, and answers its question.
-    fn answer(&self, answer: &str, runs_commands: bool) -> Result<()> {
+    fn answer(&self, role: &str, answer: &str, runs_commands: bool) -> Result<()> {
         let tool = self.tool.command(&["check-fence"])?;
         let words = [tool.get_program()].into_iter().chain(tool.get_args());
         let line: Vec<_> = words.map(|word| format!("'{}'", word.display())).collect();
         let mut on_terminal = Command::new("script");
         on_terminal.args(["-qec", &line.join(" "), "/dev/null"]);
         let text = self.run(on_terminal, answer, runs_commands)?;
-        ensure!(text.contains("nsd1907/nn2 is active") && text.contains("(Y or N)"), "{text}");
+        ensure!(
+            text.contains(&format!("nsd1907/nn2 {role}")) && text.contains("(Y or N)"),
+            "{text}"
+        );
         Ok(())
     }
 }
 
 #[test]
-fn commands_need_a_confirmation_unless_the_namenode_is_standby() {
+fn commands_need_a_confirmation_whatever_the_role_of_the_namenode() {
     WorkDir::run("failover-check-fence-roles", |root| {
         block_on(async {
-            let active = FakeNameNode::active().await;
-            let host = RecordingHost::start(&root.join("active"), &active)?;
-            host.check_fence(&[], false)?;
-            host.check_fence(&["--yes"], true)?;
-            host.answer("n\n", false)?;
-            host.answer("y\n", true)?;
-            let report = host.tool.json(0, &["check-fence", "--json"]).await?;
-            ensure!(report["targets"][0]["verified"] == false, "{report:#}");
-
-            let standby = FakeNameNode::standby().await;
-            let host = RecordingHost::start(&root.join("standby"), &standby)?;
-            host.check_fence(&[], true)?;
-            let text = host.run(host.tool.command(&["doctor"])?, "", false)?;
-            ensure!(text.contains("the SSH login works; no command was run"), "{text}");
-            standby.answer(Answer::Throw("java.io.IOException", "busy"));
-            host.check_fence(&[], false)
+            let busy = FakeNameNode::standby().await;
+            busy.answer(Answer::Throw("java.io.IOException", "busy"));
+            for (name, namenode, role) in [
+                ("active", FakeNameNode::active().await, "is active"),
+                ("standby", FakeNameNode::standby().await, "is standby"),
+                ("busy", busy, "may be active"),
+            ] {
+                let host = RecordingHost::start(&root.join(name), &namenode)?;
+                host.check_fence(&[], false)?;
+                host.check_fence(&["--yes"], true)?;
+                host.answer(role, "n\n", false)?;
+                host.answer(role, "y\n", true)?;
+                let report = host.tool.json(0, &["check-fence", "--json"]).await?;
+                ensure!(report["targets"][0]["verified"] == false, "{report:#}");
+                let text = host.run(host.tool.command(&["doctor"])?, "", false)?;
+                ensure!(text.contains("the SSH login works; no command was run"), "{text}");
+            }
+            Ok(())
         })
     });
 }

@@ -18,7 +18,7 @@ const EXIT_DELAY: Duration = Duration::from_secs(2);
 const CHECK_AGAIN: &str = "check again while the NameNode is running";
 
 const RESTRICTED_LOGIN_REMEDY: &str = "make sure that the forced command allows the fuser and nc \
-    commands of Hadoop's sshfence, and passes on their output and exit status; only a failover can \
+    commands of Hadoop's sshfence, and passes on their exit status; only a failover can \
     test that";
 
 /// The subject of the only doubtful result that leaves nothing unchecked.
@@ -79,8 +79,8 @@ impl Check {
 
     pub(super) fn skip_commands(&mut self) {
         let found = "only the SSH login was tested, not the tools or the permission to kill";
-        let remedy = "run `zkfc-rs check-fence` while that NameNode is standby. If sshd has no \
-                      ForceCommand that kills the NameNode, you can add --yes instead";
+        let remedy = "if sshd has no ForceCommand that kills the NameNode, run `zkfc-rs \
+                      check-fence --yes`";
         self.doubtful(SKIPPED_COMMANDS, found, remedy);
     }
 
