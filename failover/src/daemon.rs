@@ -151,7 +151,8 @@ impl Daemon {
         let fencing_tests = FencingTests::default();
         let login = secure.as_ref().map(|secure| secure.login().clone());
         let pages = credentials(&settings.conf, login.clone());
-        let namenodes = NameNodes::new(Arc::clone(&settings), options.clone());
+        let mut namenodes = NameNodes::new(Arc::clone(&settings), options.clone());
+        namenodes.web_credentials = pages.clone();
         let enforcer = namenodes.enforcer.clone();
         let peers = namenodes.peers();
         let reports = Arc::new(Reporter::new(

@@ -55,7 +55,7 @@ impl Executor {
             sessions: Sessions::new(lock, inputs.clone()),
             requests: PendingRequests::default(),
             calls: BTreeMap::new(),
-            divergence: DivergenceWatch::new(&namenodes.settings, &namenodes.options, &inputs),
+            divergence: DivergenceWatch::new(&namenodes, &inputs),
             inputs,
             namenodes: Arc::new(namenodes),
             takeover_delay: TakeoverDelay::default(),

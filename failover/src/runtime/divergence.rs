@@ -1,10 +1,15 @@
-//! Finds out whether the local NameNode has applied transactions that no JournalNode has, as a
-//! standby does that has missed the rollback of an HDFS upgrade.
+//! Finds out whether the local NameNode has another history than the journal, as a standby has that
+//! has missed the rollback of an HDFS upgrade.
 //!
-//! The evidence ends when the journal has grown past the standby's last transaction. A finding
-//! therefore holds until the NameNode restarts, or until an operator makes it active. The NameNode's
-//! process is identified by the inode of its listening socket, which is visible to every user, and
-//! from every container of a pod.
+//! There are two kinds of evidence. The NameNode has applied transactions that no JournalNode has, or
+//! it is still in a rolling upgrade that has ended ([`rollback_evidence`]). The first kind ends when
+//! the journal has grown past the standby's last transaction, and the second needs an active NameNode.
+//! A finding therefore holds until the NameNode restarts, or until an operator makes it active. The
+//! NameNode's process is identified by the inode of its listening socket, which is visible to every
+//! user, and from every container of a pod.
+
+mod rollback_evidence;
+mod rollback_watch;
 
 use std::fs::{self, File};
 use std::os::unix::fs::MetadataExt;
@@ -25,7 +30,10 @@ use tokio::time::{Instant, timeout};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::warn;
 
+use self::rollback_evidence::RollbackEvidence;
+use self::rollback_watch::RollbackWatch;
 use super::handle::{Input, Inputs};
+use super::namenodes::NameNodes;
 use crate::election::{Event, SurveyPurpose};
 use crate::journals::{JournalQuorum, NAMENODE_PROTOCOL};
 use crate::namenode::{BoundedClient, CallOptions, NameNode, rpc_target};
@@ -33,8 +41,13 @@ use crate::settings::ControllerSettings;
 use crate::simulation;
 use crate::types::ServiceState;
 
-/// The interval between two checks. A check costs the NameNode and each JournalNode one call.
+/// The interval between two checks. A check of the journal costs the NameNode and each JournalNode one
+/// call.
 const CHECK_INTERVAL: Duration = Duration::from_secs(15);
+
+/// The interval while a missed rollback is suspected. The active NameNode has to confirm the
+/// suspicion before it fails.
+const SUSPICION_INTERVAL: Duration = Duration::from_secs(2);
 
 /// How long a takeover waits for a check. The takeover then proceeds with the previous result.
 const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(5);
@@ -51,40 +64,56 @@ const MARKER_DIRECTORY: &str = "/dev/shm";
 pub(super) struct DivergenceWatch {
     /// `None` if the edits are not shared through JournalNodes.
     check: Option<Arc<DivergenceCheck>>,
-    /// The latest regular check, and the time at which it began.
-    latest: Option<(AbortOnDropHandle<()>, Instant)>,
+    journal_checks: RegularTask,
+    /// A takeover does not wait for these checks, because they need an active NameNode.
+    rollback_checks: RegularTask,
 }
 
 impl DivergenceWatch {
-    pub(super) fn new(
-        settings: &Arc<ControllerSettings>,
-        options: &CallOptions,
-        inputs: &Inputs,
-    ) -> Self {
+    pub(super) fn new(namenodes: &NameNodes, inputs: &Inputs) -> Self {
+        let settings = &namenodes.settings;
+        let options = namenodes.options.clone().without_retries();
         let check = settings.journal.clone().map(|uri| DivergenceCheck {
             journal: SharedJournal::new(&settings.conf, uri),
             settings: Arc::clone(settings),
-            options: options.clone().without_retries(),
+            rollback: RollbackWatch::new(namenodes, &options),
+            options,
             inputs: inputs.clone(),
             finding: Mutex::default(),
             restored: OnceCell::new(),
             may_have_restarted: AtomicBool::new(false),
         });
-        Self { check: check.map(Arc::new), latest: None }
+        Self {
+            check: check.map(Arc::new),
+            journal_checks: RegularTask::default(),
+            rollback_checks: RegularTask::default(),
+        }
     }
 
-    /// Starts a regular check if one is due, after a health check has found the NameNode in `state`.
+    /// Starts the regular checks that are due, after a health check has found the NameNode in `state`.
     /// While there is a finding, every health check starts one, so that a repair is noticed at once.
     pub(super) fn note_report(&mut self, state: Option<ServiceState>) {
-        let Some(check) = self.check.clone() else { return };
-        let Some(state) = state else { return check.may_have_restarted.store(true, Relaxed) };
+        let Some(check) = &self.check else { return };
+        let Some(state) = state else {
+            check.rollback.iter().for_each(RollbackWatch::note_failure);
+            return check.may_have_restarted.store(true, Relaxed);
+        };
         let has_finding = check.finding.lock().is_some();
-        let (is_running, is_due) = self.latest.as_ref().map_or((false, true), |(task, begun)| {
-            (!task.is_finished(), begun.elapsed() >= CHECK_INTERVAL)
-        });
-        if !is_running && (has_finding || is_due && is_reader(state)) {
-            let task = task::spawn(async move { check.run().await });
-            self.latest = Some((AbortOnDropHandle::new(task), Instant::now()));
+        if has_finding || is_reader(state) {
+            let interval = if has_finding { Duration::ZERO } else { CHECK_INTERVAL };
+            let check = Arc::clone(check);
+            self.journal_checks.start_if_due(interval, async move { check.run().await });
+        }
+        let Some(rollback) = &check.rollback else { return };
+        if state == ServiceState::Active {
+            self.rollback_checks = RegularTask::default();
+            rollback.forget();
+        } else if is_reader(state) && rollback.needs_poll() {
+            let is_suspected = rollback.evidence() != RollbackEvidence::Absent;
+            let interval =
+                if is_suspected && !has_finding { SUSPICION_INTERVAL } else { CHECK_INTERVAL };
+            let check = Arc::clone(check);
+            self.rollback_checks.start_if_due(interval, async move { check.poll_rollback().await });
         }
     }
 
@@ -95,6 +124,18 @@ impl DivergenceWatch {
             if let Some(check) = check {
                 let _ = timeout(TAKEOVER_TIMEOUT, Box::pin(check.run())).await;
             }
+        }
+    }
+}
+
+/// The latest run of a regular check, and the time at which it began.
+#[derive(Default)]
+struct RegularTask(Option<(AbortOnDropHandle<()>, Instant)>);
+
+impl RegularTask {
+    fn start_if_due(&mut self, interval: Duration, run: impl Future<Output = ()> + Send + 'static) {
+        if self.0.as_ref().is_none_or(|(task, at)| task.is_finished() && at.elapsed() >= interval) {
+            self.0 = Some((AbortOnDropHandle::new(task::spawn(run)), Instant::now()));
         }
     }
 }
@@ -110,6 +151,7 @@ struct Finding {
 struct DivergenceCheck {
     settings: Arc<ControllerSettings>,
     journal: SharedJournal,
+    rollback: Option<RollbackWatch>,
     options: CallOptions,
     inputs: Inputs,
     finding: Mutex<Option<Finding>>,
@@ -141,8 +183,26 @@ impl DivergenceCheck {
         }
         // The next process may have diverged too, so the old finding holds during its check.
         self.may_have_restarted.store(false, Relaxed);
-        let found = self.find().await;
+        let found = match self.find().await {
+            None if earlier.is_some() => self.find_in_restarted_namenode().await,
+            found => found,
+        };
         self.replace(earlier, found);
+    }
+
+    /// Finds out whether a new process is still in an upgrade whose rollback the last one had missed.
+    async fn find_in_restarted_namenode(&self) -> Option<Finding> {
+        let socket = self.socket().await;
+        self.rollback.as_ref()?.is_still_confirmed().await.then_some(Finding { socket })
+    }
+
+    async fn poll_rollback(&self) {
+        let Some(rollback) = &self.rollback else { return };
+        // If the NameNode restarts during the poll, the next check discards the finding.
+        let socket = self.socket().await;
+        if rollback.poll().await && self.state().await.is_some_and(is_reader) {
+            self.replace(None, Some(Finding { socket }));
+        }
     }
 
     async fn find(&self) -> Option<Finding> {

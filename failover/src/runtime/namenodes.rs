@@ -2,10 +2,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use hadoop_health::web::Credentials;
 use hadoop_ipc::call::class_name;
 use hadoop_ipc::client::Target;
 use hadoop_process::task;
 use parking_lot::Mutex;
+use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::outage::Activity;
@@ -33,6 +35,8 @@ const SILENCE_TIMEOUT: Duration = Duration::from_millis(500);
 pub struct NameNodes {
     pub(super) settings: Arc<ControllerSettings>,
     pub(super) options: CallOptions,
+    /// The credentials for the NameNodes' web servers.
+    pub(crate) web_credentials: Credentials,
     own: NameNode,
     /// A second client for the local NameNode. A call that times out closes its connection, so a
     /// slow promotion must not share a connection with calls that have shorter timeouts.
@@ -75,6 +79,11 @@ impl Peers {
         join_all(self.0.iter().map(|peer| peer.keep_login(&is_needed))).await;
     }
 
+    /// Whether the polls have found a NameNode newly active after `time`.
+    pub(super) fn has_new_active_after(&self, time: Instant) -> bool {
+        self.0.iter().any(|peer| peer.activity().active_since > Some(time))
+    }
+
     async fn watch(self) {
         join_all(self.0.iter().map(|peer| peer.watch())).await;
     }
@@ -96,6 +105,7 @@ impl NameNodes {
             promoted: own(),
             settings,
             options,
+            web_credentials: Credentials::default(),
             former: Mutex::default(),
             enforcer: LeaseEnforcer::default(),
         }

@@ -1,5 +1,7 @@
 //! The metrics that a NameNode reports only over HTTP.
 
+mod rolling_upgrade;
+
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::time::Duration;
@@ -9,6 +11,7 @@ use serde_json::Value;
 use crate::model::{NameNodeState, PollError, Polled, Text};
 use crate::poll_error::of_page;
 use crate::web::{Credentials, HttpClient};
+pub use rolling_upgrade::RollingUpgradeStatus;
 
 /// Each attribute is requested separately, because a whole bean can be megabytes in size.
 const STATE_SINCE: &str = "NameNodeStatus::LastHATransitionTime";

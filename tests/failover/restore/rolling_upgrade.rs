@@ -1,6 +1,9 @@
 //! A backup right after `-rollingUpgrade prepare`, a restore point inside the upgrade, and a standby
 //! that misses the rollback.
 
+use std::thread::sleep;
+use std::time::Duration;
+
 use anyhow::{Result, ensure};
 use system_tests::ha::UserProcess;
 use system_tests::hadoop::FailoverControllerKind::Rust;
@@ -99,6 +102,67 @@ fn outgrow_the_evidence(site: &mut Accident) -> Result<()> {
     await_refused_takeover(site)?;
     ensure!(site.hosts.active() == Some("nn01"), "nn1 was demoted");
     site.hosts.start_controller("nn01", Rust)
+}
+
+#[test]
+fn a_diverged_standby_is_refused_on_a_busy_cluster() {
+    miss_a_rollback_under_load("failover.restore.busy_rollback", Site::new());
+}
+
+#[test]
+fn a_diverged_standby_is_refused_on_a_busy_cluster_with_hadoop_2_7() {
+    miss_a_rollback_under_load("failover.restore.busy_rollback_2_7", hadoop_2_7());
+}
+
+/// The journal has grown past the standby's last transaction before the standby starts.
+fn miss_a_rollback_under_load(name: &str, mut settings: Site) {
+    settings.set("dfs.ha.tail-edits.period", 1).set("dfs.replication", 1);
+    WorkDir::run(name, |root| {
+        let mut site = Accident::prepare(root, settings.clone(), Rust, JournalNodeKind::Rust)?;
+        prepare_upgrade(&site)?;
+        site.dfs(&format!("-mkdir -p {}", "/discarded".repeat(50)))?;
+        site.expect("client", "zkfc-rs failover nn2", 0, "nn2")?;
+        site.save_namespace()?;
+
+        site.stop_namenodes()?;
+        site.start_namenode("nn01", &["-rollingUpgrade", "rollback"], "active")?;
+        // These edits do not depend on each other, so the standby can apply any suffix of them.
+        let directories: Vec<_> = (0..200).map(|number| format!("/kept{number}")).collect();
+        site.dfs(&format!("-mkdir {}", directories.join(" ")))?;
+        site.dfsadmin("nn01", "-rollEdits")?;
+        site.start_namenode("nn02", &STARTED, "standby")?;
+        wait_until("the finding", WAIT_TIMEOUT, || {
+            site.dfsadmin("nn01", "-rollEdits")?;
+            Ok(site.try_run("client", "zkfc-rs status")?.1.contains("DIVERGED").then_some(()))
+        })?;
+        site.hosts.kill("nn01", UserProcess::NameNode)?;
+        await_refused_takeover(&site)?;
+
+        site.hosts.start_namenode("nn01")?;
+        site.hosts.await_state("nn1", "active")?;
+        site.hosts.kill("nn02", UserProcess::NameNode)?;
+        site.expect("nn02", "hdfs namenode -bootstrapStandby -force", 0, "")?;
+        site.hosts.start_namenode("nn02")?;
+        site.await_output("client", "zkfc-rs failover nn2 && echo switched", "switched")?;
+        site.dfs("-test -d /kept0")?;
+
+        finalize_beside_a_lagging_standby(&mut site, settings)
+    });
+}
+
+/// Checks that nn1 takes over although it has not read the edit that finalizes an upgrade.
+fn finalize_beside_a_lagging_standby(site: &mut Accident, mut settings: Site) -> Result<()> {
+    prepare_upgrade(site)?;
+    site.hosts.kill("nn01", UserProcess::NameNode)?;
+    site.hosts.reconfigure(settings.set("dfs.ha.tail-edits.period", 3600))?;
+    site.hosts.start_namenode_with("nn01", &STARTED)?;
+    site.hosts.await_state("nn1", "standby")?;
+    site.hosts.client().dfsadmin(&["-rollingUpgrade", "finalize"])?;
+    site.hosts.await_logged("nn01", "still reports a rolling upgrade")?;
+    // The controller repeats its check several times during this period.
+    sleep(Duration::from_secs(10));
+    site.hosts.kill("nn02", UserProcess::NameNode)?;
+    site.hosts.await_state("nn1", "active")
 }
 
 /// Waits until the lock is free, and the controller of nn2 has logged that it does not take the lock.

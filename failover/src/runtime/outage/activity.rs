@@ -46,6 +46,8 @@ impl Observation {
 pub(in crate::runtime) struct Activity {
     /// The last time at which the NameNode reported that it is active.
     pub(in crate::runtime) last_active: Option<Instant>,
+    /// The time since which every poll has found the NameNode active.
+    pub(in crate::runtime) active_since: Option<Instant>,
     /// The time since which no poll has found the NameNode active.
     pub(super) unseen_since: Option<Instant>,
     /// The time since which every poll has either been refused or proved that the NameNode is not
@@ -60,9 +62,11 @@ pub(in crate::runtime) struct Activity {
 impl Activity {
     pub(in crate::runtime) fn observe(&mut self, at: Instant, observation: Observation) {
         if observation == Observation::Active {
-            *self = Self { last_active: Some(at), ..Self::default() };
+            let active_since = self.active_since.or(Some(at));
+            *self = Self { last_active: Some(at), active_since, ..Self::default() };
             return;
         }
+        self.active_since = None;
         let at = self.last_active.map_or(at, |last_active| last_active.max(at));
         self.unseen_since.get_or_insert(at);
         let is_proof = matches!(observation, Observation::Inactive | Observation::Down);
