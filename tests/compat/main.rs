@@ -42,6 +42,7 @@ mod restarts {
 
 /// The recovery of deleted files by an ordinary user, in a cluster with two nameservices.
 mod recovery {
+    mod later_changes;
     mod random_tree;
 }
 

@@ -165,6 +165,7 @@ public final class Driver {
       case "list": return list(args);
       case "tree-build": return new RandomTree(at(args[0]))
           .build(args[1], Long.parseLong(args[2]), Integer.parseInt(args[3]), args.length > 4 ? args[4] : null);
+      case "tree-change": return new RandomTree(at(args[0])).change(args[1], Long.parseLong(args[2]));
       case "tree-describe": return new RandomTree(at(args[0])).describe(args[1], conf);
       case "replay": return new Workloads(at(args[0]), args[1])
           .replay(String.join(" ", Arrays.copyOfRange(args, 2, args.length)));

@@ -124,6 +124,64 @@ final class RandomTree {
     }
   }
 
+  /** Sets, replaces and removes the attributes of a tree, and moves some entries, but writes no data. */
+  String change(String root, long seed) throws Exception {
+    random = new Random(seed);
+    List<FileStatus> entries = new ArrayList<>(Arrays.asList(fs.getFileStatus(new Path(root))));
+    for (int index = 0; index < entries.size(); index++) {
+      if (entries.get(index).isDirectory()) {
+        entries.addAll(Arrays.asList(fs.listStatus(entries.get(index).getPath())));
+      }
+    }
+    for (FileStatus entry : entries) {
+      for (int round = 0; round < 3; round++) {
+        change(entry.getPath(), entry.isDirectory());
+      }
+    }
+    Collections.reverse(entries);
+    for (FileStatus entry : entries) {
+      Path path = entry.getPath();
+      if (path.depth() > new Path(root).depth() + 1 && fs.getEZForPath(path) == null && random.nextInt(3) == 0) {
+        fs.rename(path, new Path(root, "moved" + random.nextInt()));
+      }
+    }
+    return "";
+  }
+
+  private void change(Path path, boolean isDirectory) throws Exception {
+    switch (random.nextInt(6) + (isDirectory ? 0 : 6)) {
+      case 0:
+        fs.setQuota(path, 1000 + random.nextInt(1000), random.nextBoolean() ? -1 : 1L << 36);
+        fs.setQuotaByStorageType(path, StorageType.SSD, random.nextBoolean() ? -1 : 1L << 35);
+        break;
+      case 1:
+      case 2:
+        if (HAS_ERASURE_CODING) {
+          String policy = random.nextBoolean() ? POLICY : "replication";
+          fs.getClass().getMethod("setErasureCodingPolicy", Path.class, String.class).invoke(fs, path, policy);
+          if (random.nextBoolean()) {
+            fs.getClass().getMethod("unsetErasureCodingPolicy", Path.class).invoke(fs, path);
+          }
+        }
+        break;
+      case 3:
+      case 6: fs.setStoragePolicy(path, random.nextBoolean() ? "ALL_SSD" : "HOT"); break;
+      case 4:
+      case 7:
+        fs.setXAttr(path, "user.later", random.nextBoolean() ? new byte[0] : null);
+        fs.setXAttr(path, "trusted.number", new byte[] {1, (byte) random.nextInt()});
+        break;
+      case 5:
+      case 8:
+        for (String name : fs.listXAttrs(path)) {
+          fs.removeXAttr(path, name);
+        }
+        break;
+      case 9: fs.setTimes(path, 1_000_000_000_000L + random.nextInt(), -1); break;
+      default: fs.setReplication(path, (short) (1 + random.nextInt(2)));
+    }
+  }
+
   /** Returns a line for each path: the path, a tab, its attributes and the users who can read it. */
   String describe(String root, Configuration conf) throws Exception {
     Map<String, FileSystem> users = new TreeMap<>();

@@ -145,7 +145,7 @@ impl XAttrs<'_> {
         self.decoded().iter().find_map(XAttr::zone)
     }
 
-    fn decoded(self) -> Vec<XAttr> {
+    pub(super) fn decoded(self) -> Vec<XAttr> {
         XAttrEdit::decode(self.0).unwrap_or_default().xattrs
     }
 }

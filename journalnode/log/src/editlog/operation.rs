@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use hadoop_proto::client_protocol::{AclEntry, ZoneInfo};
+use hadoop_proto::client_protocol::{AclEntry, TypeQuota, XAttr, ZoneInfo};
 
 use super::decode::field;
 use super::opcodes::*;
@@ -106,10 +106,6 @@ impl Bookkeeping {
     /// Returns `None` if the operation has no such effect.
     pub fn of(op: &Op) -> Option<Self> {
         let path = || text(op, Key::Path);
-        let number = |key| match field(&op.bytes, key)? {
-            Value::Number(number) => Some(number),
-            _ => None,
-        };
         Some(match opcode(op) {
             CLOSE => {
                 let Value::Blocks(blocks) = field(&op.bytes, Key::Blocks)? else { return None };
@@ -125,8 +121,8 @@ impl Bookkeeping {
                 let Value::XAttrs(xattrs) = field(&op.bytes, Key::XAttrs)? else { return None };
                 Self::ZoneSet(path()?, xattrs.zone()?)
             }
-            SET_GENSTAMP_V2 => Self::GenerationStampSet(number(Key::GenerationStamp)?),
-            ALLOCATE_BLOCK_ID => Self::BlockAllocated(number(Key::BlockId)?),
+            SET_GENSTAMP_V2 => Self::GenerationStampSet(number(op, Key::GenerationStamp)?),
+            ALLOCATE_BLOCK_ID => Self::BlockAllocated(number(op, Key::BlockId)?),
             ROLLING_UPGRADE_START => Self::RollingUpgradeStarted,
             ROLLING_UPGRADE_FINALIZE => Self::RollingUpgradeFinalized,
             _ => return None,
@@ -134,18 +130,39 @@ impl Bookkeeping {
     }
 }
 
-/// The effect of `chmod`, `chown` or `setfacl`.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum AccessChange {
+/// The effect of an operation on the attributes of a file or directory.
+#[derive(Clone, derive_more::Debug, PartialEq, Eq)]
+pub enum AttributeChange {
     /// The permission bits.
     Mode(u32),
     /// The user and the group. An empty name means no change.
     Owner(String, String),
     /// The complete ACL, including the entries that the mode represents; empty if it was removed.
     Acl(Vec<AclEntry>),
+    /// The replication factor.
+    Replication(u32),
+    /// The ID of the storage policy; `None` if the path inherits the policy again.
+    StoragePolicy(Option<u32>),
+    /// The name of the erasure coding policy; `None` if the directory inherits the policy again.
+    ErasureCoding(Option<String>),
+    /// The times in milliseconds. `None` means no change.
+    Times {
+        /// The modification time.
+        modified_ms: Option<u64>,
+        /// The access time, which a read also sets.
+        accessed_ms: Option<u64>,
+    },
+    /// The name quota and the space quota. A negative quota is not set.
+    Quotas(i64, i64),
+    /// The space quota of a storage type. A negative quota is not set.
+    TypeQuota(TypeQuota),
+    /// Extended attributes were created or replaced. Their values may be secret.
+    XAttrsSet(#[debug(skip)] Vec<XAttr>),
+    /// Extended attributes were removed.
+    XAttrsRemoved(#[debug(skip)] Vec<XAttr>),
 }
 
-impl AccessChange {
+impl AttributeChange {
     /// Returns the path and the change.
     pub fn of(op: &Op) -> Option<(String, Self)> {
         let name = |key| text(op, key).unwrap_or_default();
@@ -159,9 +176,59 @@ impl AccessChange {
                 let Value::Acl(acl) = field(&op.bytes, Key::Acl)? else { return None };
                 Self::Acl(acl.entries())
             }
+            SET_REPLICATION => Self::Replication(number(op, Key::Replication)?.try_into().ok()?),
+            SET_STORAGE_POLICY => {
+                let id = number(op, Key::StoragePolicyId)?.try_into().ok();
+                Self::StoragePolicy(id.filter(|id| *id > 0))
+            }
+            TIMES => Self::Times {
+                modified_ms: number(op, Key::ModificationTime)?.try_into().ok(),
+                accessed_ms: number(op, Key::AccessTime)?.try_into().ok(),
+            },
+            SET_QUOTA => Self::Quotas(number(op, Key::NameQuota)?, number(op, Key::SpaceQuota)?),
+            SET_QUOTA_BY_STORAGETYPE => {
+                let logged = name(Key::StorageType);
+                let (storage_type, _) = (1..).zip(STORAGE_TYPES).find(|(_, it)| *it == logged)?;
+                Self::TypeQuota(TypeQuota { storage_type, quota: number(op, Key::SpaceQuota)? })
+            }
+            SET_XATTR | REMOVE_XATTR => {
+                let Value::XAttrs(xattrs) = field(&op.bytes, Key::XAttrs)? else { return None };
+                Self::of_xattrs(xattrs.decoded(), opcode(op) == SET_XATTR)?
+            }
             _ => return None,
         };
         Some((text(op, Key::Path)?, change))
+    }
+
+    /// Clients cannot see the namespace `system`, in which a directory has its erasure coding policy.
+    fn of_xattrs(xattrs: Vec<XAttr>, is_set: bool) -> Option<Self> {
+        const SYSTEM: i32 = 3;
+        const LENGTH_BYTES: usize = 4;
+        match xattrs.iter().find(|xattr| xattr.namespace == SYSTEM) {
+            None if is_set => Some(Self::XAttrsSet(xattrs)),
+            None => Some(Self::XAttrsRemoved(xattrs)),
+            Some(xattr) if xattr.name != "hdfs.erasurecoding.policy" => None,
+            Some(xattr) if is_set => {
+                let name = xattr.value.as_ref()?.get(LENGTH_BYTES..)?;
+                Some(Self::ErasureCoding(Some(String::from_utf8_lossy(name).into_owned())))
+            }
+            Some(_) => Some(Self::ErasureCoding(None)),
+        }
+    }
+
+    /// Whether the change sets only the access time, as a read does.
+    pub fn is_read(&self) -> bool {
+        matches!(self, Self::Times { modified_ms: None, .. })
+    }
+}
+
+/// The storage types in the order of `StorageTypeProto`, whose values begin at 1.
+const STORAGE_TYPES: [&str; 6] = ["DISK", "SSD", "ARCHIVE", "RAM_DISK", "PROVIDED", "NVDIMM"];
+
+fn number(op: &Op, key: Key) -> Option<i64> {
+    match field(&op.bytes, key)? {
+        Value::Number(number) => Some(number),
+        _ => None,
     }
 }
 
@@ -196,8 +263,8 @@ pub fn renamed_snapshot(op: &Op) -> Option<(String, String)> {
 
 /// Returns the path of a `chown` that changes nothing. Only a restore writes such an operation.
 pub fn required_path(op: &Op) -> Option<String> {
-    match (opcode(op) == SET_OWNER).then(|| AccessChange::of(op))?? {
-        (path, AccessChange::Owner(user, group)) if user.is_empty() && group.is_empty() => {
+    match (opcode(op) == SET_OWNER).then(|| AttributeChange::of(op))?? {
+        (path, AttributeChange::Owner(user, group)) if user.is_empty() && group.is_empty() => {
             Some(path)
         }
         _ => None,

@@ -2,14 +2,14 @@
 
 use journalnode_log::editlog::Op;
 use journalnode_log::editlog::operation::{
-    AccessChange, Bookkeeping, Change, Meaning, renamed_snapshot, written_path,
+    AttributeChange, Bookkeeping, Change, Meaning, renamed_snapshot, written_path,
 };
 use journalnode_log::types::{LayoutVersion, TxId};
 
 /// The layout of Hadoop 2.7 to 2.10. Later layouts have lower numbers.
 const HADOOP_2_LAYOUT: i32 = -63;
 
-/// An operation that changes a path, its content, its readers or a snapshot.
+/// An operation that changes a path, its content, its attributes or a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Edit {
     pub(crate) txid: TxId,
@@ -28,7 +28,7 @@ pub(crate) enum Effect {
     DirectoryMade(String),
     /// A file was closed with this length, or was opened for appending.
     Written(String, Option<u64>),
-    AccessSet(String, AccessChange),
+    AttributeSet(String, AttributeChange),
     SnapshotCreated(String),
     SnapshotRenamed(String, String),
 }
@@ -40,7 +40,7 @@ impl Edit {
         let effect = (change.map(Effect::Changed))
             .or_else(|| made.map(Effect::DirectoryMade))
             .or_else(|| written_path(op).map(|path| Effect::Written(path, closed_length(op))))
-            .or_else(|| AccessChange::of(op).map(|(path, change)| Effect::AccessSet(path, change)))
+            .or_else(|| attribute_effect(op))
             .or_else(|| renamed_snapshot(op).map(|(from, to)| Effect::SnapshotRenamed(from, to)))
             .or_else(|| match Bookkeeping::of(op)? {
                 Bookkeeping::SnapshotCreated(path) => Some(Effect::SnapshotCreated(path)),
@@ -49,6 +49,13 @@ impl Edit {
         let may_move_inside = made_inside.is_some() && layout.0 >= HADOOP_2_LAYOUT;
         Some(Self { txid: op.txid, at_ms, effect, may_move_inside })
     }
+}
+
+/// Hadoop logs a quota under the path that the client gave, which may be a raw path.
+fn attribute_effect(op: &Op) -> Option<Effect> {
+    let (path, change) = AttributeChange::of(op)?;
+    let plain = path.strip_prefix("/.reserved/raw").map(str::to_owned);
+    Some(Effect::AttributeSet(plain.unwrap_or(path), change))
 }
 
 fn closed_length(op: &Op) -> Option<u64> {

@@ -2,7 +2,7 @@
 //! snapshot must stay revoked in a copy of that snapshot.
 
 use hadoop_proto::client_protocol::{AclEntry, FileStatus};
-use journalnode_log::editlog::operation::AccessChange;
+use journalnode_log::editlog::operation::AttributeChange;
 
 /// `AclEntryTypeProto.GROUP`.
 const GROUP: i32 = 1;
@@ -22,17 +22,18 @@ impl Access {
         Self { owner: status.owner.clone(), group: status.group.clone(), mode: status.mode(), acl }
     }
 
-    pub(super) fn apply(&mut self, change: &AccessChange) {
+    pub(super) fn apply(&mut self, change: &AttributeChange) {
         match change {
-            AccessChange::Mode(mode) => self.mode = mode & 0o1777,
-            AccessChange::Owner(owner, group) => {
+            AttributeChange::Mode(mode) => self.mode = mode & 0o1777,
+            AttributeChange::Owner(owner, group) => {
                 for (old, new) in [(&mut self.owner, owner), (&mut self.group, group)] {
                     if !new.is_empty() {
                         old.clone_from(new);
                     }
                 }
             }
-            AccessChange::Acl(entries) => self.set_acl(entries),
+            AttributeChange::Acl(entries) => self.set_acl(entries),
+            _ => {}
         }
     }
 

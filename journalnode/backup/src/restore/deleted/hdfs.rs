@@ -9,9 +9,10 @@ use hadoop_health::reason;
 use hadoop_ipc::client::ClientError;
 use hadoop_process::tools::shell::quote;
 use hadoop_proto::client_protocol::{AclEntry, FileStatus, QuotaUsage, XAttr};
-use journalnode_log::editlog::operation::{AccessChange, split_path};
+use journalnode_log::editlog::operation::{AttributeChange, split_path};
 
 use super::access::Access;
+use super::attributes::{INCOMPLETE_MARK_MS, apply_to_quotas, apply_to_xattrs, is_same_xattr};
 use super::planner::{Files, Snapshot, Source};
 use crate::archive::lineage;
 
@@ -98,14 +99,15 @@ impl Files for RunningHdfs {
     }
 
     async fn protects_like(&self, path: &str, model: &Source) -> Result<bool> {
-        let Source { location, status, later_access, .. } = model;
+        let Source { location, status, attribute_changes, .. } = model;
         let access = self.access(path, &self.status(path).await?, &[]).await?;
-        Ok(access == self.access(location, status, later_access).await?
-            && self.zone_key(path).await? == self.zone_key(location).await?)
+        Ok(access == self.access(location, status, attribute_changes).await?
+            && self.zone_key(path, &[]).await?
+                == self.zone_key(location, attribute_changes).await?)
     }
 
     async fn is_zone_root(&self, directory: &str) -> Result<bool> {
-        Ok(self.zone_key(directory).await?.is_some())
+        Ok(self.zone_key(directory, &[]).await?.is_some())
     }
 
     async fn are_closed(&self, files: &[&str]) -> Result<Vec<bool>> {
@@ -176,12 +178,18 @@ impl RunningHdfs {
     }
 
     /// Returns the name of the key if `path` is the root of an encryption zone.
-    async fn zone_key(&self, path: &str) -> Result<Option<String>> {
+    async fn zone_key(&self, path: &str, changes: &[AttributeChange]) -> Result<Option<String>> {
         if !self.is_superuser {
             return Ok(None);
         }
-        let xattrs = self.client.xattrs(&format!("{RAW}{path}")).await?;
+        let xattrs = self.xattrs(path, changes).await?;
         Ok(xattrs.iter().find_map(XAttr::zone).map(|zone| zone.key_name))
+    }
+
+    async fn xattrs(&self, path: &str, changes: &[AttributeChange]) -> Result<Vec<XAttr>> {
+        let mut xattrs = self.client.xattrs(&format!("{RAW}{path}")).await?;
+        changes.iter().for_each(|change| apply_to_xattrs(&mut xattrs, change));
+        Ok(xattrs)
     }
 
     /// Gives `copy` the attributes of `source`, and reads them back. `status` is the present status
@@ -190,10 +198,18 @@ impl RunningHdfs {
         &self,
         source: &Source,
         copy: &str,
-        status: FileStatus,
+        mut status: FileStatus,
     ) -> Result<Vec<String>> {
+        if source.is_incomplete {
+            status.modification_time = INCOMPLETE_MARK_MS;
+            self.client.set_times(copy, &status).await?;
+        }
         let wanted = self
-            .attributes(&source.location, FileStatus::clone(&source.status), &source.later_access)
+            .attributes(
+                &source.location,
+                FileStatus::clone(&source.status),
+                &source.attribute_changes,
+            )
             .await?;
         let mut found = self.attributes(copy, status, &[]).await?;
         let differences = wanted.differences(&found);
@@ -231,7 +247,7 @@ impl RunningHdfs {
         &self,
         path: &str,
         status: &FileStatus,
-        changes: &[AccessChange],
+        changes: &[AttributeChange],
     ) -> Result<Access> {
         let acl = if status.has_acl() { self.client.acl(or_root(path)).await? } else { Vec::new() };
         let mut access = Access::new(status, acl);
@@ -243,15 +259,17 @@ impl RunningHdfs {
         &self,
         path: &str,
         mut status: FileStatus,
-        changes: &[AccessChange],
+        changes: &[AttributeChange],
     ) -> Result<Attributes> {
         let Access { owner, group, mode, acl } = self.access(path, &status, changes).await?;
         (status.owner, status.group, status.permission.bits) = (owner, group, mode);
-        let xattrs = self.client.xattrs(&format!("{RAW}{path}")).await?;
+        let xattrs = self.xattrs(path, changes).await?;
         let mut quotas = None;
         if status.is_directory() {
             let mut usage = self.client.content_summary(path).await?;
+            changes.iter().for_each(|change| apply_to_quotas(&mut usage, change));
             usage.type_quotas.entries.retain(|one| one.quota >= 0);
+            usage.type_quotas.entries.sort_by_key(|one| one.storage_type);
             quotas = Some(QuotaUsage { names: 0, bytes: 0, ..usage });
         }
         Ok(Attributes { status, acl, xattrs, quotas })
@@ -320,7 +338,10 @@ impl Attributes {
         let one = &self.status;
         let other = &copy.status;
         let has_xattrs = self.xattrs.len() == copy.xattrs.len()
-            && self.xattrs.iter().all(|xattr| copy.xattrs.contains(xattr));
+            && self
+                .xattrs
+                .iter()
+                .all(|one| copy.xattrs.iter().any(|other| is_same_xattr(one, other)));
         let all = [
             (Attribute::XAttrs, has_xattrs),
             (Attribute::ErasureCoding, one.erasure_coding_name() == other.erasure_coding_name()),

@@ -1,6 +1,7 @@
 //! Plans the recovery of deleted files, and accesses those files in the running HDFS.
 
 mod access;
+mod attributes;
 pub(crate) mod copy_jobs;
 pub(crate) mod hdfs;
 pub(crate) mod planner;

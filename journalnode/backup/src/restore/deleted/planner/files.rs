@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use anyhow::{Context, Result, bail};
 use hadoop_proto::client_protocol::FileStatus;
-use journalnode_log::editlog::operation::{AccessChange, split_path};
+use journalnode_log::editlog::operation::{AttributeChange, split_path};
 
 use crate::archive::lineage;
 
@@ -17,15 +17,16 @@ const MAX_SINGLE_LOOKUPS: usize = 100;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Source {
     pub(crate) location: String,
-    /// The status is shared with the listing, because a plan can have millions of sources.
+    /// The status is shared with the listing, because a plan can have millions of sources. Its
+    /// replication, policies and times include `attribute_changes`.
     pub(crate) status: Rc<FileStatus>,
     /// The snapshot that contains `location`; `None` if the inode is still in the namespace.
     pub(crate) snapshot: Option<Rc<Snapshot>>,
-    /// The changes of the owner, the mode and the ACL between the snapshot and the moment.
-    pub(crate) later_access: Vec<AccessChange>,
+    /// The changes of the attributes between the snapshot and the moment.
+    pub(crate) attribute_changes: Vec<AttributeChange>,
     /// Whether the file has grown between the snapshot and the moment, or was still open.
     pub(crate) is_incomplete: bool,
-    /// Whether the file was written, or its access was changed, between the moment and the
+    /// Whether the file was written, or its attributes were changed, between the moment and the
     /// source.
     pub(crate) has_later_changes: bool,
     /// Whether the archive lacks the edits that followed the snapshot.

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use journalnode_log::editlog::operation::{AccessChange, Change, split_path};
+use journalnode_log::editlog::operation::{AttributeChange, Change, split_path};
 use journalnode_log::types::TxId;
 
 use super::names::{final_path, staged_digest};
@@ -57,7 +57,7 @@ pub(super) struct Inode {
     /// Those of `writes` that opened the file for appending.
     reopenings: Vec<TxId>,
     pub(super) truncations: Vec<TxId>,
-    pub(super) access: Timeline<AccessChange>,
+    pub(super) attributes: Timeline<AttributeChange>,
 }
 
 impl Inode {
@@ -229,8 +229,8 @@ impl History {
                 record(&mut inode.writes, txid, *size);
                 inode.reopenings.extend(size.is_none().then_some(txid));
             }
-            Effect::AccessSet(path, change) => {
-                self.existing_mut(path, txid).access.push((txid, change.clone()));
+            Effect::AttributeSet(path, change) => {
+                self.existing_mut(path, txid).attributes.push((txid, change.clone()));
             }
             Effect::SnapshotCreated(path) => {
                 let key = self.snapshot_key(path, txid);

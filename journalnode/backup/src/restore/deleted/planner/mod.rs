@@ -25,6 +25,7 @@ mod names;
 mod newer;
 mod pattern;
 mod placement;
+mod policies;
 mod removal;
 mod renames;
 mod sources;
@@ -209,6 +210,7 @@ impl<'a, E: Edits, F: Files> Planner<'a, E, F> {
         let take =
             async |surveyor: &mut Surveyor<'_, F>| surveyor.take(&removals, chosen, ranges).await;
         let (mut surveyor, mut inventory) = self.survey(&removals, moment, take).await?;
+        policies::inherit(self.files, &mut inventory).await?;
         copies::add_remains(self.files, &surveyor.history, &mut inventory).await;
         renames.retain(|one| surveyor.history.find(&one.path, moment).is_some());
         let Surveyor { files, pattern, history, .. } = surveyor;

@@ -23,6 +23,7 @@ use super::pattern::Pattern;
 use super::removal::{Removal, RemovalKind, is_named};
 use crate::archive::{PathMap, lineage};
 use crate::input::glob::Relation;
+use crate::restore::deleted::attributes::apply_to_status;
 
 /// The longest time for which a pointer is absent while a table format rewrites it.
 const POINTER_GAP_MS: u64 = 5_000;
@@ -384,7 +385,7 @@ impl<'a, F: Files> Surveyor<'a, F> {
         let is_unknown = source.is_none() && inode.origin == Origin::Old;
         self.needs_earlier_edits |=
             is_unknown || source.is_none() && is_uncertain && self.pattern.is_exactly(path);
-        // Once a snapshot has expired, only the edits show whether a copied file was open.
+        // If a copy has no mark, earlier edits may still show that its file was open.
         self.needs_earlier_edits |= inode.origin == Origin::Old
             && source.as_ref().is_some_and(|it| it.copied_names.is_some());
         let item = if is_above && !is_unknown {
@@ -526,17 +527,21 @@ impl<'a, F: Files> Surveyor<'a, F> {
             {
                 continue;
             }
-            let access = inode.access.iter().filter(|(txid, _)| !is_later && is_between(txid));
-            let writes = || inode.writes.iter().map(|(txid, _)| txid);
-            return Ok(Some(Source {
-                snapshot: view.snapshot.clone(),
-                later_access: access.map(|(_, change)| change.clone()).collect(),
-                is_incomplete: !is_later && (inode.is_open_at(before) || writes().any(is_between)),
-                has_later_changes: is_later
-                    && writes().chain(inode.access.iter().map(|(txid, _)| txid)).any(is_between),
-                is_unchecked,
-                ..found
-            }));
+            let changes = inode.attributes.iter().filter(|(txid, _)| is_between(txid));
+            let mut changes = changes.map(|(_, change)| change);
+            let is_written = inode.writes.iter().any(|(txid, _)| is_between(txid));
+            let mut source = Source { snapshot: view.snapshot.clone(), is_unchecked, ..found };
+            if is_later {
+                source.has_later_changes = is_written || changes.any(|change| !change.is_read());
+                return Ok(Some(source));
+            }
+            source.is_incomplete |= is_written || inode.is_open_at(before);
+            source.attribute_changes = changes.cloned().collect();
+            // The copy from an expired snapshot has received these changes already.
+            for change in source.attribute_changes.iter().filter(|_| view.expired.is_none()) {
+                apply_to_status(Rc::make_mut(&mut source.status), change);
+            }
+            return Ok(Some(source));
         }
         Ok(None)
     }

@@ -63,6 +63,7 @@ impl Window {
         snapshots.iter().for_each(|snapshot| interest.add(snapshot.root.clone(), false));
         edits.forward(moment.next(), |edit| interest.follow_forward(&edit)).await?;
         let mut moment_ms = first.at_ms;
+        let last_txid = removals.last().map(|last| last.txid);
         let mut age_ms = 0;
         let mut has_reached_moment = false;
         let visit = |found| {
@@ -90,7 +91,10 @@ impl Window {
             {
                 awaited.retain(|one| *one != seen && (edit.txid > moment || one.root != seen.root));
             }
-            if interest.follow_backward(&edit, is_watched) {
+            // Reads can outnumber all other edits, and matter only between a snapshot and a loss.
+            let is_needless = matches!(&edit.effect, Effect::AttributeSet(_, it) if it.is_read())
+                && (awaited.is_empty() || Some(edit.txid) > last_txid);
+            if !is_needless && interest.follow_backward(&edit, is_watched) {
                 window.edits.push(edit);
             }
             ControlFlow::Continue(())
@@ -149,9 +153,9 @@ impl Interest {
             | Effect::SnapshotRenamed(..)
             | Effect::Changed(Change::SnapshotDeleted(_)) => true,
             Effect::Changed(change) => change.paths().iter().any(|path| concerns(path)),
-            Effect::DirectoryMade(path) | Effect::Written(path, _) | Effect::AccessSet(path, _) => {
-                concerns(path)
-            }
+            Effect::DirectoryMade(path)
+            | Effect::Written(path, _)
+            | Effect::AttributeSet(path, _) => concerns(path),
         };
         for (from, to) in moves(edit).filter(|_| matters) {
             self.copy(&to, from);

@@ -6,11 +6,12 @@ use std::ops::ControlFlow;
 use anyhow::Result;
 use hadoop_proto::client_protocol::{FileStatus, Permission};
 use itertools::Itertools;
-use journalnode_log::editlog::operation::{AccessChange, Change, split_path};
+use journalnode_log::editlog::operation::{AttributeChange, Change, split_path};
 use journalnode_log::types::TxId;
 
 use super::super::{Action, Edits, Exchange, Files, Listings, Plan, Snapshot, Source, Step};
 use crate::archive::{Edit, Effect, Found, PathMap, is_within, lineage};
+use crate::restore::deleted::attributes::INCOMPLETE_MARK_MS;
 use crate::restore::deleted::work_paths::staging_directory;
 
 pub(super) const TRASH: &str = "/user/anna/.Trash/Current";
@@ -21,7 +22,7 @@ pub(super) struct Inode {
     /// One unique number for each write; `None` for a directory.
     pub(super) content: Option<Vec<u64>>,
     pub(super) mode: u32,
-    modified_ms: u64,
+    pub(super) modified_ms: u64,
 }
 
 pub(super) type Tree = PathMap<Inode>;
@@ -63,6 +64,8 @@ impl Namespace {
                 ["reopen", path] => self.log(Effect::Written(path.to_owned(), None)),
                 ["truncate", path] => self.truncate(path),
                 ["chmod", mode, path] => self.chmod(path, u32::from_str_radix(mode, 8).unwrap()),
+                ["read", path] => self.set_times(path, None),
+                ["retime", path] => self.set_times(path, Some(self.now_ms)),
                 ["rm", path] => self.delete(path),
                 ["trash", path] => self.trash(path),
                 ["mv", from, to] => self.rename(from, to),
@@ -98,7 +101,7 @@ impl Namespace {
     fn log(&mut self, effect: Effect) {
         self.txid = self.txid.next();
         let is_rename = matches!(effect, Effect::Changed(Change::Renamed(..)));
-        let has_time = !matches!(effect, Effect::AccessSet(..) | Effect::SnapshotCreated(_));
+        let has_time = !matches!(effect, Effect::AttributeSet(..) | Effect::SnapshotCreated(_));
         let at_ms = has_time.then_some(self.now_ms);
         let may_move_inside = is_rename && self.is_hadoop_2;
         self.edits.push(Edit { txid: self.txid, at_ms, effect, may_move_inside });
@@ -169,7 +172,14 @@ impl Namespace {
 
     pub(super) fn chmod(&mut self, path: &str, mode: u32) {
         self.inode_mut(path).mode = mode;
-        self.log(Effect::AccessSet(path.to_owned(), AccessChange::Mode(mode)));
+        self.log(Effect::AttributeSet(path.to_owned(), AttributeChange::Mode(mode)));
+    }
+
+    fn set_times(&mut self, path: &str, modified_ms: Option<u64>) {
+        let inode = self.inode_mut(path);
+        inode.modified_ms = modified_ms.unwrap_or(inode.modified_ms);
+        let change = AttributeChange::Times { modified_ms, accessed_ms: Some(self.now_ms) };
+        self.log(Effect::AttributeSet(path.to_owned(), change));
     }
 
     pub(super) fn delete(&mut self, path: &str) {
@@ -264,7 +274,7 @@ impl Namespace {
                 Effect::Changed(Change::Deleted(path)) => format!("rm {path}"),
                 Effect::Changed(Change::Renamed(from, to)) => format!("mv {from} {to}"),
                 Effect::Changed(Change::Replaced(from, to)) => format!("replace {from} {to}"),
-                Effect::AccessSet(path, AccessChange::Mode(mode)) => {
+                Effect::AttributeSet(path, AttributeChange::Mode(mode)) => {
                     format!("chmod {path} {mode:o}")
                 }
                 Effect::SnapshotCreated(path) => format!("snapshot {path}"),
@@ -347,7 +357,12 @@ impl Namespace {
                 for (copy, source) in copies() {
                     let original = self.inode(&source.location).unwrap().clone();
                     let mode = mode_of(source);
-                    *self.inode_mut(&copy) = Inode { id: self.tree.0[&copy].id, mode, ..original };
+                    if source.is_incomplete {
+                        self.set_times(&copy, Some(INCOMPLETE_MARK_MS));
+                    }
+                    let id = self.tree.0[&copy].id;
+                    let modified_ms = source.status.modification_time;
+                    *self.inode_mut(&copy) = Inode { id, mode, modified_ms, ..original };
                 }
                 self.rename_exactly(&root, &step.to);
                 self.delete(&staging);
@@ -357,8 +372,8 @@ impl Namespace {
 }
 
 fn mode_of(source: &Source) -> u32 {
-    match source.later_access.last() {
-        Some(AccessChange::Mode(mode)) => *mode,
+    match source.attribute_changes.last() {
+        Some(AttributeChange::Mode(mode)) => *mode,
         _ => source.status.mode(),
     }
 }

@@ -92,6 +92,39 @@ async fn a_file_that_was_reopened_stays_incomplete_after_its_snapshot_has_expire
 }
 
 #[tokio::test]
+async fn a_file_that_was_opened_long_before_stays_incomplete_after_its_snapshot_has_expired() {
+    let days = "night; mkdir /a; night; night; night; night; night; mkdir /b";
+    let losses_of_file = ["rm /d/t/p=1/f.open", "rm /d/t/p=1", "rm /d/t/p=1; create /d/t/p=1/x"];
+    for (past, loss) in [days, "archive"].into_iter().cartesian_product(losses_of_file) {
+        let open = "create /d/t/p=1/f.open; reopen /d/t/p=1/f.open";
+        let mut hdfs = table_after(&format!("{open}; {past}; snapshot /d; {loss}"));
+        hdfs.recover(&plan_row(&hdfs, 0).await, |_| false).await;
+        hdfs.snapshots.clone().keys().for_each(|snapshot| hdfs.delete_snapshot(snapshot));
+        let amount = losses(&hdfs, "/d/t").await[0].amount;
+        assert_eq!((amount.missing_paths, amount.partial_files), (1, 1), "{past}; {loss}");
+    }
+}
+
+#[tokio::test]
+async fn a_copy_gets_the_later_modification_time_and_is_recognized_by_it() {
+    let mut hdfs = table_after("retime /d/t/p=1/a; read /d/t/p=1/a");
+    let modified_ms = hdfs.tree.0["/d/t/p=1/a"].modified_ms;
+    hdfs.run("rm /d/t/p=1");
+    hdfs.recover(&plan_row(&hdfs, 0).await, |_| false).await;
+    assert_eq!(hdfs.tree.0["/d/t/p=1/a"].modified_ms, modified_ms);
+    assert_eq!(plan_row(&hdfs, 0).await.placement.recovered, ["/d/t/p=1"]);
+}
+
+#[tokio::test]
+async fn a_read_is_not_reported_as_a_later_change() {
+    for (verb, changed) in [("read", 0), ("retime", 1)] {
+        let hdfs = table_after(&format!("mv /d/t/p=1 /p; {verb} /p/a; rm /d/t/p=2"));
+        let inventory = plan_row(&hdfs, 0).await.inventory;
+        assert_eq!(inventory.paths_with(|source| source.has_later_changes).count(), changed);
+    }
+}
+
+#[tokio::test]
 async fn a_row_says_whether_its_files_are_back() {
     for verb in ["rm", "trash"] {
         let mut hdfs = table_after(&format!("{verb} /d/t/p=1; create /d/t/p=1/x"));
