@@ -3,11 +3,12 @@
 use std::fs;
 
 use anyhow::{Result, ensure};
+use system_tests::ha::UserProcess;
 use system_tests::hadoop::FailoverControllerKind::Rust;
 use system_tests::hadoop::{JournalNodeKind, Release, Site, Version};
-use system_tests::process::WorkDir;
+use system_tests::process::{WorkDir, wait_until};
 
-use super::fixture::{Accident, URI};
+use super::fixture::{Accident, URI, WAIT_TIMEOUT};
 
 const ARCHIVE: &str = "journalnode archive --to $PLACE --once";
 const RESTORE: &str = "journalnode restore --from $PLACE";
@@ -34,6 +35,31 @@ fn no_snapshot_is_created_or_deleted_on_hadoop_2_7() {
         replay(&site, "rm /a")?;
         site.await_output("client", &format!("{RESTORE} --deleted /data"), "/data/a was deleted")?;
         ensure!(site.dfs("-ls /data/.snapshot")? == before, "the snapshots have changed");
+        Ok(())
+    });
+}
+
+#[test]
+fn a_new_archiver_deletes_no_snapshot_while_a_standby_is_silent() {
+    const OLD: &str = "journalnode-20260101T000000Z";
+    WorkDir::run("failover.restore.silent_standby", |root| {
+        let mut site = Accident::prepare(root, Site::new(), Rust, JournalNodeKind::Rust)?;
+        replay(&site, &format!("mkdir /a; snapshot /.snapshot/{OLD}"))?;
+        site.hosts.kill("nn02", UserProcess::NameNode)?;
+        let options = "--snapshot /data --snapshot-interval 1s --snapshot-keep 1s";
+        wait_until("the first snapshot to expire", WAIT_TIMEOUT, || {
+            let (status, output) = site.try_run("nn01", &format!("{ARCHIVE} {options}"))?;
+            let is_reported = status == 2 && output.contains("release of nn2 is unknown");
+            let listing = site.dfs("-ls /data/.snapshot")?;
+            Ok((is_reported || !listing.contains(OLD)).then_some(()))
+        })?;
+        let listing = site.dfs("-ls /data/.snapshot")?;
+        ensure!(listing.contains(OLD), "the snapshot was deleted");
+        ensure!(listing.matches("journalnode-").count() > 1, "no snapshot was created");
+        site.hosts.start_namenode_with("nn02", &[])?;
+        site.hosts.await_state("nn2", "standby")?;
+        site.expect("nn01", &format!("{ARCHIVE} {options}"), 0, "archived")?;
+        ensure!(!site.dfs("-ls /data/.snapshot")?.contains(OLD), "the snapshot was kept");
         Ok(())
     });
 }

@@ -47,13 +47,15 @@ impl SnapshotPolicy {
         releases: &mut Releases,
     ) -> SnapshotFailures {
         let hdfs = safe_active(cluster, releases).await;
+        let mut names = cluster.namenodes.iter().map(|namenode| namenode.name.as_str());
+        let silent = names.find(|name| !releases.contains_key(*name));
         let (name, mut failures) = (snapshot_name(self.slot_ms(now_ms())), SnapshotFailures::new());
         for directory in &self.directories {
             // A snapshot covers the directories below its root, and HDFS forbids nesting.
             let roots = self.directories.iter().filter(|root| is_within(directory, root));
             let failure = match &hdfs {
                 Ok(hdfs) => self
-                    .apply_to(hdfs, roots.min().unwrap_or(directory), &name)
+                    .apply_to(hdfs, roots.min().unwrap_or(directory), &name, silent)
                     .await
                     .err()
                     .map(|error| error.to_string()),
@@ -64,7 +66,15 @@ impl SnapshotPolicy {
         failures
     }
 
-    async fn apply_to(&self, hdfs: &FileSystemClient, directory: &str, name: &str) -> Result<()> {
+    /// `silent` is a NameNode that has never reported its release. That NameNode will replay each
+    /// deletion, so nothing is deleted. Creating a snapshot is safe in every release.
+    async fn apply_to(
+        &self,
+        hdfs: &FileSystemClient,
+        directory: &str,
+        name: &str,
+        silent: Option<&str>,
+    ) -> Result<()> {
         let explain = |error: ClientError| anyhow!(reason(&error));
         let list = async || hdfs.snapshots(directory).await.map_err(explain);
         let has = |listed: &[DirectoryEntry]| listed.iter().any(|snapshot| snapshot.name == name);
@@ -88,6 +98,13 @@ impl SnapshotPolicy {
             ));
         }
         for old in expired(&snapshots, name, self.keep) {
+            if let Some(silent) = silent {
+                bail!(
+                    "new snapshots are created, but expired snapshots are not deleted, because \
+                     the Hadoop release of {silent} is unknown. Start that NameNode, or remove it \
+                     from the configuration"
+                );
+            }
             if let Err(error) = hdfs.delete_snapshot(directory, &old.name).await
                 && list().await?.unwrap_or_default().contains(old)
             {
