@@ -1,5 +1,6 @@
 //! Tests of `journalnode archive` under failures.
 
+mod credentials;
 mod failovers;
 mod released;
 mod restores;

@@ -32,6 +32,19 @@ const UNSUPPORTED_KEYS: [&str; 6] = [
     "sso_start_url",
 ];
 
+/// Further profile keys that select other credentials than the machine's role. Access keys take
+/// precedence over them.
+const OTHER_SOURCE_KEYS: [&str; 5] = [
+    "aws_access_key_id",
+    "login_session",
+    "sso_account_id",
+    "sso_role_name",
+    "web_identity_token_file",
+];
+
+/// The section whose settings apply to all other sections of an AWS file.
+const INHERITED_SECTION: &str = "DEFAULT";
+
 /// The variables that `object_store` copies into HTTP headers without checking them.
 const HEADER_VARIABLES: [&str; 6] = [
     "AWS_ACCESS_KEY_ID",
@@ -46,7 +59,11 @@ const HEADER_VARIABLES: [&str; 6] = [
 pub(super) fn options(scheme: &ObjectStoreScheme) -> Result<Option<Vec<(String, String)>>> {
     let variables = env::vars_os()
         .filter_map(|(key, value)| Some((key.into_string().ok()?, value.into_string().ok()?)));
-    options_of(scheme, variables.collect())
+    let mut variables: Variables = variables.collect();
+    // Without HOME, the AWS CLI also finds the home directory in the user database.
+    let home = env::home_dir().and_then(|home| home.into_os_string().into_string().ok());
+    variables.extend(home.map(|home| ("HOME".to_owned(), home)));
+    options_of(scheme, variables)
 }
 
 fn options_of(
@@ -135,12 +152,13 @@ fn add_aws_files(variables: &mut Variables) -> Result<()> {
     }
     let files = [("AWS_SHARED_CREDENTIALS_FILE", "credentials"), ("AWS_CONFIG_FILE", "config")];
     let [credentials, config] = files.map(|(variable, file)| match variables.get(variable) {
-        Some(path) => path.strip_prefix("~/").map_or(path.clone(), |rest| format!("{home}/{rest}")),
+        Some(path) => expand_home(path, &home),
         None => format!("{home}/.aws/{file}"),
     });
+    let files = [(&credentials, read_sections(&credentials)?), (&config, read_sections(&config)?)];
     let profiles = [
-        (&credentials, read_sections(&credentials)?.remove(profile)),
-        (&config, profile_in_config(&read_sections(&config)?, profile)),
+        (&credentials, files[0].1.get(profile).cloned()),
+        (&config, profile_in_config(&files[1].1, profile)),
     ];
     if let Some((variable, _)) = named.as_ref().filter(|_| profile != "default") {
         ensure!(
@@ -149,7 +167,7 @@ fn add_aws_files(variables: &mut Variables) -> Result<()> {
              this user cannot read those files. Correct the name, or unset {variable}"
         );
     }
-    for (path, settings) in profiles {
+    for (path, settings) in profiles.clone() {
         let has_credentials = variables.contains_key(AWS_CREDENTIALS[0]);
         let settings = settings.unwrap_or_default();
         if let Some(key) = unsupported_key(&settings).filter(|_| uses_profile) {
@@ -165,7 +183,87 @@ fn add_aws_files(variables: &mut Variables) -> Result<()> {
             }
         }
     }
-    Ok(())
+    rename(variables, "AWS_EC2_METADATA_SERVICE_ENDPOINT", "AWS_METADATA_ENDPOINT");
+    if let Some(endpoint) = variables.get_mut("AWS_METADATA_ENDPOINT") {
+        endpoint.truncate(endpoint.trim_end_matches('/').len());
+    }
+    let has = |name: &str| variables.contains_key(name);
+    if has(AWS_CREDENTIALS[0]) || has("AWS_WEB_IDENTITY_TOKEN_FILE") && has("AWS_ROLE_ARN") {
+        return Ok(());
+    }
+    let in_profile = profiles.iter().find_map(|(path, settings)| {
+        let key = source_key(settings.as_ref()?)?;
+        Some(format!("profile {profile} in {path} has {key}, which is not supported or incomplete"))
+    });
+    let ignored = in_profile
+        .or_else(|| files.iter().find_map(|(path, all)| ignored_in_file(path, all, profile)))
+        .or_else(|| ignored_variable(variables))
+        .or_else(|| ignored_boto_file(variables, &home));
+    let Some(why) = ignored else { return Ok(()) };
+    bail!(
+        "no AWS credentials can be used, because {why}. Put access keys into the section \
+         [{profile}] of a readable credentials file, or remove that setting to use the IAM role of \
+         the instance or pod"
+    )
+}
+
+fn expand_home(path: &str, home: &str) -> String {
+    path.strip_prefix("~/").map_or(path.to_owned(), |rest| format!("{home}/{rest}"))
+}
+
+fn source_key(settings: &Variables) -> Option<&'static str> {
+    UNSUPPORTED_KEYS.into_iter().chain(OTHER_SOURCE_KEYS).find(|key| settings.contains_key(*key))
+}
+
+/// Describes why a file may have credentials that were meant for the profile, but were not read.
+fn ignored_in_file(path: &str, sections: &Sections, profile: &str) -> Option<String> {
+    let has_variable = path.split('$').skip(1).any(|rest| !rest.starts_with('/'));
+    if fs::metadata(path).is_ok() && fs::File::open(path).is_err() {
+        return Some(format!("this user cannot read {path}"));
+    } else if sections.is_empty() && (has_variable || path.starts_with('~')) {
+        return Some(format!("only a leading ~/ is expanded in {path}"));
+    }
+    let mut titles = [INHERITED_SECTION, "default"].into_iter().filter(|_| profile == "default");
+    titles.find_map(|title| {
+        let key = source_key(sections.get(title)?)?;
+        Some(format!("{path} has {key} under [{title}], which the default profile does not use"))
+    })
+}
+
+/// Describes a variable with which the AWS CLI would not use the role that `object_store` uses.
+fn ignored_variable(variables: &Variables) -> Option<String> {
+    let has = |name: &str| variables.contains_key(name);
+    let has_container_role = has("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI")
+        || has("AWS_CONTAINER_CREDENTIALS_FULL_URI")
+            && has("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
+    let is_disabled = variables
+        .get("AWS_EC2_METADATA_DISABLED")
+        .is_some_and(|it| it.eq_ignore_ascii_case("true"));
+    let why = if has("AWS_WEB_IDENTITY_TOKEN_FILE") {
+        "AWS_WEB_IDENTITY_TOKEN_FILE is set without AWS_ROLE_ARN"
+    } else if has("AWS_CREDENTIAL_FILE") {
+        "AWS_CREDENTIAL_FILE is not supported"
+    } else if has_container_role {
+        return None;
+    } else if has("AWS_CONTAINER_CREDENTIALS_FULL_URI") {
+        "AWS_CONTAINER_CREDENTIALS_FULL_URI is set without AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"
+    } else if is_disabled {
+        "AWS_EC2_METADATA_DISABLED is true"
+    } else {
+        return None;
+    };
+    Some(why.to_owned())
+}
+
+/// Describes a configuration file of boto 2 from which the AWS CLI would take access keys.
+fn ignored_boto_file(variables: &Variables, home: &str) -> Option<String> {
+    let named = variables.get("BOTO_CONFIG");
+    let paths = named.map_or(vec!["/etc/boto.cfg", "~/.boto"], |path| vec![path]);
+    paths.into_iter().map(|path| expand_home(path, home)).find_map(|path| {
+        let sections = read_sections(&path).ok()?;
+        let has_keys = sections.get("Credentials")?.contains_key("aws_access_key_id");
+        has_keys.then(|| format!("the access keys in {path} are not supported"))
+    })
 }
 
 fn unsupported_key(settings: &Variables) -> Option<&'static str> {
@@ -226,7 +324,14 @@ fn rename(variables: &mut Variables, alias: &str, name: &str) {
 /// AWS CLI uses.
 fn read_sections(path: &str) -> Result<Sections> {
     let text = read_text(path).replace("\r\n", "\n").replace('\r', "\n");
-    parse_sections(text).map_err(|why| anyhow!("cannot read {path}: {why}. Correct that line"))
+    let mut sections = parse_sections(text)
+        .map_err(|why| anyhow!("cannot read {path}: {why}. Correct that line"))?;
+    for (key, value) in sections.get(INHERITED_SECTION).cloned().unwrap_or_default() {
+        for settings in sections.values_mut() {
+            settings.entry(key.clone()).or_insert_with(|| value.clone());
+        }
+    }
+    Ok(sections)
 }
 
 fn parse_sections(text: String) -> Result<Sections, String> {
@@ -300,6 +405,13 @@ mod tests {
             assert!(options(&format!("{key} = x"), &[("AWS_ACCESS_KEY_ID", "a")]).is_ok());
         }
         assert!(options("role_arn = x\nweb_identity_token_file = y", &[]).is_ok());
+    }
+
+    #[test]
+    fn the_metadata_endpoint_of_the_aws_cli_is_used() {
+        let variables = [("AWS_EC2_METADATA_SERVICE_ENDPOINT", "https://h/"), ("BOTO_CONFIG", "/")];
+        let options = chosen(&ObjectStoreScheme::AmazonS3, &variables);
+        assert_eq!(options, ["AWS_METADATA_ENDPOINT=https://h"]);
     }
 
     #[test]
@@ -415,6 +527,8 @@ mod tests {
             (keys, "[a]\nregion = r\n[profile A]\nregion = r", "a", "A"),
             (keys, "[profile a]\ns3 =\n  region = nested\nregion = r", "a", "A r"),
             (keys, services, "a", "A http://s3"),
+            ("[a]\n[DEFAULT]\naws_access_key_id = A", "[DEFAULT]\nregion = r", "a", "A"),
+            (keys, "[DEFAULT]\nregion = r\n[profile a]\nregion = own", "a", "A own"),
         ] {
             assert_eq!(of_files(credentials, config, profile), expected, "{credentials}{config}");
         }
