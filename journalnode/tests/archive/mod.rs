@@ -3,6 +3,7 @@
 mod credentials;
 mod failovers;
 mod released;
+mod reloads;
 mod restores;
 mod upkeep;
 

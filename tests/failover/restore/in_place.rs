@@ -70,6 +70,8 @@ fn undo_deletions(site: &mut Accident) -> Result<()> {
     let dry_run = advice.lines().find(|line| line.contains("--without")).context("no advice")?;
     site.expect("nn02", dry_run, 0, "Nothing was changed")?;
     let restore = dry_run.replace("--dry-run", "--in-place --yes");
+    site.expect("nn02", &restore, 1, "together with 1 newer file")?;
+    let restore = dry_run.replace("--dry-run", "--in-place --yes --newer keep");
     let output =
         site.expect("nn02", &restore, 0, "/data/b will be recovered as /data/.b.recovered-")?;
     ensure!(output.contains("No archived transactions will be discarded"), "{output}");

@@ -4,6 +4,9 @@ use std::fmt;
 
 use journalnode_log::editlog::operation::split_path;
 
+/// The default of `dfs.namenode.fs-limits.max-component-length`.
+pub(crate) const MAX_NAME_BYTES: usize = 255;
+
 /// Whether `path` is equal to `other` or is below it.
 pub(crate) fn is_within(path: &str, other: &str) -> bool {
     let rest = path.strip_prefix(other.trim_end_matches('/'));
@@ -24,8 +27,6 @@ pub(crate) fn common_ancestor<'a>(paths: impl Iterator<Item = &'a str>) -> &'a s
 /// Returns the path next to `path` at which a file or directory is recovered if `path` is in use.
 /// The name begins with a dot, so that no query reads both versions.
 pub(crate) fn recovered_path(path: &str, label: impl fmt::Display) -> String {
-    /// The default of `dfs.namenode.fs-limits.max-component-length`.
-    const MAX_NAME_BYTES: usize = 255;
     let (parent, name) = split_path(path);
     let suffix = format!(".recovered-{label}");
     let end = name.floor_char_boundary(MAX_NAME_BYTES - suffix.len() - 1);

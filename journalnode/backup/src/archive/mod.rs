@@ -47,11 +47,12 @@ pub(crate) use edits::{DamagedEdits, OpStream};
 #[cfg(feature = "testing")]
 pub use fuzzing::check_archive_input;
 pub(crate) use generation::{Generation, is_epoch_of_restore};
-pub(crate) use hdfs_path::{common_ancestor, is_within, lineage};
+pub(crate) use hdfs_path::{MAX_NAME_BYTES, common_ancestor, is_within, lineage};
 pub(crate) use namespace::{Namespace, Owner};
 pub(crate) use restorer::{
-    CURRENT, Edit, EditReader, Effect, Found, Hold, Loss, NameDirectory, PathMap, RestorePlan,
-    RestoreRequest, Restorer, RollingUpgrade, Target, UNFINISHED, UndoRequest, ensure_free,
+    CURRENT, Edit, EditReader, Effect, Found, Hold, Inode, Loss, NameDirectory, PathIndex, PathMap,
+    RestorePlan, RestoreRequest, RestoredTree, Restorer, RollingUpgrade, Target, UNFINISHED,
+    UndoRequest, UndoneDeletion, ensure_free,
 };
 pub(crate) use snapshots::{Releases, SnapshotFailures, SnapshotPolicy};
 pub(crate) use store::{Store, is_damage};

@@ -1,5 +1,6 @@
 //! `journalnode restore`: recovers deleted files, or the whole namespace, from an archive.
 
+mod announcement;
 mod console;
 mod deleted;
 mod finish;
@@ -19,11 +20,14 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::{ArgGroup, Args};
 use hadoop_conf::storage_directories::parse_directories;
 use hadoop_process::tools::ToolExit;
+use hadoop_process::tools::shell::quote;
 use journalnode_client::command::{block_on, failed, load_conf};
 use journalnode_log::types::TxId;
 
+use self::announcement::RestoreOptions;
 use self::console::Consent;
-use self::deleted::{ListedGroup, NewerFiles, Recovery};
+use self::deleted::Recovery;
+use self::deleted::newer_files::{ListedGroup, NewerFiles, NewerOptions};
 use self::in_place::{InPlaceRestore, Parameters};
 use self::point::RestorePoint;
 use crate::archive::{Store, ensure_free};
@@ -33,17 +37,21 @@ use crate::restore::site::Site;
 
 /// Recover deleted files, or the whole namespace, from an archive.
 ///
-/// After an accidental deletion, start with --deleted and do not stop any daemon, because the files
-/// may still be in the trash or in a snapshot. To restore the cluster, run --in-place on one
+/// If an accidental deletion has bypassed both the trash and the snapshots, run `hdfs dfsadmin
+/// -safemode enter` at once. That stops the deletion of the blocks, and makes all writes fail until
+/// you restore the cluster or run `hdfs dfsadmin -safemode leave`. After any deletion, continue with
+/// --deleted, and do not stop any daemon yet. To restore the cluster, run --in-place on one
 /// NameNode host, --join on the other NameNode hosts, and then --finish. docs/restore.md shows both
 /// procedures.
 ///
-/// Exit status: 0 on success, 1 if nothing was found, if --deleted needs a choice, or if
+/// Exit status: 0 on success, 1 if nothing was found, if --deleted or --without needs a choice, or if
 /// --apply may have left a path unrecovered, 2 on failure. --abandon exits with 1 if the NameNode needs a
 /// further step before it can start.
 #[derive(Clone, Debug, Args)]
 #[command(group = ArgGroup::new("restores").args(["into", "in_place", "dry_run"]).multiple(true))]
 #[command(group = ArgGroup::new("has_point").args(["into", "in_place", "dry_run", "deleted"]).multiple(true))]
+#[command(group = ArgGroup::new("lists_newer").args(["deleted", "without"]).multiple(true))]
+#[command(group = ArgGroup::new("recovers").args(["apply", "without"]).multiple(true))]
 #[command(after_help = "\
 Examples:
   journalnode restore --from /mnt/backup/hdfs --deleted /user/anna
@@ -65,8 +73,9 @@ pub struct RestoreArgs {
     /// of `hdfs dfs`. Add --to-time or --to-txid to select what the paths held at that moment.
     #[arg(long, value_name = "PATH", group = "task", num_args = 1..)]
     deleted: Vec<String>,
-    /// Search the whole archive, and show every loss with all of its operations.
-    #[arg(long, requires = "deleted")]
+    /// Search the whole archive, and show every loss with all of its operations. With --without, show
+    /// all newer files.
+    #[arg(long, requires = "lists_newer")]
     all: bool,
     /// Recover only what these transactions have removed. Accepts a transaction ID
     /// (5082), a list (5082,5085) or a range (5082-5090).
@@ -77,13 +86,13 @@ pub struct RestoreArgs {
     #[arg(long, requires = "deleted")]
     apply: bool,
     /// Decide on the files that are newer than the lost files: keep them all, or replace the groups
-    /// that you name with --move-aside or confirm on a terminal. Without a decision, --apply changes
-    /// nothing.
-    #[arg(long, value_name = "CHOICE", requires = "apply")]
+    /// that you name with --move-aside or confirm on a terminal. Without a decision, --apply and
+    /// --without change nothing.
+    #[arg(long, value_name = "CHOICE", requires = "recovers")]
     newer: Option<NewerFiles>,
     /// Move these groups of newer files aside, and keep the others. Copy their names from the list
-    /// that --deleted prints. Nothing is deleted.
-    #[arg(long, value_name = "GROUPS", requires = "apply", value_delimiter = ',')]
+    /// that --deleted or --without prints. Nothing is deleted.
+    #[arg(long, value_name = "GROUPS", requires = "recovers", value_delimiter = ',')]
     move_aside: Vec<ListedGroup>,
     /// Replace the journal and the directories of this host's NameNode. The old data is kept.
     #[arg(long, group = "task")]
@@ -150,6 +159,10 @@ impl RestoreArgs {
         let journal =
             select_nameservice(&self.deleted, journal, conf.as_ref().ok(), archive).await?;
         let mut site = Site::new(conf, journal, &self.generic);
+        ensure!(
+            self.newer != Some(NewerFiles::Keep) || self.move_aside.is_empty(),
+            "--newer keep keeps all newer files, so it cannot be combined with --move-aside"
+        );
         if self.list {
             let namespaces =
                 site.namespaces(&self.store()?, self.point.namespace.as_deref()).await?;
@@ -161,9 +174,10 @@ impl RestoreArgs {
         } else if !self.deleted.is_empty() {
             return self.recovery(&site)?.run().await;
         } else if self.dry_run {
-            rehearsal::dry_run(&site, &self.store()?, &self.point).await?;
+            let store = self.store()?;
+            rehearsal::dry_run(&site, &store, &self.options(&site, &store, "--dry-run")).await?;
         } else if let Some(into) = &self.into {
-            self.restore_into(&site, into).await?;
+            return self.restore_into(&site, into).await;
         } else if self.in_place || self.join || self.abandon {
             let local = LocalNameNode::find(site.conf()?, &site.clusters()?).await?;
             site.select(&local.cluster);
@@ -180,10 +194,6 @@ impl RestoreArgs {
     }
 
     fn recovery<'a>(&'a self, site: &'a Site) -> Result<Recovery<'a>> {
-        ensure!(
-            self.newer != Some(NewerFiles::Keep) || self.move_aside.is_empty(),
-            "--newer keep keeps all newer files, so it cannot be combined with --move-aside"
-        );
         Ok(Recovery {
             site,
             store: self.store()?,
@@ -194,12 +204,26 @@ impl RestoreArgs {
             only: &self.only,
             apply: self.apply.then(|| self.consent()),
             is_forced: self.force,
-            newer: self.newer,
-            move_aside: &self.move_aside,
+            newer: self.newer_options(),
         })
     }
 
-    async fn restore_into(&self, site: &Site, into: &OsStr) -> Result<()> {
+    fn newer_options(&self) -> NewerOptions<'_> {
+        NewerOptions { newer: self.newer, move_aside: &self.move_aside }
+    }
+
+    fn options(&self, site: &Site, store: &Store, action: &str) -> RestoreOptions<'_> {
+        RestoreOptions {
+            point: &self.point,
+            newer: self.newer_options(),
+            is_exhaustive: self.all,
+            // A dry run asks no questions.
+            consent: Consent { has_agreed: self.yes || self.dry_run, ..self.consent() },
+            command: format!("{} {action}", site.restore_command(store)),
+        }
+    }
+
+    async fn restore_into(&self, site: &Site, into: &OsStr) -> Result<ToolExit> {
         // The name of an existing directory may contain a comma.
         let is_directory = |value: &str| !value.starts_with("file:") && Path::new(value).is_dir();
         let directories = match into.to_str().filter(|value| !is_directory(value)) {
@@ -207,18 +231,20 @@ impl RestoreArgs {
             None => vec![into.into()],
         };
         directories.iter().try_for_each(|directory| ensure_free(directory))?;
-        rehearsal::restore_into(site, &self.store()?, &self.point, &directories).await
+        let store = self.store()?;
+        let options =
+            self.options(site, &store, &format!("--into {}", quote(&into.to_string_lossy())));
+        rehearsal::restore_into(site, &store, &options, &directories).await
     }
 
     async fn change_local_namespace(&self, site: &Site, local: &LocalNameNode) -> Result<ToolExit> {
         if self.abandon {
-            return in_place::abandon(site, local).await;
+            in_place::abandon(site, local).await
         } else if self.join {
-            join::run(site, local, &self.hdfs, self.force).await?;
+            join::run(site, local, &self.hdfs, self.force).await.map(|()| ToolExit::Clean)
         } else {
-            self.in_place(site, local, self.store()?).run().await?;
+            self.in_place(site, local, self.store()?).run().await
         }
-        Ok(ToolExit::Clean)
     }
 
     fn in_place<'a>(
@@ -227,14 +253,8 @@ impl RestoreArgs {
         local: &'a LocalNameNode,
         store: Store,
     ) -> InPlaceRestore<'a> {
-        InPlaceRestore {
-            site,
-            local,
-            store,
-            point: &self.point,
-            consent: self.consent(),
-            parameters: Parameters::default(),
-        }
+        let options = self.options(site, &store, "--in-place");
+        InPlaceRestore { site, local, store, options, parameters: Parameters::default() }
     }
 
     fn consent(&self) -> Consent {
@@ -264,6 +284,5 @@ pub(crate) async fn simulate(
         return in_place::abandon(&site, &local).await;
     }
     let parameters = Parameters { margins: [10, 100], starts_generation };
-    InPlaceRestore { parameters, ..options.in_place(&site, &local, store) }.run().await?;
-    Ok(ToolExit::Clean)
+    InPlaceRestore { parameters, ..options.in_place(&site, &local, store) }.run().await
 }

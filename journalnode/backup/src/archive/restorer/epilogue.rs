@@ -70,15 +70,17 @@ impl Hold {
 }
 
 /// The operations that are appended to a restored edit log.
-pub(super) struct Epilogue {
+pub(super) struct Epilogue<'a> {
     pub(super) now_ms: u64,
     pub(super) reserved_id: i64,
     pub(super) max_blocks: u64,
     /// A path that exists only because a deletion was undone.
     pub(super) recovered_path: Option<String>,
+    /// The renames that replace newer files. They follow the check of `recovered_path`.
+    pub(super) renames: &'a [(String, String)],
 }
 
-impl Epilogue {
+impl Epilogue<'_> {
     pub(super) fn write(&self, directory: &mut NameDirectory, hold: Hold) -> Result<()> {
         let (layout_version, pads) = (directory.layout_version(), hold.pads(directory.last()));
         let last_id = self.reserved_id + hold.missing_blocks(self.max_blocks)?;
@@ -107,7 +109,9 @@ impl Epilogue {
             create.into_iter().chain([NewOp::close(&file, ids)])
         });
         let check = self.recovered_path.as_deref().map(NewOp::require);
-        directory.add_operations(files.chain(check).chain([NewOp::allocate_block(last_id)]))
+        let renames = self.renames.iter().map(|(from, to)| NewOp::rename(from, to, self.now_ms));
+        let last = [NewOp::allocate_block(last_id)];
+        directory.add_operations(files.chain(check).chain(renames).chain(last))
     }
 
     fn hold_file(&self, number: i64) -> NewFile {

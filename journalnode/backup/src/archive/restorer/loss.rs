@@ -1,7 +1,5 @@
 //! Counts the changes that a restore discards.
 
-use std::collections::HashMap;
-
 use anyhow::Result;
 use bytes::Bytes;
 use journalnode_log::editlog::Op;
@@ -11,6 +9,7 @@ use journalnode_log::types::TxId;
 use super::lost_data::LostData;
 use super::paths::{NameFilter, PathMap};
 use super::plan::RestorePlan;
+use super::written_data::WrittenData;
 use crate::archive::reservation::{is_hold_file, is_hold_path, is_reservation};
 use crate::archive::timeline::Timeline;
 
@@ -27,8 +26,10 @@ pub(crate) struct Loss {
     pub(crate) span_ms: Option<(u64, u64)>,
     /// The number of files created, including temporary files.
     pub(crate) files: u64,
-    /// The total size of the new blocks in closed files.
+    /// The total size of the new blocks, as far as the edit log records it.
     pub(crate) bytes: u64,
+    /// The number of blocks, in open or appended files, that have more data than `bytes` counts.
+    pub(crate) unmeasured_blocks: usize,
     /// Whether the counts are incomplete because some edits are missing or damaged.
     pub(crate) is_incomplete: bool,
     /// The paths of the restore point whose blocks the discarded edits released.
@@ -42,8 +43,7 @@ pub(crate) struct Loss {
 #[derive(Default)]
 struct Tally {
     loss: Loss,
-    /// The lengths of the blocks that were allocated after the restore point.
-    blocks: HashMap<i64, u64>,
+    written: WrittenData,
     /// The paths that the discarded edits change.
     changed: Option<NameFilter>,
     /// The new directories into which nothing was moved. A new file there overwrites nothing old.
@@ -69,8 +69,13 @@ impl Loss {
             tally.add(op);
         });
         let is_incomplete = !scan.await?;
-        let bytes = tally.blocks.into_values().fold(0, u64::saturating_add);
-        let mut loss = Self { timeline: timeline.number, bytes, is_incomplete, ..tally.loss };
+        let mut loss = Self {
+            timeline: timeline.number,
+            bytes: tally.written.bytes(),
+            unmeasured_blocks: tally.written.unmeasured_blocks(),
+            is_incomplete,
+            ..tally.loss
+        };
         if let Some(changed) = tally.changed {
             let index = plan.index(changed).await?;
             let mut lost = LostData::new(&index);
@@ -116,15 +121,9 @@ impl Tally {
             let (from_ms, until_ms) = self.loss.span_ms.unwrap_or((at_ms, at_ms));
             self.loss.span_ms = Some((from_ms.min(at_ms), until_ms.max(at_ms)));
         }
-        match Bookkeeping::of(op) {
-            Some(Bookkeeping::BlockAllocated(id)) => drop(self.blocks.insert(id, 0)),
-            Some(Bookkeeping::FileClosed(blocks)) => {
-                for (id, bytes) in blocks {
-                    self.blocks.entry(id).and_modify(|known| *known = bytes);
-                }
-            }
-            Some(Bookkeeping::SnapshotCreated(_)) => self.keep(op),
-            _ => {}
+        self.written.observe(op);
+        if let Some(Bookkeeping::SnapshotCreated(_)) = Bookkeeping::of(op) {
+            self.keep(op);
         }
     }
 

@@ -4,6 +4,7 @@
 mod edit;
 mod edit_reader;
 mod epilogue;
+mod file_fields;
 mod fsimage;
 mod loss;
 mod lost_data;
@@ -12,9 +13,11 @@ mod new_op;
 mod paths;
 mod plan;
 mod point_in_time;
+mod restored_tree;
 mod split;
 mod undo;
 mod verification;
+mod written_data;
 
 use anyhow::{Context, Result, bail, ensure};
 use journalnode_log::types::TxId;
@@ -32,9 +35,10 @@ pub(crate) use self::epilogue::Hold;
 pub(super) use self::fsimage::ImageFacts;
 pub(crate) use self::loss::Loss;
 pub(crate) use self::name_directory::{CURRENT, NameDirectory, UNFINISHED, ensure_free};
-pub(crate) use self::paths::PathMap;
+pub(crate) use self::paths::{Inode, PathIndex, PathMap};
 pub(crate) use self::plan::{RestorePlan, RestoreRequest, RollingUpgrade};
-pub(crate) use self::undo::UndoRequest;
+pub(crate) use self::restored_tree::RestoredTree;
+pub(crate) use self::undo::{UndoRequest, UndoneDeletion};
 
 /// The requested restore point.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -12,6 +12,9 @@ use crate::archive::reservation::ERASURE_CODING;
 /// `RpcConstants.INVALID_CALL_ID`, which keeps an operation out of the retry cache.
 const NO_CALL: i32 = -2;
 
+/// The options of a rename, which are only `Options.Rename.NONE`.
+const NO_OVERWRITE: [u8; 5] = [0, 0, 0, 1, 0];
+
 /// An operation that has no transaction ID yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct NewOp {
@@ -52,9 +55,19 @@ impl NewOp {
         let length = usize::from(u16::from_be_bytes(*fields.first_chunk()?));
         let (source, rest) = fields.split_at_checked(2 + length)?;
         let (time, call) = rest.split_at_checked(8)?;
-        // One option, `Options.Rename.NONE`.
-        let options = [0, 0, 0, 1, 0];
-        Some(Self::of(RENAME).with(source).with_text(target).with(time).with(options).with(call))
+        Some(
+            Self::of(RENAME)
+                .with(source)
+                .with_text(target)
+                .with(time)
+                .with(NO_OVERWRITE)
+                .with(call),
+        )
+    }
+
+    pub(super) fn rename(from: &str, to: &str, at_ms: u64) -> Self {
+        let op = Self::of(RENAME).with_text(from).with_text(to).with(at_ms.to_be_bytes());
+        op.with(NO_OVERWRITE).with([0, 0]).with(NO_CALL.to_be_bytes())
     }
 
     pub(super) fn create(file: &NewFile, layout_version: LayoutVersion) -> Self {

@@ -12,7 +12,8 @@ use super::Target;
 use super::epilogue::{Epilogue, Hold};
 use super::fsimage::ImageFacts;
 use super::name_directory::NameDirectory;
-use super::paths::{NameFilter, PathIndex};
+use super::paths::{NameFilter, PathIndex, PathMap};
+use super::restored_tree::RestoredTree;
 use super::undo::{UndoRequest, UndoneDeletion};
 use crate::archive::catalog::{Image, Piece};
 use crate::archive::edits::OpStream;
@@ -33,6 +34,8 @@ pub(crate) struct RestorePlan<'a> {
     pub(super) timeline: &'a Timeline,
     pub(crate) last: TxId,
     pub(crate) undone: Vec<UndoneDeletion>,
+    /// The renames that follow the restore point, in their order. They replace newer files.
+    pub(crate) renames: Vec<(String, String)>,
     /// The reason why the renames that replace deletions could not be checked.
     pub(crate) unchecked: Option<String>,
     /// Problems that do not prevent the restore.
@@ -83,7 +86,27 @@ impl<'a> RestorePlan<'a> {
             request.without.txids.iter().map(|range| range.start().previous()).fold(last, Ord::min);
         let route = Route::read(timeline, last, before).await?;
         let (undone, unchecked) = request.without.plan(timeline, route.image, last).await?;
-        Ok(Self { timeline, last, undone, unchecked, warnings: Vec::new(), route })
+        let (renames, warnings) = Default::default();
+        Ok(Self { timeline, last, undone, renames, unchecked, warnings, route })
+    }
+
+    /// Returns the contents of these directories and of the recovered paths, before the `renames`.
+    pub(crate) async fn restored_tree(&self, directories: &[String]) -> Result<RestoredTree> {
+        let mut filter = NameFilter::default();
+        let deleted = self.undone.iter().map(|deletion| &deletion.path);
+        directories.iter().chain(deleted).for_each(|path| filter.add_subtree(path));
+        RestoredTree::read(self.timeline, self.route.image, self.last, &self.undone, filter).await
+    }
+
+    /// Returns the undone deletions, each with the path of its entry after the `renames`.
+    pub(crate) fn recovered_paths(&self) -> impl Iterator<Item = (&UndoneDeletion, String)> {
+        let renames = PathMap(self.renames.iter().map(|(from, to)| (from.clone(), to)).collect());
+        self.undone.iter().map(move |deletion| {
+            let path = &deletion.restored_path;
+            let moved = renames.above(path).next();
+            let moved = moved.map(|(from, to)| format!("{to}{}", &path[from.len()..]));
+            (deletion, moved.unwrap_or_else(|| path.clone()))
+        })
     }
 
     /// Returns the selected paths that exist at the restore point, before any deletion is undone.
@@ -125,6 +148,7 @@ impl<'a> RestorePlan<'a> {
                 reserved_id: choose_id(now_ms(), highest_id.max(facts.highest_id)),
                 max_blocks: facts.max_blocks + allocated_blocks,
                 recovered_path: self.undone.first().map(|undone| undone.restored_path.clone()),
+                renames: &self.renames,
             };
             epilogue.write(&mut directory, hold)?;
             directory.complete(&namespace)?;

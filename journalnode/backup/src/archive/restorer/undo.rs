@@ -31,11 +31,16 @@ pub(crate) struct UndoRequest {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct UndoneDeletion {
     pub(crate) txid: TxId,
+    pub(crate) at_ms: Option<u64>,
     pub(crate) path: String,
+    /// False if the fsimage cannot be read.
+    pub(crate) is_directory: bool,
     /// The path of the file or directory in the restored namespace.
     pub(crate) restored_path: String,
     /// Whether the deletion is undone only because the directory contains a recovered path.
     pub(crate) is_implied: bool,
+    /// Whether the entry is recovered in the directory of `--recover-into`.
+    pub(crate) is_moved_out: bool,
     /// The target of the rename that replaces the deletion.
     renamed_to: Option<String>,
 }
@@ -144,9 +149,12 @@ impl<'a> UndoPlanner<'a> {
         self.exposed.0.insert(path.to_owned(), self.undone.len());
         self.undone.push(UndoneDeletion {
             txid,
+            at_ms: None,
             path: path.to_owned(),
+            is_directory: false,
             restored_path: path.to_owned(),
             is_implied: !self.request.contains(txid),
+            is_moved_out: false,
             renamed_to: None,
         });
     }
@@ -169,6 +177,7 @@ impl<'a> UndoPlanner<'a> {
     fn turn_into_rename(&mut self, position: usize) {
         let deletion = &mut self.undone[position];
         deletion.renamed_to = Some(self.request.target(&deletion.path, deletion.txid));
+        deletion.is_moved_out = self.request.recover_into.is_some();
     }
 
     fn finish(self) -> Result<Vec<UndoneDeletion>> {
@@ -213,12 +222,15 @@ impl Replay {
     }
 
     fn replay_replacement(&mut self, op: &Op, position: usize) -> Result<()> {
-        let deletion = &self.undone[position];
+        let deletion = &mut self.undone[position];
+        deletion.at_ms = Meaning::of(op).at_ms;
+        deletion.is_directory = self.index.is_directory(&deletion.path);
         self.recovered.0.insert(deletion.path.clone(), position);
         if let (Some(target), None) = (&deletion.renamed_to, &self.index.failure) {
             self.index.check_rename(&deletion.path, target)?;
         }
-        self.replay(&deletion.replacement(op)?)
+        let replacement = deletion.replacement(op)?;
+        self.replay(&replacement)
     }
 
     fn replay(&mut self, op: &Op) -> Result<()> {

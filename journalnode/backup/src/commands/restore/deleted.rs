@@ -5,7 +5,7 @@ mod capacity;
 mod exchange;
 mod fs_shell;
 mod mirror;
-mod newer_files;
+pub(super) mod newer_files;
 mod recover;
 mod report;
 mod staging;
@@ -24,9 +24,9 @@ use itertools::Itertools;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
-pub(crate) use self::newer_files::{ListedGroup, NewerFiles};
 use journalnode_log::types::TxId;
 
+use self::newer_files::NewerOptions;
 use self::recover::Task;
 use super::console::{Consent, say};
 use super::json_result::record;
@@ -62,8 +62,7 @@ pub(crate) struct Recovery<'a> {
     /// `None` without `--apply`.
     pub(crate) apply: Option<Consent>,
     pub(crate) is_forced: bool,
-    pub(crate) newer: Option<NewerFiles>,
-    pub(crate) move_aside: &'a [ListedGroup],
+    pub(crate) newer: NewerOptions<'a>,
 }
 
 /// The nameservice that serves the archived namespace.

@@ -16,16 +16,16 @@ use anyhow::{Context, Result, bail, ensure};
 use hadoop_conf::properties;
 use hadoop_ipc::client::Target;
 use hadoop_ipc::net::connect_within;
-use hadoop_process::tools::report;
 use hadoop_process::tools::shell::quote;
 use hadoop_process::tools::time::now_ms;
+use hadoop_process::tools::{ToolExit, report};
 use journalnode_log::storage::layout::before_restore;
 use journalnode_log::types::TxId;
 use tokio::task::yield_now;
 use url::Url;
 
-use super::console::{Consent, say, say_moved, time_and_age, upload_progress_bar};
-use super::point::RestorePoint;
+use super::announcement::{Announced, RestoreOptions};
+use super::console::{say, say_moved, time_and_age, upload_progress_bar};
 use super::statement::{next_steps, upgrade_advice};
 use crate::archive::{
     Archiver, ArchiverOptions, CURRENT, Cluster, Generation, Hold, NameDirectory, Restorer, Store,
@@ -62,13 +62,12 @@ pub(crate) struct InPlaceRestore<'a> {
     pub(crate) site: &'a Site,
     pub(crate) local: &'a LocalNameNode,
     pub(crate) store: Store,
-    pub(crate) point: &'a RestorePoint,
-    pub(crate) consent: Consent,
+    pub(crate) options: RestoreOptions<'a>,
     pub(crate) parameters: Parameters,
 }
 
 impl InPlaceRestore<'_> {
-    pub(crate) async fn run(&self) -> Result<()> {
+    pub(crate) async fn run(&self) -> Result<ToolExit> {
         let _lock = self.local.lock()?;
         let journal = SharedJournal::new(self.site.conf()?, &self.local.cluster)?;
         let interrupted = PendingRestore::read(self.local)?;
@@ -85,7 +84,10 @@ impl InPlaceRestore<'_> {
                 pending.statement.iter().for_each(say);
                 pending
             }
-            None => self.prepare(&journal).await?,
+            None => match self.prepare(&journal).await? {
+                Some(pending) => pending,
+                None => return Ok(ToolExit::Found),
+            },
         };
         self.replace(&journal, &mut pending).await.with_context(|| {
             format!(
@@ -105,7 +107,7 @@ impl InPlaceRestore<'_> {
             );
         }
         say("If ZooKeeper has lost its data, run `zkfc-rs -formatZK` before step 1.");
-        Ok(())
+        Ok(ToolExit::Clean)
     }
 
     async fn ensure_resumable(
@@ -116,14 +118,14 @@ impl InPlaceRestore<'_> {
         let abandon = self.abandon_command();
         self.ensure_plan_holds(journal, pending).await?;
         ensure!(
-            pending.options == self.point.as_options(),
+            pending.options == self.options.as_options(),
             "an earlier restore to a different restore point was interrupted. To complete it, run \
              `{} --in-place{}`. To give it up, run {abandon}",
             self.site.restore_command(&self.store),
             pending.options
         );
         ensure!(
-            pending.baseline.is_some() || self.consent.is_forced,
+            pending.baseline.is_some() || self.options.consent.is_forced,
             "an earlier release started this restore, so it is unknown whether a NameNode has been \
              active since {}. Resuming would discard everything that such a NameNode has written. If \
              no NameNode has been active, add --force. Otherwise, run {abandon}",
@@ -159,14 +161,18 @@ impl InPlaceRestore<'_> {
         format!("`journalnode restore --abandon{}`", self.site.options())
     }
 
-    /// Writes the new directories next to the old directories.
-    async fn prepare(&self, journal: &SharedJournal) -> Result<PendingRestore> {
+    /// Writes the new directories next to the old directories. Returns `None` if the operator has to
+    /// decide on the newer files first.
+    async fn prepare(&self, journal: &SharedJournal) -> Result<Option<PendingRestore>> {
         let nodes = journal.states().await?;
         let has_journal = !journal.formatted_nodes().await?.is_empty();
         let copied = if has_journal { self.copy_last_edits().await? } else { None };
-        let restorer = self.point.open(&self.store, self.site).await?;
+        let restorer = self.options.point.open(&self.store, self.site).await?;
         self.ensure_same_namespace(&restorer)?;
-        let (mut plan, mut statement) = self.point.announce(&restorer).await?;
+        let Some(Announced { mut plan, mut statement }) = self.options.announce(&restorer).await?
+        else {
+            return Ok(None);
+        };
         let is_counted = copied.as_ref() == Some(&restorer.name);
         if !is_counted {
             let end = restorer.end().1;
@@ -174,7 +180,7 @@ impl InPlaceRestore<'_> {
             statement.last().into_iter().for_each(say);
         }
         let (name, nameservice) = (&self.local.name, self.local.cluster.owner().nameservice);
-        self.consent.confirm(&format!(
+        self.options.consent.confirm(&format!(
             "Replace the journal of {nameservice} and the namespace of {name}?"
         ))?;
         let hold = self.hold(&restorer, self.parameters.margins[usize::from(!is_counted)]);
@@ -191,7 +197,7 @@ impl InPlaceRestore<'_> {
         // Check again, because the confirmation prompt and the download may have taken a long time.
         self.ensure_namenodes_stopped().await?;
         let pending = PendingRestore {
-            options: self.point.as_options(),
+            options: self.options.as_options(),
             started_ms: self.unused_time_ms(),
             statement,
             namespace: written.namespace,
@@ -201,7 +207,7 @@ impl InPlaceRestore<'_> {
             baseline: Some(self.baseline(journal, nodes, &restorer).await?),
         };
         pending.write(self.local)?;
-        Ok(pending)
+        Ok(Some(pending))
     }
 
     fn hold(&self, restorer: &Restorer, margin: i64) -> Hold {
@@ -292,7 +298,7 @@ impl InPlaceRestore<'_> {
         let mut archiver = Archiver::new(&self.local.cluster, self.store.clone(), options);
         match archiver.copy().await {
             Ok(_) => Ok(archiver.folder().map(str::to_owned)),
-            Err(error) if self.consent.is_forced => {
+            Err(error) if self.options.consent.is_forced => {
                 say(format_args!("The latest edits were not copied: {error:#}"));
                 Ok(None)
             }
@@ -328,7 +334,7 @@ impl InPlaceRestore<'_> {
             None => {}
         }
         ensure!(
-            self.point.namespace.is_some() || !has_other_namespace,
+            self.options.point.namespace.is_some() || !has_other_namespace,
             "NameNode {name} has a different namespace from the archive. If the NameNode was \
              reformatted, add --namespace {}",
             quote(&restorer.name)

@@ -9,10 +9,7 @@ use hadoop_process::tools::time::now_ms;
 use itertools::Itertools;
 use journalnode_log::types::TxId;
 
-use super::console::say;
-use super::statement::{describe, record_plan};
-use crate::archive::{RestorePlan, RestoreRequest, Restorer, Store, Target, UndoRequest};
-use crate::commands::progress::with_progress;
+use crate::archive::{RestoreRequest, Restorer, Store, Target, UndoRequest};
 use crate::input::time::parse_time;
 use crate::restore::site::Site;
 
@@ -67,20 +64,6 @@ impl RestorePoint {
         site.namespace(store, self.namespace.as_deref(), self.timeline).await
     }
 
-    /// Plans the restore and prints what it discards. Also returns the printed lines.
-    pub(super) async fn announce<'a>(
-        &self,
-        restorer: &'a Restorer,
-    ) -> Result<(RestorePlan<'a>, Vec<String>)> {
-        let store = restorer.store()?;
-        let plan = with_progress(store, None, restorer.plan(&self.request()?)).await?;
-        let losses = with_progress(store, None, restorer.losses(&plan)).await?;
-        let statement = describe(restorer, &plan, &losses);
-        statement.iter().for_each(say);
-        record_plan(restorer, &plan, &losses);
-        Ok((plan, statement))
-    }
-
     /// Formats the options as command-line text, each preceded by a space.
     pub(super) fn as_options(&self) -> String {
         let without = format_ranges(&self.without);
@@ -104,7 +87,7 @@ impl RestorePoint {
         }
     }
 
-    fn request(&self) -> Result<RestoreRequest> {
+    pub(super) fn request(&self) -> Result<RestoreRequest> {
         let target = match (&self.to_time, self.to_txid) {
             (Some(text), _) => Target::Time(parse_time("--to-time", text, now_ms())?),
             (None, Some(txid)) => Target::Transaction(TxId(txid)),

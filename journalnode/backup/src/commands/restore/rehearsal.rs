@@ -3,20 +3,24 @@
 use std::path::PathBuf;
 
 use anyhow::Result;
-use hadoop_process::tools::report;
+use hadoop_process::tools::{ToolExit, report};
 
+use super::announcement::{Announced, RestoreOptions};
 use super::console::say;
 use super::json_result::record;
-use super::point::RestorePoint;
 use super::statement::upgrade_advice;
 use crate::archive::{Hold, NameDirectory, RollingUpgrade, Store};
 use crate::commands::progress::with_progress;
 use crate::restore::site::Site;
 
 /// Prints the restore point, and what a restore would discard.
-pub(crate) async fn dry_run(site: &Site, store: &Store, point: &RestorePoint) -> Result<()> {
-    let restorer = point.open(store, site).await?;
-    point.announce(&restorer).await?;
+pub(crate) async fn dry_run(
+    site: &Site,
+    store: &Store,
+    options: &RestoreOptions<'_>,
+) -> Result<()> {
+    let restorer = options.point.open(store, site).await?;
+    options.announce(&restorer).await?;
     let (timeline, last) = restorer.end();
     say(format_args!(
         "The archive ends at transaction {last} of timeline {timeline}. Later changes were \
@@ -30,11 +34,13 @@ pub(crate) async fn dry_run(site: &Site, store: &Store, point: &RestorePoint) ->
 pub(crate) async fn restore_into(
     site: &Site,
     store: &Store,
-    point: &RestorePoint,
+    options: &RestoreOptions<'_>,
     directories: &[PathBuf],
-) -> Result<()> {
-    let restorer = point.open(store, site).await?;
-    let (mut plan, _) = point.announce(&restorer).await?;
+) -> Result<ToolExit> {
+    let restorer = options.point.open(store, site).await?;
+    let Some(Announced { mut plan, .. }) = options.announce(&restorer).await? else {
+        return Ok(ToolExit::Found);
+    };
     let bytes = Some(plan.download_bytes());
     let written = with_progress(store, bytes, plan.write(&directories[0], Hold::REHEARSAL)).await?;
     plan.warnings.iter().for_each(|warning| report("journalnode", warning));
@@ -54,5 +60,5 @@ pub(crate) async fn restore_into(
          connect to it: they could delete all later blocks. See \"Rehearse a restore\" in \
          docs/restore.md.");
     say("To restore the cluster, use --in-place instead of --into.");
-    Ok(())
+    Ok(ToolExit::Clean)
 }

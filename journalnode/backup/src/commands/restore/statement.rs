@@ -63,8 +63,8 @@ pub(crate) async fn list(namespaces: &[Restorer]) -> bool {
 
 /// Adds the restore point and what a restore would discard to the result of `--json`.
 pub(super) fn record_plan(restorer: &Restorer, plan: &RestorePlan<'_>, losses: &[Loss]) {
-    let undone = plan.undone.iter().map(|undone| {
-        json!({ "txid": undone.txid.0, "path": undone.path, "restored_path": undone.restored_path })
+    let undone = plan.recovered_paths().map(|(undone, restored_path)| {
+        json!({ "txid": undone.txid.0, "path": undone.path, "restored_path": restored_path })
     });
     let point = json!({
         "namespace": restorer.name,
@@ -80,6 +80,7 @@ pub(super) fn record_plan(restorer: &Restorer, plan: &RestorePlan<'_>, losses: &
             "transactions": loss.transactions,
             "files": loss.files,
             "bytes": loss.bytes,
+            "unmeasured_blocks": loss.unmeasured_blocks,
             "paths_without_data": loss.without_data,
             "is_complete": !loss.is_incomplete && loss.unchecked.is_none() && !loss.finishes_restore,
         })
@@ -98,26 +99,22 @@ pub(super) fn describe(
         format!("Restore point: transaction {last} in timeline {timeline} of {}", restorer.title()),
         format!("  last change: {}", time_and_age(plan.at_ms())),
     ];
-    for undone in plan.undone.iter().take(LISTED_PATHS) {
+    for (undone, restored_path) in plan.recovered_paths().take(LISTED_PATHS) {
         let (path, txid) = (quote(&undone.path), undone.txid);
-        lines.push(match undone.restored_path == undone.path {
+        lines.push(match restored_path == undone.path {
             _ if undone.is_implied => format!(
                 "  {path} was deleted later, but contains recovered files, so it will come back as {}",
-                quote(&undone.restored_path)
+                quote(&restored_path)
             ),
             true => format!("  {path} will be recovered (deleted in transaction {txid})"),
-            false => format!("  {path} will be recovered as {}", quote(&undone.restored_path)),
+            false => format!("  {path} will be recovered as {}", quote(&restored_path)),
         });
     }
     if let Some(more) = plan.undone.len().checked_sub(LISTED_PATHS).filter(|more| *more > 0) {
         lines.push(format!("  {} will be undone in the same way", counted(more, "more deletion")));
     }
     if !plan.undone.is_empty() {
-        lines.push("  The recovered files have data only if a snapshot has kept their blocks, or if the NameNodes were stopped in time.".to_owned());
-        lines.push(
-            "  All later files stay, even if a job has written them to replace the deleted files."
-                .to_owned(),
-        );
+        lines.push("  The recovered files have data only if a snapshot has kept their blocks, or if their deletion was stopped in time.".to_owned());
     }
     lines.extend(
         plan.unchecked
@@ -163,11 +160,18 @@ fn describe_loss(loss: &Loss) -> String {
         let length = span(std::time::Duration::from_millis(until_ms - from_ms));
         format!(", from {} to {} ({length})", utc(from_ms), utc(until_ms))
     });
+    let unmeasured = match loss.unmeasured_blocks {
+        0 => String::new(),
+        count => format!(
+            ", plus an unknown amount in {} of open or appended files",
+            counted(count, "block")
+        ),
+    };
     let unknown =
         if loss.is_incomplete { "; these totals exclude missing or damaged edits" } else { "" };
     format!(
         "To be discarded from timeline {timeline}: {}{times}; new files: {files}; data: \
-         {}{unknown}",
+         {}{unmeasured}{unknown}",
         counted(transactions, "transaction"),
         size(*bytes)
     )

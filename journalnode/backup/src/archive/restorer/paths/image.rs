@@ -2,9 +2,10 @@
 //!
 //! To check the renames of `--without` in advance, the tool reads the fsimage. It supports
 //! uncompressed fsimages, `DefaultCodec` and `GzipCodec`, and otherwise says what it could not
-//! check. With `--recover-into`, it keeps all directory paths in memory.
+//! check. With `--recover-into`, it keeps all directory paths in memory. To read a whole subtree,
+//! it first keeps all inode IDs, because an fsimage has the inodes before the directory structure.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::io::{self, Cursor, Write};
 
 use anyhow::{Context, Result, bail, ensure};
@@ -26,12 +27,16 @@ const SECTIONS: [&str; 4] = ["INODE", "INODE_DIR", "INODE_REFERENCE", "SNAPSHOT"
 /// The bit in the encoded name of an xattr that marks the `raw` namespace.
 const RAW_NAMESPACE_BIT: u32 = 1 << 5;
 
-/// The properties of a file or directory that decide whether a rename is allowed.
+/// The properties of a file or directory that decide whether a rename is allowed, and whether a file
+/// is newer than another.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Inode {
-    pub(super) is_directory: bool,
-    pub(super) is_snapshottable: bool,
-    pub(super) is_zone: bool,
+pub(crate) struct Inode {
+    pub(crate) id: u64,
+    pub(crate) modified_ms: u64,
+    pub(crate) length: u64,
+    pub(crate) is_directory: bool,
+    pub(crate) is_snapshottable: bool,
+    pub(crate) is_zone: bool,
     pub(super) is_reencrypting: bool,
 }
 
@@ -48,12 +53,30 @@ struct InodeProto {
     id: u64,
     #[prost(bytes = "vec", tag = "3")]
     name: Vec<u8>,
+    #[prost(message, optional, tag = "4")]
+    file: Option<FileProto>,
     #[prost(message, optional, tag = "5")]
     directory: Option<DirectoryProto>,
 }
 
 #[derive(Clone, PartialEq, Message)]
+struct FileProto {
+    #[prost(uint64, tag = "2")]
+    modified_ms: u64,
+    #[prost(message, repeated, tag = "6")]
+    blocks: Vec<BlockProto>,
+}
+
+#[derive(Clone, Copy, PartialEq, Message)]
+struct BlockProto {
+    #[prost(uint64, tag = "3")]
+    length: u64,
+}
+
+#[derive(Clone, PartialEq, Message)]
 struct DirectoryProto {
+    #[prost(uint64, tag = "1")]
+    modified_ms: u64,
     #[prost(message, required, tag = "6")]
     xattrs: XAttrListProto,
 }
@@ -95,19 +118,37 @@ struct SnapshotHeaderProto {
     snapshottable_ids: Vec<u64>,
 }
 
-/// Returns the paths whose components all satisfy `selects(name, is_directory)`.
+/// Returns the paths whose components all satisfy `selects(name, is_directory)`, and everything below
+/// those of them that are in `subtrees`.
 pub(super) async fn read_tree(
     store: &Store,
     image: &Image,
     selects: impl Fn(&[u8], bool) -> bool,
+    subtrees: &PathMap<()>,
 ) -> Result<PathMap<Inode>> {
-    let FileSummary { codec, sections } = read_summary(store, image).await?;
-    let (mut download, mut tree) = (store.download(&image.name()).await?, TreeBuilder::default());
+    let summary = read_summary(store, image).await?;
+    let mut tree = TreeBuilder { keeps_all_ids: !subtrees.0.is_empty(), ..TreeBuilder::default() };
+    read_sections(store, image, &summary, &mut tree, &selects).await?;
+    if tree.keeps_all_ids {
+        tree = TreeBuilder { selected_ids: tree.ids_within(subtrees)?, ..TreeBuilder::default() };
+        read_sections(store, image, &summary, &mut tree, &selects).await?;
+    }
+    tree.take_paths()
+}
+
+async fn read_sections(
+    store: &Store,
+    image: &Image,
+    FileSummary { codec, sections }: &FileSummary,
+    tree: &mut TreeBuilder,
+    selects: impl Fn(&[u8], bool) -> bool,
+) -> Result<()> {
+    let mut download = store.download(&image.name()).await?;
     let (mut chunk, mut chunk_offset) = (Vec::new(), 0);
     for section in sections.iter().filter(|one| SECTIONS.contains(&&*one.name) && one.length > 0) {
         let visit = |index, message: &[u8]| tree.add(&section.name, index, message, &selects);
         let mut messages = MessageSplitter { buffer: Vec::new(), count: 0, visit };
-        let mut decoder = decoder(&codec, &mut messages)?;
+        let mut decoder = decoder(codec, &mut messages)?;
         let end = section.offset.saturating_add(section.length);
         loop {
             let clamp =
@@ -123,7 +164,7 @@ pub(super) async fn read_tree(
         drop(decoder);
         ensure!(messages.buffer.is_empty(), "section {} of the fsimage is truncated", section.name);
     }
-    tree.finish()
+    Ok(())
 }
 
 /// Reads the table of sections, which is at the end of the fsimage.
@@ -205,6 +246,10 @@ struct TreeBuilder {
     inodes: HashMap<u64, (Vec<u8>, Inode)>,
     children: HashMap<u64, ChildrenProto>,
     referred_ids: Vec<u64>,
+    /// The inodes that are selected whatever their names.
+    selected_ids: HashSet<u64>,
+    /// Whether `children` also has the inodes that are not selected.
+    keeps_all_ids: bool,
 }
 
 impl TreeBuilder {
@@ -217,22 +262,32 @@ impl TreeBuilder {
     ) -> io::Result<()> {
         match (section, index) {
             ("INODE", 1..) => {
-                let InodeProto { id, name, directory } = Message::decode(message)?;
-                let mut inode = Inode { is_directory: directory.is_some(), ..Inode::default() };
+                let InodeProto { id, name, file, directory } = Message::decode(message)?;
+                let FileProto { modified_ms, blocks } = file.unwrap_or_default();
+                let mut inode = Inode {
+                    id,
+                    modified_ms: directory.as_ref().map_or(modified_ms, |it| it.modified_ms),
+                    length: blocks.iter().map(|block| block.length).fold(0, u64::saturating_add),
+                    is_directory: directory.is_some(),
+                    ..Inode::default()
+                };
                 let xattrs = directory.iter().flat_map(|directory| &directory.xattrs.entries);
                 xattrs
                     .filter(|xattr| xattr.name & RAW_NAMESPACE_BIT != 0)
                     .filter_map(|xattr| ZoneInfo::decode(&xattr.value[..]).ok())
                     .filter(|zone| !zone.key_name.is_empty())
                     .for_each(|zone| inode.set_zone(&zone));
-                if id == ROOT_ID || selects(&name, inode.is_directory) {
+                if id == ROOT_ID
+                    || self.selected_ids.contains(&id)
+                    || selects(&name, inode.is_directory)
+                {
                     self.inodes.insert(id, (name, inode));
                 }
             }
             ("INODE_DIR", _) => {
                 let mut children = ChildrenProto::decode(message)?;
-                if self.inodes.contains_key(&children.parent) {
-                    children.ids.retain(|id| self.inodes.contains_key(id));
+                if self.keeps_all_ids || self.inodes.contains_key(&children.parent) {
+                    children.ids.retain(|id| self.keeps_all_ids || self.inodes.contains_key(id));
                     children.ids.shrink_to_fit();
                     self.children.insert(children.parent, children);
                 }
@@ -248,22 +303,34 @@ impl TreeBuilder {
         Ok(())
     }
 
-    fn finish(mut self) -> Result<PathMap<Inode>> {
+    fn child_ids(&self, parent: u64) -> Vec<u64> {
+        let Some(ChildrenProto { ids, references, .. }) = self.children.get(&parent) else {
+            return Vec::new();
+        };
+        let referred = references.iter().filter_map(|index| self.referred_ids.get(*index as usize));
+        ids.iter().chain(referred).copied().collect()
+    }
+
+    fn ids_within(mut self, subtrees: &PathMap<()>) -> Result<HashSet<u64>> {
+        let (paths, mut ids) = (self.take_paths()?, HashSet::new());
+        let mut pending: Vec<_> =
+            subtrees.0.keys().filter_map(|path| Some(paths.0.get(path)?.id)).collect();
+        while let Some(id) = pending.pop() {
+            if ids.insert(id) {
+                pending.extend(self.child_ids(id));
+            }
+        }
+        Ok(ids)
+    }
+
+    fn take_paths(&mut self) -> Result<PathMap<Inode>> {
         let (_, root) =
             self.inodes.remove(&ROOT_ID).context("the fsimage has no root directory")?;
         let (mut tree, mut pending) = (PathMap::default(), vec![(ROOT_ID, String::new(), root)]);
         while let Some((id, path, inode)) = pending.pop() {
-            let ChildrenProto { ids, references, .. } =
-                self.children.remove(&id).unwrap_or_default();
-            let referred =
-                references.iter().filter_map(|index| self.referred_ids.get(*index as usize));
-            for id in ids.iter().chain(referred) {
-                if let Some((name, child)) = self.inodes.remove(id) {
-                    pending.push((
-                        *id,
-                        format!("{path}/{}", String::from_utf8_lossy(&name)),
-                        child,
-                    ));
+            for id in self.child_ids(id) {
+                if let Some((name, child)) = self.inodes.remove(&id) {
+                    pending.push((id, format!("{path}/{}", String::from_utf8_lossy(&name)), child));
                 }
             }
             tree.0.insert(path, inode);

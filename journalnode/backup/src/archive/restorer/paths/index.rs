@@ -5,13 +5,15 @@ use std::hash::{DefaultHasher, Hasher};
 
 use anyhow::{Result, ensure};
 use journalnode_log::editlog::Op;
-use journalnode_log::editlog::operation::{Bookkeeping, Change, Meaning, split_path};
+use journalnode_log::editlog::opcodes::{ADD, CLOSE, CONCAT_DELETE, MKDIR, TIMES, TRUNCATE};
+use journalnode_log::editlog::operation::{Bookkeeping, Change, Meaning, opcode, split_path};
 use journalnode_log::types::TxId;
 
 use super::image::{Inode, read_tree};
 use super::map::PathMap;
 use crate::archive::catalog::Image;
 use crate::archive::hdfs_path::is_within;
+use crate::archive::restorer::file_fields::FileFields;
 use crate::archive::store::is_damage;
 use crate::archive::timeline::Timeline;
 
@@ -20,12 +22,36 @@ use crate::archive::timeline::Timeline;
 pub(crate) struct NameFilter {
     hashes: HashSet<u64>,
     pub(crate) has_all_directories: bool,
+    /// The paths below which every entry is selected, with its size and its modification time.
+    subtrees: PathMap<()>,
 }
 
 impl NameFilter {
     /// Selects a path and its ancestors.
     pub(crate) fn add(&mut self, path: &str) {
         self.hashes.extend(path.split('/').map(|name| hash(name.as_bytes())));
+    }
+
+    /// Selects a path, its ancestors and everything below it.
+    pub(crate) fn add_subtree(&mut self, path: &str) {
+        if !self.is_in_subtree(path) {
+            self.add(path);
+            self.subtrees.0.insert(path.to_owned(), ());
+        }
+    }
+
+    fn is_in_subtree(&self, path: &str) -> bool {
+        self.subtrees.above(path).next().is_some()
+    }
+
+    /// Selects the entries that a rename moves into a subtree, under their earlier paths.
+    fn add_origins(&mut self, from: &str, to: &str) {
+        if self.is_in_subtree(to) {
+            return self.add_subtree(from);
+        }
+        let moved =
+            self.subtrees.within(to).map(|(path, ())| format!("{from}{}", &path[to.len()..]));
+        moved.collect::<Vec<_>>().iter().for_each(|path| self.add_subtree(path));
     }
 
     fn selects(&self, name: &[u8], is_directory: bool) -> bool {
@@ -57,23 +83,25 @@ impl PathIndex {
         mut filter: NameFilter,
     ) -> Result<Self> {
         // A selected path may have had other names in the fsimage.
+        let mut renames = Vec::new();
         let select_renamed = |op: &Op| {
-            if let Some(Change::Renamed(from, to) | Change::Replaced(from, to)) =
-                Meaning::of(op).change
-            {
+            let Meaning { change, made_inside, .. } = Meaning::of(op);
+            if let Some(Change::Renamed(from, to) | Change::Replaced(from, to)) = change {
                 filter.add(&from);
                 filter.add(&to);
+                if !filter.subtrees.0.is_empty() {
+                    renames
+                        .extend(made_inside.into_iter().chain([to]).map(|to| (from.clone(), to)));
+                }
             }
         };
         timeline.scan(image.txid.next()..=last, select_renamed).await?;
-        match read_tree(&timeline.store, image, |name, is_directory| {
-            filter.selects(name, is_directory)
-        })
-        .await
-        {
+        renames.into_iter().rev().for_each(|(from, to)| filter.add_origins(&from, &to));
+        let selects = |name: &[u8], is_directory| filter.selects(name, is_directory);
+        match read_tree(&timeline.store, image, selects, &filter.subtrees).await {
             Ok(inodes) => Ok(Self { inodes, filter, failure: None }),
             Err(error) if is_damage(&error) => {
-                Ok(Self { failure: Some(format!("{error:#}")), ..Self::default() })
+                Ok(Self { inodes: PathMap::default(), filter, failure: Some(format!("{error:#}")) })
             }
             Err(error) => Err(error),
         }
@@ -86,6 +114,15 @@ impl PathIndex {
         index.filter.has_all_directories = true;
         index.inodes.0.insert(String::new(), Inode { is_directory: true, ..Inode::default() });
         index
+    }
+
+    pub(crate) fn inodes(&self) -> &PathMap<Inode> {
+        &self.inodes
+    }
+
+    /// Whether a path is in a selected subtree, or above one.
+    pub(crate) fn follows(&self, path: &str) -> bool {
+        self.filter.is_in_subtree(path) || self.filter.subtrees.within(path).next().is_some()
     }
 
     pub(crate) fn exists(&self, path: &str) -> bool {
@@ -112,12 +149,16 @@ impl PathIndex {
             (Some(Change::Renamed(from, to) | Change::Replaced(from, to)), _) => {
                 self.inodes.rename(from, to);
             }
-            (Some(Change::Merged(paths, _)), _) => {
-                paths.iter().for_each(|path| drop(self.inodes.delete(path)));
+            (Some(Change::Merged(paths, target)), _) => {
+                let merged = paths.iter().filter_map(|path| self.inodes.0.remove(path));
+                let length = merged.map(|inode| inode.length).fold(0, u64::saturating_add);
+                self.update(target, |inode| inode.length = inode.length.saturating_add(length));
             }
             (change, Some(path)) => {
                 let ((parent, name), is_directory) = (split_path(path), change.is_none());
-                if self.exists(parent) && self.filter.selects(name.as_bytes(), is_directory) {
+                let is_selected = self.filter.selects(name.as_bytes(), is_directory)
+                    || self.filter.is_in_subtree(path);
+                if is_selected && self.exists(parent) {
                     self.inodes.0.insert(path.clone(), Inode { is_directory, ..Inode::default() });
                 }
             }
@@ -131,7 +172,33 @@ impl PathIndex {
                 _ => {}
             },
         }
+        if !self.filter.subtrees.0.is_empty() {
+            self.update_status(op, &meaning);
+        }
         meaning
+    }
+
+    fn update_status(&mut self, op: &Op, meaning: &Meaning) {
+        if let Some((path, at_ms)) = meaning.made.as_ref().zip(meaning.at_ms) {
+            self.update(split_path(path).0, |parent| parent.modified_ms = at_ms);
+        }
+        if matches!(opcode(op), ADD | CLOSE | CONCAT_DELETE | MKDIR | TIMES | TRUNCATE)
+            && let FileFields { path: Some(path), inode_id, modified_ms, length, .. } =
+                FileFields::of(op)
+        {
+            self.update(&path.to_str(), |inode| {
+                inode.id = inode_id.unwrap_or(inode.id);
+                inode.modified_ms = modified_ms.unwrap_or(inode.modified_ms);
+                inode.length = length.unwrap_or(inode.length);
+            });
+        }
+    }
+
+    /// Performs a rename, unless a NameNode would refuse it.
+    pub(crate) fn rename(&mut self, from: &str, to: &str) -> Result<()> {
+        self.check_rename(from, to)?;
+        self.inodes.rename(from, to);
+        Ok(())
     }
 
     fn update(&mut self, path: &str, change: impl FnMut(&mut Inode)) {

@@ -4,5 +4,7 @@ mod image;
 mod index;
 mod map;
 
-pub(super) use self::index::{NameFilter, PathIndex};
+pub(crate) use self::image::Inode;
+pub(super) use self::index::NameFilter;
+pub(crate) use self::index::PathIndex;
 pub(crate) use self::map::PathMap;

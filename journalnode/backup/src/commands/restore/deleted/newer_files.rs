@@ -1,5 +1,6 @@
 //! Shows the newer files, and gets the operator's decision on them.
 
+use std::collections::BTreeSet;
 use std::str::FromStr;
 
 use anyhow::{Context, Error, Result};
@@ -7,6 +8,7 @@ use clap::ValueEnum;
 use hadoop_process::plural::counted;
 use hadoop_process::tools::shell::quote;
 use itertools::Itertools;
+use journalnode_log::types::TxId;
 
 use super::report::{describe_files, print_list};
 use crate::archive::common_ancestor;
@@ -31,9 +33,9 @@ pub(crate) enum NewerFiles {
 /// One value of `--move-aside`.
 #[derive(Clone, Debug)]
 pub(crate) struct ListedGroup {
-    pub(super) group: GroupName,
+    group: GroupName,
     /// The [`Newer::list_id`] of the list on which the operator has decided.
-    pub(super) list_id: String,
+    list_id: String,
 }
 
 impl FromStr for ListedGroup {
@@ -50,9 +52,44 @@ impl FromStr for ListedGroup {
     }
 }
 
+/// The values of `--newer` and `--move-aside`.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct NewerOptions<'a> {
+    pub(crate) newer: Option<NewerFiles>,
+    pub(crate) move_aside: &'a [ListedGroup],
+}
+
+impl NewerOptions<'_> {
+    /// Returns the decision; `None` if the options do not contain one.
+    pub(crate) fn choice(self) -> Option<Choice> {
+        let groups = self.move_aside.iter().map(|it| it.group.clone()).collect_vec();
+        match self.newer {
+            Some(NewerFiles::Keep) => Some(Choice::KeepAll),
+            _ => (!groups.is_empty()).then_some(Choice::Replace(groups)),
+        }
+    }
+
+    /// Returns the reason why `--move-aside` does not fit these files. With `compares_list`, the
+    /// files must be those that the operator has seen.
+    pub(crate) fn objection(self, newer: &Newer, compares_list: bool) -> Option<String> {
+        if let Some(it) = self.move_aside.iter().find(|it| !newer.has_group(&it.group)) {
+            return Some(format!("group {} has no newer file", name(&it.group, &it.list_id)));
+        }
+        let list_id = (compares_list && !newer.files.is_empty()).then(|| newer.list_id())?;
+        let has_changed = self.move_aside.iter().any(|it| it.list_id != list_id);
+        has_changed.then(|| "the newer files have changed since they were listed".to_owned())
+    }
+
+    /// Formats the decision as command-line text, preceded by a space.
+    pub(crate) fn as_options(self) -> String {
+        let names = self.move_aside.iter().map(|it| name(&it.group, &it.list_id));
+        self.choice().map_or_else(String::new, |choice| choice.format(names))
+    }
+}
+
 /// The operator's decision on the newer files.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Choice {
+pub(crate) enum Choice {
     /// All newer files stay, including those that arrive during the recovery.
     KeepAll,
     /// These groups move aside, and the other files of the plan stay.
@@ -60,7 +97,7 @@ pub(super) enum Choice {
 }
 
 impl Choice {
-    pub(super) fn groups(&self) -> &[GroupName] {
+    pub(crate) fn groups(&self) -> &[GroupName] {
         match self {
             Self::KeepAll => &[],
             Self::Replace(groups) => groups,
@@ -69,20 +106,35 @@ impl Choice {
 
     /// Formats the choice as command-line text, preceded by a space.
     pub(super) fn as_options(&self, newer: &Newer) -> String {
+        let list_id = newer.list_id();
+        self.format(self.groups().iter().map(|group| name(group, &list_id)))
+    }
+
+    fn format(&self, mut names: impl Iterator<Item = String>) -> String {
         match self {
             Self::KeepAll => " --newer keep".to_owned(),
             // No option keeps only the listed files, so the tool has to ask again.
             Self::Replace(groups) if groups.is_empty() => String::new(),
-            Self::Replace(groups) => {
-                let list_id = newer.list_id();
-                let mut names = groups.iter().map(|group| name(group, &list_id));
-                format!(" --newer replace --move-aside {}", names.join(","))
-            }
+            Self::Replace(_) => format!(" --newer replace --move-aside {}", names.join(",")),
         }
     }
 }
 
-pub(super) fn name(group: &GroupName, list_id: &str) -> String {
+/// Returns the line that sums up a choice.
+pub(crate) fn describe_choice(newer: &Newer, replaced: &BTreeSet<&str>) -> String {
+    let kept = newer.files.len() - replaced.len();
+    format!("Newer files to move aside: {}. Newer files to keep: {kept}.", replaced.len())
+}
+
+/// Says that a recovered file may be a second version of the data that `txid` removed.
+pub(crate) fn print_second_version(path: &str, txid: TxId) {
+    say(format_args!(
+        "Nothing was changed, because {} may have replaced the data that transaction {txid} removed.",
+        quote(path)
+    ));
+}
+
+fn name(group: &GroupName, list_id: &str) -> String {
     format!("{}-{}@{list_id}", group.start(), group.end())
 }
 
@@ -97,7 +149,7 @@ fn describe_group(name: &str, files: &[NewerFile]) -> String {
 }
 
 /// Prints why the old files cannot simply return. Of many groups, those around the loss are shown.
-pub(super) fn print(Placement { newer, obstacles, .. }: &Placement, is_exhaustive: bool) {
+pub(crate) fn print(Placement { newer, obstacles, .. }: &Placement, is_exhaustive: bool) {
     let mut groups = newer.groups();
     let (total, list_id) = (groups.len(), newer.list_id());
     if total > 0 {
@@ -139,8 +191,8 @@ pub(super) fn print(Placement { newer, obstacles, .. }: &Placement, is_exhaustiv
     print_list("Stop the jobs that may be replacing the lost files:", limit, reasons);
 }
 
-/// Prints the commands between which the operator chooses. `command` lacks `--apply`.
-pub(super) fn print_commands(
+/// Prints the commands between which the operator chooses. `command` includes the action.
+pub(crate) fn print_commands(
     Placement { newer, obstacles, .. }: &Placement,
     command: &str,
     is_exhaustive: bool,
@@ -152,10 +204,10 @@ pub(super) fn print_commands(
     } else {
         say("Nothing was changed. If all newer files are good, keep them:");
     }
-    say(format_args!("  {command} --apply{}", Choice::KeepAll.as_options(newer)));
+    say(format_args!("  {command}{}", Choice::KeepAll.as_options(newer)));
     if groups.len() > SHOWN_GROUPS && !is_exhaustive {
         say("If any are wrong, or contain the old rows, list all groups:");
-        say(format_args!("  {command} --apply --newer replace --all"));
+        say(format_args!("  {command} --newer replace --all"));
     } else if let Some((first, last)) = groups.first().zip(groups.last()) {
         if groups.len() > MAX_PRINTED_RANGES {
             let whole = *first.start()..=*last.end();
@@ -164,12 +216,12 @@ pub(super) fn print_commands(
         say(
             "If they are wrong, or contain the old rows, move them aside. Leave out the good groups:",
         );
-        say(format_args!("  {command} --apply{}", Choice::Replace(groups).as_options(newer)));
+        say(format_args!("  {command}{}", Choice::Replace(groups).as_options(newer)));
     }
 }
 
 /// Asks about each group on the terminal, the newest first.
-pub(super) fn ask_choice(newer: &Newer) -> Result<Choice> {
+pub(crate) fn ask_choice(newer: &Newer) -> Result<Choice> {
     let mut groups = newer.groups();
     let (mut replaced, list_id) = (Vec::new(), newer.list_id());
     while let Some((group, files)) = groups.pop() {

@@ -38,19 +38,16 @@ pub(super) struct Task<'a> {
 
 impl Task<'_> {
     pub(super) async fn run(&self) -> Result<ToolExit> {
-        let (Recovery { newer, move_aside, is_exhaustive, .. }, placement) =
+        let (Recovery { newer, is_exhaustive, .. }, placement) =
             (self.recovery, &self.plan.placement);
         if placement.has_work() && !self.recovery.is_forced && self.joins_versions() {
             return Ok(ToolExit::Found);
         }
-        let wants_replacement = *newer == Some(NewerFiles::Replace) || !move_aside.is_empty();
+        let wants_replacement =
+            newer.newer == Some(NewerFiles::Replace) || !newer.move_aside.is_empty();
         let needs_choice =
             placement.needs_choice() || wants_replacement && !placement.newer.files.is_empty();
-        let given = match newer {
-            Some(NewerFiles::Keep) => Some(Choice::KeepAll),
-            _ => (!move_aside.is_empty())
-                .then(|| Choice::Replace(move_aside.iter().map(|it| it.group.clone()).collect())),
-        };
+        let given = newer.choice();
         if needs_choice && given != Some(Choice::KeepAll) || *is_exhaustive {
             newer_files::print(placement, *is_exhaustive);
         }
@@ -75,7 +72,8 @@ impl Task<'_> {
                 return Ok(ToolExit::Found);
             }
             None if needs_choice && !consent.is_interactive() => {
-                newer_files::print_commands(placement, self.command, *is_exhaustive);
+                let command = format!("{} --apply", self.command);
+                newer_files::print_commands(placement, &command, *is_exhaustive);
                 return Ok(ToolExit::Found);
             }
             None if needs_choice => Some(newer_files::ask_choice(&placement.newer)?),
@@ -90,11 +88,7 @@ impl Task<'_> {
         let Some((path, loss)) = self.plan.inventory.second_version(self.pattern) else {
             return false;
         };
-        say(format_args!(
-            "Nothing was changed, because {} may have replaced the data that transaction {} removed.",
-            quote(path),
-            loss.txid
-        ));
+        newer_files::print_second_version(path, loss.txid);
         say("If so, recover one loss at a time. To list the losses, run:");
         say(format_args!("  {} --all", (self.search_command)(&self.recovery.quoted_paths())));
         say("If the files of these losses belong together, run:");
@@ -125,14 +119,9 @@ impl Task<'_> {
             say("pass --only, and --newer keep or --move-aside.");
             return true;
         }
-        let (newer, named) = (&placement.newer, self.recovery.move_aside);
         // Once the old files are back, a later file cannot have been overlooked in the decision.
-        let list_id = (placement.has_work() && !newer.files.is_empty()).then(|| newer.list_id());
-        let why = if let Some(it) = named.iter().find(|it| !newer.has_group(&it.group)) {
-            format!("group {} has no newer file", newer_files::name(&it.group, &it.list_id))
-        } else if list_id.is_some_and(|current| named.iter().any(|it| it.list_id != current)) {
-            "the newer files have changed since they were listed".to_owned()
-        } else {
+        let Some(why) = self.recovery.newer.objection(&placement.newer, placement.has_work())
+        else {
             return false;
         };
         say(format_args!("Nothing was changed, because {why}. To list the groups, run:"));
@@ -156,11 +145,7 @@ impl Task<'_> {
         let shell = self.open_shell(lock).await?;
         let is_possible = exchange.impossible.is_empty();
         if !placement.newer.files.is_empty() && is_possible {
-            let kept = placement.newer.files.len() - replaced.len();
-            say(format_args!(
-                "Newer files to move aside: {}. Newer files to keep: {kept}.",
-                replaced.len()
-            ));
+            say(newer_files::describe_choice(&placement.newer, &replaced));
         }
         exchange::print_effects(&exchange, limit);
         consent.confirm("Recover the files?")?;

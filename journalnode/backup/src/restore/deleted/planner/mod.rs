@@ -33,6 +33,7 @@ mod steps;
 #[cfg(test)]
 mod tests;
 mod window;
+mod without;
 
 use std::collections::HashSet;
 use std::ops::RangeInclusive;
@@ -54,6 +55,7 @@ pub(crate) use self::placement::{Obstacle, Placement};
 use self::removal::Search;
 pub(crate) use self::removal::{Edits, Removal, RemovalKind};
 pub(crate) use self::steps::{Action, Entry, Step};
+pub(crate) use self::without::Mixture;
 use journalnode_log::editlog::operation::Change;
 use journalnode_log::types::TxId;
 
