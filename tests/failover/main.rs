@@ -73,6 +73,7 @@ mod restore {
     mod recorded;
     mod rehearsal;
     mod rolling_upgrade;
+    mod skipped_trash;
     mod spark;
 }
 

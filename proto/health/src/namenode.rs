@@ -26,6 +26,7 @@ const LIVE_NODES: &str = "NameNodeInfo::LiveNodes";
 const DEAD_NODE_COUNT: &str = "FSNamesystemState::NumDeadDataNodes";
 const ROLLING_UPGRADE: &str = "NameNodeInfo::RollingUpgradeStatus";
 const UPTIME: &str = "java.lang:type=Runtime::Uptime";
+const QUEUED_DELETIONS: &str = "FSNamesystemState::PendingDeletionBlocks";
 const SAFE_MODE: &str = "NameNodeInfo::Safemode";
 
 /// A client for the web server of one NameNode.
@@ -162,6 +163,12 @@ impl NameNodePages {
             checkpoint_txid: txid("MostRecentCheckpointTxId"),
             checkpoint_ms: time(checkpoint?),
         })
+    }
+
+    /// Returns the number of replicas that the NameNode has yet to tell the DataNodes to delete, if
+    /// its web server responds.
+    pub async fn queued_deletions(&self) -> Option<u64> {
+        self.figure(QUEUED_DELETIONS).await.ok()??.as_u64()
     }
 
     /// Returns the NameNode's safe mode message.

@@ -143,9 +143,13 @@ impl Accident {
         Ok(())
     }
 
+    pub(super) fn datanode_directory(&self) -> Result<PathBuf> {
+        Ok(self.hosts.lab.host(DATANODE)?.var_hadoop().join("dfs"))
+    }
+
     /// Whether the DataNode has a replica of the file with this seed.
     pub(super) fn has_replica(&self, seed: u32) -> Result<bool> {
-        let data = self.hosts.lab.host(DATANODE)?.var_hadoop().join("dfs");
+        let data = self.datanode_directory()?;
         let mut grep = Command::new("grep");
         grep.args(["-rqsx", "--include=blk_*", &format!("{seed} 0")]).arg(data);
         Ok(grep.status()?.success())

@@ -2,6 +2,7 @@
 
 mod apply;
 mod capacity;
+mod deletion_queue;
 mod exchange;
 mod fs_shell;
 mod mirror;
@@ -10,6 +11,7 @@ mod recover;
 mod report;
 mod staging;
 
+use std::cell::Cell;
 use std::fs::File;
 use std::ops::RangeInclusive;
 use std::path::Path;
@@ -26,6 +28,7 @@ use tokio::time::{Instant, sleep};
 
 use journalnode_log::types::TxId;
 
+use self::deletion_queue::{Advisor, has_released_blocks};
 use self::newer_files::NewerOptions;
 use self::recover::Task;
 use super::console::{Consent, say};
@@ -35,8 +38,8 @@ use crate::archive::{Cluster, EditReader, Restorer, Store};
 use crate::commands::progress::with_progress;
 use crate::restore::deleted::hdfs::{RunningHdfs, describe};
 use crate::restore::deleted::planner::{
-    Listings, Loss, Losses, Pattern, Plan, Planner, Selection, digest, has_unarchived_changes,
-    select,
+    Inventory, Listings, Loss, Losses, Pattern, Plan, Planner, Removal, Selection, digest,
+    has_unarchived_changes, select,
 };
 use crate::restore::site::Site;
 
@@ -75,6 +78,8 @@ struct Connection<'a> {
     remarks: Vec<String>,
     /// The lock that keeps other recoveries out; `None` without `--apply`.
     lock: Option<File>,
+    /// Whether the advice to stop the deletion of blocks has been printed.
+    has_advised: Cell<bool>,
 }
 
 impl Recovery<'_> {
@@ -99,6 +104,10 @@ impl Recovery<'_> {
                 say(
                     "superuser while HDFS is running. A path that was only moved needs no restore.",
                 );
+                say(
+                    "If a recent deletion has bypassed both, first see \"Stop the deletion of blocks\" in",
+                );
+                say("docs/restore.md.");
                 record("losses", Value::Array(Vec::new()));
                 search(None).await
             }
@@ -123,9 +132,12 @@ impl Recovery<'_> {
         for (position, edits) in timelines.iter().enumerate() {
             let planner = Planner { edits, files, pattern };
             let timeline = (restorer.end().0 > 1).then(|| edits.timeline());
+            let older = &timelines[position + 1..];
+            // A finished restore has released the blocks of the earlier timelines long ago.
+            let running = connection.filter(|_| edits.timeline() == restorer.end().0);
             let selection = match given {
                 Some(selection) => selection.clone(),
-                None => match self.list(&planner, timeline, &timelines[position + 1..]).await? {
+                None => match self.list(&planner, timeline, older, running).await? {
                     Losses { default: Some(selection), .. } => selection,
                     Losses { rows, .. } if rows.is_empty() => continue,
                     Losses { rows, gaps, .. }
@@ -146,12 +158,16 @@ impl Recovery<'_> {
                 warn_of_gaps(&plan.gaps);
                 continue;
             } else if given.is_some() {
+                let Inventory { operations, .. } = &plan.inventory;
+                if has_released_blocks(operations, plan.inventory.verdict()) {
+                    self.advise_safe_mode(running, operations, edits.timeline()).await;
+                }
                 report::print_totals(&plan.inventory, connection.is_some());
             }
             if edits.timeline() != restorer.end().0 {
                 say("This loss is in an earlier timeline, so a restore may have undone it.");
             }
-            self.print_plan(plan, edits.timeline(), connection.is_some());
+            self.print_plan(plan, edits.timeline(), connection);
             let Some(connection) = connection else { return Ok(ToolExit::Clean) };
             let is_stale = is_stale().await;
             let force = if self.is_forced { " --force" } else { "" };
@@ -187,9 +203,21 @@ impl Recovery<'_> {
         planner: &ArchivePlanner<'a>,
         timeline: Option<u64>,
         older: &'a [EditReader<'a>],
+        running: Option<&Connection<'_>>,
     ) -> Result<Losses> {
         let is_checked = planner.files.hdfs().is_ok();
         let losses = with_progress(&self.store, None, planner.losses(self.is_exhaustive)).await?;
+        let mut released =
+            losses.rows.iter().filter(|it| has_released_blocks(&it.operations, it.amount));
+        if let Some(latest) = released.next_back()
+            && self.advise_safe_mode(running, &latest.operations, planner.edits.timeline()).await
+            && released.next().is_some()
+        {
+            say(
+                "That advice also applies to the earlier losses that cannot come back in full. The command",
+            );
+            say("of each loss, without --apply, prints the restore for that loss.");
+        }
         self.print_losses(&losses, timeline, is_checked);
         report::record_losses(&losses, planner.edits.timeline(), is_checked);
         for edits in older.iter().filter(|_| self.is_exhaustive && !losses.rows.is_empty()) {
@@ -199,6 +227,20 @@ impl Recovery<'_> {
             report::record_losses(&losses, edits.timeline(), is_checked);
         }
         Ok(losses)
+    }
+
+    /// Returns whether the advice was printed.
+    async fn advise_safe_mode(
+        &self,
+        running: Option<&Connection<'_>>,
+        operations: &[Removal],
+        timeline: u64,
+    ) -> bool {
+        let Some(Connection { cluster, hdfs, has_advised, .. }) = running else { return false };
+        let hdfs_program = &self.hdfs_program.to_string_lossy();
+        let restore = &self.restore_command(Some(timeline));
+        has_advised.set(Advisor { cluster, hdfs, hdfs_program, restore }.advise(operations).await);
+        has_advised.get()
     }
 
     /// Connects to the active NameNode, and lets the archive catch up with it.
@@ -236,7 +278,7 @@ impl Recovery<'_> {
         };
         let hdfs = RunningHdfs { client, is_superuser: last.is_some() };
         let is_archived = last.is_some_and(|last| last <= end);
-        Ok(Connection { cluster, hdfs, is_archived, remarks, lock })
+        Ok(Connection { cluster, hdfs, is_archived, remarks, lock, has_advised: Cell::new(false) })
     }
 
     fn print_losses(&self, losses: &Losses, timeline: Option<u64>, is_checked: bool) {
@@ -272,16 +314,17 @@ impl Recovery<'_> {
         });
     }
 
-    /// `is_checked` means that the trash and the snapshots were searched.
-    fn print_plan(&self, plan: &Plan, timeline: u64, is_checked: bool) {
-        let inventory = &plan.inventory;
+    /// Without a connection, the trash and the snapshots were not searched.
+    fn print_plan(&self, plan: &Plan, timeline: u64, connection: Option<&Connection<'_>>) {
+        let (inventory, is_checked) = (&plan.inventory, connection.is_some());
         if is_checked {
             report::print_plan(plan, self.shown_lines());
             report::print_missing(inventory, self.shown_lines());
         }
         warn_of_gaps(&plan.gaps);
         let lacks_data = inventory.losses().any(|(_, item)| item.amount.has_data());
-        if !is_checked || lacks_data && (self.is_exhaustive || !plan.placement.has_work()) {
+        let is_last_resort = lacks_data && (self.is_exhaustive || !plan.placement.has_work());
+        if connection.is_none_or(|it| is_last_resort && !it.has_advised.get()) {
             report::print_restore(&inventory.operations, &self.restore_command(Some(timeline)));
         }
     }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
-use hadoop_health::file_system::{FileSystemClient, roll_edits};
+use hadoop_health::file_system::{FileSystemClient, HOLD_FILE_PREFIX, roll_edits};
 use hadoop_health::namenode::NameNodePages;
 use hadoop_health::reason;
 use hadoop_ipc::client::ClientError;
@@ -135,36 +135,40 @@ async fn check_blocks(
     active: &RunningNameNode<'_>,
     hold_blocks: u64,
     uri: &str,
-) -> Option<String> {
-    let fsck = format!("hdfs fsck {}/ -includeSnapshots", quote(uri));
+) -> Vec<String> {
+    // In safe mode, `-list-corruptfileblocks` lists nothing.
+    let fsck = format!("hdfs fsck {}/ -includeSnapshots | grep ': MISSING'", quote(uri));
     let text = active.pages.safe_mode_text().await.unwrap_or_else(|error| error);
     let Some((missing, total)) = block_counts(&text, hold_blocks) else {
-        return Some(format!(
+        return vec![format!(
             "Cannot count the missing blocks ({text}). Check for missing blocks with `{fsck}`."
-        ));
+        )];
     };
+    let mut problems = Vec::new();
     if missing > 0 {
-        return Some(format!(
+        problems.push(format!(
             "No replica has been reported for {missing} of {}. Wait until all DataNodes have \
-             reported, then run `{fsck}` to list the files that have lost data.",
+             reported, then run `{fsck}` to list the files that have lost data. Ignore the files \
+             /{HOLD_FILE_PREFIX}…, and delete no file while a DataNode may still return.",
             counted(total, "block")
         ));
+    } else {
+        say(format_args!(
+            "The DataNodes have reported all blocks of the restored namespace ({total} in total)."
+        ));
     }
-    say(format_args!(
-        "The DataNodes have reported all blocks of the restored namespace ({total} in total)."
-    ));
     // A standby that left safe mode without knowing the block locations could not take over.
     for standby in running.iter().filter(|one| !one.is_active) {
         let name = &standby.namenode.name;
         match standby.pages.safe_mode_text().await.map(|text| block_counts(&text, hold_blocks)) {
-            Ok(Some((1.., _))) => {
-                return Some(format!("{name} is still waiting for block reports."));
+            Ok(Some((lacking, _))) if lacking > missing => {
+                problems.push(format!("{name} is still waiting for block reports."));
             }
             Ok(_) => {}
-            Err(why) => return Some(format!("Cannot check the block reports of {name}: {why}.")),
+            Err(why) => problems.push(format!("Cannot check the block reports of {name}: {why}.")),
         }
     }
-    None
+    problems
 }
 
 /// Returns the number of missing blocks and the total, excluding the blocks of hold files.

@@ -70,7 +70,11 @@ fn describe(amount: Amount, is_checked: bool) -> String {
         0 => String::new(),
         count => format!(" ({} only in part)", counted(count, "file")),
     };
-    let state = if amount.has_returned() { "came back" } else { "can come back" };
+    let state = match recoverable.as_str() {
+        _ if amount.has_returned() => "came back",
+        "nothing" => "can come back from the trash or a snapshot",
+        _ => "can come back",
+    };
     format!("{lost}; {recoverable} {state}{partial}{doubt}")
 }
 
@@ -261,13 +265,30 @@ pub(super) fn print_missing(inventory: &Inventory, limit: usize) {
 
 /// Prints the last resort. `restore` is the command line without the restore point.
 pub(super) fn print_restore(operations: &[Removal], restore: &str) {
-    let mut operations = operations.to_vec();
-    operations.retain(|one| !matches!(one.change, Change::Renamed(..)));
-    let Some(moment) = operations.first().map(|first| first.moment) else { return };
-    say("DataNodes delete blocks a few seconds after a deletion, unless a snapshot references the");
-    say("blocks or the NameNodes are stopped first. If the blocks are gone, a restore recovers");
-    say("only names and attributes. HDFS is unavailable during a restore. To see its effect, run:");
-    if operations.iter().all(|operation| matches!(operation.change, Change::Deleted(_))) {
+    if operations.iter().all(is_move) {
+        return;
+    }
+    say(
+        "DataNodes delete the blocks that no snapshot references within seconds or minutes, unless",
+    );
+    say(
+        "HDFS is in safe mode or stopped. If the blocks are gone, a restore recovers only names and",
+    );
+    say("attributes. HDFS is unavailable during a restore. To see its effect, run:");
+    print_restore_commands(operations, restore);
+}
+
+fn is_move(operation: &Removal) -> bool {
+    matches!(operation.change, Change::Renamed(..))
+}
+
+/// Prints the dry runs of the restores that undo these operations. Moves count only if there is
+/// nothing else, as after the trash was emptied.
+pub(super) fn print_restore_commands(all: &[Removal], restore: &str) {
+    let operations = all.iter().filter(|one| !is_move(one)).cloned().collect_vec();
+    let Some(moment) = operations.first().or(all.first()).map(|first| first.moment) else { return };
+    let is_deletion = |operation: &Removal| matches!(operation.change, Change::Deleted(_));
+    if !operations.is_empty() && operations.iter().all(is_deletion) {
         let without = format_ranges(&txids(&operations));
         say(format_args!("  {restore} --without {without} --dry-run    # keeps all later changes"));
     }
