@@ -19,7 +19,7 @@ use super::{
 use crate::types::{ActiveNode, NameNodeId};
 
 /// Hadoop's default for [`keys::START_SEGMENT_TIMEOUT`].
-const MIN_JOURNAL_TIMEOUT: Duration = Duration::from_secs(20);
+const DEFAULT_JOURNAL_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The name under which a failure to run the fencing test is reported.
 pub(crate) const FENCING_TEST_PART: &str = "the periodic fencing test";
@@ -57,7 +57,7 @@ pub struct ControllerSettings {
     pub conf: Configuration,
     /// The JournalNodes; `None` if the edits are shared in another way.
     pub(crate) journal: Option<QuorumJournalUri>,
-    /// The timeout for a JournalNode's response before a takeover.
+    /// The time that the NameNode gives a JournalNode to start a segment.
     pub(crate) journal_timeout: Duration,
     /// The timeout for connecting to the old active NameNode if a fencing script may follow.
     // Setting the key changes this timeout even if the value is the key's documented default.
@@ -128,8 +128,9 @@ impl ControllerSettings {
             // Ignore invalid settings of the journal here, because the NameNode reports them.
             journal: shared_journal(&promoted, Some(&id.nameservice)).ok().flatten(),
             journal_timeout: timing::millis(&promoted, keys::START_SEGMENT_TIMEOUT, 0)
-                .unwrap_or_default()
-                .max(MIN_JOURNAL_TIMEOUT),
+                .ok()
+                .filter(|timeout| !timeout.is_zero())
+                .unwrap_or(DEFAULT_JOURNAL_TIMEOUT),
             connect_timeout_before_script: transitions.connect_timeout_before_script(&promoted),
             is_self_fencing_enabled: or_disabled(
                 promoted.boolean_or(keys::SELF_FENCING, false),
