@@ -160,7 +160,7 @@ pub(super) fn print_plan(Plan { inventory, placement, renames, .. }: &Plan, limi
         &mut inventory.paths_with(|source| source.is_incomplete),
     );
     paths(
-        "These paths were written or given other permissions later, and keep those changes:",
+        "These paths were written or given other attributes later, and keep those changes:",
         &mut inventory.paths_with(|source| source.has_later_changes),
     );
     paths(
