@@ -39,6 +39,9 @@ impl Controller {
         self.elector.delay_until = None;
         match self.namenode.health {
             Health::Healthy => self.recheck_healthy(),
+            // The session may hold the lock of the previous process for a silent NameNode. Only
+            // the first health report can show that this NameNode has failed.
+            Health::Initializing if !self.elector.joined_before => {}
             bad => {
                 self.quit(LeaveReason::Health(bad));
                 self.namenode.service_state = ServiceState::Initializing;

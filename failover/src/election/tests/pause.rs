@@ -77,3 +77,12 @@ fn a_paused_controller_whose_namenode_becomes_an_observer_keeps_a_session() {
     sim.pauses().on(Event::Reported(ServiceState::Observer));
     assert_eq!(sim.did.last().unwrap(), "open 1");
 }
+
+/// The session of a new process can hold the lock of a silent NameNode before any health report.
+#[test]
+fn neither_a_resume_nor_a_request_to_rejoin_closes_the_session_before_the_first_health_report() {
+    let mut sim = Sim::init();
+    sim.pauses().resumes().does([]);
+    sim.on(leaving::cede(-1)).does(["reply"]);
+    sim.on(Event::Health(Health::NotResponding)).does(["dump stacks", "close 0"]);
+}
