@@ -110,8 +110,9 @@ pub fn stop_signal() -> io::Result<impl Future<Output = Exit>> {
 /// The timeout of a shutdown. Hadoop's scripts kill the process after 5 s, and the session must be
 /// closed or the lease withdrawn before then. The engine extends it only to finish a failover.
 const STOP_TIMEOUT: Duration = Duration::from_millis(3500);
-/// How long calls in progress may take to finish at shutdown.
-const DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
+/// How long calls in progress may take to finish at shutdown. This wait can follow an extended stop
+/// of 8 s and 1.5 s for closing the session, and the systemd unit kills the process after 10 s.
+const DRAIN_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// The name under which a failure of the HTTP server is reported.
 const HTTP_PART: &str = "the HTTP server";
