@@ -146,7 +146,7 @@ pub enum StartError {
     /// The authorization rules cannot be read.
     #[error("cannot load the service-level authorization rules: {0}")]
     Authorization(#[from] SecurityError),
-    /// The node would admit callers whom a setting excludes.
+    /// The node would admit callers whom a setting excludes, or would lock out the NameNodes.
     #[error("{message}")]
     Unenforceable {
         /// The key of the setting.

@@ -9,8 +9,8 @@ use hadoop_conf::{ConfError, Configuration, Fallbacks};
 use hadoop_ipc::kerberos::{KerberosError, Login, is_library_failure};
 use hadoop_process::host::names::{HostNames, SystemHostNames};
 use hadoop_security::{
-    AuthToLocal, NameError, PrincipalPattern, RpcService, SecurityError, custom_filters,
-    default_realm, note_group_mapping,
+    AuthToLocal, NameError, PrincipalPattern, RpcService, SecurityError, check_daemon_groups,
+    custom_filters, default_realm, note_group_mapping, simple_user,
 };
 
 use super::{SettingsError, keys};
@@ -30,9 +30,10 @@ const NAME_RULES: &str = "hadoop.http.authentication.kerberos.name.rules";
 const SECRET_FILE: &str = "hadoop.http.authentication.signature.secret.file";
 
 /// Returns the access rules of the web server. `login` is this node's Kerberos login on a secure
-/// cluster.
+/// cluster. Also records whom the group mapping locks out, on any port.
 pub fn access(conf: &Configuration, login: Option<&Login>) -> Result<Access, SettingsError> {
     note_group_mapping(conf, RpcService::Journal);
+    check_daemon_groups(conf, RpcService::Journal, simple_user(conf).as_deref());
     let admits_known_callers = conf.defaulting(admits_known_callers)?;
     let Some(options) = FilterOptions::from_conf(conf)? else {
         return closed_pages(conf, login, "only simple and kerberos are supported");

@@ -25,9 +25,7 @@ use hadoop_ipc::server::ServiceLevel;
 use hadoop_process::host::files::{existing_parent, explain, ownership};
 use hadoop_process::host::ports::{JOURNALNODE, Kind, Process, overlap};
 use hadoop_process::tools::ToolExit;
-use hadoop_security::{
-    CachedGroups, RpcService, SystemGroups, check_daemon_groups, check_sasl_whitelist, simple_user,
-};
+use hadoop_security::{CachedGroups, RpcService, SystemGroups, check_sasl_whitelist};
 use journalnode_client::command::{block_on, failed, parse_generic};
 use journalnode_log::storage::lock::holder;
 use rustix::fs::{Access, statvfs};
@@ -286,7 +284,6 @@ fn check_rules(
     login: Option<&Login>,
 ) -> Result<(), StartError> {
     access(conf, login)?;
-    check_daemon_groups(conf, RpcService::Journal, simple_user(conf).as_deref());
     check_sasl_whitelist(conf, RpcService::Journal);
     introduced(conf, &settings.credentials, login)?;
     HttpOptions::from_conf(conf)?;

@@ -24,12 +24,17 @@ pub struct CachedGroups {
 
 impl CachedGroups {
     /// Reads `hadoop.security.groups.cache.secs`, `.negative-cache.secs` and the static mappings.
-    /// `source` stands in for any `hadoop.security.group.mapping` that grants groups.
+    /// `source` provides the operating system's groups. It is used only if
+    /// `hadoop.security.group.mapping` selects those groups, because a local group need not have the
+    /// members of the LDAP group of the same name.
     pub fn from_configuration(
         conf: &Configuration,
         source: Arc<dyn GroupMapping>,
     ) -> Result<CachedGroups, ConfError> {
-        let source = if mapping_class(conf) == NULL_MAPPING { Arc::new(NoGroups) } else { source };
+        let source = match MappingKind::of_class(&mapping_class(conf)) {
+            MappingKind::System | MappingKind::SystemAndNetgroups => source,
+            MappingKind::Null | MappingKind::Unsupported => Arc::new(NoGroups),
+        };
         let seconds = |key, default| {
             let value = conf.long_or(key, default)?;
             Ok::<_, ConfError>(Duration::from_secs(u64::try_from(value).unwrap_or(0)))
@@ -42,6 +47,11 @@ impl CachedGroups {
             ttl: seconds("hadoop.security.groups.cache.secs", 300)?,
             negative_ttl: seconds("hadoop.security.groups.negative-cache.secs", 30)?,
         })
+    }
+
+    /// Returns the users that have a static mapping.
+    pub(super) fn statically_mapped_users(&self) -> impl Iterator<Item = &String> {
+        self.fixed.keys()
     }
 }
 
@@ -60,12 +70,48 @@ impl GroupMapping for CachedGroups {
 
 /// The key that names the class of the group mapping.
 pub const MAPPING: &str = "hadoop.security.group.mapping";
-pub(super) const NULL_MAPPING: &str = "NullGroupsMapping";
 
-/// Returns the class of the configured mapping, without the package of Hadoop's own mappings.
+/// Where a mapping class finds the groups of a user.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum MappingKind {
+    /// The operating system's groups.
+    System,
+    /// The operating system's groups, and netgroups, whose names begin with `@`.
+    SystemAndNetgroups,
+    /// No user has a group.
+    Null,
+    /// A class that the daemons cannot run, such as `LdapGroupsMapping`.
+    Unsupported,
+}
+
+impl MappingKind {
+    /// Classifies a result of [`mapping_class`]. Only an exact name counts, because sites and
+    /// vendors add classes with similar names.
+    pub(super) fn of_class(class: &str) -> Self {
+        match class {
+            ""
+            | "JniBasedUnixGroupsMapping"
+            | "JniBasedUnixGroupsMappingWithFallback"
+            | "ShellBasedUnixGroupsMapping" => Self::System,
+            "JniBasedUnixGroupsNetgroupMapping"
+            | "JniBasedUnixGroupsNetgroupMappingWithFallback"
+            | "ShellBasedUnixGroupsNetgroupMapping" => Self::SystemAndNetgroups,
+            "NullGroupsMapping" => Self::Null,
+            _ => Self::Unsupported,
+        }
+    }
+
+    /// Whether Hadoop may find members of this group that the daemons cannot find.
+    pub(super) fn hides_members_of(self, group: &str) -> bool {
+        self == Self::Unsupported || (self == Self::SystemAndNetgroups && group.starts_with('@'))
+    }
+}
+
+/// Returns the class of the configured mapping, without the package of Hadoop's own mappings. A
+/// value whose variables cannot be replaced is returned as written.
 pub(super) fn mapping_class(conf: &Configuration) -> String {
-    let class = conf.trimmed(MAPPING).ok().flatten().unwrap_or_default();
-    class.trim_start_matches("org.apache.hadoop.security.").to_owned()
+    let class = conf.trimmed(MAPPING).unwrap_or_else(|_| conf.raw(MAPPING).map(str::to_owned));
+    class.unwrap_or_default().trim_start_matches("org.apache.hadoop.security.").to_owned()
 }
 
 /// Parses static mappings of the form `user1=group1,group2;user2=;`.
@@ -104,5 +150,35 @@ mod tests {
         assert_eq!(groups.groups("al"), ["x", "y"]);
         assert!(groups.groups("dr.who").is_empty());
         assert_eq!(source.0.load(Ordering::Relaxed), 1);
+    }
+
+    #[test]
+    fn only_hadoops_system_mappings_use_the_systems_groups() {
+        for (class, uses_system) in [
+            ("org.apache.hadoop.security.JniBasedUnixGroupsMapping", true),
+            ("org.apache.hadoop.security.JniBasedUnixGroupsMappingWithFallback", true),
+            ("org.apache.hadoop.security.JniBasedUnixGroupsNetgroupMapping", true),
+            ("org.apache.hadoop.security.JniBasedUnixGroupsNetgroupMappingWithFallback", true),
+            ("\n org.apache.hadoop.security.ShellBasedUnixGroupsMapping ", true),
+            ("org.apache.hadoop.security.ShellBasedUnixGroupsNetgroupMapping", true),
+            ("org.apache.hadoop.security.NullGroupsMapping", false),
+            ("org.apache.hadoop.security.LdapGroupsMapping", false),
+            ("org.apache.hadoop.security.RuleBasedLdapGroupsMapping", false),
+            ("org.apache.hadoop.security.CompositeGroupsMapping", false),
+            ("org.apache.hadoop.security.ShellBasedUnixGroupsMappingOfSite", false),
+            ("org.example.ShellBasedUnixGroupsMapping", false),
+            ("${undefined}", false),
+            ("${a}", false),
+        ] {
+            let mut conf = Configuration::empty(Environment::empty());
+            let fixed = ("hadoop.user.group.static.mapping.overrides", "al=x");
+            for (key, value) in [(MAPPING, class), fixed, ("a", "${b}"), ("b", "${a}")] {
+                conf.set(key, value, "test");
+            }
+            let source = Arc::new(Counting::default());
+            let groups = CachedGroups::from_configuration(&conf, source).unwrap();
+            assert_eq!(!groups.groups("bob").is_empty(), uses_system, "{class}");
+            assert_eq!(groups.groups("al"), ["x"], "{class}");
+        }
     }
 }

@@ -186,13 +186,6 @@ pub(super) struct ServiceLists {
     pub(super) blocked: AccessControlList,
 }
 
-impl ServiceLists {
-    /// Returns the groups that the lists admit or block.
-    pub(super) fn groups(&self) -> impl Iterator<Item = &String> {
-        self.admitted.groups.iter().chain(&self.blocked.groups)
-    }
-}
-
 /// Returns the enforced ACLs of the two daemons.
 pub(super) fn service_lists(conf: &Configuration) -> Result<Vec<ServiceLists>, ConfError> {
     let mut lists = Vec::new();
@@ -333,7 +326,7 @@ pub(super) const WITHOUT_POLICY: [&str; 8] = [
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AccessControlList {
     everybody: bool,
-    users: Vec<String>,
+    pub(super) users: Vec<String>,
     pub(super) groups: Vec<String>,
 }
 

@@ -2,10 +2,13 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Output};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use hadoop_ipc::client::Target;
+use journalnode_client::quorum::{NamespaceInfo, QuorumAdmin, QuorumOptions};
+use journalnode_log::types::{JournalId, LayoutVersion, StorageInfo};
 use rustix::process::Signal;
 use serde_json::Value;
 use system_tests::cluster::secure_site;
@@ -18,6 +21,8 @@ const RESOLVER: &str = "hadoop.security.saslproperties.resolver.class";
 const WHITELIST: (&str, &str) = (RESOLVER, "org.apache.hadoop.security.WhitelistBasedResolver");
 const MAPPING: &str = "hadoop.security.group.mapping";
 const LDAP: (&str, &str) = (MAPPING, "org.apache.hadoop.security.LdapGroupsMapping");
+const STATIC_MAPPING: &str = "hadoop.user.group.static.mapping.overrides";
+const JOURNAL_ACL: &str = "security.qjournal.service.protocol.acl";
 const AUTHORIZATION: (&str, &str) = ("hadoop.security.authorization", "true");
 const WEB_KEYTAB: &str = "dfs.web.authentication.kerberos.keytab";
 const POLICY: &str = "dfs.http.policy";
@@ -35,11 +40,15 @@ struct Host {
 impl Host {
     fn start(root: &Path, base: &Site, settings: &[(&str, &str)]) -> Result<Self> {
         let mut host = Self::spawn(root, base, settings)?;
-        let log = host.daemon.log().to_owned();
-        host.daemon.await_ready("start", TIMEOUT, || {
-            Ok(fs::read_to_string(&log)?.contains("serving RPC on ").then_some(()))
-        })?;
+        host.await_start()?;
         Ok(host)
+    }
+
+    fn await_start(&mut self) -> Result<()> {
+        let log = self.daemon.log().to_owned();
+        self.daemon.await_ready("start", TIMEOUT, || {
+            Ok(fs::read_to_string(&log)?.contains("serving RPC on ").then_some(()))
+        })
     }
 
     /// Fails unless the node refuses to start because of `key`, and its check rates `key` as bad.
@@ -126,10 +135,36 @@ impl Host {
         Ok(curl(&url, &["-k", "--tls-max", version])?.contains("200 OK"))
     }
 
+    /// Whether the node lets this user call the NameNodes' protocol.
+    fn admits_caller(&self, user: &str) -> Result<bool> {
+        let target = Target::new("localhost".to_owned(), self.ports[2].address().port());
+        let options =
+            QuorumOptions { identity: Some(user.to_owned()).into(), ..QuorumOptions::default() };
+        let namespace = NamespaceInfo::of_storage(StorageInfo {
+            layout_version: LayoutVersion::CURRENT,
+            namespace_id: 1,
+            cluster_id: "CID-groups".to_owned(),
+            c_time: 0,
+        });
+        let journal = JournalId::new("j")?;
+        let format = async {
+            QuorumAdmin::new(&journal, &[target], &namespace, options).format_all(true).await
+        };
+        match tokio::runtime::Runtime::new()?.block_on(format) {
+            Ok(()) => Ok(true),
+            Err(error) if format!("{error:?}").contains("is not authorized") => Ok(false),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    fn check(&self, daemon: &str) -> Result<Output> {
+        let tool = if daemon == "journalnode" { "check" } else { "doctor" };
+        Ok(command(daemon, &self.conf_dir)?.args([tool, "--json"]).output()?)
+    }
+
     /// Whether the check of this daemon fails and rates `key` as bad.
     fn rejects(&self, daemon: &str, key: &str) -> Result<bool> {
-        let tool = if daemon == "journalnode" { "check" } else { "doctor" };
-        let output = command(daemon, &self.conf_dir)?.args([tool, "--json"]).output()?;
+        let output = self.check(daemon)?;
         let report: Value = serde_json::from_slice(&output.stdout)?;
         let rows = report["findings"].as_array().context("no findings")?;
         let is_bad = |row: &Value| row["state"].to_string().eq_ignore_ascii_case("\"bad\"");
@@ -281,42 +316,81 @@ fn a_group_in_a_service_list_fails_the_checks_only_if_a_daemon_is_refused() {
         let mut site = secure_site(&kdc)?;
         let rules = "RULE:[2:$1](nn)s/nn/root/ RULE:[2:$1](jn)s/jn/daemon/ DEFAULT";
         site.set("hadoop.security.auth_to_local", rules);
-        for (key, list, is_refused) in [
-            ("security.service.authorization.default.acl", " root,daemon", false),
-            ("security.service.authorization.default.acl", "root,daemon unknown", false),
-            ("security.qjournal.service.protocol.acl", " daemon", true),
-            ("security.interqjournal.service.protocol.acl", " root", true),
-            ("security.zkfc.protocol.acl", " unknown", true),
+        site.set(STATIC_MAPPING, "root=fixed;daemon=fixed");
+        for (key, list, rejecting) in [
+            ("security.service.authorization.default.acl", " fixed", None),
+            ("security.service.authorization.default.acl", "root,daemon unknown", None),
+            ("security.interqjournal.service.protocol.acl", " daemon", Some("journalnode")),
+            ("security.zkfc.protocol.acl", " root", Some("zkfc-rs")),
         ] {
             let host = Host::start(root, &site, &[LDAP, (key, list)])?;
             for daemon in ["journalnode", "zkfc-rs"] {
-                ensure!(host.rejects(daemon, MAPPING)? == is_refused, "{daemon}: {key} = {list}");
+                let is_rejected = host.rejects(daemon, MAPPING)?;
+                ensure!(is_rejected == (rejecting == Some(daemon)), "{daemon}: {key} = {list}");
+                let report = String::from_utf8(host.check(daemon)?.stdout)?;
+                ensure!(report.contains("does not admit the user") == rejecting.is_some());
             }
         }
+        Host::refused(root, &site, &[LDAP, (JOURNAL_ACL, "daemon root")], MAPPING).map(drop)
+    });
+}
+
+#[test]
+fn a_lockout_of_the_namenodes_prevents_the_start_and_a_reload() {
+    WorkDir::run("locked-out-namenodes", |root| {
+        for list in [" root", " unknown", "ann root"] {
+            let acl = (JOURNAL_ACL, list);
+            Host::refused(root, &Site::new(), &[AUTHORIZATION, LDAP, acl], MAPPING)?;
+            let mut host = Host::start(root, &Site::new(), &[AUTHORIZATION, acl])?;
+            host.refuses_reload(&[LDAP], "NameNodes and controllers are locked out")?;
+        }
+        // The NameNodes may run as `nn`.
+        Host::start(root, &Site::new(), &[AUTHORIZATION, LDAP, (JOURNAL_ACL, "nn unknown")])?;
         Ok(())
     });
 }
 
 #[test]
-fn a_system_group_makes_an_administrator_unless_groups_are_disabled() {
+fn a_local_group_admits_an_rpc_caller_only_if_the_systems_groups_are_chosen() {
+    WorkDir::run("local-groups-rpc", |root| {
+        let acl = (JOURNAL_ACL, "root daemon");
+        let settings = [AUTHORIZATION, LDAP, acl, (STATIC_MAPPING, "ann=daemon")];
+        let mut host = Host::start(root, &Site::new(), &settings)?;
+        ensure!(!host.admits_caller("daemon")?, "the local group admits its member");
+        ensure!(host.admits_caller("root")? && host.admits_caller("ann")?);
+        host.daemon.signal(Signal::KILL)?;
+        wait_until("the node to exit", TIMEOUT, || host.daemon.exited())?;
+        let mut command = command("journalnode", &host.conf_dir)?;
+        command.arg(format!("-D{MAPPING}=org.apache.hadoop.security.ShellBasedUnixGroupsMapping"));
+        host.daemon = Daemon::spawn("journalnode", command, &host.conf_dir.join("second-log"))?;
+        host.await_start()?;
+        ensure!(host.admits_caller("daemon")? && !host.admits_caller("nobody")?);
+        Ok(())
+    });
+}
+
+#[test]
+fn a_local_group_makes_an_administrator_only_with_a_mapping_of_the_systems_groups() {
     WorkDir::run("local-groups", |root| {
         let admins = ("dfs.cluster.administrators", "ann root");
         for (class, status, has_warning) in [
             ("ShellBasedUnixGroupsMapping", 200, false),
-            ("LdapGroupsMapping", 200, true),
-            ("CompositeGroupsMapping", 200, true),
-            ("SiteMapping", 200, true),
+            ("ShellBasedUnixGroupsNetgroupMapping", 200, false),
+            ("LdapGroupsMapping", 403, true),
+            ("CompositeGroupsMapping", 403, true),
+            ("SiteMapping", 403, true),
             ("NullGroupsMapping", 403, false),
         ] {
             let class = format!("org.apache.hadoop.security.{class}");
-            let host =
-                Host::start(root, &Site::new(), &[AUTHORIZATION, admins, (MAPPING, &class)])?;
+            let settings = [AUTHORIZATION, admins, (MAPPING, &class), (STATIC_MAPPING, "bob=root")];
+            let host = Host::start(root, &Site::new(), &settings)?;
             ensure!(host.status("/logLevel?user.name=root")? == status, "{class}");
             ensure!(host.status("/logLevel?user.name=ann")? == 200);
+            ensure!(host.status("/logLevel?user.name=bob")? == 200);
             ensure!(host.status("/logLevel?user.name=daemon")? == 403);
             ensure!(!host.rejects("journalnode", MAPPING)?);
-            let log = fs::read_to_string(host.conf_dir.join("log"))?;
-            ensure!(log.contains("including local groups") == has_warning, "{class}");
+            let warning = "root in dfs.cluster.administrators";
+            ensure!(host.log()?.contains(warning) == has_warning, "{class}");
         }
         Ok(())
     });

@@ -204,6 +204,34 @@ fn a_blocked_group_of_an_unsupported_mapping_closes_the_port() {
 }
 
 #[test]
+fn a_local_group_admits_no_caller_under_an_unsupported_mapping() {
+    with_server("failover-daemon-local-groups", async |server| {
+        let (acl, admins) = ("security.zkfc.protocol.acl", "dfs.cluster.administrators");
+        for (restricted, open, refusal) in
+            [(acl, admins, "not authorized"), (admins, acl, "Not listed")]
+        {
+            let mut lonely = LoneController::new(&server, "shell(true)")?;
+            lonely.controller.stderr(0, &["-formatZK", "-force"], "").await?;
+            lonely.controller.set("hadoop.security.authorization", true)?;
+            lonely.controller.set("hadoop.security.group.mapping", "org.example.Ldap")?;
+            lonely.controller.set("hadoop.user.group.static.mapping.overrides", "bob=daemon")?;
+            lonely.controller.set(restricted, "ann daemon,root")?;
+            lonely.controller.set(open, "*")?;
+            let running = tokio::task::block_in_place(|| lonely.start())?;
+            let address = lonely.port.address();
+            for (user, expected) in [("daemon", refusal), ("ann", "Ok("), ("bob", "Ok(")] {
+                let target = Target::new(address.ip().to_string(), address.port());
+                let peer = PeerController::new(target, &CallOptions::new(Some(user.to_owned())));
+                let response = format!("{:?}", peer.cede_active(0, STOP_TIMEOUT).await);
+                ensure!(response.contains(expected), "{restricted}, {user}: {response}");
+            }
+            running.stop(Signal::TERM)?;
+        }
+        Ok(())
+    });
+}
+
+#[test]
 fn fc_110_allowed_and_refused_callers_are_logged() {
     with_server("failover-daemon-audit", async |server| {
         let mut lonely = LoneController::formatted(&server, "shell(true)").await?;

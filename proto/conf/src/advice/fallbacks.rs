@@ -1,7 +1,8 @@
 //! Settings that a daemon cannot honour.
 //!
 //! All hosts share the site files, so a refusal to start would affect all daemons at once. A daemon
-//! therefore refuses only if it would otherwise admit callers whom a setting excludes.
+//! therefore refuses only if it would otherwise admit callers whom a setting excludes, or lock out
+//! the NameNodes.
 
 use std::borrow::Cow;
 use std::fmt::Display;

@@ -15,6 +15,9 @@ pub const AREA: &str = "configuration";
 /// prevent the reload of a controller.
 const HADOOP_AREA: &str = "Hadoop";
 
+/// A group mapping that the daemons can run.
+const SYSTEM_MAPPING: &str = "org.apache.hadoop.security.ShellBasedUnixGroupsMapping";
+
 /// Returns a finding for the directory, and one for each deprecated, ignored or misspelled key.
 /// Only keys that have been read are considered, so call this after reading all settings.
 pub fn check(conf: &Configuration) -> Vec<Finding> {
@@ -33,12 +36,16 @@ pub fn check(conf: &Configuration) -> Vec<Finding> {
     let unusable = conf.unusable().into_iter().map(|setting| {
         let remedy = match setting.key.as_str() {
             // Another mapping would also change the groups on the NameNodes.
-            GROUP_MAPPING if setting.is_severe => {
-                "keep the mapping, and replace the groups in the service-level ACLs with user names"
-                    .into()
-            }
             GROUP_MAPPING => {
-                "keep the mapping, and list the affected users by name in the ACLs".into()
+                let change = match setting.is_severe {
+                    true => "replace the groups in the service-level ACLs with user names",
+                    false => "list the affected users by name in the ACLs",
+                };
+                format!(
+                    "keep the mapping, and {change}. If the operating system's groups have the \
+                     same members, you can instead pass -D {GROUP_MAPPING}={SYSTEM_MAPPING} to the \
+                     daemons and their checks"
+                )
             }
             key if key.contains('.') => remedy(conf, key),
             // A name without a dot is a feature that the host cannot provide.
