@@ -15,7 +15,7 @@ const NOT_READ: [&str; 5] = [
     "conf/src/configuration.rs",
     "conf/src/advice.rs",
     "conf/src/environment.rs",
-    "settings/namenodes.rs",
+    "conf/src/suffixes.rs",
 ];
 
 /// The table of access rules has all protocols of HDFS. These are served by our daemons.
@@ -42,8 +42,9 @@ fn strings_by_file() -> impl Iterator<Item = (String, BTreeSet<String>)> {
 
 #[test]
 fn no_key_is_spelled_out_in_two_files() {
-    // The tables of Hadoop's similar keys, defaults and deprecated names, and a test.
-    const EXEMPT: [&str; 4] = [
+    // The tables of Hadoop's similar keys, defaults, deprecated names and suffixes, and a test.
+    const EXEMPT: [&str; 5] = [
+        "conf/src/suffixes.rs",
         "conf/src/advice.rs",
         "conf/src/defaults.rs",
         "conf/src/configuration.rs",

@@ -1,7 +1,5 @@
-use hadoop_conf::keys::{
-    NAMENODE_EDITS_DIR, NAMENODE_NAME_DIR, NAMENODE_SECONDARY_HTTP_ADDRESS, SHARED_EDITS_DIR,
-};
 use hadoop_conf::nameservices::{NAMENODE_RPC_PORT, is_https_only, namenode_ids, suffixed_key};
+use hadoop_conf::suffixes::{OF_CONTROLLERS, OF_NAMENODES};
 use hadoop_conf::{ConfError, Configuration, Fallbacks, HostPort};
 
 use super::{StartFailure, keys, non_empty};
@@ -213,41 +211,6 @@ impl NameNodeSettings {
 
 /// The source shown in messages for keys that are derived from the NameNode's identity.
 const SOURCE: &str = "the NameNode";
-
-/// The keys that can have a separate value for each NameNode (`NameNode.NAMENODE_SPECIFIC_KEYS`).
-const OF_NAMENODES: [&str; 26] = [
-    keys::RPC_ADDRESS,
-    keys::RPC_BIND_HOST,
-    NAMENODE_NAME_DIR,
-    NAMENODE_EDITS_DIR,
-    SHARED_EDITS_DIR,
-    "dfs.namenode.checkpoint.dir",
-    "dfs.namenode.checkpoint.edits.dir",
-    keys::LIFELINE_RPC_ADDRESS,
-    "dfs.namenode.lifeline.rpc-bind-host",
-    keys::SERVICE_RPC_ADDRESS,
-    keys::SERVICE_RPC_BIND_HOST,
-    keys::HTTP_ADDRESS,
-    keys::HTTPS_ADDRESS,
-    "dfs.namenode.http-bind-host",
-    "dfs.namenode.https-bind-host",
-    keys::KEYTAB,
-    NAMENODE_SECONDARY_HTTP_ADDRESS,
-    "dfs.namenode.secondary.https-address",
-    "dfs.secondary.namenode.keytab.file",
-    "dfs.namenode.backup.address",
-    "dfs.namenode.backup.http-address",
-    "dfs.namenode.backup.dnrpc-address",
-    keys::KERBEROS_PRINCIPAL,
-    "dfs.namenode.kerberos.internal.spnego.principal",
-    keys::FENCING_METHODS,
-    keys::ZKFC_PORT,
-];
-
-/// The keys that can have a separate value for each controller
-/// (`ZKFailoverController.ZKFC_CONF_KEYS`).
-const OF_CONTROLLERS: [&str; 5] =
-    [keys::QUORUM, keys::SESSION_TIMEOUT, keys::PARENT_ZNODE, keys::ACL, keys::AUTH];
 
 /// Returns the effective configuration of one NameNode, in which its suffixed keys are copied to
 /// the plain keys (`NameNode.initializeGenericKeys`).

@@ -30,6 +30,7 @@ mod own_journal;
 pub mod properties;
 mod quorum;
 pub mod storage_directories;
+pub mod suffixes;
 
 pub use address::{HostPort, HostPortError, QuorumJournalUri, QuorumJournalUriError};
 pub use advice::Misspelling;
