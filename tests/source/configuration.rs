@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 
+use hadoop_conf::suffixes::{OF_ZKFC_RS, Scope};
 use hadoop_conf::{Environment, GenericOptions};
 use regex::Regex;
 
@@ -126,7 +127,7 @@ fn the_defaults_in_the_manual_are_those_of_the_daemons() {
     let environment = Environment::empty().with_variable("HADOOP_CONF_DIR", folder);
     let conf = GenericOptions::parse([]).unwrap().read(environment).unwrap();
     let row =
-        Regex::new(&format!(r"(?m)^\| `({KEY})`(?: †)? \| `([^`]+)`(?: \(\w+\))? \|")).unwrap();
+        Regex::new(&format!(r"(?m)^\| `({KEY})`[ †‡§]* \| `([^`]+)`(?: \(\w+\))? \|")).unwrap();
     let (mut found, mut wrong) = (0, Vec::new());
     for row in row.captures_iter(&page()) {
         found += 1;
@@ -137,6 +138,22 @@ fn the_defaults_in_the_manual_are_those_of_the_daemons() {
     }
     assert!(wrong.is_empty(), "other defaults:\n{}", wrong.join("\n"));
     assert!(found > 50, "{found}");
+}
+
+#[test]
+fn the_manual_marks_the_keys_that_take_a_suffix() {
+    let row = Regex::new(&format!(r"(?m)^\| `({KEY})`([ †‡§]*)")).unwrap();
+    for row in row.captures_iter(&page()) {
+        let marked = match (row[2].contains('‡'), row[2].contains('§')) {
+            (true, _) => Scope::NameNode,
+            (_, true) => Scope::Nameservice,
+            _ => Scope::Global,
+        };
+        assert_eq!(marked, Scope::of(&row[1]), "{}", &row[1]);
+    }
+    let (_, mut own) = strings_and_keys();
+    own.retain(|key| key.starts_with("dfs.ha.zkfc.rs."));
+    assert_eq!(own, OF_ZKFC_RS.map(str::to_owned).into(), "correct proto/conf/src/suffixes.rs");
 }
 
 /// The tests of each daemon's settings check the same for the configuration keys.

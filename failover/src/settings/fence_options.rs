@@ -4,7 +4,7 @@ use std::time::Duration;
 use hadoop_conf::{ConfError, Configuration, Fallbacks, TimeUnit};
 use thiserror::Error;
 
-use super::non_empty;
+use super::{local_namenode, namenodes, non_empty};
 
 /// The options of the fencing methods.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -56,6 +56,20 @@ impl FenceOptions {
         let ssh = SshOptions { known_hosts: known_hosts(conf)?, ..conf.defaulting(ssh_options)? };
         let shell = ShellOptions { comma: comma_rule(conf)?, ..conf.defaulting(shell_options)? };
         Ok(Self { ssh, shell })
+    }
+
+    /// Returns the options with which this host would fence a NameNode of the nameservice. The
+    /// suffix of the local NameNode applies, not the suffix of the target.
+    pub(crate) fn of_this_host(
+        conf: &Configuration,
+        nameservice: &str,
+    ) -> Result<Self, FenceConfigError> {
+        let local = local_namenode(conf).filter(|id| id.nameservice == nameservice);
+        let own = match local {
+            Some(id) => namenodes::promoted_for_controller(conf.base(), &id)?,
+            None => namenodes::promoted_for_nameservice(conf.base(), nameservice),
+        };
+        Self::from_conf(&own)
     }
 }
 

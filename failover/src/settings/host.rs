@@ -9,7 +9,7 @@ use hadoop_conf::nameservices::{
 use hadoop_ipc::net::is_local_address;
 use hadoop_process::host::names::{HostNames, SystemHostNames};
 
-use super::{StartFailure, keys, non_empty};
+use super::{StartFailure, keys, namenodes, non_empty};
 use crate::simulation;
 use crate::types::NameNodeId;
 
@@ -57,6 +57,13 @@ impl Host for SystemHost {
 /// Returns the NameNode of this host, if the configuration identifies it.
 pub fn local_namenode(conf: &Configuration) -> Option<NameNodeId> {
     detect(conf, &SystemHost::default()).ok()
+}
+
+/// Returns the configuration as the controller of this host reads it, with its suffixed keys copied
+/// to the plain keys. On a host without a NameNode, no key is copied.
+pub(crate) fn local_controller_conf(conf: &Configuration) -> Configuration {
+    let promoted = local_namenode(conf).map(|id| namenodes::promoted_for_controller(conf, &id));
+    promoted.and_then(Result::ok).unwrap_or_else(|| conf.clone())
 }
 
 /// Returns the local NameNode. Unless the configuration names it, it is the NameNode whose RPC

@@ -4,8 +4,8 @@
 //! [`ControllerSettings::from_conf`] reads the settings. A [`StartFailure`] maps to the exit status
 //! that Hadoop's ZKFC would return.
 //!
-//! To add a key, define it in `keys`, parse it in [`ControllerSettings::from_conf_on`], and describe
-//! it in `docs/reference/configuration.md`.
+//! To add a key, define it in `keys`, parse it in [`ControllerSettings::from_conf_on`], list it in
+//! [`hadoop_conf::suffixes`], and describe it in `docs/reference/configuration.md`.
 
 pub(crate) mod acl;
 mod controller_settings;
@@ -29,8 +29,8 @@ pub(crate) use controller_settings::{FENCING_TEST_PART, is_self_fencing_enabled}
 pub use fence_options::{
     CommaRule, FenceConfigError, FenceOptions, KnownHosts, ShellOptions, SshOptions,
 };
-pub(crate) use host::SystemHost;
 pub use host::{Host, local_namenode};
+pub(crate) use host::{SystemHost, local_controller_conf};
 pub use kerberos::local_kerberos_options;
 pub(crate) use keys::SELF_FENCING;
 pub use keys::{ACL, AUTH, KERBEROS_PRINCIPAL, STATUS_HTTP_ADDRESS, ZKFC_PORT};

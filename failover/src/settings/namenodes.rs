@@ -1,5 +1,5 @@
 use hadoop_conf::nameservices::{NAMENODE_RPC_PORT, is_https_only, namenode_ids, suffixed_key};
-use hadoop_conf::suffixes::{OF_CONTROLLERS, OF_NAMENODES};
+use hadoop_conf::suffixes::{OF_CONTROLLERS, OF_NAMENODES, OF_ZKFC_RS, is_overridden};
 use hadoop_conf::{ConfError, Configuration, Fallbacks, HostPort};
 
 use super::{StartFailure, keys, non_empty};
@@ -213,7 +213,7 @@ impl NameNodeSettings {
 const SOURCE: &str = "the NameNode";
 
 /// Returns the effective configuration of one NameNode, in which its suffixed keys are copied to
-/// the plain keys (`NameNode.initializeGenericKeys`).
+/// the plain keys (`NameNode.initializeGenericKeys`). The keys of `zkfc-rs` are copied too.
 pub(super) fn promoted(conf: &Configuration, id: &NameNodeId) -> Result<Configuration, ConfError> {
     let mut own = conf.derive();
     own.set(keys::NAMESERVICE_ID, &id.nameservice, SOURCE);
@@ -222,6 +222,7 @@ pub(super) fn promoted(conf: &Configuration, id: &NameNodeId) -> Result<Configur
         promote(conf, &mut own, key, id, Some(&id.namenode))?;
     }
     promote(conf, &mut own, keys::AUTOMATIC_FAILOVER, id, None)?;
+    promote_own_keys(conf, &mut own, &id.nameservice, Some(&id.namenode));
     if let Some(address) = own.string(keys::RPC_ADDRESS)? {
         own.set(keys::DEFAULT_FS, &format!("hdfs://{address}"), SOURCE);
     }
@@ -238,6 +239,32 @@ pub(super) fn promoted_for_controller(
         promote(conf, &mut own, key, id, Some(&id.namenode))?;
     }
     Ok(own)
+}
+
+/// Returns the configuration with the keys of `zkfc-rs` that apply to a whole nameservice.
+pub(super) fn promoted_for_nameservice(conf: &Configuration, nameservice: &str) -> Configuration {
+    let mut own = conf.derive();
+    own.set(keys::NAMESERVICE_ID, nameservice, SOURCE);
+    promote_own_keys(conf, &mut own, nameservice, None);
+    own
+}
+
+/// Copies the suffixed keys of `zkfc-rs`. Variables are replaced only when a key is read, so that an
+/// invalid value has the same consequences with and without a suffix.
+fn promote_own_keys(
+    conf: &Configuration,
+    own: &mut Configuration,
+    nameservice: &str,
+    namenode: Option<&str>,
+) {
+    for key in OF_ZKFC_RS {
+        // The most specific key is copied last.
+        for set in [None, namenode].map(|id| suffixed_key(key, Some(nameservice), id)) {
+            if let Some(value) = conf.raw(&set).filter(|_| !is_overridden(conf, key, &set)) {
+                own.set(key, value, &format!("{set} in {}", conf.place(&set)));
+            }
+        }
+    }
 }
 
 fn promote(

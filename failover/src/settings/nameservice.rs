@@ -3,8 +3,11 @@ use std::time::Duration;
 use hadoop_conf::journal_nodes::SharedJournal;
 use hadoop_conf::nameservices::{internal_nameservices, namenode_ids, shared_journal};
 use hadoop_conf::{ConfError, Configuration, QuorumJournalUri, TimeUnit};
+use itertools::Itertools;
 
-use super::{NameNodeSettings, StartFailure, ZooKeeperSettings, keys, namenodes, zookeeper};
+use super::{
+    NameNodeSettings, StartFailure, ZooKeeperSettings, keys, local_namenode, namenodes, zookeeper,
+};
 use crate::types::NameNodeId;
 
 /// The host-independent configuration of a nameservice. It is used by the tools, which may run on
@@ -15,7 +18,8 @@ pub struct NameserviceSettings {
     pub name: String,
     /// The NameNodes in configuration order, each with its settings or a configuration error.
     pub namenodes: Vec<(NameNodeId, Result<NameNodeSettings, StartFailure>)>,
-    /// The ZooKeeper settings for each NameNode's controller, or a configuration error.
+    /// The ZooKeeper settings for each NameNode's controller, or a configuration error. If the
+    /// controllers have different logins, the controller of this host comes first.
     pub zookeeper: Vec<(NameNodeId, Result<ZooKeeperSettings, StartFailure>)>,
     /// Whether automatic failover is enabled, for each NameNode.
     pub automatic_failover: Vec<(NameNodeId, Result<bool, ConfError>)>,
@@ -63,12 +67,18 @@ impl NameserviceSettings {
 
     fn read(conf: &Configuration, name: String, ids: Vec<String>) -> Self {
         let ids: Vec<_> = ids.into_iter().map(|id| NameNodeId::new(&name, id)).collect();
+        let mut zookeeper = each(&ids, |id| {
+            let own = namenodes::promoted_for_controller(conf, id)?;
+            zookeeper::settings(&own, &name)
+        });
+        // Another controller's keytab or JAAS file may not be usable on this host.
+        if !zookeeper.iter().flat_map(|(_, read)| read).map(|it| &it.sasl).all_equal() {
+            let local = local_namenode(conf);
+            zookeeper.sort_by_key(|(id, _)| Some(id) != local.as_ref());
+        }
         Self {
             namenodes: each(&ids, |id| namenodes::settings_of(conf, id)),
-            zookeeper: each(&ids, |id| {
-                let own = namenodes::promoted_for_controller(conf, id)?;
-                zookeeper::settings(&own, &name)
-            }),
+            zookeeper,
             automatic_failover: each(&ids, |id| {
                 let own = namenodes::promoted_for_controller(conf, id)?;
                 own.boolean_or(keys::AUTOMATIC_FAILOVER, false)

@@ -188,3 +188,22 @@ fn the_remedy_for_a_blocked_group_is_to_replace_the_group() {
     assert!(row.contains("blocked group contractors"), "{row}");
     assert!(row.contains("replace the groups in the service-level ACLs with user names"), "{row}");
 }
+
+#[test]
+fn a_suffix_without_an_effect_is_reported() {
+    for (key, is_reported) in [
+        ("dfs.journalnode.scrub.interval.ns", true),
+        ("dfs.journalnode.rpc-address.ns", true),
+        ("hadoop.security.authorization.ns", true),
+        ("dfs.namenode.shared.edits.dir.sn", true),
+        ("dfs.ha.zkfc.rs.self-fencing.sn", true),
+        ("dfs.ha.zkfc.rs.self-fencing.ns", false),
+        ("dfs.client.failover.proxy.provider.ns", false),
+    ] {
+        let config = ConfigDir::new(&[("dfs.nameservices", "ns"), (key, "true")]);
+        let report = check(&config, &["--json"]).json();
+        let is_warning = |row: &Value| row["what"] == key && row["state"] == "doubtful";
+        let rows = report["findings"].as_array().unwrap();
+        assert_eq!(rows.iter().any(is_warning), is_reported, "{key}: {report:#}");
+    }
+}

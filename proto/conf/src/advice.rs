@@ -83,6 +83,11 @@ impl Configuration {
         }
     }
 
+    /// Whether this configuration or any copy of it has looked up the key.
+    pub(super) fn was_read(&self, key: &str) -> bool {
+        self.noted().read.contains(key)
+    }
+
     fn noted(&self) -> MutexGuard<'_, Noted> {
         self.noted.lock()
     }

@@ -168,7 +168,7 @@ fn answer(file: &Path) -> Option<String> {
 
 /// Returns each key of the manual with its default.
 fn documented_keys() -> Result<Vec<(&'static str, &'static str)>> {
-    let row = Regex::new(r"(?m)^\| `([a-z]+\.[^`]+)`(?: †)? \| `?([^ `]+)")?;
+    let row = Regex::new(r"(?m)^\| `([a-z]+\.[^`]+)`[ †‡§]* \| `?([^ `]+)")?;
     let keys: Vec<_> = row.captures_iter(MANUAL).map(|row| row.extract::<2>().1.into()).collect();
     ensure!(keys.len() > 150, "only {} keys", keys.len());
     Ok(keys)

@@ -43,8 +43,10 @@ fn a_fencing_setting_that_prevents_the_start_is_a_fault_of_the_configuration() {
 #[test]
 fn autopurge_is_requested_only_for_self_fencing() {
     with_server("failover-doctor-autopurge", async |server| {
-        for is_on in [true, false] {
-            let setting = ("dfs.ha.zkfc.rs.self-fencing", is_on.to_string());
+        for (suffix, is_on) in [("", true), ("", false), (".nsd1907", true), (".nsd1907.nn2", true)]
+        {
+            let key = format!("dfs.ha.zkfc.rs.self-fencing{suffix}");
+            let setting = (key.as_str(), is_on.to_string());
             let tool = Zkfc::tool(server.address(), &[setting])?;
             let report = tool.json(1, &["doctor", "--json"]).await?;
             ensure!(finding(&report, "zookeeper", "autopurge").is_ok() == is_on, "{report:#}");
@@ -241,4 +243,61 @@ fn a_dry_run_over_ssh_finds_what_is_missing_and_kills_no_process() {
         ensure!(victim.is_alive()? && victim.answers(), "nothing was killed");
         Ok(())
     });
+}
+
+#[test]
+fn the_tools_check_host_keys_as_the_local_controller_does() {
+    WorkDir::run("failover-suffixed-known-hosts", |root| {
+        let key = KeyPair::generate(root, "key", KeyKind::Ed25519)?;
+        let sshd = Sshd::start(root, &[&key])?;
+        let known_hosts = root.join("known_hosts");
+        let mode = "dfs.ha.zkfc.rs.fencing.ssh.known-hosts";
+        for (suffix, is_known, works) in [
+            ("nsd1907", false, false),
+            ("nsd1907.nn1", false, false),
+            ("nsd1907.nn2", false, true),
+            ("nsd1907", true, true),
+        ] {
+            let line = if is_known { sshd.known_hosts_line()? } else { String::new() };
+            std::fs::write(&known_hosts, line)?;
+            let tool = Zkfc::tool(
+                "127.0.0.1:1",
+                &[
+                    ("dfs.ha.namenode.id", "nn1".to_owned()),
+                    ("dfs.ha.fencing.methods", format!("sshfence(:{})", sshd.port())),
+                    ("dfs.ha.fencing.ssh.private-key-files", key.private().display().to_string()),
+                    (&format!("{mode}.{suffix}"), "strict".to_owned()),
+                    (&format!("{mode}-file.{suffix}"), known_hosts.display().to_string()),
+                ],
+            )?;
+            block_on(async {
+                tool.stdout(i32::from(!works), &["check-fence"]).await?;
+                let report = tool.json(1, &["doctor", "--json"]).await?;
+                expect(&report, "fencing", "nsd1907/nn2", if works { "ok" } else { "bad" }, "")
+            })?;
+        }
+        Ok(())
+    });
+}
+
+#[test]
+fn a_suffix_without_an_effect_is_reported() -> Result<()> {
+    let ineffective = [
+        "dfs.ha.zkfc.rs.self-fencing.nsd1709",
+        "dfs.ha.zkfc.rs.self-fencing.nn1",
+        "dfs.ha.fencing.ssh.connect-timeout.nsd1907",
+        "dfs.ha.automatic-failover.enabled.nsd1907.nn1",
+    ];
+    let invalid = "dfs.ha.zkfc.rs.fencing.shell.timeout.nsd1907";
+    let mut settings = ineffective.map(|key| (key, "true".to_owned())).to_vec();
+    settings.extend([("dfs.ha.namenode.id", "nn1".to_owned()), (invalid, "soon".to_owned())]);
+    let tool = Zkfc::tool("127.0.0.1:1", &settings)?;
+    block_on(async {
+        let report = tool.json(1, &["doctor", "--json"]).await?;
+        for key in ineffective {
+            expect(&report, "configuration", key, "doubtful", "suffix")?;
+        }
+        // The remedy names the key that holds the invalid value.
+        expect(&report, "configuration", "shell.timeout", "doubtful", invalid)
+    })
 }

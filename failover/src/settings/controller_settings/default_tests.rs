@@ -1,10 +1,27 @@
 //! Tests of the keys that Hadoop's ZKFC lacks.
 
+use hadoop_conf::suffixes::OF_ZKFC_RS;
 use test_support::manual::defaults::{DefaultsCheck, Pairs, Zero};
 
 use super::*;
 use crate::settings::LOCAL_PAGES;
 use crate::settings::keys::{KEEP_LOGIN, SELF_FENCING};
+
+const KERBEROS: [(&str, &str); 3] = [
+    ("hadoop.security.authentication", "kerberos"),
+    ("dfs.namenode.kerberos.principal", "nn/localhost@EXAMPLE.COM"),
+    ("dfs.namenode.keytab.file", "/etc/nn.keytab"),
+];
+
+fn jaas_file() -> tempfile::NamedTempFile {
+    let jaas = tempfile::NamedTempFile::new().unwrap();
+    let section = |name| {
+        let module = "org.apache.zookeeper.server.auth.DigestLoginModule";
+        format!("{name} {{ {module} required username={name} password=secret; }};\n")
+    };
+    std::fs::write(&jaas, section("Client") + &section("other")).unwrap();
+    jaas
+}
 
 fn parse(pairs: Pairs<'_>) -> Result<ControllerSettings, String> {
     let cluster = [
@@ -40,24 +57,14 @@ fn describe(pairs: Pairs<'_>) -> Result<String, String> {
 
 #[test]
 fn the_manual_has_the_defaults_of_the_keys_that_hadoop_lacks() {
-    let jaas = tempfile::NamedTempFile::new().unwrap();
-    let section = |name| {
-        let module = "org.apache.zookeeper.server.auth.DigestLoginModule";
-        format!("{name} {{ {module} required username={name} password=secret; }};\n")
-    };
-    std::fs::write(&jaas, section("Client") + &section("other")).unwrap();
-    let kerberos = [
-        ("hadoop.security.authentication", "kerberos"),
-        ("dfs.namenode.kerberos.principal", "nn/localhost@EXAMPLE.COM"),
-        ("dfs.namenode.keytab.file", "/etc/nn.keytab"),
-    ];
+    let jaas = jaas_file();
     let login = [("dfs.ha.zkfc.rs.zookeeper.kerberos", "true")];
     let check = DefaultsCheck {
         prefix: "dfs.ha.zkfc.",
         describe: &describe,
         contexts: &[
-            &kerberos,
-            &[&kerberos[..], &login].concat(),
+            &KERBEROS,
+            &[&KERBEROS[..], &login].concat(),
             &[("dfs.ha.zkfc.rs.zookeeper.jaas-file", jaas.path().to_str().unwrap())],
             &[("dfs.ha.zkfc.rs.fencing.ssh.known-hosts", "strict")],
         ],
@@ -85,6 +92,55 @@ fn the_manual_has_the_defaults_of_the_keys_that_hadoop_lacks() {
         ),
         ("dfs.ha.zkfc.rs.fencing.shell.timeout", valid("0 means no timeout", " deadline: None")),
     ]);
+}
+
+#[test]
+fn each_key_that_hadoop_lacks_takes_the_suffixes_of_the_local_namenode() {
+    let jaas = jaas_file();
+    let jaas = jaas.path().to_str().unwrap();
+    let login = [&KERBEROS[..], &[("dfs.ha.zkfc.rs.zookeeper.kerberos", "true")]].concat();
+    for key in OF_ZKFC_RS {
+        let (context, value): (Pairs<'_>, _) = match key.rsplit('.').next().unwrap() {
+            "known-hosts" => (&[], "strict"),
+            "known-hosts-file" => (&[("dfs.ha.zkfc.rs.fencing.ssh.known-hosts", "strict")], "/a"),
+            "comma" => (&[], "java"),
+            "http-address" => (&[], "off"),
+            "jaas-file" => (&[], jaas),
+            "jaas-section" => (&[("dfs.ha.zkfc.rs.zookeeper.jaas-file", jaas)], "other"),
+            "principal" => (&login, "other"),
+            "keep-login" | "export-secrets" => (&[], "false"),
+            "kerberos" => (&KERBEROS, "true"),
+            "self-fencing" | "exit-without-zookeeper" | "set-ancestor-acls" => (&[], "true"),
+            _ => (&[], "77777"),
+        };
+        let with = |values: Pairs<'_>| {
+            let keys: Vec<_> = values.iter().map(|(suffix, _)| format!("{key}{suffix}")).collect();
+            let set = keys.iter().zip(values).map(|(key, (_, value))| (key.as_str(), *value));
+            describe(&context.iter().copied().chain(set).collect::<Vec<_>>()).unwrap()
+        };
+        let (unset, set) = (with(&[]), with(&[("", value)]));
+        assert_ne!(unset, set, "{key}");
+        assert_eq!(with(&[("", "x y"), (".ns", value)]), set, "{key}");
+        assert_eq!(with(&[("", "x y"), (".ns", "x y"), (".ns.nn1", value)]), set, "{key}");
+        assert_eq!(with(&[(".ns.nn2", value), (".ns2", value), (".nn1", value)]), unset, "{key}");
+    }
+}
+
+#[test]
+fn a_suffixed_value_that_cannot_be_read_only_disables_its_feature() {
+    let settings = parse(&with_endless_substitution(&format!("{SELF_FENCING}.ns"))).unwrap();
+    assert!(settings.disabled[0].cause.contains(&format!("{SELF_FENCING}.ns")));
+}
+
+#[test]
+fn the_tools_log_in_to_zookeeper_as_the_local_controller() {
+    let jaas = jaas_file();
+    let file = ("dfs.ha.zkfc.rs.zookeeper.jaas-file.ns.nn2", jaas.path().to_str().unwrap());
+    for local in ["nn1", "nn2"] {
+        let controller = parse(&[file, ("dfs.ha.namenode.id", local)]).unwrap();
+        let tools = NameserviceSettings::all(controller.conf.base()).unwrap();
+        assert_eq!(tools[0].first_zookeeper().unwrap().sasl.is_some(), local == "nn2");
+    }
 }
 
 #[test]

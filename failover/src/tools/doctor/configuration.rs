@@ -8,7 +8,7 @@ use tokio::task::spawn_blocking;
 use super::Finding;
 use crate::monitor::cluster::TOOL_REQUEST_TIMEOUT;
 use crate::settings::keys::AUTOMATIC_FAILOVER;
-use crate::settings::{NameNodeSettings, NameserviceSettings, ZooKeeperSettings};
+use crate::settings::{NameNodeSettings, NameserviceSettings, StartFailure, ZooKeeperSettings};
 use crate::tools::Context;
 use crate::tools::cluster::servers_of;
 use crate::types::NameNodeId;
@@ -28,7 +28,7 @@ pub(super) fn check_configuration(
     }
     findings.extend(namenodes(settings));
     findings.extend(missing_fencing_methods(settings));
-    findings.extend(zookeeper(settings));
+    findings.extend(zookeeper(settings, local));
     findings
 }
 
@@ -129,11 +129,19 @@ fn missing_fencing_methods(settings: &NameserviceSettings) -> impl Iterator<Item
 }
 
 /// Checks that all controllers use the same lock.
-fn zookeeper(settings: &NameserviceSettings) -> Vec<Finding> {
+fn zookeeper(settings: &NameserviceSettings, local: Option<&NameNodeId>) -> Vec<Finding> {
     let mut findings = Vec::new();
     let mut first: Option<(&NameNodeId, &ZooKeeperSettings)> = None;
     for (id, zookeeper) in &settings.zookeeper {
         match (zookeeper, first) {
+            // The file of another controller need not exist on this host.
+            (Err(error @ StartFailure::File { .. }), _) if local.is_some_and(|own| own != id) => {
+                findings.push(Finding::unknown(
+                    AREA,
+                    format!("ZooKeeper for {}", id.namenode),
+                    error,
+                ));
+            }
             (Err(error), _) => findings.push(Finding::bad(
                 AREA,
                 format!("ZooKeeper for {}", id.namenode),
@@ -227,6 +235,15 @@ mod tests {
     fn valid_configuration_passes() {
         let found = findings(&[("ha.zookeeper.quorum.ns.nn2", "node2:2181,node1:2181")]);
         assert!(found.iter().all(|finding| finding.verdict == Verdict::Good), "{found:?}");
+    }
+
+    #[test]
+    fn a_missing_login_file_is_bad_only_on_the_host_that_needs_it() {
+        let settings = nameservice(&[("dfs.ha.zkfc.rs.zookeeper.jaas-file.ns.nn2", "/missing")]);
+        for (local, verdict) in [("nn1", Verdict::Unknown), ("nn2", Verdict::Bad)] {
+            let found = zookeeper(&settings, Some(&NameNodeId::new("ns", local)));
+            assert_eq!(found.iter().map(|row| row.verdict).collect::<Vec<_>>(), [verdict]);
+        }
     }
 
     #[test]

@@ -94,7 +94,12 @@ pub(super) fn check_all(
                 AREA,
                 &check.id,
                 format!("the controller's test has passed, but not this command's: {}", own.found),
-                "run this command as the controller's user, and with its environment variables",
+                format!(
+                    "run this command as the controller's user, and with its environment \
+                     variables. If the test still fails, fencing will fail after the next reload, \
+                     so first {}",
+                    own.remedy.unwrap_or_default()
+                ),
             ),
             _ => own,
         }
@@ -147,10 +152,9 @@ fn remedy(row: &CheckResult) -> String {
 /// unreachable. Returns `None` if no controller has valid ZooKeeper settings, because the silence
 /// period must be compared with the session timeout. Another check reports the invalid settings.
 pub(super) fn check_evidence(settings: &NameserviceSettings) -> Option<Finding> {
-    let policies = settings.evidence.iter().zip(&settings.zookeeper);
-    let readable = policies.filter(|(_, (_, zookeeper))| zookeeper.is_ok());
-    let mut found = None;
-    for ((id, policy), _) in readable {
+    let is_readable = |id| settings.zookeeper.iter().any(|(of, read)| of == id && read.is_ok());
+    let mut silences = Vec::new();
+    for (id, policy) in settings.evidence.iter().filter(|(id, _)| is_readable(id)) {
         match policy {
             Err(error) => {
                 let remedy = "correct the value; until then, fencing by evidence is off";
@@ -161,10 +165,20 @@ pub(super) fn check_evidence(settings: &NameserviceSettings) -> Option<Finding> 
                     remedy,
                 ));
             }
-            Ok(policy) => found = Some(described(policy.as_ref().map(|policy| policy.silent_for))),
+            Ok(policy) => silences.push((id, policy.as_ref().map(|policy| policy.silent_for))),
         }
     }
-    found.map(|found| Finding::good(AREA, EVIDENCE_SILENCE, found))
+    let (_, first) = silences.first()?;
+    let found = match silences.iter().all(|(_, silence)| silence == first) {
+        true => described(*first),
+        false => {
+            let each = silences.iter().map(|(id, silence)| {
+                format!("for a takeover by {}, {}", id.namenode, described(*silence))
+            });
+            each.collect::<Vec<_>>().join("; ")
+        }
+    };
+    Some(Finding::good(AREA, EVIDENCE_SILENCE, found))
 }
 
 fn described(silence: Option<Duration>) -> String {
@@ -199,6 +213,12 @@ mod tests {
         assert_eq!(on.verdict, Verdict::Good);
         assert!(on.found.starts_with("on: ") && on.found.contains("silent for 90 s"), "{on:?}");
         assert!(on.found.contains("stale reads"), "{on:?}");
+    }
+
+    #[test]
+    fn different_policies_are_shown_for_each_controller() {
+        let found = finding(&[(&format!("{EVIDENCE_SILENCE}.ns.nn1"), "90s")]).unwrap().found;
+        assert!(found.contains("by nn1, on: ") && found.contains("by nn2, off: "), "{found}");
     }
 
     #[test]

@@ -19,7 +19,7 @@ use std::sync::Arc;
 
 use clap::Args;
 use futures_util::future::join_all;
-use hadoop_conf::HostPort;
+use hadoop_conf::{Configuration, HostPort};
 use hadoop_health::checks::{finding, listening, site_files};
 use hadoop_health::model::EnsembleInfo;
 use hadoop_ipc::kerberos::{KerberosError, KerberosOptions, Service};
@@ -38,7 +38,7 @@ use crate::monitor::overview::Reader;
 use crate::rpc::Admins;
 use crate::settings::{
     ControllerSettings, NameserviceSettings, PagesAddress, STATUS_HTTP_ADDRESS, StartFailure,
-    ZKFC_PORT, ZooKeeperSettings, is_self_fencing_enabled,
+    ZKFC_PORT, ZooKeeperSettings, is_self_fencing_enabled, local_controller_conf,
 };
 use crate::types::NameNodeId;
 use crate::zookeeper::ZooKeeperLock;
@@ -94,8 +94,8 @@ pub(super) async fn run(context: &Context, options: &DoctorArgs) -> anyhow::Resu
     let start =
         if context.local().and_then(has_no_controller) == Some(true) { Vec::new() } else { start };
     let skipped = configuration::skipped_nameservices(&context.conf);
-    let findings =
-        [site_files::check(&context.conf), start, foreign, skipped, examinations].concat();
+    let files = site_files::check(&local_controller_conf(&context.conf));
+    let findings = [files, start, foreign, skipped, examinations].concat();
     Ok(finding::report("zkfc-rs", &findings, options.json))
 }
 
@@ -176,7 +176,7 @@ async fn check_start(context: &Context) -> Vec<Finding> {
         }
     };
     note_refused_daemons(&settings).await;
-    let mut findings = vec![check_port(context, ZKFC_PORT, &settings.rpc_bind).await];
+    let mut findings = vec![check_port(&settings.conf, ZKFC_PORT, &settings.rpc_bind).await];
     findings.extend(check_zookeeper_stores(context, &settings));
     if let Err(problem) = Fencer::configured(conf, &settings.local) {
         let remedy = "correct the fencing settings, without which the controller does not start";
@@ -184,7 +184,7 @@ async fn check_start(context: &Context) -> Vec<Finding> {
     }
     if let PagesAddress::Configured(address) = &settings.http_address {
         // The controller also runs without its HTTP server.
-        let port = check_port(context, STATUS_HTTP_ADDRESS, address).await;
+        let port = check_port(&settings.conf, STATUS_HTTP_ADDRESS, address).await;
         findings.push(port.at_most(Verdict::Doubtful));
     }
     findings.extend(settings.warning().map(|warning| {
@@ -233,14 +233,14 @@ fn check_zookeeper_stores(context: &Context, settings: &ControllerSettings) -> O
     Some(Finding::bad(site_files::AREA, "TLS to ZooKeeper", error, remedy))
 }
 
-async fn check_port(context: &Context, key: &'static str, address: &HostPort) -> Finding {
+async fn check_port(conf: &Configuration, key: &'static str, address: &HostPort) -> Finding {
     let address = match listen_address(address).await {
         Ok(address) => address,
         Err(error) => {
             return Finding::bad("ports", key, error, "add the host name to DNS or to /etc/hosts");
         }
     };
-    let found = listening::check(ZKFC, &context.conf, key, address);
+    let found = listening::check(ZKFC, conf, key, address);
     // If Hadoop's ZKFC owns the port, report at most a warning, because it also provides automatic
     // failover.
     let owner = PortOwner::of(address).and_then(|owner| owner.kind(ZKFC));
@@ -270,7 +270,8 @@ async fn check_login(context: &Context, options: KerberosOptions) -> Finding {
 }
 
 fn remedy(context: &Context, failure: &StartFailure) -> String {
-    failure.key().map(|key| site_files::remedy(&context.conf, &key)).unwrap_or_default()
+    let conf = local_controller_conf(&context.conf);
+    failure.key().map(|key| site_files::remedy(&conf, &key)).unwrap_or_default()
 }
 
 #[cfg(test)]

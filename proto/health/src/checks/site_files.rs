@@ -4,6 +4,7 @@ use hadoop_conf::Configuration;
 use hadoop_conf::keys::{
     HTTP_AUTHENTICATION_KERBEROS_ENDPOINT_WHITELIST as WHITELIST, HTTP_AUTHENTICATION_TYPE,
 };
+use hadoop_conf::suffixes::ineffective_suffixes;
 use hadoop_security::{GROUP_MAPPING, is_accepted_by_hadoop, whitelist_entry_for};
 
 use super::finding::Finding;
@@ -18,8 +19,9 @@ const HADOOP_AREA: &str = "Hadoop";
 /// A group mapping that the daemons can run.
 const SYSTEM_MAPPING: &str = "org.apache.hadoop.security.ShellBasedUnixGroupsMapping";
 
-/// Returns a finding for the directory, and one for each deprecated, ignored or misspelled key.
-/// Only keys that have been read are considered, so call this after reading all settings.
+/// Returns a finding for the directory, and one for each deprecated, ignored or misspelled key and
+/// each suffix without an effect. Only keys that have been read are considered, so call this
+/// after reading all settings.
 pub fn check(conf: &Configuration) -> Vec<Finding> {
     let warnings = conf.warnings().iter().map(|warning| {
         Finding::doubtful(
@@ -56,8 +58,10 @@ pub fn check(conf: &Configuration) -> Vec<Finding> {
             false => Finding::doubtful(AREA, setting.key, setting.message, remedy),
         }
     });
+    let suffixes = ineffective_suffixes(conf).into_iter();
+    let suffixes = suffixes.map(|it| Finding::doubtful(AREA, it.key, it.message, it.remedy));
     let first = rejected_whitelist_entries(conf).into_iter().chain([directory(conf)]);
-    first.chain(warnings).chain(unusable).chain(misspellings).collect()
+    first.chain(warnings).chain(unusable).chain(misspellings).chain(suffixes).collect()
 }
 
 /// Reports the whitelist entries that keep Hadoop's daemons from starting.

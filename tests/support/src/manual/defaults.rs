@@ -46,7 +46,7 @@ impl DefaultsCheck<'_> {
         let (mut found, mut wrong) = (0, Vec::new());
         for row in PAGE.lines().filter(|line| line.starts_with('|') && line.contains('†')) {
             let cells: Vec<_> = row.split(" | ").collect();
-            let key = cells[0].trim_matches(['|', ' ', '`', '†']);
+            let key = cells[0].trim_matches(['|', ' ', '`', '†', '‡']);
             assert!(PREFIXES.iter().any(|prefix| key.starts_with(prefix)), "no test checks {key}");
             if key.starts_with(self.prefix) {
                 found += 1;
