@@ -30,7 +30,7 @@
     dest: "{{ hdfs_ha_script }}"
     mode: "0600"
   vars:
-    hdfs_ha_parts: [discover.sh, environment.sh, units.sh, shim.sh, tools.sh, switch.sh, packages.sh, main.sh]
+    hdfs_ha_parts: [discover.sh, environment.sh, units.sh, shim.sh, tools.sh, checks.sh, switch.sh, packages.sh, main.sh]
   changed_when: false
   check_mode: false
   diff: false

@@ -33,6 +33,30 @@
       register: hdfs_ha_checks
       changed_when: false
 
+    - name: Check that the JournalNode would admit the users of the NameNodes and controllers
+      ansible.builtin.command: "{{ hdfs_ha_run }} check_caller journalnode {{ item | quote }}"
+      loop: "{{ hdfs_ha_caller_users }}"
+      when:
+        - hdfs_ha_action != 'rollback' and 'journalnode' in hdfs_ha_plan.change and 'journalnode' in hdfs_ha_plan.present
+        - not hdfs_ha_host.daemons.journalnode.uses_kerberos
+        - hdfs_ha_group_findings | length > 0
+      register: hdfs_ha_caller_checks
+      changed_when: false
+
+    # A setting that the running version ignores can break fencing in the new version.
+    - name: Repeat a failed test of fencing with the running version
+      ansible.builtin.command: "{{ hdfs_ha_run }} check_running zkfc-rs"
+      when: hdfs_ha_action == 'upgrade' and hdfs_ha_fencing_findings | length > 0
+      register: hdfs_ha_running_check
+      changed_when: false
+
+    - name: Point out the groups that would admit nobody
+      ansible.builtin.debug:
+        msg: "{{ item.found }}. To do: {{ item.remedy }}."
+      loop: "{{ hdfs_ha_group_findings | rejectattr('state', 'eq', 'bad') | unique | list }}"
+      loop_control:
+        label: "{{ item.what }}"
+
     - name: Look for the directories in hdfs_ha_writable_paths
       ansible.builtin.stat:
         path: "{{ item }}"

@@ -54,6 +54,22 @@ hdfs_ha_findings: >-
   {{ hdfs_ha_checks.results | default([]) | map(attribute='stdout') | map('from_json') | map(attribute='findings', default=[])
      | flatten }}
 
+# The rows about users whom a group mapping locks out.
+hdfs_ha_group_findings: >-
+  {{ hdfs_ha_findings | selectattr('what', 'eq', 'hadoop.security.group.mapping') | selectattr('found', 'search', 'are locked out')
+     | list }}
+
+# The users of the NameNodes and controllers, except the user of this host's JournalNode.
+hdfs_ha_caller_users: >-
+  {{ (ansible_play_hosts | map('extract', hostvars, ['hdfs_ha_host', 'namenode_user']) | list
+      + ansible_play_hosts | map('extract', hostvars, ['hdfs_ha_host', 'daemons', 'zkfc-rs', 'user']) | list)
+     | select | unique | reject('eq', hdfs_ha_host.daemons.journalnode.user) | list }}
+
+# The rows about NameNodes for which the test of fencing has found a fault, or has no result.
+hdfs_ha_fencing_findings: >-
+  {{ hdfs_ha_findings | selectattr('part', 'eq', 'fencing') | selectattr('what', 'search', '/') | rejectattr('state', 'eq', 'ok')
+     | list }}
+
 # What to do if a host of the cluster is not a part of this run.
 hdfs_ha_missing_host_advice: >-
   {{ 'The playbooks must see the whole cluster, so run this one without --limit. To leave a host unchanged, set'
