@@ -78,7 +78,7 @@ impl Fencer {
         conf: &Configuration,
         namenode: &NameNodeSettings,
     ) -> Result<Self, FenceConfigError> {
-        Self::for_namenode(namenode, &FenceOptions::from_conf(conf))
+        Self::for_namenode(namenode, &FenceOptions::of_this_host(conf, &namenode.id.nameservice))
     }
 
     /// Like [`Fencer::configured`], for options that are already parsed.

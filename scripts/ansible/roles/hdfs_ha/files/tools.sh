@@ -84,10 +84,9 @@ step_health() {
 }
 
 step_check() {
-  local tool=doctor report journal
-  [ "$DAEMON" != journalnode ] || tool=check
+  local report journal
   log_in
-  report="$(report_of daemon_tool "$DAEMON" $tool --json)"
+  report="$(check_report "$(tool_path "$DAEMON")")"
   # The site files may have changed since the daemon started, or may refer to a property of the JVM.
   if [[ "$report" != *'"part":"directories"'* ]]; then echo "$report"; return; fi
   while read -r journal; do
