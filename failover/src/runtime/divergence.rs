@@ -30,7 +30,6 @@ use tokio::time::{Instant, timeout};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::warn;
 
-use self::rollback_evidence::RollbackEvidence;
 use self::rollback_watch::RollbackWatch;
 use super::handle::{Input, Inputs};
 use super::namenodes::NameNodes;
@@ -107,11 +106,10 @@ impl DivergenceWatch {
         let Some(rollback) = &check.rollback else { return };
         if state == ServiceState::Active {
             self.rollback_checks = RegularTask::default();
-            rollback.forget();
+            rollback.note_active();
         } else if is_reader(state) && rollback.needs_poll() {
-            let is_suspected = rollback.evidence() != RollbackEvidence::Absent;
-            let interval =
-                if is_suspected && !has_finding { SUSPICION_INTERVAL } else { CHECK_INTERVAL };
+            let is_urgent = rollback.is_suspected() && !has_finding;
+            let interval = if is_urgent { SUSPICION_INTERVAL } else { CHECK_INTERVAL };
             let check = Arc::clone(check);
             self.rollback_checks.start_if_due(interval, async move { check.poll_rollback().await });
         }

@@ -165,6 +165,31 @@ fn finalize_beside_a_lagging_standby(site: &mut Accident, mut settings: Site) ->
     site.hosts.await_state("nn1", "active")
 }
 
+/// A NameNode that is bootstrapped during an upgrade reports none, although nothing was rolled back.
+#[test]
+fn a_standby_is_not_refused_beside_a_namenode_that_was_bootstrapped_during_the_upgrade() {
+    let mut settings = hadoop_2_7();
+    settings.set("dfs.ha.tail-edits.period", 1).set("dfs.replication", 1);
+    WorkDir::run("failover.restore.bootstrap_in_upgrade", |root| {
+        let mut site = Accident::prepare(root, settings.clone(), Rust, JournalNodeKind::Rust)?;
+        prepare_upgrade(&site)?;
+        site.save_namespace()?;
+        site.hosts.kill("nn02", UserProcess::NameNode)?;
+        site.expect("nn02", "hdfs namenode -bootstrapStandby -force", 0, "")?;
+        site.hosts.start_namenode("nn02")?;
+        site.await_output("client", "zkfc-rs failover nn2 && echo switched", "switched")?;
+        // The period covers two regular checks, and the standby passes the active NameNode in each.
+        for _ in 0..8 {
+            site.dfsadmin("nn02", "-rollEdits")?;
+            sleep(Duration::from_secs(4));
+        }
+        let status = site.try_run("client", "zkfc-rs status")?.1;
+        ensure!(!status.contains("DIVERGED"), "{status}");
+        site.hosts.kill("nn02", UserProcess::NameNode)?;
+        site.hosts.await_state("nn1", "active")
+    });
+}
+
 /// Waits until the lock is free, and the controller of nn2 has logged that it does not take the lock.
 fn await_refused_takeover(site: &Accident) -> Result<()> {
     let znodes = site.hosts.look_at_znodes()?;

@@ -24,6 +24,9 @@ pub(super) enum RollbackEvidence {
     Suspected { started_ms: u64, txid: u64 },
     /// The standby has missed the rollback of the upgrade.
     Confirmed { started_ms: u64 },
+    /// The active NameNode has never known of the upgrade, so its reports say nothing about the
+    /// upgrade's end. Hadoop ignores an upgrade on a NameNode that was bootstrapped during it.
+    Unobtainable { started_ms: u64 },
 }
 
 impl RollbackEvidence {
@@ -45,14 +48,25 @@ impl RollbackEvidence {
             Self::Absent => Self::Suspected { started_ms, txid: active.txid },
             // A NameNode leaves the upgrade just before it logs that, so the edit may follow `txid`.
             Self::Suspected { txid, .. } if standby.txid > txid => Self::Confirmed { started_ms },
-            Self::Suspected { .. } | Self::Confirmed { .. } => earlier,
+            Self::Suspected { .. } | Self::Confirmed { .. } | Self::Unobtainable { .. } => earlier,
+        }
+    }
+
+    /// Reinterprets the first report of a NameNode to which the local NameNode has just handed
+    /// over. A rollback needs a restart, so that NameNode cannot have rolled anything back.
+    pub(super) fn after_step_down(self) -> Self {
+        match self {
+            Self::Suspected { started_ms, .. } => Self::Unobtainable { started_ms },
+            other => other,
         }
     }
 
     fn upgrade(self) -> Option<u64> {
         match self {
             Self::Absent => None,
-            Self::Suspected { started_ms, .. } | Self::Confirmed { started_ms } => Some(started_ms),
+            Self::Suspected { started_ms, .. }
+            | Self::Confirmed { started_ms }
+            | Self::Unobtainable { started_ms } => Some(started_ms),
         }
     }
 }
@@ -94,6 +108,18 @@ mod tests {
         assert_eq!(Absent.add(&standby, Some(&foreign)), Absent);
         let suspected = Absent.add(&standby, Some(&report(None, 61)));
         assert_eq!(suspected.add(&report(UPGRADE, 70), Some(&report(UPGRADE, 71))), Absent);
+    }
+
+    #[test]
+    fn a_successor_that_never_knew_of_the_upgrade_is_no_evidence() {
+        let (unaware, aware) = (report(None, 200), report(UPGRADE, 200));
+        let first = Absent.add(&report(UPGRADE, 60), Some(&unaware)).after_step_down();
+        let later =
+            |evidence: RollbackEvidence| evidence.add(&report(UPGRADE, 201), Some(&unaware));
+        assert_eq!(later(later(first)), first);
+        // A NameNode that has known of the upgrade can roll it back.
+        let informed = first.add(&report(UPGRADE, 60), Some(&aware)).after_step_down();
+        assert_eq!(later(later(informed)), Confirmed { started_ms: 7 });
     }
 
     /// The history has two upgrades. Each round may see any progress of both NameNodes, and may miss

@@ -19,6 +19,9 @@ use crate::types::ServiceState;
 /// The timeout of each request. A NameNode that responds later provides no evidence in that round.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// How soon after the local NameNode's step-down its successor must report to count as that.
+const SUCCESSOR_TIMEOUT: Duration = Duration::from_secs(60);
+
 /// Compares the rolling upgrade of the local NameNode with that of the active NameNode.
 pub(super) struct RollbackWatch {
     local: ReportSource,
@@ -27,6 +30,8 @@ pub(super) struct RollbackWatch {
     evidence: Mutex<RollbackEvidence>,
     /// The start of the latest poll, if the local NameNode was in no upgrade and has not failed since.
     without_upgrade_at: Mutex<Option<Instant>>,
+    /// When the local NameNode was last active, until it fails or another active NameNode reports.
+    active_at: Mutex<Option<Instant>>,
 }
 
 impl RollbackWatch {
@@ -39,6 +44,7 @@ impl RollbackWatch {
             peers: namenodes.peers(),
             evidence: Mutex::default(),
             without_upgrade_at: Mutex::default(),
+            active_at: Mutex::default(),
         })
     }
 
@@ -51,14 +57,17 @@ impl RollbackWatch {
     /// Records that the local NameNode may have restarted.
     pub(super) fn note_failure(&self) {
         *self.without_upgrade_at.lock() = None;
+        *self.active_at.lock() = None;
     }
 
-    pub(super) fn evidence(&self) -> RollbackEvidence {
-        *self.evidence.lock()
+    /// Whether a missed rollback is suspected, and awaits its confirmation.
+    pub(super) fn is_suspected(&self) -> bool {
+        matches!(*self.evidence.lock(), RollbackEvidence::Suspected { .. })
     }
 
     /// Discards the evidence, because the history of an active NameNode is the valid one.
-    pub(super) fn forget(&self) {
+    pub(super) fn note_active(&self) {
+        *self.active_at.lock() = Some(Instant::now());
         *self.evidence.lock() = RollbackEvidence::Absent;
     }
 
@@ -73,7 +82,11 @@ impl RollbackWatch {
             None => None,
         };
         let mut evidence = self.evidence.lock();
-        let next = evidence.add(&standby, active.as_ref());
+        let mut next = evidence.add(&standby, active.as_ref());
+        let active_at = self.active_at.lock().take_if(|_| active.is_some());
+        if active_at.is_some_and(|at| at.elapsed() < SUCCESSOR_TIMEOUT) {
+            next = next.after_step_down();
+        }
         if let RollbackEvidence::Suspected { txid, .. } = next
             && next != *evidence
         {
@@ -88,7 +101,8 @@ impl RollbackWatch {
 
     /// Whether the local NameNode still reports an upgrade whose rollback it is known to have missed.
     pub(super) async fn is_still_confirmed(&self) -> bool {
-        let RollbackEvidence::Confirmed { started_ms } = self.evidence() else { return false };
+        let evidence = *self.evidence.lock();
+        let RollbackEvidence::Confirmed { started_ms } = evidence else { return false };
         let status = self.local.pages.rolling_upgrade().await;
         status.is_some_and(|status| status.started_ms == Some(started_ms))
     }
