@@ -66,7 +66,10 @@ impl Task<'_> {
         let choice = match given {
             None if let Some(parent) = placement.other_parent() => {
                 say("Nothing was changed. Recover that whole directory, with its old permissions:");
-                let paths = format!("{} {}", quote(parent), self.recovery.quoted_paths());
+                // An operator who needs URIs may have a mount table that refuses a plain path.
+                let has_uri = self.recovery.paths.iter().any(|path| !path.starts_with('/'));
+                let parent = format!("{}{parent}", if has_uri { "hdfs://" } else { "" });
+                let paths = format!("{} {}", quote(&parent), self.recovery.quoted_paths());
                 let search = (self.search_command)(&paths);
                 say(format_args!("  {search} {} --apply", self.selection));
                 return Ok(ToolExit::Found);
