@@ -34,6 +34,8 @@ mod restarts {
     mod hindered;
     mod idle_gate;
     mod idle_shutdown;
+    mod old_copy;
+    mod ordinary_failover;
     mod rolling;
     mod secure_tailing;
     mod stale_segment;

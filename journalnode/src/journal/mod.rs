@@ -13,6 +13,7 @@ mod external_changes;
 mod generation;
 mod hand_over;
 pub(crate) mod history_event;
+mod peer_commit;
 mod status;
 mod waiting;
 mod writer;
@@ -43,6 +44,7 @@ use journalnode_log::storage::{
 };
 use journalnode_log::types::{JournalId, SegmentFile, TxId};
 use parking_lot::{RwLock, RwLockReadGuard, RwLockWriteGuard};
+use peer_commit::PeerCommit;
 use tokio::sync::{Mutex, MutexGuard, watch};
 use tracing::error;
 use waiting::Waiting;
@@ -85,6 +87,7 @@ pub struct Journal {
     writer_watch: parking_lot::Mutex<WriterWatch>,
     /// What the peers have reported about the last batch.
     commit_verdict: parking_lot::Mutex<Option<(LastBatch, CommitVerdict)>>,
+    peer_commit: parking_lot::Mutex<PeerCommit>,
     /// Whether the writer has excluded this node.
     out_of_step: AtomicBool,
     /// The segment that the previous process left open, until it is reopened or abandoned.
@@ -179,6 +182,7 @@ impl Journal {
             waiting: Waiting::default(),
             writer_watch: parking_lot::Mutex::new(WriterWatch::new(tokio::time::Instant::now())),
             commit_verdict: parking_lot::Mutex::default(),
+            peer_commit: parking_lot::Mutex::default(),
             out_of_step: AtomicBool::new(false),
             claim: watch::Sender::default(),
             catch_up: CatchUpSignals::default(),
@@ -457,6 +461,7 @@ impl Journal {
         // Record the history first, because the commit removes an aborted segment from the state.
         self.record_history(effect, by);
         self.note_step(effect);
+        self.peer_commit.lock().note(effect);
         self.state_mut().commit(effect, outcome);
         if effect.replaces_directory() {
             self.note_directory_replaced();

@@ -24,6 +24,7 @@ use super::missing_journal::MissingJournal;
 use super::resumption;
 use super::roll_requester::RollRequester;
 use super::shutdown_guard::{GuardedJournal, await_safe_shutdown};
+use super::start_check::StartCheck;
 use crate::journal::Journal;
 use crate::node::JournalNode;
 use crate::sync::is_self;
@@ -64,6 +65,7 @@ struct CoordinatedJournal {
     namenodes: NameNodes,
     missing: MissingJournal,
     lag: LagCheck,
+    start: StartCheck,
     /// Cancelled once this journal no longer delays the daemon's startup notification.
     caught_up: CancellationToken,
 }
@@ -89,6 +91,7 @@ impl RestartCoordinator {
         let coordinated = |journal: ConfiguredJournal| CoordinatedJournal {
             namenodes: NameNodes::new(journal.namenodes.clone(), access.to_namenodes.clone()),
             lag: LagCheck::new(conf, &journal, access),
+            start: StartCheck::new(conf, &journal, access),
             probe: QuorumProbe::new(conf, journal, access),
             missing: MissingJournal::default(),
             caught_up: CancellationToken::new(),
@@ -115,8 +118,8 @@ impl RestartCoordinator {
         can_request.then(|| RollRequester::new(probe, namenodes, &self.user))
     }
 
-    /// Confirms the resumed segments and the last batches, and requests a roll whenever the writer
-    /// excludes this node.
+    /// Learns the peers' committed transactions, confirms the resumed segments and the last
+    /// batches, and requests a roll whenever the writer excludes this node.
     pub(crate) async fn keep_in_sync(&self) {
         let follow = async |journal: &CoordinatedJournal| {
             let mut caught_up = Some(journal.caught_up.clone().drop_guard());
@@ -134,7 +137,12 @@ impl RestartCoordinator {
                     confirm_last_batches(&journal.probe, &local).await;
                 }
             };
-            tokio::join!(rolls, commits);
+            let start = async {
+                if journal.has_peers() {
+                    journal.start.learn_commits(&local).await;
+                }
+            };
+            tokio::join!(rolls, commits, start);
         };
         join_all(self.journals.iter().map(follow)).await;
     }

@@ -30,6 +30,7 @@ mod resumption;
 mod roll_requester;
 mod schedule;
 mod shutdown_guard;
+mod start_check;
 mod writer_monitor;
 
 pub(crate) use coordinator::{RestartCoordinator, RestartOptions};

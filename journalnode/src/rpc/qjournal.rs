@@ -252,11 +252,12 @@ impl QJournalProtocol {
         if let Some(delay) = journal.recovery_delay(prepare.segment) {
             sleep(delay).await;
         }
+        let committed_txid = prepared.committed_txid.max(journal.peer_commit());
         Ok(PrepareRecoveryResponseProto {
             segment_state: prepared.segment.map(wire::segment_state_proto),
             accepted_in_epoch: prepared.accepted_in.map(|epoch| epoch.0 as u64),
             last_writer_epoch: prepared.last_writer_epoch.0 as u64,
-            last_committed_tx_id: prepared.committed_txid.map(|txid| txid.0 as u64),
+            last_committed_tx_id: committed_txid.map(|txid| txid.0 as u64),
         })
     }
 
