@@ -102,13 +102,11 @@ are_journals_in_sync() { admin_tool journalnode status >/dev/null 2>&1; }
 
 # A failed roll is not fatal, because the standby NameNode also requests a roll every 2 minutes.
 roll_edit_logs() {
-  local nameservice hdfs="$HADOOP_DIR/bin/hdfs"
-  [ -x "$hdfs" ] || hdfs=hdfs
+  local nameservice
   for nameservice in $(report_of admin_tool journalnode status --json | grep -o '"nameservice":"[^"]*"' | cut -d'"' -f4); do
     # A roll aborts the NameNode unless the other nodes form a quorum.
     step_ok_to_stop
-    as_superuser "${HADOOP_ENV[@]}" -- timeout "$TIMEOUT" \
-      "$hdfs" dfsadmin -fs "hdfs://$nameservice" -rollEdits || echo "Cannot roll the edit log of $nameservice." >&2
+    hadoop_client dfsadmin -fs "hdfs://$nameservice" -rollEdits || echo "Cannot roll the edit log of $nameservice." >&2
   done
 }
 

@@ -117,17 +117,20 @@ step_check_unit() {
   fi
 }
 
+hadoop_client() {
+  local hdfs="$HADOOP_DIR/bin/hdfs"
+  [ -x "$hdfs" ] || hdfs=hdfs
+  as_superuser "${HADOOP_ENV[@]}" -- timeout "$TIMEOUT" "$hdfs" "$@"
+}
+
 # write_if_idle [NODE]: only a new edit shows that the NameNode can use the other JournalNodes. The tool requests that edit
 # only while a majority is in sync. If the write fails, the check waits for the standby's next roll instead.
 write_if_idle() {
-  local nameservice path hdfs="$HADOOP_DIR/bin/hdfs"
-  [ -x "$hdfs" ] || hdfs=hdfs
+  local nameservice path
   for nameservice in $(report_of admin_tool journalnode ok-to-stop --json "$@" | tr '{' '\n' |
     grep '"needs_write":true' | grep -o '"nameservice":"[^"]*"' | cut -d'"' -f4); do
     path="hdfs://$nameservice/.ok-to-stop"
-    { as_superuser "${HADOOP_ENV[@]}" -- timeout "$TIMEOUT" "$hdfs" dfs -mkdir -p "$path" &&
-      as_superuser "${HADOOP_ENV[@]}" -- timeout "$TIMEOUT" "$hdfs" dfs -rmdir "$path"; } ||
-      echo "Cannot create and delete $path." >&2
+    { hadoop_client dfs -mkdir -p "$path" && hadoop_client dfs -rmdir "$path"; } || echo "Cannot create and delete $path." >&2
   done
 }
 
