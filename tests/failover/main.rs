@@ -84,6 +84,7 @@ mod advice {
     mod failed_parts;
     mod faults;
     mod following;
+    mod gates;
     mod healthy;
     mod hidden_faults;
     mod journal_procedures;

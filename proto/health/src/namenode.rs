@@ -22,10 +22,10 @@ const CLUSTER_ID: &str = "NameNodeInfo::ClusterId";
 const VERSION: &str = "NameNodeInfo::SoftwareVersion";
 const BLOCK_POOL_ID: &str = "NameNodeInfo::BlockPoolId";
 const SINCE_LAST_LOAD: &str = "FSNamesystem::MillisSinceLastLoadedEdits";
-const LIVE_NODES: &str = "NameNodeInfo::LiveNodes";
+pub(crate) const LIVE_NODES: &str = "NameNodeInfo::LiveNodes";
 const DEAD_NODE_COUNT: &str = "FSNamesystemState::NumDeadDataNodes";
 const ROLLING_UPGRADE: &str = "NameNodeInfo::RollingUpgradeStatus";
-const UPTIME: &str = "java.lang:type=Runtime::Uptime";
+pub(crate) const UPTIME: &str = "java.lang:type=Runtime::Uptime";
 const QUEUED_DELETIONS: &str = "FSNamesystemState::PendingDeletionBlocks";
 const SAFE_MODE: &str = "NameNodeInfo::Safemode";
 
@@ -176,12 +176,12 @@ impl NameNodePages {
         self.text(SAFE_MODE).await.map(Option::unwrap_or_default).map_err(|error| error.to_string())
     }
 
-    async fn text(&self, name: &str) -> Polled<Option<String>> {
+    pub(crate) async fn text(&self, name: &str) -> Polled<Option<String>> {
         Ok(self.figure(name).await?.as_ref().and_then(Value::as_str).map(str::to_owned))
     }
 
     /// Returns one attribute of a bean. `name` has the form `BEAN::ATTRIBUTE`.
-    async fn figure(&self, name: &str) -> Polled<Option<Value>> {
+    pub(crate) async fn figure(&self, name: &str) -> Polled<Option<Value>> {
         let domain = if name.contains('=') { "" } else { "Hadoop:service=NameNode,name=" };
         let read = async |server| self.http.page(&format!("{server}/jmx?get={domain}{name}")).await;
         Ok(attribute_in(&self.on_any_server(read).await?, name))

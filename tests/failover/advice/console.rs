@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail, ensure};
 use serde_json::Value;
 use system_tests::ha::{JournalDisk, NAMENODES, QUORUM, Restart, UserHosts, UserProcess};
-use system_tests::hadoop::Site;
+use system_tests::hadoop::{Release, Site};
 use system_tests::process::{built_binary, wait_until};
 use system_tests::quickstart::Commands;
 
@@ -47,7 +47,12 @@ pub(super) struct Console {
 impl Console {
     /// Starts only ZooKeeper and sshd.
     pub(super) fn create(root: &Path) -> Result<Self> {
+        Self::create_release(root, Release::of_this_run()?)
+    }
+
+    pub(super) fn create_release(root: &Path, release: Release) -> Result<Self> {
         let mut site = Site::with_self_fencing();
+        site.with_release(release);
         site.set("dfs.replication", 1).set("dfs.datanode.ipc.address", "0.0.0.0:9867");
         let hosts = UserHosts::create_with_spares(root, &SPARE_HOSTS, &site)?;
         Commands::write(root, &hosts)?;

@@ -2,6 +2,7 @@
 
 mod names;
 mod rules;
+mod zookeeper;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -12,7 +13,8 @@ use futures_util::future::join_all;
 use hadoop_conf::HostPort;
 use hadoop_health::configured::ConfiguredJournal;
 use hadoop_health::model::{ForeignKind, NameNodeInfo};
-use hadoop_health::stop::{QuorumProbe, StopCheck};
+use hadoop_health::namenode::NameNodePages;
+use hadoop_health::stop::{DataNode, DataNodeProbe, QuorumProbe, StopCheck, WantedHost};
 use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::terminal::line;
 use itertools::Itertools;
@@ -20,34 +22,37 @@ use serde::Serialize;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use self::names::SiteHosts;
+use self::names::{SiteHosts, resolve_all};
 use self::rules::RoleVerdict;
 use super::Context;
 use super::context::write_output;
 use crate::monitor::cluster::Member;
-use crate::monitor::overview::{Collector, Reader};
-use crate::settings::NameserviceSettings;
+use crate::monitor::overview::{ClusterSnapshot, Collector, Reader};
+use crate::settings::{NameserviceSettings, ZooKeeperSettings};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 const NEVER_CHECKED: [&str; 2] = [
-    "the DataNodes, and all other services on the host",
+    "all other services on the host",
     "servers that the site files omit, or list under a name with another IP address",
 ];
 
 /// Check whether a host can be shut down without interrupting HDFS.
 ///
-/// Checks the host's JournalNode, its ZooKeeper server, and its NameNode and controller, in all
-/// nameservices. For an active NameNode, prints the failover to run first. The DataNodes are not
-/// checked. This command also works with Hadoop's daemons, and never makes a NameNode read or write
-/// an edit. Run it as the HDFS superuser.
+/// Checks the host's JournalNode, its ZooKeeper server, its DataNode, and its NameNode and
+/// controller, in all nameservices. For an active NameNode, prints the failover to run first. This
+/// command also works with Hadoop's daemons, and never makes a NameNode read or write an edit. Run
+/// it as the HDFS superuser, for one host at a time.
+///
+/// A DataNode cannot be stopped while another DataNode misses its heartbeats, or is dead and its
+/// blocks are still being copied.
 ///
 /// On an idle cluster, the result for a JournalNode is unknown, because only new edits show that
 /// the active NameNode can write to the other JournalNodes. --wait then waits for the next write or
 /// roll.
 ///
-/// Exit status: 0 if the host can be stopped, 1 if it cannot or if that is unknown, 2 if the site
-/// files give the host none of these roles.
+/// Exit status: 0 if the host can be stopped, 1 if it cannot or if that is unknown, 2 if the host
+/// has none of these roles.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -77,7 +82,8 @@ pub(super) async fn run(context: &Context, options: &OkToStopArgs) -> anyhow::Re
         ensure!(
             !verdict.roles.is_empty(),
             "the site files give {name} no JournalNode, NameNode or ZooKeeper server of this \
-             cluster; the hosts with such a role are: {}",
+             cluster, and no active NameNode lists a DataNode on it; the site files name these \
+             hosts: {}",
             host.site.all_names().iter().join(", ")
         );
         let is_settled = verdict.roles.iter().all(RoleVerdict::is_settled);
@@ -104,7 +110,13 @@ struct HostCheck {
     collector: Collector,
     /// The check of each journal, with the journal's other nodes on the host.
     journals: Vec<(StopCheck, Vec<String>)>,
+    /// The probe for the DataNodes of each nameservice.
+    datanodes: Vec<(String, DataNodeProbe)>,
+    /// The ZooKeeper settings of each nameservice.
+    ensembles: Vec<(String, ZooKeeperSettings)>,
     site: SiteHosts,
+    /// The host, under each of its names.
+    wanted: Vec<WantedHost>,
     /// The names by which the site files refer to the host.
     names: BTreeSet<String>,
 }
@@ -128,11 +140,30 @@ impl HostCheck {
             let check = StopCheck::new(probe, own.next()?, access);
             Some((check, own.map(HostPort::to_string).collect()))
         });
-        Ok(Self { journals: journals.collect(), collector, site, names })
+        let journals = journals.collect();
+        let pages = |urls: &Vec<String>| {
+            NameNodePages::new(urls.clone(), Reader::Tool.timeout(), &access.credentials)
+        };
+        let datanodes = site.web_servers.iter().map(|(nameservice, namenodes)| {
+            (nameservice.clone(), DataNodeProbe::new(namenodes.iter().map(pages).collect()))
+        });
+        let datanodes = datanodes.collect();
+        let ensembles = context.nameservices.iter().filter_map(|settings| {
+            Some((settings.name.clone(), settings.first_zookeeper().ok()?.clone()))
+        });
+        let ensembles = ensembles.collect();
+        let wanted = resolve_all(name, &names).await;
+        Ok(Self { collector, journals, datanodes, ensembles, site, wanted, names })
     }
 
+    /// The roles whose state changes fastest come last.
     async fn judge(&self) -> HostVerdict {
-        if self.names.is_empty() {
+        let is_on_host = |node: &DataNode| self.wanted.iter().any(|host| host.runs(node));
+        let datanodes = self.datanodes.iter().map(async |(nameservice, probe)| {
+            Some((nameservice, probe.judge(is_on_host).await.transpose()?))
+        });
+        let datanodes: Vec<_> = join_all(datanodes).await.into_iter().flatten().collect();
+        if self.names.is_empty() && datanodes.is_empty() {
             return HostVerdict::default();
         }
         let mut snapshot = self.collector.poll().await;
@@ -140,24 +171,49 @@ impl HostCheck {
         if snapshot.nameservices.iter().any(|ns| ns.info.has_missing_datanodes()) {
             snapshot = self.collector.poll_until_certain().await;
         }
-        // The JournalNodes come last, because their state changes fastest.
+        let ensembles = self.judge_ensembles(&snapshot).await;
         let journals = self
             .journals
             .iter()
             .map(async |(check, neighbours)| rules::journalnode(&check.judge().await, neighbours));
         let mut roles = join_all(journals).await;
+        roles.extend(ensembles);
+        roles.extend(self.judge_namenodes(&snapshot));
+        let mut skipped = Vec::new();
+        for (name, verdict) in datanodes {
+            let is_foreign = snapshot.cluster.foreign.iter().any(|it| *it.name == **name);
+            let polled = snapshot.nameservices.iter().find(|ns| *ns.info.name == **name);
+            match verdict {
+                Err(_) if is_foreign => {}
+                Err(_) if polled.is_some_and(|ns| rules::is_out_of_service(&ns.info)) => {
+                    skipped.push(format!("the DataNodes of {name}, which has no active NameNode"));
+                }
+                verdict => roles.push(rules::datanode(name, verdict)),
+            }
+        }
+        HostVerdict::new(roles, skipped)
+    }
+
+    async fn judge_ensembles(&self, snapshot: &ClusterSnapshot) -> Vec<RoleVerdict> {
         let has_member = |member: &Member| self.names.contains(&member.address.host);
+        let ensembles = self.ensembles.iter().filter_map(|(name, settings)| {
+            let polled = snapshot.nameservices.iter().find(|ns| *ns.info.name == **name)?;
+            Some((settings, &polled.members))
+        });
+        let verdicts = ensembles
+            .filter(|(_, members)| members.seen.iter().any(has_member))
+            .unique_by(|(_, members)| members.seen.iter().map(|it| &it.address).join(","))
+            .map(|(settings, members)| zookeeper::judge(settings, members, has_member));
+        join_all(verdicts).await
+    }
+
+    fn judge_namenodes(&self, snapshot: &ClusterSnapshot) -> Vec<RoleVerdict> {
         let has_namenode = |node: &NameNodeInfo| {
             HostPort::parse(&node.address, 0).is_ok_and(|it| self.names.contains(&it.host))
         };
-        let ensembles = snapshot.nameservices.iter().map(|ns| &ns.members);
-        let ensembles = ensembles
-            .filter(|members| members.seen.iter().any(has_member))
-            .unique_by(|members| members.seen.iter().map(|it| it.address.to_string()).join(","));
-        roles.extend(ensembles.map(|members| rules::zookeeper(members, has_member)));
         let nameservices = snapshot.nameservices.iter().map(|ns| &ns.info);
         let nameservices = nameservices.filter(|ns| ns.namenodes.iter().any(has_namenode));
-        roles.extend(nameservices.map(|ns| rules::namenodes(ns, has_namenode)));
+        let mut roles: Vec<_> = nameservices.map(|ns| rules::namenodes(ns, has_namenode)).collect();
         let is_polled = |name: &str| snapshot.nameservices.iter().any(|ns| *ns.info.name == *name);
         let own = self.site.namenodes.iter().filter(|(_, host)| self.names.contains(host));
         for (name, _) in own.filter(|(name, _)| !is_polled(name)) {
@@ -166,7 +222,7 @@ impl HostCheck {
                 foreign => roles.push(rules::unpolled_namenode(name, foreign.is_some())),
             }
         }
-        HostVerdict::new(roles)
+        roles
     }
 }
 
@@ -179,11 +235,12 @@ struct HostVerdict {
 }
 
 impl HostVerdict {
-    fn new(roles: Vec<RoleVerdict>) -> Self {
+    /// `skipped` describes the checks that apply to no known role.
+    fn new(roles: Vec<RoleVerdict>, skipped: Vec<String>) -> Self {
         let checks = roles.iter().flat_map(|role| role.not_checked.clone()).unique();
         Self {
             ok_to_stop: roles.iter().all(|role| role.ok_to_stop),
-            not_checked: checks.chain(NEVER_CHECKED.map(str::to_owned)).collect(),
+            not_checked: checks.chain(skipped).chain(NEVER_CHECKED.map(str::to_owned)).collect(),
             roles,
         }
     }

@@ -1,10 +1,12 @@
 //! Finds the names by which the site files refer to a host.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::ensure;
 use futures_util::future::join_all;
-use hadoop_conf::nameservices::{internal_nameservices, namenode_rpc_addresses};
+use hadoop_conf::nameservices::{
+    internal_nameservices, namenode_rpc_addresses, namenode_web_servers,
+};
 use hadoop_conf::{Configuration, HostPort};
 use hadoop_health::stop::WantedHost;
 
@@ -18,6 +20,8 @@ pub(super) struct SiteHosts {
     hosts: Vec<Vec<String>>,
     /// The nameservice and the host of each NameNode.
     pub(super) namenodes: Vec<(String, String)>,
+    /// For each nameservice, the candidate URLs of each NameNode's web server.
+    pub(super) web_servers: BTreeMap<String, Vec<Vec<String>>>,
 }
 
 impl SiteHosts {
@@ -47,10 +51,13 @@ impl SiteHosts {
         }
         let internal = internal_nameservices(conf)?;
         let mut namenodes = Vec::new();
+        let mut web_servers = BTreeMap::<_, Vec<_>>::new();
         for namenode in namenode_rpc_addresses(conf)? {
+            let urls = namenode_web_servers(conf, &namenode).unwrap_or_default();
             let Some(name) = namenode.nameservice.filter(|it| internal.contains(it)) else {
                 continue;
             };
+            web_servers.entry(name.clone()).or_default().push(urls);
             let mut names = vec![namenode.address.host];
             // The service address may be on another network.
             let peers = nameservices.iter().filter(|settings| settings.name == name);
@@ -61,7 +68,7 @@ impl SiteHosts {
             namenodes.push((name, names[0].clone()));
             hosts.push(names);
         }
-        Ok(Self { hosts, namenodes })
+        Ok(Self { hosts, namenodes, web_servers })
     }
 
     pub(super) fn all_names(&self) -> BTreeSet<&String> {
@@ -70,11 +77,7 @@ impl SiteHosts {
 
     /// Returns the names of one host. `None` means the local host.
     pub(super) async fn names_of(&self, host: Option<&str>) -> BTreeSet<String> {
-        // All addresses of the local host are known, whichever of its names was given.
-        let is_local = match host {
-            Some(host) => WantedHost::Local.is(host).await,
-            None => true,
-        };
+        let is_local = is_local(host).await;
         let wanted = WantedHost::new(host).await;
         let matches = self.all_names().into_iter().map(async |name| {
             (wanted.is(name).await || is_local && WantedHost::Local.is(name).await).then_some(name)
@@ -82,6 +85,23 @@ impl SiteHosts {
         let matches: Vec<_> = join_all(matches).await.into_iter().flatten().collect();
         let hosts = self.hosts.iter().filter(|names| names.iter().any(|it| matches.contains(&it)));
         hosts.flatten().cloned().collect()
+    }
+}
+
+/// Resolves the given name of a host and its names in the site files, because a DataNode may have
+/// registered from another network. `None` means the local host.
+pub(super) async fn resolve_all(host: Option<&str>, names: &BTreeSet<String>) -> Vec<WantedHost> {
+    let names = names.iter().map(String::as_str).chain(host);
+    let mut resolved = join_all(names.map(|name| WantedHost::new(Some(name)))).await;
+    resolved.extend(is_local(host).await.then_some(WantedHost::Local));
+    resolved
+}
+
+/// All addresses of the local host are known, whichever of its names was given.
+async fn is_local(host: Option<&str>) -> bool {
+    match host {
+        Some(host) => WantedHost::Local.is(host).await,
+        None => true,
     }
 }
 

@@ -2,18 +2,16 @@
 //! its own response shows that it works. This module does no I/O.
 
 use hadoop_health::model::{
-    Health, NameNodeInfo, NameNodeState, NameserviceInfo, Readiness, Writes,
+    Health, NameNodeInfo, NameNodeState, NameserviceInfo, PollErrorKind, Polled, Readiness, Writes,
 };
-use hadoop_health::stop::StopVerdict;
+use hadoop_health::stop::{DataNodeVerdict, StopVerdict};
 use hadoop_process::tools::shell::quote;
 use serde::Serialize;
-
-use crate::monitor::cluster::{Member, Members, Role};
 
 /// The result for one role of the host.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct RoleVerdict {
-    /// `journalnode`, `zookeeper` or `namenode`.
+    /// `journalnode`, `zookeeper`, `namenode` or `datanode`.
     pub(super) role: &'static str,
     pub(super) nameservice: Option<String>,
     pub(super) ok_to_stop: bool,
@@ -23,7 +21,7 @@ pub(super) struct RoleVerdict {
     pub(super) needs_write: bool,
     /// What the cluster would keep without the host.
     pub(super) summary: String,
-    /// The other servers that do not count, and any other obstacle.
+    /// The other servers that do not count, and any other obstacle or warning.
     pub(super) problems: Vec<String>,
     /// The command that removes the obstacle, if the NameNode is active and a standby is ready.
     pub(super) failover: Option<String>,
@@ -62,23 +60,40 @@ pub(super) fn journalnode(verdict: &StopVerdict<'_>, neighbours: &[String]) -> R
     }
 }
 
-pub(super) fn zookeeper(members: &Members, is_on_host: impl Fn(&Member) -> bool) -> RoleVerdict {
-    let others = || members.seen.iter().filter(|member| !is_on_host(member));
-    let remaining = others().filter(|it| it.role.as_ref().is_ok_and(Role::has_vote)).count();
-    let (voters, needed) = (members.voters(), members.majority());
-    let problems = others()
-        .filter_map(|member| Some(format!("{}: {}", member.address, member.role.as_ref().err()?)));
-    let unlisted = (members.seen.len() < voters)
-        .then(|| "only the voters that ha.zookeeper.quorum lists can be counted".to_owned());
-    RoleVerdict {
-        role: "zookeeper",
-        ok_to_stop: remaining >= needed,
-        summary: format!(
-            "ZooKeeper would keep {remaining} of {voters} voters, and needs {needed}."
-        ),
-        problems: problems.chain(unlisted).collect(),
+pub(super) fn datanode(nameservice: &str, verdict: Polled<DataNodeVerdict>) -> RoleVerdict {
+    let role = RoleVerdict {
+        role: "datanode",
+        nameservice: Some(nameservice.to_owned()),
         ..RoleVerdict::default()
+    };
+    match verdict {
+        Ok(DataNodeVerdict { remaining, obstacles, warnings }) => RoleVerdict {
+            ok_to_stop: obstacles.is_empty(),
+            summary: format!(
+                "The number of live DataNodes of {nameservice} on other hosts is {remaining}. This is \
+                 a check for one host at a time."
+            ),
+            problems: [obstacles, warnings].concat(),
+            not_checked: vec!["files with a replication factor of 1".to_owned()],
+            ..role
+        },
+        Err(error) => RoleVerdict {
+            unknown: true,
+            summary: format!("It is unknown whether {nameservice} needs a DataNode on the host."),
+            problems: vec![format!(
+                "cannot read the DataNodes from the active NameNode's web server: {error}"
+            )],
+            ..role
+        },
     }
+}
+
+/// Whether every NameNode is known to be stopped or not active, so that no client reads a file.
+pub(super) fn is_out_of_service(ns: &NameserviceInfo) -> bool {
+    ns.namenodes.iter().all(|node| match &node.role {
+        Ok(role) => matches!(role, NameNodeState::Standby | NameNodeState::Initializing),
+        Err(error) => error.kind == PollErrorKind::Refused,
+    })
 }
 
 /// Judges a NameNode whose nameservice was not polled.
@@ -202,38 +217,13 @@ fn threat_to_active(ns: &NameserviceInfo, active: &NameNodeInfo) -> Option<Strin
 
 #[cfg(test)]
 mod tests {
-    use hadoop_health::model::{ClusterInfo, PollError, PollErrorKind};
+    use hadoop_health::model::{ClusterInfo, PollError};
     use hadoop_health::overview::Overview;
 
     use super::*;
-    use crate::monitor::cluster::MemberFault;
-    use crate::monitor::cluster::tests::healthy;
 
     fn failure(kind: PollErrorKind) -> PollError {
         PollError::new(kind, "why")
-    }
-
-    /// The ensemble has three voters, and an observer on the fourth host.
-    #[test]
-    fn a_zookeeper_server_can_be_stopped_only_if_two_other_voters_are_serving() {
-        let faults = [
-            MemberFault::Unreachable(failure(PollErrorKind::Silent)),
-            MemberFault::NotServing,
-            MemberFault::Disabled,
-        ];
-        for (down, host, fault) in itertools::iproduct!(0..16_u8, 0..4, faults) {
-            let mut members = healthy().members;
-            let is_down = |index: &usize| down & (1 << index) != 0;
-            (0..4).filter(is_down).for_each(|at| members.seen[at].role = Err(fault.clone()));
-            let remaining = (0..3).filter(|index| *index != host && !is_down(index)).count();
-            let judge = |members: &Members| {
-                zookeeper(members, |it| it.address == members.seen[host].address).ok_to_stop
-            };
-            assert_eq!(judge(&members), remaining >= 2, "{down:04b} {host}");
-            // ZooKeeper 3.4 does not report its voters.
-            members.voters_and_observers = None;
-            assert!(!judge(&members) || remaining >= 2, "{down:04b} {host}");
-        }
     }
 
     fn judge(id: &str, change: fn(&mut NameserviceInfo)) -> RoleVerdict {

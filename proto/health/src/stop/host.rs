@@ -4,6 +4,8 @@ use std::net::IpAddr;
 
 use hadoop_ipc::net::{is_local_address, resolve};
 
+use super::datanodes::DataNode;
+
 /// A host from the command line.
 pub enum WantedHost {
     /// The host on which this process runs.
@@ -27,6 +29,15 @@ impl WantedHost {
             Self::Named(name, _) if name.eq_ignore_ascii_case(host) => true,
             Self::Named(_, wanted) => addresses_of(host).await.iter().any(|it| wanted.contains(it)),
             Self::Local => addresses_of(host).await.into_iter().any(is_local_address),
+        }
+    }
+
+    /// Whether a DataNode runs on this host. A cluster has too many DataNodes to resolve their names.
+    pub fn runs(&self, node: &DataNode) -> bool {
+        match self {
+            Self::Named(name, _) if name.eq_ignore_ascii_case(&node.host) => true,
+            Self::Named(_, wanted) => node.address.is_some_and(|it| wanted.contains(&it)),
+            Self::Local => node.address.is_some_and(is_local_address),
         }
     }
 }

@@ -2,8 +2,10 @@
 //! `ok-to-stop` commands and the JournalNode's own restarts use these rules.
 //!
 //! `quorum`, `reach_check` and `write_evidence` make the decisions without I/O. `probe`,
-//! `namenodes`, `stop_check` and `writer_reach` collect the evidence.
+//! `namenodes`, `stop_check` and `writer_reach` collect the evidence. `datanodes` decides whether
+//! a DataNode can be stopped.
 
+mod datanodes;
 mod host;
 mod namenodes;
 mod probe;
@@ -13,6 +15,7 @@ mod stop_check;
 mod write_evidence;
 mod writer_reach;
 
+pub use datanodes::{DataNode, DataNodeProbe, DataNodeVerdict};
 pub use host::WantedHost;
 pub use namenodes::{NameNodes, RollError};
 pub use probe::QuorumProbe;

@@ -1,0 +1,238 @@
+//! Judges a short series of the active NameNode's reports. This module does no I/O.
+//!
+//! A lost DataNode passes through these phases, each of which blocks a stop:
+//!
+//! 1. The NameNode lists the node as live, for 10.5 minutes by default, and copies nothing.
+//! 2. The NameNode lists the node as dead, but queues its blocks only at the next periodic check.
+//! 3. The NameNode copies the blocks.
+//!
+//! A replica that cannot be placed stays under-replicated for ever, so the number of such blocks
+//! never blocks a stop. An hour after a death, only a shrinking backlog does, which has to end. That
+//! rule also covers a death that a NameNode does not list, because it has restarted since.
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
+use std::net::IpAddr;
+use std::time::Duration;
+
+use itertools::Itertools;
+
+/// The NameNode rounds the age of a heartbeat down to this unit.
+const AGE_UNIT: Duration = Duration::from_secs(1);
+
+/// Covers three rounds in which the NameNode schedules copies and updates its counts.
+const MIN_WATCH_DURATION: Duration = Duration::from_secs(10);
+
+/// Covers the sleeps of the NameNode's threads between its check for dead nodes and the first copy.
+const QUEUEING_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// The time for which a death blocks a stop even if the copying makes no progress.
+const DEATH_TTL: Duration = Duration::from_secs(3600);
+
+/// The number of DataNodes that one message names.
+const MAX_NAMES: usize = 5;
+
+/// A DataNode in the NameNode's lists.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DataNode {
+    /// The host name that the DataNode has registered.
+    pub host: String,
+    /// The IP address from which the DataNode has registered.
+    pub address: Option<IpAddr>,
+    pub(super) port: u16,
+    pub(super) is_dead: bool,
+    /// The age of the last heartbeat, rounded down.
+    pub(super) silence: Duration,
+    pub(super) admin_state: AdminState,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum AdminState {
+    InService,
+    /// The node is being decommissioned, or is entering maintenance.
+    Leaving,
+    /// The NameNode does not copy the node's blocks, even if the node is dead.
+    InMaintenance,
+    /// Other nodes have all of the node's blocks.
+    Decommissioned,
+}
+
+/// The blocks that lack replicas.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Backlog {
+    /// The blocks for which no copy has begun.
+    pub(super) waiting: u64,
+    pub(super) copying: u64,
+    /// The waiting blocks that would not survive another loss. Hadoop 2 does not report them.
+    pub(super) endangered: Option<u64>,
+}
+
+/// One reading of the NameNode's metrics.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Report {
+    /// The time from the start of the check to the start of the reading.
+    pub(super) at: Duration,
+    /// The DataNodes on the host that is to be stopped.
+    pub(super) own: Vec<DataNode>,
+    pub(super) others: Vec<DataNode>,
+    /// `None` in safe mode, in which the NameNode neither copies blocks nor updates its counts.
+    pub(super) backlog: Option<Backlog>,
+}
+
+/// The NameNode's settings and uptime.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Timing {
+    pub(super) heartbeat_interval: Duration,
+    pub(super) recheck_interval: Duration,
+    pub(super) uptime: Duration,
+}
+
+/// The result for the DataNodes of one host, in one nameservice.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct DataNodeVerdict {
+    /// The number of DataNodes in service on other hosts that have sent a heartbeat during the check.
+    pub remaining: usize,
+    /// The reasons against the stop.
+    pub obstacles: Vec<String>,
+    /// Facts that do not block the stop, although some files may become unreadable.
+    pub warnings: Vec<String>,
+}
+
+/// The outcome of the reports so far.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Judgement {
+    NoDataNode,
+    NeedsAnotherReport,
+    Final(DataNodeVerdict),
+}
+
+impl Timing {
+    /// Returns the time between two reports, within which every running DataNode sends a heartbeat.
+    pub(super) fn report_interval(self) -> Duration {
+        self.heartbeat_interval.saturating_add(AGE_UNIT)
+    }
+
+    fn watch_duration(self) -> Duration {
+        self.heartbeat_interval.saturating_mul(3).saturating_add(AGE_UNIT).max(MIN_WATCH_DURATION)
+    }
+
+    /// Returns the silence after which the NameNode has certainly queued a node's blocks. Hadoop
+    /// declares a node dead after two recheck intervals and ten heartbeat intervals.
+    fn queued_after(self) -> Duration {
+        let checks = self.recheck_interval.saturating_mul(3).saturating_add(QUEUEING_TIMEOUT);
+        checks.saturating_add(self.heartbeat_interval.saturating_mul(10))
+    }
+
+    /// A node that is only in the include file appears to be silent since the boot of the
+    /// NameNode's host.
+    fn has_died_recently(self, node: &DataNode) -> bool {
+        node.silence.saturating_add(AGE_UNIT) < self.uptime
+            && node.silence < self.queued_after().saturating_add(DEATH_TTL)
+    }
+}
+
+/// Judges the reports of one check, oldest first.
+pub(super) fn judge(reports: &[Report], timing: Timing) -> Judgement {
+    let Some(last) = reports.last() else { return Judgement::NeedsAnotherReport };
+    if last.own.is_empty() {
+        return Judgement::NoDataNode;
+    }
+    let is_needed = |node: &&DataNode| node.admin_state != AdminState::Decommissioned;
+    let (dead, live): (Vec<_>, Vec<_>) =
+        last.others.iter().filter(is_needed).partition(|node| node.is_dead);
+    // A node may have stopped a moment ago, so only a heartbeat during the check counts.
+    let (heard, silent): (Vec<_>, Vec<_>) =
+        live.into_iter().partition(|node| node.silence.saturating_add(AGE_UNIT) <= last.at);
+    let is_over = last.at >= timing.watch_duration();
+    let missing: Vec<_> =
+        silent.iter().filter(|it| is_over || it.silence >= timing.watch_duration()).collect();
+    let mut verdict = DataNodeVerdict { remaining: heard.len(), ..DataNodeVerdict::default() };
+    if last.own.iter().filter(is_needed).any(|node| !node.is_dead) {
+        if !missing.is_empty() {
+            verdict.obstacles.push(format!(
+                "no heartbeat from {}; start each such DataNode, or wait until the NameNode has \
+                 declared it dead and has copied its blocks",
+                names(missing.into_iter().copied())
+            ));
+        }
+        verdict.obstacles.extend(obstacle_after_death(reports, &dead, timing));
+        verdict
+            .obstacles
+            .extend(shrinking_backlog(reports).filter(|_| verdict.obstacles.is_empty()));
+        if verdict.obstacles.is_empty() {
+            verdict.warnings = warnings(last, &dead);
+        }
+    }
+    let has_backlog = last.backlog.is_some_and(|backlog| backlog.waiting + backlog.copying > 0);
+    // Without a second report, the number of remaining nodes would be unknown.
+    let is_decided = !verdict.obstacles.is_empty() && reports.len() > 1;
+    match is_over || is_decided || silent.is_empty() && !has_backlog {
+        true => Judgement::Final(verdict),
+        false => Judgement::NeedsAnotherReport,
+    }
+}
+
+fn obstacle_after_death(reports: &[Report], dead: &[&DataNode], timing: Timing) -> Option<String> {
+    let recent: Vec<_> = dead.iter().copied().filter(|it| timing.has_died_recently(it)).collect();
+    let newest = recent.iter().map(|node| node.silence).min()?;
+    let last = reports.last()?;
+    let has_survivor = last.others.iter().any(|node| !node.is_dead);
+    let why = match last.backlog {
+        None => "copies no blocks in safe mode".to_owned(),
+        Some(backlog) if reports.iter().filter_map(|it| it.backlog).any(|it| it.copying > 0) => {
+            format!("is copying blocks, with {} to go", backlog.waiting + backlog.copying)
+        }
+        Some(_) if newest < timing.queued_after() => format!(
+            "may need another {} s to begin copying blocks",
+            timing.queued_after().saturating_sub(newest).as_secs()
+        ),
+        Some(_) if recent.iter().any(|node| node.admin_state == AdminState::InMaintenance) => {
+            "does not copy the blocks of a node in maintenance".to_owned()
+        }
+        Some(backlog) => {
+            let endangered = if has_survivor { backlog.endangered? } else { backlog.waiting };
+            let count = Some(endangered).filter(|count| *count > 0)?;
+            format!("is not copying the blocks that have no spare replica ({count})")
+        }
+    };
+    Some(format!("the NameNode has declared {} dead, and {why}", names(recent.into_iter())))
+}
+
+/// The copies from a node that is leaving do not count, because that node still serves its blocks.
+fn shrinking_backlog(reports: &[Report]) -> Option<String> {
+    let (first, last) = (reports.first()?, reports.last()?);
+    let is_lost = |node: &DataNode| node.is_dead && node.admin_state != AdminState::Decommissioned;
+    let is_leaving = |node: &DataNode| node.admin_state == AdminState::Leaving;
+    let is_planned =
+        last.own.iter().chain(&last.others).any(is_leaving) && !last.others.iter().any(is_lost);
+    let [before, after] = [first.backlog?, last.backlog?].map(|it| it.waiting + it.copying);
+    let is_copying = reports.iter().skip(1).filter_map(|it| it.backlog).any(|it| it.copying > 0);
+    (is_copying && 0 < after && after < before && !is_planned)
+        .then(|| format!("the NameNode is replacing lost replicas, with {after} to go"))
+}
+
+fn warnings(last: &Report, dead: &[&DataNode]) -> Vec<String> {
+    let names = names(dead.iter().copied());
+    let death = (!dead.is_empty()).then(|| format!("the NameNode lists {names} as dead"));
+    let blocks = match last.backlog {
+        None => Some("the NameNode is in safe mode, so it does not count missing replicas".into()),
+        Some(Backlog { waiting: 0, .. }) => None,
+        Some(Backlog { waiting, endangered, .. }) => Some(format!(
+            "some blocks are under-replicated ({waiting}), perhaps because no DataNode can take \
+             another replica; {}; `hdfs fsck /` lists the files",
+            match endangered {
+                Some(0) => "each of them has a spare replica".to_owned(),
+                Some(count) =>
+                    format!("those without a spare replica ({count}) may become unreadable"),
+                None =>
+                    "this release does not report how many of them may become unreadable".into(),
+            }
+        )),
+    };
+    death.into_iter().chain(blocks).collect()
+}
+
+fn names<'a>(nodes: impl ExactSizeIterator<Item = &'a DataNode>) -> String {
+    let omitted = nodes.len().saturating_sub(MAX_NAMES);
+    let named = nodes.take(MAX_NAMES).map(|node| format!("{}:{}", node.host, node.port));
+    named.chain((omitted > 0).then(|| format!("{omitted} more"))).join(", ")
+}
