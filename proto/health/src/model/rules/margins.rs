@@ -1,6 +1,6 @@
 //! Margins: the number of JournalNodes and ZooKeeper servers that can still fail.
 
-use super::names::holder;
+use super::names::{holder, namenode};
 use crate::model::journal::quorum::JournalQuorum;
 use crate::model::namenode::NameNodeInfo;
 use crate::model::nameservice::NameserviceInfo;
@@ -21,6 +21,17 @@ pub(super) fn may_have_writer(ns: &NameserviceInfo) -> bool {
     let may_write =
         |node: &NameNodeInfo| node.is_active() || ns.failover.is_none() && may_be_active(node);
     ns.namenodes.is_empty() || ns.namenodes.iter().any(may_write)
+}
+
+/// Whether an old active NameNode that has not been fenced yet may still be writing. It may be using
+/// fewer JournalNodes than the next writer could.
+fn may_have_old_writer(ns: &NameserviceInfo) -> bool {
+    let fencing = ns.failover.as_ref().filter(|run| run.transition_began_ms().is_none());
+    let old = ns.to_be_fenced.as_ref().or_else(|| fencing?.from.as_ref());
+    // If fencing fails although the port refuses connections, a firewall may be refusing them.
+    let is_blocked = fencing.is_some_and(|run| run.reason.is_some());
+    let may_run = |node: &NameNodeInfo| node.role.is_err() && (is_blocked || !node.is_stopped());
+    old.is_some_and(|old| ns.namenode(namenode(old)).is_none_or(may_run))
 }
 
 /// Returns the label for JournalNodes that count as working: "in sync" or "available".
@@ -49,11 +60,11 @@ pub(super) fn of_journalnodes(ns: &NameserviceInfo) -> Margin {
         total => format!("{} of {total} {}{}", margin.working, working_state(ns), needed(&margin)),
     };
     let margin = complete(margin, detail);
+    let unknown = |margin| Margin { spare: None, summary: summary(None).into(), ..margin };
     match quorum {
         JournalQuorum::Unknown => Margin { summary: UNKNOWN_FROM_HERE.into(), ..margin },
-        JournalQuorum::NotChecked => {
-            Margin { spare: None, summary: summary(None).into(), ..margin }
-        }
+        JournalQuorum::NotChecked => unknown(margin),
+        JournalQuorum::Present if !has_writer && may_have_old_writer(ns) => unknown(margin),
         JournalQuorum::Present | JournalQuorum::Lost => margin,
     }
 }

@@ -530,8 +530,37 @@ fn a_blocked_failover_needs_available_journalnodes_even_if_they_are_not_in_sync(
         let confirms = commands(&verdict).contains(&"zkfc-rs confirm-fenced nn1");
         assert_eq!(confirms, has_quorum, "{state:?}: {verdict}");
         let margin = &verdict.margins.journalnodes;
-        assert_eq!(margin.spare, Some(if has_quorum { 0 } else { -1 }), "{state:?}: {verdict}");
+        assert_eq!(margin.spare, (!has_quorum).then_some(-1), "{state:?}: {verdict}");
         assert!(!verdict.to_string().contains("in sync"), "{state:?}: {verdict}");
+    }
+}
+
+#[test]
+fn the_spare_journalnodes_are_unknown_while_the_old_active_namenode_may_still_write() {
+    let overview: Overview =
+        serde_json::from_str(include_str!("../../../overview/testdata/no-active.json")).unwrap();
+    // The role, and the spare nodes with and without a report that fencing has failed.
+    let roles = [
+        (failed(Silent), None, None),
+        (failed(Refused), None, Some(1)),
+        (Ok(NameNodeState::Standby), Some(1), Some(1)),
+        (Ok(NameNodeState::Active), Some(0), Some(0)),
+    ];
+    for (role, if_blocked, otherwise) in roles {
+        // Hadoop's ZKFC reports no failover, and a JournalNode does not read the breadcrumb.
+        for (knows_failover, knows_breadcrumb) in [(true, true), (true, false), (false, true)] {
+            let mut cluster = ClusterInfo::from(&overview);
+            let ns = &mut cluster.nameservices[0];
+            ns.namenodes[0].role = role.clone();
+            ns.journal.nodes[0].state = Ok(SyncState::Excluded);
+            ns.failover = ns.failover.take().filter(|_| knows_failover);
+            ns.to_be_fenced = ns.to_be_fenced.take().filter(|_| knows_breadcrumb);
+            let margin = cluster.judge().nameservices.swap_remove(0).verdict.margins.journalnodes;
+            let spare = if knows_failover { if_blocked } else { otherwise };
+            let case = format!("{role:?}, {knows_failover}, {knows_breadcrumb}: {margin:?}");
+            assert_eq!(margin.spare, spare, "{case}");
+            assert_eq!(&*margin.summary == "Unknown", spare.is_none(), "{case}");
+        }
     }
 }
 

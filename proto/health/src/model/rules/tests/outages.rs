@@ -245,7 +245,10 @@ fn every_report_on_writing_is_true_or_unknown() {
         let is_short = quorum != JournalQuorum::Present;
         require(verdict.sentence.contains(words) == is_short, "the tools contradict each other")?;
         let margins = &verdict.margins;
-        require(margins.journalnodes.spare.unwrap().is_negative() == is_short, "no alert fires")?;
+        let spare = margins.journalnodes.spare;
+        require(spare.is_some_and(i64::is_negative) == is_short, "no alert fires")?;
+        let is_old_silent = ns.active().is_none() && ns.namenodes.iter().any(|it| it.role.is_err());
+        require(spare.is_some() || is_old_silent, "the spare JournalNodes are known")?;
         require(!is_short || verdict.level == Some(Level::Trouble), "a silent majority is red")?;
         let can_take_over = world.has_journal() && world.has_zookeeper();
         require(can_take_over || margins.namenodes.spare < Some(1), "no standby can take over")?;
