@@ -244,7 +244,8 @@ impl JournalQuorum {
             if Instant::now() >= deadline {
                 let Fault { target, message, .. } = fault;
                 return Ok(NodeStatus::Unwritable(format!(
-                    "{target}: the node has not completed a test write within {timeout:?}: {message}"
+                    "{target}: the node has not completed a test write within {timeout:?}: \
+                     {message}"
                 )));
             }
         }
