@@ -156,7 +156,7 @@ fn no_deletion_is_undone_next_to_newer_files_without_a_choice() {
         ("!rm /d/p/k=2; mkdir /s; mv /d/t/b /s/b; mv /s /d/p/k=02", "/d/p/k=02/b"),
         ("!rm /d/t/b; mv /d/t /d/u; put /d/u/c", "/d/u/c"),
         ("mv /d/t /d/[x]{; !rm /d/[x]{/b; put /d/[x]{/c", "/d/[x]{/c"),
-        ("mv /d/t /d/day-1; !rm /d/day-1; mkdir /d/again; put /d/again/c", "/d/again/c"),
+        ("mkdir /d/b-1; put /d/b-1/a; !rm /d/b-1; mkdir /d/x; put /d/x/c", "/d/x/c"),
         ("!rm /d/t; mkdir /d/other; put /d/other/c; put /d/c; put /c", ""),
         ("!rm /d; mkdir /other; put /other/c; put /c", ""),
         ("!rm /d/t/b; put /d/t/c; rm /d/t/c; put /d/t/_SUCCESS; put /d/p/k=1/c", ""),
