@@ -102,49 +102,51 @@ fn decide(
 ) -> RoleVerdict {
     let others = || queried.iter().filter(|(member, _)| !is_on_host(member));
     let has_vote = |member: &Member| member.role.as_ref().is_ok_and(Role::has_vote);
-    let mut problems: Vec<_> = others().filter_map(describe_fault).collect();
+    let mut faults: Vec<_> = others().filter_map(describe_fault).collect();
+    let unqueried = others().filter(|(member, it)| it.is_none() && has_vote(member));
     if queried.iter().all(|(_, membership)| membership.is_none()) {
-        let remaining = others().filter(|(member, _)| has_vote(member)).count();
-        return counted(remaining, members.voters(), members.seen.len(), problems);
-    }
-    let known =
-        || queried.iter().filter_map(|(member, it)| Some((*member, it.as_ref()?.as_ref().ok()?)));
-    let mut reported = known().map(|(_, it)| voters_in(&it.config)).dedup();
-    let voters = match (reported.next(), reported.next()) {
-        (Some(voters), None) => voters,
-        (None, _) => Err("/zookeeper/config cannot be read"),
-        _ => Err("the servers report different voters in /zookeeper/config"),
-    };
-    let voters = match voters {
-        Ok(voters) => voters,
-        Err(why) => {
-            problems.insert(0, why.to_owned());
-            let summary = "It is unknown whether ZooKeeper would keep its quorum.".to_owned();
-            return RoleVerdict {
-                role: "zookeeper",
-                unknown: true,
-                summary,
-                problems,
-                ..Default::default()
-            };
-        }
-    };
-    // Two addresses may lead to one server.
-    let lost: Vec<_> = known().filter(|(it, _)| is_on_host(it)).map(|(_, it)| it.id).collect();
-    let mut remaining = BTreeSet::new();
-    for (member, Membership { id, .. }) in known().filter(|(it, _)| !is_on_host(it) && has_vote(it))
-    {
-        if !voters.contains(id) {
-            problems.push(format!("{}: /zookeeper/config gives it no vote", member.address));
-        } else if !lost.contains(id) {
-            remaining.insert(id);
-        }
+        return counted(unqueried.count(), members.voters(), members.seen.len(), faults);
     }
     // During an upgrade from 3.4, an old server cannot be identified.
-    let old = others().filter(|(member, it)| it.is_none() && has_vote(member));
-    problems
-        .extend(old.map(|(it, _)| format!("{}: this release cannot confirm its vote", it.address)));
-    counted(remaining.len(), voters.len(), members.seen.len(), problems)
+    faults.extend(
+        unqueried.map(|(it, _)| format!("{}: its release cannot confirm a vote", it.address)),
+    );
+    let known =
+        || queried.iter().filter_map(|(member, it)| Some((*member, it.as_ref()?.as_ref().ok()?)));
+    // Two addresses may lead to one server.
+    let lost: Vec<_> = known().filter(|(it, _)| is_on_host(it)).map(|(_, it)| it.id).collect();
+    let count = |voters: &BTreeSet<u8>| {
+        let (voting, removed): (Vec<_>, Vec<_>) = known()
+            .filter(|(member, it)| has_vote(member) && !lost.contains(&it.id))
+            .partition(|(_, it)| voters.contains(&it.id));
+        let removed = removed
+            .iter()
+            .map(|(it, _)| format!("{}: /zookeeper/config gives it no vote", it.address));
+        let remaining = voting.iter().unique_by(|(_, it)| it.id).count();
+        let problems = faults.iter().cloned().chain(removed).collect();
+        counted(remaining, voters.len(), members.seen.len(), problems)
+    };
+    // After a change to zoo.cfg, the leader may still publish the old configuration from its
+    // snapshot. Different configurations therefore matter only if they give different results.
+    let verdicts: Result<Vec<_>, _> =
+        known().map(|(_, it)| voters_in(&it.config).map(|voters| count(&voters))).collect();
+    let why = match verdicts {
+        Ok(verdicts) if !verdicts.iter().map(|it| it.ok_to_stop).all_equal() => {
+            "the servers report different voters in /zookeeper/config"
+        }
+        Ok(mut verdicts) => match verdicts.pop() {
+            Some(verdict) => return verdict,
+            None => "/zookeeper/config cannot be read",
+        },
+        Err(why) => why,
+    };
+    RoleVerdict {
+        role: "zookeeper",
+        unknown: true,
+        summary: "It is unknown whether ZooKeeper would keep its quorum.".to_owned(),
+        problems: [vec![why.to_owned()], faults].concat(),
+        ..RoleVerdict::default()
+    }
 }
 
 fn describe_fault((member, membership): &Queried<'_>) -> Option<String> {
@@ -241,6 +243,14 @@ mod tests {
             let verdict = judge_loss(&healthy().members, 0, membership);
             assert!(verdict.unknown && !verdict.ok_to_stop, "{verdict:?}");
         }
+    }
+
+    #[test]
+    fn an_outdated_configuration_does_not_matter_if_the_result_is_the_same() {
+        let membership =
+            |id| Some(Ok(Membership { id, config: config(if id == 0 { 0b110 } else { 0b111 }) }));
+        assert!(judge_loss(&healthy().members, 0, membership).ok_to_stop);
+        assert!(judge_loss(&healthy().members, 1, membership).unknown);
     }
 
     #[test]
