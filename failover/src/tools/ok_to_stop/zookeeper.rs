@@ -102,15 +102,13 @@ fn decide(
 ) -> RoleVerdict {
     let others = || queried.iter().filter(|(member, _)| !is_on_host(member));
     let has_vote = |member: &Member| member.role.as_ref().is_ok_and(Role::has_vote);
-    let mut faults: Vec<_> = others().filter_map(describe_fault).collect();
-    let unqueried = others().filter(|(member, it)| it.is_none() && has_vote(member));
-    if queried.iter().all(|(_, membership)| membership.is_none()) {
-        return counted(unqueried.count(), members.voters(), members.seen.len(), faults);
+    let faults: Vec<_> = others().filter_map(describe_fault).collect();
+    // `reconfig` needs a newer release on all voters, so none was removed while 3.4 still serves.
+    let has_old_voter = queried.iter().any(|(member, it)| it.is_none() && has_vote(member));
+    if has_old_voter || queried.iter().all(|(_, membership)| membership.is_none()) {
+        let remaining = others().filter(|(member, _)| has_vote(member)).count();
+        return counted(remaining, members.voters(), members.seen.len(), faults);
     }
-    // During an upgrade from 3.4, an old server cannot be identified.
-    faults.extend(
-        unqueried.map(|(it, _)| format!("{}: its release cannot confirm a vote", it.address)),
-    );
     let known =
         || queried.iter().filter_map(|(member, it)| Some((*member, it.as_ref()?.as_ref().ok()?)));
     // Two addresses may lead to one server.
@@ -251,6 +249,14 @@ mod tests {
             |id| Some(Ok(Membership { id, config: config(if id == 0 { 0b110 } else { 0b111 }) }));
         assert!(judge_loss(&healthy().members, 0, membership).ok_to_stop);
         assert!(judge_loss(&healthy().members, 1, membership).unknown);
+    }
+
+    #[test]
+    fn a_rolling_upgrade_from_3_4_can_continue() {
+        for (upgraded, host) in iproduct!(1..3, 0..3) {
+            let membership = |id| (id < upgraded).then(|| Ok(Membership { id, config: config(7) }));
+            assert!(judge_loss(&healthy().members, host, membership).ok_to_stop);
+        }
     }
 
     #[test]
