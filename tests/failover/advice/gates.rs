@@ -61,6 +61,16 @@ fn lose_a_datanode(console: &mut Console, warning: &str) -> Result<()> {
     let survivor = format!("{}:", console.hosts.lab.host("nn03")?.address());
     let copies = report.lines().filter(|line| line.contains(&survivor)).count();
     ensure!(copies == FILES, "only {copies} files would stay readable: {report}");
+
+    // HDFS may serve again a moment after a check that finds no active NameNode.
+    let active = console.hosts.active().context("no NameNode is active")?;
+    for host in ["nn01", "nn02"] {
+        console.hosts.kill(host, UserProcess::Controller)?;
+    }
+    console.hosts.kill(active, UserProcess::NameNode)?;
+    console.hosts.lab.power_off("nn03")?;
+    let printed = console.shell("client", "zkfc-rs ok-to-stop node4 || echo status $?")?;
+    ensure!(printed.contains("no heartbeat from") && printed.contains("status 1"), "{printed}");
     Ok(())
 }
 

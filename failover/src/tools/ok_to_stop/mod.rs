@@ -186,7 +186,7 @@ impl HostCheck {
             match verdict {
                 Err(_) if is_foreign => {}
                 Err(_) if polled.is_some_and(|ns| rules::is_out_of_service(&ns.info)) => {
-                    skipped.push(format!("the DataNodes of {name}, which has no active NameNode"));
+                    skipped.push(format!("the DataNodes of {name}, which has no running NameNode"));
                 }
                 verdict => roles.push(rules::datanode(name, verdict)),
             }

@@ -88,10 +88,10 @@ pub(super) fn datanode(nameservice: &str, verdict: Polled<DataNodeVerdict>) -> R
     }
 }
 
-/// Whether every NameNode is known to be stopped or not active, so that no client reads a file.
+/// Whether every NameNode is known to be stopped or starting, so that none knows the DataNodes.
 pub(super) fn is_out_of_service(ns: &NameserviceInfo) -> bool {
     ns.namenodes.iter().all(|node| match &node.role {
-        Ok(role) => matches!(role, NameNodeState::Standby | NameNodeState::Initializing),
+        Ok(role) => *role == NameNodeState::Initializing,
         Err(error) => error.kind == PollErrorKind::Refused,
     })
 }

@@ -1,4 +1,4 @@
-//! Reads the DataNodes and the replication backlog from the active NameNode's web server.
+//! Reads the DataNodes and the replication backlog from a NameNode's web server.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -55,25 +55,28 @@ impl DataNodeProbe {
         &self,
         is_on_host: impl Fn(&DataNode) -> bool,
     ) -> Polled<Option<DataNodeVerdict>> {
-        let active = self.find_active().await?;
-        let timing = read_timing(active).await?;
+        let (namenode, role) = self.find_source().await?;
+        let timing = read_timing(namenode).await?;
         // Hadoop 2 would log each request for a missing attribute as an error.
-        let is_hadoop_3 = active.identity().await.is_some_and(|it| it.major_version >= Some(3));
+        let is_hadoop_3 = namenode.identity().await.is_some_and(|it| it.major_version >= Some(3));
         let begun = Instant::now();
         let mut reports = Vec::new();
         loop {
             let at = begun.elapsed();
             // In this order, a node that dies in between is in both lists instead of neither.
-            let live = read_nodes(active, LIVE_NODES).await?;
-            let dead = read_nodes(active, DEAD_NODES).await?;
+            let live = read_nodes(namenode, LIVE_NODES).await?;
+            let dead = read_nodes(namenode, DEAD_NODES).await?;
             let (own, others) = live.into_iter().chain(dead).partition(&is_on_host);
-            let backlog = read_backlog(active, is_hadoop_3).await?;
+            let backlog = match role {
+                NameNodeState::Active => read_backlog(namenode, is_hadoop_3).await?,
+                _ => None,
+            };
             reports.push(Report { at, own, others, backlog });
             match judge(&reports, timing) {
                 Judgement::NoDataNode => return Ok(None),
                 Judgement::NeedsAnotherReport => sleep(timing.report_interval()).await,
                 // A NameNode clears its backlog when it becomes a standby.
-                Judgement::Final(_) if active.role().await? != Some(NameNodeState::Active) => {
+                Judgement::Final(_) if namenode.role().await? != Some(role) => {
                     return Err(failure("a failover has interrupted the check"));
                 }
                 Judgement::Final(verdict) => return Ok(Some(verdict)),
@@ -81,12 +84,19 @@ impl DataNodeProbe {
         }
     }
 
-    async fn find_active(&self) -> Polled<&NameNodePages> {
+    /// Returns the active NameNode. If no NameNode can be active, returns a standby, which also
+    /// receives the heartbeats. HDFS may serve again a moment later.
+    async fn find_source(&self) -> Polled<(&NameNodePages, NameNodeState)> {
         let roles = join_all(self.namenodes.iter().map(NameNodePages::role)).await;
-        let active = roles.iter().position(|role| *role == Ok(Some(NameNodeState::Active)));
-        active.and_then(|index| self.namenodes.get(index)).ok_or_else(|| {
-            let error = roles.into_iter().find_map(Result::err);
-            error.unwrap_or_else(|| failure("no NameNode reports that it is active"))
+        let find = |wanted| {
+            let index = roles.iter().position(|role| *role == Ok(Some(wanted)))?;
+            Some((self.namenodes.get(index)?, wanted))
+        };
+        let mut errors = roles.iter().filter_map(|role| role.as_ref().err());
+        let may_hide_active = errors.clone().any(|error| error.kind != PollErrorKind::Refused);
+        let standby = find(NameNodeState::Standby).filter(|_| !may_hide_active);
+        find(NameNodeState::Active).or(standby).ok_or_else(|| {
+            errors.next().cloned().unwrap_or_else(|| failure("no NameNode reports its role"))
         })
     }
 }

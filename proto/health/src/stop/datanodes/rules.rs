@@ -7,8 +7,8 @@
 //! 3. The NameNode copies the blocks.
 //!
 //! A replica that cannot be placed stays under-replicated for ever, so the number of such blocks
-//! never blocks a stop. An hour after a death, only a shrinking backlog does, which has to end. That
-//! rule also covers a death that a NameNode does not list, because it has restarted since.
+//! never blocks a stop. An hour after a death, only a backlog that changes while blocks are copied
+//! does. That rule also covers a death that a NameNode does not list, because it has restarted.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::net::IpAddr;
@@ -74,7 +74,7 @@ pub(super) struct Report {
     /// The DataNodes on the host that is to be stopped.
     pub(super) own: Vec<DataNode>,
     pub(super) others: Vec<DataNode>,
-    /// `None` in safe mode, in which the NameNode neither copies blocks nor updates its counts.
+    /// `None` in safe mode and on a standby, where no blocks are copied and no counts are updated.
     pub(super) backlog: Option<Backlog>,
 }
 
@@ -157,7 +157,7 @@ pub(super) fn judge(reports: &[Report], timing: Timing) -> Judgement {
         verdict.obstacles.extend(obstacle_after_death(reports, &dead, timing));
         verdict
             .obstacles
-            .extend(shrinking_backlog(reports).filter(|_| verdict.obstacles.is_empty()));
+            .extend(changing_backlog(reports).filter(|_| verdict.obstacles.is_empty()));
         if verdict.obstacles.is_empty() {
             verdict.warnings = warnings(last, &dead);
         }
@@ -177,7 +177,7 @@ fn obstacle_after_death(reports: &[Report], dead: &[&DataNode], timing: Timing) 
     let last = reports.last()?;
     let has_survivor = last.others.iter().any(|node| !node.is_dead);
     let why = match last.backlog {
-        None => "copies no blocks in safe mode".to_owned(),
+        None => "copies no blocks in safe mode or as a standby".to_owned(),
         Some(backlog) if reports.iter().filter_map(|it| it.backlog).any(|it| it.copying > 0) => {
             format!("is copying blocks, with {} to go", backlog.waiting + backlog.copying)
         }
@@ -198,7 +198,8 @@ fn obstacle_after_death(reports: &[Report], dead: &[&DataNode], timing: Timing) 
 }
 
 /// The copies from a node that is leaving do not count, because that node still serves its blocks.
-fn shrinking_backlog(reports: &[Report]) -> Option<String> {
+/// A backlog can also grow, because a new active NameNode first has to find the blocks.
+fn changing_backlog(reports: &[Report]) -> Option<String> {
     let (first, last) = (reports.first()?, reports.last()?);
     let is_lost = |node: &DataNode| node.is_dead && node.admin_state != AdminState::Decommissioned;
     let is_leaving = |node: &DataNode| node.admin_state == AdminState::Leaving;
@@ -206,7 +207,7 @@ fn shrinking_backlog(reports: &[Report]) -> Option<String> {
         last.own.iter().chain(&last.others).any(is_leaving) && !last.others.iter().any(is_lost);
     let [before, after] = [first.backlog?, last.backlog?].map(|it| it.waiting + it.copying);
     let is_copying = reports.iter().skip(1).filter_map(|it| it.backlog).any(|it| it.copying > 0);
-    (is_copying && 0 < after && after < before && !is_planned)
+    (is_copying && 0 < after && after != before && !is_planned)
         .then(|| format!("the NameNode is replacing lost replicas, with {after} to go"))
 }
 
@@ -214,7 +215,7 @@ fn warnings(last: &Report, dead: &[&DataNode]) -> Vec<String> {
     let names = names(dead.iter().copied());
     let death = (!dead.is_empty()).then(|| format!("the NameNode lists {names} as dead"));
     let blocks = match last.backlog {
-        None => Some("the NameNode is in safe mode, so it does not count missing replicas".into()),
+        None => Some("a NameNode in safe mode or a standby does not count missing replicas".into()),
         Some(Backlog { waiting: 0, .. }) => None,
         Some(Backlog { waiting, endangered, .. }) => Some(format!(
             "some blocks are under-replicated ({waiting}), perhaps because no DataNode can take \

@@ -133,6 +133,13 @@ fn a_restarted_namenode_blocks_only_while_it_copies() {
 }
 
 #[test]
+fn a_new_active_namenode_blocks_while_it_finds_and_copies_lost_blocks() {
+    assert!(is_blocked(|at, report| {
+        report.backlog = if at == 0 { backlog(0, 0, None) } else { backlog(60 - at, 4, None) };
+    }));
+}
+
+#[test]
 fn a_planned_removal_does_not_block() {
     assert!(!is_blocked(|at, report| {
         report.others[0].admin_state = Leaving;
