@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 
 /// The commit of the release.
-const RELEASE: &str = "8e7255cc";
+const RELEASE: &str = "4d8c1ee5";
 
 /// Whether the tests store their output as the fixtures. Only the release itself may do that.
 pub fn is_recording() -> bool {
