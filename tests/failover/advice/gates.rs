@@ -96,11 +96,12 @@ fn only_the_voters_of_a_simple_majority_count() {
         ensure!(verdict["problems"].to_string().contains("simple majority"), "{verdict}");
 
         restart_ensemble(console, "reconfigEnabled=true\nskipACL=yes\n")?;
-        remove_third_server(console, root)?;
-        let verdict = role(console, "node1", "zookeeper")?;
+        let removed = remove_a_follower(console, root)?;
+        let voter = if removed == "node1" { "node2" } else { "node1" };
+        let verdict = role(console, voter, "zookeeper")?;
         ensure!(verdict["ok_to_stop"] == false, "{verdict}");
         ensure!(verdict["problems"].to_string().contains("gives it no vote"), "{verdict}");
-        ensure!(role(console, "node3", "zookeeper")?["ok_to_stop"] == true);
+        ensure!(role(console, removed, "zookeeper")?["ok_to_stop"] == true);
         Ok(())
     });
 }
@@ -125,12 +126,16 @@ fn await_ensemble(console: &Console) -> Result<()> {
         .map(drop)
 }
 
-fn remove_third_server(console: &Console, root: &Path) -> Result<()> {
+/// Returns the follower's host. Removing the leader would disconnect the client.
+fn remove_a_follower(console: &Console, root: &Path) -> Result<&'static str> {
+    let roles = console.hosts.zookeeper_roles()?;
+    let (host, _) =
+        roles.into_iter().find(|(_, role)| role == "follower").context("no follower")?;
     let launcher = console.hosts.lab.host("client")?.launcher();
     let mut command = java(&launcher, console.hosts.conf(), "org.apache.zookeeper.ZooKeeperMain")?;
-    command.args(["-server", "node1:2181", "reconfig", "-remove", "3"]);
+    command.args(["-server", "node1:2181", "reconfig", "-remove", host.trim_start_matches("node")]);
     run_to_end("reconfig", command, &root.join("reconfig.log"), WAIT_TIMEOUT)?;
-    await_ensemble(console)
+    await_ensemble(console).map(|()| host)
 }
 
 /// Returns the result for one role of a host.
