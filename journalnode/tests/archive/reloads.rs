@@ -191,6 +191,17 @@ fn a_recovered_directory_stays_hidden_while_a_kept_file_has_its_name() {
 }
 
 #[test]
+fn an_entry_that_is_recovered_inside_a_replaced_directory_leaves_with_it() {
+    let reload = "!rm /d/t; mkdir /d/t; put /d/t/c; mkdir /d/t/p; !rm /d/t/p; mkdir /d/t/p";
+    for ending in ["", "; rm /d/t/p"] {
+        let archived = Archived::new(&format!("{TABLES}; {reload}{ending}"));
+        let question = archived.restore("--force");
+        let replaced = archived.restore(&format!("--force {}", printed_replacement(&question)));
+        assert_ended(&replaced, 0, "Newer files to move aside: 1.");
+    }
+}
+
+#[test]
 fn a_job_a_second_version_and_an_unreadable_fsimage_need_a_choice_too() {
     let job = "!rm /d/t/b; mkdir /d/t/_temporary; put /d/t/_temporary/c";
     assert_ended(&Archived::new(&format!("{TABLES}; {job}")).restore(""), 1, "A job is writing");

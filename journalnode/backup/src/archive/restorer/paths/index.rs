@@ -196,6 +196,7 @@ impl PathIndex {
 
     /// Performs a rename, unless a NameNode would refuse it.
     pub(crate) fn rename(&mut self, from: &str, to: &str) -> Result<()> {
+        ensure!(self.exists(from), "{from} does not exist");
         self.check_rename(from, to)?;
         self.inodes.rename(from, to);
         Ok(())

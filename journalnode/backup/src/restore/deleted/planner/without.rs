@@ -124,7 +124,10 @@ impl Mixture {
         };
         let inodes = self.index.inodes();
         let returning = self.hidden.iter().filter(|(_, home)| inodes.within(home).all(gives_way));
-        let returning = returning.filter(|_| !replaced.is_empty()).cloned().collect_vec();
+        let mut returning = returning.filter(|_| !replaced.is_empty()).cloned().collect_vec();
+        // An entry inside a replaced directory leaves together with that directory.
+        let occupied = PathMap(returning.iter().map(|(_, home)| (home.clone(), ())).collect());
+        returning.retain(|(path, _)| occupied.above(path).next().is_none());
         let homes = PathMap(returning.iter().map(|(_, home)| (home.clone(), ())).collect());
         let files = replaced.iter().copied().filter(|path| homes.above(path).next().is_none());
         let outgoing = files.chain(homes.0.keys().map(String::as_str));
