@@ -104,7 +104,8 @@ fn decide(
     let has_vote = |member: &Member| member.role.as_ref().is_ok_and(Role::has_vote);
     let faults: Vec<_> = others().filter_map(describe_fault).collect();
     // `reconfig` needs a newer release on all voters, so none was removed while 3.4 still serves.
-    let has_old_voter = queried.iter().any(|(member, it)| it.is_none() && has_vote(member));
+    let is_in_ensemble = |member: &Member| matches!(member.role, Ok(Role::Leader | Role::Follower));
+    let has_old_voter = queried.iter().any(|(member, it)| it.is_none() && is_in_ensemble(member));
     if has_old_voter || queried.iter().all(|(_, membership)| membership.is_none()) {
         let remaining = others().filter(|(member, _)| has_vote(member)).count();
         return counted(remaining, members.voters(), members.seen.len(), faults);
@@ -257,6 +258,14 @@ mod tests {
             let membership = |id| (id < upgraded).then(|| Ok(Membership { id, config: config(7) }));
             assert!(judge_loss(&healthy().members, host, membership).ok_to_stop);
         }
+    }
+
+    #[test]
+    fn a_standalone_server_does_not_count_for_an_ensemble() {
+        let mut members = healthy().members;
+        members.seen[2].role = Ok(Role::Standalone);
+        let membership = |id| (id != 2).then(|| Ok(Membership { id, config: config(7) }));
+        assert!(!judge_loss(&members, 0, membership).ok_to_stop);
     }
 
     #[test]
