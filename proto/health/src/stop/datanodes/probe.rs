@@ -79,13 +79,18 @@ impl DataNodeProbe {
                 Judgement::Final(_) if namenode.role().await? != Some(role) => {
                     return Err(failure("a failover has interrupted the check"));
                 }
+                Judgement::Final(verdict)
+                    if role != NameNodeState::Active && verdict.obstacles.is_empty() =>
+                {
+                    return Err(failure("no NameNode is active, and a standby counts no replicas"));
+                }
                 Judgement::Final(verdict) => return Ok(Some(verdict)),
             }
         }
     }
 
-    /// Returns the active NameNode. If no NameNode can be active, returns a standby, which also
-    /// receives the heartbeats. HDFS may serve again a moment later.
+    /// Returns the active NameNode. If no NameNode can be active, returns a standby, which knows
+    /// the DataNodes and their heartbeats, and can therefore block a stop, but not approve one.
     async fn find_source(&self) -> Polled<(&NameNodePages, NameNodeState)> {
         let roles = join_all(self.namenodes.iter().map(NameNodePages::role)).await;
         let find = |wanted| {

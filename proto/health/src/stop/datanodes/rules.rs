@@ -7,7 +7,7 @@
 //! 3. The NameNode copies the blocks.
 //!
 //! A replica that cannot be placed stays under-replicated for ever, so the number of such blocks
-//! never blocks a stop. An hour after a death, only a backlog that changes while blocks are copied
+//! never blocks a stop. An hour after a death, only a backlog that shrinks or has just appeared
 //! does. That rule also covers a death that a NameNode does not list, because it has restarted.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
@@ -198,7 +198,8 @@ fn obstacle_after_death(reports: &[Report], dead: &[&DataNode], timing: Timing) 
 }
 
 /// The copies from a node that is leaving do not count, because that node still serves its blocks.
-/// A backlog can also grow, because a new active NameNode first has to find the blocks.
+/// A new active NameNode first has to find the blocks, so its backlog grows. But so does a backlog
+/// of replicas that cannot be placed, which must not block a stop.
 fn changing_backlog(reports: &[Report]) -> Option<String> {
     let (first, last) = (reports.first()?, reports.last()?);
     let is_lost = |node: &DataNode| node.is_dead && node.admin_state != AdminState::Decommissioned;
@@ -207,7 +208,9 @@ fn changing_backlog(reports: &[Report]) -> Option<String> {
         last.own.iter().chain(&last.others).any(is_leaving) && !last.others.iter().any(is_lost);
     let [before, after] = [first.backlog?, last.backlog?].map(|it| it.waiting + it.copying);
     let is_copying = reports.iter().skip(1).filter_map(|it| it.backlog).any(|it| it.copying > 0);
-    (is_copying && 0 < after && after != before && !is_planned)
+    let is_endangered = last.backlog?.endangered.is_some_and(|count| count > 0);
+    let is_discovering = after > before && (before == 0 || is_endangered);
+    (is_copying && 0 < after && (after < before || is_discovering) && !is_planned)
         .then(|| format!("the NameNode is replacing lost replicas, with {after} to go"))
 }
 
@@ -215,7 +218,7 @@ fn warnings(last: &Report, dead: &[&DataNode]) -> Vec<String> {
     let names = names(dead.iter().copied());
     let death = (!dead.is_empty()).then(|| format!("the NameNode lists {names} as dead"));
     let blocks = match last.backlog {
-        None => Some("a NameNode in safe mode or a standby does not count missing replicas".into()),
+        None => Some("the NameNode is in safe mode, so it does not count missing replicas".into()),
         Some(Backlog { waiting: 0, .. }) => None,
         Some(Backlog { waiting, endangered, .. }) => Some(format!(
             "some blocks are under-replicated ({waiting}), perhaps because no DataNode can take \

@@ -137,6 +137,10 @@ fn a_new_active_namenode_blocks_while_it_finds_and_copies_lost_blocks() {
     assert!(is_blocked(|at, report| {
         report.backlog = if at == 0 { backlog(0, 0, None) } else { backlog(60 - at, 4, None) };
     }));
+    for (endangered, expected) in [(None, false), (Some(0), false), (Some(1), true)] {
+        let is_blocked = is_blocked(|at, report| report.backlog = backlog(60 + at, 4, endangered));
+        assert_eq!(is_blocked, expected, "{endangered:?}");
+    }
 }
 
 #[test]
