@@ -236,8 +236,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, nameservice: ns1}
             exp_annotations:
-              summary: The archiver cannot take snapshots in ns1
-              description: Files that are deleted from the affected directories may not be recoverable. The archiver's log names the directories.
+              summary: The archiver cannot create or delete snapshots in ns1
+              description: Without new snapshots, deleted files may not be recoverable. Without deletions, the disks fill. The archiver's log names the directories and the cause.
               manual: docs/monitoring.md#alert-hdfssnapshotsfailing
 
   # Four scrapes, a minute apart, while three clients wrote; times count from the first. The journal's disk had 512 MiB.

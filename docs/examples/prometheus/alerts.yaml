@@ -116,8 +116,8 @@ groups:
         for: 20m
         labels: {severity: warning}
         annotations:
-          summary: "The archiver cannot take snapshots in {{ $labels.nameservice }}"
-          description: Files that are deleted from the affected directories may not be recoverable. The archiver's log names the directories.
+          summary: "The archiver cannot create or delete snapshots in {{ $labels.nameservice }}"
+          description: Without new snapshots, deleted files may not be recoverable. Without deletions, the disks fill. The archiver's log names the directories and the cause.
           manual: docs/monitoring.md#alert-hdfssnapshotsfailing
 
       - alert: HdfsFencingWouldFail

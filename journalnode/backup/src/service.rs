@@ -249,7 +249,7 @@ fn write_metrics(
         let kind = (
             "gauge",
             "Unix time of the last snapshot interval in which every directory \
-             was snapshotted.",
+             got a snapshot, and lost its expired snapshots.",
         );
         let name = ("zkfc_backup_snapshot_timestamp_seconds", "");
         metrics.add(name, kind, &[("nameservice", nameservice)], at_ms as f64 / 1e3);
