@@ -131,7 +131,9 @@ pub(crate) fn values<'t>(text: &'t str, word: &'t str) -> impl Iterator<Item = &
 /// seeds that run most of the nearby code alternate with a seed for each property in turn.
 fn promising_seeds(baselines: &[Baseline], mutant: usize, first: Option<usize>) -> Vec<&Baseline> {
     let nearby = mutant.saturating_sub(NEARBY)..=mutant + NEARBY;
-    let seeds = || baselines.iter().filter(|it| it.reached.contains(&mutant));
+    // The simulation prints no impact for a seed that cannot be checked again.
+    let seeds =
+        || baselines.iter().filter(|it| !it.argument.is_empty() && it.reached.contains(&mutant));
     let ranked =
         seeds().sorted_by_cached_key(|it| Reverse(it.reached.range(nearby.clone()).count()));
     let known = seeds().filter(|it| Some(it.seed) == first);

@@ -392,6 +392,64 @@ schedules! {
         "idle; transitions of 20 s; FailoverTo(Standby) 0..1; ZooKeeperDown(Killed) 5..50",
 }
 
+/// Defines a test for each seed that has failed, with the schedule that the simulation has printed.
+/// The schedule is needed because a change of the daemons can move the aimed fault of a seed.
+macro_rules! failed_seeds {
+    ($($name:ident: $seed:literal, $schedule:literal,)*) => {$(
+        #[test]
+        #[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
+        fn $name() {
+            simulate(&["--seed", stringify!($seed), "--schedule", $schedule]);
+        }
+    )*};
+}
+
+failed_seeds! {
+    resume_after_a_reload_during_a_gc_pause: 8300052,
+        "idle; Paused 0.313..22.227; ControllerDown(Active, Reload) 1.474..2.069; \
+         GcPause(Active) 1.767..121.767",
+    resume_after_a_crash_during_a_gc_pause: 9100172,
+        "busy; no lease; GcPause(Active) 0..31.728; ControllerDown(Active, Crash) 0..1.376; \
+         Paused 0.093..1.845; ControllerDown(Active, Reload) 0.58..1.08; \
+         ControllerDown(Standby, Reload) 4.982..5.482",
+    zookeeper_fails_during_the_demotion_at_sigterm: 8300222,
+        "idle; ControllerDown(Active, Stop) 0.802..38.7; ZooKeeperDown(Killed) 0.826..26.189",
+    slow_planned_demotion_next_to_a_frozen_third_controller: 8201177,
+        "idle; three NameNodes; no lease; demotions of 70 s; FailoverTo(Third) 40.935..41.435; \
+         ControllerFrozen(Standby) 15.292..63.442",
+    partition_heals_for_the_standby_before_the_journalnodes: 9100021,
+        "idle; no lease; Partitioned(Active, ZooKeeper, Dropped) 0..27.622; \
+         Partitioned(Active, NameNodeHosts, Dropped) 1.88..21.893; \
+         Partitioned(Active, JournalNodes, Dropped) 15.153..26.786",
+    host_boots_during_a_script: 9100363,
+        "busy; no lease; shell(Kill 7); PowerLoss(Active) 0..170",
+    two_promotions_wait_for_slow_journalnodes: 9100460,
+        "idle; three NameNodes; no lease; Slow(JournalNodes, 15660) 0..311.439; \
+         NameNodeDown(Active) 15.879..311.439",
+    controller_hangs_while_its_namenode_is_suspended: 9000281,
+        "idle; Journal(IsolatedWithActive(2)) 0..13.022; Paused 0.266..49.623; \
+         ControllerFrozen(Active) 13.449..29.618",
+    host_is_lost_while_zookeeper_needs_six_seconds_for_a_sync: 9000922,
+        "idle; Slow(ZooKeeperDisks, 6250) 0..103.399; PowerLoss(Active) 14.649..103.399",
+    bad_health_is_reported_between_two_gc_pauses: 9101363,
+        "busy; no lease; GcPause(Active) 0..20.441; NameNodeUnhealthy(Active) 2.314..67.314; \
+         GcPause(Active) 20.442..20.935",
+    health_check_fails_while_the_controller_is_fencing: 9101585,
+        "busy; no lease; ControllerDown(Standby, Stop) 0..12.521; \
+         ControllerDown(Active, Stop) 0.009..18.267; HostShutdown(Active) 1.373..30.656; \
+         NameNodeBusy(Standby) 12.542..16.438",
+    namenode_becomes_unhealthy_after_the_standby_has_reconnected: 9000109,
+        "idle; SlowNetwork(Active) 0..12.653; ResponseLost(Active) 12.656..23.684; \
+         FalseExpiry(Standby) 12.77..13.27; NameNodeUnhealthy(Active) 13.314..35.682",
+}
+
+/// A controller starts during a GC pause, and then the other host loses power.
+#[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
+fn an_outage_that_needs_three_faults_is_accepted() {
+    assert!(simulate(&["--first", "8100454", "--seeds", "1"]).contains("1 seeds, 0 failed"));
+}
+
 #[test]
 #[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn archivers_and_interrupted_restores_keep_the_histories_apart() {

@@ -11,8 +11,8 @@ use std::time::{Duration, Instant};
 use clap::Parser;
 use simulation::Violation;
 use simulation::ha::{
-    Daemons, EXPECTED, EXPECTED_WITHOUT_LEASE, Expected, Impact, Record, RunPlan, Verdict, archive,
-    capture_logs, generate, judge, rejudge, restarts, run, shrink,
+    Daemons, EXPECTED, EXPECTED_WITHOUT_LEASE, Expected, Impact, Record, RunPlan, Verdict,
+    accept_coincidence, archive, capture_logs, generate, judge, rejudge, restarts, run, shrink,
 };
 use test_support::fencing::Fencing;
 use test_support::schedule::Schedule;
@@ -224,10 +224,15 @@ fn explore(arguments: &Arguments) -> bool {
          threads"
     );
     // The expected counts hold only for random schedules.
-    let deviations = match arguments.schedule {
-        Some(_) => Vec::new(),
-        None => arguments.subject().expected.deviations(seeds, &exceptions, &exercised),
-    };
+    let expected = arguments.subject().expected;
+    let mut deviations = Vec::new();
+    if arguments.schedule.is_none() {
+        deviations = expected.excesses(seeds, &exceptions);
+        // Among arbitrary ranges of seeds, some would miss a rare property by chance.
+        if arguments.first == 0 {
+            deviations.extend(expected.idle_properties(seeds, &exercised));
+        }
+    }
     deviations.iter().for_each(|deviation| println!("violated: {deviation}"));
     failures == 0 && deviations.is_empty()
 }
@@ -236,10 +241,17 @@ fn check(arguments: &Arguments, seed: u64, totals: &Mutex<Totals>) {
     let schedule = arguments.schedule_of(seed);
     let Subject { command, judge, .. } = arguments.subject();
     let mut verdict = judge(&schedule, seed);
+    let mut coincidence = None;
     if let Some(known) = verdict.violation.take_if(|it| arguments.is_known(seed, it)) {
         println!("known difference in seed {seed}: {known}");
+    } else if arguments.schedule.is_none() {
+        coincidence = accept_coincidence(judge, &schedule, seed, &mut verdict);
     }
-    if arguments.print_impact {
+    if let Some(outage) = &coincidence {
+        println!("three or more faults coincide in seed {seed}: {outage}\n  {schedule}");
+    }
+    // --recheck accepts no coincidence, so such a seed would seem to catch every mutant.
+    if arguments.print_impact && coincidence.is_none() {
         println!("impact {seed}:{}", verdict.impact);
     }
     {

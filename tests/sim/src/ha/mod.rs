@@ -8,6 +8,7 @@
 pub mod archive;
 mod checks;
 mod cluster;
+mod coincidence;
 mod fault_traits;
 mod generator;
 mod hosts;
@@ -25,6 +26,7 @@ mod shrink;
 mod topology;
 
 pub use checks::{EXPECTED, EXPECTED_WITHOUT_LEASE, Expected, Verdict, judge, rejudge};
+pub use coincidence::accept_coincidence;
 pub use generator::generate;
 pub use impact::Impact;
 pub use log::capture_logs;

@@ -285,3 +285,11 @@ fn a_takeover_waits_for_a_node_that_delays_its_shutdown() {
         }
     }
 }
+
+#[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
+fn an_overloaded_namenode_is_replaced_just_after_two_restarts() {
+    let schedule = "idle; controllers; in-progress tailing; Journal(Backoff) 2.971..6.268; \
+        JournalNodeDown(0, Stop) 5..5.596; JournalNodeDown(1, Stop) 5.007..6.227";
+    simulate(&["--restarts", "--seed", "8100069", "--schedule", schedule]);
+}

@@ -198,7 +198,8 @@ fn harm_to_reference(plan: &RunPlan, shipped: &Record, is_enough: impl Fn(Harm) 
         }
     }
     let mut moved = variants::with_moved_faults(plan, shipped)
-        .chain(variants::with_earlier_ends(plan, shipped, &reference));
+        .chain(variants::with_earlier_ends(plan, shipped, &reference))
+        .chain(variants::with_later_ends(plan, shipped));
     while !is_enough(worst)
         && let Some(plan) = moved.next()
     {

@@ -67,6 +67,8 @@ fn check_loss_of_lock(run: Run<'_>, role: Role, now: &Sample, verdict: &mut Verd
             | PromotionHangs(host)
             | ManualDemotion(host)
             | Partitioned(host, ..)
+            // The NameNode can report its bad health between two samples in which it hangs.
+            | NameNodeUnhealthy(host)
             | NameNodeBusy(host) => host == role,
             ZooKeeperDataLost | ZooKeeperServerDown(_) | Journal(_) => true,
             _ => false,
@@ -80,7 +82,13 @@ fn check_loss_of_lock(run: Run<'_>, role: Role, now: &Sample, verdict: &mut Verd
             .recent_samples(now.at.saturating_sub(seconds(1)), 58)
             .iter()
             .all(|it| it.service(role) == Service::Changing);
+    // Like Hadoop's ZKFC, a controller handles a failed health check only after its activation.
+    let has_failed_earlier = last(Event::Promoted).is_some_and(|at| now.at < at + seconds(1))
+        && record
+            .last(Event::Controller(role, LockCreated), now.at)
+            .is_some_and(|locked_at| record.samples_in(locked_at..now.at).iter().any(has_failed));
     let has_reason = recent.iter().any(has_failed)
+        || has_failed_earlier
         || SAMPLE_INTERVAL * hung as u32 >= seconds(44)
         || has_expired
         || has_timed_out

@@ -25,7 +25,7 @@ pub(super) const BLOCKED_CLIENTS: &str = "clients wait for a NameNode that no sc
 pub(super) const SLOW_CHECKS: &str = "the checks before a promotion wait for a slow server";
 pub(super) const UNENFORCED_LEASE: &str = "nothing can enforce the lease";
 pub(super) const REQUESTED_FAILOVER: &str = "a requested failover takes place";
-pub(super) const STARTUP_RACE: &str = "sshfence races with a starting NameNode";
+pub(super) const STARTUP_RACE: &str = "fencing races with a starting NameNode";
 pub(super) const PAUSE: &str = "a pause prevents failovers";
 pub(super) const SILENT_NAMENODE: &str = "a new session waits for its silent NameNode";
 pub(super) const EVIDENCE: &str = "evidence replaces fencing";
@@ -36,7 +36,12 @@ pub(super) const LONG_HANG: &str = "a hang is noticed despite a reconnection";
 pub(super) const EARLY_RETRY: &str = "a stopped standby releases the lock at once";
 pub(super) const LOST_RELEASE: &str = "the release of the lock is lost in a partition";
 pub(super) const INTERRUPTED: &str = "a later fault interrupts an accepted failover";
+pub(super) const HEAD_START: &str =
+    "a reconnected standby leaves the lock to an unhealthy NameNode";
 pub(super) const LOST_BREADCRUMB: &str = "ZooKeeper has lost the breadcrumb";
+
+/// `ha.failover-controller.graceful-fence.rpc-timeout.ms`.
+const GRACEFUL_TIMEOUT: Duration = seconds(5);
 
 /// Returns the exception that allows a superseded NameNode to serve reads.
 pub(super) fn for_stale_reads(run: Run<'_>, role: Role, at: Duration) -> Option<&'static str> {
@@ -131,7 +136,10 @@ pub(super) fn for_event(run: Run<'_>, at: Duration, event: Event) -> Option<&'st
     if matches!(event, Event::Demoting(_)) && is_requested(run, role, at) {
         return Some(REQUESTED_FAILOVER);
     }
-    if event == Event::Lost(role, Loss::KilledAtStartup) {
+    if event == Event::Lost(role, Loss::KilledAtStartup)
+        || event == Event::Lost(role, Loss::KilledByScript)
+            && has_started_during_script(run, role, at)
+    {
         return Some(STARTUP_RACE);
     }
     if matches!(event, Event::Lost(_, Loss::KilledOverSsh | Loss::KilledByScript))
@@ -163,12 +171,26 @@ pub(super) fn for_event(run: Run<'_>, at: Duration, event: Event) -> Option<&'st
         .then_some(PARTITIONED_HOST)
 }
 
+/// Whether a NameNode was down when the script that has just killed it began.
+fn has_started_during_script(run: Run<'_>, role: Role, at: Duration) -> bool {
+    let starts = run.record.times(|event| matches!(event, Event::ScriptStarted(..)));
+    let sample =
+        starts.take_while(|it| *it <= at).last().and_then(|it| run.record.sample_before(it));
+    sample.is_some_and(|it| it.host(role).health == Health::Down)
+}
+
 /// Returns the exception that allows SSH to kill a NameNode.
 fn for_kill(run: Run<'_>, role: Role, at: Duration) -> Option<&'static str> {
     let record = run.record;
     let sample = record.sample_before(at)?;
     let host = sample.host(role);
-    if !host.accepts_demotion
+    // The NameNode gets the timeout of the graceful step from both controllers.
+    let is_too_slow = seconds(run.schedule.demotion_seconds) > GRACEFUL_TIMEOUT * 2
+        && record.last(Event::Demoting(role), at).is_some_and(|began| {
+            began + GRACEFUL_TIMEOUT * 2 <= at && is_requested(run, role, began)
+        })
+        && sample.service(role) == Service::Changing;
+    if (!host.accepts_demotion || is_too_slow)
         && record.is_between(Event::FailoverRequested, Event::FailoverReturned, at)
     {
         Some(REQUESTED_FAILOVER)
@@ -323,7 +345,12 @@ pub(super) fn for_downtime(run: Run<'_>, sample: &Sample) -> Option<&'static str
             && recent.iter().any(|it| !it.host(role).reaches_journal)
             && recent.iter().any(|it| !it.host(role).reaches_zookeeper)
     };
-    if Role::ALL.into_iter().any(lacks_lease) {
+    let lacks_controller = |role: Role| {
+        run.record.is_suspended(role, sample.at)
+            && sample.service(role) == Service::Frozen
+            && run.recent_faults(sample.at, 0).any(|fault| fault == Fault::ControllerFrozen(role))
+    };
+    if Role::ALL.into_iter().any(|role| lacks_lease(role) || lacks_controller(role)) {
         return Some(EXPIRED_LEASE);
     }
     // The fencing methods spare a busy NameNode, and cannot reach a host without power.
@@ -333,12 +360,11 @@ pub(super) fn for_downtime(run: Run<'_>, sample: &Sample) -> Option<&'static str
     }) {
         return Some(UNLUCKY_TAKEOVER);
     }
-    let delay = run.delay(sample.at, |slow| {
-        slow.is_zookeeper()
-            || [Server::JournalNodes, Server::NameNode(Role::Standby)].contains(&slow)
-    });
-    if !delay.is_zero() && sample.at < served_at(run, sample) + delay * 3 {
+    if waits_for_slow_checks(run, sample) {
         return Some(SLOW_CHECKS);
+    }
+    if leaves_lock_to_unhealthy(run, sample) {
+        return Some(HEAD_START);
     }
     if has_lost_release(run, sample) {
         return Some(LOST_RELEASE);
@@ -353,6 +379,45 @@ pub(super) fn for_downtime(run: Run<'_>, sample: &Sample) -> Option<&'static str
 fn served_at(run: Run<'_>, sample: &Sample) -> Duration {
     let earlier = run.record.samples_in(Duration::ZERO..sample.at);
     earlier.iter().rfind(|it| it.is_available()).map_or(Duration::ZERO, |it| it.at)
+}
+
+/// Whether an outage has lasted less than three delays of a slow server for each of its promotions.
+fn waits_for_slow_checks(run: Run<'_>, sample: &Sample) -> bool {
+    let delay = run.delay(sample.at, |slow| {
+        slow.is_zookeeper()
+            || [Server::JournalNodes, Server::NameNode(Role::Standby)].contains(&slow)
+    });
+    if delay.is_zero() {
+        return false;
+    }
+    let served_at = served_at(run, sample);
+    let later = run.record.samples_in(sample.at..Duration::MAX);
+    let ended_at = later.iter().find(|it| it.is_available()).map_or(Duration::MAX, |it| it.at);
+    let promotions = run.record.times(|event| matches!(event, Event::Promoting(_)));
+    let attempts = promotions.filter(|at| (served_at..ended_at).contains(at)).count().max(1);
+    sample.at < served_at + delay * 3 * attempts as u32
+}
+
+/// Whether the lock has been free for at most one session timeout, while an unhealthy NameNode is
+/// still active and a candidate has just been reconnected to ZooKeeper.
+fn leaves_lock_to_unhealthy(run: Run<'_>, sample: &Sample) -> bool {
+    let timeout = longest_session_timeout(run.schedule);
+    let since = sample.at.saturating_sub(timeout * 2);
+    let is_unhealthy =
+        |role| sample.service(role).serves_reads() && sample.host(role).health == Health::Unhealthy;
+    let was_disconnected = |role| {
+        sample.host(role).is_candidate()
+            && (!run.is_connected(role, since..sample.at)
+                || run.faults_in(since..sample.at).any(|it| it == Fault::SessionExpired(role)))
+    };
+    sample.lock_holder.is_none()
+        && Role::ALL.into_iter().any(is_unhealthy)
+        && Role::ALL.into_iter().any(was_disconnected)
+        && run
+            .record
+            .recent_samples(sample.at, timeout.as_secs())
+            .iter()
+            .any(|it| it.lock_holder.is_some())
 }
 
 /// Whether the lock belongs to a NameNode that has exited during a partition from ZooKeeper.

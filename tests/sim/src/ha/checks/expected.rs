@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use super::{
-    actions, comparison, deadlines, election, exceptions, leases, lock, outcomes, properties,
-    scripts,
+    COINCIDENCE, actions, comparison, deadlines, election, exceptions, leases, lock, outcomes,
+    properties, scripts,
 };
 
 /// If fewer seeds than this usually exercise a property, chance explains that no seed does.
@@ -41,6 +41,8 @@ pub const EXPECTED: Expected = Expected {
         (exceptions::AWAITED_QUORUM, 3),
         (exceptions::INTERRUPTED, 130),
         (exceptions::LOST_BREADCRUMB, 2),
+        (exceptions::HEAD_START, 5),
+        (COINCIDENCE, 15),
     ],
     exercised: &[
         (properties::ONE_ACTIVE, 770),
@@ -114,6 +116,8 @@ pub const EXPECTED_WITHOUT_LEASE: Expected = Expected {
         (exceptions::LONG_HANG, 2),
         (exceptions::UNLUCKY_TAKEOVER, 6),
         (exceptions::AWAITED_QUORUM, 3),
+        (exceptions::HEAD_START, 5),
+        (COINCIDENCE, 15),
     ],
     exercised: &[
         (actions::BREADCRUMB_KEPT, 280),
@@ -164,17 +168,9 @@ pub const EXPECTED_WITHOUT_LEASE: Expected = Expected {
 };
 
 impl Expected {
-    /// Describes each count that is worse than chance explains for this number of seeds.
-    pub fn deviations(
-        self,
-        seeds: u64,
-        exceptions: &BTreeMap<&str, u64>,
-        exercised: &BTreeMap<&str, u64>,
-    ) -> Vec<String> {
-        let usual = |table: &[(&str, u32)], name: &str| {
-            let (_, count) = table.iter().find(|(listed, _)| *listed == name)?;
-            Some(f64::from(*count) * seeds as f64 / 10_000.0)
-        };
+    /// Describes each accepted difference that more seeds need than chance explains.
+    pub fn excesses(self, seeds: u64, exceptions: &BTreeMap<&str, u64>) -> Vec<String> {
+        let usual = |table: &[(&str, u32)], name: &str| usual_count(table, name, seeds);
         let margin = |usual: f64| 4.0 * usual.sqrt() + 2.0;
         let mut found = Vec::new();
         for (name, count) in exceptions {
@@ -182,6 +178,13 @@ impl Expected {
                 found.push(format!("too many seeds need the accepted difference \"{name}\""));
             }
         }
+        found
+    }
+
+    /// Describes each property that is not listed, or that too few seeds exercise.
+    pub fn idle_properties(self, seeds: u64, exercised: &BTreeMap<&str, u64>) -> Vec<String> {
+        let usual = |table: &[(&str, u32)], name: &str| usual_count(table, name, seeds);
+        let mut found = Vec::new();
         for name in exercised.keys().filter(|name| usual(self.exercised, name).is_none()) {
             found.push(format!("the property \"{name}\" has no expected count"));
         }
@@ -196,20 +199,28 @@ impl Expected {
     }
 }
 
+fn usual_count(table: &[(&str, u32)], name: &str, seeds: u64) -> Option<f64> {
+    let (_, count) = table.iter().find(|(listed, _)| *listed == name)?;
+    Some(f64::from(*count) * seeds as f64 / 10_000.0)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn the_seeds_of_the_release_gate_notice_every_idle_property() {
-        let idle = EXPECTED.deviations(2000, &[].into(), &[].into());
+        let idle = EXPECTED.idle_properties(2000, &[].into());
         assert_eq!(idle.len(), EXPECTED.exercised.len());
     }
 
     #[test]
     fn a_growing_exception_and_an_idle_property_are_reported() {
         let expected = Expected { exceptions: &[("a", 100)], exercised: &[("b", 100)] };
-        let count = |a, b| expected.deviations(10_000, &[a].into(), &[b].into()).len();
+        let count = |a, b| {
+            expected.excesses(10_000, &[a].into()).len()
+                + expected.idle_properties(10_000, &[b].into()).len()
+        };
         assert_eq!(count(("a", 120), ("b", 50)), 0);
         assert_eq!(count(("a", 150), ("b", 50)), 1);
         assert_eq!(count(("a", 120), ("b", 10)), 1);

@@ -65,6 +65,8 @@ pub(super) fn must_have_lease(run: Run<'_>, holder: Role, at: Duration) -> bool 
         // A renewal needs four round trips to ZooKeeper, so its record may look too old. The
         // controller leaves a server that is even slower.
         Fault::Slow(Server::ZooKeeper(_), millis) => (1000..4000).contains(&millis),
+        // The controller loses its connection, and then cannot rewrite the record in time.
+        Fault::Slow(Server::ZooKeeperDisks, millis) => millis > 4000,
         other => traits(other).can_start_failover,
     };
     let is_serving = |it: &Sample| {

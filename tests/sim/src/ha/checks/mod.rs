@@ -28,6 +28,9 @@ use crate::Violation;
 
 pub use expected::{EXPECTED, EXPECTED_WITHOUT_LEASE, Expected};
 
+/// The name of the accepted difference that [`accept_coincidence`](super::accept_coincidence) finds.
+pub(super) const COINCIDENCE: &str = "an outage needs three independent faults";
+
 /// The time within which a controller is connected again after a fault has ended.
 const RECONNECT_TIMEOUT: Duration = seconds(12);
 
@@ -36,6 +39,8 @@ const RECONNECT_TIMEOUT: Duration = seconds(12);
 pub struct Verdict {
     /// The first violated property, if there is one.
     pub violation: Option<Violation>,
+    /// Whether the only violation is an outage or a lost NameNode that the reference avoids.
+    pub is_only_outage: bool,
     /// The names of the accepted differences from Hadoop without which the schedule would fail.
     pub exceptions: BTreeSet<&'static str>,
     /// The properties whose precondition occurred, so that the run could have violated them.
@@ -90,6 +95,7 @@ pub fn rejudge(schedule: &Schedule, order: u64, passed: Option<Impact>) -> Verdi
     let may_be_worse = passed.is_none_or(|passed| impact.excess_over(passed).next().is_some());
     if verdict.violation.is_none() && may_be_worse {
         comparison::check(run, order, &mut verdict);
+        verdict.is_only_outage = verdict.violation.is_some();
     }
     verdict
 }

@@ -11,7 +11,7 @@ use test_support::fault::{Fault, Role};
 use test_support::schedule::{Schedule, TimedFault};
 
 use crate::ha::fault_traits::{Length, traits};
-use crate::ha::record::{Event, Loss, Record, Sample, Service};
+use crate::ha::record::{Event, Loss, Record, SAMPLE_INTERVAL, Sample, Service};
 use crate::ha::run::{RunPlan, run};
 use crate::ha::topology::longest_session_timeout;
 use crate::seed::Seed;
@@ -29,6 +29,9 @@ const LATER_PROMOTION: Duration = Duration::from_secs(4);
 /// The time by which a fault may be moved. It is half of the downtime that `zkfc-rs` may add
 /// anyway.
 const MAX_SHIFT: Duration = Duration::from_secs(5);
+
+/// The time within which a controller that is fencing notices that a host is reachable again.
+const RETURN_DELAY: Duration = Duration::from_secs(20);
 
 /// A run of the reference from the position of `zkfc-rs`.
 pub(super) struct Variant {
@@ -137,6 +140,27 @@ pub(super) fn with_earlier_ends(
             && span.start + lead < span.end
         {
             span.end -= lead;
+        }
+    }
+    (moved.schedule != plan.schedule).then_some(moved)
+}
+
+/// If `zkfc-rs` kills a NameNode soon after its host has become reachable again, returns a plan in
+/// which the other faults of that moment last longer. Each controller notices the host's return only
+/// at its next SYN, so the reference may otherwise arrive just after those faults by luck.
+pub(super) fn with_later_ends(plan: &RunPlan, shipped: &Record) -> Option<RunPlan> {
+    let (killed_at, old) = shipped.events.iter().find_map(|&(at, event)| match event {
+        Event::Lost(role, Loss::KilledOverSsh) => Some((at, role)),
+        _ => None,
+    })?;
+    let holder = shipped.sample_before(killed_at)?.lock_holder?;
+    let recent = shipped.samples_in(killed_at.saturating_sub(RETURN_DELAY)..killed_at);
+    let unreachable = recent.iter().rfind(|it| !it.host(holder).reaches_host[old as usize])?;
+    let returned_at = unreachable.at + SAMPLE_INTERVAL;
+    let mut moved = plan.clone();
+    for TimedFault(_, span) in &mut moved.schedule.faults {
+        if span.contains(&returned_at) {
+            span.end += RETURN_DELAY;
         }
     }
     (moved.schedule != plan.schedule).then_some(moved)

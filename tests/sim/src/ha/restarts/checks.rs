@@ -10,6 +10,7 @@ use super::cluster::{MAX_IDLE, run};
 use super::comparison;
 use super::outcomes;
 use crate::Violation;
+use crate::ha::checks::COINCIDENCE;
 use crate::ha::rates::HarmRates;
 use crate::ha::record::{Event, Record, SAMPLE_INTERVAL, Sample, Service};
 use crate::ha::{Daemons, Expected, Impact, RunPlan, Verdict};
@@ -53,6 +54,7 @@ pub const EXPECTED: Expected = Expected {
         (REVERTED_EDIT, 250),
         (FORGOTTEN_EPOCH, 1),
         (SILENT_WITNESS, 1),
+        (COINCIDENCE, 10),
     ],
     exercised: &[
         (NO_ABORT, 640),
@@ -101,18 +103,19 @@ pub fn judge(schedule: &Schedule, order: u64) -> Verdict {
         }
         Some(Violation::new("two NameNodes never serve", format!("both serve at {at:?}")))
     });
-    let violation = record
-        .violations
-        .first()
-        .cloned()
-        .or(harm)
-        .or_else(|| wrong_yes(schedule, &record))
-        .or(stale_reads);
+    let violation =
+        record.violations.first().cloned().or_else(|| wrong_yes(schedule, &record)).or(stale_reads);
     let simulated = SAMPLE_INTERVAL * record.usable_nodes.len() as u32;
     let impact = Impact::of(&record);
     let exercised = exercised(schedule, &record);
-    let mut verdict = Verdict { violation, exceptions, exercised, simulated, impact };
+    let mut verdict =
+        Verdict { violation, exceptions, exercised, simulated, impact, is_only_outage: false };
     outcomes::check(schedule, &record, &mut verdict);
+    // The aborts come last, so that an accepted abort hides no other violation.
+    if verdict.violation.is_none() {
+        verdict.is_only_outage = harm.as_ref().is_some_and(|it| it.property == NO_HARM);
+        verdict.violation = harm;
+    }
     verdict
 }
 
@@ -126,7 +129,7 @@ fn harmful_abort(
 ) -> Option<Violation> {
     let all = comparison::aborts(record);
     let first = all.first()?;
-    if has_only_routine(schedule) && !has_exit_during_failover(record, *first) {
+    if has_only_routine(schedule) && !has_restart_during_failover(record, *first) {
         return Some(Violation::new(NO_ABORT, format!("a NameNode aborted at {first:?}")));
     }
     let mut rates = compare(all.len(), &|record| comparison::aborts(record).len());
@@ -204,9 +207,10 @@ fn has_only_routine(schedule: &Schedule) -> bool {
     !schedule.is_mixed && schedule.faults.iter().all(is_routine)
 }
 
-/// Whether a node has exited between a demotion and the next promotion, up to `until`. Controllers
-/// can demote an overloaded NameNode, and no node waits for the successor.
-fn has_exit_during_failover(record: &Record, until: Duration) -> bool {
+/// Whether a restart has met a failover, up to `until`. Controllers can demote an overloaded
+/// NameNode, and no node waits for the successor. The node has then exited between the demotion and
+/// the next promotion, or so shortly before that the successor still has a connection to it.
+fn has_restart_during_failover(record: &Record, until: Duration) -> bool {
     let mut is_demoted = false;
     record.events.iter().take_while(|(at, _)| *at <= until).any(|(_, event)| {
         match event {
@@ -214,7 +218,7 @@ fn has_exit_during_failover(record: &Record, until: Duration) -> bool {
             Event::Promoted(_) => is_demoted = false,
             _ => {}
         }
-        is_demoted && matches!(event, Event::JournalNodeExited(_))
+        is_demoted && matches!(event, Event::JournalNodeExited(_) | Event::AbortedOnStaleConnection)
     })
 }
 
