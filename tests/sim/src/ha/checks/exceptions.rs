@@ -171,12 +171,14 @@ pub(super) fn for_event(run: Run<'_>, at: Duration, event: Event) -> Option<&'st
         .then_some(PARTITIONED_HOST)
 }
 
-/// Whether a NameNode was down when the script that has just killed it began.
+/// Whether a NameNode was down or still starting when the script that has just killed it began.
 fn has_started_during_script(run: Run<'_>, role: Role, at: Duration) -> bool {
     let starts = run.record.times(|event| matches!(event, Event::ScriptStarted(..)));
-    let sample =
-        starts.take_while(|it| *it <= at).last().and_then(|it| run.record.sample_before(it));
-    sample.is_some_and(|it| it.host(role).health == Health::Down)
+    let Some(began) = starts.take_while(|it| *it <= at).last() else { return false };
+    let earlier = run.record.samples_in(Duration::ZERO..began).iter();
+    let mut states = earlier.rev().map(|sample| sample.host(role).health);
+    // A starting NameNode counts as busy.
+    states.find(|health| *health != Health::Busy) == Some(Health::Down)
 }
 
 /// Returns the exception that allows SSH to kill a NameNode.
