@@ -9,7 +9,7 @@ use hadoop_conf::{Configuration, Environment};
 use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::time::{now_ms, utc};
 use journalnode_backup::input::nameservice::select_nameservice;
-use journalnode_backup::input::time::parse_bound;
+use journalnode_backup::input::time::{parse_bound, parse_time};
 use journalnode_backup::reader::{self, Events, Range, Source};
 use journalnode_client::command::{failed, load_conf, parse_generic};
 use journalnode_client::quorums::{chosen, quorums};
@@ -151,6 +151,12 @@ impl ChangesArgs {
             if let Some(until) = until_ms.filter(|until_ms| *until_ms < since_ms).map(utc) {
                 bail!("--until ({until}) is before --since ({since}); swap the two times");
             }
+            let is_day = |text: &String| parse_time("--until", text, now_ms).is_err();
+            ensure!(
+                until_ms != Some(since_ms) || !self.until.as_ref().is_some_and(is_day),
+                "the range is empty, because a day means its midnight ({since}); to search that \
+                 whole day, give the next day to --until"
+            );
         }
         let first = self.txid.map(|(first, _)| first);
         let last = self.txid.and_then(|(_, last)| last);

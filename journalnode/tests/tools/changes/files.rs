@@ -119,6 +119,7 @@ fn bad_arguments_are_refused() {
         ("--op remove", "The names are: add_block"),
         ("--txid 9-3", "ends before it begins"),
         ("--since 2026-01-02T00:00Z --until 2026-01-01T00:00Z", "is before --since"),
+        ("--since 2026-01-01Z --until 2026-01-01Z", "give the next day to --until"),
         ("--since 2999-01-01T00:00Z", "in the future"),
         ("--since soon", "--since \"soon\" is not a valid time"),
         ("--follow", "cannot be used with"),
