@@ -232,7 +232,11 @@ fn warnings(last: &Report, dead: &[&DataNode]) -> Vec<String> {
             }
         )),
     };
-    death.into_iter().chain(blocks).collect()
+    let has_survivor = last.others.iter().any(|node| !node.is_dead);
+    let outage = (!has_survivor).then(|| {
+        "no other DataNode is live, so no file can be read while the host is down".to_owned()
+    });
+    outage.into_iter().chain(death).chain(blocks).collect()
 }
 
 fn names<'a>(nodes: impl ExactSizeIterator<Item = &'a DataNode>) -> String {

@@ -96,6 +96,7 @@ fn nothing_that_stays_the_same_blocks_for_ever() {
         });
         assert_eq!(verdict.obstacles, [""; 0]);
         let warnings = verdict.warnings.join("\n");
+        assert_eq!(warnings.contains("no file can be read"), !has_survivors);
         assert_eq!(warnings.contains("dn:9866 as dead"), admin_state != Decommissioned);
         assert_eq!(warnings.contains("under-replicated (7)"), waiting > 0 && !is_safe_mode);
     }
