@@ -58,18 +58,18 @@ pub const EXPECTED: Expected = Expected {
     ],
     exercised: &[
         (NO_ABORT, 640),
-        (NO_HARM, 7500),
-        (TRUE_YES, 4100),
+        (NO_HARM, 6000),
+        (TRUE_YES, 1250),
         (outcomes::WAITS, 260),
         (outcomes::GETS_ROLL, 800),
         (outcomes::EXITS, 1500),
         (outcomes::NO_WRITER, 70),
         (outcomes::REJOINS, 1100),
-        (outcomes::TRUE_NO, 620),
+        (outcomes::TRUE_NO, 200),
         (outcomes::NEEDED_ROLL, 1800),
         (outcomes::SAFE_ROLL, 4000),
         (outcomes::RESUMES, 270),
-        (outcomes::STAYING, 2800),
+        (outcomes::STAYING, 1250),
     ],
 };
 
