@@ -467,7 +467,7 @@ impl<'a> Visitor<'a> for Operation<'a> {
             (Key::Time, Value::Number(at)) => self.at_ms = (at > 0).then_some(at.cast_unsigned()),
             (Key::Path, Value::Text(text)) => self.path = Some(text.without_raw_prefix()),
             (Key::Destination, Value::Text(text)) => {
-                self.destination = Some(text.without_raw_prefix())
+                self.destination = Some(text.without_raw_prefix());
             }
             (Key::Sources, Value::Texts(texts)) => self.logged_sources = Some(texts),
             (Key::Snapshot, Value::Text(text)) => self.snapshot = Some(text),
