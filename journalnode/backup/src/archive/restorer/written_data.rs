@@ -30,7 +30,7 @@ impl WrittenData {
                 self.new_blocks.insert(id, 0);
             }
             opcode @ (ADD_BLOCK | UPDATE_BLOCKS | CLOSE) => {
-                self.update(opcode, &FileFields::of(op))
+                self.update(opcode, &FileFields::of(op));
             }
             _ => {}
         }
