@@ -376,6 +376,12 @@ impl Controller {
                           meanwhile; run `zkfc-rs status`"
                 .to_owned()),
         });
+        // If the session expired during the transition, a pause has kept this node from rejoining.
+        // Without an open session, no check of the lock would make up for that.
+        let is_opening = self.elector.open().is_none() && !self.out.has_timer(Timer::Rejoin);
+        if is_opening && !self.elector.want && self.is_failover_paused() {
+            return self.join();
+        }
         self.monitor();
     }
 

@@ -72,6 +72,13 @@ fn the_lock_is_reclaimed_during_a_pause_before_the_first_report_after_the_promot
 }
 
 #[test]
+fn the_lock_is_reclaimed_during_a_pause_if_the_promotion_ends_between_two_sessions() {
+    let mut sim = Sim::promoting();
+    sim.pauses().session(SessionEvent::Expired).transitioned(Ok(()));
+    sim.opened().does(["create"]);
+}
+
+#[test]
 fn a_paused_controller_whose_namenode_becomes_an_observer_keeps_a_session() {
     let mut sim = Sim::fencing();
     sim.pauses().on(Event::Reported(ServiceState::Observer));
