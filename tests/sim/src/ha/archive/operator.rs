@@ -194,6 +194,7 @@ impl Operator<'_> {
                 _ if percent(40) && self.start_namenode(1 - host).await => {
                     // After a format, the tool advises a restore if the other NameNode does not start.
                     if self.repeat_stale_restore(host, &point).await == ToolExit::Clean
+                        && is_journal_intact
                         || self.start_namenode(1 - host).await
                     {
                         return 1 - host;
