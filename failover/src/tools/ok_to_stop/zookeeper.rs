@@ -107,7 +107,7 @@ fn decide(
     let is_in_ensemble = |member: &Member| matches!(member.role, Ok(Role::Leader | Role::Follower));
     let has_old_voter = queried.iter().any(|(member, it)| it.is_none() && is_in_ensemble(member));
     if has_old_voter || queried.iter().all(|(_, membership)| membership.is_none()) {
-        let remaining = others().filter(|(member, _)| has_vote(member)).count();
+        let remaining = others().filter(|(member, _)| is_in_ensemble(member)).count();
         return counted(remaining, members.voters(), members.seen.len(), faults);
     }
     let known =
@@ -266,6 +266,7 @@ mod tests {
         members.seen[2].role = Ok(Role::Standalone);
         let membership = |id| (id != 2).then(|| Ok(Membership { id, config: config(7) }));
         assert!(!judge_loss(&members, 0, membership).ok_to_stop);
+        assert!(!judge_loss(&members, 0, |_| None).ok_to_stop);
     }
 
     #[test]
