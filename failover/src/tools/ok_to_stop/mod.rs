@@ -12,7 +12,7 @@ use clap::Args;
 use futures_util::future::join_all;
 use hadoop_conf::HostPort;
 use hadoop_health::configured::ConfiguredJournal;
-use hadoop_health::model::{ForeignKind, NameNodeInfo};
+use hadoop_health::model::{ForeignKind, NameNodeInfo, NameNodeState};
 use hadoop_health::namenode::NameNodePages;
 use hadoop_health::stop::{DataNode, DataNodeProbe, QuorumProbe, StopCheck, WantedHost};
 use hadoop_process::tools::ToolExit;
@@ -160,7 +160,8 @@ impl HostCheck {
     async fn judge(&self) -> HostVerdict {
         let is_on_host = |node: &DataNode| self.wanted.iter().any(|host| host.runs(node));
         let datanodes = self.datanodes.iter().map(async |(nameservice, probe)| {
-            Some((nameservice, probe.judge(is_on_host).await.transpose()?))
+            let verdict = probe.judge(NameNodeState::Active, is_on_host).await.transpose()?;
+            Some((nameservice, probe, verdict))
         });
         let datanodes: Vec<_> = join_all(datanodes).await.into_iter().flatten().collect();
         if self.names.is_empty() && datanodes.is_empty() {
@@ -180,13 +181,17 @@ impl HostCheck {
         roles.extend(ensembles);
         roles.extend(self.judge_namenodes(&snapshot));
         let mut skipped = Vec::new();
-        for (name, verdict) in datanodes {
+        for (name, probe, verdict) in datanodes {
             let is_foreign = snapshot.cluster.foreign.iter().any(|it| *it.name == **name);
             let polled = snapshot.nameservices.iter().find(|ns| *ns.info.name == **name);
             match verdict {
                 Err(_) if is_foreign => {}
                 Err(_) if polled.is_some_and(|ns| rules::is_out_of_service(&ns.info)) => {
                     skipped.push(format!("the DataNodes of {name}, which has no running NameNode"));
+                }
+                Err(_) if polled.is_some_and(|ns| rules::has_no_active(&ns.info)) => {
+                    let verdict = probe.judge(NameNodeState::Standby, is_on_host).await;
+                    roles.extend(verdict.transpose().map(|it| rules::datanode(name, it)));
                 }
                 verdict => roles.push(rules::datanode(name, verdict)),
             }

@@ -88,12 +88,17 @@ pub(super) fn datanode(nameservice: &str, verdict: Polled<DataNodeVerdict>) -> R
     }
 }
 
-/// Whether every NameNode is known to be stopped or starting, so that none knows the DataNodes.
-pub(super) fn is_out_of_service(ns: &NameserviceInfo) -> bool {
+/// Whether every NameNode is known to be stopped, starting or standby.
+pub(super) fn has_no_active(ns: &NameserviceInfo) -> bool {
     ns.namenodes.iter().all(|node| match &node.role {
-        Ok(role) => *role == NameNodeState::Initializing,
+        Ok(role) => matches!(role, NameNodeState::Standby | NameNodeState::Initializing),
         Err(error) => error.kind == PollErrorKind::Refused,
     })
+}
+
+/// Whether every NameNode is known to be stopped or starting, so that none knows the DataNodes.
+pub(super) fn is_out_of_service(ns: &NameserviceInfo) -> bool {
+    has_no_active(ns) && ns.namenodes.iter().all(|node| node.role != Ok(NameNodeState::Standby))
 }
 
 /// Judges a NameNode whose nameservice was not polled.

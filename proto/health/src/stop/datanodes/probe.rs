@@ -51,11 +51,15 @@ impl DataNodeProbe {
     }
 
     /// Watches the DataNodes for a few heartbeats. Returns `None` if the host has no DataNode.
+    ///
+    /// `role` selects the NameNode. A standby knows the DataNodes and their heartbeats, so it can
+    /// block the stop of a DataNode, but cannot approve it.
     pub async fn judge(
         &self,
+        role: NameNodeState,
         is_on_host: impl Fn(&DataNode) -> bool,
     ) -> Polled<Option<DataNodeVerdict>> {
-        let (namenode, role) = self.find_source().await?;
+        let namenode = self.find(role).await?;
         let timing = read_timing(namenode).await?;
         // Hadoop 2 would log each request for a missing attribute as an error.
         let is_hadoop_3 = namenode.identity().await.is_some_and(|it| it.major_version >= Some(3));
@@ -89,19 +93,12 @@ impl DataNodeProbe {
         }
     }
 
-    /// Returns the active NameNode. If no NameNode can be active, returns a standby, which knows
-    /// the DataNodes and their heartbeats, and can therefore block a stop, but not approve one.
-    async fn find_source(&self) -> Polled<(&NameNodePages, NameNodeState)> {
+    async fn find(&self, wanted: NameNodeState) -> Polled<&NameNodePages> {
         let roles = join_all(self.namenodes.iter().map(NameNodePages::role)).await;
-        let find = |wanted| {
-            let index = roles.iter().position(|role| *role == Ok(Some(wanted)))?;
-            Some((self.namenodes.get(index)?, wanted))
-        };
-        let mut errors = roles.iter().filter_map(|role| role.as_ref().err());
-        let may_hide_active = errors.clone().any(|error| error.kind != PollErrorKind::Refused);
-        let standby = find(NameNodeState::Standby).filter(|_| !may_hide_active);
-        find(NameNodeState::Active).or(standby).ok_or_else(|| {
-            errors.next().cloned().unwrap_or_else(|| failure("no NameNode reports its role"))
+        let found = roles.iter().position(|role| *role == Ok(Some(wanted)));
+        found.and_then(|index| self.namenodes.get(index)).ok_or_else(|| {
+            let error = roles.into_iter().find_map(Result::err);
+            error.unwrap_or_else(|| failure(&format!("no NameNode reports that it is {wanted}")))
         })
     }
 }
