@@ -68,9 +68,8 @@ fn lose_a_datanode(console: &mut Console, warning: &str) -> Result<()> {
         console.hosts.kill(host, UserProcess::Controller)?;
     }
     console.hosts.kill(active, UserProcess::NameNode)?;
-    console.hosts.lab.power_off("nn03")?;
     let printed = console.shell("client", "zkfc-rs ok-to-stop node4 || echo status $?")?;
-    ensure!(printed.contains("no heartbeat from") && printed.contains("status 1"), "{printed}");
+    ensure!(printed.contains("as a standby") && printed.contains("status 1"), "{printed}");
     Ok(())
 }
 
