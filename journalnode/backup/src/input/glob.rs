@@ -61,6 +61,13 @@ pub fn fixed_prefix(glob: &Glob) -> String {
     path.take_while(|c| c.is_ascii() && !"*?[\\".contains(*c)).collect()
 }
 
+/// Escapes a literal path. Hadoop's commands treat every path as a glob pattern.
+pub(crate) fn escape_glob(path: &str) -> String {
+    path.chars()
+        .flat_map(|c| r"\*?[]{}".contains(c).then_some('\\').into_iter().chain([c]))
+        .collect()
+}
+
 /// The parts of a path or a URI, as Hadoop splits them. A missing part is empty.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Location<'a> {

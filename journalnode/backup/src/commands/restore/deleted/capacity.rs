@@ -8,9 +8,9 @@ use hadoop_process::tools::shell::quote;
 use hadoop_proto::client_protocol::{FileStatus, QuotaUsage};
 use journalnode_log::editlog::operation::split_path;
 
-use super::fs_shell::escape_glob;
 use crate::archive::{is_within, lineage};
 use crate::commands::restore::console::{say, size};
+use crate::input::glob::escape_glob;
 use crate::restore::deleted::hdfs::RunningHdfs;
 use crate::restore::deleted::planner::{Action, Step};
 use crate::restore::deleted::work_paths::{mirror_directory, staging_directory};

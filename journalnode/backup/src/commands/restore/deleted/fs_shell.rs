@@ -15,6 +15,7 @@ use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, BufReader};
 use tokio::process::Command;
 
 use crate::commands::restore::console::{Stage, say};
+use crate::input::glob::escape_glob;
 use crate::restore::deleted::hdfs::RAW;
 
 /// The total size of the paths on one command line. Linux allows about 2 MiB.
@@ -52,13 +53,6 @@ pub(super) struct FilePair {
     pub(super) source: String,
     pub(super) copy: String,
     pub(super) bytes: u64,
-}
-
-/// Escapes a literal path. Hadoop's commands treat every path as a glob pattern.
-pub(super) fn escape_glob(path: &str) -> String {
-    path.chars()
-        .flat_map(|c| r"\*?[]{}".contains(c).then_some('\\').into_iter().chain([c]))
-        .collect()
 }
 
 impl<'a> FsShell<'a> {

@@ -28,6 +28,7 @@ use crate::archive::{
     Edit, Effect, Inode, MAX_NAME_BYTES, PathIndex, PathMap, RestorePlan, RestoredTree,
     UndoneDeletion, is_within, lineage,
 };
+use crate::input::glob::escape_glob;
 
 /// What a restore puts next to the recovered files.
 #[derive(Default)]
@@ -87,7 +88,7 @@ impl Mixture {
         });
         let mut history = History::replay(&edits, &HashSet::new());
         let inventory = take_inventory(&index, &recovered, &mut history);
-        let pattern = &Pattern::parse(&tables.iter().map(|it| escape(it)).collect_vec())?;
+        let pattern = &Pattern::parse(&tables.iter().map(|it| escape_glob(it)).collect_vec())?;
         let present = Present { index: &index, recovered: &recovered };
         let files = &Listings::new(Some(&present));
         let search =
@@ -254,13 +255,6 @@ fn take_inventory(
         });
     }
     inventory
-}
-
-/// Returns a pattern that matches only `path`.
-fn escape(path: &str) -> String {
-    path.chars()
-        .flat_map(|c| "\\*?[]{}".contains(c).then_some('\\').into_iter().chain([c]))
-        .collect()
 }
 
 /// Returns the hidden name of a replaced entry. The entry stays in its directory, so it keeps its
