@@ -327,6 +327,33 @@ async fn a_time_is_restored_exactly_or_refused() {
 }
 
 #[tokio::test]
+async fn a_time_that_occurred_twice_is_refused() {
+    // Each segment covers 40 s, and the clock goes back at the start of one of them.
+    for (step, first_late) in itertools::iproduct!([20, 100], [13, 21]) {
+        let seconds = |txid: i64| 1000 + txid * 10 - if txid >= first_late { step } else { 0 };
+        let archive = Archive::new().await;
+        archive.add_image(0, b"empty").await;
+        for first in (1..40).step_by(4) {
+            let deletion = |txid| {
+                let at = (seconds(txid) * SECOND).to_be_bytes();
+                (2, [&[0, 2, b'/', b'a'], &at[..], &[0; 21]].concat())
+            };
+            archive.add_ops(first, &(first..first + 4).map(deletion).collect::<Vec<_>>()).await;
+        }
+        let restorer = archive.restorer().await;
+        for at in (seconds(1) + 5..seconds(40)).step_by(10) {
+            let found = restored(&restorer, Target::Time((at * SECOND) as u64)).await;
+            if (seconds(first_late)..seconds(first_late - 1)).contains(&at) {
+                assert!(found.is_err_and(|why| why.contains("occurred twice")), "{step} {at}");
+            } else {
+                let last = (1..=40).rfind(|txid| seconds(*txid) <= at);
+                assert_eq!(Some(found.unwrap().last.0), last, "{step} {at}");
+            }
+        }
+    }
+}
+
+#[tokio::test]
 async fn time_after_a_restore_belongs_to_the_new_timeline_even_if_unarchived() {
     let mut archive = Archive::whole().await;
     let store = Store::open(archive.directory.path().to_str().unwrap()).unwrap();

@@ -88,6 +88,12 @@ impl FileSystems<'_> {
     fn hdfs_uri(&self, text: &str) -> Result<Option<String>> {
         let globs = parse(text)?;
         let given = Location::of(text);
+        ensure!(
+            names(given.path).skip_while(|name| *name != ".snapshot").count() <= 2,
+            "a file in a snapshot never changes, so the edit log does not name it. Omit \
+             `.snapshot/NAME` to search for the live file, or end the path there to search for the \
+             snapshot"
+        );
         let default = self.conf.trimmed(DEFAULT_FS).ok().flatten().unwrap_or_default();
         let file_system = match (given.scheme, given.authority) {
             ("hdfs", "") => return Ok(None),
@@ -173,6 +179,8 @@ mod tests {
             ("hdfs://a", "hdfs://fed/x", None, "fed is not a nameservice"),
             ("hdfs://a", "//data/x", None, "data is not a nameservice"),
             ("hdfs://a", "webhdfs://a/x", None, "scheme webhdfs"),
+            ("hdfs://a", "/x/.snapshot/s/y", None, "Omit `.snapshot/NAME`"),
+            ("hdfs://a", "/x/.snapshot/s/", None, "None"),
             ("hdfs://a", "file:/x", None, "scheme file"),
             ("hdfs://fed", "/x", Some("a"), "mount table of hdfs://fed"),
             ("hdfs://fed", "hdfs://a/x", None, "Some(\"a\")"),

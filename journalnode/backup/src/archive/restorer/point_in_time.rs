@@ -6,6 +6,7 @@
 
 use anyhow::{Result, bail, ensure};
 use hadoop_process::tools::time::{now_ms, utc};
+use journalnode_log::editlog::Op;
 use journalnode_log::editlog::operation::Meaning;
 use journalnode_log::types::TxId;
 
@@ -18,6 +19,12 @@ use crate::archive::timeline::Timeline;
 
 /// An idle cluster writes no timestamps, and reading all of its segments would be slow.
 const SEARCHED_PIECES: usize = 16;
+
+/// The largest step back of a clock that is certain to be noticed.
+const MAX_CLOCK_STEP_MS: u64 = 3_600_000;
+
+/// Concurrent operations can be logged in another order than that of their timestamps.
+const REORDERING_MS: u64 = 5_000;
 
 /// The last transaction in a restorable range that definitely occurred by the requested time.
 struct Candidate {
@@ -56,7 +63,41 @@ pub(super) async fn find(timelines: &[Timeline], at_ms: u64) -> Result<(&Timelin
          before the gap ({})",
         utc(seen_ms)
     );
+    ensure_time_is_unique(timeline, last, at_ms).await?;
     Ok((timeline, last))
+}
+
+/// Fails if the clock showed `at_ms` twice, because the search may then have found either occurrence.
+/// A failover starts a segment, so the first timestamps of the more distant segments are enough.
+async fn ensure_time_is_unique(timeline: &Timeline, found: TxId, at_ms: u64) -> Result<()> {
+    let pieces: Vec<_> = timeline.catalog.current().collect();
+    let own = pieces.partition_point(|piece| piece.last <= found).min(pieces.len().max(1) - 1);
+    let is_near =
+        |piece: &Piece| piece.written_ms.abs_diff(pieces[own].written_ms) <= MAX_CLOCK_STEP_MS;
+    let mut latest = (0, TxId(0));
+    for (index, piece) in pieces.iter().enumerate().filter(|(_, piece)| is_near(piece)) {
+        let mut times = Vec::new();
+        if index.abs_diff(own) <= 1 {
+            let visit = |op: &Op| times.extend(Meaning::of(op).at_ms.map(|it| (it, op.txid)));
+            timeline.scan(piece.first..=piece.last, visit).await?;
+        } else if let Ok(Some(time_ms)) = first_time(&timeline.store, piece).await {
+            times.push((time_ms, piece.first));
+        }
+        for (time_ms, txid) in times {
+            let (before_ms, before) = latest;
+            ensure!(
+                !(time_ms..before_ms).contains(&at_ms) || before_ms - time_ms <= REORDERING_MS,
+                "{} occurred twice, because the clock went back from {} at transaction {before} to \
+                 {} at transaction {txid}. Find the restore point with `journalnode changes --txid \
+                 FIRST-LAST`, and select it with --to-txid",
+                utc(at_ms),
+                utc(before_ms),
+                utc(time_ms)
+            );
+            latest = latest.max((time_ms, txid));
+        }
+    }
+    Ok(())
 }
 
 /// Returns the earliest time that can be restored in a range.
