@@ -88,17 +88,22 @@ pub(super) fn datanode(nameservice: &str, verdict: Polled<DataNodeVerdict>) -> R
     }
 }
 
-/// Whether every NameNode is known to be stopped, starting or standby.
+/// Whether every NameNode is known to be stopped, starting, standby or an observer.
 pub(super) fn has_no_active(ns: &NameserviceInfo) -> bool {
     ns.namenodes.iter().all(|node| match &node.role {
-        Ok(role) => matches!(role, NameNodeState::Standby | NameNodeState::Initializing),
+        Ok(role) => matches!(
+            role,
+            NameNodeState::Standby | NameNodeState::Observer | NameNodeState::Initializing
+        ),
         Err(error) => error.kind == PollErrorKind::Refused,
     })
 }
 
 /// Whether every NameNode is known to be stopped or starting, so that none knows the DataNodes.
 pub(super) fn is_out_of_service(ns: &NameserviceInfo) -> bool {
-    has_no_active(ns) && ns.namenodes.iter().all(|node| node.role != Ok(NameNodeState::Standby))
+    let is_down =
+        |node: &NameNodeInfo| matches!(node.role, Ok(NameNodeState::Initializing) | Err(_));
+    has_no_active(ns) && ns.namenodes.iter().all(is_down)
 }
 
 /// Judges a NameNode whose nameservice was not polled.
