@@ -323,6 +323,8 @@ pub enum Call {
     /// Query the other NameNodes to find out whether one of them is active. This does not change
     /// their state.
     FindActive,
+    /// Like `FindActive`, but a NameNode that reports that it is unhealthy does not count.
+    FindHealthyActive,
     /// Query all NameNodes for their states, after the earlier calls of this session.
     ListActives(SessionSeq),
     /// Recreate the znode of the nameservice after ZooKeeper has lost it, with the breadcrumb and

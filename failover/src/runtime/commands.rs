@@ -122,7 +122,8 @@ impl Executor {
             Call::RequestTakeover(standby) => {
                 self.spawn(no, async move { (namenodes.ask_to_take_over(&standby).await, None) });
             }
-            Call::FindActive => self.find_active(no),
+            Call::FindActive => self.find_active(no, false),
+            Call::FindHealthyActive => self.find_active(no, true),
             Call::ListActives(session) => self.list_actives(no, session),
             Call::RestoreLock(session, data) => {
                 self.request(no, session, Answer::LockCreated, async move |session| {
@@ -162,10 +163,15 @@ impl Executor {
         });
     }
 
-    fn find_active(&mut self, no: CallId) {
+    fn find_active(&mut self, no: CallId, must_be_healthy: bool) {
         let namenodes = Arc::clone(&self.namenodes);
         self.spawn_input(no, async move {
             match namenodes.other_active().await {
+                Observed::Known(Some(active))
+                    if must_be_healthy && namenodes.reports_bad_health(&active).await =>
+                {
+                    Input::Answered(no, Answer::OtherActive(None), None)
+                }
                 Observed::Known(active) => Input::Answered(no, Answer::OtherActive(active), None),
                 Observed::Unknown => Input::Event(Event::ActiveUnknown(no)),
             }

@@ -263,6 +263,15 @@ impl NameNodes {
         }
     }
 
+    /// Whether another NameNode responds that it is unhealthy. Silence is no such response.
+    pub(super) async fn reports_bad_health(&self, id: &NameNodeId) -> bool {
+        let Some(namenode) = self.settings.namenode(id) else { return false };
+        let limit = self.settings.transitions.graceful_fence_timeout.min(MAX_STATE_TIMEOUT);
+        let client = self.peer(namenode).client_at(&namenode.service_address);
+        let health = client.monitor_health(limit).await;
+        health.is_err_and(|fault| fault.kind == namenode::FaultKind::HealthCheckFailed)
+    }
+
     /// Asks another controller to make its NameNode active, and returns why it has not taken over.
     pub(super) async fn ask_to_take_over(&self, peer: &NameNodeId) -> Answer {
         let controller = match self.controller_address(peer, None) {

@@ -263,7 +263,7 @@ impl Controller {
         }
         if self.is_diverged_standby() {
             let why = "the NameNode has diverged from the journal".to_owned();
-            return self.promotion_failed(&activation, why);
+            return self.promotion_failed(why);
         }
         // A transition would undo a demotion that an operator has just begun.
         if activation.was_active && activation.was_last_active && self.is_failover_paused() {
@@ -303,7 +303,7 @@ impl Controller {
                 // Release the lock before the demotion, because that call may hang and other nodes
                 // must not wait for it. The demotion is needed because the NameNode may have become
                 // active despite the error.
-                self.promotion_failed(activation, why);
+                self.promotion_failed(why);
                 self.demote();
             }
         }
@@ -315,12 +315,12 @@ impl Controller {
     pub(super) fn promotion_timed_out(&mut self, call: CallId, why: String) {
         let is_awaited =
             |task: &mut Task| matches!(task, Task::Activate(one) if one.waits_for(call));
-        let Some(Task::Activate(activation)) = self.work.task.take_if(is_awaited) else {
+        if self.work.task.take_if(is_awaited).is_none() {
             return self.out.explain(Reason::StaleAnswer(call));
-        };
+        }
         // If another node takes the lock, this controller must demote its NameNode again.
         self.elector.state = ElectorState::Neutral;
-        self.promotion_failed(&activation, why);
+        self.promotion_failed(why);
     }
 
     /// Keeps the lock and tries again if the NameNode has been active throughout. A busy NameNode
@@ -338,13 +338,11 @@ impl Controller {
         self.out.set_timer(Timer::RetryLock, self.out.now.after(BackOff::FIRST));
     }
 
-    fn promotion_failed(&mut self, activation: &Activation, why: String) {
+    /// Releases the lock, even if a later session has acquired it during the transition. That
+    /// session would otherwise repeat the transition before another node had its turn.
+    fn promotion_failed(&mut self, why: String) {
         self.out.explain(Reason::ActivationFailed(why.clone()));
-        if self.elector.open_no() == Some(activation.session) {
-            self.give_up(why, BackOff::FIRST);
-        } else {
-            self.attempt_ended(Err(why));
-        }
+        self.give_up(why, BackOff::FIRST);
     }
 
     /// Keeps the NameNode active, even if the lock may have been lost during the transition. Only a

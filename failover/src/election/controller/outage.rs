@@ -91,7 +91,7 @@ impl Controller {
             return false;
         }
         if outage.active_query.is_none() {
-            let active_query = self.out.call(Call::FindActive);
+            let active_query = self.out.call(Call::FindHealthyActive);
             self.elector.outage.active_query = Some(active_query);
         }
         true

@@ -393,7 +393,7 @@ impl World {
                 self.nodes[n].fencing = Some(Fencing { call, hit: false });
                 return;
             }
-            Call::FindActive => {
+            Call::FindActive | Call::FindHealthyActive => {
                 let active = self.is_active(1 - n) && !self.nodes[1 - n].is_suspended;
                 let answer = Answer::OtherActive(active.then(|| own(1 - n).id));
                 let answered = Event::Answered(call, answer);

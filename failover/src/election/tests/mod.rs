@@ -405,7 +405,7 @@ fn short(call: &Call) -> String {
         Call::RequestTakeover(standby) => format!("ask {standby} to take over"),
         Call::TakeOverLock { breadcrumb_version, .. } => format!("take over {breadcrumb_version}"),
         Call::ListActives(_) => "list actives".to_owned(),
-        Call::FindActive => "find active".to_owned(),
+        Call::FindActive | Call::FindHealthyActive => "find active".to_owned(),
         Call::RestoreLock(..) => "restore".to_owned(),
         Call::TransitionToActive => "to active".to_owned(),
         Call::TransitionToStandby => "to standby".to_owned(),

@@ -6,7 +6,7 @@ impl Sim {
     /// Reports that a NameNode has not responded to the query for an active NameNode.
     fn found_silence(&mut self) -> &mut Self {
         let (id, call) = self.calls.pop().unwrap();
-        assert_eq!(call, Call::FindActive);
+        assert!(matches!(call, Call::FindActive | Call::FindHealthyActive), "{call:?}");
         self.on(Event::ActiveUnknown(id))
     }
 }

@@ -100,3 +100,12 @@ fn a_promotion_that_times_out_is_undone_only_if_another_node_takes_the_lock() {
     sim.does(["close 0", "Rejoin in 1000 ms"]).fires(Timer::Rejoin, Duration::from_secs(1));
     sim.opened().created(Err(LockError::NodeExists)).does(["to standby", "stat"]);
 }
+
+#[test]
+fn a_promotion_that_times_out_also_ends_a_later_session() {
+    let mut sim = Sim::promoting();
+    let (call, _) = sim.calls.pop().unwrap();
+    sim.session(SessionEvent::Expired).opened();
+    sim.on(Event::PromotionTimedOut(call, "no response".to_owned()));
+    sim.does(["close 1", "Rejoin in 1000 ms"]);
+}

@@ -36,8 +36,6 @@ pub(super) const LONG_HANG: &str = "a hang is noticed despite a reconnection";
 pub(super) const EARLY_RETRY: &str = "a stopped standby releases the lock at once";
 pub(super) const LOST_RELEASE: &str = "the release of the lock is lost in a partition";
 pub(super) const INTERRUPTED: &str = "a later fault interrupts an accepted failover";
-pub(super) const HEAD_START: &str =
-    "a reconnected standby leaves the lock to an unhealthy NameNode";
 pub(super) const LOST_BREADCRUMB: &str = "ZooKeeper has lost the breadcrumb";
 
 /// `ha.failover-controller.graceful-fence.rpc-timeout.ms`.
@@ -365,9 +363,6 @@ pub(super) fn for_downtime(run: Run<'_>, sample: &Sample) -> Option<&'static str
     if waits_for_slow_checks(run, sample) {
         return Some(SLOW_CHECKS);
     }
-    if leaves_lock_to_unhealthy(run, sample) {
-        return Some(HEAD_START);
-    }
     if has_lost_release(run, sample) {
         return Some(LOST_RELEASE);
     }
@@ -398,28 +393,6 @@ fn waits_for_slow_checks(run: Run<'_>, sample: &Sample) -> bool {
     let promotions = run.record.times(|event| matches!(event, Event::Promoting(_)));
     let attempts = promotions.filter(|at| (served_at..ended_at).contains(at)).count().max(1);
     sample.at < served_at + delay * 3 * attempts as u32
-}
-
-/// Whether the lock has been free for at most one session timeout, while an unhealthy NameNode is
-/// still active and a candidate has just been reconnected to ZooKeeper.
-fn leaves_lock_to_unhealthy(run: Run<'_>, sample: &Sample) -> bool {
-    let timeout = longest_session_timeout(run.schedule);
-    let since = sample.at.saturating_sub(timeout * 2);
-    let is_unhealthy =
-        |role| sample.service(role).serves_reads() && sample.host(role).health == Health::Unhealthy;
-    let was_disconnected = |role| {
-        sample.host(role).is_candidate()
-            && (!run.is_connected(role, since..sample.at)
-                || run.faults_in(since..sample.at).any(|it| it == Fault::SessionExpired(role)))
-    };
-    sample.lock_holder.is_none()
-        && Role::ALL.into_iter().any(is_unhealthy)
-        && Role::ALL.into_iter().any(was_disconnected)
-        && run
-            .record
-            .recent_samples(sample.at, timeout.as_secs())
-            .iter()
-            .any(|it| it.lock_holder.is_some())
 }
 
 /// Whether the lock belongs to a NameNode that has exited during a partition from ZooKeeper.

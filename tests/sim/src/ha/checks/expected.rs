@@ -41,7 +41,6 @@ pub const EXPECTED: Expected = Expected {
         (exceptions::AWAITED_QUORUM, 3),
         (exceptions::INTERRUPTED, 130),
         (exceptions::LOST_BREADCRUMB, 2),
-        (exceptions::HEAD_START, 5),
         (COINCIDENCE, 15),
     ],
     exercised: &[
@@ -116,7 +115,6 @@ pub const EXPECTED_WITHOUT_LEASE: Expected = Expected {
         (exceptions::LONG_HANG, 2),
         (exceptions::UNLUCKY_TAKEOVER, 6),
         (exceptions::AWAITED_QUORUM, 3),
-        (exceptions::HEAD_START, 5),
         (COINCIDENCE, 15),
     ],
     exercised: &[
