@@ -11,7 +11,7 @@ use crate::Violation;
 
 /// The number of task orders under which each fault and each pair of faults must pass, so that a
 /// race between two faults is not mistaken for a coincidence of three.
-const ORDERS: u64 = 3;
+const ORDERS: u64 = 8;
 
 /// Replaces the verdict's violation with an accepted difference, if the violation is only an outage
 /// and the schedule passes with any one or two of its faults. Returns the replaced violation.
@@ -50,10 +50,13 @@ fn small_parts(schedule: &Schedule) -> Vec<Schedule> {
     if parts.is_empty() { vec![schedule.clone()] } else { parts }
 }
 
-/// Gives each fault a number, which faults with a common cause share. The cluster's normal work has
-/// no number.
+/// Gives each fault a number, which faults with a common cause share. The cluster's normal work and
+/// the way in which it is deployed have no number.
 fn causes(faults: &[TimedFault]) -> Vec<Option<usize>> {
-    let is_work = |fault| matches!(fault, Fault::Journal(JournalEvent::Write | JournalEvent::Roll));
+    let is_work = |fault| match fault {
+        Fault::Journal(event) => matches!(event, JournalEvent::Write | JournalEvent::Roll),
+        _ => matches!(fault, Fault::Containerized(_) | Fault::Observer(_)),
+    };
     let mut causes: Vec<_> =
         faults.iter().enumerate().map(|(index, it)| (!is_work(it.0)).then_some(index)).collect();
     for (index, one) in faults.iter().enumerate() {
@@ -68,7 +71,25 @@ fn causes(faults: &[TimedFault]) -> Vec<Option<usize>> {
 /// Whether two faults overlap, and are the same fault or partitions of the same host.
 fn have_common_cause(one: &TimedFault, other: &TimedFault) -> bool {
     let is_same_link = matches!((one.0, other.0), (Fault::Partitioned(a, ..), Fault::Partitioned(b, ..)) if a == b);
-    (is_same_link || one.0 == other.0) && one.1.start < other.1.end && other.1.start < one.1.end
+    let is_same_node =
+        partitioned_node(one.0).is_some_and(|it| partitioned_node(other.0) == Some(it));
+    (is_same_link || is_same_node || one.0 == other.0)
+        && one.1.start < other.1.end
+        && other.1.start < one.1.end
+}
+
+/// Returns the JournalNode that a fault partitions from other hosts.
+fn partitioned_node(fault: Fault) -> Option<usize> {
+    use JournalEvent::{IsolatedWithActive, NameNodesUnreachable, PeersUnreachable, WriterHidden};
+    match fault {
+        Fault::Journal(
+            PeersUnreachable(node)
+            | NameNodesUnreachable(node)
+            | WriterHidden(node, _)
+            | IsolatedWithActive(node),
+        ) => Some(node),
+        _ => None,
+    }
 }
 
 #[cfg(test)]
@@ -108,6 +129,7 @@ mod tests {
         let two = "Partitioned(Active, ZooKeeper, Dropped) 0..9; GcPause(Active) 0..9";
         for (third, is_independent) in [
             ("Journal(Write) 1..2", false),
+            ("Containerized(Active) 0..20", false),
             ("GcPause(Active) 5..20", false),
             ("Partitioned(Active, JournalNodes, Dropped) 8..20", false),
             ("Partitioned(Active, JournalNodes, Dropped) 10..20", true),
@@ -115,6 +137,13 @@ mod tests {
         ] {
             let schedule = format!("{two}; {third}");
             assert_eq!(is_accepted(outage_with::<3>, &schedule), is_independent, "{third}");
+        }
+        for node in [0, 1] {
+            let schedule = format!(
+                "GcPause(Active) 0..9; Journal(PeersUnreachable(0)) 0..9; \
+                 Journal(NameNodesUnreachable({node})) 1..9"
+            );
+            assert_eq!(is_accepted(outage_with::<3>, &schedule), node == 1);
         }
     }
 }

@@ -166,13 +166,13 @@ pub(super) fn with_later_ends(plan: &RunPlan, shipped: &Record) -> Option<RunPla
     (moved.schedule != plan.schedule).then_some(moved)
 }
 
-/// The point that a failover has reached before the promotion.
+/// The point that a failover has reached.
 #[derive(Clone, Copy)]
 enum Step {
     /// No NameNode is active, and no controller has taken the lock yet.
     Vacancy,
-    /// A controller has taken the lock, or has killed the old NameNode, this long ago. The event is
-    /// the one that marks this step in a run of the reference.
+    /// A controller has taken the lock, killed the old NameNode or begun the promotion this long
+    /// ago. The event is the one that marks this step in a run of the reference.
     After(Event, Duration),
 }
 
@@ -197,6 +197,12 @@ impl Step {
         let mut events = record.events.iter();
         let last = events.rfind(|(time, event)| *time <= latest(*event) && is_step(*event));
         match last {
+            Some(&(time, Event::Controller(role, PromotionDecided)))
+                if record.last(Event::Promoting(role), at) >= Some(time)
+                    && record.last(Event::Promoted(role), at) < Some(time) =>
+            {
+                Some(Self::After(Event::Promoting(role), at - time))
+            }
             Some((_, Event::Controller(_, PromotionDecided))) | None => {
                 record.sample_before(at).filter(|it| is_vacant(it)).map(|_| Self::Vacancy)
             }
