@@ -445,9 +445,8 @@ failed_seeds! {
         "busy; no lease; demotions of 20 s; sshfence, shell(Fail 2); \
          NameNodeDown(Active) 4.547..28.247; ControllerFrozen(Standby) 4.628..42.425",
     session_expires_during_a_promotion_that_hangs: 9600031,
-        "idle; no lease; sshfence, shell(Fail 7); NameNodeFrozen(Active) 0..105; \
-         JournalNodeDown(2, Crash) 2.528..3.974; ZooKeeperServerDown(2) 2.534..3.075; \
-         SessionExpired(Active) 3.971..4.471; JournalNodeDown(0, Stop) 3.979..11.018",
+        "idle; no lease; sshfence, shell(Fail 7); GcPause(Active) 0..150; \
+         ZooKeeperServerDown(2) 2.534..3.075; SessionExpired(Active) 3.971..4.471",
 }
 
 /// A controller starts during a GC pause, and then the other host loses power.
