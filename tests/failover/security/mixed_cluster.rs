@@ -59,6 +59,9 @@ fn migrate(root: &Path) -> Result<()> {
     install_controller(&mut cluster.controllers[1], &built_binary("zkfc-rs")?)?;
     check_access(root, &cluster).context("after the upgrade")?;
 
+    for index in 0..cluster.journalnodes.len() {
+        install_journalnode(&mut cluster, index, &old_journalnode, &load)?;
+    }
     roll_back(&mut cluster, &load)?;
     check_access(root, &cluster).context("after the rollback")?;
     cluster.conclude(&load, 1)

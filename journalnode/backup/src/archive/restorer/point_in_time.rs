@@ -23,6 +23,9 @@ const SEARCHED_PIECES: usize = 16;
 /// The largest step back of a clock that is certain to be noticed.
 const MAX_CLOCK_STEP_MS: u64 = 3_600_000;
 
+/// A segment that began this long before a time is not expected to reach that time.
+const MAX_SEGMENT_MS: u64 = 600_000;
+
 /// Concurrent operations can be logged in another order than that of their timestamps.
 const REORDERING_MS: u64 = 5_000;
 
@@ -76,12 +79,12 @@ async fn ensure_time_is_unique(timeline: &Timeline, found: TxId, at_ms: u64) -> 
         |piece: &Piece| piece.written_ms.abs_diff(pieces[own].written_ms) <= MAX_CLOCK_STEP_MS;
     let mut latest = (0, TxId(0));
     for (index, piece) in pieces.iter().enumerate().filter(|(_, piece)| is_near(piece)) {
-        let mut times = Vec::new();
-        if index.abs_diff(own) <= 1 {
+        let first_ms = first_time(&timeline.store, piece).await.ok().flatten();
+        let mut times = Vec::from_iter(first_ms.map(|it| (it, piece.first)));
+        let may_span = |first_ms| (first_ms..first_ms + MAX_SEGMENT_MS).contains(&at_ms);
+        if index.abs_diff(own) <= 1 || first_ms.is_some_and(may_span) {
             let visit = |op: &Op| times.extend(Meaning::of(op).at_ms.map(|it| (it, op.txid)));
             timeline.scan(piece.first..=piece.last, visit).await?;
-        } else if let Ok(Some(time_ms)) = first_time(&timeline.store, piece).await {
-            times.push((time_ms, piece.first));
         }
         for (time_ms, txid) in times {
             let (before_ms, before) = latest;
