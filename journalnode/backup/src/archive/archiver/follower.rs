@@ -16,6 +16,7 @@ use journalnode_log::editlog::Op;
 use journalnode_log::editlog::opcodes::DELETE;
 use journalnode_log::editlog::operation::{Meaning, opcode};
 use journalnode_log::types::TxId;
+use tokio::time::Instant;
 use tracing::warn;
 
 use super::journal_source::{JournalSource, Listing, Segment};
@@ -34,6 +35,10 @@ const SEARCHED_PIECES: usize = 16;
 /// The maximum number of parts of the in-progress segment to search for deletions. A standby
 /// NameNode rolls the edit log after about sixty parts.
 const SEARCHED_PARTS: usize = 256;
+
+/// A follower that has not completed a pass for this long may have missed a whole restore. If that
+/// restore was interrupted after the format, a NameNode can even have reached the old epoch again.
+const PASS_TTL: Duration = Duration::from_secs(5);
 
 const DIVERGED: &str = "the journal has diverged from the archive";
 
@@ -63,6 +68,8 @@ pub(super) struct Follower {
     segment: Option<TxId>,
     /// The position of `last` in the in-progress segment.
     position: Option<Position>,
+    /// The time at which the last complete pass began, or at which the timeline was opened.
+    passed_at: Instant,
 }
 
 impl Follower {
@@ -109,6 +116,7 @@ impl Follower {
             accepts_restore,
             segment,
             position,
+            passed_at: Instant::now(),
         })
     }
 
@@ -246,6 +254,7 @@ impl Follower {
     /// Copies the finalized segments, then the available part of the in-progress segment. Returns
     /// how long the JournalNodes took to reach the new edits in the in-progress segment.
     pub(super) async fn copy_edits(&mut self, journal: &JournalSource) -> Result<Duration> {
+        let begun = Instant::now();
         self.ensure_in_place().await?;
         journal.ensure_epoch(self.epoch).await?;
         let is_first_pass = self.segment.is_none();
@@ -264,7 +273,7 @@ impl Follower {
         let first = open.map(|segment| segment.first).or(self.segment).unwrap_or(next);
         self.segment = Some(first);
         let reading = self.copy_open(journal, &listing, first).await?;
-        self.accepts_restore = false;
+        (self.accepts_restore, self.passed_at) = (false, begun);
         // A journal that ends before the archive does must not be mistaken for an idle journal.
         let has_end = self.position.is_some() || listing.segments().next().is_some();
         self.last.as_ref().filter(|_| !has_end).map_or(Ok(reading), |op| Err(not_served(op.txid)))
@@ -375,6 +384,10 @@ impl Follower {
                 let first = first.txid;
                 let last = last.txid;
                 ops.iter().try_for_each(|op| self.ensure_belongs(op, &(segment..=last)))?;
+                if self.passed_at.elapsed() > PASS_TTL {
+                    let is_replaced = self.timeline.contradicts(&ops).await?;
+                    ensure!(!is_replaced, "{DIVERGED}: another archiver has stored other edits");
+                }
                 self.confirm(journal, ops.iter().find(|op| replaces_deletion(op, segment))).await?;
                 let piece =
                     Piece { first, last, is_finished: false, bytes: 0, written_ms: now_ms() };
