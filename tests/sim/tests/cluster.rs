@@ -441,6 +441,9 @@ failed_seeds! {
     namenode_becomes_unhealthy_after_the_standby_has_reconnected: 9000109,
         "idle; SlowNetwork(Active) 0..12.653; ResponseLost(Active) 12.656..23.684; \
          FalseExpiry(Standby) 12.77..13.27; NameNodeUnhealthy(Active) 13.314..35.682",
+    host_is_lost_while_zookeeper_is_too_slow_for_a_short_session: 9700250,
+        "busy; short sessions; transitions of 3 s; Slow(ZooKeeperDisks, 3043) 0..83.544; \
+         PowerLoss(Active) 17.243..83.544",
     controller_hangs_during_its_promotion: 9600479,
         "busy; no lease; demotions of 20 s; sshfence, shell(Fail 2); \
          NameNodeDown(Active) 4.547..28.247; ControllerFrozen(Standby) 4.628..42.425",
@@ -461,8 +464,8 @@ fn an_outage_that_needs_three_faults_is_accepted() {
 fn archivers_and_interrupted_restores_keep_the_histories_apart() {
     let summary = simulate(&["--archive", "--seeds", "50", "--max-failures", "1"]);
     assert!(summary.contains("50 seeds, 0 failed"));
-    // A needless timeline, and a false report of --verify.
-    for seed in ["471", "553"] {
+    // A needless timeline, a false report of --verify, and an archiver that sleeps through a restore.
+    for seed in ["471", "553", "9400234"] {
         assert!(simulate(&["--archive", "--first", seed, "--seeds", "1"]).contains(" 0 failed"));
     }
     assert_eq!(simulate(&["--archive", "--seed", "1"]), simulate(&["--archive", "--seed", "1"]));

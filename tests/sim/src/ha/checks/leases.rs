@@ -11,7 +11,7 @@ use test_support::fault::{Fault, Role, Server, Setting};
 use super::{Run, Verdict, seconds};
 use crate::ha::fault_traits::traits;
 use crate::ha::record::{Event, Health, SAMPLE_INTERVAL, Sample, Service};
-use crate::ha::topology::longest_session_timeout;
+use crate::ha::topology::{longest_session_timeout, session_timeout};
 
 pub(super) const EXPIRES: &str = "an isolated NameNode is suspended in time";
 pub(super) const RENEWED: &str = "a NameNode is not suspended while its lease can be renewed";
@@ -66,7 +66,9 @@ pub(super) fn must_have_lease(run: Run<'_>, holder: Role, at: Duration) -> bool 
         // controller leaves a server that is even slower.
         Fault::Slow(Server::ZooKeeper(_), millis) => (1000..4000).contains(&millis),
         // The controller loses its connection, and then cannot rewrite the record in time.
-        Fault::Slow(Server::ZooKeeperDisks, millis) => millis > 4000,
+        Fault::Slow(Server::ZooKeeperDisks, millis) => {
+            Duration::from_millis(millis.into()) > session_timeout(run.schedule) * 2 / 5
+        }
         other => traits(other).can_start_failover,
     };
     let is_serving = |it: &Sample| {
