@@ -24,7 +24,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout, timeout_at};
 use tracing::{error, info, warn};
 
-use crate::election::{self as engine, EvidencePolicy, Stop};
+use crate::election::{self as engine, Stop};
 use crate::fence::Fencer;
 use crate::monitor::http::StatusServer;
 use crate::monitor::overview::{FencingTests, Reporter, credentials};
@@ -500,9 +500,5 @@ fn engine_settings(settings: &ControllerSettings, zkfc_port: u16) -> engine::Set
     engine.graceful_fence_timeout = settings.transitions.graceful_fence_timeout;
     engine.new_active_timeout = settings.transitions.new_active_timeout;
     engine.stop_timeout = STOP_TIMEOUT;
-    engine.evidence = settings
-        .evidence
-        .as_ref()
-        .map(|evidence| EvidencePolicy { silent_for: evidence.silent_for });
     engine
 }

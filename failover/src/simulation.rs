@@ -26,12 +26,10 @@ pub enum ControllerEvent {
     UnreportedLockChange,
     /// The controller has marked the old NameNode's lease record as relied on.
     LeaseReliedOn,
-    /// The controller has raised the epoch, in order to rely on a lease or on evidence.
+    /// The controller has raised the epoch, in order to rely on a lease.
     EpochRaised,
     /// The controller decided to promote its NameNode.
     PromotionDecided,
-    /// The controller accepted evidence instead of fencing.
-    EvidenceAccepted,
     /// The controller made any other decision.
     Other(Discriminant<Reason>),
 }

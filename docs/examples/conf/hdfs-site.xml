@@ -76,10 +76,6 @@
     <name>dfs.ha.zkfc.rs.fencing.shell.timeout</name>
     <value>2s</value>
   </property>
-  <property>
-    <name>dfs.ha.zkfc.rs.fencing.evidence.silence</name>
-    <value>60s</value>
-  </property>
   <!-- Listen on all addresses, so that liveness and readiness probes can reach the controller. -->
   <property>
     <name>dfs.ha.zkfc.rs.http-address</name>

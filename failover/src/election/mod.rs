@@ -22,9 +22,9 @@
 //!
 //! The old NameNode counts as fenced if it has stepped down, if a method reports success, or if its
 //! self-fencing lease has expired. The lease is claimed only after every script has failed. The
-//! engine trusts a script's exit status, an operator's confirmation, and evidence if that is
-//! enabled. If one of those is wrong, as a literal `true` can be, the old NameNode can serve stale
-//! reads, and only the JournalNodes' epochs keep it from writing.
+//! engine trusts a script's exit status and an operator's confirmation. If one of those is wrong,
+//! as a literal `true` can be, the old NameNode can serve stale reads, and only the JournalNodes'
+//! epochs keep it from writing.
 //!
 //! The `transitionToActive` call itself carries no deadline. The call goes to the same host, so it
 //! is assumed to arrive within the margin. If another node wins the election later, it fences this
@@ -86,10 +86,8 @@ pub use interface::{
     Answer, Call, Command, ElectorState, Event, LockWait, SessionEvent, Status, Step, Stop, Stuck,
     Timer,
 };
-pub use outcome::{
-    ActiveNameNodes, Breadcrumb, Evidence, Fault, FenceOutcome, HeldLock, LockError, Refusal,
-};
+pub use outcome::{ActiveNameNodes, Breadcrumb, Fault, FenceOutcome, HeldLock, LockError, Refusal};
 pub use reason::{LeaveReason, Reason};
-pub use settings::{EvidencePolicy, Settings};
+pub use settings::Settings;
 pub use survey::{JournalNodeCount, Observed, Standby, Survey, SurveyPurpose};
 pub use time::Time;

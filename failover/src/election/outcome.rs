@@ -51,40 +51,12 @@ pub enum FenceOutcome {
     Harmless(ServiceState),
     /// The NameNode reports that it is still starting. No fencing method was run.
     StillStarting,
-    /// No fencing method succeeded, but this evidence indicates that the NameNode is down.
-    Evident(Evidence),
     /// Nothing proved that the NameNode is down.
     Failed(String),
     /// The breadcrumb does not match the configuration and cannot be used for fencing, for example
     /// because it contains an invalid name or its address now belongs to another namespace. The
     /// text gives the reason.
     Mismatched(String),
-}
-
-/// Evidence that an old active NameNode is down, collected after all fencing methods have failed.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Evidence {
-    /// How long the host has been unresponsive on all ports.
-    pub silent_for: Duration,
-    /// The highest epoch that the JournalNodes had previously promised. No writer can have a higher
-    /// epoch.
-    pub written_epoch: i64,
-    /// The new epoch that a majority of JournalNodes promised after the host had stopped
-    /// responding.
-    pub promised_epoch: i64,
-}
-
-impl fmt::Display for Evidence {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "the NameNode's host has been unreachable for {} s, and a majority of JournalNodes has \
-             promised epoch {} (previously {})",
-            self.silent_for.as_secs(),
-            self.promised_epoch,
-            self.written_epoch
-        )
-    }
 }
 
 /// The data and version of the breadcrumb.

@@ -179,11 +179,6 @@ pub enum Reason {
         /// The operator.
         caller: String,
     },
-    /// Evidence that the old active NameNode is down is accepted in place of fencing.
-    Evident {
-        /// The old active.
-        node: ActiveNode,
-    },
     /// This node is about to write itself into the breadcrumb.
     WritingBreadcrumb,
     /// The breadcrumb could not be read or written.
@@ -492,12 +487,6 @@ impl fmt::Display for Reason {
                      considered fenced"
                 )
             }
-            Self::Evident { node } => write!(
-                f,
-                "no method could fence {node}; relying on evidence that it is down, as \
-                 configured. If that NameNode is still running, it may serve stale reads until it \
-                 tries to write. Make sure that it is down"
-            ),
             Self::WritingBreadcrumb => f.write_str("writing the breadcrumb"),
             Self::BreadcrumbFailed(fault) => {
                 write!(f, "cannot read or write the breadcrumb: {fault}")

@@ -29,27 +29,6 @@ pub struct Settings {
     /// when another node takes the lock. It includes neither graceful failovers nor the
     /// reactivation of a NameNode that has stayed active and healthy.
     pub flapping_window: Duration,
-    /// The policy for evidence that replaces fencing; off by default.
-    pub evidence: Option<EvidencePolicy>,
-}
-
-/// The conditions under which evidence replaces fencing.
-///
-/// Evidence counts only if every configured method has failed and this node holds the lock. The
-/// order is fixed. First, the host of the old active NameNode must not respond on any port for
-/// `silent_for`. Then a majority of JournalNodes promises an epoch that is higher than all earlier
-/// epochs. This order ensures that an active NameNode that responds never loses access to its
-/// journal. If a partitioned NameNode writes edits between the two steps, a majority has
-/// acknowledged them, and the next active NameNode recovers them. After the promise, the old
-/// NameNode cannot write.
-///
-/// The risk is that a host that this controller cannot reach may still be reachable from elsewhere.
-/// An old active NameNode that is still running keeps serving *reads* from memory until it next
-/// tries to write and aborts. Its clients may see stale reads. No acknowledged write is lost.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct EvidencePolicy {
-    /// How long the host must have been unresponsive.
-    pub silent_for: Duration,
 }
 
 impl Settings {
@@ -69,7 +48,6 @@ impl Settings {
             start_patience: Self::START_TIMEOUT,
             stuck_after: 3,
             flapping_window: Duration::from_secs(600),
-            evidence: None,
         }
     }
 

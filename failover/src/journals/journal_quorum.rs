@@ -25,7 +25,7 @@ use crate::settings::{Host, SystemHost};
 const PROTOCOL: &str = "org.apache.hadoop.hdfs.qjournal.protocol.QJournalProtocol";
 
 /// The timeout of each call.
-/// If the epoch cannot be raised in time, the attempt uses neither the lease nor evidence. The
+/// If the epoch cannot be raised in time, the attempt does not use the lease. The
 /// configured fencing methods still run.
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -357,7 +357,7 @@ impl JournalQuorum {
         self,
         namespace: &NamespaceInfoProto,
         check_lease: impl Fn() -> F,
-    ) -> Result<EpochPromise, String> {
+    ) -> Result<i64, String> {
         let this = self.moved().await?.unwrap_or(self);
         let mut failure = String::new();
         for _ in 0..MAX_EPOCH_ATTEMPTS {
@@ -365,7 +365,7 @@ impl JournalQuorum {
             let epoch = before.checked_add(1).ok_or("the epoch has reached its maximum value")?;
             check_lease().await?;
             match this.new_epoch(namespace, epoch).await {
-                Ok(()) => return Ok(EpochPromise { before, epoch }),
+                Ok(()) => return Ok(epoch),
                 Err(why) if why.contains(STALE_EPOCH_ERROR) => failure = why,
                 Err(why) => return Err(why),
             }
@@ -449,15 +449,6 @@ fn is_unknown_method(fault: &Fault) -> bool {
 
 fn is_unreachable(fault: &Fault) -> bool {
     fault.is_silence() || fault.kind == FaultKind::Refused
-}
-
-/// An epoch that a majority of JournalNodes has promised.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct EpochPromise {
-    /// The highest epoch that the JournalNodes had previously promised.
-    pub(crate) before: i64,
-    /// The promised epoch.
-    pub(crate) epoch: i64,
 }
 
 pub(crate) const NAMENODE_PROTOCOL: &str =

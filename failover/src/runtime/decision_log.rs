@@ -20,7 +20,6 @@ pub(super) fn log_decision(
         Reason::LockOurs => ControllerEvent::LockConfirmed,
         Reason::LockFree => ControllerEvent::LockFree,
         Reason::Activating => ControllerEvent::PromotionDecided,
-        Reason::Evident { .. } => ControllerEvent::EvidenceAccepted,
         Reason::UnreportedLockChange => ControllerEvent::UnreportedLockChange,
         other => ControllerEvent::Other(std::mem::discriminant(other)),
     });
@@ -67,7 +66,6 @@ fn level(reason: &Reason) -> Level {
         | Reason::NotFenced { .. }
         | Reason::FencingAborted(_)
         | Reason::Confirmed { .. }
-        | Reason::Evident { .. }
         | Reason::BreadcrumbFailed(_)
         | Reason::ActivationFailed(_)
         | Reason::LeaseOut

@@ -1,4 +1,3 @@
-mod evidence;
 mod lease_expiry;
 mod old_active;
 mod step_log;
@@ -30,8 +29,7 @@ const SSH_HEAD_START: Duration = Duration::from_millis(400);
 /// decides.
 ///
 /// Nothing is fenced if a majority of JournalNodes is unreachable, because the promotion would
-/// fail. Evidence is considered last, if it is enabled. Dropping the future terminates all child
-/// processes, except for an operator's script.
+/// fail. Dropping the future terminates all child processes, except for an operator's script.
 pub(super) struct Fencing {
     pub(super) namenodes: Arc<NameNodes>,
     pub(super) node: ActiveNode,
@@ -80,14 +78,11 @@ impl Fencing {
         attempt.end_step("cancelled before it had a result");
         let outcome = match (outcome, &attempt.fencer) {
             (Some(outcome), _) => outcome,
-            (None, Ok(_)) => attempt.consider_evidence().await,
+            (None, Ok(_)) => FenceOutcome::Failed(attempt.report()),
             (None, Err(problem)) => {
                 FenceOutcome::Failed(format!("cannot fence {}: {problem}", old.namenode.id))
             }
         };
-        if !matches!(outcome, FenceOutcome::Failed(_)) {
-            attempt.peer.stop_watching_host();
-        }
         (outcome, attempt.report())
     }
 }

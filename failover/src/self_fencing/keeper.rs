@@ -262,7 +262,7 @@ impl LeaseKeeper {
         if is_new && is_fault {
             warn!(
                 "self-fencing is off, so a failover after the loss of this host depends on a \
-                 fencing script, on fencing by evidence or on an operator: {why}"
+                 fencing script or on an operator: {why}"
             );
         } else if is_new {
             info!("self-fencing is temporarily off: {why}");

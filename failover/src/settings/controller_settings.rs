@@ -11,10 +11,9 @@ use thiserror::Error;
 
 use super::kerberos::{kerberos_options, port_protections};
 use super::{
-    EvidenceSettings, FenceConfigError, FenceOptions, HealthSettings, Host, NameNodeSettings,
-    NameserviceSettings, PagesAddress, SiteFiles, StartFailure, SystemHost, TransitionSettings,
-    ZooKeeperSettings, fencing_test_interval, host, keys, namenodes, nameservice, non_empty,
-    timing, zookeeper,
+    FenceConfigError, FenceOptions, HealthSettings, Host, NameNodeSettings, NameserviceSettings,
+    PagesAddress, SiteFiles, StartFailure, SystemHost, TransitionSettings, ZooKeeperSettings,
+    fencing_test_interval, host, keys, namenodes, non_empty, timing, zookeeper,
 };
 use crate::types::{ActiveNode, NameNodeId};
 
@@ -45,8 +44,6 @@ pub struct ControllerSettings {
     pub health: HealthSettings,
     /// The timeouts of calls that change a NameNode's HA state.
     pub transitions: TransitionSettings,
-    /// The conditions under which evidence replaces fencing; `None` if it never does.
-    pub evidence: Option<EvidenceSettings>,
     /// `dfs.cluster.administrators`: who may request failovers, besides the controller's own user.
     pub administrators: String,
     /// Whether the process exits if ZooKeeper stays unreachable.
@@ -106,12 +103,15 @@ impl ControllerSettings {
         }
         let mut kerberos = kerberos_options(&promoted)?;
         let zookeeper = zookeeper::settings(&promoted, &id.nameservice)?;
-        let evidence = nameservice::settings(&promoted, &id.nameservice, zookeeper.session_timeout);
-        let evidence = evidence.unwrap_or_else(|error| {
-            let message = format!("{error}; fencing by evidence is off");
-            conf.note_broken(keys::EVIDENCE_SILENCE, message);
-            None
-        });
+        if promoted.raw(keys::EVIDENCE_SILENCE).is_some() {
+            let message = format!(
+                "{} has no effect, because fencing by evidence has been removed. A failover from a \
+                 lost host now needs self-fencing, a fencing script or an operator. Remove the key, \
+                 and see \"Decide on self-fencing\" in docs/swap.md",
+                keys::EVIDENCE_SILENCE
+            );
+            conf.note_ignored(keys::EVIDENCE_SILENCE, message);
+        }
         let http_address = PagesAddress::from_conf(&promoted);
         let http_address =
             conf.tolerate(keys::STATUS_HTTP_ADDRESS, http_address, "the HTTP server is off");
@@ -157,7 +157,6 @@ impl ControllerSettings {
             peers,
             rpc_bind,
             http_address: http_address.unwrap_or(PagesAddress::Off),
-            evidence,
             kerberos,
             zookeeper,
             health,
@@ -177,8 +176,8 @@ impl ControllerSettings {
         self.journal.clone().filter(|_| self.is_self_fencing_enabled)
     }
 
-    /// Returns this controller's nameservice, in the form that the tools use. The fields
-    /// `automatic_failover` and `evidence` are empty, and `zookeeper` has only the local settings.
+    /// Returns this controller's nameservice, in the form that the tools use. The field
+    /// `automatic_failover` is empty, and `zookeeper` has only the local settings.
     pub(crate) fn nameservice(&self) -> NameserviceSettings {
         let name = self.local.id.nameservice.clone();
         let order = namenode_ids(&self.conf, &name).unwrap_or_default();
@@ -190,7 +189,6 @@ impl ControllerSettings {
             namenodes: namenodes.into_iter().map(|one| (one.id.clone(), Ok(one))).collect(),
             zookeeper: vec![(id, Ok(self.zookeeper.clone()))],
             automatic_failover: Vec::new(),
-            evidence: Vec::new(),
         }
     }
 

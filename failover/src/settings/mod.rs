@@ -35,7 +35,7 @@ pub use kerberos::local_kerberos_options;
 pub(crate) use keys::SELF_FENCING;
 pub use keys::{ACL, AUTH, KERBEROS_PRINCIPAL, STATUS_HTTP_ADDRESS, ZKFC_PORT};
 pub use namenodes::NameNodeSettings;
-pub use nameservice::{EvidenceSettings, NameserviceSettings};
+pub use nameservice::NameserviceSettings;
 pub(crate) use site_files::SiteFiles;
 pub use start_failure::StartFailure;
 pub use status_pages::{

@@ -1,8 +1,5 @@
-use std::time::Duration;
-
-use hadoop_conf::journal_nodes::SharedJournal;
-use hadoop_conf::nameservices::{internal_nameservices, namenode_ids, shared_journal};
-use hadoop_conf::{ConfError, Configuration, QuorumJournalUri, TimeUnit};
+use hadoop_conf::nameservices::{internal_nameservices, namenode_ids};
+use hadoop_conf::{ConfError, Configuration};
 use itertools::Itertools;
 
 use super::{
@@ -23,9 +20,6 @@ pub struct NameserviceSettings {
     pub zookeeper: Vec<(NameNodeId, Result<ZooKeeperSettings, StartFailure>)>,
     /// Whether automatic failover is enabled, for each NameNode.
     pub automatic_failover: Vec<(NameNodeId, Result<bool, ConfError>)>,
-    /// The conditions under which evidence replaces fencing, for each NameNode's controller; `None`
-    /// if it never does.
-    pub evidence: Vec<(NameNodeId, Result<Option<EvidenceSettings>, StartFailure>)>,
 }
 
 impl NameserviceSettings {
@@ -83,11 +77,6 @@ impl NameserviceSettings {
                 let own = namenodes::promoted_for_controller(conf, id)?;
                 own.boolean_or(keys::AUTOMATIC_FAILOVER, false)
             }),
-            evidence: each(&ids, |id| {
-                let own = namenodes::promoted_for_controller(conf, id)?;
-                let session_timeout = zookeeper::settings(&own, &name)?.session_timeout;
-                settings(&own, &name, session_timeout)
-            }),
             name,
         }
     }
@@ -95,54 +84,4 @@ impl NameserviceSettings {
 
 fn each<T>(ids: &[NameNodeId], read: impl Fn(&NameNodeId) -> T) -> Vec<(NameNodeId, T)> {
     ids.iter().map(|id| (id.clone(), read(id))).collect()
-}
-
-/// The conditions under which evidence replaces fencing when no fencing method can reach the old
-/// active NameNode.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct EvidenceSettings {
-    /// How long all ports of the old active NameNode's host must have been silent.
-    pub silent_for: Duration,
-    /// The JournalNodes whose epoch promise prevents the old active NameNode from writing.
-    pub journal: QuorumJournalUri,
-}
-
-/// Reads the evidence settings; `None` if no silence period is configured. The period must be at
-/// least the session timeout, because a shorter silence proves nothing. JournalNodes are required,
-/// because only their quorum can promise to reject the old active NameNode's writes.
-pub(super) fn settings(
-    conf: &Configuration,
-    nameservice: &str,
-    session_timeout: Duration,
-) -> Result<Option<EvidenceSettings>, StartFailure> {
-    let silent_for =
-        conf.duration_or(keys::EVIDENCE_SILENCE, TimeUnit::Milliseconds, Duration::ZERO)?;
-    if silent_for.is_zero() {
-        return Ok(None);
-    }
-    let value = format!("{} ms", silent_for.as_millis());
-    let bad = |reason: &str| StartFailure::value(keys::EVIDENCE_SILENCE, &value, reason);
-    if silent_for < session_timeout {
-        return Err(bad(&format!(
-            "must be at least ha.zookeeper.session-timeout.ms ({} ms); 60s is a reasonable \
-             starting value, and 0 disables fencing by evidence",
-            session_timeout.as_millis()
-        )));
-    }
-    match shared_journal(conf, Some(nameservice)) {
-        Ok(Some(journal)) => {
-            // If one DNS name resolves to all JournalNodes, resolve it at startup, so that they are
-            // counted before any of them drops out of DNS.
-            let _ = SharedJournal::new(conf, journal.clone()).resolve();
-            Ok(Some(EvidenceSettings { silent_for, journal }))
-        }
-        Ok(None) => Err(bad(
-            "fencing by evidence requires JournalNodes, but dfs.namenode.shared.edits.dir is not \
-             set; set this key to 0 to disable fencing by evidence",
-        )),
-        Err(error) => Err(bad(&format!(
-            "fencing by evidence requires JournalNodes: {error}; set this key to 0 to disable \
-             fencing by evidence"
-        ))),
-    }
 }

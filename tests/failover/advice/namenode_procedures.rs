@@ -196,16 +196,6 @@ fn protect_the_znodes() {
     });
 }
 
-#[test]
-#[ignore = "slow: see tests/release-steps.txt"]
-fn replace_self_fencing_with_evidence() {
-    check_procedure("evidence", |console| {
-        console.set("dfs.ha.zkfc.rs.self-fencing", "false")?;
-        console.set("dfs.ha.zkfc.rs.fencing.evidence.silence", "60s")?;
-        console.run_on(&NAMENODES, "systemctl reload zkfc-rs")
-    });
-}
-
 /// Replaces all daemons as in docs/swap.md, while nn1 is active.
 fn swap(
     console: &mut Console,

@@ -20,20 +20,15 @@ use crate::kinds;
 
 const NAMESERVICE: &str = "hdfs://nsd1907";
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
-/// The key that lets a silent host count as fenced.
-const SILENCE: &str = "dfs.ha.zkfc.rs.fencing.evidence.silence";
-/// With a long write timeout, the old active still tries to write its edits after the partition.
-const WRITE_TIMEOUT_KEY: &str = "dfs.qjournal.write-txns.timeout.ms";
 /// The controller logs this when it kills a superseded NameNode.
 const KILLED: &str = "killing the NameNode: the JournalNodes have promised";
 
-/// Uses Hadoop's JournalNodes, because `zkfc-rs` must be able to get evidence from them too.
+/// Uses Hadoop's JournalNodes, because `zkfc-rs` must be able to check their quorum too.
 // FC-042, FC-103, FC-111
 #[test]
-fn lost_host_fails_over_on_evidence_confirmation_or_return() {
+fn lost_host_fails_over_on_confirmation_or_return() {
     WorkDir::run("failover.lost_host", |root| {
         let mut site = impatient();
-        site.set(SILENCE, "8s").set(WRITE_TIMEOUT_KEY, 120_000);
         // A single DNS name resolves to all three JournalNodes, for NameNodes and controllers
         // alike.
         site.set("dfs.namenode.shared.edits.dir", format!("qjournal://{JOURNALS}:8485/nsd1907"))
@@ -44,14 +39,6 @@ fn lost_host_fails_over_on_evidence_confirmation_or_return() {
         let load = Load::start(hosts.client(), "hole", NAMESERVICE, &root.join("hole.acked"))?;
         load.await_more(50)?;
         ensure_javas_journalnodes_are_seen(&hosts).context("overview")?;
-        evidence_from_hadoop_journalnodes_replaces_fencing(&mut hosts, &load)
-            .context("evidence")?;
-        // Processes that start from now on have neither of the two settings.
-        let file = hosts.conf().join("hdfs-site.xml");
-        let text = fs::read_to_string(&file)?;
-        fs::write(&file, text.replace(SILENCE, "unused").replace(WRITE_TIMEOUT_KEY, "unused"))?;
-        await_standby(&mut hosts, "nn01", "nn1")?;
-        hosts.client().fail_over("nn2", "nn1")?;
         confirm_fenced_unblocks_the_failover(&mut hosts, &load).context("vouched")?;
         await_standby(&mut hosts, "nn01", "nn1")?;
         a_lost_host_blocks_the_failover_until_it_is_back(&mut hosts).context("back")?;
@@ -133,21 +120,6 @@ fn ensure_javas_journalnodes_are_seen(hosts: &UserHosts) -> Result<()> {
         ensure!(in_step.count() == 3, "{journal:#?}");
         Ok(Some(()))
     })
-}
-
-/// No operator is needed. The old active survives behind the broken network, and aborts at the
-/// first edit that reaches its JournalNodes again.
-fn evidence_from_hadoop_journalnodes_replaces_fencing(
-    hosts: &mut UserHosts,
-    load: &Load,
-) -> Result<()> {
-    hosts.lab.cut("nn01")?;
-    hosts.await_logged("nn02", "using evidence: the NameNode's host has been unreachable for")?;
-    hosts.await_state("nn2", "active")?;
-    hosts.await_logged("nn02", "failover from nsd1907/nn1 to nsd1907/nn2 done")?;
-    load.await_more(30)?;
-    hosts.lab.heal("nn01")?;
-    hosts.await_namenode_end("nn01", "is less than the last promised epoch")
 }
 
 fn confirm_fenced_unblocks_the_failover(hosts: &mut UserHosts, load: &Load) -> Result<()> {

@@ -109,8 +109,6 @@ pub enum Setting {
     LongSession,
     /// The third NameNode is not configured, as if it were being added or removed.
     NoThirdNameNode,
-    /// A host that has been silent for 20 s counts as fenced.
-    Evidence,
 }
 
 impl Setting {
@@ -121,7 +119,6 @@ impl Setting {
             Self::NoKeptLogin => ("dfs.ha.zkfc.rs.fencing.ssh.keep-login".to_owned(), "false"),
             Self::LongSession => ("ha.zookeeper.session-timeout.ms".to_owned(), "20000"),
             Self::NoThirdNameNode => (format!("dfs.ha.namenodes.{nameservice}"), "nn1,nn2"),
-            Self::Evidence => ("dfs.ha.zkfc.rs.fencing.evidence.silence".to_owned(), "20s"),
         }
     }
 }
@@ -376,8 +373,7 @@ impl Fault {
         let mut faults = simple.map(|fault| fault(role)).to_vec();
         let shutdowns = [Shutdown::Stop, Shutdown::Crash, Shutdown::Reload];
         faults.extend(shutdowns.map(|shutdown| Self::ControllerDown(role, shutdown)));
-        let settings =
-            [NoSelfFencing, NoKeptLogin, LongSession, NoThirdNameNode, Evidence].into_iter();
+        let settings = [NoSelfFencing, NoKeptLogin, LongSession, NoThirdNameNode].into_iter();
         let settings =
             settings.filter(|setting| (role, *setting) != (Role::Third, NoThirdNameNode));
         faults.extend(settings.map(|setting| Self::Reconfigured(role, setting)));

@@ -521,15 +521,6 @@ impl Controller {
                 self.out.explain(Reason::StillStarting { node, patience });
                 self.give_up(why, BackOff::FIRST);
             }
-            FenceOutcome::Evident(evidence) => match self.evidence_rejection(evidence) {
-                None => {
-                    self.out.explain(Reason::Evident { node: node.clone() });
-                    self.out.explain(Reason::Fenced { node, by: format!("evidence: {evidence}") });
-                    self.fencing.succeeded();
-                    self.write_breadcrumb(activation, version);
-                }
-                Some(doubt) => self.not_fenced(node, breadcrumb, doubt),
-            },
             FenceOutcome::Failed(why) => self.not_fenced(node, breadcrumb, why.clone()),
             FenceOutcome::Mismatched(mismatch) => {
                 self.fencing.note_unfenced(self.out.now, node, breadcrumb);

@@ -1,9 +1,7 @@
 use std::time::Duration;
 
 use super::{Controller, Task};
-use crate::election::{
-    BackOff, Breadcrumb, ElectorState, Evidence, Reason, Refusal, RequestId, Stuck, Time,
-};
+use crate::election::{BackOff, Breadcrumb, ElectorState, Reason, Refusal, RequestId, Stuck, Time};
 use crate::types::{ActiveNode, NameNodeId};
 
 /// How long a fencing failure is reported after the last attempt. If this node has not retried
@@ -114,32 +112,6 @@ impl Controller {
                 self.out.reply(request, Err(Refusal::NothingToConfirm { node, waiting }));
             }
         }
-    }
-
-    /// Returns the reason why this evidence is insufficient, or `None` if it is sufficient. The
-    /// rules are described in [`EvidencePolicy`](crate::election::EvidencePolicy). The session is
-    /// checked before anything is written.
-    pub(super) fn evidence_rejection(&self, evidence: &Evidence) -> Option<String> {
-        let Some(policy) = self.settings.evidence else {
-            return Some(
-                "cannot rely on evidence, because fencing by evidence is disabled".to_owned(),
-            );
-        };
-        let Evidence { silent_for, written_epoch, promised_epoch } = evidence;
-        if *silent_for < policy.silent_for {
-            let silent = silent_for.as_secs();
-            let needed = policy.silent_for.as_secs();
-            return Some(format!(
-                "the NameNode's host has been unreachable for only {silent} s of the required \
-                 {needed} s"
-            ));
-        }
-        (promised_epoch <= written_epoch).then(|| {
-            format!(
-                "the JournalNodes have promised epoch {promised_epoch}, but the old active \
-                 NameNode may still write with epoch {written_epoch}"
-            )
-        })
     }
 
     /// Returns the breadcrumb of the node that this node is fencing or has failed to fence.

@@ -2,8 +2,8 @@ use std::time::Duration;
 
 use super::{OTHER, Sim, US, crumb, node};
 use crate::election::{
-    Answer, Breadcrumb, ElectorState, Event, Evidence, EvidencePolicy, FenceOutcome, LockError,
-    RequestId, SessionEvent, Timer,
+    Answer, Breadcrumb, ElectorState, Event, FenceOutcome, LockError, RequestId, SessionEvent,
+    Timer,
 };
 use crate::types::{Health, NameNodeId, ServiceState};
 
@@ -160,51 +160,25 @@ fn a_confirmation_is_not_valid_for_the_next_breadcrumb() {
     sim.crumb(Ok(Some(crumb(&node("nn2"), 6)))).does(["fence ns1/nn2"]);
 }
 
-fn fencing_with(policy: Option<u64>) -> Sim {
-    let mut settings = Sim::settings();
-    settings.evidence = policy.map(|s| EvidencePolicy { silent_for: seconds(s) });
-    let mut sim = Sim::with(settings);
-    sim.joins();
-    sim.created(Ok(()));
-    sim.crumb(Ok(Some(crumb(&node("nn2"), 4))));
-    sim
-}
-
-fn evidence(promised_epoch: i64, silent: u64) -> FenceOutcome {
-    let silent_for = seconds(silent);
-    FenceOutcome::Evident(Evidence { silent_for, written_epoch: 5, promised_epoch })
+fn by_lease() -> FenceOutcome {
+    FenceOutcome::Fenced { by: "self-fencing".to_owned() }
 }
 
 #[test]
-fn evidence_counts_only_with_the_policy_a_higher_epoch_and_long_silence() {
-    let on = |policy: Option<u64>, promised_epoch, silent: u64| {
-        let mut sim = fencing_with(policy);
-        sim.fenced(evidence(promised_epoch, silent));
-        sim
-    };
-    let given_up = ["close 0", "Rejoin in 1000 ms"];
-    on(None, 6, 99).does(given_up).logs("fencing by evidence is disabled");
-    on(Some(30), 5, 99).does(given_up).logs("may still write with epoch 5");
-    on(Some(30), 6, 29).does(given_up).logs("unreachable for only 29 s of the required 30 s");
-    on(Some(30), 6, 30).does(["write crumb 4"]).logs("may serve stale reads");
-    on(Some(30), 6, 30).logs("using evidence: the NameNode's host has been unreachable for 30 s");
-}
-
-#[test]
-fn evidence_that_comes_without_a_valid_session_is_not_used() {
-    let mut sim = fencing_with(Some(30));
+fn an_expired_lease_is_not_used_without_a_valid_session() {
+    let mut sim = Sim::fencing();
     sim.is_cut_off(seconds(9));
-    sim.fenced(evidence(6, 30))
+    sim.fenced(by_lease())
         .stays_unconfirmed(Some(crumb(&node("nn2"), 4)))
         .does(["stat"])
         .is(ElectorState::Neutral);
 }
 
 #[test]
-fn evidence_that_comes_too_late_is_not_used() {
-    let mut sim = fencing_with(Some(30));
+fn a_lease_that_expires_after_the_session_is_not_used() {
+    let mut sim = Sim::fencing();
     sim.session(SessionEvent::Expired).does(["close 0", "abort fence", "open 1"]);
-    sim.fenced(evidence(6, 30)).does([]).logs("late response");
+    sim.fenced(by_lease()).does([]).logs("late response");
 }
 
 #[test]

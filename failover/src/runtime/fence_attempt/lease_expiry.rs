@@ -6,7 +6,7 @@ use tracing::{debug, info};
 
 use super::steps::Attempt;
 use crate::fence::sequence::Progress;
-use crate::journals::journal_of_lease;
+use crate::journals::{JournalQuorum, journal_of_lease, namespace_info};
 use crate::self_fencing::EXPIRY_WAIT;
 use crate::simulation::{self, ControllerEvent};
 use crate::zookeeper::{ZooKeeperSession, confirm_session, with_retries};
@@ -78,12 +78,34 @@ impl Attempt<'_> {
 
     async fn end_renewals(&self, journal: &SharedJournal) -> Result<(), String> {
         simulation::report(ControllerEvent::LeaseReliedOn);
-        let promise = self.raise_epoch(journal).await?;
+        let epoch = self.raise_epoch(journal).await?;
         info!(
             "waiting for the lease of {} to expire: a majority of JournalNodes has promised \
-             epoch {}",
-            self.node, promise.epoch
+             epoch {epoch}",
+            self.node
         );
         Ok(())
+    }
+
+    /// Makes a majority of JournalNodes promise a new epoch, so that they reject edits from every
+    /// earlier writer. This needs a valid session; otherwise the new epoch could fence the NameNode
+    /// of another lock holder.
+    async fn raise_epoch(&self, journal: &SharedJournal) -> Result<i64, String> {
+        let local = &self.namenodes.settings.local;
+        let limit = self.namenodes.settings.health.rpc_timeout;
+        let options = &self.namenodes.options;
+        let namespace = namespace_info(&local.service_address, options, limit).await;
+        let namespace = namespace
+            .map_err(|fault| format!("cannot read the namespace of the local NameNode: {fault}"))?;
+        let quorum = JournalQuorum::new(journal, &local.id.nameservice, options);
+        let holds_lock = || async {
+            match confirm_session(self.session.as_deref()).await {
+                true => Ok(()),
+                false => Err("ZooKeeper has not confirmed the session recently enough".to_owned()),
+            }
+        };
+        let epoch = quorum.promise(&namespace, holds_lock).await?;
+        simulation::report(ControllerEvent::EpochRaised);
+        Ok(epoch)
     }
 }

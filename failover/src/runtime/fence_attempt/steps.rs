@@ -135,8 +135,6 @@ impl<'a> Attempt<'a> {
             Err(_) => Contact::Failed,
         };
         warn!(peer = %self.old.namenode.id, "fencing {}: {text}", self.node);
-        // The time that the methods take counts towards the silence of the host.
-        self.peer.watch_host(&self.old.namenode);
         let outdated_at =
             Instant::now() + self.namenodes.settings.transitions.graceful_fence_timeout;
         match self.if_journal_has_quorum(Progress::GracefulFailed(contact)).await {

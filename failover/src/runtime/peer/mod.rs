@@ -1,4 +1,5 @@
 mod login;
+mod silence;
 
 use std::io::ErrorKind;
 use std::pin::pin;
@@ -12,11 +13,11 @@ use hadoop_ipc::client::{ClientError, HowClosed};
 use hadoop_ipc::net;
 use login::PeerLogin;
 use parking_lot::Mutex;
+use silence::is_host_silent;
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
 use super::outage::{Activity, MAX_POLL_GAP, Observation};
-use crate::fence::{FenceTarget, Fencer, PreparedLogin};
-use crate::journals::{HostWatch, is_host_silent};
+use crate::fence::{FenceTarget, PreparedLogin};
 use crate::namenode::{self, CallOptions, FaultKind, NameNode, ServiceStatus, rpc_target};
 use crate::settings::{ControllerSettings, NameNodeSettings};
 
@@ -32,10 +33,6 @@ const LOOKUP_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The time within which a running host is expected to accept or refuse a connection.
 const HOST_PROBE_TIMEOUT: Duration = Duration::from_millis(250);
-
-/// The port of sshd. A response on this port shows that the host is up, even if no fencing method
-/// uses SSH.
-const SSH_PORT: u16 = 22;
 
 /// Another NameNode: its last known state, and the resources prepared in advance for fencing it.
 ///
@@ -53,10 +50,6 @@ pub(crate) struct Peer {
     has_hung_up: AtomicBool,
     activity: Mutex<Activity>,
     login: PeerLogin,
-    /// The watch that probes the NameNode's host. If evidence is enabled, the watch starts when the
-    /// NameNode stops responding or fails to step down. It runs until it expires or the NameNode
-    /// is fenced.
-    host: Mutex<Option<Arc<HostWatch>>>,
 }
 
 impl Peer {
@@ -76,7 +69,6 @@ impl Peer {
             has_hung_up: AtomicBool::new(false),
             activity: Mutex::default(),
             login: PeerLogin::default(),
-            host: Mutex::default(),
         })
     }
 
@@ -323,15 +315,8 @@ impl Peer {
         activity.observe(at, observation);
     }
 
-    /// Records that the NameNode is unresponsive, and starts the probing that evidence requires.
     fn note_silence(&self, since: Instant) {
-        let mut silent_since = self.silent_since.lock();
-        if silent_since.is_some() {
-            return;
-        }
-        *silent_since = Some(since);
-        drop(silent_since);
-        self.watch_host(&self.namenode);
+        self.silent_since.lock().get_or_insert(since);
     }
 
     /// Takes the SSH login that was kept open, if it leads to this target.
@@ -346,25 +331,6 @@ impl Peer {
             self.login.keep_open(&self.settings, &self.namenode, is_needed).await;
         }
     }
-
-    /// Probes the NameNode's host at the addresses in `at`, if evidence is enabled. A running watch
-    /// is reused if it already probes those addresses.
-    pub(super) fn watch_host(&self, at: &NameNodeSettings) -> Option<Arc<HostWatch>> {
-        self.settings.evidence.as_ref()?;
-        let endpoints =
-            endpoints(at, &Fencer::for_namenode(at, &self.settings.fence_options).ok()?);
-        let mut host = self.host.lock();
-        match host.as_ref().filter(|watch| watch.is_running() && watch.watches(&endpoints)) {
-            Some(watch) => watch.renew(),
-            None => *host = Some(Arc::new(HostWatch::start(endpoints))),
-        }
-        host.clone()
-    }
-
-    /// Stops probing the host, because the NameNode is fenced or has stepped down.
-    pub(super) fn stop_watching_host(&self) {
-        *self.host.lock() = None;
-    }
 }
 
 /// The result of connecting to a port.
@@ -375,19 +341,4 @@ pub(super) enum PortState {
     Silent,
     /// The port or the address is not known.
     Unknown,
-}
-
-/// Returns all ports on which the host may respond, without duplicates.
-fn endpoints(namenode: &NameNodeSettings, fencer: &Fencer) -> Vec<HostPort> {
-    let host = &namenode.service_address.host;
-    let at_host = |port| HostPort { host: host.clone(), port };
-    let ports = fencer.ssh_ports().into_iter().chain([SSH_PORT, namenode.zkfc_port]);
-    let mut endpoints = Vec::new();
-    for endpoint in namenode.addresses.iter().cloned().chain(ports.map(at_host)) {
-        // Port 0 means any port and cannot be probed.
-        if endpoint.port != 0 && !endpoints.contains(&endpoint) {
-            endpoints.push(endpoint);
-        }
-    }
-    endpoints
 }

@@ -81,7 +81,6 @@ fn the_manual_has_the_defaults_of_the_keys_that_hadoop_lacks() {
             "dfs.ha.zkfc.rs.fencing.test-interval",
             valid("0 disables", "fencing_test_interval: None"),
         ),
-        ("dfs.ha.zkfc.rs.fencing.evidence.silence", valid("0 disables", "evidence: None")),
         (
             "dfs.ha.zkfc.rs.fencing.graceful-connect-timeout.ms",
             valid("0 means no timeout", "graceful_connect_timeout: 2147483.647s"),

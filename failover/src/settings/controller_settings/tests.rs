@@ -381,26 +381,10 @@ fn a_namenode_is_found_at_its_older_port() {
 const SILENCE: &str = "dfs.ha.zkfc.rs.fencing.evidence.silence";
 
 #[test]
-fn evidence_is_off_unless_a_silence_is_set() {
-    assert_eq!(settings(&[]).evidence, None);
-    assert_eq!(settings(&[(SILENCE, "0")]).evidence, None);
-    let evidence = settings(&[(SILENCE, "90s")]).evidence.unwrap();
-    assert_eq!(evidence.silent_for, Duration::from_secs(90));
-    assert_eq!(evidence.journal.journal_id, "nsd1907");
-    assert_eq!(evidence.journal.journal_nodes.len(), 3);
-}
-
-#[test]
-fn evidence_that_can_prove_nothing_is_off_with_a_warning() {
-    let warning = |pairs: &[Pair<'_>]| {
-        let settings = settings(pairs);
-        assert_eq!(settings.evidence, None);
-        ignored(&settings)
-    };
-    let short = warning(&[(SILENCE, "9999"), ("ha.zookeeper.session-timeout.ms", "10000")]);
-    assert!(short.contains("at least ha.zookeeper.session-timeout.ms (10000 ms)"), "{short}");
-    let shared = |dir| warning(&[(SILENCE, "90s"), ("dfs.namenode.shared.edits.dir", dir)]);
-    assert!(shared("file:///mnt/shared").contains("requires JournalNodes"));
+fn the_key_of_fencing_by_evidence_gets_a_warning() {
+    for key in [SILENCE.to_owned(), format!("{SILENCE}.nsd1907")] {
+        assert!(ignored(&settings(&[(&key, "90s")])).contains("has been removed"), "{key}");
+    }
 }
 
 #[test]

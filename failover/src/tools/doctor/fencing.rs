@@ -10,7 +10,6 @@ use super::{Finding, SEE_STATUS, Verdict};
 use crate::fence::{CheckDepth, CheckResult, CheckState, SKIPPED_COMMANDS};
 use crate::monitor::cluster::{TargetCheck, check_target, fencing_targets};
 use crate::settings::NameserviceSettings;
-use crate::settings::keys::EVIDENCE_SILENCE;
 use crate::types::NameNodeId;
 
 pub(super) const AREA: &str = "fencing";
@@ -146,96 +145,4 @@ fn found(row: &CheckResult) -> String {
 
 fn remedy(row: &CheckResult) -> String {
     row.remedy.clone().unwrap_or_else(|| "run `zkfc-rs check-fence` for details".to_owned())
-}
-
-/// Reports the conditions and the risk of fencing by evidence, which applies when a host is
-/// unreachable. Returns `None` if no controller has valid ZooKeeper settings, because the silence
-/// period must be compared with the session timeout. Another check reports the invalid settings.
-pub(super) fn check_evidence(settings: &NameserviceSettings) -> Option<Finding> {
-    let is_readable = |id| settings.zookeeper.iter().any(|(of, read)| of == id && read.is_ok());
-    let mut silences = Vec::new();
-    for (id, policy) in settings.evidence.iter().filter(|(id, _)| is_readable(id)) {
-        match policy {
-            Err(error) => {
-                let remedy = "correct the value; until then, fencing by evidence is off";
-                return Some(Finding::bad(
-                    AREA,
-                    format!("{EVIDENCE_SILENCE} of {}", id.namenode),
-                    error,
-                    remedy,
-                ));
-            }
-            Ok(policy) => silences.push((id, policy.as_ref().map(|policy| policy.silent_for))),
-        }
-    }
-    let (_, first) = silences.first()?;
-    let found = match silences.iter().all(|(_, silence)| silence == first) {
-        true => described(*first),
-        false => {
-            let each = silences.iter().map(|(id, silence)| {
-                format!("for a takeover by {}, {}", id.namenode, described(*silence))
-            });
-            each.collect::<Vec<_>>().join("; ")
-        }
-    };
-    Some(Finding::good(AREA, EVIDENCE_SILENCE, found))
-}
-
-fn described(silence: Option<Duration>) -> String {
-    match silence {
-        None => "off: if neither a fencing method nor self-fencing can stop the old active \
-                 NameNode, the failover waits for `zkfc-rs confirm-fenced`"
-            .to_owned(),
-        Some(silence) => format!(
-            "on: if every fencing method fails, the old active NameNode is considered fenced once \
-             its host has been silent for {} s and the JournalNodes have promised a new epoch. If \
-             that NameNode is still running, it may serve stale reads until it tries to write",
-            silence.as_secs_f64()
-        ),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::tools::doctor::tests::nameservice;
-
-    fn finding(more: &[(&str, &str)]) -> Option<Finding> {
-        check_evidence(&nameservice(more))
-    }
-
-    #[test]
-    fn the_policy_is_shown_with_its_time_and_its_risk() {
-        let off = finding(&[]).unwrap();
-        assert_eq!(off.verdict, Verdict::Good);
-        assert!(off.found.starts_with("off: ") && off.found.contains("confirm-fenced"));
-        let on = finding(&[(EVIDENCE_SILENCE, "90s")]).unwrap();
-        assert_eq!(on.verdict, Verdict::Good);
-        assert!(on.found.starts_with("on: ") && on.found.contains("silent for 90 s"), "{on:?}");
-        assert!(on.found.contains("stale reads"), "{on:?}");
-    }
-
-    #[test]
-    fn different_policies_are_shown_for_each_controller() {
-        let found = finding(&[(&format!("{EVIDENCE_SILENCE}.ns.nn1"), "90s")]).unwrap().found;
-        assert!(found.contains("by nn1, on: ") && found.contains("by nn2, off: "), "{found}");
-    }
-
-    #[test]
-    fn a_policy_that_lets_no_controller_start_is_bad() {
-        let short = finding(&[(EVIDENCE_SILENCE, "1s")]).unwrap();
-        assert_eq!(
-            (short.verdict, short.subject),
-            (Verdict::Bad, format!("{EVIDENCE_SILENCE} of nn1"))
-        );
-        assert!(short.found.contains("ha.zookeeper.session-timeout.ms"));
-        let elsewhere =
-            finding(&[(EVIDENCE_SILENCE, "90s"), ("dfs.namenode.shared.edits.dir", "file:///mnt")]);
-        assert!(elsewhere.unwrap().found.contains("requires JournalNodes"));
-    }
-
-    #[test]
-    fn without_zookeeper_there_is_nothing_to_compare_with() {
-        assert_eq!(finding(&[(EVIDENCE_SILENCE, "1s"), ("ha.zookeeper.quorum", "")]), None);
-    }
 }

@@ -145,7 +145,6 @@ async fn examine(
     findings.extend(clocks::check(&clocks));
     findings.extend(fencing::check_all(&fences, overview, local.as_ref(), is_client));
     findings.extend(prediction::check(settings, overview, ensemble, lease.as_ref()));
-    findings.extend(fencing::check_evidence(settings).filter(|_| !is_manual));
     findings.extend(clients::check(&context.conf, settings, &credentials).await);
     if let Ok(calls) = calls {
         findings

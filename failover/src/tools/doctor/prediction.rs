@@ -242,14 +242,6 @@ fn fencing_without_power(
     active: &NameNodeInfo,
     lease: Option<&LeaseCheck>,
 ) -> Finding {
-    let uses_evidence = standbys(info).any(|node| {
-        let is_on = |(id, policy): &(NameNodeId, _)| {
-            *id.namenode == *node.id && matches!(policy, Ok(Some(_)))
-        };
-        !node.controller.is_hadoop()
-            && node.controller.changed_keys.is_empty()
-            && settings.evidence.iter().any(is_on)
-    });
     let methods = ShellMethods::of(settings, active);
     let remedy = format!("fix the reported problem; until then, {}", methods.without_lease());
     let controller = &active.controller;
@@ -268,9 +260,6 @@ fn fencing_without_power(
             "self-fencing is on: the controller would suspend the NameNode, and a standby would \
              take over",
         ),
-        _ if uses_evidence && !methods.has_true => {
-            Finding::good(AREA, subject, "a standby would take over after fencing by evidence")
-        }
         (Some(Err(LeaseObstacle::Possible(why))), _) => Finding::unknown(
             AREA,
             subject,

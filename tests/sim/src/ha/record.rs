@@ -171,8 +171,6 @@ pub(super) struct HostState {
     pub(super) runs_zkfc_rs: bool,
     /// Whether self-fencing is enabled, and all NameNodes are configured.
     pub(super) supports_leases: bool,
-    /// Whether fencing by evidence is enabled.
-    pub(super) uses_evidence: bool,
     pub(super) watches_lock: bool,
     pub(super) reaches_zookeeper: bool,
     /// Whether a majority of JournalNodes is running and reachable.

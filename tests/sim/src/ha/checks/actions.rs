@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use failover::simulation::ControllerEvent::{
-    EpochRaised, EvidenceAccepted, LeaseReliedOn, LockCreated, PromotionDecided,
+    EpochRaised, LeaseReliedOn, LockCreated, PromotionDecided,
 };
 use test_support::fault::{Fault, Packets, Role};
 
@@ -23,19 +23,13 @@ pub(super) const ELIGIBLE: &str = "the lock is taken only for a NameNode that co
 pub(super) const SUCCESSOR: &str = "a requested step-down needs a successor and a journal quorum";
 pub(super) const REFUSAL_HOLDS: &str = "a refused failover demotes no NameNode afterwards";
 pub(super) const BREADCRUMB_KEPT: &str = "the breadcrumb is deleted only after a step-down";
-pub(super) const SILENCE_FIRST: &str = "evidence needs a host that has been silent";
+pub(super) const LEASE_FIRST: &str = "the epoch is raised only to end a lease";
 pub(super) const UP_TO_DATE: &str =
     "a superseded NameNode is not promoted while it is still active";
 pub(super) const CALM: &str = "a controller does not repeat its steps without a delay";
 
 /// The time for which the fencing methods spare a starting or busy NameNode.
 pub(super) const SPARED_SECONDS: u64 = 60;
-
-/// The silence that `Setting::Evidence` requires.
-pub(super) const EVIDENCE_SECONDS: u64 = 20;
-
-/// The time for which a host must respond so that the probes for evidence cannot miss it.
-const PROBE_GAP: Duration = Duration::from_millis(4800);
 
 /// The timeout of the graceful step, plus the time of an SSH login.
 const GRACEFUL_SECONDS: u64 = 7;
@@ -73,11 +67,9 @@ pub(super) fn check(run: Run<'_>, verdict: &mut Verdict) {
             }
             Event::Controller(role, EpochRaised) => {
                 let last = |step| run.record.last(Event::Controller(role, step), at);
-                if last(LeaseReliedOn) < last(LockCreated) {
-                    action.check_evidence(role, verdict);
-                }
+                let holds = last(LeaseReliedOn) >= last(LockCreated);
+                verdict.require(LEASE_FIRST, holds, || action.detail(role));
             }
-            Event::Controller(role, EvidenceAccepted) => action.check_evidence(role, verdict),
             Event::Demoting(role) => action.check_step_down(role, verdict),
             Event::FailoverRefused => action.check_refusal(verdict),
             _ => {}
@@ -237,17 +229,6 @@ impl Action<'_> {
             });
             verdict.require(UP_TO_DATE, found.is_none(), || format!("{role:?} at {found:?}"));
         }
-    }
-
-    fn check_evidence(self, role: Role, verdict: &mut Verdict) {
-        let Some(old) = self.run.record.sample_before(self.at).and_then(|it| it.breadcrumb) else {
-            return;
-        };
-        let samples = self.run.record.recent_samples(self.at, EVIDENCE_SECONDS);
-        let responds = |it: &Sample| !is_silent_host(self.run, it, role, old);
-        let gap = PROBE_GAP.div_duration_f64(SAMPLE_INTERVAL).round() as usize;
-        let holds = !samples.windows(gap).any(|window| window.iter().all(responds));
-        verdict.require(SILENCE_FIRST, holds || self.may_be_outdated(1), || self.detail(old));
     }
 
     fn check_step_down(self, role: Role, verdict: &mut Verdict) {

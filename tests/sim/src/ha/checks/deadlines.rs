@@ -7,7 +7,7 @@ use std::time::Duration;
 use failover::simulation::ControllerEvent::{LockCreated, PromotionDecided, SessionOpened};
 use test_support::fault::{Fault, Role, Shutdown};
 
-use super::actions::{EVIDENCE_SECONDS, SPARED_SECONDS, is_silent_host};
+use super::actions::{SPARED_SECONDS, is_silent_host};
 use super::leases::{BindingLease, binding_leases, must_have_lease};
 use super::scripts::{CONNECT_TIMEOUT, script_runs, time_before_script};
 use super::{Run, Verdict, seconds};
@@ -153,13 +153,7 @@ impl Takeover<'_> {
         }
         if !sample.host(self.candidate).reaches_host[old as usize] {
             let mut leases = self.leases.iter().filter(|lease| lease.holder == old);
-            let has_evidence = |it: &Sample| {
-                it.host(self.candidate).uses_evidence
-                    && is_silent_host(self.run, it, self.candidate, old)
-            };
-            // Evidence counts only after the methods have failed.
-            return leases.any(|lease| self.can_rely_on(lease, sample.at))
-                || self.has_witnessed(sample, EVIDENCE_SECONDS + attempt.as_secs(), has_evidence);
+            return leases.any(|lease| self.can_rely_on(lease, sample.at));
         }
         match host.health {
             Health::Busy => {

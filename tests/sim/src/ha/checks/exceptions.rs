@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use failover::simulation::ControllerEvent::{
-    EpochRaised, EvidenceAccepted, LeaseReliedOn, LockCreated, PromotionDecided, SessionOpened,
+    EpochRaised, LeaseReliedOn, LockCreated, PromotionDecided, SessionOpened,
 };
 use test_support::fault::{Fault, Role, Server, Shutdown};
 use test_support::schedule::TimedFault;
@@ -28,7 +28,6 @@ pub(super) const REQUESTED_FAILOVER: &str = "a requested failover takes place";
 pub(super) const STARTUP_RACE: &str = "fencing races with a starting NameNode";
 pub(super) const PAUSE: &str = "a pause prevents failovers";
 pub(super) const SILENT_NAMENODE: &str = "a new session waits for its silent NameNode";
-pub(super) const EVIDENCE: &str = "evidence replaces fencing";
 pub(super) const AWAITED_QUORUM: &str = "a takeover waits for a journal quorum";
 pub(super) const UNLUCKY_TAKEOVER: &str = "a fault hits a short step of a takeover";
 pub(super) const HUNG_PROMOTION: &str = "a hung promotion is abandoned";
@@ -60,14 +59,6 @@ pub(super) fn for_stale_reads(run: Run<'_>, role: Role, at: Duration) -> Option<
         && !record.recent_samples(at, 5).iter().all(is_informed);
     if is_controller_hung || is_resumed_by_operator || has_lost_watchdog(run, role, at) {
         return Some(UNENFORCED_LEASE);
-    }
-    // The controller of the stale NameNode learns of the failover only from ZooKeeper.
-    let can_learn = |it: &Sample| it.host(role).is_candidate() && it.host(role).reaches_zookeeper;
-    let evidence = |event| matches!(event, Event::Controller(_, EvidenceAccepted));
-    if record.times(evidence).any(|accepted| term(run, role, at).contains(&accepted))
-        && !record.recent_samples(at, 20).iter().all(can_learn)
-    {
-        return Some(EVIDENCE);
     }
     was_forgotten(run, role, at).then_some(LOST_BREADCRUMB)
 }

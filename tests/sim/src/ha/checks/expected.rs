@@ -32,7 +32,6 @@ pub const EXPECTED: Expected = Expected {
         (exceptions::STARTUP_RACE, 2),
         (exceptions::PAUSE, 240),
         (exceptions::SILENT_NAMENODE, 19),
-        (exceptions::EVIDENCE, 20),
         (exceptions::LOST_RELEASE, 2),
         (exceptions::EARLY_RETRY, 2),
         (exceptions::HUNG_PROMOTION, 6),
@@ -62,7 +61,7 @@ pub const EXPECTED: Expected = Expected {
         (actions::ELIGIBLE, 8200),
         (actions::SUCCESSOR, 580),
         (actions::BREADCRUMB_KEPT, 280),
-        (actions::SILENCE_FIRST, 120),
+        (actions::LEASE_FIRST, 1500),
         (actions::CALM, 10000),
         (outcomes::TRUE_HISTORY, 10000),
         (actions::UP_TO_DATE, 52),
@@ -100,7 +99,6 @@ pub const EXPECTED: Expected = Expected {
 /// The usual counts of the cluster simulation without self-fencing.
 pub const EXPECTED_WITHOUT_LEASE: Expected = Expected {
     exceptions: &[
-        (exceptions::EVIDENCE, 10),
         (exceptions::INTERRUPTED, 10),
         (exceptions::LOST_BREADCRUMB, 10),
         (exceptions::PARTITIONED_HOST, 10),
@@ -124,7 +122,6 @@ pub const EXPECTED_WITHOUT_LEASE: Expected = Expected {
         (actions::GRACEFUL_FIRST, 670),
         (actions::KILL_HELPS, 1200),
         (actions::REFUSAL_HOLDS, 480),
-        (actions::SILENCE_FIRST, 55),
         (actions::SPARED, 100),
         (actions::SUCCESSOR, 620),
         (comparison::NO_DEMOTION, 3100),

@@ -69,7 +69,6 @@ impl Cluster<'_> {
             supports_leases: !self.has(Fault::Reconfigured(role, Setting::NoSelfFencing))
                 && !self.has(Fault::Reconfigured(role, Setting::NoThirdNameNode))
                 && !self.has(Fault::Renamed(role)),
-            uses_evidence: self.has(Fault::Reconfigured(role, Setting::Evidence)),
             reaches_zookeeper: self.ensemble.is_serving() && (0..NODES).any(reaches_server),
             reaches_journal: (0..NODES).filter(reaches_node).count() > NODES / 2,
             reaches_host: Role::ALL.map(|other| reaches(namenode_host(other), NAMENODE_PORT)),

@@ -13,7 +13,7 @@ use crate::seed::Seed;
 type Theme = fn(&mut Seed, &mut Schedule);
 
 /// The themes, each with its weight.
-const THEMES: [(usize, Theme); 21] = [
+const THEMES: [(usize, Theme); 20] = [
     (8, split_links),
     (6, lost_enforcer),
     (5, obstructed_request),
@@ -23,7 +23,6 @@ const THEMES: [(usize, Theme); 21] = [
     (2, failed_successor),
     (3, needless_lease),
     (3, repeated_fault),
-    (3, evidence),
     (2, hung_promotion),
     (2, renamed_namenodes),
     (1, hung_without_ssh),
@@ -259,16 +258,12 @@ fn slow_fencing(seed: &mut Seed, schedule: &mut Schedule) {
 /// controller gets the lock, but its NameNode has missed the edits of its successor.
 fn failed_successor(seed: &mut Seed, schedule: &mut Schedule) {
     (schedule.has_third_namenode, schedule.transition_seconds) = (false, 0);
-    let has_lease = seed.percent(60);
     let start = Duration::from_secs(4);
-    let failed = start + Duration::from_secs(if has_lease { 20 } else { 45 });
+    let failed = start + Duration::from_secs(20);
     let length = failed - start + seed.millis(1000, 5000);
     add(schedule, ISOLATED, start, length);
     add(schedule, partition(Peers::JournalNodes), start, length + maybe_delay(seed, 15_000));
     add(schedule, Fault::NameNodeDown(Role::Standby), failed, seed.millis(10_000, 30_000));
-    if !has_lease {
-        enable_evidence(schedule);
-    }
     if seed.percent(25) {
         add(schedule, Fault::Paused, failed - Duration::from_secs(1), seed.millis(10_000, 20_000));
     }
@@ -315,36 +310,6 @@ fn repeated_fault(seed: &mut Seed, schedule: &mut Schedule) {
         let length = schedule.end() + seed.millis(20_000, 40_000);
         add(schedule, Fault::NameNodeDown(Role::Standby), Duration::ZERO, length);
     }
-}
-
-/// The active NameNode cannot be fenced and has no lease, and the standby accepts evidence.
-fn evidence(seed: &mut Seed, schedule: &mut Schedule) {
-    schedule.has_third_namenode = false;
-    let failure: &[Fault] = seed.pick(&[
-        &[Fault::PowerLoss(Role::Active)][..],
-        &[ISOLATED],
-        &[ISOLATED],
-        &[Fault::Partitioned(Role::Active, Peers::All, Packets::Rejected)],
-        &[Fault::SshDown(Role::Active), Fault::NameNodeFrozen(Role::Active)],
-    ]);
-    let mut start = seed.millis(4000, 8000);
-    if seed.percent(40) {
-        // The host responds for a moment, which must restart the count.
-        add(schedule, partition(Peers::ZooKeeper), start, Duration::from_secs(60));
-        add_obstacles(schedule, &UNFENCEABLE, start, Duration::from_secs(60));
-        let length = seed.millis(5000, 18_000);
-        add(schedule, ISOLATED, start, length);
-        start += length + seed.millis(5000, 8000);
-    }
-    let longest_ms = seed.pick(&[30_000, 90_000, 90_000]);
-    let length = seed.millis(longest_ms - 15_000, longest_ms);
-    failure.iter().for_each(|fault| add(schedule, *fault, start, length));
-    enable_evidence(schedule);
-}
-
-fn enable_evidence(schedule: &mut Schedule) {
-    add_background(schedule, Fault::Reconfigured(Role::Active, Setting::NoSelfFencing));
-    add_background(schedule, Fault::Reconfigured(Role::Standby, Setting::Evidence));
 }
 
 /// The standby hangs in its transition, for about as long as the timeout of the promotion or

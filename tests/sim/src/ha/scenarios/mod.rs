@@ -4,7 +4,7 @@
 
 mod activation;
 mod ensemble;
-mod evidence;
+mod epochs;
 mod fencing;
 mod ledger;
 mod processes;

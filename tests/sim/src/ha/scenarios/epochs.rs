@@ -1,4 +1,4 @@
-//! Tests of fencing by evidence. The controller queries fake JournalNodes, whose epochs the
+//! Tests of the epoch that ends a lease. The controller queries fake JournalNodes, whose epochs the
 //! NameNodes do not change.
 
 use std::net::SocketAddr;
@@ -6,7 +6,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
-use failover::zookeeper::ledger::Outcome;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use hadoop_ipc::call::class_name;
@@ -39,13 +38,6 @@ impl LostActive {
         Self::of(world)
     }
 
-    /// Returns a world in which nn2 is dead, but its host is up.
-    async fn on_a_living_host(world: World) -> Self {
-        let world = world.with_active_nn2().await;
-        world.nn2.kill();
-        Self::of(world)
-    }
-
     fn of(world: World) -> Self {
         let journal: Vec<_> =
             (0..3).map(|index| FakeJournalNode::start(index, OLD_EPOCH)).collect();
@@ -56,8 +48,13 @@ impl LostActive {
         Self { world, journal }
     }
 
-    fn with_policy(mut self) -> Self {
-        self.world = self.world.set("dfs.ha.zkfc.rs.fencing.evidence.silence", "10s");
+    fn with_lease(self) -> Self {
+        let record = format!(
+            r#"{{"namenode":"ns1/nn2","hostname":"{}","breadcrumb_mzxid":{}}}"#,
+            namenode_host(NN2),
+            self.world.breadcrumb().unwrap().mzxid
+        );
+        self.world.ensemble.put("/hadoop-ha/ns1/zkfc-rs/self-fencing", record.as_bytes());
         self
     }
 
@@ -66,7 +63,7 @@ impl LostActive {
     }
 
     /// Waits until the reason for the stuck fencing contains `expected`. nn1 must not be active.
-    async fn stays_stuck(&self, node: &ControllerProcess, expected: &str) -> String {
+    async fn stays_stuck(&self, node: &ControllerProcess, expected: &str) {
         let reason = || node.status().stuck_fencing.map(|stuck| stuck.reason).unwrap_or_default();
         until(expected, || reason().contains(expected)).await;
         assert!(!self.world.nn1.is_active());
@@ -77,65 +74,43 @@ impl LostActive {
                 .iter()
                 .all(|transitions| transitions != "transitionToActive")
         );
-        reason()
     }
 }
 
 #[test]
 #[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
-fn fc_042_silent_host_counts_as_fenced_once_its_epoch_is_superseded() {
+fn fc_042_a_lease_expires_once_a_majority_has_promised_a_higher_epoch() {
     scenario(async |world| {
-        let lost = LostActive::silent(world).with_policy();
+        let lost = LostActive::silent(world).with_lease();
         lost.journal[0].kill();
         let node = lost.world.run_until(NN1, "ACTIVE").await;
         assert_eq!(lost.epochs()[1..], [OLD_EPOCH + 1; 2]);
-        let by = node.fenced_by().unwrap();
-        assert!(by.starts_with("evidence: the NameNode's host has been unreachable for"), "{by}");
-        assert!(by.ends_with("promised epoch 8 (previously 7)"), "{by}");
-        let written = node.failover_that(|record| record.outcome == Outcome::Activated).await;
-        let fencing = written.fencing.unwrap();
-        assert!(fencing.contains("sshfence") && fencing.contains("; evidence ("), "{fencing}");
+        assert_eq!(node.fenced_by().as_deref(), Some("self-fencing"));
     });
 }
 
 #[test]
 #[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
-fn host_that_refuses_connections_is_not_silent_and_keeps_its_epoch() {
+fn without_a_lease_silence_counts_for_nothing() {
     scenario(async |world| {
-        let lost = LostActive::on_a_living_host(world).await.with_policy();
-        let node = lost.world.run(NN1).await;
-        let reason = lost.stays_stuck(&node, "no evidence yet that the NameNode is down").await;
-        assert!(reason.contains("responded: connection refused"), "{reason}");
-        assert_eq!(lost.epochs(), [OLD_EPOCH; 3]);
-    });
-}
-
-#[test]
-#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
-fn without_the_policy_silence_counts_for_nothing() {
-    scenario(async |world| {
+        let world = world.set("dfs.ha.zkfc.rs.fencing.evidence.silence", "10s");
         let lost = LostActive::silent(world);
         let node = lost.world.run(NN1).await;
-        let reason = lost.stays_stuck(&node, "sshfence").await;
-        assert!(!reason.contains("evidence"), "{reason}");
+        lost.stays_stuck(&node, "sshfence").await;
         assert_eq!(lost.epochs(), [OLD_EPOCH; 3]);
     });
 }
 
 #[test]
 #[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
-fn silence_without_a_majority_of_journalnodes_is_not_enough() {
+fn a_lease_does_not_expire_without_a_majority_of_journalnodes() {
     scenario(async |world| {
-        let lost = LostActive::silent(world).with_policy();
+        let lost = LostActive::silent(world).with_lease();
         // The JournalNodes stay reachable, because the survey would otherwise prevent fencing.
         lost.journal[0].fail_calls();
         lost.journal[1].fail_calls();
         let node = lost.world.run(NN1).await;
-        lost.stays_stuck(
-            &node,
-            "getJournalState succeeded on 1 of 3 JournalNodes, but a quorum requires 2",
-        )
-        .await;
+        lost.stays_stuck(&node, "sshfence").await;
         assert_eq!(lost.epochs()[2], OLD_EPOCH);
     });
 }
@@ -144,25 +119,10 @@ fn silence_without_a_majority_of_journalnodes_is_not_enough() {
 #[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn a_lost_race_for_the_epoch_is_run_again() {
     scenario(async |world| {
-        let lost = LostActive::silent(world).with_policy();
+        let lost = LostActive::silent(world).with_lease();
         lost.journal.iter().for_each(|node| node.expect_rival(20));
-        let node = lost.world.run_until(NN1, "ACTIVE").await;
-        let by = node.fenced_by().unwrap();
-        assert!(by.ends_with("promised epoch 21 (previously 20)"), "{by}");
-    });
-}
-
-#[test]
-#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
-fn a_method_that_works_comes_before_evidence() {
-    scenario(async |world| {
-        let world = world.with_sshd().set("dfs.ha.fencing.ssh.connect-timeout", 60_000);
-        let lost = LostActive::on_a_living_host(world).await.with_policy();
-        // The silence is long enough for evidence, but ends while `sshfence` is still connecting.
-        lost.world.partition(NN2, Duration::from_secs(25));
-        let node = lost.world.run_until(NN1, "ACTIVE").await;
-        assert_eq!(node.fenced_by().as_deref(), Some("sshfence"));
-        assert_eq!(lost.epochs(), [OLD_EPOCH; 3]);
+        lost.world.run_until(NN1, "ACTIVE").await;
+        assert!(lost.epochs().iter().filter(|epoch| **epoch == 21).count() >= 2);
     });
 }
 
@@ -170,14 +130,15 @@ fn a_method_that_works_comes_before_evidence() {
 #[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn controller_that_may_have_lost_the_lock_does_not_raise_the_epoch() {
     scenario(async |world| {
-        // `sshfence` fails after the lease has expired, but before the session does.
-        let world = world.set("dfs.ha.fencing.ssh.connect-timeout", 11_000);
-        let lost = LostActive::silent(world).with_policy();
+        let lost = LostActive::silent(world).with_lease();
+        // The record is marked at once, and the JournalNodes respond after the session's validity.
+        lost.journal.iter().for_each(|node| node.delay_states(Duration::from_secs(9)));
         let node = lost.world.run(NN1).await;
-        until("nn1 holds the lock", || lost.world.lock().is_some()).await;
-        sleep(Duration::from_secs(3)).await;
+        let record = || lost.world.ensemble.data("/hadoop-ha/ns1/zkfc-rs/self-fencing").unwrap();
+        until("the record is marked", || String::from_utf8_lossy(&record()).contains("true")).await;
         lost.world.ensemble.set_quorum(false);
-        lost.stays_stuck(&node, "ZooKeeper has not confirmed the session recently enough").await;
+        sleep(Duration::from_secs(30)).await;
+        assert!(node.fenced_by().is_none());
         assert_eq!(lost.epochs(), [OLD_EPOCH; 3]);
     });
 }
@@ -194,6 +155,7 @@ struct Journal {
     /// `newEpoch`.
     epochs: Mutex<(u64, Option<u64>)>,
     is_failing: AtomicBool,
+    state_delay: Mutex<Duration>,
 }
 
 /// A fake JournalNode that only promises epochs, and the server that runs it.
@@ -205,8 +167,11 @@ struct FakeJournalNode {
 
 impl FakeJournalNode {
     fn start(index: usize, epoch: u64) -> Self {
-        let journal =
-            Arc::new(Journal { epochs: Mutex::new((epoch, None)), is_failing: false.into() });
+        let journal = Arc::new(Journal {
+            epochs: Mutex::new((epoch, None)),
+            is_failing: false.into(),
+            state_delay: Mutex::default(),
+        });
         let protocols: Vec<Arc<dyn Protocol>> = vec![journal.clone()];
         let process = kernel::start(quorum_host(index), "fake JournalNode".to_owned(), async {
             let server =
@@ -228,6 +193,11 @@ impl FakeJournalNode {
     /// Makes the JournalNode respond to every call with an exception.
     fn fail_calls(&self) {
         self.journal.is_failing.store(true, Ordering::Relaxed);
+    }
+
+    /// Delays each response to `getJournalState`.
+    fn delay_states(&self, delay: Duration) {
+        *self.journal.state_delay.lock().unwrap() = delay;
     }
 
     fn kill(&self) {
@@ -261,6 +231,10 @@ impl Protocol for Journal {
         async move {
             if self.is_failing.load(Ordering::Relaxed) {
                 return Err(RpcException::new(class_name::IO, "the disk has failed").into());
+            }
+            if call.method == "getJournalState" {
+                let delay = *self.state_delay.lock().unwrap();
+                sleep(delay).await;
             }
             match call.method.as_str() {
                 "getJournalState" => Ok(GetJournalStateResponseProto {
