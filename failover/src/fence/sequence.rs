@@ -34,6 +34,7 @@ pub(crate) enum Step {
     /// Ask the NameNode to step down.
     Graceful,
     /// Ask the host, through the SSH login that was kept open, whether the NameNode's port is free.
+    /// A free port is all that `sshfence` would establish.
     CheckPort,
     /// Repeat the graceful step after Hadoop's pause between refused connections.
     DelayedGraceful,
@@ -70,8 +71,6 @@ pub(crate) enum Progress {
     GracefulFailed(Contact),
     /// The failure of the graceful step is outdated, usually because the NameNode has returned.
     Reachable,
-    /// The host has shown that no process listens on the NameNode's port.
-    PortIsFree,
     /// The port is in use, or its state is unknown.
     PortMayBeInUse,
     /// Any other step has failed.
@@ -111,8 +110,6 @@ pub(crate) struct Sequence {
     running: Option<Step>,
     /// Whether the NameNode has become reachable during this attempt.
     has_returned: bool,
-    /// Whether the host has shown that the port is free since the last graceful step.
-    is_port_free: bool,
     lease: Lease,
     outcome: Option<FenceOutcome>,
 }
@@ -131,7 +128,6 @@ impl Sequence {
             started: Vec::new(),
             running: None,
             has_returned: false,
-            is_port_free: false,
             lease: Lease::Unneeded,
             outcome: None,
         }
@@ -147,7 +143,6 @@ impl Sequence {
             Progress::Decided(outcome) => (self.running, self.outcome) = (None, Some(outcome)),
             Progress::GracefulFailed(contact) => {
                 (self.running, self.contact) = (None, Some(contact));
-                self.is_port_free = false;
                 self.need_lease_if(contact == Contact::Silent);
             }
             // Every attempt must end, and the next attempt begins with the graceful step.
@@ -158,7 +153,6 @@ impl Sequence {
             Progress::Reachable => {
                 (self.running, self.contact, self.has_returned) = (None, None, true);
             }
-            Progress::PortIsFree => (self.running, self.is_port_free) = (None, true),
             Progress::PortMayBeInUse => self.running = None,
             Progress::Failed => {
                 let failed = self.running.take();
@@ -239,7 +233,7 @@ impl Sequence {
             {
                 Step::CheckPort
             }
-            Contact::Refused if is_shell(&method) || !self.is_port_free => Step::DelayedGraceful,
+            Contact::Refused => Step::DelayedGraceful,
             _ => return Some(method),
         };
         Some(if self.started.contains(&wait) { method } else { wait })

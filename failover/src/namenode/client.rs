@@ -7,6 +7,7 @@ use hadoop_ipc::client::{
     Client, ClientError, ClientOptions, Identity, Target, connect_with_sasl_timeouts, look_up,
 };
 use hadoop_ipc::kerberos::Login;
+use hadoop_ipc::net::TcpStream;
 use hadoop_proto::{Message, Required};
 use hadoop_security::SecurityError;
 use tokio::time::{Instant, sleep};
@@ -161,8 +162,16 @@ impl CallOptions {
     /// Opens a plain TCP connection from the source address that calls use. With Kerberos, that is
     /// the address of the host in the principal, which a firewall may treat differently.
     pub(crate) async fn probe(&self, address: &HostPort, limit: Duration) -> io::Result<()> {
-        let destination = look_up(&rpc_target(address), &self.identity).await?;
-        destination.connect(limit).await.map(drop)
+        self.connect(address, limit).await.map(drop)
+    }
+
+    /// Opens a TCP connection, and sends nothing.
+    pub(crate) async fn connect(
+        &self,
+        address: &HostPort,
+        limit: Duration,
+    ) -> io::Result<TcpStream> {
+        look_up(&rpc_target(address), &self.identity).await?.connect(limit).await
     }
 
     pub(super) fn client(&self, protocol: &str) -> ClientOptions {

@@ -33,12 +33,11 @@ fn assert_course(methods: &[MethodKind], course: &[(Progress, &[Action])]) {
 }
 
 #[test]
-fn sshfence_follows_a_crash_at_once_and_needs_no_new_epoch() {
+fn a_free_port_ends_the_attempt_and_needs_no_new_epoch() {
     assert_course(
         &[SSH, SCRIPT],
         &[
             (GracefulFailed(Refused), &[Run(CheckPort)]),
-            (PortIsFree, &[Run(Ssh(0))]),
             (Decided(fenced("sshfence")), &[Finish(Some(fenced("sshfence")))]),
         ],
     );
@@ -161,7 +160,7 @@ fn results(action: &Action, contact: Contact) -> Vec<Progress> {
                 .chain((*action != Run(LastGraceful)).then_some(Reachable))
                 .collect()
         }
-        Run(CheckPort) => vec![PortIsFree, PortMayBeInUse],
+        Run(CheckPort) => vec![Decided(fenced("sshfence")), PortMayBeInUse],
         Run(AwaitConnection) => vec![Failed, Reachable],
         Run(_) => [Failed, Decided(fenced("method"))].into_iter().chain(reachable).collect(),
         ReserveLease => vec![ReservationEnded],
@@ -182,7 +181,7 @@ fn explore(mut sequence: Sequence, mut running: Vec<Action>, past: &[Progress]) 
     let is_method = |action: &Action| matches!(action, Run(Ssh(_) | Script(_) | True(_)));
     if running.iter().any(is_method) && sequence.contact() == Refused {
         let is_retried = sequence.started.contains(&DelayedGraceful);
-        assert!(is_retried || past.contains(&PortIsFree), "no retry: {past:?}");
+        assert!(is_retried, "no retry: {past:?}");
     }
     if running.contains(&ClaimLease) {
         assert!(!sequence.methods.iter().any(|it| matches!(it, Script(_))), "{past:?}");

@@ -84,7 +84,7 @@ impl<'a> Attempt<'a> {
             (Step::Graceful | Step::DelayedGraceful | Step::LastGraceful, _) => {
                 self.run_graceful_step(step).await
             }
-            (Step::CheckPort, _) => self.check_port().await,
+            (Step::CheckPort, Ok(fencer)) => self.check_port(fencer).await,
             (Step::AwaitConnection, _) => self.await_connection().await,
             (Step::Ssh(index), Ok(fencer)) => tokio::select! {
                 progress = Box::pin(self.run_ssh(fencer, index, contact)) => progress,
@@ -158,8 +158,10 @@ impl<'a> Attempt<'a> {
     ///
     /// A `ForceCommand` may turn the check into a kill. So the check runs only if the NameNode has
     /// also closed its connection, which a firewall in front of a healthy NameNode does not do.
-    async fn check_port(&self) -> Progress {
-        if !self.peer.has_hung_up() || self.old.difference.is_some() {
+    async fn check_port(&self, fencer: &Fencer) -> Progress {
+        if self.old.difference.is_some()
+            || timeout_at(self.retry_time(), self.peer.hung_up()).await.is_err()
+        {
             return Progress::PortMayBeInUse;
         }
         let lookup = FenceTarget::look_up(self.node.clone(), &self.old.namenode);
@@ -170,12 +172,19 @@ impl<'a> Attempt<'a> {
         let Some(login) = has_time.then(|| self.peer.take_login(&target)).flatten() else {
             return Progress::PortMayBeInUse;
         };
+        self.begin_step(&fencer.label(0));
         let is_free = timeout_at(self.retry_time(), login.shows_free_port(&target)).await;
-        *self.checked_login.lock() = Some(login);
-        if is_free.is_err() {
-            self.note("the check of the port got no response before the retry was due".to_owned());
+        let port = self.node.port;
+        self.end_step(&match is_free {
+            Ok(true) => format!("fenced: ss shows that no process is listening on port {port}"),
+            Ok(false) => format!("port {port} may be in use"),
+            Err(_) => "the check of the port got no response before the retry was due".to_owned(),
+        });
+        if is_free == Ok(true) {
+            return Progress::Decided(FenceOutcome::Fenced { by: fencer.label(0) });
         }
-        if is_free == Ok(true) { Progress::PortIsFree } else { Progress::PortMayBeInUse }
+        *self.checked_login.lock() = Some(login);
+        Progress::PortMayBeInUse
     }
 
     async fn request_step_down(&self, step: Step) -> Result<FenceOutcome, Fault> {

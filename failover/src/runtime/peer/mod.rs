@@ -1,20 +1,19 @@
+mod idle_connection;
 mod login;
 mod silence;
 
 use std::io::ErrorKind;
 use std::pin::pin;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
-use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use hadoop_conf::HostPort;
-use hadoop_ipc::client::{ClientError, HowClosed};
 use hadoop_ipc::net;
+use idle_connection::IdleConnection;
 use login::PeerLogin;
 use parking_lot::Mutex;
 use silence::is_host_silent;
-use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::outage::{Activity, MAX_POLL_GAP, Observation};
 use crate::fence::{FenceTarget, PreparedLogin};
@@ -46,8 +45,7 @@ pub(crate) struct Peer {
     silent_since: Mutex<Option<Instant>>,
     /// The last time at which neither the NameNode nor its controller responded to a probe.
     host_silent_at: Mutex<Option<Instant>>,
-    /// Whether the NameNode has closed the connection of the polls since its last response.
-    has_hung_up: AtomicBool,
+    idle_connection: IdleConnection,
     activity: Mutex<Activity>,
     login: PeerLogin,
 }
@@ -66,7 +64,7 @@ impl Peer {
             options,
             silent_since: Mutex::default(),
             host_silent_at: Mutex::default(),
-            has_hung_up: AtomicBool::new(false),
+            idle_connection: IdleConnection::default(),
             activity: Mutex::default(),
             login: PeerLogin::default(),
         })
@@ -86,10 +84,10 @@ impl Peer {
         self.silent_since.lock().map(|at| at.elapsed())
     }
 
-    /// Whether the NameNode has closed the connection of the polls since its last response, as
-    /// happens when its process exits. A firewall resets a connection or drops its packets instead.
-    pub(super) fn has_hung_up(&self) -> bool {
-        self.has_hung_up.load(Relaxed)
+    /// Completes once the NameNode has closed a connection and has not responded since, as happens
+    /// when its process exits. A firewall resets a connection or drops its packets instead.
+    pub(super) async fn hung_up(&self) {
+        self.idle_connection.hung_up().await;
     }
 
     /// Returns the summary of this NameNode's polls.
@@ -229,8 +227,14 @@ impl Peer {
         }
     }
 
-    /// Polls the NameNode for its state until the future is dropped.
+    /// Polls the NameNode for its state, and watches for its exit, until the future is dropped.
     pub(super) async fn watch(&self) {
+        let limit = self.options.connect_timeout;
+        let connect = || self.options.connect(&self.namenode.service_address, limit);
+        tokio::join!(self.poll(), self.idle_connection.keep_open(connect));
+    }
+
+    async fn poll(&self) {
         let address = &self.namenode.service_address;
         let limit = self.settings.transitions.graceful_fence_timeout;
         let pollers = self.settings.peers.len() as u32;
@@ -273,18 +277,8 @@ impl Peer {
                 // stalled.
                 suspected = (poll_start.elapsed() < period * 2).then_some(poll_start);
             }
-            self.await_next_poll(&client, poll_start + period).await;
+            sleep_until(poll_start + period).await;
         }
-    }
-
-    /// Waits until `due`, and records it if the NameNode closes the connection in the meantime.
-    async fn await_next_poll(&self, client: &NameNode, due: Instant) {
-        if let Ok(Some(ended)) = timeout_at(due, client.disconnected()).await
-            && matches!(ended.error, ClientError::Closed(closed) if closed.how == HowClosed::HungUp)
-        {
-            self.has_hung_up.store(true, Relaxed);
-        }
-        sleep_until(due).await;
     }
 
     /// Records the result of a poll that began at `poll_start`, and sets `last_poll` to the current
@@ -298,7 +292,7 @@ impl Peer {
     ) {
         let now = Instant::now();
         if answer.is_ok() {
-            self.has_hung_up.store(false, Relaxed);
+            self.idle_connection.note_response();
         }
         let observation = match answer {
             Ok(status) => Observation::of_state(status.state),
