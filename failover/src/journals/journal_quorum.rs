@@ -8,7 +8,7 @@ use hadoop_conf::{HostPort, QuorumJournalUri, majority};
 use hadoop_health::model::TEST_DISK_METHOD;
 use hadoop_health::overview::JournalReport;
 use hadoop_ipc::net::resolve;
-use hadoop_proto::hdfs::{NamespaceInfoProto, VersionRequestProto, VersionResponseProto};
+use hadoop_proto::hdfs::NamespaceInfoProto;
 use hadoop_proto::qjournal::{
     GetEditLogManifestRequestProto, GetEditLogManifestResponseProto, GetJournalStateRequestProto,
     GetJournalStateResponseProto, JournalIdProto, NewEpochRequestProto, NewEpochResponseProto,
@@ -449,22 +449,6 @@ fn is_unknown_method(fault: &Fault) -> bool {
 
 fn is_unreachable(fault: &Fault) -> bool {
     fault.is_silence() || fault.kind == FaultKind::Refused
-}
-
-pub(crate) const NAMENODE_PROTOCOL: &str =
-    "org.apache.hadoop.hdfs.server.protocol.NamenodeProtocol";
-
-/// Reads the namespace information from a NameNode, which may be a standby. It is needed because
-/// JournalNodes reject requests for another namespace.
-pub(crate) async fn namespace_info(
-    namenode: &HostPort,
-    options: &CallOptions,
-    limit: Duration,
-) -> Result<NamespaceInfoProto, Fault> {
-    let client = BoundedClient::new(NAMENODE_PROTOCOL, rpc_target(namenode), options);
-    let answer: VersionResponseProto =
-        client.call(limit, "versionRequest", &VersionRequestProto {}).await?;
-    Ok(answer.info)
 }
 
 #[cfg(test)]

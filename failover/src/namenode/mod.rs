@@ -6,6 +6,7 @@
 mod client;
 mod fault;
 mod health;
+mod namespace;
 mod process;
 mod protocol;
 mod thread_dump;
@@ -17,6 +18,7 @@ pub use fault::{Fault, FaultKind};
 pub(crate) use hadoop_health::model::Suspension;
 pub(crate) use health::TimedOutCheck;
 pub use health::{HealthMonitor, HealthReport};
+pub(crate) use namespace::{NAMENODE_PROTOCOL, namespace_info};
 pub(crate) use process::NameNodeProcess;
 pub use protocol::{NameNode, ServiceStatus};
 pub use thread_dump::{ThreadDump, ThreadDumpError};

@@ -6,7 +6,8 @@ use tracing::{debug, info};
 
 use super::steps::Attempt;
 use crate::fence::sequence::Progress;
-use crate::journals::{JournalQuorum, journal_of_lease, namespace_info};
+use crate::journals::{JournalQuorum, journal_of_lease};
+use crate::namenode::namespace_info;
 use crate::self_fencing::EXPIRY_WAIT;
 use crate::simulation::{self, ControllerEvent};
 use crate::zookeeper::{ZooKeeperSession, confirm_session, with_retries};

@@ -1,7 +1,7 @@
 use futures_util::future::join;
 
 use crate::fence::is_plain_host;
-use crate::journals::namespace_info;
+use crate::namenode::namespace_info;
 use crate::runtime::namenodes::NameNodes;
 use crate::settings::{ControllerSettings, NameNodeSettings, SystemHost, UnknownNode};
 use crate::types::ActiveNode;

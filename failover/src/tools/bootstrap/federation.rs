@@ -18,9 +18,8 @@ use super::inventory::{Survey, read_lock};
 use super::plan::{
     FederationFacts, FormatLock, OtherJournal, OtherNameservice, OtherZnodes, Proposal, Servers,
 };
-use crate::journals::namespace_info;
 use crate::monitor::cluster::TOOL_REQUEST_TIMEOUT;
-use crate::namenode::{FaultKind, NameNode, rpc_target};
+use crate::namenode::{FaultKind, NameNode, namespace_info, rpc_target};
 use crate::tools::Context;
 use crate::types::NameNodeId;
 use crate::zookeeper::{ElectionPaths, LockError, Znodes};

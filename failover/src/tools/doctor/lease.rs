@@ -17,9 +17,9 @@ use hadoop_process::tools::time::now_ms;
 use tokio::time::timeout;
 
 use crate::fence::Fencer;
-use crate::journals::{JournalQuorum, journal_of_lease, namespace_info};
+use crate::journals::{JournalQuorum, journal_of_lease};
 use crate::monitor::cluster::{NameserviceSnapshot, TOOL_REQUEST_TIMEOUT, open};
-use crate::namenode::CallOptions;
+use crate::namenode::{CallOptions, namespace_info};
 use crate::settings::{NameNodeSettings, NameserviceSettings};
 use crate::tools::Context;
 use crate::zookeeper::lease_store::LeaseStore;
