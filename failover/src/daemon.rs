@@ -28,7 +28,9 @@ use crate::election::{self as engine, Stop};
 use crate::fence::Fencer;
 use crate::monitor::http::StatusServer;
 use crate::monitor::overview::{FencingTests, Reporter, credentials};
-use crate::namenode::{CallOptions, HealthMonitor, HealthReport, NameNode, ThreadDump, rpc_target};
+use crate::namenode::{
+    CallOptions, HealthMonitor, HealthReport, NameNode, ReportedRelease, ThreadDump, rpc_target,
+};
 use crate::rpc::{Admins, PROTOCOL, Reports, ZkfcProtocol, closed_port, server_options};
 use crate::runtime::{
     ControllerExit, ControllerHandle, EventLoop, EventLoopParts, NameNodes, Peers,
@@ -489,7 +491,11 @@ fn health_monitor(
     let once = options.clone().without_retries();
     let namenode = NameNode::new(settings.local.id.clone(), target, &once);
     let (monitor, reports) = HealthMonitor::new(namenode, settings.health);
-    let monitor = monitor.with_web_servers(ThreadDump::of_local(settings));
+    let release = settings
+        .health
+        .follows_release
+        .then(|| ReportedRelease::new(settings.local.service_address.clone(), once));
+    let monitor = monitor.with_web_servers(ThreadDump::of_local(settings), release);
     Ok((monitor.beside(settings.local.service_address.clone()), reports))
 }
 

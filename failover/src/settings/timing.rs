@@ -16,6 +16,7 @@ impl Default for HealthSettings {
             connect_retries: 1,
             rpc_timeout: Duration::from_secs(45),
             thread_dump_timeout: Some(Duration::from_secs(20)),
+            follows_release: true,
         }
     }
 }
@@ -33,6 +34,7 @@ pub(crate) fn health(conf: &Configuration) -> Result<HealthSettings, ConfError> 
         connect_retries: count(conf, keys::HEALTH_CONNECT_RETRIES, 1)?,
         rpc_timeout: limit(conf, keys::HEALTH_RPC_TIMEOUT, 45_000)?,
         thread_dump_timeout: (!dump.is_zero()).then_some(dump),
+        follows_release: conf.is_default(keys::THREAD_DUMP_TIMEOUT),
     })
 }
 
@@ -88,7 +90,7 @@ pub(super) fn count(
 }
 
 /// The settings of the local NameNode's health checks (`HealthMonitor`).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, derive_more::Debug, PartialEq, Eq)]
 pub struct HealthSettings {
     /// The interval between health checks.
     pub check_interval: Duration,
@@ -102,6 +104,10 @@ pub struct HealthSettings {
     pub rpc_timeout: Duration,
     /// The timeout for fetching an unhealthy NameNode's thread dump; `None` disables thread dumps.
     pub thread_dump_timeout: Option<Duration>,
+    /// Whether a hung NameNode gets that timeout only if the ZKFC of its release would grant it.
+    // Setting the key changes this even if the value is the key's documented default.
+    #[debug(skip)]
+    pub follows_release: bool,
 }
 
 /// The timeouts of calls that change a NameNode's HA state (`FailoverController`).

@@ -7,6 +7,7 @@
 //! controller therefore uses CPU time only to extend its wait during a transition to active, and
 //! never to shorten a wait.
 
+mod release;
 mod safepoint;
 mod watch;
 
@@ -27,6 +28,7 @@ use watch::{Failure, HealthConclusion, HealthWatch, NextCheck, Observation, Prob
 use super::{Fault, FaultKind, NameNode, ServiceStatus, ThreadDump};
 use crate::settings::HealthSettings;
 use crate::types::{Health, ServiceState};
+pub(crate) use release::ReportedRelease;
 
 /// The capacity of the report channel. The controller normally reads reports at once. If the
 /// channel fills up, the health checks wait, as they do in Hadoop.
@@ -46,6 +48,8 @@ pub struct HealthMonitor {
     process: Option<HostPort>,
     /// The addresses at which the NameNode's web server may listen.
     web_servers: Vec<ThreadDump>,
+    /// The release that decides whether the web servers are used; `None` if they always are.
+    release: Option<ReportedRelease>,
     watch: HealthWatch,
     reports: mpsc::Sender<HealthReport>,
     /// The status from the current check.
@@ -82,6 +86,7 @@ impl HealthMonitor {
             settings,
             process: None,
             web_servers: Vec::new(),
+            release: None,
             watch,
             reports,
             status: None,
@@ -100,9 +105,14 @@ impl HealthMonitor {
         Self { process: Some(process), ..self }
     }
 
-    /// Gives a NameNode more time after a timeout if its web server does not respond either.
-    pub(crate) fn with_web_servers(self, web_servers: Vec<ThreadDump>) -> Self {
-        Self { web_servers, ..self }
+    /// Gives a NameNode more time after a timeout if its web server does not respond either,
+    /// unless the ZKFC of the NameNode's `release` would not.
+    pub(crate) fn with_web_servers(
+        self,
+        web_servers: Vec<ThreadDump>,
+        release: Option<ReportedRelease>,
+    ) -> Self {
+        Self { web_servers, release, ..self }
     }
 
     /// Passes every timeout to `listener` instead of reporting the NameNode as not responding. Only
@@ -203,10 +213,12 @@ impl HealthMonitor {
     async fn pass_on_timeout(&mut self, fault: &Fault) {
         let since = *self.last_call.lock();
         let check = TimedOutCheck { since, why: fault.to_string() };
+        let lacks_dumps = self.release.as_mut().is_some_and(ReportedRelease::lacks_thread_dumps);
+        let web_servers = if lacks_dumps { &[][..] } else { &self.web_servers };
         let namenode = &self.namenode;
         let process = self.process.as_ref();
         let recovery = async {
-            recovers_after_timeout(namenode, &self.web_servers).await
+            recovers_after_timeout(namenode, web_servers).await
                 || self.watch.is_initializing() && completes_transition(namenode, process).await
         };
         if !recovery.await {
@@ -262,6 +274,10 @@ impl HealthMonitor {
             }
         }
         if changed {
+            self.release
+                .iter_mut()
+                .filter(|_| health != Health::NotResponding)
+                .for_each(ReportedRelease::refresh);
             let namenode = self.namenode.id();
             info!(%namenode, %health, why, ?detected_after, "entering health state");
         }

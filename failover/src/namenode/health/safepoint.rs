@@ -1,7 +1,7 @@
 //! The additional time that a NameNode gets after a health check has timed out.
 //!
-//! After a health check has timed out, Hadoop's ZKFC fetches a thread dump before it releases the
-//! lock. A JVM at a safepoint cannot respond, so a GC pause may outlast the health check's timeout by
+//! After a health check has timed out, the ZKFC of Hadoop 2.8 and later fetches a thread dump before it
+//! releases the lock. A JVM at a safepoint cannot respond, so a GC pause may outlast the health check's timeout by
 //! the thread dump's timeout without the NameNode being killed.
 
 use std::time::Duration;
