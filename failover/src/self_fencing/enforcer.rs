@@ -220,6 +220,12 @@ impl LeaseEnforcer {
         }
     }
 
+    pub(super) fn record_callers(&self, are_waiting: bool) {
+        if let Some(leased) = &mut self.state.lock().leased {
+            leased.lease.record_callers(since_boot(), are_waiting);
+        }
+    }
+
     pub(super) fn record_active(&self) {
         let mut state = self.state.lock();
         if let Some(leased) = &mut state.leased {
@@ -300,7 +306,14 @@ impl EnforcerState {
         match leased.lease.advance(now, || process.has_open_segment()) {
             Some(LeaseAction::Suspend) => self.suspend(process, now),
             Some(LeaseAction::Resume) => self.resume(process),
-            Some(LeaseAction::Kill) => self.kill(process),
+            Some(LeaseAction::Kill) => self.kill(
+                process,
+                "the JournalNodes have promised a higher epoch, so another NameNode has superseded it",
+            ),
+            Some(LeaseAction::ReleaseCallers) => self.kill(
+                process,
+                "it has been suspended for over a minute, and calls are waiting at its port",
+            ),
             None => self.verify_suspension(process, now),
         }
     }
@@ -358,11 +371,8 @@ impl EnforcerState {
         self.notify(false);
     }
 
-    fn kill(&mut self, process: NameNodeProcess) {
-        error!(
-            "killing the NameNode: the JournalNodes have promised a higher epoch, so another \
-             NameNode has superseded it. Restart the NameNode; it will come back as a standby"
-        );
+    fn kill(&mut self, process: NameNodeProcess, why: &str) {
+        error!("killing the NameNode: {why}. After a restart, it will come back as a standby");
         send(process, Signal::KILL);
         self.leased = None;
         if self.suspension.take().is_some() {
@@ -374,7 +384,7 @@ impl EnforcerState {
         let Some(leased) = self.leased.take() else { return };
         self.resume(leased.process);
         self.send_heartbeat();
-        info!("the NameNode is no longer protected by self-fencing: {why}");
+        info!("this process no longer enforces the NameNode's lease: {why}");
     }
 
     fn notify(&self, is_suspended: bool) {

@@ -27,6 +27,7 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::{debug, error, info, warn};
 
+use super::callers::are_clients_waiting;
 use super::enforcer::LeasedNameNode;
 use super::lease::{Epochs, Lease, is_majority, is_no_weaker};
 use super::{ElectionState, LeaseEnforcer};
@@ -76,6 +77,8 @@ pub(crate) struct LeaseKeeper {
     namenode: NameNode,
     configured_journal: QuorumJournalUri,
     journal: Mutex<Arc<JournalQuorum>>,
+    /// The clients for an adopted lease that lists other JournalNodes.
+    adopted: Mutex<Option<Arc<JournalQuorum>>>,
     /// The process that was last granted a lease, and the time of its promotion.
     last_grant: Mutex<Option<(NameNodeProcess, Option<Instant>)>>,
     pub(super) enforcer: LeaseEnforcer,
@@ -118,6 +121,7 @@ impl LeaseKeeper {
             namenode: NameNode::new(own.id.clone(), target, &options),
             journal: Mutex::new(Arc::new(journal)),
             configured_journal,
+            adopted: Mutex::default(),
             last_grant: Mutex::default(),
             settings,
             own,
@@ -374,9 +378,9 @@ impl LeaseKeeper {
     /// Polls the JournalNodes and the NameNode to renew the lease, whenever ZooKeeper does not
     /// confirm that this controller holds the lock.
     pub(super) async fn poll_forever(&self) {
-        let adopted = Mutex::new(None);
         let epochs = self.whenever_needed(|| async {
-            let Some(journal) = self.leased_journal(&adopted).await else { return };
+            let Some(nodes) = self.enforcer.journal_nodes() else { return };
+            let Some(journal) = self.leased_journal(&nodes).await else { return };
             let requested_at = since_boot();
             // A running NameNode must not wait for a silent node. A suspended NameNode does,
             // because the slowest node may be the only one that knows of a higher epoch.
@@ -403,25 +407,33 @@ impl LeaseKeeper {
                 _ => {}
             }
         });
-        tokio::join!(epochs, state);
+        let callers = self.whenever_needed(|| async {
+            if self.enforcer.suspension().is_some() {
+                self.enforcer.record_callers(are_clients_waiting(&self.settings).await);
+            }
+        });
+        tokio::join!(epochs, state, callers);
+    }
+
+    /// Polls the JournalNodes for a lease that this process does not enforce yet.
+    pub(super) async fn renew_copy(&self, leased: &mut LeasedNameNode) {
+        let Some(journal) = self.leased_journal(&leased.journal_nodes).await else { return };
+        let requested_at = since_boot();
+        let epochs = journal.promised_epochs(CALL_TIMEOUT, |_| {}).await;
+        leased.lease.record_epochs(requested_at, &epochs);
     }
 
     /// Returns clients for the JournalNodes of the lease. A lease that was adopted from another
-    /// process may list other nodes than this process's configuration; `adopted` keeps their
-    /// clients.
-    async fn leased_journal(
-        &self,
-        adopted: &Mutex<Option<Arc<JournalQuorum>>>,
-    ) -> Option<Arc<JournalQuorum>> {
-        let nodes = self.enforcer.journal_nodes()?;
+    /// process may list other nodes than this process's configuration.
+    async fn leased_journal(&self, nodes: &[String]) -> Option<Arc<JournalQuorum>> {
         let own = Arc::clone(&self.journal.lock());
-        let known = [Some(Arc::clone(&own)), adopted.lock().clone()];
+        let known = [Some(Arc::clone(&own)), self.adopted.lock().clone()];
         if let Some(journal) = known.into_iter().flatten().find(|journal| journal.nodes() == nodes)
         {
             return Some(journal);
         }
-        let journal = own.relocated(journal_of_lease(&self.configured_journal, &nodes)?).await?;
-        Some(Arc::clone(adopted.lock().insert(Arc::new(journal))))
+        let journal = own.relocated(journal_of_lease(&self.configured_journal, nodes)?).await?;
+        Some(Arc::clone(self.adopted.lock().insert(Arc::new(journal))))
     }
 
     async fn whenever_needed<F: Future<Output = ()>>(&self, poll: impl Fn() -> F) {

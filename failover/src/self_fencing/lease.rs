@@ -15,6 +15,18 @@ pub(super) const LEASE_TTL: Duration = Duration::from_secs(3);
 pub(crate) const EXPIRY_WAIT: Duration =
     Duration::from_millis(LEASE_TTL.as_millis() as u64 * 11 / 10 + 1000);
 
+/// The time after which a suspended NameNode is killed if it keeps callers waiting. Their calls have
+/// no timeout by default, and Hadoop's NameNode would have aborted at its next write.
+const MAX_SUSPENSION: Duration = Duration::from_secs(60);
+
+/// How long calls must have been waiting before that kill. When a partition ends, calls can arrive
+/// before the responses that renew the lease.
+const MIN_CALLER_WAIT: Duration = Duration::from_secs(10);
+
+/// The shortest silence after which the watchdog takes over: more than two missed heartbeats, and
+/// less than the second that [`EXPIRY_WAIT`] allows for a late enforcer.
+const MIN_SILENCE: Duration = Duration::from_millis(700);
+
 /// The promised epoch of each JournalNode; `None` if the node did not respond.
 pub(super) type Epochs = Vec<Option<u64>>;
 
@@ -33,6 +45,18 @@ pub(super) struct Lease {
     #[serde(default)]
     is_contested: bool,
     phase: Phase,
+    #[serde(default)]
+    callers: Callers,
+}
+
+/// What is known about the callers of a suspended NameNode.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+struct Callers {
+    /// The time of the first check during this suspension.
+    checked_since: Option<Duration>,
+    /// The time since which every check has found a waiting call.
+    waiting_since: Option<Duration>,
+    have_waited_too_long: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -52,7 +76,10 @@ enum Phase {
 pub(super) enum LeaseAction {
     Suspend,
     Resume,
+    /// Kill a NameNode that is superseded.
     Kill,
+    /// Kill a suspended NameNode, so that its callers try another NameNode.
+    ReleaseCallers,
 }
 
 /// The result of comparing the epochs that the JournalNodes report with the lease's own epochs.
@@ -79,6 +106,7 @@ impl Lease {
             is_superseded: false,
             is_contested: false,
             phase: Phase::Serving,
+            callers: Callers::default(),
         }
     }
 
@@ -139,6 +167,25 @@ impl Lease {
         }
     }
 
+    /// Records whether calls are waiting for the NameNode. Call this regularly during a suspension.
+    pub(super) fn record_callers(&mut self, now: Duration, are_waiting: bool) {
+        let callers = &mut self.callers;
+        let checked_since = *callers.checked_since.get_or_insert(now);
+        callers.waiting_since = are_waiting.then(|| callers.waiting_since.unwrap_or(now));
+        callers.have_waited_too_long = now >= checked_since + MAX_SUSPENSION
+            && callers.waiting_since.is_some_and(|since| now >= since + MIN_CALLER_WAIT);
+    }
+
+    /// Returns how long after `now` a silent controller must be replaced as the lease's enforcer.
+    /// The controller reports a suspension before it sends the signal, so that report is not enough.
+    pub(super) fn silence_timeout(&self, now: Duration, is_halted: bool) -> Duration {
+        match self.phase {
+            Phase::Suspended if is_halted => LEASE_TTL,
+            Phase::OnProbation { .. } => LEASE_TTL,
+            _ => (self.renewed_at + LEASE_TTL).saturating_sub(now).max(MIN_SILENCE),
+        }
+    }
+
     /// Records that another program or an operator has resumed the NameNode.
     pub(super) fn record_resumed_by_operator(&mut self) {
         self.phase = Phase::OnProbation { has_reported_active: false };
@@ -146,13 +193,13 @@ impl Lease {
 
     /// Advances the lease to its current phase, and returns the signal to send to the NameNode.
     ///
-    /// `has_open_segment` is only called for a superseded NameNode. Another controller may have
+    /// `has_open_segment` is only called before a kill. Another controller may have
     /// made the NameNode standby just before the suspension, and a suspended process cannot report
     /// that. But only an active NameNode has an in-progress segment open.
     pub(super) fn advance(
         &mut self,
         now: Duration,
-        has_open_segment: impl FnOnce() -> bool,
+        has_open_segment: impl Fn() -> bool,
     ) -> Option<LeaseAction> {
         let (phase, action) = match (self.phase, self.is_expired(now)) {
             (Phase::Suspended, false) => (Phase::Serving, Some(LeaseAction::Resume)),
@@ -164,11 +211,17 @@ impl Lease {
                     (Phase::OnProbation { has_reported_active: false }, Some(LeaseAction::Resume))
                 }
             },
+            (Phase::Suspended, true) if self.callers.have_waited_too_long && has_open_segment() => {
+                (self.phase, Some(LeaseAction::ReleaseCallers))
+            }
             (Phase::OnProbation { has_reported_active: true }, true) => {
                 (self.phase, Some(LeaseAction::Kill))
             }
             (phase, true) => (phase, None),
         };
+        if phase != Phase::Suspended || self.phase != Phase::Suspended {
+            self.callers = Callers::default();
+        }
         self.phase = phase;
         action
     }
@@ -209,7 +262,7 @@ fn fill_in_missing(epochs: Epochs) -> Epochs {
 
 #[cfg(test)]
 mod tests {
-    use super::LeaseAction::{Kill, Resume, Suspend};
+    use super::LeaseAction::{Kill, ReleaseCallers, Resume, Suspend};
     use super::*;
 
     const OWN: [Option<u64>; 3] = [Some(4); 3];
@@ -288,6 +341,53 @@ mod tests {
     fn a_node_that_catches_up_with_the_own_epoch_does_not_contest_the_lease() {
         let lease = Lease::new(at(0), vec![Some(4), Some(4), Some(3)]);
         assert_eq!(lease.judge(&OWN.to_vec()), EpochVerdict::Unchanged);
+    }
+
+    /// Returns the second of the first action, if calls are waiting in the given seconds.
+    fn first_action(
+        lease: &mut Lease,
+        waits: impl Fn(u64) -> bool,
+        is_active: bool,
+    ) -> Option<(u64, LeaseAction)> {
+        (3..600).find_map(|second| {
+            lease.record_callers(at(second), waits(second));
+            Some((second, lease.advance(at(second), || is_active)?))
+        })
+    }
+
+    #[test]
+    fn a_suspended_namenode_is_killed_only_if_it_is_active_and_keeps_callers_waiting() {
+        assert_eq!(first_action(&mut suspended(), |_| true, true), Some((63, ReleaseCallers)));
+        assert_eq!(
+            first_action(&mut suspended(), |it| it >= 200, true),
+            Some((210, ReleaseCallers))
+        );
+        assert_eq!(first_action(&mut suspended(), |_| true, false), None);
+        assert_eq!(first_action(&mut suspended(), |_| false, true), None);
+        assert_eq!(first_action(&mut suspended(), |it| it % 10 > 0, true), None);
+    }
+
+    #[test]
+    fn each_suspension_starts_the_wait_of_the_callers_again() {
+        let mut lease = suspended();
+        lease.record_callers(at(3), true);
+        lease.record_callers(at(63), true);
+        lease.renew_by_lock(at(63));
+        assert_eq!(lease.advance(at(63), || true), Some(Resume));
+        assert_eq!(lease.advance(at(70), || true), Some(Suspend));
+        lease.record_callers(at(70), true);
+        assert_eq!(lease.advance(at(70), || true), None);
+    }
+
+    #[test]
+    fn a_silent_controller_is_replaced_before_a_successor_can_be_promoted() {
+        let lease = Lease::new(at(0), OWN.to_vec());
+        for age in (0..3000).step_by(50).map(Duration::from_millis) {
+            let replaced_after = age + lease.silence_timeout(at(0) + age, false);
+            assert!((LEASE_TTL..LEASE_TTL + Duration::from_secs(1)).contains(&replaced_after));
+        }
+        assert_eq!(suspended().silence_timeout(at(60), true), LEASE_TTL);
+        assert_eq!(suspended().silence_timeout(at(3), false), MIN_SILENCE);
     }
 
     #[test]

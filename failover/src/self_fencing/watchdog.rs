@@ -5,11 +5,14 @@
 //! input at every tick.
 //!
 //! - If these heartbeats pause, the watchdog withdraws the lease record from ZooKeeper.
+//! - If that has not succeeded by the end of the lease, the watchdog kills the controller, because
+//!   two processes must not signal the NameNode. It then continues as if the pipe had closed.
 //! - If the pipe closes, the watchdog also enforces the lease, until the record is withdrawn or the
 //!   NameNode has stepped down or exited. Then the watchdog exits.
 //!
 //! The watchdog writes one message to its standard output: [`READY`], or why it cannot start.
 
+use std::future::pending;
 use std::io::{self, BufRead, Read, Write};
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
@@ -21,13 +24,13 @@ use hadoop_health::model::FailedParts;
 use hadoop_process::task;
 use rustix::fs::{OFlags, fcntl_setfl};
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 use tracing::{debug, info, warn};
 
 use super::enforcer::LeasedNameNode;
 use super::keeper::start_ticker;
-use super::lease::LEASE_TTL;
-use super::{LeaseEnforcer, LeaseKeeper};
+use super::{LeaseEnforcer, LeaseKeeper, parent};
+use crate::clock::since_boot;
 use crate::simulation;
 use crate::zookeeper::ZooKeeperLock;
 
@@ -49,6 +52,12 @@ const RESTART_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The interval between two attempts to withdraw the lease record.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The pause in the heartbeats after which the watchdog begins to withdraw the lease record.
+const WITHDRAWAL_DELAY: Duration = Duration::from_secs(1);
+
+/// The steps in which the watchdog measures a pause in the heartbeats.
+const STEP_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The controller's handle to the watchdog. The watchdog process starts when the first lease
 /// begins.
@@ -141,6 +150,7 @@ impl WatchdogProcess {
         // This path works even after an upgrade has replaced the binary.
         let mut command = Command::new("/proc/self/exe");
         command.arg0(PROGRAM_NAME).env(OPTIONS_VARIABLE, &self.generic_options);
+        command.env(parent::PID_VARIABLE, std::process::id().to_string());
         // A signal to the controller's process group must not reach the watchdog.
         let child =
             command.process_group(0).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
@@ -169,27 +179,16 @@ pub(crate) fn send_start_message(message: &str) {
 /// Runs the watchdog on the heartbeats from standard input.
 pub(crate) async fn run(keeper: LeaseKeeper, lock: Arc<ZooKeeperLock>) -> io::Result<()> {
     let mut heartbeats = read_heartbeats()?;
-    loop {
-        match timeout(LEASE_TTL, heartbeats.changed()).await {
-            Ok(Ok(())) => {}
-            Ok(Err(_closed)) => break,
-            Err(_) if heartbeats.borrow().is_none() => {}
-            Err(_) => {
-                warn!("the controller is not responding; withdrawing the NameNode's lease");
-                let withdraw = async {
-                    while !withdraw(&keeper, lock.as_ref()).await {
-                        sleep(RETRY_INTERVAL).await;
-                    }
-                    std::future::pending::<()>().await;
-                };
-                tokio::select! {
-                    () = withdraw => {}
-                    _ = heartbeats.changed() => {}
-                }
-            }
+    let leased = loop {
+        let mut latest = heartbeats.borrow_and_update().clone();
+        tokio::select! {
+            biased;
+            changed = heartbeats.changed() => if changed.is_ok() { continue },
+            () = replace_silent_controller(&keeper, &lock, latest.as_mut()) => {}
         }
-    }
-    let Some(leased) = heartbeats.borrow().clone() else { return Ok(()) };
+        let Some(leased) = latest else { return Ok(()) };
+        break leased;
+    };
     info!("the controller has exited; the lease watchdog is now enforcing the NameNode's lease");
     keeper.enforcer.adopt(leased);
     let ticker = start_ticker(keeper.enforcer.clone());
@@ -214,6 +213,62 @@ pub(crate) async fn run(keeper: LeaseKeeper, lock: Arc<ZooKeeperLock>) -> io::Re
         () = ended => {}
     }
     Ok(())
+}
+
+/// Handles a pause in the heartbeats, and completes only after it has killed the controller.
+async fn replace_silent_controller(
+    keeper: &LeaseKeeper,
+    lock: &ZooKeeperLock,
+    leased: Option<&mut LeasedNameNode>,
+) {
+    let Some(leased) = leased else { return pending().await };
+    let timeout = leased.lease.silence_timeout(since_boot(), leased.process.is_halted());
+    let is_suspended = leased.lease.is_suspended();
+    let withdrawn = async {
+        run_for(WITHDRAWAL_DELAY).await;
+        // Only the enforcer can resume the NameNode, so its lease must not end before the kill.
+        if is_suspended {
+            return pending().await;
+        }
+        warn!("the controller is not responding; withdrawing the NameNode's lease");
+        while !withdraw(keeper, lock).await {
+            sleep(RETRY_INTERVAL).await;
+        }
+    };
+    // The renewal keeps an outage of ZooKeeper alone from suspending the NameNode after the kill.
+    let renewed = async {
+        run_for(WITHDRAWAL_DELAY).await;
+        keeper.renew_copy(leased).await;
+        pending().await
+    };
+    let killed = async {
+        run_for(timeout).await;
+        if !parent::kill() {
+            warn!(
+                "the controller is not responding, and nothing enforces the NameNode's lease. The \
+                 watchdog cannot outlive the controller here, so restart the controller"
+            );
+            pending::<()>().await;
+        }
+        warn!("killed the controller, which was not responding when the NameNode's lease ended");
+    };
+    tokio::select! {
+        () = killed => return,
+        () = withdrawn => {}
+        () = renewed => {}
+    }
+    pending().await
+}
+
+/// Waits until this process has been running for a duration. If the whole host or cgroup was
+/// paused, the controller has had no chance to send a heartbeat.
+async fn run_for(duration: Duration) {
+    let mut left = duration;
+    while !left.is_zero() {
+        let began = Instant::now();
+        sleep(left.min(STEP_INTERVAL)).await;
+        left = left.saturating_sub(began.elapsed().min(STEP_INTERVAL * 2));
+    }
 }
 
 /// Tries to withdraw the lease record in a new session, and returns whether the lease has ended.

@@ -44,6 +44,8 @@ pub(super) fn settings_at(
     let own = promoted(conf, id)?;
     let https = is_https_only(&own)?;
     Ok(NameNodeSettings {
+        client_address: address(conf, keys::RPC_ADDRESS, id, NAMENODE_RPC_PORT)?
+            .unwrap_or_else(|| service.clone()),
         lifeline_address: lifeline(conf, id)?,
         http_address: http_address(&own, https, &service)?,
         addresses: addresses(conf, &own, id, &service, https)?,
@@ -160,13 +162,13 @@ pub struct NameNodeSettings {
     pub id: NameNodeId,
     /// The address for HA transitions, and for health checks unless there is a lifeline address.
     pub service_address: HostPort,
+    /// The address for clients.
+    pub client_address: HostPort,
     /// The separate address for health checks, if one is configured.
     pub lifeline_address: Option<HostPort>,
     /// The address of the NameNode's web server.
     pub http_address: HostPort,
-    /// All configured addresses of the NameNode, including web servers that may be disabled. A
-    /// running host refuses connections to a disabled server, whereas a dead host does not respond
-    /// at all.
+    /// All configured addresses of the NameNode, including web servers that may be disabled.
     pub addresses: Vec<HostPort>,
     /// Whether the web server uses only HTTPS.
     pub https: bool,

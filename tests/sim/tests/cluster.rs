@@ -383,6 +383,10 @@ schedules! {
     active_controller_returns_long_after_zookeeper_has_lost_its_data:
         "idle; Partitioned(Active, ZooKeeper, Dropped) 1..45; ZooKeeperDataLost 2..3; \
          Reconfigured(Standby, NoKeptLogin) 90..91",
+    controller_hangs_as_its_host_is_partitioned:
+        "idle; ControllerFrozen(Active) 6..70; Partitioned(Active, All, Dropped) 6..60",
+    controller_hangs_while_zookeeper_is_down:
+        "idle; ControllerFrozen(Active) 8..70; ZooKeeperDown(Killed) 6..60",
     sigterm_while_the_standby_cannot_reach_the_journalnodes:
         "idle; Partitioned(Standby, JournalNodes, Dropped) 0..40; ControllerDown(Active, Stop) \
          6..60",

@@ -281,6 +281,7 @@ impl<'a> Cluster<'a> {
         host.sshd.supervise(is_controlled && !self.has(Fault::SshDown(role)), || {
             kernel::start(namenode_host(role), "sshd".to_owned(), ssh::run_sshd())
         });
+        controller::set_containerized(role, self.has(Fault::Containerized(role)));
         if self.has(Fault::Containerized(role)) && host.controller.alive().is_none() {
             host.controller.process.into_iter().for_each(controller::kill_watchdog_of);
         }

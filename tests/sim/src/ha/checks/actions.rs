@@ -10,7 +10,7 @@ use failover::simulation::ControllerEvent::{
 };
 use test_support::fault::{Fault, Packets, Role};
 
-use super::exceptions::is_requested;
+use super::exceptions::{has_blocked_callers, is_requested};
 use super::{Run, Verdict, seconds};
 use crate::ha::record::{Event, Health, Loss, SAMPLE_INTERVAL, Sample, Service};
 
@@ -18,7 +18,8 @@ pub(super) const GRACEFUL_FIRST: &str = "SSH kills no NameNode that would step d
 pub(super) const SPARED: &str = "SSH spares a starting or busy NameNode for a minute";
 pub(super) const KILL_HELPS: &str = "SSH kills only for a takeover that can go on";
 pub(super) const ONLY_ACTIVE: &str = "self-fencing suspends no standby";
-pub(super) const SUPERSEDED: &str = "self-fencing kills only a superseded active NameNode";
+pub(super) const SUPERSEDED: &str =
+    "self-fencing kills only a superseded or long suspended NameNode";
 pub(super) const ELIGIBLE: &str = "the lock is taken only for a NameNode that could become active";
 pub(super) const SUCCESSOR: &str = "a requested step-down needs a successor and a journal quorum";
 pub(super) const REFUSAL_HOLDS: &str = "a refused failover demotes no NameNode afterwards";
@@ -45,7 +46,8 @@ pub(super) fn check(run: Run<'_>, verdict: &mut Verdict) {
                 action.check_ssh_kill(role, verdict);
             }
             Event::Lost(role, Loss::KilledByOwnController) => {
-                let holds = !run.record.events.contains(&(at, Event::KilledWithoutRival(role)));
+                let holds = !run.record.events.contains(&(at, Event::KilledWithoutRival(role)))
+                    || has_blocked_callers(run, role, at);
                 verdict.require(SUPERSEDED, holds, || action.detail(role));
             }
             Event::KillSent(role) => action.check_killer(role, verdict),

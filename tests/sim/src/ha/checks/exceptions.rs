@@ -43,9 +43,11 @@ const GRACEFUL_TIMEOUT: Duration = seconds(5);
 /// Returns the exception that allows a superseded NameNode to serve reads.
 pub(super) fn for_stale_reads(run: Run<'_>, role: Role, at: Duration) -> Option<&'static str> {
     let record = run.record;
-    // The watchdog of a hung controller can only withdraw the lease, which needs ZooKeeper.
+    // In a container, the watchdog of a hung controller can only withdraw the lease, which needs
+    // ZooKeeper.
     let is_controller_hung = run.spans(Fault::ControllerFrozen(role)).any(|span| {
         (span.start..span.end + seconds(1)).contains(&at)
+            && run.faults_in(span.start..at).any(|fault| fault == Fault::Containerized(role))
             && record.samples_in(span.start..at).iter().any(|it| !it.host(role).reaches_zookeeper)
     });
     // SIGCONT has undone the current suspension, and the controller has not yet had the chance to
@@ -125,6 +127,10 @@ pub(super) fn for_event(run: Run<'_>, at: Duration, event: Event) -> Option<&'st
     if matches!(event, Event::Demoting(_)) && is_requested(run, role, at) {
         return Some(REQUESTED_FAILOVER);
     }
+    if event == Event::Lost(role, Loss::KilledByOwnController) && has_blocked_callers(run, role, at)
+    {
+        return Some(EXPIRED_LEASE);
+    }
     if event == Event::Lost(role, Loss::KilledAtStartup)
         || event == Event::Lost(role, Loss::KilledByScript)
             && has_started_during_script(run, role, at)
@@ -158,6 +164,13 @@ pub(super) fn for_event(run: Run<'_>, at: Duration, event: Event) -> Option<&'st
     }
     (event != Event::Lost(role, Loss::NoQuorum) && looked_powered_off(run, role, at))
         .then_some(PARTITIONED_HOST)
+}
+
+/// Whether a NameNode has been suspended for a minute, by a clock that may run 5 % fast.
+pub(super) fn has_blocked_callers(run: Run<'_>, role: Role, at: Duration) -> bool {
+    at.checked_sub(seconds(57)).is_some_and(|since| {
+        run.record.holds_in(since..at, |it| it.service(role) == Service::Frozen)
+    })
 }
 
 /// Whether a NameNode was down or still starting when the script that has just killed it began.

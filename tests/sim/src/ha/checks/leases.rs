@@ -111,11 +111,7 @@ fn check_expiry(run: Run<'_>, lease: &BindingLease, verdict: &mut Verdict) {
     for sample in run.record.samples_in(lease.period.start + seconds(limit)..lease.period.end) {
         let is_isolated = |it: &Sample| it.host(role).is_up && !it.host(role).reaches_journal;
         // The split-brain check has narrower exceptions for these faults.
-        let obstacles = [
-            Fault::ControllerFrozen(role),
-            Fault::NameNodeFrozen(role),
-            Fault::Containerized(role),
-        ];
+        let obstacles = [Fault::NameNodeFrozen(role), Fault::Containerized(role)];
         if run.record.recent_samples(sample.at, limit).iter().all(is_isolated)
             && !run.faults_in(lease.period.start..sample.at).any(|fault| obstacles.contains(&fault))
             // The host can reach one JournalNode after another within a single poll.

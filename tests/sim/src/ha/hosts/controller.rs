@@ -15,17 +15,20 @@ use hadoop_conf::Configuration;
 use rustix::process::Signal;
 use test_support::fault::Role;
 use tokio::sync::mpsc;
+use tokio::time::Instant;
 
 use super::{fencing_script, namenode, ssh, zookeeper};
 use crate::ha::kernel::{self, Clock, Freeze, ProcessId};
 use crate::ha::record::{self, Event, Loss};
-use crate::ha::topology::{namenode_host, namenode_id, role_of};
+use crate::ha::topology::{namenode_host, namenode_id, operator_host, role_of};
 
 /// The channels of the controllers and the watchdogs, by process.
 #[derive(Default)]
 struct Channels {
     signal_handlers: BTreeMap<ProcessId, mpsc::UnboundedSender<Exit>>,
     watchdogs: BTreeMap<ProcessId, ProcessId>,
+    /// For each role, whether the controller is the main process of a container.
+    is_containerized: [bool; 3],
     to_watchdog: BTreeMap<ProcessId, mpsc::WeakUnboundedSender<String>>,
     from_controller: BTreeMap<ProcessId, mpsc::UnboundedReceiver<String>>,
 }
@@ -70,6 +73,10 @@ fn start_watchdog(role: Role, conf: Configuration) {
         all.from_controller.insert(watchdog, input);
     });
     kernel::hold_until_exit(pipe);
+}
+
+pub(in crate::ha) fn set_containerized(role: Role, is_containerized: bool) {
+    CHANNELS.with_borrow_mut(|all| all.is_containerized[role as usize] = is_containerized);
 }
 
 pub(in crate::ha) fn kill_watchdog_of(controller: ProcessId) {
@@ -134,6 +141,23 @@ impl SimulatedHost for Host {
                 kernel::set_frozen(process, Freeze::Signal, false);
             }
         }
+    }
+
+    fn waiting_callers(&self, port: u16) -> Vec<IpAddr> {
+        let namenode = (kernel::current_host(), port).into();
+        let is_reached = kernel::has_route(operator_host(), namenode, Instant::now());
+        is_reached.then(operator_host).into_iter().collect()
+    }
+
+    fn kill_controller(&self) -> bool {
+        let role = role_of(kernel::current_host()).expect("watchdogs run on NameNode hosts");
+        let controller = CHANNELS.with_borrow(|all| {
+            let found = all.watchdogs.iter().find(|(_, watchdog)| **watchdog == kernel::current());
+            found
+                .map(|(controller, _)| *controller)
+                .filter(|_| !all.is_containerized[role as usize])
+        });
+        controller.map(kernel::kill).is_some()
     }
 
     fn log_in(
