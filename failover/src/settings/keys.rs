@@ -71,7 +71,7 @@ pub(super) const EXIT_WITHOUT_ZOOKEEPER: &str = "dfs.ha.zkfc.rs.exit-without-zoo
 /// Whether `-formatZK` also sets the ACL of ancestor znodes that it did not create.
 pub(super) const FORMAT_ANCESTOR_ACLS: &str = "dfs.ha.zkfc.rs.format.set-ancestor-acls";
 /// The timeout for connecting to the old active NameNode before the fencing methods run.
-pub(super) const GRACEFUL_CONNECT_TIMEOUT: &str =
+pub(crate) const GRACEFUL_CONNECT_TIMEOUT: &str =
     "dfs.ha.zkfc.rs.fencing.graceful-connect-timeout.ms";
 /// A key that no longer has an effect. A site that sets it may lack a way to fence a lost host.
 pub(super) const EVIDENCE_SILENCE: &str = "dfs.ha.zkfc.rs.fencing.evidence.silence";

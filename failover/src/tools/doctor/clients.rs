@@ -10,11 +10,16 @@ use futures_util::future::join_all;
 use hadoop_conf::keys::{IPC_CLIENT_CONNECT_TIMEOUT, IPC_CLIENT_RPC_TIMEOUT_MS};
 use hadoop_conf::{ConfError, Configuration, TimeUnit};
 use hadoop_health::web::{Credentials, HttpClient};
+use itertools::Itertools;
 use serde_json::Value;
 use tokio::time::timeout;
 
 use super::{Finding, Verdict};
-use crate::settings::{ControllerSettings, NameserviceSettings, StartFailure};
+use crate::fence::MethodKind;
+use crate::settings::keys::GRACEFUL_CONNECT_TIMEOUT;
+use crate::settings::{
+    ControllerSettings, NameserviceSettings, StartFailure, local_controller_conf,
+};
 
 const AREA: &str = "clients";
 
@@ -23,6 +28,7 @@ const PING_INTERVAL_KEY: &str = "ipc.ping.interval";
 const BASE_SLEEP_KEY: &str = "dfs.client.failover.sleep.base.millis";
 const MAX_SLEEP_KEY: &str = "dfs.client.failover.sleep.max.millis";
 const MAX_ATTEMPTS_KEY: &str = "dfs.client.failover.max.attempts";
+const MAX_RETRIES_KEY: &str = "dfs.client.retry.max.attempts";
 const WRITE_TIMEOUT_KEY: &str = "dfs.qjournal.write-txns.timeout.ms";
 
 const DEFAULT_WRITE_TIMEOUT: Duration = Duration::from_secs(20);
@@ -36,12 +42,18 @@ const RECOMMENDED_CALL_TIMEOUT_MS: u64 = 30_000;
 const RECOMMENDED_CONNECT_TIMEOUT_MS: u64 = 2_000;
 const RECOMMENDED_BASE_SLEEP_MS: u64 = 100;
 const RECOMMENDED_MAX_SLEEP_MS: u64 = 1_000;
-/// The recommended number of failover attempts. With the recommended sleep time, a client keeps
-/// retrying for longer than a large NameNode takes to become active.
+/// The recommended number of failover attempts, and of retries. With the recommended sleep time, a
+/// client keeps trying for longer than a large NameNode takes to become active or to leave safe mode.
 const RECOMMENDED_MAX_ATTEMPTS: u64 = 600;
 
 /// A client that stops retrying sooner than this can fail during a slow failover.
 const MIN_RETRY_PERIOD_MS: u64 = 120_000;
+
+/// A default client retries for a little longer than this while a NameNode is in its start-up safe
+/// mode.
+const MIN_SAFE_MODE_PERIOD_MS: u64 = 100_000;
+
+const DEFAULT_CONNECT_TIMEOUT_MS: u64 = 20_000;
 
 /// Hadoop's default timeout for each step of a journal recovery.
 const JOURNAL_RECOVERY_TIMEOUT_MS: u64 = 120_000;
@@ -51,8 +63,12 @@ const VERSION_TIMEOUT: Duration = Duration::from_secs(3);
 /// A group of Hadoop releases whose HDFS clients have identical timeout behavior.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, derive_more::Display)]
 enum ClientGeneration {
-    /// The HDFS client ignores the RPC timeout. A call times out only if pings are disabled.
-    #[display("Hadoop 2.7")]
+    /// There is no RPC timeout. A client's call times out only if pings are disabled.
+    #[display("Hadoop before 2.7.3")]
+    NoTimeout,
+    /// The daemons use the RPC timeout, and the HDFS client ignores it. They can therefore have
+    /// different timeouts with the same site files.
+    #[display("Hadoop 2.7.3 to 2.7.7")]
     PingOnly,
     /// The RPC timeout works, but is disabled by default.
     #[display("Hadoop 2.8 to 3.3")]
@@ -63,31 +79,46 @@ enum ClientGeneration {
 }
 
 impl ClientGeneration {
-    const ALL: [Self; 3] = [Self::PingOnly, Self::OptionalTimeout, Self::TimeoutByDefault];
+    const ALL: [Self; 4] =
+        [Self::NoTimeout, Self::PingOnly, Self::OptionalTimeout, Self::TimeoutByDefault];
 
     /// Parses a version such as `3.4.3` or `2.6.0-cdh5.16.2`.
     fn of_version(version: &str) -> Option<Self> {
-        let mut numbers = version.split('.').map(|number| number.parse::<u32>().ok());
-        Some(match (numbers.next()??, numbers.next()??) {
-            release if release < (2, 8) => Self::PingOnly,
-            release if release < (3, 4) => Self::OptionalTimeout,
+        let mut numbers = version.split(['.', '-']).map(|number| number.parse::<u32>().ok());
+        Some(match (numbers.next()??, numbers.next()??, numbers.next().flatten().unwrap_or(0)) {
+            release if release < (2, 7, 3) => Self::NoTimeout,
+            release if release < (2, 8, 0) => Self::PingOnly,
+            release if release < (3, 4, 0) => Self::OptionalTimeout,
             _ => Self::TimeoutByDefault,
         })
+    }
+
+    /// Returns the recommended keys that would harm a daemon with the same site files.
+    fn keys_only_for_clients(self) -> &'static [&'static str] {
+        match self {
+            Self::NoTimeout => &[PING_KEY, PING_INTERVAL_KEY],
+            Self::PingOnly => &[],
+            Self::OptionalTimeout | Self::TimeoutByDefault => &[IPC_CLIENT_RPC_TIMEOUT_MS],
+        }
     }
 
     fn recommended_settings(self, call_timeout_ms: u64) -> Vec<(&'static str, String)> {
         let call_timeout = call_timeout_ms.to_string();
         let mut settings = match self {
-            Self::PingOnly => {
+            Self::NoTimeout | Self::PingOnly => {
                 vec![(PING_KEY, "false".to_owned()), (PING_INTERVAL_KEY, call_timeout)]
             }
             _ => vec![(IPC_CLIENT_RPC_TIMEOUT_MS, call_timeout)],
         };
+        if self == Self::PingOnly {
+            settings.push((IPC_CLIENT_RPC_TIMEOUT_MS, JOURNAL_RECOVERY_TIMEOUT_MS.to_string()));
+        }
         settings.extend([
             (IPC_CLIENT_CONNECT_TIMEOUT, RECOMMENDED_CONNECT_TIMEOUT_MS.to_string()),
             (BASE_SLEEP_KEY, RECOMMENDED_BASE_SLEEP_MS.to_string()),
             (MAX_SLEEP_KEY, RECOMMENDED_MAX_SLEEP_MS.to_string()),
             (MAX_ATTEMPTS_KEY, RECOMMENDED_MAX_ATTEMPTS.to_string()),
+            (MAX_RETRIES_KEY, RECOMMENDED_MAX_ATTEMPTS.to_string()),
         ]);
         settings
     }
@@ -97,6 +128,35 @@ impl ClientGeneration {
 /// version cannot be parsed.
 pub fn recommended_settings(version: &str) -> Option<Vec<(&'static str, String)>> {
     Some(ClientGeneration::of_version(version)?.recommended_settings(RECOMMENDED_CALL_TIMEOUT_MS))
+}
+
+/// Returns those of the [`recommended_settings`] that the daemons can have too. If a shell method
+/// fences, the controllers must keep Hadoop's timeout for connecting.
+pub fn settings_for_daemons(
+    version: &str,
+    has_shell_method: bool,
+) -> Option<Vec<(&'static str, String)>> {
+    let excluded = keys_only_for_clients(ClientGeneration::of_version(version)?, has_shell_method);
+    let settings = recommended_settings(version)?.into_iter();
+    Some(settings.filter(|(key, _)| !excluded.contains(key)).collect())
+}
+
+fn keys_only_for_clients(
+    generation: ClientGeneration,
+    has_shell_method: bool,
+) -> Vec<&'static str> {
+    let connect_timeout = has_shell_method.then_some(IPC_CLIENT_CONNECT_TIMEOUT);
+    generation.keys_only_for_clients().iter().copied().chain(connect_timeout).collect()
+}
+
+/// The use that the examined site files have.
+#[derive(Clone, Copy, Debug, Default)]
+struct SiteUse {
+    is_namenode_host: bool,
+    /// Whether a fencing method is a script or `true`.
+    has_shell_method: bool,
+    /// Whether this host's controller has its own timeout for connecting before such a method.
+    has_own_connect_timeout: bool,
 }
 
 /// The settings in the site files that determine how long a client waits.
@@ -111,6 +171,8 @@ struct ClientTimeouts {
     base_sleep_ms: u64,
     max_sleep_ms: u64,
     max_attempts: u64,
+    /// The number of retries of a call that the active NameNode cannot serve yet.
+    max_retries: u64,
     /// The time after which a NameNode that cannot write aborts.
     write_timeout_ms: u64,
 }
@@ -131,6 +193,7 @@ impl ClientTimeouts {
             base_sleep_ms: read(BASE_SLEEP_KEY, 500)?,
             max_sleep_ms: read(MAX_SLEEP_KEY, 15_000)?,
             max_attempts: read(MAX_ATTEMPTS_KEY, 15)?,
+            max_retries: read(MAX_RETRIES_KEY, 10)?,
             write_timeout_ms: write_timeout.as_millis().min(u32::MAX.into()) as u64,
         })
     }
@@ -139,7 +202,7 @@ impl ClientTimeouts {
     /// timeout applies.
     fn call_timeout_ms(&self, generation: ClientGeneration) -> Option<u64> {
         let rpc_timeout_ms = match generation {
-            ClientGeneration::PingOnly => 0,
+            ClientGeneration::NoTimeout | ClientGeneration::PingOnly => 0,
             ClientGeneration::OptionalTimeout => self.rpc_timeout_ms.unwrap_or(0),
             ClientGeneration::TimeoutByDefault => self.rpc_timeout_ms.unwrap_or(120_000),
         };
@@ -165,7 +228,7 @@ impl ClientTimeouts {
     fn recommended_call_timeout_ms(&self, generation: ClientGeneration) -> u64 {
         let safe_ms = RECOMMENDED_CALL_TIMEOUT_MS.max(self.write_timeout_ms + ABORT_MARGIN_MS);
         match generation {
-            ClientGeneration::PingOnly => safe_ms,
+            ClientGeneration::NoTimeout | ClientGeneration::PingOnly => safe_ms,
             _ => Self { rpc_timeout_ms: Some(safe_ms), ..*self }
                 .call_timeout_ms(generation)
                 .unwrap_or(safe_ms),
@@ -174,6 +237,28 @@ impl ClientTimeouts {
 
     fn gives_up_early(&self) -> bool {
         self.max_attempts * self.max_sleep_ms < MIN_RETRY_PERIOD_MS
+    }
+
+    /// Returns how long a client retries while a NameNode is in its start-up safe mode. The sleep
+    /// doubles with each retry.
+    fn safe_mode_period_ms(&self) -> u64 {
+        let doubling = self.max_retries.min(31);
+        let sleeps =
+            (1..=doubling).map(|retry| (self.base_sleep_ms << retry).min(self.max_sleep_ms));
+        sleeps.sum::<u64>() + (self.max_retries - doubling) * self.max_sleep_ms
+    }
+
+    /// Whether a daemon's call has neither pings nor a timeout, so that nothing reveals a dead
+    /// connection.
+    fn leaves_daemons_waiting(&self, generation: ClientGeneration) -> bool {
+        !self.sends_pings
+            && match generation {
+                ClientGeneration::NoTimeout => true,
+                ClientGeneration::PingOnly | ClientGeneration::OptionalTimeout => {
+                    self.rpc_timeout_ms.unwrap_or(0) == 0
+                }
+                ClientGeneration::TimeoutByDefault => self.rpc_timeout_ms == Some(0),
+            }
     }
 
     fn is_adequate(&self, generation: ClientGeneration) -> bool {
@@ -195,7 +280,10 @@ impl ClientTimeouts {
             "with these site files, a connected client waits {call} for an unreachable NameNode \
              host, and a new client waits {connect}"
         );
-        if generation == ClientGeneration::PingOnly && self.rpc_timeout_ms.is_some() {
+        if generation <= ClientGeneration::PingOnly
+            && self.rpc_timeout_ms.is_some()
+            && self.sends_pings
+        {
             text += &format!("; this version ignores {IPC_CLIENT_RPC_TIMEOUT_MS} for HDFS");
         }
         if self.gives_up_early() {
@@ -227,7 +315,16 @@ pub(super) async fn check(
         ControllerSettings::from_conf(conf),
         Err(StartFailure::NoNameservice { .. } | StartFailure::NoNameNode { .. })
     );
-    findings(conf, &settings.name, &read_versions(settings, credentials).await, is_namenode_host)
+    let methods = settings.good_namenodes().filter_map(|it| it.fencing_methods.as_deref());
+    let mut kinds = methods.flat_map(str::lines).filter_map(MethodKind::of_line);
+    let site = SiteUse {
+        is_namenode_host,
+        has_shell_method: kinds.any(|kind| kind != MethodKind::Ssh),
+        has_own_connect_timeout: local_controller_conf(conf)
+            .raw(GRACEFUL_CONNECT_TIMEOUT)
+            .is_some(),
+    };
+    findings(conf, &settings.name, &read_versions(settings, credentials).await, site)
 }
 
 /// Returns the Hadoop versions of the NameNodes whose web servers respond.
@@ -251,7 +348,7 @@ fn findings(
     conf: &Configuration,
     nameservice: &str,
     versions: &[String],
-    is_namenode_host: bool,
+    site: SiteUse,
 ) -> Vec<Finding> {
     let timeouts = match ClientTimeouts::from_conf(conf) {
         Ok(timeouts) => timeouts,
@@ -262,24 +359,56 @@ fn findings(
     };
     let rows = generations(versions).into_iter().map(|(generation, name)| {
         let (subject, found) = (format!("{nameservice}, {name}"), timeouts.describe(generation));
-        let remedy = remedy(generation, timeouts.recommended_call_timeout_ms(generation));
-        if timeouts.retries_before_abort(generation) {
-            let found = format!(
-                "a retried operation can report success for a lost edit, because a NameNode that \
-                 cannot write keeps running for at least {} ({WRITE_TIMEOUT_KEY}); {found}",
-                seconds(timeouts.write_timeout_ms)
-            );
-            return Finding::doubtful(AREA, subject, found, remedy);
-        }
-        if timeouts.is_adequate(generation) {
+        let harms = harms(&timeouts, generation, site);
+        if harms.is_empty() && timeouts.is_adequate(generation) {
             return Finding::good(AREA, subject, found);
         }
-        let finding = Finding::doubtful(AREA, subject, found, remedy);
-        // Limit the severity on a NameNode host. Client settings do not belong in its site files,
-        // and the clients' own site files are not available on it.
-        if is_namenode_host { finding.at_most(Verdict::Unknown) } else { finding }
+        let call_timeout_ms = timeouts.recommended_call_timeout_ms(generation);
+        let finding = Finding {
+            properties: generation.recommended_settings(call_timeout_ms),
+            ..Finding::doubtful(
+                AREA,
+                subject,
+                harms.iter().chain([&found]).join("; "),
+                remedy(generation, call_timeout_ms, site),
+            )
+        };
+        // The clients may have other site files than a NameNode's host.
+        match site.is_namenode_host && harms.is_empty() {
+            true => finding.at_most(Verdict::Unknown),
+            false => finding,
+        }
     });
-    rows.chain(check_journal_recovery(conf, &timeouts).filter(|_| is_namenode_host)).collect()
+    let own = [check_journal_recovery(conf, &timeouts), check_wait_before_script(&timeouts, site)];
+    rows.chain(own.into_iter().flatten().filter(|_| site.is_namenode_host)).collect()
+}
+
+/// Describes the ways in which these settings are worse than Hadoop's defaults.
+fn harms(timeouts: &ClientTimeouts, generation: ClientGeneration, site: SiteUse) -> Vec<String> {
+    let lost_edit = timeouts.retries_before_abort(generation).then(|| {
+        format!(
+            "a retried operation can report success for a lost edit, because a NameNode that \
+             cannot write keeps running for at least {} ({WRITE_TIMEOUT_KEY})",
+            seconds(timeouts.write_timeout_ms)
+        )
+    });
+    let period_ms = timeouts.safe_mode_period_ms();
+    let safe_mode = (period_ms < MIN_SAFE_MODE_PERIOD_MS).then(|| {
+        format!(
+            "a write fails after about {} while a NameNode is in its start-up safe mode, because \
+             {MAX_RETRIES_KEY} is too low for these sleeps",
+            seconds(period_ms)
+        )
+    });
+    // Before 2.7.3, clients have no other way to get a timeout.
+    let is_avoidable = generation != ClientGeneration::NoTimeout || site.is_namenode_host;
+    let datanode = (timeouts.leaves_daemons_waiting(generation) && is_avoidable).then(|| {
+        format!(
+            "a DataNode with these site files can miss a rebooted NameNode for two hours, because \
+             {PING_KEY} is false and its calls have no timeout"
+        )
+    });
+    [lost_edit, safe_mode, datanode].into_iter().flatten().collect()
 }
 
 /// Returns the client generations of the given Hadoop versions, with their names. If no version is
@@ -297,16 +426,33 @@ fn generations(versions: &[String]) -> Vec<(ClientGeneration, String)> {
     known
 }
 
-fn remedy(generation: ClientGeneration, call_timeout_ms: u64) -> String {
-    let settings = generation.recommended_settings(call_timeout_ms);
-    let settings: Vec<_> = settings.iter().map(|(key, value)| format!("{key}={value}")).collect();
+fn remedy(generation: ClientGeneration, call_timeout_ms: u64, site: SiteUse) -> String {
+    let place = match keys_only_for_clients(generation, site.has_shell_method).join(" and ") {
+        keys if keys.is_empty() => "on all hosts".to_owned(),
+        keys => format!("on all hosts, but omit {keys} from the site files of the HDFS daemons"),
+    };
     format!(
-        "for a wait of about {}, set {} in the clients' site files. Do not set \
-         {IPC_CLIENT_RPC_TIMEOUT_MS} in the NameNodes' site files, where it would also apply to journal \
-         recovery",
-        seconds(call_timeout_ms),
-        settings.join(", ")
+        "for a wait of about {} on {generation}, add these properties to hdfs-site.xml {place}:",
+        seconds(call_timeout_ms)
     )
+}
+
+/// Warns if the clients' short timeout would also start a fencing script, or `true`, early.
+fn check_wait_before_script(timeouts: &ClientTimeouts, site: SiteUse) -> Option<Finding> {
+    let is_short = (1..DEFAULT_CONNECT_TIMEOUT_MS).contains(&timeouts.connect_timeout_ms);
+    (is_short && site.has_shell_method && !site.has_own_connect_timeout).then(|| {
+        let found = format!(
+            "the controller on this host also uses this timeout, so a network partition of {} \
+             instead of {} starts the shell method in dfs.ha.fencing.methods",
+            seconds(timeouts.connect_timeout_ms * 2),
+            seconds(DEFAULT_CONNECT_TIMEOUT_MS * 2)
+        );
+        let remedy = format!(
+            "remove {IPC_CLIENT_CONNECT_TIMEOUT} from the controllers' site files. With zkfc-rs, \
+             you can instead set {GRACEFUL_CONNECT_TIMEOUT}={DEFAULT_CONNECT_TIMEOUT_MS}"
+        );
+        Finding::doubtful(AREA, IPC_CLIENT_CONNECT_TIMEOUT, found, remedy)
+    })
 }
 
 /// Warns of an RPC timeout that a NameNode would also apply to its calls to JournalNodes.
@@ -325,137 +471,4 @@ fn check_journal_recovery(conf: &Configuration, timeouts: &ClientTimeouts) -> Op
 }
 
 #[cfg(test)]
-mod tests {
-    use hadoop_conf::Environment;
-
-    use super::*;
-
-    fn check(settings: &[(&str, &str)], versions: &[&str], is_namenode_host: bool) -> Vec<Finding> {
-        let mut conf = Configuration::empty(Environment::empty());
-        settings.iter().for_each(|(key, value)| conf.set(key, value, "test"));
-        let versions: Vec<_> = versions.iter().map(ToString::to_string).collect();
-        findings(&conf, "ns", &versions, is_namenode_host)
-    }
-
-    #[test]
-    fn the_wait_depends_on_the_version_and_the_site_files() {
-        let (short, none) = ((IPC_CLIENT_RPC_TIMEOUT_MS, "5000"), (IPC_CLIENT_RPC_TIMEOUT_MS, "0"));
-        let no_pings = (PING_KEY, "false");
-        let cases: [(&str, &[_], &str); 10] = [
-            ("3.4.3", &[], "120 s"),
-            ("3.3.6", &[], "15 minutes or longer"),
-            ("2.7.7", &[], "15 minutes or longer"),
-            ("2.7.7", &[short], "15 minutes or longer"),
-            ("2.10.2", &[short], "5 s"),
-            ("3.4.3", &[none], "15 minutes or longer"),
-            ("3.4.3", &[(IPC_CLIENT_RPC_TIMEOUT_MS, "90000")], "120 s"),
-            ("3.4.3", &[no_pings], "120 s"),
-            ("3.4.3", &[none, no_pings], "60 s"),
-            ("2.6.0-cdh5.16.2", &[no_pings, (PING_INTERVAL_KEY, "2500")], "2.5 s"),
-        ];
-        for (version, settings, wait) in cases {
-            let [row] = &check(settings, &[version], false)[..] else { panic!("{version}") };
-            assert!(row.found.contains(&format!("connected client waits {wait} for")), "{row:?}");
-            assert_eq!(row.verdict, Verdict::Doubtful, "{row:?}");
-        }
-    }
-
-    #[test]
-    fn the_printed_settings_satisfy_the_check_only_for_their_version() {
-        for (version, other) in [("2.7.7", "3.4.3"), ("3.4.3", "2.7.7"), ("3.3.6", "2.7.7")] {
-            let recommended = recommended_settings(version).unwrap();
-            let settings: Vec<_> =
-                recommended.iter().map(|(key, value)| (*key, &**value)).collect();
-            let remedy = check(&[], &[version], false).remove(0).remedy.unwrap();
-            assert!(settings.iter().all(|(key, value)| remedy.contains(&format!("{key}={value}"))));
-            assert_eq!(check(&settings, &[version], false)[0].verdict, Verdict::Good);
-            assert_eq!(check(&settings, &[other], false)[0].verdict, Verdict::Doubtful);
-        }
-    }
-
-    #[test]
-    fn a_timeout_that_can_lose_an_edit_is_doubtful_and_its_remedy_is_safe() {
-        let rpc = IPC_CLIENT_RPC_TIMEOUT_MS;
-        let cases: [(&str, &[_], _); 6] = [
-            ("3.4.3", &[(rpc, "5000")], (rpc, "30000")),
-            ("3.4.3", &[(rpc, "20000")], (rpc, "30000")),
-            (
-                "3.3.6",
-                &[(rpc, "0"), (PING_KEY, "false"), (PING_INTERVAL_KEY, "5000")],
-                (rpc, "30000"),
-            ),
-            ("2.7.7", &[(PING_INTERVAL_KEY, "20000")], (PING_INTERVAL_KEY, "30000")),
-            ("2.7.7", &[(WRITE_TIMEOUT_KEY, "60000")], (PING_INTERVAL_KEY, "70000")),
-            ("3.4.3", &[(WRITE_TIMEOUT_KEY, "60000")], (rpc, "120000")),
-        ];
-        for (version, changes, (key, value)) in cases {
-            let recommended = recommended_settings(version).unwrap();
-            let mut settings: Vec<_> =
-                recommended.iter().map(|(key, value)| (*key, &**value)).collect();
-            settings.extend_from_slice(changes);
-            for is_namenode_host in [false, true] {
-                let row = check(&settings, &[version], is_namenode_host).remove(0);
-                assert_eq!(row.verdict, Verdict::Doubtful, "{row:?}");
-                assert!(row.found.contains("lost edit"), "{row:?}");
-                assert!(row.remedy.unwrap().contains(&format!("{key}={value},")));
-            }
-            settings.push((key, value));
-            assert_eq!(check(&settings, &[version], false)[0].verdict, Verdict::Good);
-        }
-    }
-
-    #[test]
-    fn every_generation_is_reported_if_no_version_is_known() {
-        let subjects = |versions| -> Vec<_> {
-            check(&[], versions, false).into_iter().map(|row| row.subject).collect()
-        };
-        let all = ["ns, Hadoop 2.7", "ns, Hadoop 2.8 to 3.3", "ns, Hadoop 3.4 and later"];
-        assert_eq!(subjects(&[]), all);
-        assert_eq!(subjects(&["Unknown", "3"]), all);
-        assert_eq!(subjects(&["3.4.3", "3.4.3"]), ["ns, Hadoop 3.4.3"]);
-        assert_eq!(subjects(&["3.4.3", "2.7.7"]), ["ns, Hadoop 2.7.7", "ns, Hadoop 3.4.3"]);
-    }
-
-    #[test]
-    fn a_short_rpc_timeout_is_doubtful_on_a_namenode_host() {
-        let warning = |timeout, is_namenode_host| {
-            let rows = check(&[(IPC_CLIENT_RPC_TIMEOUT_MS, timeout)], &["2.7.7"], is_namenode_host);
-            rows.into_iter().find(|row| row.subject == IPC_CLIENT_RPC_TIMEOUT_MS)
-        };
-        let row = warning("20000", true).unwrap();
-        assert!(row.verdict == Verdict::Doubtful && row.found.contains("than 20 s"), "{row:?}");
-        assert_eq!([warning("20000", false), warning("0", true)], [None, None]);
-        assert_eq!(warning("120000", true), None);
-    }
-
-    #[test]
-    fn a_namenode_host_gets_the_settings_without_a_verdict_on_the_clients() {
-        let [row] = &check(&[], &["3.4.3"], true)[..] else { panic!() };
-        assert!(row.verdict == Verdict::Unknown && row.remedy.is_some(), "{row:?}");
-    }
-
-    #[test]
-    fn short_sleeps_need_more_attempts() {
-        let settings = [
-            (IPC_CLIENT_RPC_TIMEOUT_MS, "20000"),
-            (IPC_CLIENT_CONNECT_TIMEOUT, "2000"),
-            (MAX_SLEEP_KEY, "1000"),
-        ];
-        let row = check(&settings, &["3.4.3"], false).remove(0);
-        assert_eq!(row.verdict, Verdict::Doubtful);
-        assert!(row.found.ends_with("stops retrying after about 15 s"), "{row:?}");
-    }
-
-    #[test]
-    fn an_invalid_value_is_reported_with_its_key() {
-        let [row] = &check(&[(MAX_ATTEMPTS_KEY, "many")], &[], false)[..] else { panic!() };
-        assert!(row.found.contains(MAX_ATTEMPTS_KEY), "{row:?}");
-    }
-
-    #[test]
-    fn the_version_is_read_from_the_jmx_page() {
-        let page = br#"{"beans":[{"name":"x","SoftwareVersion":"2.7.7"}]}"#;
-        assert_eq!(parse_version(page).as_deref(), Some("2.7.7"));
-        assert_eq!([parse_version(b"<html>"), parse_version(br#"{"beans":[]}"#)], [None, None]);
-    }
-}
+mod tests;

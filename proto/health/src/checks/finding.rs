@@ -1,7 +1,7 @@
 //! The findings of a tool that checks for faults: a table with remedies, or JSON.
 
-use std::fmt;
 use std::io::{self, Write as _};
+use std::{fmt, iter};
 
 use hadoop_process::tools::ToolExit;
 use hadoop_process::tools::table::{self, Cell};
@@ -26,6 +26,8 @@ pub struct Finding {
     pub remedy: Option<String>,
     /// The steps that end an outage. `remedy` has the same steps in one line.
     pub steps: Vec<Step>,
+    /// The properties that the remedy tells the operator to paste into a site file.
+    pub properties: Vec<(&'static str, String)>,
 }
 
 /// The result of a check.
@@ -89,6 +91,11 @@ impl Finding {
         Self { verdict: self.verdict.min(verdict), ..self }
     }
 
+    fn one_line_remedy(&self) -> Option<String> {
+        let properties = self.properties.iter().map(|(key, value)| format!("{key}={value}"));
+        Some(iter::once(self.remedy.clone()?).chain(properties).join(" "))
+    }
+
     fn new(
         area: &'static str,
         subject: &impl ToString,
@@ -101,7 +108,15 @@ impl Finding {
             printable(&hadoop_process::logging::without_error_codes(&text)).into_owned()
         };
         let (subject, found) = (plain(subject.to_string()), plain(found.to_string()));
-        Self { area, subject, verdict, found, remedy: remedy.map(plain), steps: Vec::new() }
+        Self {
+            area,
+            subject,
+            verdict,
+            found,
+            remedy: remedy.map(plain),
+            steps: Vec::new(),
+            properties: Vec::new(),
+        }
     }
 }
 
@@ -149,6 +164,10 @@ fn render(findings: &[Finding], style: OutputStyle) -> String {
     }
     for (remedy, subjects) in remedies {
         text += &line(format_args!("  {}: {remedy}", subjects.join("; ")));
+        let meant = others.iter().find(|finding| finding.remedy.as_deref() == Some(remedy));
+        for (key, value) in meant.iter().flat_map(|finding| &finding.properties) {
+            text += &format!("    <property><name>{key}</name><value>{value}</value></property>\n");
+        }
     }
     for finding in outages.into_iter().rev().unique_by(|finding| &finding.remedy) {
         text += &format!("\nWhat to do now: {}\n{}", finding.subject, Step::list(&finding.steps));
@@ -192,7 +211,7 @@ fn to_json(findings: &[Finding]) -> Value {
             "what": finding.subject,
             "state": finding.verdict.to_string().to_ascii_lowercase(),
             "found": finding.found,
-            "remedy": finding.remedy,
+            "remedy": finding.one_line_remedy(),
         })
     });
     let all_well = !findings.iter().any(|finding| finding.verdict == Verdict::Bad);
