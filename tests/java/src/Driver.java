@@ -47,6 +47,7 @@ public final class Driver {
   private final Map<String, FileSystem> fileSystems = new HashMap<>();
   private final Map<String, WriteLoad> loads = new HashMap<>();
   private final Map<String, RecordedLoad> histories = new HashMap<>();
+  private OutageProbe outageProbe;
   private Tools journalTools;
 
   /** Additional commands that are implemented in another class. */
@@ -158,6 +159,11 @@ public final class Driver {
       case "load-keep-pace": loads.get(args[0]).keepPace(); return "";
       case "load-stop": return loads.get(args[0]).stop();
       case "load-missing": return loads.get(args[0]).missing(at(args[1]));
+      case "outage-start":
+        outageProbe = new OutageProbe(settings(), args[0], Arrays.copyOfRange(args, 1, args.length));
+        return "";
+      case "outage-state": return outageProbe.describe();
+      case "outage-stop": return String.valueOf(outageProbe.stop());
       case "history-start": return startHistory(args);
       case "history-acknowledged": return String.valueOf(histories.get(args[0]).acknowledged());
       case "history-shift": histories.get(args[0]).nextShift(); return "";

@@ -3,7 +3,7 @@
 //!
 //! [`JournalWriter`] and [`LongLog`] serve the benchmarks of a single JournalNode, and [`journal`]
 //! checks that node for performance regressions. [`namenode`] measures the
-//! throughput of a NameNode. The rest belongs to `scripts/bench failover`, which runs both failover
+//! throughput of a NameNode, and [`outages`] the effects of faults on clients. The rest belongs to `scripts/bench failover`, which runs both failover
 //! controllers on the same cluster under the same load.
 
 mod command_time;
@@ -13,6 +13,7 @@ mod journal_writer;
 mod long_log;
 mod lost_host;
 pub mod namenode;
+pub mod outages;
 mod rounds;
 mod stopwatch;
 

@@ -1,4 +1,3 @@
-
 use hadoop_conf::Environment;
 
 use super::*;
