@@ -448,6 +448,9 @@ failed_seeds! {
     host_is_lost_while_zookeeper_is_too_slow_for_a_short_session: 9700250,
         "busy; short sessions; transitions of 3 s; Slow(ZooKeeperDisks, 3043) 0..83.544; \
          PowerLoss(Active) 17.243..83.544",
+    controller_hangs_just_after_a_partition: 9700180,
+        "idle; shell(Kill 15); Partitioned(Active, All, Dropped) 5.123..22.648; \
+         ControllerFrozen(Active) 22.867..44.098",
     controller_hangs_during_its_promotion: 9600479,
         "busy; no lease; demotions of 20 s; sshfence, shell(Fail 2); \
          NameNodeDown(Active) 4.547..28.247; ControllerFrozen(Standby) 4.628..42.425",
