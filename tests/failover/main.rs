@@ -40,6 +40,7 @@ mod lost_active {
     mod javas_fencing;
     mod open_login;
     mod user_hosts;
+    mod waiting_clients;
 }
 
 /// Situations in which the controller must leave a healthy NameNode alone, with default timeouts.

@@ -36,6 +36,8 @@ pub(in crate::ha) enum Behaviour {
     Observer,
     /// The NameNode reports the cluster ID `CID-2`.
     InAnotherCluster,
+    /// The NameNode reports this release.
+    Release(&'static str),
 }
 
 #[derive(Default)]
@@ -48,6 +50,13 @@ pub(in crate::ha) struct Script {
 impl Script {
     /// Returns the scripted response to a call, or `None` if the NameNode responds as usual.
     pub(super) async fn intercept(&self, method: &str) -> Option<Result<Bytes, CallError>> {
+        if let ("versionRequest", Behaviour::Release(release)) =
+            (method, *self.behaviour.lock().unwrap())
+        {
+            let mut response = super::namenode::version();
+            response.info.software_version = release.to_owned();
+            return Some(Ok(response.encode_to_vec().into()));
+        }
         if method.starts_with("transition") {
             self.transitions.lock().unwrap().push(method.to_owned());
         }

@@ -314,3 +314,29 @@ fn a_slow_namenode_steps_down_when_its_partition_heals() {
         assert!(world.nn2.is_alive() && !world.nn2.is_active());
     });
 }
+
+#[test]
+#[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
+fn a_paused_namenode_gets_the_time_that_the_zkfc_of_its_release_would_give() {
+    for (release, dump_timeout_ms, seconds) in [
+        ("2.7.7", None, 50),
+        ("2.7.7", Some(20_000), 70),
+        ("2.6.0-cdh5.16.2", None, 70),
+        ("3.4.3", None, 70),
+    ] {
+        scenario(async |mut world| {
+            if let Some(millis) = dump_timeout_ms {
+                world = world.set("dfs.ha.zkfc.nn.http.timeout.ms", millis);
+            }
+            let world = world.with_sshd().set("dfs.ha.zkfc.rs.self-fencing", false);
+            world.nn1.set_behaviour(Behaviour::Release(release));
+            let _first = world.run_until(NN1, "ACTIVE").await;
+            let second = world.run_until(NN2, "STANDBY").await;
+            world.nn1.set_gc_pause(true);
+            let paused = Instant::now();
+            second.is("ACTIVE").await;
+            let took = paused.elapsed().as_secs();
+            assert!((seconds..=seconds + 2).contains(&took), "{release}: {took} s");
+        });
+    }
+}
