@@ -327,7 +327,7 @@ impl ControllerSettings {
         self.namenodes().find(|namenode| namenode.id == *id)
     }
 
-    fn namenodes(&self) -> impl Iterator<Item = &NameNodeSettings> {
+    pub(crate) fn namenodes(&self) -> impl Iterator<Item = &NameNodeSettings> {
         std::iter::once(&self.local).chain(&self.peers)
     }
 }

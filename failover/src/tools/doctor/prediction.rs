@@ -12,7 +12,6 @@ use super::lease::{LeaseCheck, LeaseObstacle, LeasePrediction, standbys};
 use super::{Finding, SEE_STATUS, Verdict};
 use crate::fence::MethodKind;
 use crate::settings::{NameserviceSettings, SELF_FENCING, is_self_fencing_enabled};
-use crate::types::NameNodeId;
 
 const SUCCESSFUL_SCRIPT: &str = "a successful fencing script, which starts only after the attempts \
                                  to connect to the NameNode have failed (up to 40 s by default)";
