@@ -76,11 +76,6 @@
     <name>dfs.ha.zkfc.rs.fencing.shell.timeout</name>
     <value>2s</value>
   </property>
-  <!-- The script switches nothing off, so it may start after two short connection attempts. -->
-  <property>
-    <name>dfs.ha.zkfc.rs.fencing.graceful-connect-timeout.ms</name>
-    <value>2000</value>
-  </property>
   <!-- Listen on all addresses, so that liveness and readiness probes can reach the controller. -->
   <property>
     <name>dfs.ha.zkfc.rs.http-address</name>

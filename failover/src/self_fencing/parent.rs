@@ -8,6 +8,10 @@ use crate::simulation;
 /// The variable that passes the controller's PID to the watchdog.
 pub(super) const PID_VARIABLE: &str = "ZKFC_RS_WATCHDOG_PARENT";
 
+/// The beginnings of the names of the processes that supervise a container for Docker, containerd
+/// and Podman.
+const CONTAINER_SUPERVISORS: [&str; 3] = ["containerd-shim", "docker-containe", "conmon"];
+
 /// Kills the controller, unless its exit would also terminate this process. Returns whether the
 /// signal was sent.
 pub(super) fn kill() -> bool {
@@ -21,12 +25,15 @@ pub(super) fn kill() -> bool {
 }
 
 /// Whether the controller belongs to the main process of a container. A container runtime starts
-/// that process in a new session, either as PID 1 or with a parent outside the PID namespace. A pod
-/// may share the host's PID namespace, and is recognized by its environment.
+/// that process in a new session. Its parent is outside the PID namespace, or is the runtime's
+/// supervisor if the container shares the host's namespace.
 fn is_in_container_of_controller() -> bool {
+    let stat = |pid| Process::new(pid).and_then(|process| process.stat());
+    let is_supervisor = |pid| {
+        stat(pid).is_ok_and(|it| CONTAINER_SUPERVISORS.iter().any(|name| it.comm.starts_with(name)))
+    };
     let Ok(own) = Process::myself().and_then(|it| it.stat()) else { return true };
-    let leader = Process::new(own.session).and_then(|it| it.stat());
     std::env::var_os("KUBERNETES_SERVICE_HOST").is_some()
         || own.session == 0
-        || leader.is_ok_and(|leader| leader.ppid == 0)
+        || stat(own.session).is_ok_and(|leader| leader.ppid == 0 || is_supervisor(leader.ppid))
 }

@@ -74,7 +74,7 @@ fn with_the_advised_keys_a_write_outlasts_a_reboot_and_the_safe_mode() {
         }
         let mut hosts = start(root, &mut site)?;
         hosts.start_datanode("node1")?;
-        hosts.client().dfs(&["-put", "/etc/hosts", "/"])?;
+        hosts.client().dfs(&["-put", "/etc/hosts", "/etc/passwd", "/"])?;
         hosts.kill_namenode("nn02")?;
         hosts.signal("nn01", UserProcess::NameNode, Signal::STOP)?;
         await_unread_heartbeat(&hosts)?;

@@ -160,7 +160,8 @@ public final class Driver {
       case "load-stop": return loads.get(args[0]).stop();
       case "load-missing": return loads.get(args[0]).missing(at(args[1]));
       case "outage-start":
-        outageProbe = new OutageProbe(settings(), args[0], Arrays.copyOfRange(args, 1, args.length));
+        outageProbe = new OutageProbe(
+            settings(), args[0], Integer.parseInt(args[1]), Arrays.copyOfRange(args, 2, args.length));
         return "";
       case "outage-state": return outageProbe.describe();
       case "outage-stop": return String.valueOf(outageProbe.stop());

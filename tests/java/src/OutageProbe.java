@@ -18,12 +18,11 @@ import org.apache.hadoop.security.UserGroupInformation;
 
 /**
  * Measures what clients feel during a fault. One connected client writes ten times a second. If
- * NameNodes are named, a new client also makes one write every second, and a reader at each of those
+ * NameNodes are named, a new client also makes one write at each interval, and a reader at each of those
  * NameNodes looks for the latest acknowledged write.
  */
 final class OutageProbe {
   private static final int WRITE_INTERVAL_MS = 100;
-  private static final int NEW_CLIENT_INTERVAL_MS = 1000;
   private static final int READ_INTERVAL_MS = 250;
   /** More new clients would only wait as long as the first ones. */
   private static final int MAX_NEW_CLIENTS = 10;
@@ -63,14 +62,14 @@ final class OutageProbe {
   private final AtomicInteger stale = new AtomicInteger();
   private volatile boolean stopping;
 
-  OutageProbe(Configuration conf, String dir, String[] namenodes) throws Exception {
+  OutageProbe(Configuration conf, String dir, int newClientIntervalMs, String[] namenodes) throws Exception {
     this.conf = conf;
     this.dir = new Path(dir);
     FileSystem fs = open(FileSystem.getDefaultUri(conf), conf);
     fs.mkdirs(this.dir);
     repeat(WRITE_INTERVAL_MS, count -> write(fs, connected, "connected-" + count));
     if (namenodes.length > 0) {
-      repeat(NEW_CLIENT_INTERVAL_MS, this::startNewClient);
+      repeat(newClientIntervalMs, this::startNewClient);
     }
     Configuration direct = new Configuration(conf);
     direct.setInt("ipc.client.connect.max.retries", 0);

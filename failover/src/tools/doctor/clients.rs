@@ -155,8 +155,8 @@ struct SiteUse {
     is_namenode_host: bool,
     /// Whether a fencing method is a script or `true`.
     has_shell_method: bool,
-    /// Whether this host's controller has its own timeout for connecting before such a method.
-    has_own_connect_timeout: bool,
+    /// The timeout of this host's controller for connecting before such a method, if it has its own.
+    own_connect_timeout_ms: Option<u64>,
 }
 
 /// The settings in the site files that determine how long a client waits.
@@ -317,12 +317,12 @@ pub(super) async fn check(
     );
     let methods = settings.good_namenodes().filter_map(|it| it.fencing_methods.as_deref());
     let mut kinds = methods.flat_map(str::lines).filter_map(MethodKind::of_line);
+    let own = local_controller_conf(conf);
+    let own_connect_timeout = own.int_or(GRACEFUL_CONNECT_TIMEOUT, -1).ok();
     let site = SiteUse {
         is_namenode_host,
         has_shell_method: kinds.any(|kind| kind != MethodKind::Ssh),
-        has_own_connect_timeout: local_controller_conf(conf)
-            .raw(GRACEFUL_CONNECT_TIMEOUT)
-            .is_some(),
+        own_connect_timeout_ms: own_connect_timeout.and_then(|ms| u64::try_from(ms).ok()),
     };
     findings(conf, &settings.name, &read_versions(settings, credentials).await, site)
 }
@@ -431,27 +431,34 @@ fn remedy(generation: ClientGeneration, call_timeout_ms: u64, site: SiteUse) -> 
         keys if keys.is_empty() => "on all hosts".to_owned(),
         keys => format!("on all hosts, but omit {keys} from the site files of the HDFS daemons"),
     };
+    let pings = match generation >= ClientGeneration::OptionalTimeout {
+        true => format!("do not set {PING_KEY}, and "),
+        false => String::new(),
+    };
     format!(
-        "for a wait of about {} on {generation}, add these properties to hdfs-site.xml {place}:",
+        "for a wait of about {} on {generation}, {pings}add these properties to hdfs-site.xml {place}:",
         seconds(call_timeout_ms)
     )
 }
 
 /// Warns if the clients' short timeout would also start a fencing script, or `true`, early.
 fn check_wait_before_script(timeouts: &ClientTimeouts, site: SiteUse) -> Option<Finding> {
-    let is_short = (1..DEFAULT_CONNECT_TIMEOUT_MS).contains(&timeouts.connect_timeout_ms);
-    (is_short && site.has_shell_method && !site.has_own_connect_timeout).then(|| {
+    let (key, timeout_ms) = match site.own_connect_timeout_ms {
+        Some(timeout_ms) => (GRACEFUL_CONNECT_TIMEOUT, timeout_ms),
+        None => (IPC_CLIENT_CONNECT_TIMEOUT, timeouts.connect_timeout_ms),
+    };
+    (site.has_shell_method && (1..DEFAULT_CONNECT_TIMEOUT_MS).contains(&timeout_ms)).then(|| {
         let found = format!(
-            "the controller on this host also uses this timeout, so a network partition of {} \
-             instead of {} starts the shell method in dfs.ha.fencing.methods",
-            seconds(timeouts.connect_timeout_ms * 2),
+            "with this timeout, the controller on this host starts the shell method in \
+             dfs.ha.fencing.methods after a network partition of {} instead of {}",
+            seconds(timeout_ms * 2),
             seconds(DEFAULT_CONNECT_TIMEOUT_MS * 2)
         );
         let remedy = format!(
-            "remove {IPC_CLIENT_CONNECT_TIMEOUT} from the controllers' site files. With zkfc-rs, \
-             you can instead set {GRACEFUL_CONNECT_TIMEOUT}={DEFAULT_CONNECT_TIMEOUT_MS}"
+            "for zkfc-rs, set {GRACEFUL_CONNECT_TIMEOUT}={DEFAULT_CONNECT_TIMEOUT_MS}; for Hadoop's \
+             ZKFC, remove {IPC_CLIENT_CONNECT_TIMEOUT} from its site files"
         );
-        Finding::doubtful(AREA, IPC_CLIENT_CONNECT_TIMEOUT, found, remedy)
+        Finding::doubtful(AREA, key, found, remedy)
     })
 }
 
@@ -464,7 +471,7 @@ fn check_journal_recovery(conf: &Configuration, timeouts: &ClientTimeouts) -> Op
          failover fails if a step of the journal recovery takes longer than {limit}"
     );
     let remedy = format!(
-        "set {IPC_CLIENT_RPC_TIMEOUT_MS} in the clients' site files only; {}",
+        "raise {IPC_CLIENT_RPC_TIMEOUT_MS} to {JOURNAL_RECOVERY_TIMEOUT_MS} in the NameNodes' site files; {}",
         conf.advice_on(IPC_CLIENT_RPC_TIMEOUT_MS)
     );
     Some(Finding::doubtful(AREA, IPC_CLIENT_RPC_TIMEOUT_MS, found, remedy))

@@ -60,6 +60,11 @@ impl Timeline {
         Ok(!Self::read(&self.parent, self.number + 1).await?.catalog.images.is_empty())
     }
 
+    /// Whether another archiver has stored later transactions since this timeline was listed.
+    pub(crate) async fn has_grown(&self) -> Result<bool> {
+        Ok(Self::read(&self.parent, self.number).await?.last_txid() > self.last_txid())
+    }
+
     /// Whether any archiver has stored another operation under the transaction ID of one of `ops`,
     /// which must be consecutive.
     pub(crate) async fn contradicts(&self, ops: &[Op]) -> Result<bool> {

@@ -44,9 +44,8 @@ impl SupervisedCluster {
         let (controller, journalnode) = setup.daemons();
         hosts.format_and_start([controller; 2], journalnode, &[])?;
         QUORUM.into_iter().try_for_each(|host| hosts.start_datanode(host))?;
-        // A NameNode that has blocks stays in safe mode after a restart.
-        let file = hosts.conf().join("core-site.xml");
-        hosts.client().dfs(&["-put", &file.display().to_string(), "/"])?;
+        // A NameNode that has at least two blocks stays in safe mode after a restart.
+        hosts.client().dfs(&["-put", "/etc/hosts", "/etc/passwd", "/"])?;
         let mut client_site = Site::new();
         let default_client = hosts.start_client("default", client_site.with_release(release))?;
         let version = release.hadoop.to_string();

@@ -25,8 +25,14 @@ pub(super) struct ProbeState {
 }
 
 /// Starts writing into a directory. With `namenodes`, the probe also has new clients and readers.
-pub(super) fn start(client: &HdfsClient, directory: &str, namenodes: &[&str]) -> Result<()> {
-    client.call(&[&["outage-start", directory], namenodes].concat()).map(drop)
+pub(super) fn start(
+    client: &HdfsClient,
+    directory: &str,
+    new_client_interval: Duration,
+    namenodes: &[&str],
+) -> Result<()> {
+    let interval_ms = new_client_interval.as_millis().to_string();
+    client.call(&[&["outage-start", directory, &interval_ms], namenodes].concat()).map(drop)
 }
 
 pub(super) fn state(client: &HdfsClient) -> Result<ProbeState> {

@@ -88,9 +88,11 @@ fn prepare(cluster: &mut SupervisedCluster, outage: Outage) -> Result<()> {
         wait_until("a lease", START_TIMEOUT, || Ok(hosts.has_lease(NAMENODES[0])?.then_some(())))?;
     }
     let directory = |client| format!("/outages/{}/{client}", outage.name());
-    probe::start(&cluster.default_client, &directory("default"), &[])?;
+    // A new client is expensive, and the long faults share the machine.
+    let interval = Duration::from_millis(if outage.is_short() { 200 } else { 1000 });
+    probe::start(&cluster.default_client, &directory("default"), interval, &[])?;
     let namenodes = ["hdfs://nn01:8020", "hdfs://nn02:8020"];
-    probe::start(&cluster.configured_client, &directory("configured"), &namenodes)?;
+    probe::start(&cluster.configured_client, &directory("configured"), interval, &namenodes)?;
     sleep(SETTLE * 2);
     Ok(())
 }

@@ -52,10 +52,19 @@ fn omitting_a_key_that_prevents_harm_gets_a_warning_on_every_host() {
 
 #[test]
 fn a_controller_with_its_own_connect_timeout_may_share_the_clients_timeout() {
-    let site =
-        SiteUse { is_namenode_host: true, has_shell_method: true, has_own_connect_timeout: true };
+    let site = SiteUse {
+        is_namenode_host: true,
+        has_shell_method: true,
+        own_connect_timeout_ms: Some(20_000),
+    };
     let rows = check_site(&recommended_settings("2.7.7").unwrap(), &["2.7.7"], site);
     assert!(rows.iter().all(|row| row.verdict == Verdict::Good), "{rows:?}");
+    let site = SiteUse { own_connect_timeout_ms: Some(2000), ..site };
+    let rows = check_site(&[] as &[(&str, &str)], &["2.7.7"], site);
+    assert!(
+        rows.iter().any(|row| row.found.contains("partition of 4 s instead of 40 s")),
+        "{rows:?}"
+    );
 }
 
 #[test]

@@ -36,7 +36,7 @@ const SEARCHED_PIECES: usize = 16;
 /// NameNode rolls the edit log after about sixty parts.
 const SEARCHED_PARTS: usize = 256;
 
-/// A follower that has not completed a pass for this long may have missed a whole restore. If that
+/// A follower that has not begun a pass for this long may have missed a whole restore. If that
 /// restore was interrupted after the format, a NameNode can even have reached the old epoch again.
 const PASS_TTL: Duration = Duration::from_secs(5);
 
@@ -68,7 +68,7 @@ pub(super) struct Follower {
     segment: Option<TxId>,
     /// The position of `last` in the in-progress segment.
     position: Option<Position>,
-    /// The time at which the last complete pass began, or at which the timeline was opened.
+    /// The time at which the last pass began, or at which the timeline was opened.
     passed_at: Instant,
 }
 
@@ -255,6 +255,8 @@ impl Follower {
     /// how long the JournalNodes took to reach the new edits in the in-progress segment.
     pub(super) async fn copy_edits(&mut self, journal: &JournalSource) -> Result<Duration> {
         let begun = Instant::now();
+        self.ensure_not_overtaken().await?;
+        self.passed_at = begun;
         self.ensure_in_place().await?;
         journal.ensure_epoch(self.epoch).await?;
         let is_first_pass = self.segment.is_none();
@@ -273,7 +275,7 @@ impl Follower {
         let first = open.map(|segment| segment.first).or(self.segment).unwrap_or(next);
         self.segment = Some(first);
         let reading = self.copy_open(journal, &listing, first).await?;
-        (self.accepts_restore, self.passed_at) = (false, begun);
+        self.accepts_restore = false;
         // A journal that ends before the archive does must not be mistaken for an idle journal.
         let has_end = self.position.is_some() || listing.segments().next().is_some();
         self.last.as_ref().filter(|_| !has_end).map_or(Ok(reading), |op| Err(not_served(op.txid)))
@@ -345,7 +347,16 @@ impl Follower {
             let is_undone = self.timeline.contradicts(slice::from_ref(op)).await?;
             ensure!(!is_undone, "{DIVERGED}: a deletion was undone");
         }
+        self.ensure_not_overtaken().await?;
         journal.ensure_epoch(self.epoch).await
+    }
+
+    /// Fails if another archiver has extended the timeline during a pause of this follower. Its
+    /// edits must be compared with the journal before anything is appended.
+    async fn ensure_not_overtaken(&self) -> Result<()> {
+        let is_overtaken = self.passed_at.elapsed() > PASS_TTL && self.timeline.has_grown().await?;
+        ensure!(!is_overtaken, "another archiver has extended the timeline");
+        Ok(())
     }
 
     fn agrees_with_archive(&self, op: &Op) -> bool {
@@ -384,10 +395,6 @@ impl Follower {
                 let first = first.txid;
                 let last = last.txid;
                 ops.iter().try_for_each(|op| self.ensure_belongs(op, &(segment..=last)))?;
-                if self.passed_at.elapsed() > PASS_TTL {
-                    let is_replaced = self.timeline.contradicts(&ops).await?;
-                    ensure!(!is_replaced, "{DIVERGED}: another archiver has stored other edits");
-                }
                 self.confirm(journal, ops.iter().find(|op| replaces_deletion(op, segment))).await?;
                 let piece =
                     Piece { first, last, is_finished: false, bytes: 0, written_ms: now_ms() };
