@@ -4,6 +4,7 @@ set -e
 package=@PACKAGE@
 units="$package"
 [ "$package" != journalnode ] || units="$units hdfs-archive"
+[ "$package" != zkfc-rs ] || units="$units hdfs-ha-namenode"
 
 # A unit that is starting, stopping or waiting to be restarted still needs its files.
 is_running() {
@@ -42,6 +43,7 @@ removing() {
     if is_running "$unit"; then
       echo "Cannot remove @PACKAGE@ while $unit is running. Stop it first: systemctl stop $unit" >&2
       [ "$unit" != journalnode ] || echo "Before you stop it, check that the quorum survives: journalnode ok-to-stop --wait" >&2
+      [ "$unit" != hdfs-ha-namenode ] || echo "That stops the NameNode, so fail over first, and then start it with Hadoop's scripts." >&2
       exit 1
     fi
   done
