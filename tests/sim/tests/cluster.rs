@@ -451,6 +451,21 @@ failed_seeds! {
     controller_hangs_just_after_a_partition: 9700180,
         "idle; shell(Kill 15); Partitioned(Active, All, Dropped) 5.123..22.648; \
          ControllerFrozen(Active) 22.867..44.098",
+    standby_hangs_after_it_has_relied_on_the_lease_of_a_crashed_container: 9701910,
+        "idle; short sessions; Containerized(Active) 0..41.029; \
+         ControllerDown(Active, Crash) 0.822..40.029; Partitioned(Active, All, Dropped) 3.565..39.207; \
+         ControllerFrozen(Standby) 9.174..20.79",
+    controller_rejoins_through_a_slow_zookeeper_server: 9801794,
+        "busy; three NameNodes; no lease; shell(PowerOff 0); Slow(ZooKeeper(1), 2484) 0..70.165; \
+         FailoverTo(Standby) 7.777..70.165",
+    sessions_expire_beside_a_suspended_namenode: 9800427,
+        "busy; no lease; transitions of 3 s; SessionExpired(Active) 0..0.5; \
+         NameNodeFrozen(Active) 0..105; SessionExpired(Active) 2.521..3.021; \
+         SessionExpired(Standby) 2.526..3.293; SessionExpired(Active) 3.292..3.792; \
+         ResponseLost(Active) 0.005..40.454",
+    hung_promotion_ends_during_the_graceful_step: 9800853,
+        "idle; no lease; demotions of 3 s; PromotionHangs(Standby) 0..70.853; \
+         NameNodeDown(Active) 0.167..63.712; Paused 0.168..24.08",
     controller_hangs_during_its_promotion: 9600479,
         "busy; no lease; demotions of 20 s; sshfence, shell(Fail 2); \
          NameNodeDown(Active) 4.547..28.247; ControllerFrozen(Standby) 4.628..42.425",
@@ -464,6 +479,8 @@ failed_seeds! {
 #[cfg_attr(not(tokio_unstable), ignore = "needs tokio_unstable: `scripts/sim test`")]
 fn an_outage_that_needs_three_faults_is_accepted() {
     assert!(simulate(&["--first", "8100454", "--seeds", "1"]).contains("1 seeds, 0 failed"));
+    // Two hosts are partitioned, and a demotion takes 6 s.
+    assert!(simulate(&["--no-lease", "--first", "9801479", "--seeds", "1"]).contains(" 0 failed"));
 }
 
 #[test]

@@ -13,6 +13,9 @@ use crate::Violation;
 /// race between two faults is not mistaken for a coincidence of three.
 const ORDERS: u64 = 8;
 
+/// A demotion that takes longer than this misses the graceful step, and is a fault of its own.
+const MAX_DEMOTION_SECONDS: u64 = 5;
+
 /// Replaces the verdict's violation with an accepted difference, if the violation is only an outage
 /// and the schedule passes with any one or two of its faults. Returns the replaced violation.
 pub fn accept_coincidence(
@@ -37,10 +40,15 @@ fn small_parts(schedule: &Schedule) -> Vec<Schedule> {
     let mut distinct: Vec<_> = causes.iter().flatten().copied().collect();
     distinct.sort_unstable();
     distinct.dedup();
+    let slow_demotion = (schedule.demotion_seconds > MAX_DEMOTION_SECONDS).then_some(causes.len());
+    distinct.extend(slow_demotion);
     let keeping = |kept: [usize; 2]| {
         let faults = schedule.faults.iter().zip(&causes);
         let faults = faults.filter(|(_, cause)| cause.is_none_or(|it| kept.contains(&it)));
-        Schedule { faults: faults.map(|(timed, _)| timed.clone()).collect(), ..schedule.clone() }
+        let faults = faults.map(|(timed, _)| timed.clone()).collect();
+        let is_slow = slow_demotion.is_none_or(|it| kept.contains(&it));
+        let demotion_seconds = if is_slow { schedule.demotion_seconds } else { 0 };
+        Schedule { faults, demotion_seconds, ..schedule.clone() }
     };
     let pairs = distinct
         .iter()

@@ -137,7 +137,9 @@ fn check_position(run: Run<'_>, role: Role, verdict: &mut Verdict) {
             _ => (position, sample.at),
         });
         if let Some(((property, _), at)) = since {
-            let holds = sample.at < at + seconds(REACTION_SECONDS);
+            // Opening a session and checking the lock take three round trips each.
+            let slow = run.delay(sample.at, |slow| matches!(slow, Server::ZooKeeper(_)));
+            let holds = sample.at < at + seconds(REACTION_SECONDS) + slow * 6;
             verdict.require(property, holds, || format!("{role:?} since {at:?}"));
         }
     }

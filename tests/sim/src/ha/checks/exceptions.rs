@@ -74,7 +74,7 @@ fn term(run: Run<'_>, role: Role, until: Duration) -> RangeInclusive<Duration> {
 /// that before it relied on the lease record, which was still recent.
 fn has_lost_watchdog(run: Run<'_>, role: Role, at: Duration) -> bool {
     let record = run.record;
-    let is_relying = |event| matches!(event, Event::Controller(_, EpochRaised));
+    let is_relying = |event| matches!(event, Event::Controller(_, LeaseReliedOn | EpochRaised));
     let mut raised = record.times(is_relying).filter(|time| term(run, role, at).contains(time));
     raised.any(|raised_at| {
         let is_enforced =
@@ -156,9 +156,10 @@ pub(super) fn for_event(run: Run<'_>, at: Duration, event: Event) -> Option<&'st
     if event == Event::Demoting(role) && has_failed_in_promotion {
         return Some(UNLUCKY_TAKEOVER);
     }
-    if promoting_since > run.record.last(Event::Promoted(role), at.saturating_sub(seconds(1)))
+    // The hang may have ended during the graceful step, too late for a demotion.
+    if promoting_since > run.record.last(Event::Promoted(role), at.saturating_sub(seconds(6)))
         && promoting_since.is_some_and(|since| since + seconds(60) <= at)
-        && run.recent_faults(at, 1).any(|fault| fault == Fault::PromotionHangs(role))
+        && run.recent_faults(at, 6).any(|fault| fault == Fault::PromotionHangs(role))
     {
         return Some(HUNG_PROMOTION);
     }
@@ -335,11 +336,12 @@ pub(super) fn for_downtime(run: Run<'_>, sample: &Sample) -> Option<&'static str
         && let Some(opened) = run.record.last(Event::Controller(holder, SessionOpened), sample.at)
         // A new process also checks whether the NameNode is working on a transition.
         && sample.at < opened + HANG_TIMEOUT + FAILOVER_TIMEOUT
-        && run
-            .record
-            .samples_in(opened..sample.at)
-            .iter()
-            .all(|it| it.host(holder).health == Health::Hung)
+        && run.record.samples_in(opened..sample.at).iter().all(|it| match it.host(holder).health {
+            Health::Hung => true,
+            // Only a new process tests whether a signal has suspended its NameNode.
+            Health::Stopped => run.keeps_process(holder, opened.saturating_sub(seconds(1))..it.at),
+            _ => false,
+        })
     {
         return Some(SILENT_NAMENODE);
     }
