@@ -103,14 +103,13 @@ impl ControllerSettings {
         }
         let mut kerberos = kerberos_options(&promoted)?;
         let zookeeper = zookeeper::settings(&promoted, &id.nameservice)?;
-        if promoted.raw(keys::EVIDENCE_SILENCE).is_some() {
+        for (key, _) in conf.written().filter(|(key, _)| key.contains(".rs.fencing.evidence.")) {
             let message = format!(
-                "{} has no effect, because fencing by evidence has been removed. A failover from a \
-                 lost host now needs self-fencing, a fencing script or an operator. Remove the key, \
-                 and see \"Decide on self-fencing\" in docs/swap.md",
-                keys::EVIDENCE_SILENCE
+                "{key} has no effect, because fencing by evidence has been removed. A failover from \
+                 a lost host now needs self-fencing, a fencing script or an operator. Remove the \
+                 key, and see \"Decide on self-fencing\" in docs/swap.md"
             );
-            conf.note_ignored(keys::EVIDENCE_SILENCE, message);
+            conf.note_ignored(key, message);
         }
         let http_address = PagesAddress::from_conf(&promoted);
         let http_address =

@@ -73,8 +73,6 @@ pub(super) const FORMAT_ANCESTOR_ACLS: &str = "dfs.ha.zkfc.rs.format.set-ancesto
 /// The timeout for connecting to the old active NameNode before the fencing methods run.
 pub(crate) const GRACEFUL_CONNECT_TIMEOUT: &str =
     "dfs.ha.zkfc.rs.fencing.graceful-connect-timeout.ms";
-/// A key that no longer has an effect. A site that sets it may lack a way to fence a lost host.
-pub(super) const EVIDENCE_SILENCE: &str = "dfs.ha.zkfc.rs.fencing.evidence.silence";
 /// The JAAS file for SASL authentication to ZooKeeper. Hadoop's ZKFC gets this file through
 /// `-Djava.security.auth.login.config`.
 pub(super) const JAAS_FILE: &str = "dfs.ha.zkfc.rs.zookeeper.jaas-file";

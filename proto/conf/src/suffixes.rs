@@ -48,9 +48,8 @@ pub const OF_CONTROLLERS: [&str; 5] = [
 ];
 
 /// The keys that exist only in `zkfc-rs`. Each can have a separate value for each controller.
-pub const OF_ZKFC_RS: [&str; 20] = [
+pub const OF_ZKFC_RS: [&str; 19] = [
     "dfs.ha.zkfc.rs.exit-without-zookeeper",
-    "dfs.ha.zkfc.rs.fencing.evidence.silence",
     "dfs.ha.zkfc.rs.fencing.graceful-connect-timeout.ms",
     "dfs.ha.zkfc.rs.fencing.shell.comma",
     "dfs.ha.zkfc.rs.fencing.shell.export-secrets",

@@ -70,11 +70,16 @@ fn with_the_advised_keys_a_write_outlasts_a_reboot_and_the_safe_mode() {
     WorkDir::run("failover.waiting_clients.keys", |root| {
         let mut site = Site::new();
         for (key, value) in settings_for_daemons("2.7.7", false).context("no advice")? {
+            if std::env::var("OMIT").is_ok_and(|it| it == key) {
+                continue;
+            } // TEMP
             site.set(key, value);
         }
         let mut hosts = start(root, &mut site)?;
         hosts.start_datanode("node1")?;
         hosts.client().dfs(&["-put", "/etc/hosts", "/etc/passwd", "/"])?;
+        // A NameNode that starts as a standby counts only the blocks of finalized segments.
+        hosts.client().dfsadmin(&["-fs", "hdfs://nn01:8020", "-rollEdits"])?;
         hosts.kill_namenode("nn02")?;
         hosts.signal("nn01", UserProcess::NameNode, Signal::STOP)?;
         await_unread_heartbeat(&hosts)?;

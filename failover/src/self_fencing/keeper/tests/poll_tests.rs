@@ -118,8 +118,8 @@ async fn an_adopted_lease_is_judged_by_the_journalnodes_that_it_lists() {
 #[tokio::test(start_paused = true)]
 async fn polls_reuse_their_journalnode_clients() {
     let test = Fixture::leased().await;
-    let adopted = Mutex::default();
-    let clients = async || test.keeper.leased_journal(&adopted).await.unwrap();
+    let nodes = || test.keeper.enforcer.journal_nodes().unwrap();
+    let clients = async || test.keeper.leased_journal(&nodes()).await.unwrap();
     assert!(Arc::ptr_eq(&clients().await, &test.keeper.current_journal().await));
     test.adopt(MOVED, valid_lease());
     assert!(Arc::ptr_eq(&clients().await, &clients().await));
